@@ -1,0 +1,50 @@
+# The gate for each change, and all checks each night. docs/contributing.md describes both.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+env:
+  RUN: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || '' }}
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 30 || 240 }}
+    container:
+      image: debian:12
+      # Tests create network namespaces and loop devices.
+      options: --init --privileged --volume /dev:/dev
+    steps:
+      - name: Install what the checkout needs
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends bzip2 ca-certificates git
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # earlier releases are built from the history
+      - if: env.RUN == 'all'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: .ci/run ${RUN:+"$RUN"}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs
+          path: |
+            build/ci
+            build/failed
