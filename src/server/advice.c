@@ -4,6 +4,7 @@
 #include "src/server/advice.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "src/os/vfs.h"
 #include "src/server/options.h"
@@ -103,7 +104,7 @@ static const char *const endings[] = {
         ": correct --cluster, or add the others with raftexample member add",
     [SITUATION_URLS_UNKNOWN] =
         ": correct --cluster. If the members have moved, start each of them "
-        "with --moved",
+        "with --moved. To found a new cluster, set another --data-dir",
     [SITUATION_URL_DIFFERS] =
         ": correct --cluster. If the member has moved, start it with --moved",
     [SITUATION_JOINING_WITHOUT_LEADER] =
@@ -161,13 +162,37 @@ static const char *const endings[] = {
         ". Start all members with --peer-cert and https URLs, or none",
 };
 
+/* Add advice for a node that finds the data of a single node, although
+ * --cluster lists several members. */
+static void explain_single_node(const struct options *o, int rc,
+                                struct errmsg *em)
+{
+    const char *url = peer_urls_listed_url(o, o->id);
+    char dirs[180];
+    int n = snprintf(dirs, sizeof(dirs), "%s and %s", o->wal_dir, o->snap_dir);
+
+    /* A path that is cut off could name another directory. */
+    if ((size_t)n >= sizeof(dirs)) {
+        (void)snprintf(dirs, sizeof(dirs),
+                       "raftexample-%" PRIu64 " and raftexample-%" PRIu64
+                       "-snap of this node",
+                       o->id, o->id);
+    }
+    (void)errmsg_text(
+        em, rc,
+        "%s. If you do not need this data, delete the directories %s, and "
+        "start again. To keep it, start this node with --cluster %" PRIu64
+        "=%s (add --moved if this URL is new); the others then log how to join "
+        "it",
+        em->text, dirs, o->id, url != NULL ? url : "URL");
+}
+
 /* Add advice to an error message. Called through struct advisor. */
 static void complete_text(void *ctx, enum situation s, int rc,
                           struct errmsg *em)
 {
     const struct options *o = ctx;
     const char *fact = em->text;
-    const char *own_url = peer_urls_listed_url(o, o->id);
 
     switch (s) {
     case SITUATION_STORAGE_ERROR:
@@ -214,12 +239,7 @@ static void complete_text(void *ctx, enum situation s, int rc,
             "list and empty directories");
         break;
     case SITUATION_DATA_OF_ONE_MEMBER:
-        (void)errmsg_text(em, rc,
-                          "%s: to keep the data, start this node with "
-                          "--cluster %" PRIu64
-                          "=%s, and the others then log how to join it. To "
-                          "found a new cluster, set another --data-dir",
-                          fact, o->id, own_url != NULL ? own_url : "URL");
+        explain_single_node(o, rc, em);
         break;
     default:
         if ((size_t)s < ARRAY_LEN(endings) && endings[s] != NULL) {

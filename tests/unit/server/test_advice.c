@@ -54,10 +54,6 @@ TEST(test_advice_completes_or_replaces_the_text)
         {SITUATION_SECOND_CLUSTER_VOTED, 0,
          "--join is missing: this node founded a new cluster and voted in it, "
          "so its id must not be used again: run raftexample member replace"},
-        {SITUATION_DATA_OF_ONE_MEMBER, ERR_INVALID,
-         "FACT: to keep the data, start this node with --cluster 7=URL, and "
-         "the others then log how to join it. To found a new cluster, set "
-         "another --data-dir"},
         {SITUATION_URL_OF_OTHER_CLUSTER, 0,
          "FACT: correct its URL in --cluster. If that cluster was made from a "
          "copy of this data, for example by raftexample recover, it has the "
@@ -78,6 +74,31 @@ TEST(test_advice_completes_or_replaces_the_text)
         assert_int_equal(advise(&a, cases[i].s, cases[i].rc, &em), cases[i].rc);
         assert_string_equal(em.text, cases[i].text);
     }
+}
+
+TEST(test_data_of_a_single_node_names_its_directories)
+{
+    char wal[300] = "/wal/raftexample-7";
+    char snap[] = "./raftexample-7-snap";
+    struct options o = {.id = 7, .wal_dir = wal, .snap_dir = snap};
+    struct advisor a = server_advisor(&o);
+    struct errmsg em = {"FACT"};
+
+    (void)advise(&a, SITUATION_DATA_OF_ONE_MEMBER, ERR_INVALID, &em);
+    assert_string_equal(
+        em.text,
+        "FACT. If you do not need this data, delete the directories "
+        "/wal/raftexample-7 and ./raftexample-7-snap, and start again. To keep "
+        "it, start this node with --cluster 7=URL (add --moved if this URL is "
+        "new); the others then log how to join it");
+
+    /* A long path is left out, not cut off. */
+    memset(wal, 'x', sizeof(wal) - 1);
+    em = (struct errmsg){"FACT"};
+    (void)advise(&a, SITUATION_DATA_OF_ONE_MEMBER, ERR_INVALID, &em);
+    assert_contains(
+        em.text,
+        "directories raftexample-7 and raftexample-7-snap of this node,");
 }
 
 TEST(test_missing_permission_names_the_user)
