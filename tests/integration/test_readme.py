@@ -1,0 +1,150 @@
+"""Follow the README as a new user does, with the real goreman and etcdctl.
+
+Each command runs once, in the printed order, and must give the printed answer. Only the
+ports differ (clone.py). After a command that keeps a terminal busy, the test waits until
+its nodes are ready, as a reader does.
+"""
+
+import glob
+import os
+import re
+import signal
+
+import printed
+from clone import CloneTest
+from cluster import ROOT, Closed, free_port, http, is_free, wait_for
+
+# Commands that install or compile. CI runs them before the tests.
+NOT_RUN = ("scripts/test", "go install ", "export PATH=")
+
+
+def comparable(output):
+    """Return the output without what differs between runs: which member leads, and the
+    width of columns."""
+    return re.sub(r" +", " ", re.sub(r"\bleader\b", "voter", output)).strip()
+
+
+class Newcomer(CloneTest):
+    def wait_healthy(self, process, *peer_ports):
+        def is_healthy(port):
+            try:
+                return http(self.ports[port], "GET", "/health").status == 200
+            except (OSError, Closed):
+                return False
+        process.wait(lambda: all(map(is_healthy, peer_ports)), "healthy nodes")
+
+    def start_goreman(self):
+        goreman = self.in_terminal("goreman start")
+        self.wait_healthy(goreman, 12379, 22379, 32379)
+        return goreman
+
+    def press_ctrl_c(self):
+        """Stop the commands of all terminals."""
+        for p in reversed(self.processes):
+            if p.is_running():
+                p.signal(signal.SIGINT)
+                self.assertEqual(p.wait_exit(), 0, self.logs())
+
+
+class Readme(Newcomer):
+    def test_commands_as_printed(self):
+        self.need("goreman", "etcdctl")
+        self.need_demo()
+        self.watch = None
+        steps = list(printed.session(self.moved("README.md")))
+        for command, answer in steps:
+            if not command.startswith(NOT_RUN):
+                self.follow(command, answer)
+        self.assertIsNone(self.watch, "nothing was changed during the watch")
+        for shown in ("goreman run stop", "goreman run start", "-X PUT", "-X POST", "--join",
+                      "-X DELETE", "If-None-Match", "text/event-stream", "etcdctl"):
+            self.assertIn(shown, "\n".join(command for command, _ in steps))
+
+    def follow(self, command, answer):
+        if command.startswith("scripts/cluster"):
+            script = self.in_terminal(command)
+            script.wait(lambda: script.said("in a browser"), "the nodes")
+        elif command == "goreman start":
+            self.assertEqual(self.start_goreman().said("check --data-dir"), [])
+        elif command.startswith("./raftexample --id 4 "):
+            self.wait_healthy(self.in_terminal(command), 14379)
+        elif "text/event-stream" in command:
+            watch = self.in_terminal(command + " -sS")  # no progress meter, as in a terminal
+            watch.wait(lambda: watch.said("event: synced"), "the watch to begin")
+            self.watch = watch, answer
+        elif command.startswith("rm "):
+            self.press_ctrl_c()
+            self.output(command)
+            self.assertEqual(glob.glob("**/*.wal", root_dir=self.clone, recursive=True), [])
+        else:
+            self.assertEqual(comparable(self.output(command)), comparable(answer),
+                             "%s\n%s" % (command, self.logs()))
+            if re.search(r"-X DELETE \S+/3$", command):
+                wait_for(lambda: is_free(self.ports[32380]), "the removed node to end")
+            if self.watch is not None:
+                self.end_watch(*self.watch)
+
+    def end_watch(self, watch, answer):
+        """Compare the events, after the command that causes the last one."""
+        def events():
+            return re.findall(r"^event: .*?\n\n", watch.log(), re.S | re.M)
+        watch.wait(lambda: len(events()) >= answer.count("event: "), "the last event")
+        self.assertEqual("".join(events()).strip(), answer)
+        watch.stop()
+        self.watch = None
+
+    def test_every_page_is_linked(self):
+        text = self.moved("README.md")
+        for page in glob.glob("docs/*.md", root_dir=ROOT):
+            self.assertIn("(%s" % page, text)
+
+
+class SingleNode(Newcomer):
+    """A single node and node 1 of the Procfile use the same directories."""
+
+    def setUp(self):
+        super().setUp()
+        self.need("goreman")
+        self.ports.update({9021: free_port(), 9121: free_port()})
+        self.single = "./raftexample --cluster http://127.0.0.1:%d --port %d" % (
+            self.ports[9021], self.ports[9121])
+
+    def advice_of_goreman(self):
+        """Write a key to a single node, and return what node 1 of goreman then logs."""
+        self.wait_healthy(self.in_terminal(self.single), 9021)
+        self.assertEqual(http(self.ports[9121], "PUT", "/old", "1").status, 204)
+        self.press_ctrl_c()
+        goreman = self.in_terminal("goreman start")
+        goreman.wait_said("Terminating raftexample1")
+        return goreman.wait_said("a cluster with one member")[0]
+
+    def test_goreman_names_the_directories_to_delete(self):
+        named = re.search(r"delete the directories (\S+) and ([^\s,]+)", self.advice_of_goreman())
+        self.assertEqual([os.path.normpath(path) for path in named.groups()],
+                         ["raftexample-1", "raftexample-1-snap"])
+        self.press_ctrl_c()
+        self.output("rm -r %s %s" % named.groups())
+        self.start_goreman()
+        self.assertEqual(http(self.ports[12380], "GET", "/old").status, 404)
+
+    def test_goreman_says_how_to_keep_the_data(self):
+        flags = re.search(r"start this node with (--cluster \S+) \(add (--moved) ",
+                          self.advice_of_goreman()).groups()
+        self.press_ctrl_c()
+        self.wait_healthy(self.in_terminal(
+            "./raftexample --port %d %s %s" % (self.ports[12380], *flags)), 12379)
+        # Under goreman, node 2 began to found a cluster. It must join without these files.
+        self.output("rm -rf raftexample-2 raftexample-2-snap")
+        self.wait_healthy(self.in_terminal(
+            "./raftexample --id 2 --cluster 2=http://127.0.0.1:%d --port %d --join http://127.0.0.1:%d"
+            % (self.ports[22379], self.ports[22380], self.ports[12380])), 22379)
+        self.assertEqual(http(self.ports[22380], "GET", "/old").body, b"1")
+
+    def test_single_node_after_goreman(self):
+        self.start_goreman()
+        self.assertEqual(http(self.ports[12380], "PUT", "/old", "1").status, 204)
+        self.press_ctrl_c()
+        node = self.in_terminal(self.single)
+        self.assertEqual(node.wait_exit(), 1, node.log())
+        self.assertIn("To found a new cluster, set another --data-dir", node.log())
+        self.wait_healthy(self.in_terminal(self.single + " --data-dir single"), 9021)
