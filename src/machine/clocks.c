@@ -236,6 +236,20 @@ struct clock_time clocks_read(struct kv_machine *m)
                                jumped ? CLOCK_JUMPED : CLOCK_USUAL};
 }
 
+bool clocks_are_lacking(void *machine)
+{
+    const struct kv_machine *m = machine;
+    const struct clocks *c = &m->times.clocks;
+    size_t n = 1; /* this node's own clock */
+    int64_t ahead;
+
+    for (size_t i = 0; i < c->n; i++) {
+        n += machine_clock_ahead(m->rn, c->items[i].id, &ahead);
+    }
+    return m->times.steady_ms != NULL &&
+           n <= roster_size(raftnode_roster(m->rn)) / 2;
+}
+
 uint64_t clocks_slowest(struct kv_machine *m)
 {
     struct time_keeper *t = &m->times;

@@ -46,6 +46,12 @@ static bool lead_at_once(void *ctx)
     return true;
 }
 
+static bool lack_nothing(void *ctx)
+{
+    (void)ctx;
+    return false;
+}
+
 static void do_nothing(void *ctx)
 {
     (void)ctx;
@@ -102,6 +108,7 @@ void machine_fill_in(struct machine *m)
     DEFAULT(answer, answer_nothing);
     DEFAULT(stamp, add_no_time);
     DEFAULT(lead, lead_at_once);
+    DEFAULT(lacks_clocks, lack_nothing);
     DEFAULT(tick, do_nothing);
     DEFAULT(turn, do_nothing);
     DEFAULT(describe, describe_nothing);
