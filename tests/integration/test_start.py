@@ -73,7 +73,7 @@ class EarlyRequests(unittest.TestCase):
             with open(c.flags["tokens"], "w") as f:
                 f.write("deploy:%s read,write\n" % hashlib.sha256(b"secret").hexdigest())
             since = dict(token, **{"X-Since": "10m"})
-            put, early = self.answers(c, ("PUT", "/k", "v", token), ("GET", "/", None, since))
+            put, early = self.answers(c, ("PUT", "/k", b"v", token), ("GET", "/", None, since))
             self.assertEqual((put.status, early.status), (204, 200), early)
             changes = c[1].http("GET", "/", headers=since)
             self.assertEqual(changes.status, 200, changes)
@@ -81,17 +81,17 @@ class EarlyRequests(unittest.TestCase):
 
     def test_user_and_backup(self):
         with Cluster(3, NO_TIMEOUTS, start=False) as c:
-            user = json.dumps({"name": "root", "password": "secret"})
+            user = json.dumps({"name": "root", "password": "secret"}).encode()
             for r in self.answers(c, ("POST", "/v3/auth/user/add", user),
-                                  ("POST", "/v3/maintenance/snapshot", "{}")):
+                                  ("POST", "/v3/maintenance/snapshot", b"{}")):
                 self.assertEqual(r.status, 200, r)
                 self.assertNotIn(b'"error"', r.body)
 
     def test_client_leaves_while_it_waits(self):
         with Cluster(3, NO_TIMEOUTS, start=False) as c:
             c[1].start()
-            for target, body in (("/v3/maintenance/snapshot", "{}"),
-                                 ("/4", "http://127.0.0.1:%d" % free_port())):
+            for target, body in (("/v3/maintenance/snapshot", b"{}"),
+                                 ("/4", b"http://127.0.0.1:%d" % free_port())):
                 with c[1].conn() as conn:
                     conn.send(request_bytes("POST", target, body))
                     self.assertIn("leader", pending(c[1]))
