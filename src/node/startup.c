@@ -80,7 +80,7 @@ bool startup_awaits(const struct raftnode *rn, unsigned needs)
     if (!raftnode_has_cluster_state(rn, &why) && !is_patient(rn, 0)) {
         needs &= STARTUP_LEVEL;
     }
-    if (rn->startup.had_leader && !is_patient(rn, rn->startup.led_at)) {
+    if (rn->startup.is_over) {
         needs &= STARTUP_LOG | STARTUP_LEVEL;
     }
     return lacks_of(rn, needs) != 0;
@@ -110,6 +110,11 @@ void startup_step(struct raftnode *rn)
     if (!s->had_leader && rn->soft.lead != RAFT_NONE) {
         s->had_leader = true;
         s->led_at = rn->now;
+    }
+    if (s->had_leader && !s->is_over) {
+        s->is_over = !is_patient(rn, s->led_at) ||
+                     lacks_of(rn, STARTUP_LOG | STARTUP_LEADER |
+                                      STARTUP_MEMBERS | STARTUP_CLOCKS) == 0;
     }
     if (s->n_held == 0) {
         return;
