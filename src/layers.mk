@@ -23,7 +23,7 @@ USES_members   := $(USES_node) node
 USES_net       := base
 USES_transport := base proto net src/os/time_text.h
 USES_host      := $(USES_members) members net transport
-USES_httpapi   := base proto kv net src/node/raftnode.h src/members/members.h \
+USES_httpapi   := base proto kv net src/node/raftnode.h src/node/startup.h src/members/members.h \
                   $(patsubst %,src/machine/%.h,machine moment requests times)
 USES_server    := $(USES_host) host kv machine httpapi
 
