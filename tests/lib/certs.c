@@ -107,17 +107,20 @@ void certs_make(const struct certs *c, const struct cert_spec *spec)
     EVP_PKEY *key =
         spec->is_rsa ? EVP_RSA_gen((size_t)2048) : EVP_EC_gen("P-256");
     X509 *x = X509_new();
+    X509_NAME *subject = X509_NAME_new();
     FILE *f;
 
-    ASSERT(key != NULL && x != NULL);
+    ASSERT(key != NULL && x != NULL && subject != NULL);
     (void)X509_set_version(x, 2);
     (void)ASN1_INTEGER_set(X509_get_serialNumber(x), ++serial);
     (void)X509_time_adj_ex(X509_getm_notBefore(x), spec->from_days, -60, NULL);
     (void)X509_time_adj_ex(X509_getm_notAfter(x),
                            spec->to_days == 0 ? 90 : spec->to_days, 0, NULL);
-    (void)X509_NAME_add_entry_by_txt(
-        X509_get_subject_name(x), "CN", MBSTRING_UTF8,
-        (const unsigned char *)spec->name, -1, -1, 0);
+    (void)X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
+                                     (const unsigned char *)spec->name, -1, -1,
+                                     0);
+    (void)X509_set_subject_name(x, subject);
+    X509_NAME_free(subject);
     (void)X509_set_pubkey(x, key);
     add_extension(x, NID_basic_constraints,
                   spec->is_ca ? "critical,CA:TRUE" : "CA:FALSE");

@@ -88,19 +88,19 @@ static void carry(const struct end *from, const struct end *to)
     buf_reset(out);
 }
 
-/* Complete the handshake. Returns whether a session was resumed, in which case
- * the first response of the server is too short for a certificate. */
+/* Complete the handshake. Returns whether a session was resumed. */
 static bool shake_hands(const struct end *server, const struct end *client)
 {
     carry(client, server);
-    bool is_resumed = tls_conn_out(server->conn)->len < 400;
     for (int i = 0; i < 2; i++) {
         carry(server, client);
         carry(client, server);
     }
     assert_true(tls_conn_is_open(server->conn));
     assert_true(tls_conn_is_open(client->conn));
-    return is_resumed;
+    assert_int_equal(tls_conn_is_resumed(server->conn),
+                     tls_conn_is_resumed(client->conn));
+    return tls_conn_is_resumed(server->conn);
 }
 
 /* Interrupt the connection, if there is one, and begin another one. */
