@@ -20,9 +20,10 @@
 #include <time.h>
 #include <unistd.h>
 
-/* In the tests, a node refuses requests if a write of the WAL takes 300 ms. The
- * delays of the event loop and of the writing thread together stay below that.
- * Only log lines are delayed for longer. */
+/* With the default flags, which some tests keep, a node refuses requests if a
+ * write of the WAL takes 500 ms. The delays of the event loop and of the
+ * writing thread together stay below that. Only log lines are delayed for
+ * longer. */
 #define SHORT_MS   100
 #define LONG_MS    400
 #define BETWEEN_MS 1000 /* longest time between two delays of a thread */
@@ -41,11 +42,12 @@ static bool is_listening; /* the process is a node that has started */
      }){dlsym(RTLD_NEXT, #name)}                                               \
          .function)
 
+/* Return the real time, also if a test moves the node's clock (clock.c). */
 static uint64_t now_ms(void)
 {
     struct timespec t;
 
-    clock_gettime(CLOCK_MONOTONIC, &t);
+    REAL(clock_gettime)(CLOCK_MONOTONIC, &t);
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 

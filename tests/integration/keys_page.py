@@ -6,10 +6,12 @@ import http.server
 import json
 import os
 import threading
+import time
 import unittest
 
 import browser
-from cluster import Cluster, free_port, wait_for
+from clock import TimedCluster
+from cluster import free_port, wait_for
 
 
 class Proxy(http.server.BaseHTTPRequestHandler):
@@ -48,16 +50,25 @@ class Page(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.browser = cls.enterClassContext(browser.Browser())
+        cls.browser = cls.enterClassContext(browser.Browser(flags=browser.ONE_PROCESS))
 
     def setUp(self):
-        self.cluster = self.enterContext(Cluster(self.n_nodes))
+        self.cluster = self.enterContext(TimedCluster(self.n_nodes))
         self.node = self.cluster[1]
         self.browser.new_tab()
         self.addCleanup(self.browser.call, "Page.close")
 
     def open(self):
         self.browser.open("http://127.0.0.1:%d/" % self.node.port)
+
+    def next_second(self):
+        """Move the clocks of the node and of the open page to the next second, and return
+        it. The state at a second is that before its first change."""
+        before = self.cluster.now() - time.time()
+        second = self.cluster.next_second()
+        self.browser.run("{ const now = Date.now; Date.now = () => now() + %d; }"
+                         % (1000 * (self.cluster.now() - time.time() - before)))
+        return second
 
     def text(self, selector):
         return self.browser.run("document.querySelector('%s')?.textContent ?? ''" % selector)

@@ -17,9 +17,8 @@ import string
 import subprocess
 from urllib.parse import quote
 
-from cluster import Conn, request_bytes
+from cluster import SEED, Conn, request_bytes
 
-SEED = int(os.environ.get("SEED", "1"))
 
 READ, WRITE = "read", "write"
 

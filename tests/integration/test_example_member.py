@@ -2,11 +2,10 @@
 while one of them is killed and started again."""
 
 import os
-import subprocess
 import tempfile
 import unittest
 
-from cluster import BINARY, free_port, wait_for
+from cluster import BINARY, Process, free_port, wait_for
 
 # tests/examples/counter.c, which is built next to the server.
 PROGRAM = os.path.join(os.path.dirname(BINARY), "tests", "counter")
@@ -24,17 +23,13 @@ class ExampleMember(unittest.TestCase):
         self.addCleanup(self.kill, 1, 2, 3)
 
     def start(self, i):
-        with open(self.output(i), "a") as out:
-            self.processes[i] = subprocess.Popen(
-                [PROGRAM, str(i), os.path.join(self.dir, "data%d" % i), self.members],
-                stdout=out, stderr=subprocess.STDOUT)
+        self.processes[i] = Process(self.output(i)).spawn(
+            [PROGRAM, str(i), os.path.join(self.dir, "data%d" % i), self.members])
 
     def kill(self, *members):
         for i in members:
             if i in self.processes:
-                process = self.processes.pop(i)
-                process.kill()
-                process.wait()
+                self.processes.pop(i).kill()
 
     def output(self, i):
         return os.path.join(self.dir, "out%d" % i)

@@ -5,9 +5,12 @@ import base64
 import json
 import unittest
 
+import clock
 from cluster import Cluster, wait_for
 from keys_page import Page, Proxy
 from other_browsers import Firefox, WebKit
+
+prepare = clock.prepare
 
 
 def encoded(text):

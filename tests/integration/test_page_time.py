@@ -6,8 +6,11 @@ import os
 import re
 import time
 
+import clock
 from cluster import ROOT, wait_for
 from keys_page import Page
+
+prepare = clock.prepare
 
 ZONES = {"UTC": "UTC", "JST-9": "Asia/Tokyo", "CET-1CEST,M3.5.0,M10.5.0/3": "Europe/Berlin"}
 
@@ -24,13 +27,6 @@ STOP_THE_AXIS = """{
 
 def link_time(second):
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))
-
-
-def next_second():
-    """Wait for the next second, and return it."""
-    second = int(time.time()) + 1
-    wait_for(lambda: time.time() >= second, "the next second")
-    return second
 
 
 class Stretch(Page):
@@ -68,12 +64,12 @@ class Stretch(Page):
         self.let_authors_write()
         self.write("anna", "/a", "1")
         self.write("anna", "/gone", "v")
-        begin = next_second()
+        begin = self.next_second()
         self.write("ben", "/a", "2")
         self.write("ben", "/a", "3")
         self.write("anna", "/gone")
         self.write("ben", "/new", "x")
-        end = next_second()
+        end = self.next_second()
         self.write("anna", "/a", "4")
 
         # The first request for the changes gets no answer, so the page repeats it.
@@ -114,7 +110,7 @@ class Stretch(Page):
     def test_mouse_on_the_axis(self):
         """A click on a bar shows its changes. A drag over several bars shows those of all."""
         self.node.put("/first", "v")
-        next_second()
+        self.next_second()
         self.node.put("/second", "v")
         self.browser.before_page(STOP_THE_AXIS)
         self.open()
@@ -158,7 +154,7 @@ class Stretch(Page):
         self.assertEqual(self.browser.run(heights % ".deleted"), [4, 58])
 
     def test_long_list_and_places(self):
-        begin = next_second()
+        begin = self.next_second()
         for prefix in (b"/users/1", b"/users/2", b"/users/3"):
             self.put_many(prefix, 100)
         self.open()
@@ -201,7 +197,7 @@ class Stretch(Page):
                 window.undone = options.headers;
                 return new Response(answer.body, {headers: {...Object.fromEntries(answer.headers), 'x-parts': '3'}});
             };""")
-        begin = next_second()
+        begin = self.next_second()
         last = int(self.node.put("/k", "v").headers["etag"].strip('"'))
         self.browser.open("http://127.0.0.1:%d/#at=%s" % (self.node.port, link_time(begin)))
         self.press("Undo these changes")
@@ -213,10 +209,10 @@ class Stretch(Page):
 
     def test_old_change_of_a_busy_key(self):
         """A click shows the change, although the key has more than 100 later versions."""
-        begin = next_second()
+        begin = self.next_second()
         for i in range(120):
             self.node.put("/k", str(i))
-        end = next_second()
+        end = self.next_second()
         self.browser.open("http://127.0.0.1:%d/#at=%s&until=%s" % (self.node.port, link_time(begin), link_time(end)))
         self.wait_changes("/k \u00b7 120 changes||")
         self.click("#changes button")
@@ -241,13 +237,13 @@ class Stretch(Page):
     def test_forgotten_moment(self):
         """A link to a moment that the node has forgotten leads to its oldest state."""
         self.node.put("/k", "old")
-        begin = next_second()
+        begin = self.next_second()
         etag = self.node.put("/k", "older").headers["etag"].strip('"')
-        next_second()
+        self.next_second()
         self.node.put("/k", "new")
         self.assertEqual(self.node.http("POST", "/v3/kv/compaction", json.dumps(
             {"revision": etag, "physical": True})).status, 200)
-        next_second()
+        self.next_second()
         self.browser.open("http://127.0.0.1:%d/#key=/k&at=%s" % (self.node.port, link_time(begin)))
         self.wait_text("#message", "This node has forgotten the state at ")
         self.wait_value("older")

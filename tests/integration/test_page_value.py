@@ -8,9 +8,12 @@ import re
 import time
 import unittest
 
+import clock
 from cluster import ROOT, Cluster, wait_for
 from keys_page import Page
 from test_commands import client_url, command
+
+prepare = clock.prepare
 
 CASES = os.path.join(ROOT, "tests", "samples", "blame")
 SOURCES = os.path.join(ROOT, "src", "modules", "pages")
@@ -104,8 +107,7 @@ class Value(Page):
 
     def test_who_wrote_each_line(self):
         self.write("anna", "timeout: 30", "replicas: 4", "region: eu")
-        second = int(time.time())
-        wait_for(lambda: time.time() >= second + 1, "the next second")
+        second = self.next_second()
         self.write("anna", "timeout: 1", "replicas: 4", "region: eu")
         self.write("ben", "timeout: 1", "replicas: 5", "region: eu")
         self.open()
@@ -130,7 +132,7 @@ class Value(Page):
         # A moment shows all changes since then.
         self.browser.new_tab()
         self.browser.open("http://127.0.0.1:%d/#key=/k&at=%s" % (
-            self.node.port, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second + 1))))
+            self.node.port, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))))
         self.wait_text("#about", "2 of 3 lines")
         self.wait_text("#about", "anna, ben")
 

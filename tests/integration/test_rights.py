@@ -10,8 +10,8 @@ import os
 import random
 import unittest
 
-from cluster import STEADY, Cluster
-from rights import READ, SEED, Client, Random, RandomUsers, end_of, random_range, random_rights
+from cluster import SEED, Cluster
+from rights import READ, Client, Random, RandomUsers, end_of, random_range, random_rights
 
 REQUESTS = int(os.environ.get("RIGHTS_REQUESTS", "2000"))
 
@@ -41,17 +41,15 @@ class Rights(unittest.TestCase):
                     client.ranges[right].append(keys)
         for client in others + strangers:
             client.ranges[READ].append((public, end_of(public)))
-        with Cluster(3, STEADY, start=False) as c:
+        with Cluster(3, start=False) as c:
             c.flags["tokens"] = os.path.join(c.dir, "tokens")
             with open(c.flags["tokens"], "w", encoding="utf-8") as f:
                 f.write(text)
             c.start()
-            c.wait_level(3)
             Random(self, [node.port for node in c.nodes], [admin, *others, *strangers]).run(REQUESTS)
 
     def test_users(self):
-        with Cluster(3, {"bcrypt_cost": 4, **STEADY}) as c:
-            c.wait_level(3)
+        with Cluster(3, {"bcrypt_cost": 4}) as c:
             RandomUsers(self, [node.port for node in c.nodes]).run(REQUESTS)
 
 

@@ -8,13 +8,16 @@ import os
 import re
 import shutil
 import subprocess
-import time
 import unittest
 
 import browser
+import clock
+from clock import TimedCluster
 from cluster import BINARY, Cluster, Process, free_port, http, wait_for
 from test_archive import text_of
 from test_commands import command
+
+prepare = clock.prepare
 
 NDJSON = {"Accept": "application/x-ndjson"}
 REFUSAL = "read-only view of an archive"
@@ -81,14 +84,7 @@ def wait_bases(archive, n):
 
 def wait_archived(node):
     revision = int(node.put("/end", "").headers["etag"].strip('"'))
-    wait_for(lambda: node.status()["archive"]["revision"] >= revision, "the archive")
-
-
-def next_second():
-    """Wait until a second has begun, and return it. Earlier writes are before it."""
-    second = int(time.time()) + 1
-    time.sleep(second - time.time() + 0.1)
-    return second
+    node.cluster.hurry_until(lambda: node.status()["archive"]["revision"] >= revision, "the archive")
 
 
 class Small(unittest.TestCase):
@@ -96,17 +92,17 @@ class Small(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = c = cls.enterClassContext(Cluster(1, start=False))
+        cls.cluster = c = cls.enterClassContext(TimedCluster(1, start=False, back_s=3600))
         cls.archive = os.path.join(c.dir, "archive")
         c.flags["archive"] = cls.archive
         c.start()
         wait_bases(cls.archive, 1)
         c[1].put("/a", "1")
         c[1].put("/gone", "x")
-        cls.early = next_second()
+        cls.early = c.next_second()
         c[1].put("/a", "2")
         c[1].http("DELETE", "/gone")
-        cls.middle = next_second()
+        cls.middle = c.next_second()
         c[1].put("/a", "3")
         c[1].put("/new", "y")
         wait_archived(c[1])
@@ -117,7 +113,7 @@ class Small(unittest.TestCase):
         c[1].start()
         wait_bases(cls.archive, 2)
         c[1].put("/a", "4")
-        cls.late = next_second()
+        cls.late = c.next_second()
         c[1].put("/a", "5")
         wait_archived(c[1])
         c[1].stop()
@@ -224,7 +220,7 @@ class Small(unittest.TestCase):
                                check=False, timeout=30)
             self.assertNotEqual(r.returncode, 0)
             return r.stderr
-        with Cluster(1, start=False) as other:
+        with TimedCluster(1, start=False, back_s=3600) as other:
             both = os.path.join(other.dir, "both")
             shutil.copytree(self.archive, both)
             other.flags["archive"] = both
@@ -271,7 +267,7 @@ class Large(unittest.TestCase):
     def test_state_of_a_large_archive(self):
         """The view of a large archive shows the requested state before and after it has
         read the other moments."""
-        with Cluster(1, start=False) as c:
+        with TimedCluster(1, start=False, back_s=3600) as c:
             archive = os.path.join(c.dir, "archive")
             c.flags["archive"] = archive
             c.start()
@@ -281,7 +277,7 @@ class Large(unittest.TestCase):
             for i in range(24):
                 self.assertEqual(c[1].put("/large", os.urandom(1 << 20)).status, 204)
                 c[1].put("/a", str(i))
-            second = next_second()
+            second = c.next_second()
             c[1].put("/a", "end")
             wait_archived(c[1])
             c[1].stop()

@@ -8,6 +8,8 @@ import unittest
 import etcd
 from rights import RandomUsers
 
+prepare = etcd.is_built
+
 
 class RightsOfEtcd(unittest.TestCase):
     def test_random_requests(self):

@@ -10,6 +10,8 @@ import etcd
 from cluster import Cluster
 from rolling import restart_under
 
+prepare = etcd.is_built
+
 
 class Rolling(unittest.TestCase):
     """The clients of ../etcd/rolling, which use etcd's Go client with its defaults."""

@@ -2,19 +2,31 @@
 a heartbeat arrives or is due, also if ticks are short.
 """
 
+import glob
+import re
 import time
 import unittest
 
-from cluster import STEADY, Cluster, KeepAlive, wait_for
+from cluster import Cluster, KeepAlive, wait_for
 
 IDLE_S = 2
+USUAL_TICKS = {"tick_ms": 100, "election_ticks": 50}
+
+
+def wake_ups(node):
+    """Return how often the threads have blocked so far."""
+    n = 0
+    for path in glob.glob("/proc/%d/task/*/status" % node.proc.pid):
+        with open(path) as f:
+            n += int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", f.read(), re.M)[1])
+    return n
 
 
 def wakes_a_second(node):
-    before = node.wake_ups()
+    before = wake_ups(node)
     began = time.monotonic()
     time.sleep(1)
-    return (node.wake_ups() - before) / (time.monotonic() - began)
+    return (wake_ups(node) - before) / (time.monotonic() - began)
 
 
 class Idle(unittest.TestCase):
@@ -32,7 +44,7 @@ class Idle(unittest.TestCase):
     # Ticks alone would cause ten wake-ups per second. Heartbeats of three links and
     # probes are added.
     def test_followers_sleep_between_heartbeats(self):
-        with Cluster(3, dict(STEADY, heartbeat_ticks=10)) as c:
+        with Cluster(3, dict(USUAL_TICKS, heartbeat_ticks=10)) as c:
             leader = c.wait_leader()
             self.assertEqual(leader.put("/k", "v").status, 204)
             for node in c.nodes:
@@ -40,7 +52,7 @@ class Idle(unittest.TestCase):
                     wait_for(lambda: wakes_a_second(node) < 9, "%s to sleep" % node)
 
     def test_a_node_alone_sleeps(self):
-        with Cluster(1, STEADY) as c:
+        with Cluster(1, USUAL_TICKS) as c:
             self.assertEqual(c.wait_leader().put("/k", "v").status, 204)
             wait_for(lambda: wakes_a_second(c.nodes[0]) < 5, "the node to sleep")
 

@@ -1,0 +1,141 @@
+"""The headline of the page of the keys, which describes the state of the members."""
+
+import json
+
+import clock
+from cluster import wait_for
+from keys_page import Page
+
+prepare = clock.prepare
+
+
+class Sentences(Page):
+    """The headlines of the page for different responses of the members."""
+
+    def say(self, statuses, n_members=3, url="http://10.0.0.%d:2380"):
+        """Replace the responses of the node from now on. The first status is its own,
+        and it is the leader."""
+        members = [{"id": i, "url": url % i, "role": "voter"} for i in range(1, n_members + 1)]
+        own = {"id": 1, "leader": 1, "term": 2, "keys": 100263, "data_bytes": 27e6, "data_limit": 1.8e9,
+               "healthy": True, "reason": "", "warning": "", "progress": {}, "members": members}
+        texts = [None if status is None else json.dumps({**own, "id": i, "name": "db%d" % i, **status})
+                 for i, status in enumerate(statuses, 1)]
+        answer = {"id": "1", "asking": False, "minutes": [],
+                  "members": [{"id": str(i), "status": text} for i, text in enumerate(texts, 1)]}
+        self.browser.run("window.cluster = %s" % json.dumps(json.dumps(answer)))
+
+    def setUp(self):
+        super().setUp()
+        self.browser.before_page("""
+            const ask = window.fetch;
+            window.fetch = (path, options) => (window.cluster && /cluster\\+json/.test(options.headers?.Accept)
+                ? Promise.resolve(new Response(window.cluster)) : ask(path, options));""")
+        self.open()
+
+    def check(self, verdict, detail, *members):
+        wait_for(lambda: self.text("#verdict") == verdict and self.text("#detail") == detail,
+                 "%s. %s" % (verdict, detail))
+        wait_for(lambda: self.browser.run("[...document.querySelectorAll('#members li')]"
+                                          ".map((item) => item.textContent)") == list(members), members)
+
+    def test_sentences(self):
+        safe = {str(i): {"safe": True} for i in (1, 2, 3)}
+        unsafe = {str(i): {"safe": False, "waits_for": "majority"} for i in (1, 2, 3)}
+
+        def lacks(**what):
+            return {"restart": {**unsafe, "3": {"safe": True, **what}}, "spare_voters": 0}
+        up = "All 3 members are up"
+        for leader, others, *want in (
+                ({"restart": safe, "spare_voters": 1}, [{}, {}], up, "db1 leads. Writes continue if 1 voter fails.",
+                 "db1 leads", "db2 safe to restart", "db3 safe to restart"),
+                (lacks(waits_for="entries", entries=90000, seconds=12), [{}, {}], up,
+                 "db1 leads. Writes stop if a voter fails before db3 has caught up.",
+                 "db1 leads", "db2 do not restart yet", "db3 catching up, 12 s"),
+                (lacks(waits_for="snapshot"), [{}, {}], up,
+                 "db1 leads. Writes stop if a voter fails before db3 has caught up.",
+                 "db1 leads", "db2 do not restart yet", "db3 needs a snapshot"),
+                (lacks(waits_for="connection"), [{}, None], "db3 does not answer",
+                 "db1 leads. Writes stop if a voter fails now.",
+                 "db1 leads", "db2 do not restart yet", "db3 does not answer"),
+                ({}, [{}, {}], up, "db1 leads.", "db1 leads", "db2 follows", "db3 follows"),
+                ({"restart": safe, "spare_voters": 1}, [{"healthy": False, "reason": "the disk is slow"}, {}],
+                 "db2 is not healthy: the disk is slow", "db1 leads. Writes continue if 1 voter fails.",
+                 "db1 leads", "db2 the disk is slow", "db3 safe to restart"),
+                ({"restart": safe, "spare_voters": 1, "full": True}, [{}, {}], "No room for more keys",
+                 "Writes that need memory are refused: the keys take 27 MB of 1.8 GB. Delete some keys, "
+                 "or raise --max-data. db1 leads. Writes continue if 1 voter fails.",
+                 "db1 leads", "db2 safe to restart", "db3 safe to restart"),
+                ({"leader": 0}, [{"leader": 0}, {"leader": 0}], "Electing a leader",
+                 "Requests wait until there is one.", "db1 follows", "db2 follows", "db3 follows"),
+                ({"leader": 0}, [None, None], "No majority",
+                 "1 of 3 voters answers. Nothing can be written until 2 answer. This page shows the keys as "
+                 "they were.", "db1 follows", "db2 does not answer", "db3 does not answer")):
+            with self.subTest(want[1]):
+                self.say([leader, *others])
+                self.check(*want)
+
+    def test_headline(self):
+        self.say([{}, {}, {}])
+        self.wait_text("#cluster", "10.0.0.1, 10.0.0.2, 10.0.0.3")
+        self.wait_text("#summary", "3 members \u00b7 100,263 keys \u00b7 27 MB of 1.8 GB")
+        self.wait_text("title", "10.0.0.1, 10.0.0.2, 10.0.0.3")
+        self.say([{}, {}, {}], url="http://kv%d.prod-eu.example:2380")
+        wait_for(lambda: self.text("#cluster") == "prod-eu.example", "what their hosts have in common")
+
+    def test_port_that_browsers_refuse(self):
+        self.say([{}], n_members=1, url="http://10.0.0.%d:6000")
+        wait_for(lambda: self.browser.run("document.querySelector('#members button') !== null"), "a button")
+        self.click("#members button")
+        self.wait_text("#message", "Browsers refuse to open port 6000")
+        self.wait_text("#command", "curl 'http://10.0.0.1:6000/status'")
+        self.say([{}, {"client_url": "http://10.0.0.2:6000"}], n_members=2)
+        self.wait_text("#members", "db2")
+        self.browser.run("window.cluster = 'no answer'")
+        self.wait_text("#detail", "Open the page of db2.")
+        self.click("#detail button")
+        self.wait_text("#command", "curl 'http://10.0.0.2:6000/status'")
+
+
+class Members(Page):
+    n_nodes = 3
+
+    def test_headline(self):
+        """The node that serves the page requests the status of the others, so the
+        browser needs only this node."""
+        lead = self.cluster.wait_leader()
+        self.node, other = self.cluster.followers()
+        self.node.put("/k", "v")
+        self.open()
+        # While the node is waiting for the others, the headline must not be "No
+        # majority".
+        wait_for(lambda: self.text("#verdict") not in ("", "Contacting this node"), "a headline")
+        self.assertEqual(self.text("#verdict"), "All 3 members are up")
+        self.wait_text("#detail", "Writes continue if 1 voter fails")
+        # Later responses must not move the focus.
+        self.browser.run("document.querySelector('#members a').focus()")
+        n_asked = "performance.getEntriesByName(location.href, 'resource').length"
+        before = self.browser.run(n_asked)
+        wait_for(lambda: self.browser.run(n_asked) > before + 2, "more answers")
+        self.assertEqual(self.browser.run("document.activeElement.tagName"), "A")
+        other.kill()
+        self.wait_text("#verdict", "raftexample%d does not answer" % other.id)
+        self.wait_text("#steps", "member replace http://127.0.0.1:%d %d 4 " % (self.node.port, other.id))
+        lead.kill()
+        with self.cluster.hurried():
+            self.wait_text("#verdict", "No majority")
+        self.wait_text("#detail", "This page shows the keys as they were")
+        self.choose("/k")
+        self.wait_value("v")
+        other.start()
+        lead.start()
+        self.wait_text("#verdict", "All 3 members are up")
+
+
+class TwoVoters(Page):
+    n_nodes = 2
+
+    def test_third_member_is_missing(self):
+        self.open()
+        self.wait_text("#verdict", "Only two voters")
+        self.wait_text("#detail", "Writes stop if either of the two fails")
+        self.wait_text("#steps", "raftexample member add http://127.0.0.1:%d 3 " % self.node.port)
