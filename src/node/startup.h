@@ -49,7 +49,7 @@ void startup_hold(struct raftnode *rn, struct request *req, unsigned needs,
 bool startup_awaits_clocks(const struct raftnode *rn, uint64_t since);
 
 /* Finish the held requests that need not wait any longer. Call this in each
- * step of the Ready loop. */
+ * step of the Ready loop, until the start is over and no request is held. */
 void startup_step(struct raftnode *rn);
 
 #endif /* SRC_NODE_STARTUP_H */
