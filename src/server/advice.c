@@ -4,7 +4,6 @@
 #include "src/server/advice.h"
 
 #include <errno.h>
-#include <stdio.h>
 
 #include "src/os/vfs.h"
 #include "src/server/options.h"
