@@ -314,9 +314,11 @@ class Random:
             self.test.assertEqual(r.headers["etag"], '"%d"' % self.store.revision)
 
     def new_key(self, name):
-        """Return the spelling in which a new key was stored. It can be that of the folder, if
-        another program has written keys there."""
-        if not any(name_of(key).startswith(name[:name.rfind(b"/") + 1]) for key in self.store.keys):
+        """Return the spelling in which a new key was stored. It can be that of its first
+        folder that has several spellings, if another program has written keys there."""
+        folders = (name[:m.end()] for m in re.finditer(b"/", name))
+        folder = next((f for f in folders if len(set(spellings(f))) > 1), None)
+        if folder is None or not self.store.below(folder):
             return stored(name)
         found = self.root("kv/range", key=b64(b"/"), range_end=b64(b"0"), keys_only=True)
         keys = [base64.b64decode(pair["key"]) for pair in found["kvs"]]
