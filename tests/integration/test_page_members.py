@@ -121,8 +121,7 @@ class Members(Page):
         self.wait_text("#verdict", "raftexample%d does not answer" % other.id)
         self.wait_text("#steps", "member replace http://127.0.0.1:%d %d 4 " % (self.node.port, other.id))
         lead.kill()
-        with self.cluster.hurried():
-            self.wait_text("#verdict", "No majority")
+        self.wait_text("#verdict", "No majority")
         self.wait_text("#detail", "This page shows the keys as they were")
         self.choose("/k")
         self.wait_value("v")
