@@ -1,7 +1,7 @@
 /* A thread that runs jobs for the event loop, one after the other.
  *
  * A server runs its jobs on libuv's thread pool. A program that contains a
- * member (src/modules/member) may use this pool, too. The member then has
+ * member (src/lib/member) may use this pool, too. The member then has
  * threads of its own, so that neither waits for the jobs of the other. */
 
 #ifndef SRC_HOST_JOB_THREAD_H

@@ -7,7 +7,7 @@
 #ifndef SRC_MACHINE_FIXED_H
 #define SRC_MACHINE_FIXED_H
 
-#include "src/kv/origins.h"
+#include "src/kv/revision_times.h"
 
 struct kvstore;
 struct machine;

@@ -14,7 +14,7 @@
 #include "src/base/rng.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
-#include "src/modules/archive/folder.h"
+#include "src/archive/folder.h"
 #include "src/os/vfs.h"
 #include "tests/lib/archive_base.h"
 

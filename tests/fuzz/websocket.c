@@ -5,7 +5,7 @@
  * over a libuv without sockets. The first byte determines how much the client
  * reads, and how the input is cut. */
 
-#include "src/modules/rpc/websocket.h"
+#include "src/rpc/websocket.h"
 
 #include "proto/etcd.pb-c.h"
 #include "src/base/alloc.h"

@@ -7,7 +7,7 @@ import unittest
 
 from cluster import BINARY, Process, free_port, wait_for
 
-# tests/examples/counter.c, which is built next to the server.
+# examples/counter.c, which is built next to the server.
 PROGRAM = os.path.join(os.path.dirname(BINARY), "tests", "counter")
 
 

@@ -5,7 +5,7 @@
 #include "proto/raftpb.h"
 #include "src/base/buf.h"
 #include "src/kv/kvstore.h"
-#include "src/modules/archive/base.h"
+#include "src/archive/base.h"
 #include "tests/lib/memory_file.h"
 
 void archive_base_write(struct vfs *fs, const char *dir,

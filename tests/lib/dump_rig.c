@@ -3,7 +3,7 @@
 #include "tests/lib/dump_rig.h"
 
 #include "src/base/alloc.h"
-#include "src/modules/dump/dump.h"
+#include "src/dump/dump.h"
 #include "tests/lib/asserts.h"
 
 void dump_set_up(void **state)

@@ -8,7 +8,7 @@
 
 #include "src/machine/machine.h"
 #include "src/machine/times.h"
-#include "src/modules/archive/archive_read.h"
+#include "src/archive/query.h"
 #include "tests/sim/world.h"
 
 #define WELL_US (30 * SIM_S) /* time to complete all archives */

@@ -4,7 +4,7 @@
 #ifndef TESTS_SIM_JUDGE_H
 #define TESTS_SIM_JUDGE_H
 
-#include "src/modules/archive/archive_read.h"
+#include "src/archive/query.h"
 #include "tests/sim/check.h"
 #include "tests/sim/media.h"
 

@@ -9,7 +9,7 @@
 #include "src/kv/users.h"
 #include "tests/sim/state.h"
 
-/* Must be equal to the constant in src/modules/archive/playback.c. No client of
+/* Must be equal to the constant in src/archive/playback.c. No client of
  * these clusters requests this TTL. */
 #define LOST_TTL 600
 

@@ -7,7 +7,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/modules/archive/base.h"
+#include "src/archive/base.h"
 
 /* A backup of all keys is written each day, or each hour if there are many
  * changes. */

@@ -11,7 +11,7 @@
 
 #include "src/machine/machine.h"
 #include "src/modules/archive/archive.h"
-#include "src/modules/archive/line.h"
+#include "src/archive/record.h"
 
 #define CHECK_MS 10000 /* interval of checking the folder */
 

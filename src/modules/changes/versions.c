@@ -5,7 +5,7 @@
 #include "httpapi/httpapi.h"
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
-#include "src/kv/chain.h"
+#include "src/kv/key_versions.h"
 #include "src/machine/machine.h"
 #include "src/machine/times.h"
 #include "src/modules/changes/change_json.h"

@@ -1,7 +1,7 @@
 /* Goal: after member 3 was replaced by member 4, the URLs in an archive are
  * listed with the ids of their members, which are not their positions. */
 
-#include "src/modules/archive/histories.h"
+#include "src/archive/histories.h"
 
 #include "src/base/buf.h"
 #include "tests/lib/test.h"

@@ -2,12 +2,12 @@
  * second, or does not include it. Method: a node in the simulator writes an
  * archive, with random restarts and crashes. */
 
-#include "src/modules/archive/timeline.h"
+#include "src/archive/timeline.h"
 
 #include <errno.h>
 
 #include "src/base/alloc.h"
-#include "src/modules/archive/archive_read.h"
+#include "src/archive/query.h"
 #include "tests/lib/archive_rig.h"
 #include "tests/lib/test.h"
 

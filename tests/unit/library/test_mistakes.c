@@ -1,7 +1,7 @@
 /* Goal: mistakes of an application are errors with a code of their own. Method:
  * nodes of the library, and applications that make the mistake. */
 
-#include "src/modules/library/etcdraft.h"
+#include "src/lib/core/etcdraft.h"
 
 #include "src/base/bounds.h"
 #include "tests/lib/raft_fixture.h"

@@ -8,7 +8,7 @@
  * SEED and CASES are as in tests/lib/property.h. SIM_LOG=1 prints the log lines
  * of the members. */
 
-#include "src/modules/member/machine.h"
+#include "src/lib/member/machine.h"
 
 #include <errno.h>
 

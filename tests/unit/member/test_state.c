@@ -7,7 +7,7 @@
 #include <uv.h>
 
 #include "src/base/alloc.h"
-#include "src/modules/member/state.h"
+#include "src/lib/member/state.h"
 #include "tests/lib/http_fixture.h"
 #include "tests/lib/test.h"
 

@@ -2,7 +2,7 @@
  * that break a rule end it with the right code. Method: a listener with the
  * services of the test, and raw sockets. */
 
-#include "src/modules/rpc/websocket.h"
+#include "src/rpc/websocket.h"
 
 #include <unistd.h>
 

@@ -1,0 +1,103 @@
+/* Detects requests that are meant for etcd's v2 API or for Consul. See
+ * foreign_paths.h. */
+
+#include "httpapi/foreign_paths.h"
+
+#include "src/base/text.h"
+
+#define NAMES_MAX 8
+
+static const struct api {
+    const char *path;
+    const char *conditions[NAMES_MAX];
+    /* Fields of a URL-encoded body that are not conditions. Empty if this API
+     * has no such bodies. */
+    const char *fields[NAMES_MAX];
+} apis[] = {
+    {"/v2/keys",
+     {"prevExist", "prevIndex", "prevValue"},
+     {"value", "ttl", "dir", "refresh"}},
+    {"/v1/kv", {"acquire", "release", "cas"}, {NULL}},
+    {"/v1/session", {NULL}, {NULL}},
+};
+
+/* Return the part of `text` before the first character `end`, and set *rest to
+ * the part after it. */
+static struct bytes cut(struct bytes text, char end, struct bytes *rest)
+{
+    const uint8_t *at = text_find(text, end);
+    size_t len = at == NULL ? text.len : (size_t)(at - text.data);
+    size_t next = at == NULL ? len : len + 1;
+
+    *rest = (struct bytes){text.data + next, text.len - next};
+    return (struct bytes){text.data, len};
+}
+
+static const struct api *find_other_api(struct bytes target)
+{
+    struct bytes query;
+    struct bytes path;
+
+    if (!text_starts_with(target, "/v")) {
+        return NULL; /* the usual case */
+    }
+    path = cut(target, '?', &query);
+    for (size_t i = 0; i < ARRAY_LEN(apis); i++) {
+        size_t len = strlen(apis[i].path);
+
+        if (text_starts_with(path, apis[i].path) &&
+            (path.len == len || path.data[len] == '/')) {
+            return &apis[i];
+        }
+    }
+    return NULL;
+}
+
+static bool is_one_of(struct bytes name, const char *const names[NAMES_MAX])
+{
+    for (size_t i = 0; i < NAMES_MAX && names[i] != NULL; i++) {
+        if (text_is(name, names[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Return whether the parameters of a URL or of a body contain a condition.
+ * `fields` is NULL for a URL. A body with an unknown name is a value to store,
+ * and has no condition. */
+static bool has_condition(const struct api *api, struct bytes parameters,
+                          const char *const *fields)
+{
+    bool is_found = false;
+
+    while (parameters.len > 0) {
+        struct bytes value;
+        struct bytes name = cut(cut(parameters, '&', &parameters), '=', &value);
+
+        if (is_one_of(name, api->conditions)) {
+            is_found = true;
+        } else if (fields != NULL && !is_one_of(name, fields)) {
+            return false;
+        }
+    }
+    return is_found;
+}
+
+bool other_api_has_condition(struct bytes target, struct bytes body)
+{
+    const struct api *api = find_other_api(target);
+    struct bytes query;
+
+    if (api == NULL) {
+        return false;
+    }
+    (void)cut(target, '?', &query);
+    return has_condition(api, query, NULL) ||
+           (api->fields[0] != NULL && has_condition(api, body, api->fields));
+}
+
+bool other_api_has_path(struct bytes target)
+{
+    return find_other_api(target) != NULL;
+}

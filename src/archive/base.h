@@ -1,0 +1,26 @@
+/* Bases: the backups of all keys in an archive. They are compressed backup
+ * files (docs/formats.md, "Backup files"). */
+
+#ifndef SRC_ARCHIVE_BASE_H
+#define SRC_ARCHIVE_BASE_H
+
+#include "src/base/common.h"
+#include "src/base/err.h"
+
+struct kvstore;
+struct raft_snapshot;
+struct vfs;
+
+/* Write the snapshot of a node to a new backup file in `dir`. All data in the
+ * snapshot was written by the time `second`. *size is the size of the file in
+ * bytes. `owner` is as for about_check_owner. */
+MUST_CHECK int base_write(struct vfs *fs, const char *dir, uint64_t owner,
+                          const struct raft_snapshot *snap, int64_t second,
+                          uint64_t *size, struct errmsg *em);
+
+/* Check the whole file, then read it into `store`, which must be empty. Returns
+ * an error of reading, or ERR_DAMAGED. */
+MUST_CHECK int base_read(struct vfs *fs, const char *path,
+                         struct kvstore *store, struct errmsg *em);
+
+#endif /* SRC_ARCHIVE_BASE_H */

@@ -1,0 +1,95 @@
+/* The folder of one member in an archive: its files, and their lines.
+ *
+ *   base-REVISION-TIME.gz   a backup: the state after this revision. Everything
+ *                           in it was written by this time
+ *   changes-REVISION.gz     lines (record.h): what happened after this revision
+ *
+ * Both kinds are ordered by their revisions, which have 20 digits. Each file of
+ * changes continues where the one before it ends, unless its first line shows
+ * that something is missing. */
+
+#ifndef SRC_ARCHIVE_FOLDER_H
+#define SRC_ARCHIVE_FOLDER_H
+
+#include "src/kv/corrections.h"
+#include "src/archive/gzip.h"
+#include "src/archive/record.h"
+
+struct vfs;
+
+struct folder_file {
+    uint64_t revision;
+    int64_t named;  /* time in the name of a backup file */
+    int64_t second; /* everything in the backup file was written by then */
+    char *path;     /* owned */
+};
+
+struct folder_files {
+    struct folder_file *items; /* sorted by revision */
+    size_t n;
+};
+
+struct folder {
+    struct vfs *fs;
+    struct folder_files bases;
+    struct folder_files changes;
+    struct corrections times; /* applied to the times of files and lines */
+    bool has_times;           /* the folder has a file with `times` */
+};
+
+/* Find the archive files in a folder. Returns 0 or -errno. *out must be
+ * released in both cases. */
+MUST_CHECK int folder_open(struct vfs *fs, const char *dir, struct folder *out);
+void folder_release(struct folder *f);
+
+/* Replace the corrections of wrong times (times_file.h). */
+void folder_correct(struct folder *f, const struct corrections *times);
+
+/* Return a path, owned by the caller. */
+char *folder_base_path(const char *dir, uint64_t revision, int64_t second);
+char *folder_changes_path(const char *dir, uint64_t revision);
+
+/* Return the index of the last file whose revision is not above `revision`, or
+ * f->n if there is none. */
+size_t folder_find(const struct folder_files *f, uint64_t revision);
+
+/* Return the size of a file, or -errno. */
+int64_t folder_file_size(struct vfs *fs, const char *path);
+
+/* Return the error of a sync, or 0 if it only means that this file system does
+ * not support syncs. */
+int folder_sync_error(int rc);
+
+/* --- reading lines from archive files --- */
+
+struct lines {
+    const struct folder *folder; /* borrowed */
+    size_t next;                 /* index of the next file to open */
+    size_t end;                  /* index after the last file to read */
+    uint64_t from;     /* maximum revision of the first line; 0: no limit */
+    uint64_t revision; /* last revision whose changes were all returned */
+    uint64_t begun;    /* last revision of which any line was returned */
+    int64_t second;    /* time up to which all changes were returned, or 0 */
+    struct vfs_file *file;
+    struct gzip_reader gzip;
+    struct buf part;   /* decompressed part of the file */
+    struct bytes left; /* lines in `part` that were not returned yet */
+    uint64_t part_end; /* file offset after the compressed data of `part` */
+    uint64_t whole;    /* file offset up to which all lines were returned */
+    struct buf text;   /* memory for decoded values of the last line */
+    bool is_damaged;   /* later lines cannot be read */
+};
+
+/* Begin reading at the i-th file of changes. */
+void lines_open(struct lines *l, const struct folder *f, size_t i);
+void lines_close(struct lines *l);
+
+/* Read the next line, which is borrowed until the next call. Returns 1, or
+ * -errno. Returns 0 at the end, or where lines are missing. */
+MUST_CHECK int lines_next(struct lines *l, struct line *out);
+
+/* Return whether changes are missing before the i-th file of changes. Such a
+ * file begins with LINE_BEGIN. */
+bool folder_begins(const struct folder *f, size_t i);
+
+#endif /* SRC_ARCHIVE_FOLDER_H */

@@ -1,0 +1,196 @@
+/* Applies archived changes to a store. See playback.h. */
+
+#include "src/archive/playback.h"
+
+#include "src/base/alloc.h"
+#include "src/kv/users.h"
+
+#define TIDY_LINES 4096 /* call kvstore_tidy after this number of lines */
+
+/* TTL in seconds of a lease that had already ended when its key was archived.
+ * The real TTL is unknown. */
+#define LOST_TTL 600
+
+void playback_begin(struct playback *r, struct kvstore *store)
+{
+    r->store = store;
+    r->first = kvstore_revision(store);
+    r->n = 0;
+    buf_init(&r->pending, BUF_UNLIMITED);
+    /* Do not apply the size limit yet: leases without a key need space, too,
+     * until playback_end removes them. */
+    r->max_data = kvstore_max_data(store);
+    if (r->max_data > 0) {
+        kvstore_set_max_data(store, UINT64_MAX);
+    }
+}
+
+/* --- applying archived changes to a store --- */
+
+/* Create the lease of a pair, if there is none. */
+static void ensure_lease(struct kvstore *s, struct kv_pair *pair)
+{
+    int64_t id = pair->numbers.lease;
+    uint64_t want = pair->ttl == 0 ? LOST_TTL : pair->ttl;
+    uint64_t ttl;
+    bool is_there = id != 0 && kvstore_lease_ttl(s, id, &ttl);
+
+    if (is_there && ttl != want &&
+        !kvstore_lease_has_many(s, id, 0)) { /* change an unused lease's TTL */
+        (void)kvstore_revoke(s, id);
+        is_there = false;
+    }
+    if (id != 0 && !is_there && kvstore_grant(s, id, want) < 0) {
+        pair->numbers.lease = 0;
+    }
+}
+
+/* Return whether the version of the key is one higher than before. If not, a
+ * change is missing. */
+static bool is_next(const struct playback *r, const struct kv_change *c)
+{
+    const struct kv_numbers *n = &c->pair.numbers;
+
+    return c->is_deletion ||
+           (c->has_before ? n->created == c->before.numbers.created &&
+                                n->version == c->before.numbers.version + 1
+                          : r->is_partial ||
+                                (n->created == c->revision && n->version == 1));
+}
+
+/* Return whether the previous value of a deleted key may be wrong: it is from
+ * the parent history, and changes after that are missing. A deletion has no
+ * version that could show whether this key is concerned. */
+static bool is_doubtful(const struct playback *r, const struct kv_change *c)
+{
+    return c->is_deletion && c->has_before && r->is_of_parent &&
+           r->is_partial && c->before.numbers.mod <= r->first;
+}
+
+/* Revoke the lease `id` if it has no key left, to save memory. ensure_lease
+ * creates it again if necessary. */
+static void end_lease(struct kvstore *s, int64_t id)
+{
+    if (id != 0 && !kvstore_lease_has_many(s, id, 0)) {
+        (void)kvstore_revoke(s, id);
+    }
+}
+
+static bool apply_change(struct playback *r, const struct line *l)
+{
+    struct kv_change c = {
+        .revision = l->revision,
+        .is_deletion = l->kind == LINE_DELETION,
+        .pair = l->pair,
+    };
+    int64_t lease;
+    bool exists = kvstore_get_pair(r->store, l->pair.key, &c.before);
+
+    c.has_before = exists;
+    if (c.is_deletion ? !c.has_before && !r->is_partial && !r->is_of_parent
+                      : c.has_before && c.before.numbers.mod == l->revision) {
+        return true; /* after a crash, the archive may have a change twice */
+    }
+    c.pair.numbers.mod = l->revision;
+    if (!is_next(r, &c)) {
+        if (!r->is_of_parent) {
+            return false;
+        }
+        c.has_before = false;
+        r->is_partial = true;
+    }
+    if (is_doubtful(r, &c)) {
+        c.has_before = false;
+    }
+    if (r->cb != NULL) {
+        r->cb(r->arg, &c, l);
+    }
+    if (c.is_deletion && !exists) {
+        return true;
+    }
+    if (!c.is_deletion) {
+        ensure_lease(r->store, &c.pair);
+    }
+    lease = exists ? c.before.numbers.lease : 0;
+    kvstore_load(r->store, &c);
+    end_lease(r->store, lease);
+    return true;
+}
+
+/* Apply the changes of a revision that has several. */
+static bool apply_pending(struct playback *r)
+{
+    struct bytes lines = buf_bytes(&r->pending);
+    struct line l;
+    bool ok = true;
+
+    while (ok && line_unpack(&lines, &l)) {
+        ok = apply_change(r, &l);
+    }
+    buf_reset(&r->pending);
+    return ok;
+}
+
+bool playback_line(struct playback *r, const struct line *l)
+{
+    bool ok = true;
+
+    if (l->kind == LINE_USERS) {
+        ok = kvstore_load_users(r->store, l->users);
+    } else if (l->kind == LINE_PUT || l->kind == LINE_DELETION) {
+        if (!l->is_followed && r->pending.len == 0) {
+            ok = apply_change(r, l);
+        } else {
+            line_pack(&r->pending, l);
+            ok = l->is_followed || apply_pending(r);
+        }
+    }
+    if (++r->n % TIDY_LINES == 0) {
+        kvstore_tidy(r->store, SIZE_MAX);
+    }
+    return ok;
+}
+
+/* --- cleaning up after the archived changes --- */
+
+struct ids {
+    const struct kvstore *store;
+    int64_t *items;
+    size_t n;
+    size_t cap;
+};
+
+static int note_unused(void *arg, int64_t id, uint64_t ttl)
+{
+    struct ids *ids = arg;
+
+    (void)ttl;
+    if (!kvstore_lease_has_many(ids->store, id, 0)) {
+        ids->items =
+            xgrow(ids->items, &ids->cap, ids->n + 1, sizeof(*ids->items));
+        ids->items[ids->n++] = id;
+    }
+    return 0;
+}
+
+/* Remove leases without a key, and records of deleted keys. Otherwise, members
+ * that were restored from different backups could have different states. */
+void playback_end(struct playback *r)
+{
+    struct ids unused = {.store = r->store};
+    struct kv_view *view = kvstore_freeze(r->store);
+    int rc = kv_view_each_lease(view, note_unused, &unused);
+
+    ASSERT(rc == 0);
+    kv_view_free(view);
+    for (size_t i = 0; i < unused.n; i++) {
+        (void)kvstore_revoke(r->store, unused.items[i]);
+    }
+    xfree(unused.items);
+    kvstore_forget_deletions(r->store);
+    kvstore_tidy(r->store, SIZE_MAX);
+    if (r->max_data > 0) {
+        kvstore_set_max_data(r->store, r->max_data);
+    }
+    buf_release(&r->pending);
+}

@@ -1,0 +1,39 @@
+/* Applying archived changes to a store. */
+
+#ifndef SRC_ARCHIVE_PLAYBACK_H
+#define SRC_ARCHIVE_PLAYBACK_H
+
+#include "src/base/buf.h"
+#include "src/archive/record.h"
+
+/* Receives a change before it is applied. `c` and `l` are borrowed. */
+typedef void playback_cb(void *arg, const struct kv_change *c,
+                         const struct line *l);
+
+struct playback {
+    struct kvstore *store; /* borrowed */
+    /* Reading began without a backup, so older keys are missing. */
+    bool is_partial;
+    /* The store has the state of the parent history. Changes after that state
+     * may be missing. If a line shows this, is_partial is set. */
+    bool is_of_parent;
+    playback_cb *cb; /* NULL if changes are not needed */
+    void *arg;
+    uint64_t first;     /* revision of the store at the beginning */
+    uint64_t max_data;  /* size limit that playback_end sets in the store */
+    struct buf pending; /* lines of a revision that is not complete yet */
+    size_t n;
+};
+
+/* Begin to apply changes to `store`, which has the state before them. */
+void playback_begin(struct playback *r, struct kvstore *store);
+
+/* Apply a line of an archive. The changes of a revision are applied together,
+ * after its last line. Returns false if an earlier change is missing. */
+bool playback_line(struct playback *r, const struct line *l);
+
+/* Complete the state in the store: remove leases without a key, and records of
+ * deleted keys. An incomplete last revision is not applied. */
+void playback_end(struct playback *r);
+
+#endif /* SRC_ARCHIVE_PLAYBACK_H */

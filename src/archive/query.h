@@ -1,0 +1,82 @@
+/* Reads an archive (docs/formats.md, "Archives") without a node: the state at a
+ * moment, and the changes up to it.
+ *
+ * A directory may have several clusters and histories (histories.h). If a
+ * request matches several, the result only lists them. */
+
+#ifndef SRC_ARCHIVE_QUERY_H
+#define SRC_ARCHIVE_QUERY_H
+
+#include "src/archive/histories.h"
+
+struct kv_change;
+struct kvstore;
+
+/* Receives a change, which is valid only during the call. `second` is the time
+ * of the change, or 0 if unknown. `by` is its author, or empty if unknown. */
+typedef void archive_change_cb(void *arg, const struct kv_change *c,
+                               int64_t second, struct bytes by);
+
+struct archive_query {
+    struct vfs *fs;
+    const char *dir;
+    struct archive_moment at;
+    /* `cb` receives the changes from `since` up to `at`. If the cluster was
+     * restored from an earlier one, these include the changes of the earlier
+     * one. */
+    struct archive_moment since;
+    archive_change_cb *cb; /* NULL if changes are not needed */
+    /* Leave out changes that were lost when the cluster was restored. */
+    bool skips_lost;
+    void *arg;
+    /* The current time, or 0. If it is set, `at` may be up to a minute after
+     * the last line of the archive. While nothing changes, members write only
+     * once a minute. */
+    int64_t now;
+};
+
+/* A suggestion for a new request, after archive_read could not read the
+ * requested state. */
+struct archive_choice {
+    char *dir;                /* archive_query.dir to use instead; owned */
+    struct archive_moment at; /* archive_query.at to use instead */
+    char *text;               /* description for the user; owned */
+};
+
+struct archive_state {
+    struct kvstore *store; /* owned; freed by archive_state_release */
+    uint64_t revision;
+    int64_t second;  /* time of the last write; 0 if unknown */
+    char *folder;    /* folder that was read last, owned */
+    bool is_damaged; /* the newest changes cannot be read */
+    /* `store` lacks keys, because there was no backup. Always false if
+     * archive_query.cb is NULL. */
+    bool is_partial;
+
+    char *dir; /* path to restore this state from; owned */
+    char cluster[CLUSTER_ID_TEXT_SIZE]; /* id of the cluster, or empty */
+    char *name; /* name of the cluster, or NULL; owned */
+    /* Warnings for the user, for example about missing changes. Each ends with
+     * a newline. */
+    struct buf notes;
+
+    /* After ERR_NOT_FOUND: requests that the user can make instead. */
+    struct archive_choice *choices;
+    size_t n_choices;
+};
+
+/* Return whether `dir` has an archive. Also returns true without permission to
+ * read it. */
+bool archive_exists(struct vfs *fs, const char *dir);
+
+/* Restore the data of the time or revision q->at. *out must be released in any
+ * case.
+ *
+ *   ERR_NOT_FOUND  there is no archive, it lacks this time or revision, or
+ *                  several clusters match the request; `em` has the reason
+ *   ERR_DAMAGED, -errno */
+MUST_CHECK int archive_read(const struct archive_query *q,
+                            struct archive_state *out, struct errmsg *em);
+void archive_state_release(struct archive_state *s);
+
+#endif /* SRC_ARCHIVE_QUERY_H */

@@ -1,0 +1,108 @@
+/* Reads one history of an archive. The following files share these functions:
+ *
+ *   query.c      chooses the history that a request means
+ *   replay.c   reads this history up to the requested moment
+ *   suggestions.c  errors that list what can be read instead */
+
+#ifndef SRC_ARCHIVE_REPLAY_H
+#define SRC_ARCHIVE_REPLAY_H
+
+#include "src/archive/query.h"
+#include "src/archive/merged.h"
+#include "src/archive/playback.h"
+
+/* A backup of all keys, in the folder of a member. */
+struct base {
+    size_t folder;
+    size_t index;
+    const struct folder_file *file; /* NULL if there is none */
+};
+
+/* Changes that may have been made before or after a requested time, because
+ * their time is unknown or a clock was wrong. */
+struct doubt {
+    uint64_t first; /* first revision; 0: no changes */
+    uint64_t last;
+    int64_t from;  /* earliest time of the changes; 0 if unknown */
+    int64_t until; /* latest time of the changes */
+};
+
+struct reading {
+    const struct archive_query *q;
+    struct histories *all;
+    size_t history;
+    struct archive_moment at; /* read changes up to this time or revision */
+    struct archive_state *out;
+
+    struct base base; /* backup of all keys from which out->store was made */
+    struct merged lines;
+    struct playback playback;
+    bool is_reached;       /* there is a change after `at` */
+    bool is_wrong;         /* the last changes contradict out->store */
+    struct doubt at_doubt; /* the last changes may have been made after `at` */
+    /* Changes that may have been made before q->since. They wait here until a
+     * later change shows whether they were. */
+    struct buf held;
+    struct doubt since_doubt; /* changes in `held` while a clock was wrong */
+    bool has_passed;          /* q->cb has received a change */
+    /* Last users and roles that seem to be from after `at`. A member may have
+     * noticed them late, which a later change from before `at` shows. */
+    struct buf users;
+};
+
+static inline const struct archive_history *
+reading_history(const struct reading *r)
+{
+    return &r->all->items[r->history];
+}
+
+/* --- functions in replay.c --- */
+
+/* Read the changes of r->history up to r->at. If they contradict the backup to
+ * which they are applied, try an earlier backup. Errors are those of
+ * archive_read. */
+MUST_CHECK int reading_run(struct reading *r, struct errmsg *em);
+
+/* Check whether the restored data is that of the requested time or revision. */
+MUST_CHECK int reading_check_end(struct reading *r, struct errmsg *em);
+
+/* Restore the state of another history at the moment `at`. Returns false if the
+ * archive lacks it. *out must be released in both cases. */
+bool reading_restore(const struct reading *r, size_t history,
+                     const struct archive_moment *at,
+                     struct archive_state *out);
+
+/* Pass the changes in r->held to q->cb. */
+void reading_pass_held(struct reading *r);
+
+/* --- functions in suggestions.c ---
+ *
+ * Each returns ERR_NOT_FOUND, and adds choices to r->out. */
+
+/* r->history lacks the requested time or revision. Lists the times that can be
+ * read. */
+int reading_refuse_moment(const struct reading *r, struct errmsg *em);
+
+/* The whole archive lacks the requested time or revision. */
+int reading_refuse_all(struct reading *r, struct errmsg *em);
+
+/* It is unknown which changes were made before the requested time. Suggests the
+ * states before and after these changes. */
+int reading_refuse_doubt(const struct reading *r, const struct doubt *d,
+                         struct errmsg *em);
+
+/* The request matches `n` clusters, or copies of one cluster: each history i
+ * with may[i]. Lists them, so that the user can choose. */
+int reading_refuse_choice(const struct reading *r, const bool *may, size_t n,
+                          struct errmsg *em);
+
+/* The requested time is before the history `next` began, which continues
+ * r->history. It is unknown whether a copy of the machine has made the changes
+ * that only r->history has. */
+int reading_refuse_past(const struct reading *r, size_t next,
+                        struct errmsg *em);
+
+/* The user may have meant a cluster whose files this process cannot read. */
+int reading_refuse_unread(const struct reading *r, struct errmsg *em);
+
+#endif /* SRC_ARCHIVE_REPLAY_H */

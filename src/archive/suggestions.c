@@ -1,0 +1,234 @@
+/* Errors for moments that cannot be read from an archive, with suggestions. See
+ * replay.h. */
+
+#include "src/archive/replay.h"
+
+#include <inttypes.h>
+
+#include "src/base/alloc.h"
+#include "src/kv/kvstore.h"
+#include "src/archive/spans.h"
+#include "src/os/time_text.h"
+
+static void add_choice(struct archive_state *out,
+                       const struct archive_history *h,
+                       const struct archive_moment *at, struct buf *text)
+{
+    out->choices =
+        xrealloc_array(out->choices, out->n_choices + 1, sizeof(*out->choices));
+    out->choices[out->n_choices++] = (struct archive_choice){
+        .dir = xstrdup(h->dir), .at = *at, .text = xstrdup(buf_cstr(text))};
+    buf_release(text);
+}
+
+/* Suggest another state to the user, because the requested one is missing: the
+ * last state before it, or the first one in the archive. If r->history has no
+ * state, suggest the last one of its parent. */
+static void propose(const struct reading *r, const struct spans *spans)
+{
+    const struct archive_history *h = reading_history(r);
+    struct archive_moment at = {.revision = r->out->revision};
+    bool is_after = at.revision != 0 || r->q->at.revision > h->revision ||
+                    r->q->at.second > h->seen;
+    struct buf text;
+
+    if (at.revision == 0 && spans->n > 0) {
+        at.revision =
+            is_after ? spans->items[spans->n - 1].last : spans->items[0].first;
+    }
+    if (at.revision != 0) {
+        buf_init(&text, BUF_UNLIMITED);
+        (void)buf_printf(&text, "%s, revision %" PRIu64,
+                         is_after ? "the last state before it"
+                                  : "the first state",
+                         at.revision);
+        add_choice(r->out, h, &at, &text);
+    } else if (h->parent != NO_HISTORY && h->shared != 0) {
+        at.revision = h->shared;
+        buf_init(&text, BUF_UNLIMITED);
+        (void)buf_printf(&text,
+                         "the state from which this cluster was made, revision "
+                         "%" PRIu64,
+                         at.revision);
+        add_choice(r->out, &r->all->items[h->parent], &at, &text);
+    }
+}
+
+int reading_refuse_moment(const struct reading *r, struct errmsg *em)
+{
+    struct spans spans;
+    struct buf text;
+    int rc;
+
+    spans_find(r->all, r->history, &spans);
+    buf_init(&text, BUF_UNLIMITED);
+    spans_print(&spans, &text);
+    rc = errmsg_text(em, ERR_NOT_FOUND,
+                     "%s does not have this moment; it has %s", r->q->dir,
+                     text.len > 0  ? buf_cstr(&text)
+                     : spans.n > 0 ? "only its last state"
+                                   : "no backup of all keys");
+    propose(r, &spans);
+    buf_release(&text);
+    spans_release(&spans);
+    return rc;
+}
+
+int reading_refuse_all(struct reading *r, struct errmsg *em)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < r->all->n; i++) {
+        if (r->all->items[i].is_named) {
+            r->history = i;
+            n++;
+        }
+    }
+    if (n == 1) {
+        return reading_refuse_moment(r, em);
+    }
+    for (size_t i = 0; i < r->all->n; i++) {
+        const struct archive_history *h = &r->all->items[i];
+        struct archive_moment at = {.revision = h->revision};
+        struct buf text;
+
+        if (h->is_named) {
+            buf_init(&text, BUF_UNLIMITED);
+            histories_print(r->all, i, &text);
+            add_choice(r->out, h, &at, &text);
+        }
+    }
+    return errmsg_text(em, ERR_NOT_FOUND,
+                       "%s does not have this moment; these are the last "
+                       "states of its %zu clusters or histories",
+                       r->q->dir, n);
+}
+
+/* Describe why the time of some changes is not known. */
+static void explain_doubt(const struct doubt *d, struct errmsg *em)
+{
+    char from[TIME_TEXT_SIZE];
+    char until[TIME_TEXT_SIZE];
+
+    time_text_print(d->from, from);
+    time_text_print(d->until, until);
+    if (d->from == 0) {
+        (void)errmsg_text(em, 0,
+                          "the changes from revision %" PRIu64 " to %" PRIu64
+                          " have no time, and may be before or after this "
+                          "moment",
+                          d->first, d->last);
+    } else if (d->until >= UINT32_MAX) {
+        (void)errmsg_text(em, 0, "a clock was wrong from %s on", from);
+    } else {
+        (void)errmsg_text(em, 0, "a clock was wrong between %s and %s", from,
+                          until);
+    }
+}
+
+int reading_refuse_doubt(const struct reading *r, const struct doubt *d,
+                         struct errmsg *em)
+{
+    uint64_t revisions[] = {d->first - 1, d->last};
+    struct errmsg why;
+
+    for (size_t i = 0; i < ARRAY_LEN(revisions); i++) {
+        struct archive_moment at = {.revision = revisions[i]};
+        struct buf text;
+
+        buf_init(&text, BUF_UNLIMITED);
+        (void)buf_printf(&text, "the state %s these changes, revision %" PRIu64,
+                         i == 0 ? "before" : "after", at.revision);
+        add_choice(r->out, reading_history(r), &at, &text);
+    }
+    explain_doubt(d, &why);
+    return errmsg_text(em, ERR_NOT_FOUND,
+                       "%s: give a revision instead of a time. %" PRIu64
+                       " is the state before these changes, and %" PRIu64
+                       " the one after them",
+                       why.text, revisions[0], revisions[1]);
+}
+
+/* Return how many keys `history` had at the requested time or revision. Returns
+ * -1 if the archive cannot restore that state. */
+static int64_t count_keys(const struct reading *r, size_t history)
+{
+    struct archive_state state;
+    int64_t n = -1;
+
+    if (reading_restore(r, history, &r->q->at, &state)) {
+        n = (int64_t)kvstore_len(state.store);
+    }
+    archive_state_release(&state);
+    return n;
+}
+
+int reading_refuse_choice(const struct reading *r, const bool *may, size_t n,
+                          struct errmsg *em)
+{
+    const struct archive_query *q = r->q;
+
+    for (size_t i = 0; i < r->all->n; i++) {
+        const struct archive_history *h = &r->all->items[i];
+        struct buf text;
+        int64_t keys;
+
+        if (!may[i]) {
+            continue;
+        }
+        buf_init(&text, BUF_UNLIMITED);
+        histories_print(r->all, i, &text);
+        keys = q->cb == NULL ? count_keys(r, i) : -1;
+        if (keys >= 0) {
+            (void)buf_printf(&text, ", %" PRIi64 " keys", keys);
+        } else if (q->cb == NULL) {
+            (void)buf_printf(&text, ", without this moment");
+        }
+        add_choice(r->out, h, q->cb == NULL ? &q->at : &q->since, &text);
+    }
+    return errmsg_text(em, ERR_NOT_FOUND,
+                       "%s has %zu clusters or histories that may be meant",
+                       q->dir, n);
+}
+
+int reading_refuse_past(const struct reading *r, size_t next, struct errmsg *em)
+{
+    const struct archive_history *h = reading_history(r);
+    const struct archive_history *own = &r->all->items[next];
+    struct archive_moment common = {.revision = own->shared};
+    struct buf text;
+
+    if (own->shared != 0) {
+        buf_init(&text, BUF_UNLIMITED);
+        (void)buf_printf(&text,
+                         "the state without these changes, revision %" PRIu64,
+                         own->shared);
+        add_choice(r->out, own, &common, &text);
+    }
+    buf_init(&text, BUF_UNLIMITED);
+    (void)buf_printf(&text, "the state with these changes, revision %" PRIu64,
+                     r->out->revision);
+    add_choice(r->out, h, &r->q->at, &text);
+    return errmsg_text(
+        em, ERR_NOT_FOUND,
+        "%s begins later, after revision %" PRIu64
+        " of %s: a copy of the machine may have made the changes "
+        "after this revision",
+        own->dir, own->shared, h->dir);
+}
+
+int reading_refuse_unread(const struct reading *r, struct errmsg *em)
+{
+    for (size_t i = 0; i < r->all->n; i++) {
+        struct buf text;
+
+        buf_init(&text, BUF_UNLIMITED);
+        histories_print(r->all, i, &text);
+        add_choice(r->out, &r->all->items[i],
+                   r->q->cb == NULL ? &r->q->at : &r->q->since, &text);
+    }
+    return errmsg_text(em, ERR_NOT_FOUND,
+                       "%s may be meant, and cannot be read: repeat this as a "
+                       "user who can, or name the directory of another cluster",
+                       r->all->unread);
+}

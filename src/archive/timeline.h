@@ -1,0 +1,42 @@
+/* Loads the history of a cluster from an archive into one store, so that the
+ * state at each revision can be read.
+ *
+ * If the cluster was restored from an earlier one, the history of the earlier
+ * one comes first, up to the restored revision. If another cluster was restored
+ * from this one and replaced it, the history continues with the new cluster.
+ * Where changes are missing, the history ends, or begins again with the next
+ * backup of all keys. */
+
+#ifndef SRC_ARCHIVE_TIMELINE_H
+#define SRC_ARCHIVE_TIMELINE_H
+
+#include "src/base/buf.h"
+#include "src/kv/revision_times.h"
+
+struct kvstore;
+struct vfs;
+
+struct timeline_query {
+    struct vfs *fs;
+    const char *dir;    /* the archive, or a part of it */
+    const char *folder; /* path of a member's folder; selects the history */
+    uint64_t revision;  /* a revision that the result must include */
+    uint64_t bytes_max; /* memory limit of the store */
+};
+
+struct timeline {
+    struct kvstore *store;  /* owned; NULL if nothing can be read */
+    struct origins origins; /* when the revisions were made, and by whom */
+    int64_t second; /* all changes before this time are included; 0: unknown */
+    struct buf notes; /* what is left out, each with a newline */
+};
+
+/* Return the size of all files in the archive, in bytes. */
+uint64_t timeline_size(struct vfs *fs, const char *dir);
+
+/* Read the history around q->revision. The caller must check that the result
+ * has this revision, and release *out. */
+void timeline_read(const struct timeline_query *q, struct timeline *out);
+void timeline_release(struct timeline *t);
+
+#endif /* SRC_ARCHIVE_TIMELINE_H */

@@ -1,0 +1,80 @@
+/* The head and the checksum of a backup file. backup.h has the contract. */
+
+#include <openssl/evp.h> /* first: uses names that banned.h forbids */
+
+#include "src/backup/backup.h"
+
+#include <inttypes.h>
+
+#include "src/base/alloc.h"
+
+#define TITLE "raftexample snapshot, version 1\n"
+
+uint64_t backup_size(uint64_t len)
+{
+    return BACKUP_BLOCK +
+           (len + BACKUP_BLOCK - 1) / BACKUP_BLOCK * BACKUP_BLOCK + BACKUP_HASH;
+}
+
+void backup_put_head(uint64_t len, uint8_t out[BACKUP_BLOCK])
+{
+    memset(out, 0, BACKUP_BLOCK);
+    (void)snprintf((char *)out, BACKUP_BLOCK,
+                   TITLE "To make a new cluster of it: raftexample restore "
+                         "FILE (docs/backup.md)\nlength %" PRIu64 "\n",
+                   len);
+}
+
+bool backup_read_head(const uint8_t block[BACKUP_BLOCK], uint64_t *len)
+{
+    static const char name[] = "\nlength ";
+    const char *at;
+    uint64_t v = 0;
+
+    if (memcmp(block, TITLE, sizeof(TITLE) - 1) != 0 ||
+        block[BACKUP_BLOCK - 1] != '\0') {
+        return false;
+    }
+    at = strstr((const char *)block, name);
+    if (at == NULL) {
+        return false;
+    }
+    for (at += sizeof(name) - 1; *at >= '0' && *at <= '9'; at++) {
+        v = 10 * v + (uint64_t)(*at - '0');
+    }
+    *len = v;
+    return *at == '\n';
+}
+
+struct backup_hash {
+    EVP_MD_CTX *ctx;
+};
+
+struct backup_hash *backup_hash_begin(void)
+{
+    struct backup_hash *h = xcalloc(1, sizeof(*h));
+
+    h->ctx = EVP_MD_CTX_new();
+    ASSERT(h->ctx != NULL);
+    int ok = EVP_DigestInit_ex(h->ctx, EVP_sha256(), NULL);
+    ASSERT(ok == 1);
+    return h;
+}
+
+void backup_hash_add(struct backup_hash *h, const void *data, size_t len)
+{
+    int ok = EVP_DigestUpdate(h->ctx, data, len);
+
+    ASSERT(ok == 1);
+}
+
+void backup_hash_end(struct backup_hash *h, uint8_t out[BACKUP_HASH])
+{
+    if (out != NULL) {
+        int ok = EVP_DigestFinal_ex(h->ctx, out, NULL);
+
+        ASSERT(ok == 1);
+    }
+    EVP_MD_CTX_free(h->ctx);
+    xfree(h);
+}

@@ -1,0 +1,211 @@
+/* Reading etcd's database. etcd_database.h has the contract. */
+
+#include <inttypes.h>
+
+#include "proto/pb_wire.h"
+#include "src/base/bounds.h"
+#include "src/base/text.h"
+#include "src/kv/kvstore.h"
+#include "src/backup/bolt_auth.h"
+#include "src/backup/etcd_database.h"
+#include "src/backup/bolt_format.h"
+#include "src/backup/bolt_reader.h"
+#include "src/backup/revision_key.h"
+
+/* Maximum revision in a database. It leaves room for later revisions. */
+#define REVISION_MAX (INT64_MAX / 4)
+
+#define KEY_BYTES_MAX (16 * MiB) /* keys must be shorter */
+
+struct loading {
+    struct bolt_reader r;
+    struct kvstore *store;
+    struct etcd_database *db;
+    uint64_t compacted;
+    struct errmsg *em;
+};
+
+static int bad_entry(const struct loading *l, const char *what, uint64_t number)
+{
+    return errmsg_text(l->em, ERR_DAMAGED, "%s %" PRIu64 " is damaged", what,
+                       number);
+}
+
+/* --- loading leases from etcd's database --- */
+
+static int take_lease(void *arg, struct bytes key, struct bytes value)
+{
+    struct loading *l = arg;
+    struct pb_reader r = pb_reader_of(value);
+    struct pb_field f;
+    uint64_t id = 0;
+    uint64_t ttl = 0;
+    int rc;
+
+    while ((rc = pb_next(&r, &f)) > 0) {
+        id = f.number == 1 ? f.value : id;
+        ttl = f.number == 2 ? f.value : ttl;
+    }
+    return rc < 0 || key.len != 8 || get_be(key.data, 8) != id ||
+                   kvstore_grant(l->store, (int64_t)id, ttl) < 0
+               ? bad_entry(l, "lease", id)
+               : 0;
+}
+
+/* --- loading keys from etcd's database --- */
+
+static bool has_valid_numbers(const struct kv_change *c)
+{
+    const struct kv_numbers *n = &c->pair.numbers;
+
+    return c->is_deletion || (n->mod == c->revision && n->created > 0 &&
+                              n->created <= n->mod && n->version > 0);
+}
+
+/* Clear the lease of a key if the database does not contain that lease. etcd
+ * does the same. */
+static void drop_missing_lease(const struct loading *l, struct kv_numbers *n)
+{
+    uint64_t ttl;
+
+    if (n->lease != 0 && !kvstore_lease_ttl(l->store, n->lease, &ttl)) {
+        n->lease = 0;
+    }
+}
+
+static int take_version(void *arg, struct bytes key, struct bytes value)
+{
+    struct loading *l = arg;
+    struct kv_change c = {.is_deletion = key.len == DELETION_KEY};
+
+    if (key.len != REVISION_KEY && key.len != DELETION_KEY) {
+        return errmsg_text(
+            l->em, ERR_DAMAGED,
+            "the database is damaged: the key of a revision has %zu bytes",
+            key.len);
+    }
+    c.revision = get_be(key.data, 8);
+    if (c.revision == 0 || c.revision > REVISION_MAX) {
+        return bad_entry(l, "revision", c.revision);
+    }
+    /* etcdutl --bump-revision writes an entry without a key. */
+    if (value.len == 0) {
+        kvstore_go_on_at(l->store, c.revision);
+        return 0;
+    }
+    if (pb_table_decode(bolt_pair_members, value, &c.pair) < 0 ||
+        c.pair.key.len == 0 || !has_valid_numbers(&c)) {
+        return bad_entry(l, "revision", c.revision);
+    }
+    if (c.pair.key.len >= KEY_BYTES_MAX ||
+        c.pair.value.len > VALUE_SIZE_LIMIT) {
+        return errmsg_text(l->em, ERR_TOO_LARGE,
+                           "the key or value of revision %" PRIu64
+                           " is too large: %zu and %zu bytes",
+                           c.revision, c.pair.key.len, c.pair.value.len);
+    }
+    drop_missing_lease(l, &c.pair.numbers);
+    kvstore_load(l->store, &c);
+    return 0;
+}
+
+/* --- loading other buckets of etcd's database --- */
+
+static int take_metadata(void *arg, struct bytes key, struct bytes value)
+{
+    struct loading *l = arg;
+    uint64_t v = value.len < 8 ? 0 : get_be(value.data, 8);
+
+    if (text_is(key, "consistent_index")) {
+        l->db->index = v;
+    } else if (text_is(key, "term")) {
+        l->db->term = v;
+    } else if (text_is(key, "finishedCompactRev") ||
+               text_is(key, "scheduledCompactRev")) {
+        l->compacted = max_u64(l->compacted, v);
+    }
+    return 0;
+}
+
+static int take_auth(void *arg, struct bytes key, struct bytes value)
+{
+    struct loading *l = arg;
+
+    if (text_is(key, "authEnabled")) {
+        l->db->needs_auth = value.len == 1 && value.data[0] == 1;
+    }
+    return 0;
+}
+
+static int take_role(void *arg, struct bytes key, struct bytes value)
+{
+    struct loading *l = arg;
+
+    (void)key;
+    l->db->n_roles++;
+    return l->db->skips_users || auth_load_role(l->store, value)
+               ? 0
+               : bad_entry(l, "role", l->db->n_roles);
+}
+
+static int take_user(void *arg, struct bytes key, struct bytes value)
+{
+    struct loading *l = arg;
+
+    (void)key;
+    l->db->n_users++;
+    return l->db->skips_users || auth_load_user(l->store, value)
+               ? 0
+               : bad_entry(l, "user", l->db->n_users);
+}
+
+static int load_all(struct loading *l)
+{
+    static const struct {
+        const char *bucket;
+        bolt_entry_cb *cb;
+    } parts[] = {
+        {"auth", take_auth},      {"authRoles", take_role},
+        {"authUsers", take_user}, {"lease", take_lease},
+        {"key", take_version},    {"meta", take_metadata},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
+        int rc = bolt_reader_each(&l->r, parts[i].bucket, parts[i].cb, l);
+
+        if (rc == ERR_NOT_FOUND && strcmp(parts[i].bucket, "key") == 0) {
+            return errmsg_text(l->em, ERR_DAMAGED,
+                               "the database is not from etcd 3: the bucket "
+                               "\"key\" is missing");
+        }
+        if (rc < 0 && rc != ERR_NOT_FOUND) { /* etcd 3.4 omits unused buckets */
+            return rc;
+        }
+    }
+    if (l->compacted > REVISION_MAX) {
+        return bad_entry(l, "revision", l->compacted);
+    }
+    kvstore_go_on_at(l->store, l->compacted);
+    return 0;
+}
+
+bool etcd_database_begins(const uint8_t head[20])
+{
+    return get_le(head + PAGE_HEAD, 4) == META_MAGIC;
+}
+
+int etcd_database_load(struct raft_file *file, uint64_t size,
+                       struct kvstore *store, struct etcd_database *db,
+                       struct errmsg *em)
+{
+    struct loading l = {.store = store, .db = db, .em = em};
+    int rc = bolt_reader_open(&l.r, file, size, em);
+
+    *db = (struct etcd_database){.skips_users = db->skips_users};
+    if (rc == 0) {
+        kvstore_begin_revisions(store);
+        rc = load_all(&l);
+    }
+    bolt_reader_release(&l.r);
+    return rc;
+}

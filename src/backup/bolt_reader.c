@@ -1,0 +1,325 @@
+/* Reading a file in bbolt's format. bolt_reader.h has the contract,
+ * bolt_format.h the format.
+ *
+ * A damaged file can have loops. Therefore the keys of a tree must ascend, and
+ * its height and number of nodes are limited. */
+
+#include "src/backup/bolt_reader.h"
+
+#include <inttypes.h>
+
+#include "proto/raftpb.h"
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/text.h"
+#include "src/backup/bolt_format.h"
+
+/* Maximum height of a tree. Even with only two children in each branch, no file
+ * needs more. */
+#define DEPTH_MAX 48
+
+/* Maximum total size of a leaf and the branches above it, which are in memory
+ * together. bbolt may store four values of the maximum size in one leaf. */
+#define NODE_BYTES_MAX (4 * (VALUE_SIZE_LIMIT + MiB))
+
+static int damaged(const struct bolt_reader *r, uint64_t page, const char *what)
+{
+    return errmsg_text(r->em, ERR_DAMAGED,
+                       "the database is damaged at page %" PRIu64 ": %s", page,
+                       what);
+}
+
+/* --- reading the metadata of a bbolt file --- */
+
+static uint64_t page_size_of(const uint8_t *page)
+{
+    return get_le(page + META_PAGE_SIZE, 4);
+}
+
+static bool is_valid_meta(const uint8_t *page)
+{
+    uint64_t size = page_size_of(page);
+
+    return get_le(page + PAGE_HEAD, 4) == META_MAGIC &&
+           get_le(page + PAGE_HEAD + 4, 4) == META_VERSION &&
+           size >= PAGE_SIZE_MIN && size <= PAGE_SIZE_MAX &&
+           (size & (size - 1)) == 0 &&
+           get_le(page + META_CHECKSUM, 8) == meta_checksum(page);
+}
+
+/* Use the metadata at `off`, if it is valid and the newest so far. */
+static int try_meta(struct bolt_reader *r, uint64_t off, uint64_t size,
+                    uint64_t *txid)
+{
+    uint8_t page[META_END];
+    int rc = 0;
+
+    if (off + sizeof(page) > size) {
+        return 0;
+    }
+    rc = r->file->ops->read(r->file, page, sizeof(page), off, r->em);
+    if (rc == 0 && is_valid_meta(page) &&
+        (off == 0 || page_size_of(page) == off) &&
+        (r->page_size == 0 || get_le(page + META_TXID, 8) > *txid)) {
+        r->page_size = page_size_of(page);
+        r->n_pages = get_le(page + META_N_PAGES, 8);
+        memcpy(r->root, page + META_ROOT, sizeof(r->root));
+        *txid = get_le(page + META_TXID, 8);
+    }
+    return rc;
+}
+
+int bolt_reader_open(struct bolt_reader *r, struct raft_file *file,
+                     uint64_t size, struct errmsg *em)
+{
+    uint64_t txid = 0;
+    int rc;
+
+    *r = (struct bolt_reader){.file = file, .em = em};
+    buf_init(&r->last_key, BUF_UNLIMITED);
+    rc = try_meta(r, 0, size, &txid);
+    if (rc == 0 && r->page_size > 0) {
+        rc = try_meta(r, r->page_size, size, &txid);
+    }
+    /* If the first metadata page is damaged, try the second at each possible
+     * page size. */
+    for (uint64_t at = PAGE_SIZE_MIN;
+         rc == 0 && r->page_size == 0 && at <= PAGE_SIZE_MAX; at *= 2) {
+        rc = try_meta(r, at, size, &txid);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    if (r->page_size == 0) {
+        return errmsg_text(
+            em, ERR_DAMAGED,
+            "the database is damaged: both metadata pages are invalid");
+    }
+    if (r->n_pages > size / r->page_size) {
+        return errmsg_text(em, ERR_DAMAGED,
+                           "the database is incomplete: it has %" PRIu64
+                           " of %" PRIu64 " bytes",
+                           size, r->n_pages * r->page_size);
+    }
+    return 0;
+}
+
+void bolt_reader_release(struct bolt_reader *r)
+{
+    buf_release(&r->last_key);
+}
+
+/* --- reading the trees of a bbolt file --- */
+
+/* A node of a tree. element_cb receives only elements of leaves. */
+struct node {
+    uint64_t page;
+    struct bytes bytes; /* content, including the head of the page */
+    unsigned depth;
+};
+
+typedef int element_cb(void *arg, unsigned flags, struct bytes key,
+                       struct bytes value);
+
+static int walk(struct bolt_reader *r, const struct node *n, element_cb *cb,
+                void *arg);
+
+/* Read the pages of a node into *out, which is owned by the caller. */
+static int read_node(struct bolt_reader *r, uint64_t page, struct bytes *out)
+{
+    uint8_t head[PAGE_HEAD];
+    uint64_t n_pages;
+    uint8_t *p;
+    int rc;
+
+    if (page < 2 || page >= r->n_pages) {
+        return damaged(r, page, "the file has no such page");
+    }
+    rc = r->file->ops->read(r->file, head, sizeof(head), page * r->page_size,
+                            r->em);
+    if (rc < 0) {
+        return rc;
+    }
+    n_pages = get_le(head + 12, 4) + 1;
+    if (get_le(head, 8) != page || n_pages > r->n_pages - page) {
+        return damaged(r, page, "invalid page header");
+    }
+    if (n_pages > (NODE_BYTES_MAX - r->held) / r->page_size) {
+        return damaged(r, page, "the page is too large");
+    }
+    *out = (struct bytes){NULL, (size_t)(n_pages * r->page_size)};
+    p = xmalloc(out->len);
+    out->data = p;
+    rc = r->file->ops->read(r->file, p, out->len, page * r->page_size, r->em);
+    if (rc < 0) {
+        xfree(p);
+    }
+    return rc;
+}
+
+static int walk_page(struct bolt_reader *r, uint64_t page, unsigned depth,
+                     element_cb *cb, void *arg)
+{
+    struct node n = {.page = page, .depth = depth};
+    int rc;
+
+    if (depth > DEPTH_MAX || ++r->n_read > r->n_pages) {
+        return damaged(r, page, "the pages form a cycle");
+    }
+    rc = read_node(r, page, &n.bytes);
+    if (rc == 0) {
+        r->held += n.bytes.len;
+        rc = walk(r, &n, cb, arg);
+        r->held -= n.bytes.len;
+        xfree((void *)(uintptr_t)n.bytes.data);
+    }
+    return rc;
+}
+
+/* Get the `len` bytes at offset `pos` from an element. Returns false if they
+ * are outside the node. */
+static bool find_data(const struct node *n, const uint8_t *element,
+                      uint64_t pos, uint64_t len, struct bytes *out)
+{
+    uint64_t at = (uint64_t)(element - n->bytes.data) + pos;
+
+    if (at > n->bytes.len || len > n->bytes.len - at) {
+        return false;
+    }
+    *out = (struct bytes){n->bytes.data + at, (size_t)len};
+    return true;
+}
+
+static bool is_after_last(struct bolt_reader *r, struct bytes key)
+{
+    struct bytes last = buf_bytes(&r->last_key);
+    size_t common = min_size(last.len, key.len);
+    int order = common == 0 ? 0 : memcmp(last.data, key.data, common);
+    bool is_after =
+        !r->has_key || order < 0 || (order == 0 && last.len < key.len);
+
+    r->has_key = true;
+    buf_reset(&r->last_key);
+    if (key.len > 0) {
+        (void)buf_append(&r->last_key, key.data, key.len);
+    }
+    return is_after;
+}
+
+static int take_leaf_element(struct bolt_reader *r, const struct node *n,
+                             const uint8_t *e, element_cb *cb, void *arg)
+{
+    uint64_t key_len = get_le(e + 8, 4);
+    struct bytes both;
+    struct bytes key;
+
+    if (!find_data(n, e, get_le(e + 4, 4), key_len + get_le(e + 12, 4),
+                   &both)) {
+        return damaged(r, n->page, "a key or value ends outside the page");
+    }
+    key = (struct bytes){both.data, (size_t)key_len};
+    if (!is_after_last(r, key)) {
+        return damaged(r, n->page, "the keys are not in order");
+    }
+    return cb(arg, (unsigned)get_le(e, 4), key,
+              (struct bytes){both.data + key_len, both.len - (size_t)key_len});
+}
+
+static int walk(struct bolt_reader *r, const struct node *n, element_cb *cb,
+                void *arg)
+{
+    uint64_t kind = get_le(n->bytes.data + 8, 2);
+    size_t n_elements = (size_t)get_le(n->bytes.data + 10, 2);
+    int rc = 0;
+
+    if ((kind != PAGE_LEAF && kind != PAGE_BRANCH) ||
+        n_elements > (n->bytes.len - PAGE_HEAD) / ELEMENT_SIZE) {
+        return damaged(r, n->page, "not a page with keys");
+    }
+    for (size_t i = 0; i < n_elements && rc == 0; i++) {
+        const uint8_t *e = n->bytes.data + PAGE_HEAD + i * ELEMENT_SIZE;
+
+        rc = kind == PAGE_LEAF
+                 ? take_leaf_element(r, n, e, cb, arg)
+                 : walk_page(r, get_le(e + 8, 8), n->depth + 1, cb, arg);
+    }
+    return rc;
+}
+
+/* Call `cb` for each element of a bucket. `bucket` has the format that
+ * bolt_format.h describes. */
+static int walk_bucket(struct bolt_reader *r, struct bytes bucket,
+                       element_cb *cb, void *arg)
+{
+    uint64_t page;
+
+    r->n_read = 0;
+    r->has_key = false;
+    if (bucket.len < BUCKET_SIZE) {
+        return damaged(r, 0, "a bucket has no root page");
+    }
+    page = get_le(bucket.data, 8);
+    if (page != 0) {
+        return walk_page(r, page, 0, cb, arg);
+    }
+    if (bucket.len < BUCKET_SIZE + PAGE_HEAD ||
+        get_le(bucket.data + BUCKET_SIZE + 8, 2) != PAGE_LEAF) {
+        return damaged(r, 0, "a bucket has no content");
+    }
+    return walk(r,
+                &(struct node){.bytes = {bucket.data + BUCKET_SIZE,
+                                         bucket.len - BUCKET_SIZE}},
+                cb, arg);
+}
+
+/* --- reading the buckets of a bbolt file --- */
+
+struct search {
+    const char *name;
+    struct buf bucket; /* value of the bucket with this name */
+};
+
+static int look_at_bucket(void *arg, unsigned flags, struct bytes key,
+                          struct bytes value)
+{
+    struct search *s = arg;
+
+    if ((flags & ELEMENT_IS_BUCKET) != 0 && text_is(key, s->name)) {
+        (void)buf_append(&s->bucket, value.data, value.len);
+    }
+    return 0;
+}
+
+struct entries {
+    bolt_entry_cb *cb;
+    void *arg;
+};
+
+/* Pass an entry to the callback. Buckets inside a bucket are ignored, because
+ * etcd has none. */
+static int take_entry(void *arg, unsigned flags, struct bytes key,
+                      struct bytes value)
+{
+    const struct entries *e = arg;
+
+    return (flags & ELEMENT_IS_BUCKET) != 0 ? 0 : e->cb(e->arg, key, value);
+}
+
+int bolt_reader_each(struct bolt_reader *r, const char *bucket,
+                     bolt_entry_cb *cb, void *arg)
+{
+    struct search s = {.name = bucket};
+    struct entries e = {cb, arg};
+    int rc;
+
+    buf_init(&s.bucket, BUF_UNLIMITED);
+    rc = walk_bucket(r, (struct bytes){r->root, sizeof(r->root)},
+                     look_at_bucket, &s);
+    if (rc == 0) {
+        rc = s.bucket.len == 0
+                 ? ERR_NOT_FOUND
+                 : walk_bucket(r, buf_bytes(&s.bucket), take_entry, &e);
+    }
+    buf_release(&s.bucket);
+    return rc;
+}

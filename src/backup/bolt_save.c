@@ -1,0 +1,156 @@
+/* Writing etcd's database. etcd_database.h has the contract. */
+
+#include "proto/pb_append.h"
+#include "src/base/text.h"
+#include "src/kv/kvstore.h"
+#include "src/kv/users.h"
+#include "src/backup/bolt_auth.h"
+#include "src/backup/etcd_database.h"
+#include "src/backup/revision_key.h"
+#include "src/backup/bolt_writer.h"
+
+struct saving {
+    struct bolt_writer w;
+    struct buf value;
+    uint64_t revision; /* revision of the last change */
+    uint64_t n;        /* number of that change in its revision, from 0 */
+    /* Sign of the ids that put_lease writes. */
+    bool is_negative;
+};
+
+/* --- saving keys in etcd's database --- */
+
+/* The fields are in the same order as in etcd, because etcd computes hashes of
+ * the encoded message. */
+const struct pb_member bolt_pair_members[] = {
+    PB_MEMBER(1, PB_DATA, struct kv_pair, key),
+    PB_MEMBER(2, PB_NUMBER, struct kv_pair, numbers.created),
+    PB_MEMBER(3, PB_NUMBER, struct kv_pair, numbers.mod),
+    PB_MEMBER(4, PB_NUMBER, struct kv_pair, numbers.version),
+    PB_MEMBER(5, PB_DATA, struct kv_pair, value),
+    PB_MEMBER(6, PB_NUMBER, struct kv_pair, numbers.lease),
+    PB_END,
+};
+
+static int put_version(void *arg, const struct kv_change *c)
+{
+    struct saving *s = arg;
+    uint8_t key[DELETION_KEY];
+
+    s->n = c->revision == s->revision ? s->n + 1 : 0;
+    s->revision = c->revision;
+    put_revision(key, c->revision, s->n);
+    key[REVISION_KEY] = 't';
+    buf_reset(&s->value);
+    if (c->is_deletion) {
+        pb_append_bytes(&s->value, 1, c->pair.key);
+    } else {
+        (void)pb_table_append(bolt_pair_members, &c->pair, &s->value);
+    }
+    return bolt_writer_put(
+        &s->w,
+        (struct bytes){key, c->is_deletion ? DELETION_KEY : REVISION_KEY},
+        buf_bytes(&s->value));
+}
+
+/* --- saving leases in etcd's database --- */
+
+static int put_lease(void *arg, int64_t id, uint64_t ttl)
+{
+    struct saving *s = arg;
+    uint8_t key[8];
+
+    if ((id < 0) != s->is_negative) {
+        return 0;
+    }
+    put_be(key, (uint64_t)id, 8);
+    buf_reset(&s->value);
+    pb_append_u64(&s->value, 1, (uint64_t)id);
+    pb_append_u64(&s->value, 2, ttl);
+    return bolt_writer_put(&s->w, (struct bytes){key, sizeof(key)},
+                           buf_bytes(&s->value));
+}
+
+/* Write all leases. Those with negative ids come last, because the ids are
+ * sorted as unsigned numbers. */
+static int put_leases(struct saving *s, const struct kv_view *view)
+{
+    int rc = kv_view_each_lease(view, put_lease, s);
+
+    s->is_negative = true;
+    return rc < 0 ? rc : kv_view_each_lease(view, put_lease, s);
+}
+
+/* --- saving other buckets of etcd's database --- */
+
+static int put_meta_entry(struct saving *s, const char *name,
+                          const uint8_t *value, size_t len)
+{
+    return bolt_writer_put(&s->w, text_bytes(name), (struct bytes){value, len});
+}
+
+static int put_number(struct saving *s, const char *name, uint64_t v)
+{
+    uint8_t value[8];
+
+    put_be(value, v, 8);
+    return put_meta_entry(s, name, value, sizeof(value));
+}
+
+static int put_metadata(struct saving *s, uint64_t compacted,
+                        const struct etcd_database *db)
+{
+    uint8_t revision[REVISION_KEY];
+    int rc = put_number(s, "consistent_index", db->index);
+
+    put_revision(revision, compacted, 0);
+    if (rc == 0 && compacted > 0) {
+        rc =
+            put_meta_entry(s, "finishedCompactRev", revision, sizeof(revision));
+    }
+    if (rc == 0 && compacted > 0) {
+        rc = put_meta_entry(s, "scheduledCompactRev", revision,
+                            sizeof(revision));
+    }
+    return rc < 0 ? rc : put_number(s, "term", db->term);
+}
+
+/* Write the content of a bucket. Buckets that are not listed here stay
+ * empty. */
+static int fill(struct saving *s, const char *bucket,
+                const struct kv_view *view, const struct etcd_database *db)
+{
+    if (strcmp(bucket, "key") == 0) {
+        return kv_view_each_version(view, put_version, s);
+    }
+    if (strcmp(bucket, "lease") == 0) {
+        return put_leases(s, view);
+    }
+    if (strcmp(bucket, "meta") == 0) {
+        return put_metadata(s, kv_view_compacted(view), db);
+    }
+    return auth_save(&s->w, bucket, kv_view_users(view));
+}
+
+int etcd_database_save(const struct kv_view *view,
+                       const struct etcd_database *db, struct vfs_file *file,
+                       uint64_t *size)
+{
+    static const char *const buckets[] = {
+        "alarm", "auth",  "authRoles", "authUsers",       "cluster",
+        "key",   "lease", "members",   "members_removed", "meta",
+    };
+    struct saving s = {.n = 0};
+    int rc = 0;
+
+    bolt_writer_init(&s.w, file);
+    buf_init(&s.value, BUF_UNLIMITED);
+    for (size_t i = 0; i < ARRAY_LEN(buckets) && rc == 0; i++) {
+        rc = fill(&s, buckets[i], view, db);
+        rc = rc < 0 ? rc : bolt_writer_end_bucket(&s.w, buckets[i]);
+    }
+    rc = rc < 0 ? rc : bolt_writer_finish(&s.w, size);
+    buf_release(&s.value);
+    bolt_writer_release(&s.w);
+    return rc;
+}

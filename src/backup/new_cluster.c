@@ -1,0 +1,442 @@
+/* Creating a new cluster from an old state.
+ *
+ * Each member gets a snapshot of the state, and a log that begins after the
+ * snapshot. The snapshots of all members are equal, except after a move from
+ * etcd. Then each member keeps the state, index and term that it had in etcd,
+ * so that raft elects no member that lacks entries.
+ *
+ * Clients of the old cluster may have seen later revisions than the state has.
+ * The new cluster therefore continues at a much higher revision. Another
+ * cluster from the same state would continue there, too, so the first leader
+ * chooses a unique revision (src/machine/restored_revision.c). */
+
+#include "src/backup/new_cluster.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <uv.h>
+
+#include "src/base/alloc.h"
+#include "src/base/json.h"
+#include "src/base/log.h"
+#include "src/kv/kvstore.h"
+#include "src/machine/machine.h"
+#include "src/members/members.h"
+#include "src/backup/backup.h"
+#include "src/backup/progress_bar.h"
+#include "src/node/persist.h"
+#include "src/os/time_text.h"
+#include "src/os/vfs.h"
+#include "src/server/advice.h"
+#include "wal/inspect.h"
+
+#define REVISIONS_SKIPPED UINT64_C(1000000000)
+
+#define SECOND_US 1000000
+
+/* --- protection of existing data --- */
+
+/* Return whether the log has content. An interrupted command may have left an
+ * empty log. */
+static bool has_log(const char *dir)
+{
+    struct wal_options wo = {.fs = vfs_posix(), .dir = dir};
+    struct recovery rec;
+    bool has = recovery_inspect(&wo, NULL, &rec, NULL) < 0 ||
+               rec.replay.entries.len > 0 || rec.replay.n_snapshots > 0 ||
+               !hard_state_is_empty(&rec.replay.hs);
+
+    recovery_release(&rec);
+    return has;
+}
+
+int new_cluster_check(const struct options *o, struct errmsg *em)
+{
+    bool is_used = wal_exists(vfs_posix(), o->wal_dir)
+                       ? has_log(o->wal_dir)
+                       : persist_is_used(vfs_posix(), o->snap_dir);
+
+    return is_used
+               ? errmsg_text(
+                     em, ERR_INVALID,
+                     "member %" PRIu64
+                     " already has data in %s, and nothing was changed: choose "
+                     "another --data-dir, or move %s and %s to another place",
+                     o->id, o->data_dir, o->wal_dir, o->snap_dir)
+               : 0;
+}
+
+void new_cluster_set_parent(struct new_cluster *c,
+                            const struct cluster_identity *parent)
+{
+    if (cluster_identity_has_id(parent)) {
+        cluster_id_print(parent, c->parent.cluster);
+    }
+}
+
+/* --- snapshot of the new cluster --- */
+
+/* Writes the content of a store to `sink`, and shows the progress on the
+ * terminal. */
+struct content {
+    struct kv_view *view;
+    struct progress shown;
+    uint64_t done;
+    int (*sink)(void *arg, struct bytes piece);
+    void *arg;
+};
+
+static int write_content_piece(void *ctx, struct bytes piece)
+{
+    struct content *c = ctx;
+
+    c->done += piece.len;
+    progress_show(&c->shown, c->done, kv_view_bytes(c->view));
+    return c->sink(c->arg, piece);
+}
+
+static int write_content(void *ctx, int (*sink)(void *arg, struct bytes piece),
+                         void *arg)
+{
+    struct content *c = ctx;
+
+    c->sink = sink;
+    c->arg = arg;
+    c->done = 0;
+    return kv_view_write(c->view, write_content_piece, c);
+}
+
+static int add_to_hash(void *arg, struct bytes piece)
+{
+    backup_hash_add(arg, piece.data, piece.len);
+    return 0;
+}
+
+static void hash_state(struct content *content, const struct options *o,
+                       const struct raft_snapshot *snap,
+                       struct backup_hash *hash)
+{
+    char line[ADDR_URL_MAX + 24];
+    int n = snprintf(line, sizeof(line), "%" PRIu64 "\n", snap->index);
+
+    backup_hash_add(hash, line, (size_t)n);
+    (void)write_content(content, add_to_hash, hash);
+    for (size_t i = 0; i < o->n_cluster; i++) {
+        n = snprintf(line, sizeof(line), "%" PRIu64 "=%s\n", o->cluster[i].id,
+                     o->cluster[i].url);
+        backup_hash_add(hash, line, (size_t)n);
+    }
+}
+
+static void set_identity(struct content *content, const struct new_cluster *c,
+                         const struct options *o, struct raft_snapshot *snap)
+{
+    uint8_t sum[BACKUP_HASH];
+    struct backup_hash *hash = backup_hash_begin();
+
+    if (c->origin != NULL) {
+        backup_hash_add(hash, c->origin, strlen(c->origin));
+    } else {
+        hash_state(content, o, snap, hash);
+    }
+    backup_hash_end(hash, sum);
+    snap->identity = (struct cluster_identity){.level = 3, .origin = 3};
+    memcpy(snap->identity.id, sum, sizeof(snap->identity.id));
+}
+
+static struct raft_snapshot *new_snapshot(const struct new_cluster *c,
+                                          const struct options *o)
+{
+    struct raft_snapshot *snap = raft_snapshot_new();
+
+    snap->index = c->index;
+    snap->term = c->term;
+    snap->members = xcalloc(o->n_cluster, sizeof(*snap->members));
+    for (size_t i = 0; i < o->n_cluster; i++) {
+        const struct raftnode_peer *m = &o->cluster[i];
+
+        id_list_push(&snap->conf_state.voters, m->id);
+        snap->members[snap->n_members++] =
+            (struct snapshot_member){m->id, xstrdup(m->url), false, false};
+    }
+    snap->always_one = o->n_cluster == 1;
+    return snap;
+}
+
+/* --- data directory of a new member --- */
+
+struct outcome {
+    int rc;
+    struct errmsg em;
+};
+
+static void on_written(void *arg, int rc, bool fatal, const struct errmsg *em)
+{
+    struct outcome *out = arg;
+
+    (void)fatal;
+    out->rc = rc;
+    if (rc < 0) {
+        out->em = *em;
+    }
+}
+
+/* Return the time in microseconds since 1970, or 1 if the clock cannot be read.
+ * Notes cannot store 0 (src/node/notes.h). */
+static uint64_t clock_us(void)
+{
+    uv_timeval64_t now;
+
+    return uv_gettimeofday(&now) < 0
+               ? 1
+               : max_u64((uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_usec,
+                         1);
+}
+
+/* Return a term that no other cluster from the same state uses. Otherwise raft
+ * could mistake the log entries of one cluster for those of the other. */
+static uint64_t first_term(uint64_t old)
+{
+    uint64_t chance = 0;
+
+    (void)uv_random(NULL, NULL, &chance, sizeof(chance), 0, NULL);
+    return machine_draw_revision(clock_us(), old * 1000, SECOND_US, chance) /
+           1000;
+}
+
+/* Write the snapshot file, and then a log that begins after the snapshot. */
+static int write_snapshot(struct raft_snapshot *snap, struct content *content,
+                          struct persist *disk, struct errmsg *em)
+{
+    struct raftnode_storage seam = persist_seam(disk);
+    struct raftnode_write marker = {.marker = snap, .must_sync = true};
+    struct raftnode_write commit = {
+        .hard_state = {.term = first_term(snap->term), .commit = snap->index},
+        .must_sync = true,
+    };
+    struct outcome out = {.rc = 0};
+
+    seam.save_snapshot(seam.ctx, snap,
+                       &(struct snapshot_content){content, write_content},
+                       on_written, &out);
+    if (out.rc == 0) {
+        seam.submit(seam.ctx, &marker, on_written, &out);
+    }
+    if (out.rc == 0) { /* mark the snapshot as committed */
+        seam.submit(seam.ctx, &commit, on_written, &out);
+    }
+    return out.rc < 0 ? errmsg_text(em, out.rc, "%s", out.em.text) : 0;
+}
+
+static int write_state(const struct new_cluster *c, const struct options *o,
+                       struct persist *disk, struct errmsg *em)
+{
+    struct raft_snapshot *snap = new_snapshot(c, o);
+    struct content content = {.view = kvstore_freeze(c->store)};
+    int rc;
+
+    progress_begin(&content.shown, "writing the new directory");
+    set_identity(&content, c, o, snap);
+    rc = write_snapshot(snap, &content, disk, em);
+    progress_end(&content.shown);
+    kv_view_free(content.view);
+    raft_snapshot_unref(snap);
+    return rc;
+}
+
+static int note_restored(struct persist *disk, struct errmsg *em)
+{
+    struct raftnode_storage seam = persist_seam(disk);
+
+    return seam.set_note(seam.ctx, NOTE_RESTORED, clock_us(), em);
+}
+
+/* Write the text to a new file, durably. */
+static int write_text(const char *path, struct bytes text)
+{
+    struct vfs_file *file;
+    int rc =
+        vfs_open(vfs_posix(), path, VFS_WRITE | VFS_CREATE | VFS_TRUNC, &file);
+
+    if (rc == 0) {
+        rc = vfs_pwrite(file, text.data, text.len, 0);
+        rc = rc < 0 ? rc : vfs_datasync(file);
+        (void)vfs_close(file);
+    }
+    return rc;
+}
+
+/* Write the id of the old cluster to archive.json
+ * (src/archive/folder_info.h). If the id is unknown, delete the file. */
+static int note_parent(const struct new_cluster *c, const struct options *o,
+                       struct errmsg *em)
+{
+    const struct new_cluster_parent *p = &c->parent;
+    char *path = vfs_join(o->snap_dir, "archive.json");
+    char time[TIME_TEXT_SIZE];
+    struct buf text;
+    int rc;
+
+    buf_init(&text, BUF_UNLIMITED);
+    (void)buf_printf(&text,
+                     "{\"parent\":{\"cluster\":\"%s\",\"revision\":%" PRIu64,
+                     p->cluster, kvstore_revision(c->store));
+    if (p->folder != NULL) {
+        (void)buf_append_str(&text, ",\"folder\":");
+        (void)json_put_text(&text, p->folder);
+    }
+    if (p->second != 0) {
+        time_text_print(p->second, time);
+        (void)buf_printf(&text, ",\"time\":\"%s\"", time);
+    }
+    (void)buf_append_str(&text, "}}\n");
+    rc = p->cluster[0] != '\0' ? write_text(path, buf_bytes(&text))
+                               : vfs_unlink(vfs_posix(), path);
+    rc = rc < 0 && rc != -ENOENT ? errmsg_set(em, rc, "write %s", path) : 0;
+    buf_release(&text);
+    xfree(path);
+    return rc;
+}
+
+int new_cluster_open(const struct options *o, const struct logger *lg,
+                     struct persist **out, struct errmsg *em)
+{
+    struct persist_options po = {
+        .fs = vfs_posix(),
+        .lg = lg,
+        .advisor = server_advisor(o),
+        .wal_dir = o->wal_dir,
+        .snap_dir = o->snap_dir,
+        .id = o->id,
+        .replaces_data = true,
+    };
+    struct raftnode_recovered found;
+    int rc = persist_open(&po, out, &found, em);
+
+    if (rc == 0) {
+        raftnode_recovered_release(&found);
+    }
+    return rc;
+}
+
+int new_cluster_replace(const struct new_cluster *c, const struct options *o,
+                        const struct logger *lg, struct errmsg *em)
+{
+    struct persist *disk;
+    int rc = new_cluster_open(o, lg, &disk, em);
+    int closed;
+
+    if (rc < 0) {
+        return rc;
+    }
+    rc = note_parent(c, o, em);
+    if (!kvstore_has_revisions(c->store)) {
+        kvstore_begin_revisions(c->store);
+    }
+    kvstore_go_on_at(c->store, kvstore_revision(c->store) + REVISIONS_SKIPPED);
+    rc = rc < 0 ? rc : note_restored(disk, em);
+    rc = rc < 0 ? rc : write_state(c, o, disk, em);
+    closed = persist_close(disk, rc == 0 ? em : NULL);
+    return rc < 0 ? rc : closed;
+}
+
+/* Write a log without entries, and the file NOTE_JOINING. Both together make
+ * the node join the existing cluster (src/members/joining.c). */
+int new_cluster_join(const struct options *o, const struct logger *lg,
+                     struct errmsg *em)
+{
+    struct raftnode_write begin = {.hard_state = {.term = 1},
+                                   .must_sync = true};
+    struct raftnode_storage seam;
+    struct outcome out = {.rc = 0};
+    struct persist *disk;
+    int rc = new_cluster_open(o, lg, &disk, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    seam = persist_seam(disk);
+    rc = seam.set_note(seam.ctx, NOTE_JOINING, clock_us(), em);
+    if (rc == 0) {
+        seam.submit(seam.ctx, &begin, on_written, &out);
+        rc = out.rc < 0 ? errmsg_text(em, out.rc, "%s", out.em.text) : 0;
+    }
+    out.rc = persist_close(disk, rc == 0 ? em : NULL);
+    return rc < 0 ? rc : out.rc;
+}
+
+/* --- data directories of new members, and their owner --- */
+
+/* Give `path` the owner of its parent directory. Often root restores a backup,
+ * but the server runs as another user. */
+static void give_to_owner(const char *path, const struct logger *lg)
+{
+    int rc = vfs_posix_give_to_owner(path);
+
+    if (rc < 0 && rc != -ENOENT) {
+        log_warn(lg,
+                 "%s belongs to root, because its owner could not be changed "
+                 "(%s): run chown before another user starts the member",
+                 path, err_str(rc));
+    }
+}
+
+/* Create the data directory and its missing parents. */
+static int make_data_dir(const char *dir, const struct logger *lg,
+                         struct errmsg *em)
+{
+    char *parent;
+    int rc;
+
+    if (vfs_exists(vfs_posix(), dir)) {
+        return 0;
+    }
+    parent = vfs_parent(dir);
+    rc = make_data_dir(parent, lg, em);
+    xfree(parent);
+    if (rc == 0) {
+        rc = vfs_make_dirs(vfs_posix(), dir, em);
+    }
+    if (rc == 0) {
+        give_to_owner(dir, lg);
+    }
+    return rc;
+}
+
+int new_cluster_write(const struct new_cluster *c, const struct options *o,
+                      const struct logger *lg, struct errmsg *em)
+{
+    int rc = new_cluster_check(o, em);
+
+    if (rc == 0) {
+        rc = make_data_dir(o->data_dir, lg, em);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    rc = new_cluster_replace(c, o, lg, em);
+    /* Do this after a failure, too, because files may be left. */
+    give_to_owner(o->wal_dir, lg);
+    give_to_owner(o->snap_dir, lg);
+    return rc;
+}
+
+void new_cluster_report(const struct new_cluster *c, const struct options *o)
+{
+    (void)printf("member %" PRIu64 " of a new cluster of %zu has %zu keys in "
+                 "%s, ",
+                 o->id, o->n_cluster, kvstore_len(c->store), o->wal_dir);
+    if (c->moment != NULL) {
+        (void)printf("%s\n", c->moment);
+    } else {
+        (void)printf("as of entry %" PRIu64 " of the old log\n", c->index);
+    }
+    (void)puts(
+        o->n_cluster == 1 ? "next: start it with the same --id, --cluster and "
+                            "--data-dir"
+        : c->next != NULL
+            ? c->next
+            : "next: run this command for the other members, with the same "
+              "source and the same --cluster. Then start each member with its "
+              "--id, --cluster and --data-dir");
+}

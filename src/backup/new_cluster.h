@@ -1,0 +1,72 @@
+/* Creates the directory of one member of a new cluster. The state is from a
+ * backup (raftexample restore), or from an old member (raftexample recover,
+ * --force-new-cluster). */
+
+#ifndef SRC_BACKUP_NEW_CLUSTER_H
+#define SRC_BACKUP_NEW_CLUSTER_H
+
+#include "src/server/options.h"
+
+struct kvstore;
+struct logger;
+struct persist;
+
+/* The old cluster whose data a new cluster has received. */
+struct new_cluster_parent {
+    char cluster[CLUSTER_ID_TEXT_SIZE]; /* empty if it is unknown */
+    const char *folder; /* folder of the archive that was restored, or NULL */
+    int64_t second;     /* time of the last change, or 0 */
+};
+
+struct new_cluster {
+    struct kvstore *store; /* borrowed, but modified */
+    uint64_t index;        /* index of the new snapshot */
+    uint64_t term;
+    /* Text from which the cluster's identity is derived. If this is NULL, the
+     * identity is derived from the state, which must then be the same for all
+     * members. */
+    const char *origin;
+    /* Description of the state for the operator. If it is NULL, `index` is
+     * printed. */
+    const char *moment;
+    struct new_cluster_parent parent;
+    /* Advice on creating the other members, or NULL for the usual text. */
+    const char *next;
+};
+
+/* Record the cluster from which the new one is made. Does nothing if `parent`
+ * has no id. */
+void new_cluster_set_parent(struct new_cluster *c,
+                            const struct cluster_identity *parent);
+
+/* Return ERR_INVALID if the directories in `o` have data. new_cluster_write
+ * checks this, too, but only after the state was loaded. */
+MUST_CHECK int new_cluster_check(const struct options *o, struct errmsg *em);
+
+/* Open the directories of the member, or create them. The caller closes *out
+ * with persist_close. */
+MUST_CHECK int new_cluster_open(const struct options *o,
+                                const struct logger *lg, struct persist **out,
+                                struct errmsg *em);
+
+/* Write the state to new directories. All members need the same --cluster. They
+ * also need the same state, unless c->origin is set. */
+MUST_CHECK int new_cluster_write(const struct new_cluster *c,
+                                 const struct options *o,
+                                 const struct logger *lg, struct errmsg *em);
+
+/* Replace the member's old data, which is kept until the new data is complete.
+ * `c` must have a higher index and term than the old log. */
+MUST_CHECK int new_cluster_replace(const struct new_cluster *c,
+                                   const struct options *o,
+                                   const struct logger *lg, struct errmsg *em);
+
+/* Create the directory of a member that gets all data from the others. It does
+ * not vote until it has the data. */
+MUST_CHECK int new_cluster_join(const struct options *o,
+                                const struct logger *lg, struct errmsg *em);
+
+/* Print the result and the next steps for the operator. */
+void new_cluster_report(const struct new_cluster *c, const struct options *o);
+
+#endif /* SRC_BACKUP_NEW_CLUSTER_H */

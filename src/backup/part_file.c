@@ -1,0 +1,85 @@
+/* Temporary files. See part_file.h. */
+
+#include "src/backup/part_file.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <uv.h>
+
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "src/os/vfs.h"
+
+#define NAME_BEGIN "raftexample-"
+#define NAME_END   ".part"
+#define ID_LEN     16
+
+#define LEFT_S (24 * 3600)
+
+static bool is_part(const char *name)
+{
+    size_t begin = strlen(NAME_BEGIN);
+
+    return strncmp(name, NAME_BEGIN, begin) == 0 &&
+           strspn(name + begin, "0123456789abcdef") == ID_LEN &&
+           strcmp(name + begin + ID_LEN, NAME_END) == 0;
+}
+
+/* Get the time of the last write, by the clock of the file system. */
+static bool written_at(const char *path, int64_t *out)
+{
+    uv_fs_t req;
+    int rc = uv_fs_stat(NULL, &req, path, NULL);
+
+    *out = req.statbuf.st_mtim.tv_sec;
+    uv_fs_req_cleanup(&req);
+    return rc == 0;
+}
+
+/* Delete temporary files whose time differs from `now` by more than a day.
+ * Another machine may still be writing younger ones. */
+static void delete_left(const char *dir, int64_t now)
+{
+    struct vfs_names names;
+
+    if (vfs_list_sorted(vfs_posix(), dir, &names) < 0) {
+        return;
+    }
+    for (size_t i = 0; i < names.n; i++) {
+        char *path = vfs_join(dir, names.names[i]);
+        int64_t at;
+
+        if (is_part(names.names[i]) && written_at(path, &at) &&
+            (at < now - LEFT_S || at > now + LEFT_S)) {
+            (void)vfs_unlink(vfs_posix(), path);
+        }
+        xfree(path);
+    }
+    vfs_names_release(&names);
+}
+
+int part_file_open(const char *dir, char **path, struct vfs_file **file,
+                   struct errmsg *em)
+{
+    int64_t now;
+    int rc;
+
+    do {
+        uint64_t id = 0;
+
+        (void)uv_random(NULL, NULL, &id, sizeof(id), 0, NULL);
+        *path = xasprintf("%s/" NAME_BEGIN "%016" PRIx64 NAME_END, dir, id);
+        rc = vfs_open(vfs_posix(), *path,
+                      VFS_READ | VFS_WRITE | VFS_CREATE | VFS_EXCL | VFS_BULK,
+                      file);
+        if (rc < 0) {
+            (void)errmsg_set(em, rc, "write %s", *path);
+            xfree(*path);
+            *path = NULL;
+        }
+    } while (rc == -EEXIST);
+    if (rc == 0 && written_at(*path, &now)) {
+        delete_left(dir, now);
+    }
+    return rc;
+}

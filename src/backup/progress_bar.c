@@ -1,0 +1,53 @@
+/* Progress of long work. See progress_bar.h. */
+
+#include "src/backup/progress_bar.h"
+
+#include <inttypes.h>
+
+#include <uv.h>
+
+#include "src/base/bounds.h"
+
+#define FIRST_MS 500
+#define EVERY_MS 100
+
+#define CLEAR_LINE "\r\033[K"
+
+static uint64_t now_ms(void)
+{
+    return uv_hrtime() / 1000000;
+}
+
+void progress_begin(struct progress *p, const char *what)
+{
+    bool is_terminal = uv_guess_handle(2) == UV_TTY;
+
+    *p = (struct progress){
+        .what = what,
+        .next_ms = is_terminal ? now_ms() + FIRST_MS : UINT64_MAX,
+    };
+}
+
+void progress_show(struct progress *p, uint64_t done, uint64_t total)
+{
+    if (p->next_ms == UINT64_MAX || now_ms() < p->next_ms) {
+        return;
+    }
+    p->next_ms = now_ms() + EVERY_MS;
+    p->is_shown = true;
+    if (total == 0) {
+        (void)fprintf(stderr, CLEAR_LINE "%s: %" PRIu64 " MiB", p->what,
+                      done / MiB);
+    } else {
+        (void)fprintf(stderr, CLEAR_LINE "%s: %" PRIu64 " of %" PRIu64 " MiB",
+                      p->what, done / MiB, total / MiB);
+    }
+}
+
+void progress_end(struct progress *p)
+{
+    if (p->is_shown) {
+        (void)fputs(CLEAR_LINE, stderr);
+    }
+    p->is_shown = false;
+}

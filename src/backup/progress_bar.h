@@ -1,0 +1,23 @@
+/* Shows the progress of long work in a line on stderr, if that is a
+ * terminal. */
+
+#ifndef SRC_BACKUP_PROGRESS_BAR_H
+#define SRC_BACKUP_PROGRESS_BAR_H
+
+#include "src/base/common.h"
+
+struct progress {
+    const char *what; /* such as "reading"; borrowed */
+    uint64_t next_ms; /* time of the next update */
+    bool is_shown;
+};
+
+void progress_begin(struct progress *p, const char *what);
+
+/* `done` and `total` are in bytes. `total` is 0 if it is unknown. */
+void progress_show(struct progress *p, uint64_t done, uint64_t total);
+
+/* Remove the progress line from the terminal. */
+void progress_end(struct progress *p);
+
+#endif /* SRC_BACKUP_PROGRESS_BAR_H */

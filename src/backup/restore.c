@@ -1,0 +1,248 @@
+/* Creating a new cluster from a backup, or from a database of etcd. */
+
+#include "src/cli/commands.h"
+
+#include <errno.h>
+#include <uv.h>
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/log.h"
+#include "src/kv/kvstore.h"
+#include "src/kv/users.h"
+#include "src/backup/backup.h"
+#include "src/backup/etcd_database.h"
+#include "src/backup/backup_file.h"
+#include "src/backup/new_cluster.h"
+#include "src/backup/part_file.h"
+#include "src/os/vfs.h"
+
+#define COPY_BYTES (64 * KiB)
+
+/* --- databases of etcd --- */
+
+/* Derive the key for signing login tokens from the password hashes, so that all
+ * members have the same key. Returns ERR_INVALID if there are no passwords. */
+static int make_token_key(const struct kvstore *store, uint8_t out[BACKUP_HASH],
+                          struct errmsg *em)
+{
+    const struct names *users = &kvstore_users(store)->users;
+    struct backup_hash *h = backup_hash_begin();
+    bool has_password = false;
+
+    for (size_t i = 0; i < users->n; i++) {
+        struct bytes hash =
+            container_of(users->items[i], struct user, base)->password;
+
+        has_password |= hash.len > 0;
+        backup_hash_add(h, hash.data, hash.len);
+    }
+    backup_hash_end(h, out);
+    return has_password ? 0
+                        : errmsg_text(em, ERR_INVALID,
+                                      "no user of this etcd has a password: "
+                                      "add --without-users, and create the "
+                                      "users again");
+}
+
+static int enable_users(struct kvstore *store, struct errmsg *em)
+{
+    uint8_t key[BACKUP_HASH];
+    struct auth_change on = {.kind = AUTH_ENABLE, .secret = {key, sizeof(key)}};
+    int rc;
+
+    if (kvstore_users(store) == NULL) {
+        return errmsg_text(em, ERR_DAMAGED,
+                           "authentication is enabled, but the backup has no "
+                           "users: use another backup");
+    }
+    rc = make_token_key(store, key, em);
+    if (rc == 0) {
+        rc = kvstore_change_users(store, &on);
+        rc = rc < 0 ? errmsg_set(em, rc, "enable authentication") : 0;
+    }
+    return rc;
+}
+
+static int load_database(struct raft_file *content, const struct backup_file *b,
+                         const struct member_line *l, const struct logger *lg,
+                         struct new_cluster *out, struct errmsg *em)
+{
+    struct etcd_database db = {.skips_users = l->own_flag};
+    int rc = etcd_database_load(content, b->len, out->store, &db, em);
+
+    /* The term is 0 in a database of etcd 3.4. */
+    out->index = max_u64(db.index, 1);
+    out->term = max_u64(db.term, 1);
+    if (b->is_unhashed && !l->is_start) {
+        log_warn(
+            lg,
+            "%s has no checksum, because it was copied from the data directory "
+            "of etcd: it is only complete if etcd was stopped before the copy",
+            l->from);
+    }
+    if (db.skips_users && db.n_users > 0) {
+        log_warn(lg,
+                 "%zu users and %zu roles of etcd were not restored: all "
+                 "clients can read and write all keys",
+                 db.n_users, db.n_roles);
+    } else if (rc == 0 && db.needs_auth) {
+        rc = enable_users(out->store, em);
+    }
+    return rc;
+}
+
+/* Load the backup. *out gets its state, index and term. */
+static int load(struct vfs_file *file, const struct member_line *l,
+                const struct logger *lg, struct new_cluster *out,
+                struct errmsg *em)
+{
+    struct raft_file *content;
+    struct entry_id at = {0};
+    struct backup_file b;
+    int rc = backup_file_check(file, l->from, &b, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    content = backup_file_content(file, b.off + b.len);
+    if (b.is_database) {
+        rc = load_database(content, &b, l, lg, out, em);
+    } else {
+        rc = backup_file_load(&content, &b, out->store, &at, em);
+        out->index = at.index;
+        out->term = at.term;
+    }
+    if (content != NULL) {
+        content->ops->close(content);
+    }
+    return rc < 0 ? errmsg_prefix(em, rc, "%s", l->from) : 0;
+}
+
+/* --- the command "restore", also with a backup from a pipe --- */
+
+/* Return the data directory, or its nearest parent that exists. */
+static char *find_place(const char *data_dir)
+{
+    char *dir = xstrdup(data_dir);
+
+    while (!vfs_exists(vfs_posix(), dir)) {
+        char *parent = vfs_parent(dir);
+
+        xfree(dir);
+        dir = parent;
+    }
+    return dir;
+}
+
+static int copy(FILE *in, struct vfs_file *file, struct errmsg *em)
+{
+    uint8_t *bytes = xmalloc(COPY_BYTES);
+    uint64_t at = 0;
+    size_t n;
+    int rc = 0;
+
+    while (rc == 0 && (n = fread(bytes, 1, COPY_BYTES, in)) > 0) {
+        rc = vfs_pwrite(file, bytes, n, at);
+        at += n;
+    }
+    if (rc == 0 && ferror(in)) {
+        rc = -errno;
+    }
+    xfree(bytes);
+    return rc < 0 ? errmsg_set(em, rc, "copy the backup") : 0;
+}
+
+/* Copy a pipe to a temporary file, because a backup is read twice. */
+static int open_pipe(const char *path, const char *data_dir,
+                     struct vfs_file **out, struct errmsg *em)
+{
+    bool is_file = strcmp(path, "-") != 0;
+    FILE *in = is_file ? fopen(path, "rb") : stdin;
+    char *part;
+    char *dir;
+    int rc;
+
+    if (in == NULL) {
+        return errmsg_set(em, -errno, "open %s", path);
+    }
+    dir = find_place(data_dir);
+    rc = part_file_open(dir, &part, out, em);
+    if (rc == 0) {
+        (void)vfs_unlink(vfs_posix(), part);
+        rc = copy(in, *out, em);
+        if (rc < 0) {
+            (void)vfs_close(*out);
+        }
+    }
+    if (is_file) {
+        (void)fclose(in);
+    }
+    xfree(part);
+    xfree(dir);
+    return rc;
+}
+
+static int open_backup(const struct member_line *l, struct vfs_file **out,
+                       struct errmsg *em)
+{
+    const char *path = l->from;
+    enum vfs_kind kind = VFS_FILE;
+    int rc;
+
+    if (strcmp(path, "-") == 0) {
+        return uv_guess_handle(0) == UV_TTY
+                   ? errmsg_text(em, ERR_INVALID,
+                                 "stdin is a terminal: read the backup from a "
+                                 "pipe or a file")
+                   : open_pipe(path, l->o.data_dir, out, em);
+    }
+    rc = vfs_stat(vfs_posix(), path, &kind);
+    if (rc == 0 && kind == VFS_DIR) {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s is a directory: to create a member from the "
+                           "data of a stopped member, run raftexample recover",
+                           path);
+    }
+    if (rc == 0 && kind == VFS_OTHER) {
+        return open_pipe(path, l->o.data_dir, out, em);
+    }
+    rc = vfs_open(vfs_posix(), path, VFS_READ, out);
+    return rc < 0 ? errmsg_set(em, rc, "open %s", path) : 0;
+}
+
+int restore_run(const struct member_line *l, const struct logger *lg,
+                struct errmsg *em)
+{
+    struct new_cluster c = {.store = NULL};
+    struct backup_origin origin;
+    struct vfs_file *file;
+    int rc = new_cluster_check(&l->o, em);
+
+    if (rc == 0) {
+        rc = open_backup(l, &file, em);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    c.store = kvstore_new(0);
+    rc = load(file, l, lg, &c, em);
+    if (l->origin != NULL) {
+        c.origin = l->origin;
+        c.index = l->at.index;
+        c.term = l->at.term;
+    }
+    if (rc == 0 && l->origin == NULL &&
+        backup_file_origin(file, l->from, &origin, NULL) == 0) {
+        new_cluster_set_parent(&c, &origin.cluster);
+    }
+    if (rc == 0) {
+        rc = new_cluster_write(&c, &l->o, lg, em);
+    }
+    if (rc == 0 && !l->is_start) {
+        new_cluster_report(&c, &l->o);
+    }
+    kvstore_free(c.store);
+    (void)vfs_close(file);
+    return rc;
+}

@@ -1,0 +1,370 @@
+/* Listing an archive. See archive_list.h. */
+
+#include "src/cli/archive_list.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "src/base/json.h"
+#include "src/base/text.h"
+#include "src/kv/kvstore.h"
+#include "src/archive/query.h"
+#include "src/cli/suggest.h"
+#include "src/archive/spans.h"
+#include "src/archive/tail.h"
+#include "src/archive/verify.h"
+#include "src/os/time_text.h"
+#include "src/os/vfs.h"
+#include "src/server/options.h"
+
+static const char usage[] =
+    "usage:\n"
+    "  raftexample archive DIR [--verify] [--json]\n"
+    "      list the clusters in the directory of --archive, and what can be "
+    "restored\n";
+
+static const char help[] =
+    "\n"
+    "DIR may also be the directory of one cluster in it. Nothing is changed.\n"
+    "  --verify                 read all files, and list the damaged ones\n"
+    "  --json                   a JSON object a line for each history\n";
+
+struct listing {
+    const char *dir;
+    bool verifies;
+    bool is_json;
+    bool is_damaged;
+    struct histories all;
+};
+
+/* What `raftexample archive` prints about one history of changes. */
+struct entry {
+    const struct archive_history *h;
+    size_t index;
+    struct spans spans;
+    struct archive_state last; /* last state of the history */
+    bool has_last;
+    uint64_t bytes;
+    struct buf problems; /* texts with newlines */
+};
+
+/* --- collecting the sizes of archive files --- */
+
+static uint64_t size_of_files(struct vfs *fs, const struct folder_files *f)
+{
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < f->n; i++) {
+        bytes += tail_file_size(fs, f->items[i].path);
+    }
+    return bytes;
+}
+
+static void look(struct listing *l, size_t index, struct entry *e)
+{
+    struct archive_query q = {.fs = l->all.fs, .dir = l->all.items[index].dir};
+    struct errmsg em;
+
+    *e = (struct entry){.h = &l->all.items[index], .index = index};
+    buf_init(&e->problems, BUF_UNLIMITED);
+    spans_find(&l->all, index, &e->spans);
+    for (size_t i = 0; i < l->all.n_folders; i++) {
+        const struct history_folder *f = &l->all.folders[i];
+
+        if (f->history == index) {
+            e->bytes += size_of_files(l->all.fs, &f->files.bases) +
+                        size_of_files(l->all.fs, &f->files.changes);
+        }
+    }
+    e->has_last = archive_read(&q, &e->last, &em) == 0;
+    if (!e->has_last) {
+        (void)buf_printf(&e->problems, "%s\n", em.text);
+    }
+    if (l->verifies) {
+        verify_history(&l->all, index, &e->problems);
+    } else {
+        (void)buf_append(&e->problems, e->last.notes.data, e->last.notes.len);
+    }
+    l->is_damaged |= e->problems.len > 0;
+}
+
+static void release(struct entry *e)
+{
+    spans_release(&e->spans);
+    archive_state_release(&e->last);
+    buf_release(&e->problems);
+}
+
+/* --- description of an archive as text --- */
+
+static const char *print_time(int64_t second, char out[TIME_TEXT_SIZE])
+{
+    time_text_print(second, out);
+    return second == 0 ? "an unknown time" : out;
+}
+
+static void put_lines(struct buf *b, const char *prefix, const struct buf *text)
+{
+    struct bytes rest = buf_bytes(text);
+    const uint8_t *end;
+
+    while ((end = text_find(rest, '\n')) != NULL) {
+        size_t len = (size_t)(end + 1 - rest.data);
+
+        (void)buf_append_str(b, prefix);
+        (void)buf_append(b, rest.data, len);
+        rest = (struct bytes){end + 1, rest.len - len};
+    }
+}
+
+static void put_origin(struct buf *b, const struct listing *l,
+                       const struct archive_history *h)
+{
+    char time[TIME_TEXT_SIZE];
+
+    if (h->parent != NO_HISTORY) {
+        (void)buf_printf(b, "  made from %s, began at %s\n",
+                         l->all.items[h->parent].dir,
+                         print_time(h->began, time));
+    }
+}
+
+static void put_moments(struct buf *b, const struct entry *e)
+{
+    struct buf ranges;
+
+    buf_init(&ranges, BUF_UNLIMITED);
+    spans_print(&e->spans, &ranges);
+    if (ranges.len > 0) {
+        (void)buf_printf(b, "  any second from %s\n", buf_cstr(&ranges));
+    }
+    buf_release(&ranges);
+}
+
+static void put_text(struct buf *b, const struct listing *l,
+                     const struct entry *e)
+{
+    const struct archive_history *h = e->h;
+    char time[TIME_TEXT_SIZE];
+
+    (void)buf_printf(b, "%s%s%s", h->name == NULL ? "cluster" : h->name,
+                     h->cluster[0] == '\0' ? "" : " ", h->cluster);
+    histories_print_members(&l->all, e->index, b);
+    (void)buf_append_byte(b, '\n');
+    put_origin(b, l, h);
+    put_moments(b, e);
+    if (e->has_last) {
+        (void)buf_printf(
+            b, "  last state: revision %" PRIu64 ", written at %s, %zu keys\n",
+            e->last.revision, print_time(e->last.second, time),
+            kvstore_len(e->last.store));
+    }
+    (void)buf_printf(b, "  %.1f MB\n", (double)e->bytes / 1e6);
+    put_lines(b, "  problem: ", &e->problems);
+    if (e->has_last) {
+        (void)buf_append_str(b, "  raftexample restore");
+        retype_word(b, h->dir);
+        (void)buf_append_str(b, " --id N --cluster ID=URL,...\n");
+    }
+}
+
+/* --- description of an archive as JSON --- */
+
+static void put_member(struct buf *b, const char *name, const char *v)
+{
+    if (v != NULL && v[0] != '\0') {
+        (void)buf_printf(b, ",\"%s\":", name);
+        (void)json_put_text(b, v);
+    }
+}
+
+static void put_time(struct buf *b, const char *name, int64_t second)
+{
+    char time[TIME_TEXT_SIZE];
+
+    if (second != 0) {
+        time_text_print(second, time);
+        put_member(b, name, time);
+    }
+}
+
+static void put_urls(struct buf *b, const struct listing *l, size_t index)
+{
+    const struct history_folder *f = histories_next_member(&l->all, index, 0);
+
+    (void)buf_append_str(b, ",\"urls\":[");
+    for (const char *comma = ""; f != NULL; comma = ",") {
+        (void)buf_append_str(b, comma);
+        (void)json_put_text(b, f->about.urls);
+        f = histories_next_member(&l->all, index, f->about.member);
+    }
+    (void)buf_append_byte(b, ']');
+}
+
+static void put_spans(struct buf *b, const struct spans *spans)
+{
+    (void)buf_append_str(b, ",\"spans\":[");
+    for (size_t i = 0; i < spans->n; i++) {
+        const struct span *s = &spans->items[i];
+
+        (void)buf_printf(
+            b, "%s{\"first_revision\":%" PRIu64 ",\"last_revision\":%" PRIu64,
+            i == 0 ? "" : ",", s->first, s->last);
+        if (s->from != 0) {
+            put_time(b, "from", s->from);
+            put_time(b, "to", s->to);
+        }
+        (void)buf_append_byte(b, '}');
+    }
+    (void)buf_append_byte(b, ']');
+}
+
+static void put_problems(struct buf *b, const struct buf *problems)
+{
+    struct bytes rest = buf_bytes(problems);
+    const char *comma = "";
+    const uint8_t *end;
+
+    (void)buf_append_str(b, ",\"problems\":[");
+    while ((end = text_find(rest, '\n')) != NULL) {
+        size_t len = (size_t)(end - rest.data);
+
+        (void)buf_append_str(b, comma);
+        (void)json_put_bytes(b, (struct bytes){rest.data, len});
+        rest = (struct bytes){end + 1, rest.len - len - 1};
+        comma = ",";
+    }
+    (void)buf_append_byte(b, ']');
+}
+
+static void put_json(struct buf *b, const struct listing *l,
+                     const struct entry *e)
+{
+    const struct archive_history *h = e->h;
+
+    (void)buf_append_str(b, "{\"dir\":");
+    (void)json_put_text(b, h->dir);
+    put_member(b, "cluster", h->cluster);
+    put_member(b, "name", h->name);
+    put_urls(b, l, e->index);
+    if (h->parent != NO_HISTORY) {
+        put_member(b, "parent", l->all.items[h->parent].dir);
+    }
+    put_time(b, "began", h->began);
+    put_spans(b, &e->spans);
+    if (e->has_last) {
+        (void)buf_printf(b, ",\"revision\":%" PRIu64 ",\"keys\":%zu",
+                         e->last.revision, kvstore_len(e->last.store));
+        put_time(b, "time", e->last.second);
+    }
+    (void)buf_printf(b, ",\"bytes\":%" PRIu64, e->bytes);
+    put_problems(b, &e->problems);
+    (void)buf_append_str(b, "}\n");
+}
+
+/* --- the command that lists an archive --- */
+
+/* Return the index of the n-th history in the order of start times. */
+static size_t nth_begun(const struct histories *all, size_t n)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        size_t before = 0;
+
+        for (size_t j = 0; j < all->n; j++) {
+            before += all->items[j].began < all->items[i].began ||
+                      (j < i && all->items[j].began == all->items[i].began);
+        }
+        if (before == n) {
+            return i;
+        }
+    }
+    return 0;
+}
+
+static int list(struct listing *l, struct errmsg *em)
+{
+    int rc = histories_open(vfs_posix(), l->dir, &l->all);
+
+    if (l->all.n == 0) {
+        rc = rc < 0
+                 ? errmsg_set(em, rc, "read %s", l->dir)
+                 : errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", l->dir);
+    } else {
+        rc = 0;
+    }
+    for (size_t i = 0; rc == 0 && i < l->all.n; i++) {
+        struct entry e;
+        struct buf b;
+
+        buf_init(&b, BUF_UNLIMITED);
+        look(l, nth_begun(&l->all, i), &e);
+        if (l->is_json) {
+            put_json(&b, l, &e);
+        } else {
+            put_text(&b, l, &e);
+        }
+        (void)fwrite(b.data, 1, b.len, stdout);
+        release(&e);
+        buf_release(&b);
+    }
+    (void)fprintf(stderr, "%s", buf_cstr(&l->all.notes));
+    histories_release(&l->all);
+    return rc;
+}
+
+/* Parse the arguments after the name of the command. Returns false for wrong
+ * ones. */
+static bool parse(struct listing *l, int argc, char *const *argv)
+{
+    for (int i = 2; i < argc; i++) {
+        struct bytes name;
+        const char *value;
+
+        if (!options_split(argv[i], &name, &value)) {
+            if (l->dir != NULL) {
+                return false;
+            }
+            l->dir = argv[i];
+        } else if (value == NULL && text_is(name, "verify")) {
+            l->verifies = true;
+        } else if (value == NULL && text_is(name, "json")) {
+            l->is_json = true;
+        } else {
+            return false;
+        }
+    }
+    return l->dir != NULL;
+}
+
+static bool wants_help(int argc, char *const *argv)
+{
+    for (int i = 2; i < argc; i++) {
+        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int list_archive_run(int argc, char **argv)
+{
+    struct listing l = {0};
+    struct errmsg em = {{0}};
+
+    if (argc < 2 || strcmp(argv[1], "archive") != 0) {
+        return -1;
+    }
+    if (wants_help(argc, argv)) {
+        (void)printf("%s%s", usage, help);
+        return 0;
+    }
+    if (!parse(&l, argc, argv)) {
+        (void)fprintf(stderr, "%s", usage);
+        return 2;
+    }
+    if (list(&l, &em) < 0) {
+        (void)fprintf(stderr, "raftexample archive: %s\n", em.text);
+        return 1;
+    }
+    return l.verifies && l.is_damaged;
+}

@@ -1,0 +1,451 @@
+/* See archive_undo.h.
+ *
+ * Finds the changed keys and their old values in the archive. Never
+ * overwrites a change that the archive lacks. */
+
+#include "src/cli/archive_undo.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include <uv.h>
+
+#include "httpapi/pair_json.h"
+#include "src/base/alloc.h"
+#include "src/base/map.h"
+#include "src/base/text.h"
+#include "src/kv/kvstore.h"
+#include "src/kv/revision_times.h"
+#include "src/cli/archive_moment.h"
+#include "src/client/cluster_calls.h"
+#include "src/cli/command_line.h"
+#include "src/cli/import_batch.h"
+#include "src/cli/undo.h"
+#include "src/os/time_text.h"
+#include "src/os/vfs.h"
+
+/* Wait up to 4.5 seconds for the newest changes. Members archive them within 3
+ * seconds. */
+#define TRIES    4
+#define PAUSE_MS 1500
+
+/* A version of a key. */
+struct version {
+    bool exists;
+    int64_t lease;
+    uint8_t *value; /* owned */
+    size_t len;
+};
+
+struct changed_key {
+    struct version then;  /* version at the time of --to */
+    struct version other; /* newest version whose author is not --by */
+    bool has_other;
+    bool has_author;       /* the author in --by has changed the key */
+    bool ends_with_author; /* the last change is by the author in --by */
+
+    uint64_t revision; /* of the last change */
+    int64_t second;
+    uint8_t by[AUTHOR_MAX];
+    size_t by_len;
+
+    size_t key_len;
+    uint8_t key[];
+};
+
+struct archive_undo {
+    struct undo undo;
+    struct bytes prefix;
+    struct map map;
+    struct changed_key **keys; /* sorted */
+    size_t n;
+    size_t cap;
+    struct archive_state state;
+    bool is_read;
+    uint64_t unknown; /* last change whose previous value is unknown, or 0 */
+};
+
+static struct bytes key_of(const void *item)
+{
+    const struct changed_key *k = item;
+
+    return (struct bytes){k->key, k->key_len};
+}
+
+static void set_version(struct version *v, const struct kv_pair *pair)
+{
+    xfree(v->value);
+    *v = (struct version){.exists = pair != NULL};
+    if (pair != NULL) {
+        v->lease = pair->numbers.lease;
+        v->len = pair->value.len;
+        v->value = xcalloc(1, v->len + 1);
+        memcpy(v->value, pair->value.data, v->len);
+    }
+}
+
+/* --- finding the changed keys in an archive --- */
+
+/* Return whether the archive lacks the previous value of a changed key. Its
+ * first changes may be older than its first backup of all keys. */
+static bool lacks_value(const struct kv_change *c)
+{
+    return !c->has_before && (c->is_deletion || c->pair.numbers.version > 1);
+}
+
+static struct changed_key *find_key(struct archive_undo *u,
+                                    const struct kv_change *c)
+{
+    struct changed_key *k = map_find(&u->map, c->pair.key);
+
+    if (k == NULL) {
+        k = xcalloc(1, sizeof(*k) + c->pair.key.len);
+        k->key_len = c->pair.key.len;
+        memcpy(k->key, c->pair.key.data, k->key_len);
+        set_version(&k->then, c->has_before ? &c->before : NULL);
+        (void)map_put(&u->map, k);
+        u->keys =
+            xgrow(u->keys, &u->cap, u->n + 1, sizeof(struct changed_key *));
+        u->keys[u->n++] = k;
+    }
+    return k;
+}
+
+/* Return whether the change is to be undone. A deletion by an expired lease
+ * counts as one by the key's last author. */
+static bool is_by_author(const struct archive_undo *u,
+                         const struct changed_key *k, const struct kv_change *c,
+                         struct bytes by)
+{
+    const char *author = u->undo.c->by;
+
+    if (author == NULL) {
+        return true;
+    }
+    if (c->is_deletion && by.len == 0 && c->has_before &&
+        c->before.numbers.lease != 0) {
+        return k->ends_with_author;
+    }
+    return text_is(by, strcmp(author, "-") == 0 ? "" : author);
+}
+
+static void take_change(void *arg, const struct kv_change *c, int64_t second,
+                        struct bytes by)
+{
+    struct archive_undo *u = arg;
+    struct changed_key *k;
+
+    if (!key_begins_with(c->pair.key, u->prefix)) {
+        return;
+    }
+    u->unknown = lacks_value(c) ? c->revision : u->unknown;
+    k = find_key(u, c);
+    k->ends_with_author = is_by_author(u, k, c, by);
+    k->has_author |= k->ends_with_author;
+    if (!k->ends_with_author) {
+        set_version(&k->other, c->is_deletion ? NULL : &c->pair);
+        k->has_other = true;
+    }
+    k->revision = c->revision;
+    k->second = second;
+    k->by_len = by.len < sizeof(k->by) ? by.len : sizeof(k->by);
+    if (by.len > 0) {
+        memcpy(k->by, by.data, k->by_len);
+    }
+}
+
+static void forget(struct archive_undo *u)
+{
+    for (size_t i = 0; i < u->n; i++) {
+        xfree(u->keys[i]->then.value);
+        xfree(u->keys[i]->other.value);
+        xfree(u->keys[i]);
+    }
+    u->n = 0;
+    u->unknown = 0;
+    map_release(&u->map);
+    map_init(&u->map, key_of, 0);
+    archive_state_release(&u->state);
+    u->state = (struct archive_state){0};
+}
+
+/* Find the directory of the cluster in the archive. Its name begins with the
+ * cluster id of etcd's API. */
+static int find_cluster(const char *archive, uint64_t id, char **out,
+                        struct errmsg *em)
+{
+    struct vfs_names names = {0};
+    char begin[17];
+    int rc = vfs_list_sorted(vfs_posix(), archive, &names);
+
+    (void)snprintf(begin, sizeof(begin), "%016" PRIx64, id);
+    *out = NULL;
+    for (size_t i = 0; rc == 0 && i < names.n && *out == NULL; i++) {
+        if (strncmp(names.names[i], begin, 16) == 0) {
+            *out = vfs_join(archive, names.names[i]);
+        }
+    }
+    vfs_names_release(&names);
+    if (rc < 0) {
+        return errmsg_set(em, rc, "%s", archive);
+    }
+    return *out != NULL
+               ? 0
+               : errmsg_text(em, ERR_NOT_FOUND,
+                             "%s has no archive of this cluster, whose "
+                             "directory would begin with %s",
+                             archive, begin);
+}
+
+/* Read the changes after --to. Retries while the archive lacks `revision` or a
+ * complete backup. */
+static int read_changes(struct archive_undo *u, const char *dir,
+                        uint64_t revision, struct errmsg *em)
+{
+    struct archive_query q = {.fs = vfs_posix(),
+                              .dir = dir,
+                              .cb = take_change,
+                              .arg = u,
+                              .skips_lost = true};
+    int rc = archive_moment_parse("--to", u->undo.to, &q.since, em);
+
+    for (int i = 0; rc == 0 && i < TRIES; i++) {
+        if (i > 0) {
+            uv_sleep(PAUSE_MS);
+        }
+        forget(u);
+        rc = archive_read(&q, &u->state, em);
+        if (rc == 0 && u->state.revision >= revision && !u->state.is_partial) {
+            return u->unknown == 0
+                       ? 0
+                       : errmsg_text(em, ERR_NOT_FOUND,
+                                     "%s does not have all values of this "
+                                     "moment; the first complete state is "
+                                     "--to %" PRIu64,
+                                     dir, u->unknown);
+        }
+    }
+    return rc < 0 ? rc
+           : u->state.is_partial
+               ? errmsg_text(em, ERR_NOT_FOUND,
+                             "%s has no backup of all keys yet: try again in a "
+                             "minute",
+                             dir)
+               : errmsg_text(em, ERR_NOT_FOUND,
+                             "%s ends at revision %" PRIu64
+                             ", and the cluster is at %" PRIu64
+                             ": /status of its members has the reason",
+                             dir, u->state.revision, revision);
+}
+
+static int compare_keys(const void *a, const void *b)
+{
+    return key_compare(key_of(*(struct changed_key *const *)a),
+                       key_of(*(struct changed_key *const *)b));
+}
+
+static int read_archive(struct archive_undo *u, struct errmsg *em)
+{
+    Etcd__StatusResponse *st;
+    char *dir = NULL;
+    int rc = cluster_status(&u->undo.c->to, &st, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    rc = find_cluster(u->undo.c->from, st->header->cluster_id, &dir, em);
+    if (rc == 0) {
+        rc = read_changes(u, dir, (uint64_t)st->header->revision, em);
+    }
+    cluster_free(st);
+    xfree(dir);
+    if (rc == 0 && u->n > 0) {
+        qsort(u->keys, u->n, sizeof(struct changed_key *), compare_keys);
+    }
+    u->is_read = rc == 0;
+    return rc;
+}
+
+/* --- restoring old values from an archive --- */
+
+enum treatment {
+    IGNORE,
+    KEEP,
+    RESTORE,
+};
+
+static const struct version *target_of(const struct changed_key *k)
+{
+    return k->ends_with_author && k->has_other ? &k->other : &k->then;
+}
+
+/* Decide whether to ignore, only list, or restore a key. Values with a lease
+ * are left to the clients. */
+static enum treatment treatment_of(const struct changed_key *k, bool exists,
+                                   const struct kv_pair *now)
+{
+    const struct version *v = target_of(k);
+    bool is_same =
+        exists == v->exists &&
+        (!exists ||
+         (now->numbers.lease == v->lease &&
+          key_compare(now->value, (struct bytes){v->value, v->len}) == 0));
+
+    if (is_same || !k->has_author) {
+        return IGNORE;
+    }
+    if (!k->ends_with_author) {
+        return KEEP;
+    }
+    return (v->exists ? v->lease : now->numbers.lease) != 0 ? IGNORE : RESTORE;
+}
+
+static void put_member(struct buf *b, const char *name, struct bytes v)
+{
+    (void)buf_append_byte(b, ',');
+    pair_json_put_member(b, name, v);
+}
+
+/* Append a line in the format of docs/http-api.md, "Undo". */
+static void put_line(struct buf *b, const struct changed_key *k,
+                     const struct kv_pair *now, bool is_kept)
+{
+    const struct version *v = target_of(k);
+    char time[TIME_TEXT_SIZE];
+
+    buf_reset(b);
+    (void)buf_append_byte(b, '{');
+    if (k->second != 0) {
+        time_text_print(k->second, time);
+        (void)buf_printf(b, "\"time\":\"%s\",", time);
+    }
+    (void)buf_printf(b, "\"revision\":%" PRIu64, k->revision);
+    put_member(b, "key", key_of(k));
+    if (now != NULL) {
+        put_member(b, is_kept ? "value" : "before", now->value);
+    }
+    if (v->exists && !is_kept) {
+        put_member(b, "value", (struct bytes){v->value, v->len});
+    }
+    if (k->by_len > 0) {
+        put_member(b, "by", (struct bytes){k->by, k->by_len});
+    }
+    (void)buf_append_str(b, is_kept ? ",\"kept\":true}" : "}");
+}
+
+static int restore_key(struct import_batch *b, const struct changed_key *k,
+                       bool exists, struct errmsg *em)
+{
+    const struct version *v = target_of(k);
+    struct history_line l;
+    int rc;
+
+    history_line_init(&l);
+    (void)buf_append(&l.key, k->key, k->key_len);
+    l.has_value = v->exists;
+    if (v->exists) {
+        (void)buf_append(&l.value, v->value, v->len);
+    }
+    rc = import_batch_restore(b, &l, exists ? k->revision : 0, em);
+    history_line_release(&l);
+    return rc;
+}
+
+/* Print the keys, and restore them if `b` is not NULL. */
+static int each_key(struct archive_undo *u, struct history_printer *p,
+                    struct import_batch *b, struct errmsg *em)
+{
+    struct buf line;
+    int rc = 0;
+
+    buf_init(&line, BUF_UNLIMITED);
+    for (size_t i = 0; rc == 0 && i < u->n; i++) {
+        const struct changed_key *k = u->keys[i];
+        struct kv_pair now = {0};
+        bool exists = kvstore_get_pair(u->state.store, key_of(k), &now);
+        enum treatment t = treatment_of(k, exists, &now);
+
+        if (t == IGNORE) {
+            continue;
+        }
+        put_line(&line, k, exists ? &now : NULL, t == KEEP);
+        rc = history_print(p, buf_bytes(&line), em);
+        if (rc == 0 && b != NULL && t == RESTORE) {
+            rc = restore_key(b, k, exists, em);
+        }
+    }
+    buf_release(&line);
+    return rc;
+}
+
+/* Implements undo.request. */
+static int request(struct undo *undo, bool is_dry, uint64_t unless_after,
+                   uint64_t shown_max, struct errmsg *em)
+{
+    struct archive_undo *u = container_of(undo, struct archive_undo, undo);
+    struct history_printer p;
+    struct import_batch b;
+    int rc = u->is_read ? 0 : read_archive(u, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    history_printer_init(&p, undo->c->json, shown_max);
+    p.heading = "last changed         by      what the undo writes";
+    p.kept_after = unless_after;
+    import_batch_init(&b, undo->c, NULL, NULL);
+    rc = each_key(u, &p, is_dry ? NULL : &b, em);
+    rc = rc < 0 ? rc : import_batch_end(&b, em);
+    history_print_rest(&p);
+    undo->n = is_dry ? p.n : b.n_set;
+    undo->n_kept = p.n_kept;
+    undo->revision = is_dry ? u->state.revision : b.revision;
+    if (rc < 0 && b.n_set > 0) {
+        (void)errmsg_prefix(em, rc, "%" PRIu64 " keys were restored", b.n_set);
+    }
+    import_batch_release(&b);
+    history_printer_release(&p);
+    return rc;
+}
+
+/* --- the command "undo" for archives --- */
+
+int undo_archive_run(int argc, char **argv)
+{
+    static const struct command_form form = {
+        .n_words = 1,
+        .n_optional = 1,
+        .has_prefix = true,
+        .flags = "--to --by --from --dry-run --yes --json",
+    };
+    struct archive_undo u = {.undo = {.request = request}};
+    struct errmsg em = {{0}};
+    struct command_line c;
+    struct addr addr;
+    int rc;
+
+    if (argc < 3 || strcmp(argv[1], "undo") != 0 ||
+        command_line_parse(argv + 2, (size_t)argc - 2, &form,
+                           options_environment, NULL, &c, &em) < 0) {
+        return -1;
+    }
+    if (c.from == NULL) {
+        command_line_release(&c);
+        return -1; /* another module does an undo without an archive */
+    }
+    u.undo.c = &c;
+    if (c.prefix != NULL && strcmp(c.prefix, "/") != 0) {
+        u.prefix = text_bytes(c.prefix);
+    }
+    map_init(&u.map, key_of, 0);
+    rc = endpoint_addr(&c.to, &addr, &em);
+    rc = rc < 0 ? rc : undo_execute(&u.undo, &em);
+    forget(&u);
+    map_release(&u.map);
+    xfree(u.keys);
+    command_line_release(&c);
+    if (rc < 0) {
+        (void)fprintf(stderr, "raftexample undo: %s\n", em.text);
+    }
+    return rc < 0;
+}

@@ -1,0 +1,308 @@
+/* A backup over HTTP.
+ *
+ * The response is a stream of lines {"result":{"blob":BASE64,...}}. The decoded
+ * bytes go to a temporary file. It gets its final name after its checksum was
+ * verified and its whole content was read (backup_target.h). */
+
+#include "src/cli/commands.h"
+
+#include <inttypes.h>
+#include <uv.h>
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/json.h"
+#include "src/base/text.h"
+#include "src/backup/backup.h"
+#include "src/backup/backup_file.h"
+#include "src/cli/backup_target.h"
+#include "src/client/cluster_calls.h"
+#include "src/cli/health.h"
+#include "src/backup/progress_bar.h"
+#include "src/os/vfs.h"
+
+/* Maximum time without data. The member first takes a snapshot, which can take
+ * a minute. */
+#define SILENCE_MS 90000
+
+/* How often, and after which pause, to repeat a request that a new cluster has
+ * refused because of its level. */
+#define LEVEL_TRIES    15
+#define LEVEL_PAUSE_MS 200
+
+#define RESULT_MAX MiB /* maximum length of a line of the response */
+
+struct backup {
+    struct endpoint from; /* the member that sends the backup */
+    struct backup_target to;
+    uint64_t len;             /* bytes written */
+    struct backup_hash *hash; /* checksum of data written to a pipe */
+    bool is_verified;         /* the checksum of piped data was right */
+    struct buf line;
+    struct progress shown;
+};
+
+/* --- receiving the stream of a backup --- */
+
+/* Write a blob directly to the pipe. The last blob is the checksum of the
+ * others, and is verified. */
+static int pipe_blob(struct backup *b, const Etcd__SnapshotResponse *m,
+                     struct errmsg *em)
+{
+    uint8_t hash[BACKUP_HASH];
+
+    if (m->remaining_bytes > 0) {
+        backup_hash_add(b->hash, m->blob.data, m->blob.len);
+    } else {
+        backup_hash_end(b->hash, hash);
+        b->hash = backup_hash_begin();
+        b->is_verified = m->blob.len == sizeof(hash) &&
+                         memcmp(hash, m->blob.data, sizeof(hash)) == 0;
+    }
+    return backup_target_pipe((struct bytes){m->blob.data, m->blob.len}, em);
+}
+
+static int write_blob(struct backup *b, const Etcd__SnapshotResponse *m,
+                      struct errmsg *em)
+{
+    int rc = b->to.file == NULL
+                 ? pipe_blob(b, m, em)
+                 : vfs_pwrite(b->to.file, m->blob.data, m->blob.len, b->len);
+
+    if (rc < 0) {
+        return b->to.file == NULL ? rc : backup_target_fail(&b->to, rc, em);
+    }
+    b->len += m->blob.len;
+    progress_show(&b->shown, b->len, b->len + m->remaining_bytes);
+    return 0;
+}
+
+/* Process a line of the response: a result, or an error that ends the
+ * response. */
+static int process_result(struct backup *b, struct bytes line,
+                          struct errmsg *em)
+{
+    static const char begin[] = "{\"result\":";
+    const size_t n = sizeof(begin) - 1;
+    Etcd__SnapshotResponse *m;
+    char why[256];
+    int rc;
+
+    if (line.len < n || memcmp(line.data, begin, n) != 0) {
+        cluster_error_text(line, why, sizeof(why));
+        return errmsg_text(em, ERR_REFUSED, "%s: %s", b->from.url, why);
+    }
+    line = (struct bytes){line.data + n, line.len - n};
+    rc = cluster_read_answer(&b->from, line,
+                             &etcd__snapshot_response__descriptor, &m, em);
+    if (rc == 0) {
+        rc = write_blob(b, m, em);
+        cluster_free(m);
+    }
+    return rc;
+}
+
+static int on_backup_body(void *ctx, struct bytes piece, struct errmsg *em)
+{
+    struct backup *b = ctx;
+    int rc = 0;
+
+    while (rc == 0 && piece.len > 0) {
+        const uint8_t *end = text_find(piece, '\n');
+        size_t n = end == NULL ? piece.len : (size_t)(end - piece.data) + 1;
+
+        if (buf_append(&b->line, piece.data, n) < 0) {
+            return errmsg_text(em, ERR_MALFORMED,
+                               "%s: the response is not from a member of a "
+                               "cluster: " CLUSTER_OTHER_URL,
+                               b->from.url);
+        }
+        if (end != NULL) {
+            rc = process_result(b, buf_bytes(&b->line), em);
+            buf_reset(&b->line);
+        }
+        piece = (struct bytes){piece.data + n, piece.len - n};
+    }
+    return rc;
+}
+
+static int receive(struct backup *b, struct errmsg *em)
+{
+    struct http_call c = {
+        .method = "POST",
+        .target = "/v3/maintenance/snapshot",
+        .body = "{}",
+        .silence_ms = SILENCE_MS,
+        .on_body = on_backup_body,
+        .ctx = b,
+    };
+    struct http_answer answer;
+    int rc;
+
+    progress_begin(&b->shown, "receiving the backup");
+    buf_init(&b->line, RESULT_MAX);
+    rc = cluster_call(&b->from, &c, &answer, em);
+    progress_end(&b->shown);
+    http_answer_release(&answer);
+    buf_release(&b->line);
+    return rc;
+}
+
+/* --- printing the name of the cluster --- */
+
+/* Print the value of --cluster-name, if the member has one. It is in a label of
+ * a metric. */
+static void print_cluster_name(const struct endpoint *from)
+{
+    static const char begin[] = "\nraftexample_cluster_info{name=";
+    const struct http_call c = {.method = "GET", .target = "/metrics"};
+    struct http_answer a;
+    struct json_reader r;
+    struct errmsg em;
+    const char *label = NULL;
+
+    if (http_call(from, &c, &a, &em) == 0 && a.status == 200) {
+        label = strstr(buf_cstr(&a.body), begin);
+    }
+    if (label != NULL) {
+        json_init(&r, text_bytes(label + strlen(begin)), &em);
+        if (json_take_string(&r) == 0) {
+            (void)printf(", cluster %s", buf_cstr(&r.text));
+        }
+        json_release(&r);
+    }
+    http_answer_release(&a);
+}
+
+/* --- the command "backup" --- */
+
+/* Return an error if the piped data had a wrong checksum. */
+static int check_piped(const struct backup *b, struct errmsg *em)
+{
+    return b->is_verified
+               ? 0
+               : errmsg_text(
+                     em, ERR_DAMAGED,
+                     "the backup on stdout is damaged, because its checksum is "
+                     "wrong: discard it, and repeat this command");
+}
+
+static int finish_backup(struct backup *b, struct errmsg *em)
+{
+    struct backup_file content;
+    int rc;
+
+    if (b->to.file == NULL) {
+        return check_piped(b, em);
+    }
+    rc = backup_file_check(b->to.file, b->to.part, &content, em);
+    if (rc == 0 && content.is_unhashed) { /* members always send a checksum */
+        rc = errmsg_text(em, ERR_DAMAGED,
+                         "%s has sent an incomplete backup: repeat this "
+                         "command",
+                         b->from.url);
+    }
+    if (rc == 0) {
+        rc = backup_file_read(b->to.file, b->to.part, &content, em);
+    }
+    return rc < 0 ? rc : backup_target_finish(&b->to, b->len, em);
+}
+
+/* Return whether the backup can begin again with another member. This is
+ * impossible after data was written to a pipe. */
+static bool can_begin(const struct backup *b)
+{
+    return b->to.file != NULL || b->len == 0;
+}
+
+/* Receive the backup. A member of a new cluster refuses this for a moment after
+ * its start, until the cluster has chosen its level. Then try again. */
+static int receive_patiently(struct backup *b, struct errmsg *em)
+{
+    int rc = receive(b, em);
+
+    for (int i = 0; i < LEVEL_TRIES && rc < 0 && b->len == 0 &&
+                    strstr(em->text, "which has not begun yet") != NULL;
+         i++) {
+        uv_sleep(LEVEL_PAUSE_MS);
+        rc = receive(b, em);
+    }
+    return rc;
+}
+
+/* Return the index of the first URL with a healthy member, or c->n_urls.
+ * Members that are not healthy may lack the last writes. *why gets the reason
+ * if the first URL is not chosen. */
+static size_t find_healthy(const struct command_line *c, struct errmsg *why)
+{
+    struct endpoint to = c->to;
+    struct errmsg em;
+
+    for (size_t i = 0; i < c->n_urls; i++) {
+        to.url = c->urls[i];
+        if (health_check(&to, false, i == 0 ? why : &em) == 0) {
+            return i;
+        }
+    }
+    return c->n_urls;
+}
+
+/* Receive the backup from the first healthy member or, if this fails, from any
+ * other. */
+static int receive_any(struct backup *b, const struct command_line *c,
+                       struct errmsg *em)
+{
+    struct errmsg why = {{0}};
+    size_t first = find_healthy(c, &why);
+    int rc = -1;
+
+    b->from = c->to;
+    for (size_t i = 0; rc < 0 && i < c->n_urls && can_begin(b); i++) {
+        if (i > 0) {
+            (void)fprintf(stderr, "raftexample backup: %s\n", em->text);
+        }
+        if (b->to.file != NULL) {
+            rc = vfs_truncate(b->to.file, 0);
+            if (rc < 0) {
+                return backup_target_fail(&b->to, rc, em);
+            }
+        }
+        b->len = 0;
+        b->from.url = c->urls[(first + i) % c->n_urls];
+        rc = receive_patiently(b, em);
+    }
+    if (rc == 0 && first == c->n_urls) {
+        (void)fprintf(stderr,
+                      "raftexample backup: the last writes may be missing, "
+                      "because no member is healthy: %s\n",
+                      why.text);
+    } else if (rc == 0 && first > 0) {
+        (void)fprintf(
+            stderr,
+            "raftexample backup: skipped a member that is not healthy: %s\n",
+            why.text);
+    }
+    return rc;
+}
+
+int backup_run(const struct command_line *c, struct errmsg *em)
+{
+    struct backup b = {.hash = backup_hash_begin()};
+    int rc = backup_target_init(&b.to, c->words[1], c->keep, em);
+
+    if (rc == 0) {
+        rc = receive_any(&b, c, em);
+    }
+    if (rc == 0) {
+        rc = finish_backup(&b, em);
+    }
+    if (b.to.is_named) { /* true even if deleting an old backup has failed */
+        (void)printf("%s: %" PRIu64 " bytes, checksum verified", b.to.path,
+                     b.len);
+        print_cluster_name(&b.from);
+        (void)printf("\n");
+    }
+    backup_hash_end(b.hash, NULL);
+    backup_target_release(&b.to);
+    return rc;
+}

@@ -1,0 +1,140 @@
+/* Backups in a directory. See backup_keep.h. */
+
+#include "src/cli/backup_keep.h"
+
+#include <inttypes.h>
+#include <time.h>
+
+#include "proto/hello.h"
+#include "src/base/alloc.h"
+#include "src/os/vfs.h"
+
+/* DIR/raftexample-3f09c1d2-20261221T170500Z-1734.backup has the beginning of
+ * the cluster's id, the time, and the revision. Up to release 0.3, the name had
+ * only the time. */
+#define NAME_BEGIN "raftexample-"
+#define NAME_END   ".backup"
+#define DIGITS     "0123456789"
+#define ID_LEN     8
+
+char *backup_keep_name(const char *dir, const struct backup_origin *o)
+{
+    struct timespec now = {0};
+    char id[CLUSTER_ID_TEXT_SIZE];
+    char stamp[32];
+    struct tm tm;
+
+    cluster_id_print(&o->cluster, id);
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    (void)gmtime_r(&now.tv_sec, &tm);
+    (void)strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%SZ", &tm);
+    return xasprintf("%s/" NAME_BEGIN "%.*s-%s-%" PRIu64 NAME_END, dir, ID_LEN,
+                     id, stamp, o->revision);
+}
+
+/* Skip `n` characters that all occur in `chars`, and then the character `next`.
+ * Returns false if the text is different. */
+static bool skip(const char **p, const char *chars, size_t n, char next)
+{
+    if (strspn(*p, chars) != n || (*p)[n] != next) {
+        return false;
+    }
+    *p += n + 1;
+    return true;
+}
+
+static bool has_name(const char *name)
+{
+    bool has_id;
+
+    if (strncmp(name, NAME_BEGIN, strlen(NAME_BEGIN)) != 0) {
+        return false;
+    }
+    name += strlen(NAME_BEGIN);
+    has_id = skip(&name, DIGITS "abcdef", ID_LEN, '-');
+    if (!skip(&name, DIGITS, 8, 'T') || !skip(&name, DIGITS, 6, 'Z')) {
+        return false;
+    }
+    if (has_id) {
+        name += *name == '-';
+        name += strspn(name, DIGITS);
+    }
+    return strcmp(name, NAME_END) == 0;
+}
+
+struct kept {
+    char *path;
+    struct backup_origin o;
+};
+
+/* Compare two backups for qsort, which then puts the latest one first. */
+static int compare_origins(const void *a, const void *b)
+{
+    const struct backup_origin *x = &((const struct kept *)a)->o;
+    const struct backup_origin *y = &((const struct kept *)b)->o;
+
+    return x->revision != y->revision ? (x->revision < y->revision ? 1 : -1)
+           : x->index != y->index     ? (x->index < y->index ? 1 : -1)
+                                      : 0;
+}
+
+static bool is_backup_of(const char *path,
+                         const struct cluster_identity *cluster,
+                         struct backup_origin *o)
+{
+    struct vfs_file *file;
+
+    if (vfs_open(vfs_posix(), path, VFS_READ, &file) < 0) {
+        return false;
+    }
+    bool is = backup_file_origin(file, path, o, NULL) == 0 &&
+              cluster_identity_has_id(cluster) &&
+              cluster_identity_same_id(&o->cluster, cluster);
+    (void)vfs_close(file);
+    return is;
+}
+
+int backup_keep_last(const char *dir, const char *path,
+                     const struct backup_origin *o, uint64_t n,
+                     struct errmsg *em)
+{
+    struct vfs_names names;
+    struct kept *others;
+    size_t n_others = 0;
+    int result = 0;
+    int rc = vfs_list_sorted(vfs_posix(), dir, &names);
+
+    if (rc < 0) {
+        return errmsg_set(em, rc, "read %s", dir);
+    }
+    others = xcalloc(names.n + 1, sizeof(*others));
+    for (size_t i = 0; i < names.n; i++) {
+        struct kept *k = &others[n_others];
+
+        k->path = vfs_join(dir, names.names[i]);
+        if (has_name(names.names[i]) && strcmp(k->path, path) != 0 &&
+            is_backup_of(k->path, &o->cluster, &k->o)) {
+            n_others++;
+        } else {
+            xfree(k->path);
+        }
+    }
+    vfs_names_release(&names);
+    qsort(others, n_others, sizeof(*others), compare_origins);
+    for (size_t i = 0; i < n_others; i++) {
+        /* Delete this backup if at least `n` backups are newer. The new backup
+         * `o` is not in the array. */
+        bool is_later =
+            compare_origins(&others[i], &(struct kept){.o = *o}) < 0;
+
+        if (i + !is_later >= n) {
+            rc = vfs_unlink(vfs_posix(), others[i].path);
+            if (rc < 0) {
+                result = errmsg_set(em, rc, "delete %s", others[i].path);
+            }
+        }
+        xfree(others[i].path);
+    }
+    xfree(others);
+    return result;
+}

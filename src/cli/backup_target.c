@@ -1,0 +1,209 @@
+/* Destinations of backups. See backup_target.h. */
+
+#include "src/cli/backup_target.h"
+
+#include <errno.h>
+#include <uv.h>
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/cli/backup_keep.h"
+#include "src/cli/command_line.h"
+#include "src/backup/part_file.h"
+#include "src/os/vfs.h"
+
+#define COPY_BYTES (64 * KiB)
+
+static int refuse_existing(const char *path, struct errmsg *em)
+{
+    return errmsg_text(
+        em, -EEXIST,
+        "%s already exists, and was not changed: choose another name", path);
+}
+
+static bool is_directory(const char *path)
+{
+    enum vfs_kind kind;
+
+    return vfs_stat(vfs_posix(), path, &kind) == 0 && kind == VFS_DIR;
+}
+
+static int parse_destination(struct backup_target *out, const char *name,
+                             const char *keep, struct errmsg *em)
+{
+    if (is_directory(name)) {
+        out->dir = name;
+    } else if (keep != NULL) {
+        return errmsg_text(em, ERR_INVALID,
+                           "--keep requires a directory, but %s is not one",
+                           name);
+    } else if (name[0] != '\0' && name[strlen(name) - 1] == '/') {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s is not a directory: create it first", name);
+    } else if (strcmp(name, "-") != 0) {
+        out->path = xstrdup(name);
+        return vfs_exists(vfs_posix(), name) ? refuse_existing(name, em) : 0;
+    } else if (uv_guess_handle(1) == UV_TTY) {
+        return errmsg_text(
+            em, ERR_INVALID,
+            "stdout is a terminal: write the backup to a file or a pipe; with "
+            "docker or kubectl exec, leave out -t");
+    }
+    return keep != NULL && command_line_id(keep, &out->keep, NULL) < 0
+               ? errmsg_text(
+                     em, ERR_INVALID,
+                     "--keep: \"%s\" is not a whole number greater than 0",
+                     keep)
+               : 0;
+}
+
+/* Create a temporary file for a backup that goes to a pipe. If this fails,
+ * t->file stays NULL, and the backup is written directly to the pipe. */
+static void open_temporary(struct backup_target *t)
+{
+    const char *dir = getenv("TMPDIR");
+
+    if (part_file_open(dir != NULL ? dir : "/tmp", &t->part, &t->file, NULL) ==
+        0) {
+        (void)vfs_unlink(vfs_posix(), t->part); /* the open file remains */
+    }
+}
+
+int backup_target_init(struct backup_target *out, const char *name,
+                       const char *keep, struct errmsg *em)
+{
+    char *dir;
+    int rc;
+
+    *out = (struct backup_target){0};
+    rc = parse_destination(out, name, keep, em);
+    if (rc < 0) {
+        return rc;
+    }
+    if (out->path == NULL && out->dir == NULL) {
+        open_temporary(out);
+        return 0;
+    }
+    dir = out->dir != NULL ? xstrdup(out->dir) : vfs_parent(out->path);
+    rc = part_file_open(dir, &out->part, &out->file, em);
+    xfree(dir);
+    return rc;
+}
+
+void backup_target_release(struct backup_target *t)
+{
+    (void)vfs_close(t->file);
+    if (t->part != NULL) {
+        (void)vfs_unlink(vfs_posix(), t->part);
+    }
+    xfree(t->path);
+    xfree(t->part);
+}
+
+int backup_target_fail(const struct backup_target *t, int rc, struct errmsg *em)
+{
+    return rc == -ENOSPC || rc == -EDQUOT
+               ? errmsg_text(em, rc,
+                             "write %s: %s: free some space, or choose another "
+                             "directory%s. The incomplete file was deleted",
+                             t->part, err_str(rc),
+                             t->path == NULL && t->dir == NULL
+                                 ? " with the variable TMPDIR"
+                                 : "")
+               : errmsg_set(em, rc, "write %s", t->part);
+}
+
+static int copy_to_pipe(struct vfs_file *file, uint64_t len, struct errmsg *em)
+{
+    uint8_t *bytes = xmalloc(COPY_BYTES);
+    int rc = 0;
+
+    for (uint64_t at = 0; rc == 0 && at < len;) {
+        int64_t n =
+            vfs_pread(file, bytes, (size_t)min_u64(COPY_BYTES, len - at), at);
+
+        if (n <= 0) {
+            rc = errmsg_set(em, n < 0 ? (int)n : -EIO, "read the backup");
+        } else {
+            rc = backup_target_pipe((struct bytes){bytes, (size_t)n}, em);
+            at += (uint64_t)n;
+        }
+    }
+    xfree(bytes);
+    return rc;
+}
+
+int backup_target_pipe(struct bytes piece, struct errmsg *em)
+{
+    return fwrite(piece.data, 1, piece.len, stdout) < piece.len ||
+                   fflush(stdout) != 0
+               ? errmsg_set(em, -errno, "write the backup to the pipe")
+               : 0;
+}
+
+/* Return whether a sync that returned `rc` may have lost data. Network shares
+ * that cannot sync return other errors, which are ignored. */
+static bool is_failure(int rc)
+{
+    return rc == -EIO || rc == -ENOSPC || rc == -EDQUOT;
+}
+
+/* Give the file its final name. An existing file is an error, unless it is a
+ * backup of the same state. */
+static int take_name(struct backup_target *t, struct errmsg *em)
+{
+    struct vfs *fs = vfs_posix();
+    struct vfs_file *place;
+    char *parent;
+    int rc;
+
+    if (t->dir == NULL) {
+        rc = vfs_open(fs, t->path, VFS_WRITE | VFS_CREATE | VFS_EXCL, &place);
+        if (rc < 0) {
+            return rc == -EEXIST ? refuse_existing(t->path, em)
+                                 : errmsg_set(em, rc, "write %s", t->path);
+        }
+        (void)vfs_close(place);
+    }
+    rc = vfs_rename(fs, t->part, t->path);
+    if (rc < 0) {
+        (void)errmsg_set(em, rc, "rename %s to %s", t->part, t->path);
+        if (t->dir == NULL) {
+            (void)vfs_unlink(fs, t->path);
+        }
+        return rc;
+    }
+    xfree(t->part);
+    t->part = NULL;
+    t->is_named = true;
+    parent = vfs_parent(t->path);
+    rc = vfs_sync_names(fs, parent, em);
+    xfree(parent);
+    return is_failure(rc) ? rc : 0;
+}
+
+int backup_target_finish(struct backup_target *t, uint64_t len,
+                         struct errmsg *em)
+{
+    struct backup_origin o;
+    int rc;
+
+    if (t->path == NULL && t->dir == NULL) {
+        return copy_to_pipe(t->file, len, em);
+    }
+    rc = vfs_datasync(t->file);
+    if (is_failure(rc)) {
+        return backup_target_fail(t, rc, em);
+    }
+    if (t->dir != NULL) {
+        rc = backup_file_origin(t->file, t->part, &o, em);
+        if (rc < 0) {
+            return rc;
+        }
+        t->path = backup_keep_name(t->dir, &o);
+    }
+    rc = take_name(t, em);
+    return rc == 0 && t->keep > 0
+               ? backup_keep_last(t->dir, t->path, &o, t->keep, em)
+               : rc;
+}

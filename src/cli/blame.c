@@ -1,0 +1,338 @@
+/* `raftexample blame` prints who wrote each line of a value, and when.
+ *
+ * The member lists the versions of the key. Their values are then read, newest
+ * first, until the writer of each line is known. */
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "src/base/alloc.h"
+#include "src/base/json.h"
+#include "src/base/text.h"
+#include "src/cli/change_text.h"
+#include "src/client/cluster_calls.h"
+#include "src/cli/commands.h"
+#include "src/cli/changes.h"
+#include "src/cli/line_blame.h"
+#include "src/client/line_splitter.h"
+#include "src/cli/spread_json.h"
+#include "src/os/time_text.h"
+
+#define VERSIONS "10000"
+
+struct version {
+    uint64_t revision;
+    uint64_t version; /* 1 if it created the key, 0 for a deletion */
+    int64_t second;   /* 0: unknown */
+    char *by;         /* owned; NULL: unknown */
+};
+
+struct blame {
+    const struct command_line *c;
+    struct version *versions; /* newest first */
+    size_t n;
+    size_t cap;
+    uint64_t revision; /* revision at which the newest version is read */
+};
+
+/* --- list of the versions --- */
+
+struct member_ctx {
+    struct version v;
+    struct buf by;
+    bool has_key;
+};
+
+static void take_member(void *ctx, const struct json_member *m)
+{
+    struct member_ctx *r = ctx;
+
+    if (text_is(m->name, "revision")) {
+        (void)text_get_u64(m->value, UINT64_MAX, &r->v.revision);
+    } else if (text_is(m->name, "version")) {
+        (void)text_get_u64(m->value, UINT64_MAX, &r->v.version);
+    } else if (text_is(m->name, "time")) {
+        (void)time_text_parse(m->value, 0, &r->v.second);
+    } else if (text_is(m->name, "by")) {
+        (void)buf_append(&r->by, m->value.data, m->value.len);
+    } else if (text_is(m->name, "by_base64")) {
+        (void)text_get_base64(&r->by, m->value);
+    }
+    r->has_key |= text_is(m->name, "key") || text_is(m->name, "key_base64");
+}
+
+static int take_version(void *ctx, struct bytes line, struct errmsg *em)
+{
+    struct blame *b = ctx;
+    struct member_ctx r = {.has_key = false};
+    struct buf shown;
+    int rc;
+
+    buf_init(&r.by, BUF_UNLIMITED);
+    buf_init(&shown, BUF_UNLIMITED);
+    rc = json_read_members(line, take_member, &r);
+    if (rc == 0 && !r.has_key && r.v.revision > 0) {
+        text_put_shown(&shown, buf_bytes(&r.by));
+        r.v.by = shown.len == 0 ? NULL : xstrdup(buf_cstr(&shown));
+        b->versions =
+            xgrow(b->versions, &b->cap, b->n + 1, sizeof(*b->versions));
+        b->versions[b->n++] = r.v;
+    } else {
+        rc = errmsg_text(em, ERR_REFUSED,
+                         "%s runs an earlier release, which cannot list the "
+                         "versions of a key: use another member, or upgrade "
+                         "this one",
+                         b->c->to.url);
+    }
+    buf_release(&r.by);
+    buf_release(&shown);
+    return rc;
+}
+
+/* Append `name` and the key in Base64. */
+static void put_key(struct buf *b, const char *name, const char *key)
+{
+    (void)buf_append_str(b, name);
+    text_put_base64(b, text_bytes(key));
+    (void)buf_append_byte(b, '"');
+}
+
+static int read_versions(struct blame *b, const char *at, struct errmsg *em)
+{
+    struct lines lines;
+    struct buf fields;
+    struct http_call call = {.method = "GET",
+                             .target = "/",
+                             .field = "X-Revision",
+                             .on_body = lines_add,
+                             .ctx = &lines};
+    struct http_answer a;
+    int rc;
+
+    buf_init(&fields, BUF_UNLIMITED);
+    (void)buf_append_str(&fields, "Accept: application/x-ndjson\r\n"
+                                  "X-Versions: " VERSIONS "\r\n");
+    if (at != NULL) {
+        (void)buf_printf(&fields, "X-Revision: %s\r\n", at);
+    }
+    put_key(&fields, "X-Prefix: {\"key_base64\":\"", b->c->prefix);
+    (void)buf_append_str(&fields, "}\r\n");
+    call.fields = buf_cstr(&fields);
+    lines_init(&lines, take_version, b);
+    rc = cluster_call(&b->c->to, &call, &a, em);
+    if (rc == 0) {
+        rc = lines_end(&lines, em);
+    }
+    if (a.status == 404 ||
+        (rc == 0 &&
+         (!text_get_u64(buf_bytes(&a.field), INT64_MAX, &b->revision) ||
+          b->n == 0 || b->versions[0].version == 0))) {
+        rc = errmsg_text(em, ERR_NOT_FOUND, "%s: there is no such key%s",
+                         b->c->prefix, at == NULL ? "" : " at this moment");
+    }
+    http_answer_release(&a);
+    lines_release(&lines);
+    buf_release(&fields);
+    return rc;
+}
+
+/* --- values --- */
+
+/* Append the value of version `i`, where JSON has a line for each member.
+ * Returns ERR_NOT_FOUND if the member no longer has it. */
+static int read_value(const struct blame *b, size_t i, struct buf *out,
+                      struct errmsg *em)
+{
+    /* The oldest version can be older than all revisions that can be read. So
+     * read the last revision before the next version. */
+    uint64_t revision = i == 0 ? b->revision : b->versions[i - 1].revision - 1;
+    struct http_call call = {.method = "POST", .target = "/v3/kv/range"};
+    Etcd__RangeResponse *r = NULL;
+    struct http_answer a;
+    struct buf body;
+    int rc;
+
+    buf_init(&body, BUF_UNLIMITED);
+    put_key(&body, "{\"key\":\"", b->c->prefix);
+    (void)buf_printf(&body, ",\"revision\":\"%" PRIu64 "\"}", revision);
+    call.body = buf_cstr(&body);
+    rc = cluster_call(&b->c->to, &call, &a, em);
+    if (rc < 0 && strstr(em->text, "compacted") != NULL) {
+        rc = ERR_NOT_FOUND;
+    }
+    if (rc == 0) {
+        rc = cluster_read_answer(&b->c->to, buf_bytes(&a.body),
+                                 &etcd__range_response__descriptor, &r, em);
+    }
+    if (rc == 0 && r->n_kvs != 1) {
+        rc = ERR_NOT_FOUND;
+    }
+    if (rc == 0) {
+        spread_json(
+            out, (struct bytes){r->kvs[0]->value.data, r->kvs[0]->value.len});
+    }
+    cluster_free(r);
+    http_answer_release(&a);
+    buf_release(&body);
+    return rc;
+}
+
+/* Find the writer of each line. *last receives the index of the oldest version
+ * whose value was read. */
+static int find_writers(const struct blame *b, struct line_blame *lines,
+                        size_t *last, struct errmsg *em)
+{
+    struct buf value;
+    int rc = 0;
+
+    buf_init(&value, BUF_UNLIMITED);
+    for (*last = 0; rc == 0 && lines->n_open > 0 && *last + 1 < b->n &&
+                    b->versions[*last].version > 1;) {
+        buf_reset(&value);
+        rc = read_value(b, *last + 1, &value, em);
+        if (rc == 0) {
+            line_blame_compare(lines, buf_bytes(&value), ++*last);
+        }
+    }
+    buf_release(&value);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* --- printing the lines --- */
+
+/* Append the time of a version, or its revision if the time is unknown. With
+ * `is_limit`, append the next second or revision instead. */
+static void put_time(struct buf *b, const struct version *v, bool is_limit)
+{
+    if (v->second == 0) {
+        (void)buf_printf(b, "revision %" PRIu64, v->revision + is_limit);
+    } else {
+        change_text_put_time(b, v->second + is_limit);
+    }
+}
+
+struct widths {
+    int time;
+    int by;
+    int number;
+};
+
+/* Append the time and the author of a line. `writer` is NULL if the line is
+ * older than `oldest`, or was written by it. */
+static void put_writer(struct buf *b, const struct version *writer,
+                       const struct version *oldest, const struct widths *w)
+{
+    struct buf time;
+
+    buf_init(&time, BUF_UNLIMITED);
+    if (writer == NULL) {
+        (void)buf_append_str(&time, "before ");
+    }
+    put_time(&time, writer == NULL ? oldest : writer, writer == NULL);
+    (void)buf_printf(b, "%-*s  %-*s  ", w->time, buf_cstr(&time), w->by,
+                     writer == NULL || writer->by == NULL ? "-" : writer->by);
+    buf_release(&time);
+}
+
+static struct widths measure(const struct blame *b,
+                             const struct line_blame *lines,
+                             const struct version *oldest)
+{
+    bool has_before = lines->n_open > 0 && oldest->version > 1;
+    struct widths w = {.time = has_before ? 26 : 19,
+                       .by = 1,
+                       .number = snprintf(NULL, 0, "%zu", lines->n)};
+
+    for (size_t i = 0; i < b->n; i++) {
+        const char *by = b->versions[i].by;
+        int len = by == NULL ? 0 : (int)strlen(by);
+
+        w.by = len > w.by ? len : w.by;
+    }
+    return w;
+}
+
+static int print_lines(const struct blame *b, const struct line_blame *lines,
+                       const struct version *oldest, struct bytes text,
+                       struct errmsg *em)
+{
+    struct widths w = measure(b, lines, oldest);
+    struct buf out;
+    int rc = 0;
+
+    buf_init(&out, BUF_UNLIMITED);
+    for (size_t i = 0; i < lines->n; i++) {
+        const uint8_t *end = text_find(text, '\n');
+        size_t len = end == NULL ? text.len : (size_t)(end - text.data);
+        size_t writer = lines->writers[i];
+
+        put_writer(&out,
+                   writer > 0             ? &b->versions[writer - 1]
+                   : oldest->version == 1 ? oldest
+                                          : NULL,
+                   oldest, &w);
+        (void)buf_printf(&out, "%*zu  ", w.number, i + 1);
+        text_put_shown(&out, (struct bytes){text.data, len});
+        (void)buf_append_byte(&out, '\n');
+        len += end != NULL;
+        text = (struct bytes){text.data + len, text.len - len};
+    }
+    if (fwrite(out.data, 1, out.len, stdout) != out.len ||
+        fflush(stdout) != 0) {
+        rc = errno == EPIPE ? 0 : errmsg_set(em, -errno, "stdout");
+    }
+    buf_release(&out);
+    return rc;
+}
+
+static int blame_value(struct blame *b, const char *at, struct errmsg *em)
+{
+    struct line_blame lines;
+    struct buf text;
+    size_t last;
+    int rc = read_versions(b, at, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    buf_init(&text, BUF_UNLIMITED);
+    rc = read_value(b, 0, &text, em);
+    if (rc == ERR_NOT_FOUND) {
+        rc = errmsg_text(em, rc, "%s has changed meanwhile: repeat the command",
+                         b->c->prefix);
+    } else if (rc == 0 && !text_is_utf8(buf_bytes(&text))) {
+        rc = errmsg_text(em, ERR_INVALID, "the value of %s is not text",
+                         b->c->prefix);
+    }
+    if (rc == 0) {
+        line_blame_init(&lines, buf_bytes(&text));
+        rc = find_writers(b, &lines, &last, em);
+        if (rc == 0) {
+            rc = print_lines(b, &lines, &b->versions[last], buf_bytes(&text),
+                             em);
+        }
+        line_blame_release(&lines);
+    }
+    buf_release(&text);
+    return rc;
+}
+
+int blame_run(const struct command_line *c, struct errmsg *em)
+{
+    char at[HISTORY_MOMENT_SIZE];
+    struct blame b = {.c = c};
+    int rc = c->at == NULL ? 0 : history_moment(&c->to, "--at", c->at, at, em);
+
+    if (rc == 0 && c->prefix == NULL) {
+        rc = errmsg_text(em, ERR_INVALID,
+                         "the name of a key is missing, such as /config/a");
+    }
+    if (rc == 0) {
+        rc = blame_value(&b, c->at == NULL ? NULL : at, em);
+    }
+    for (size_t i = 0; i < b.n; i++) {
+        xfree(b.versions[i].by);
+    }
+    xfree(b.versions);
+    return rc;
+}

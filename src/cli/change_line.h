@@ -1,0 +1,32 @@
+/* Parses the lines of JSON that a node sends for lists of keys, changes and
+ * undos (docs/http-api.md). Each line is about one key. */
+
+#ifndef SRC_CLI_CHANGE_LINE_H
+#define SRC_CLI_CHANGE_LINE_H
+
+#include "src/base/buf.h"
+
+struct history_line {
+    struct buf key;
+    struct buf value;
+    struct buf before;
+    struct buf time; /* 2026-12-22T14:02:30Z */
+    struct buf by;
+    bool has_value;
+    bool has_before;
+    bool is_pair;   /* the line shows a current key, not a change */
+    bool is_expiry; /* the key was deleted with its lease */
+    bool is_kept;   /* the undo does not change the key */
+    uint64_t revision;
+    uint64_t ttl;     /* seconds; 0: none */
+    bool has_expired; /* the key's lease has ended */
+};
+
+void history_line_init(struct history_line *l);
+void history_line_release(struct history_line *l);
+
+/* Read a line, ignoring unknown fields. Returns false if it is not a JSON
+ * object with a key. */
+bool history_line_read(struct history_line *l, struct bytes text);
+
+#endif /* SRC_CLI_CHANGE_LINE_H */

@@ -1,0 +1,37 @@
+/* Changes in a form for people:
+ *
+ *   2026-12-22 14:02:07  anna  /config/version  2.14.0 -> 2.15.0
+ *   2026-12-22 14:02:09  -     /config/new  new: 5
+ *   2026-12-22 14:02:11  anna  /config/app.yaml
+ *       port: 80
+ *     - level: info
+ *     + level: debug
+ *
+ * Control characters in keys and values are escaped, because a terminal would
+ * execute them. */
+
+#ifndef SRC_CLI_CHANGE_TEXT_H
+#define SRC_CLI_CHANGE_TEXT_H
+
+#include "src/base/common.h"
+
+struct buf;
+struct history_line;
+
+/* Append the text of a change, with its newline. The time is in the time zone
+ * of the process. */
+void change_text_put(struct buf *b, const struct history_line *l);
+
+/* Append the key and the values of a change, without its time and author. */
+void change_text_put_key(struct buf *b, const struct history_line *l);
+
+/* Append a line about a key that an undo does not change:
+ *
+ *   kept: /config/a was written by ben at 2026-12-22 14:20:05 */
+void change_text_put_kept(struct buf *b, const struct history_line *l);
+
+/* Append the time `second`, counted from 1970, as a local time such as
+ * "2026-12-22 14:02:07". */
+void change_text_put_time(struct buf *b, int64_t second);
+
+#endif /* SRC_CLI_CHANGE_TEXT_H */

@@ -1,0 +1,385 @@
+/* raftexample changes, and functions for other commands that print changes.
+ *
+ * Times are in the time zone of this machine. Ages such as 10m are subtracted
+ * from the time of the cluster. */
+
+#include "src/cli/changes.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <time.h>
+
+#include "src/base/json.h"
+#include "src/base/text.h"
+#include "src/cli/change_text.h"
+#include "src/client/cluster_calls.h"
+#include "src/cli/commands.h"
+#include "src/cli/change_line.h"
+#include "src/client/line_splitter.h"
+#include "src/os/time_text.h"
+
+#define DAY 86400 /* seconds */
+
+/* --- moments in the arguments of commands --- */
+
+/* The current time in seconds since 1970. If the clocks of the members differ,
+ * it is between `earliest` and `latest`. */
+struct cluster_time {
+    uint64_t earliest;
+    uint64_t latest;
+};
+
+static int take_time(struct json_reader *r, void *ctx)
+{
+    struct cluster_time *t = ctx;
+    bool is_now = text_is(buf_bytes(&r->text), "now");
+    struct bytes rest;
+
+    if (!is_now && !text_is(buf_bytes(&r->text), "latest")) {
+        return json_skip_value(r, NULL);
+    }
+    json_skip_space(r);
+    rest = (struct bytes){r->p, (size_t)(r->end - r->p)};
+    if (!text_take_u64(&rest, INT64_MAX, is_now ? &t->earliest : &t->latest)) {
+        return json_fail(r, "a time is expected");
+    }
+    r->p = rest.data;
+    return 0;
+}
+
+/* Get the time of the cluster. Returns false if the member is of a release
+ * without GET /times, or if the client may not read it. */
+static bool read_time(const struct endpoint *to, struct cluster_time *out)
+{
+    const struct http_call call = {.method = "GET", .target = "/times"};
+    struct http_answer a;
+    struct json_reader r;
+    struct errmsg em;
+    int rc = http_call(to, &call, &a, &em);
+
+    *out = (struct cluster_time){0};
+    if (rc == 0 && a.status == 200) {
+        json_init(&r, buf_bytes(&a.body), &em);
+        rc = json_take_items(&r, "{}", take_time, out);
+        json_release(&r);
+    }
+    http_answer_release(&a);
+    return rc == 0 && out->earliest + out->latest > 0;
+}
+
+/* Parse a time that depends on the current one, such as 10m or 14:02. */
+static int relative_moment(const struct endpoint *to, const char *flag,
+                           const char *text, int64_t *second, struct errmsg *em)
+{
+    struct cluster_time t;
+    int64_t latest;
+
+    if (!read_time(to, &t) ||
+        (t.earliest == 0 && strcmp(flag, "--since") == 0)) {
+        return 0; /* leave the time by the clock of this machine */
+    }
+    (void)time_text_parse(text_bytes(text), (int64_t)t.earliest, second);
+    (void)time_text_parse(text_bytes(text),
+                          (int64_t)(t.latest == 0 ? t.earliest : t.latest),
+                          &latest);
+    return latest == *second || strcmp(flag, "--since") == 0
+               ? 0
+               : errmsg_text(em, ERR_INVALID,
+                             "%s %s: the clocks of the members differ, so this "
+                             "moment is uncertain: give a time with its date, "
+                             "or a revision",
+                             flag, text);
+}
+
+int history_moment(const struct endpoint *to, const char *flag,
+                   const char *text, char out[HISTORY_MOMENT_SIZE],
+                   struct errmsg *em)
+{
+    struct bytes v = text_bytes(text);
+    int64_t now = (int64_t)time(NULL);
+    uint64_t revision;
+    int64_t second;
+    int64_t later;
+
+    if (text_get_u64(v, UINT64_MAX, &revision)) {
+        (void)snprintf(out, HISTORY_MOMENT_SIZE, "%" PRIu64, revision);
+        return 0;
+    }
+    if (time_text_parse(v, now, &second)) {
+        bool is_relative =
+            time_text_parse(v, now + DAY, &later) && later != second;
+        int rc = is_relative ? relative_moment(to, flag, text, &second, em) : 0;
+
+        time_text_print(second, out);
+        return rc;
+    }
+    return errmsg_text(em, ERR_INVALID,
+                       "%s: \"%s\" is neither a time nor a revision: use a "
+                       "value such as 14:02, \"2026-12-21 14:02\", 10m or 1734",
+                       flag, text);
+}
+
+/* --- printing the history of changes --- */
+
+void history_printer_init(struct history_printer *p, bool is_json,
+                          uint64_t shown_max)
+{
+    *p = (struct history_printer){.is_json = is_json, .shown_max = shown_max};
+    history_line_init(&p->line);
+    buf_init(&p->out, BUF_UNLIMITED);
+    buf_init(&p->kept, BUF_UNLIMITED);
+}
+
+void history_printer_release(struct history_printer *p)
+{
+    history_line_release(&p->line);
+    buf_release(&p->out);
+    buf_release(&p->kept);
+}
+
+/* Store a key that the undo does not change, to print it last. */
+static void collect_kept(struct history_printer *p)
+{
+    if (p->line.revision > p->kept_after && p->n_kept++ < HISTORY_SHOWN_MAX) {
+        change_text_put_kept(&p->kept, &p->line);
+    }
+}
+
+int history_print(void *printer, struct bytes line, struct errmsg *em)
+{
+    struct history_printer *p = printer;
+
+    if (!history_line_read(&p->line, line)) {
+        return errmsg_text(em, ERR_MALFORMED,
+                           "the response has a line that is not a change of a "
+                           "key: " CLUSTER_OTHER_URL);
+    }
+    if (p->line.is_pair) {
+        return errmsg_text(
+            em, ERR_REFUSED,
+            "this member runs an earlier release that cannot list "
+            "changes: use another member, or upgrade this one");
+    }
+    if (p->line.is_kept && !p->is_json) {
+        collect_kept(p);
+        return 0;
+    }
+    p->n += !p->line.is_kept;
+    if (p->n > p->shown_max || p->shown_max == 0) {
+        return 0;
+    }
+    buf_reset(&p->out);
+    if (p->n == 1 && p->heading != NULL && !p->is_json) {
+        (void)buf_printf(&p->out, "%s\n", p->heading);
+    }
+    if (p->is_json) {
+        (void)buf_append(&p->out, line.data, line.len);
+        (void)buf_append_byte(&p->out, '\n');
+    } else {
+        change_text_put(&p->out, &p->line);
+    }
+    return fwrite(p->out.data, 1, p->out.len, stdout) == p->out.len
+               ? 0
+               : errmsg_set(em, -errno, "stdout");
+}
+
+void history_print_rest(const struct history_printer *p)
+{
+    if (p->n > p->shown_max && p->shown_max > 0) {
+        (void)printf("and %" PRIu64 " more keys; --json lists all\n",
+                     p->n - p->shown_max);
+    }
+    (void)fwrite(p->kept.data, 1, p->kept.len, stdout);
+    if (p->n_kept > HISTORY_SHOWN_MAX) {
+        (void)printf("and %" PRIu64 " more keys are kept; --json lists all\n",
+                     p->n_kept - HISTORY_SHOWN_MAX);
+    }
+}
+
+/* --- requests for the history of changes --- */
+
+static bool is_all(const char *prefix)
+{
+    return prefix == NULL || strcmp(prefix, "/") == 0;
+}
+
+/* Return whether the prefix can be sent as the path of an HTTP request. */
+static bool is_path(const char *prefix)
+{
+    return !is_all(prefix) && prefix[0] == '/';
+}
+
+/* Write a prefix to `b` as the path of a request, which cannot contain spaces
+ * and control characters. */
+static const char *print_path(struct buf *b, const char *prefix)
+{
+    for (const char *p = prefix; *p != '\0'; p++) {
+        unsigned char c = (unsigned char)*p;
+
+        (void)buf_printf(b, c <= ' ' || c == 0x7f ? "%%%02X" : "%c", c);
+    }
+    return buf_cstr(b);
+}
+
+/* Refuse a response that is not a list of JSON objects, such as that of a peer
+ * port. */
+static int check_list(const char *url, struct bytes begin, struct errmsg *em)
+{
+    return begin.len == 0 || begin.data[0] == '{'
+               ? 0
+               : errmsg_text(em, ERR_REFUSED,
+                             "%s did not send keys; " CLUSTER_OTHER_URL, url);
+}
+
+struct list_body {
+    const struct http_call *call;
+    const char *url;
+    bool has_begun;
+};
+
+static int take_list(void *ctx, struct bytes piece, struct errmsg *em)
+{
+    struct list_body *b = ctx;
+    int rc = b->has_begun ? 0 : check_list(b->url, piece, em);
+
+    b->has_begun |= piece.len > 0;
+    return rc < 0 ? rc : b->call->on_body(b->call->ctx, piece, em);
+}
+
+int history_call(const struct command_line *c, const struct http_call *call,
+                 struct http_answer *a, struct errmsg *em)
+{
+    struct list_body body = {.call = call, .url = c->to.url};
+    struct http_call with = *call;
+    struct buf fields;
+    int rc;
+
+    with.on_body = take_list;
+    with.ctx = &body;
+    with.target = "/";
+    buf_init(&fields, BUF_UNLIMITED);
+    if (is_path(c->prefix)) {
+        with.target = print_path(&fields, c->prefix);
+        rc = cluster_call(&c->to, &with, a, em);
+        buf_release(&fields);
+        return rc;
+    }
+    (void)buf_printf(&fields, "%sX-Prefix: {\"key_base64\":\"", call->fields);
+    text_put_base64(&fields, text_bytes(is_all(c->prefix) ? "" : c->prefix));
+    (void)buf_append_str(&fields, "\"}\r\n");
+    with.fields = buf_cstr(&fields);
+    rc = cluster_call(&c->to, &with, a, em);
+    if (a->status == 403 && is_all(c->prefix)) {
+        /* Omit X-Prefix, to request only keys that begin with a slash. */
+        http_answer_release(a);
+        with.fields = call->fields;
+        rc = cluster_call(&c->to, &with, a, em);
+    }
+    buf_release(&fields);
+    return rc;
+}
+
+int history_check_prefix(const struct command_line *c, struct errmsg *em)
+{
+    const struct http_call wrong = {
+        .method = "GET",
+        .target = "/",
+        .fields = "Accept: application/x-ndjson\r\nX-Limit: 1\r\n"
+                  "X-Prefix: ?\r\n",
+    };
+    struct http_answer a;
+    bool is_ignored;
+    int rc;
+
+    if (is_path(c->prefix)) {
+        return 0;
+    }
+    is_ignored = cluster_call(&c->to, &wrong, &a, em) == 0;
+    rc = is_ignored ? check_list(c->to.url, buf_bytes(&a.body), em) : 0;
+    http_answer_release(&a);
+    if (rc < 0) {
+        return rc;
+    }
+    if (is_ignored && !is_all(c->prefix)) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "%s runs an earlier release, which lists only keys "
+                           "that begin with a "
+                           "slash: use another member, or upgrade this one",
+                           c->to.url);
+    }
+    if (is_ignored) {
+        (void)fprintf(stderr,
+                      "keys that do not begin with a slash are left out: %s "
+                      "runs an earlier release\n",
+                      c->to.url);
+    }
+    return 0;
+}
+
+/* Print a note about a prefix that does not begin with a slash. Users of curl
+ * may expect config/ to mean /config/. */
+static void note_slash(const char *prefix)
+{
+    if (prefix != NULL && prefix[0] != '/') {
+        (void)fprintf(stderr,
+                      "no changes of keys that begin with %s: if the keys "
+                      "begin with a slash, use /%s\n",
+                      prefix, prefix);
+    }
+}
+
+int history_call_and_print(const struct command_line *c, const char *method,
+                           const char *fields, struct history_printer *p,
+                           uint64_t *revision, struct errmsg *em)
+{
+    struct lines lines;
+    struct http_call call = {
+        .method = method,
+        .fields = fields,
+        .field = "X-Revision",
+        .on_body = lines_add,
+        .ctx = &lines,
+    };
+    struct http_answer a;
+    int rc;
+
+    lines_init(&lines, history_print, p);
+    rc = history_call(c, &call, &a, em);
+    if (rc == 0) {
+        rc = lines_end(&lines, em);
+        if (p->n == 0) {
+            note_slash(c->prefix);
+        }
+        (void)text_get_u64(buf_bytes(&a.field), UINT64_MAX, revision);
+    } else if (a.status == 400 && (strstr(em->text, "adds a member") != NULL ||
+                                   strstr(em->text, "peer URL") != NULL)) {
+        (void)errmsg_text(em, rc,
+                          "%s runs an earlier release, which has no undo%s: "
+                          "use a member with the current release",
+                          c->to.url, c->by == NULL ? "" : " of one author");
+    }
+    (void)fflush(stdout);
+    http_answer_release(&a);
+    lines_release(&lines);
+    return rc;
+}
+
+int changes_run(const struct command_line *c, struct errmsg *em)
+{
+    char since[HISTORY_MOMENT_SIZE];
+    char fields[200];
+    struct history_printer p;
+    uint64_t revision;
+    int rc = history_moment(&c->to, "--since",
+                            c->since == NULL ? "10m" : c->since, since, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    (void)snprintf(fields, sizeof(fields),
+                   "Accept: application/x-ndjson\r\nX-Since: %s\r\n", since);
+    history_printer_init(&p, c->json, UINT64_MAX);
+    rc = history_call_and_print(c, "GET", fields, &p, &revision, em);
+    history_printer_release(&p);
+    return rc == -EPIPE ? 0 : rc; /* a pager, or head, has closed the pipe */
+}

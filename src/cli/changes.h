@@ -1,0 +1,72 @@
+/* Prints the changes of keys in a running cluster or an archive
+ * (src/cli/archive_changes.c), as text or as lines of JSON. */
+
+#ifndef SRC_CLI_CHANGES_H
+#define SRC_CLI_CHANGES_H
+
+#include "src/base/err.h"
+#include "src/cli/change_line.h"
+
+struct command_line;
+struct endpoint;
+struct http_answer;
+struct http_call;
+
+/* Convert a time such as 14:02 or 10m to UTC, or copy a revision. The node at
+ * `to` returns the current time. If the members' clocks differ, --since begins
+ * at the earliest possible time, and other flags are refused. Returns 0 or
+ * ERR_INVALID. */
+#define HISTORY_MOMENT_SIZE 24
+MUST_CHECK int history_moment(const struct endpoint *to, const char *flag,
+                              const char *text, char out[HISTORY_MOMENT_SIZE],
+                              struct errmsg *em);
+
+/* Return ERR_REFUSED if the member cannot list the keys with c->prefix. Earlier
+ * releases list only keys that begin with a slash. If all keys are requested,
+ * only print a warning. */
+MUST_CHECK int history_check_prefix(const struct command_line *c,
+                                    struct errmsg *em);
+
+/* Send `call` for the keys that begin with c->prefix. A response that is not a
+ * list of JSON objects is an error. */
+MUST_CHECK int history_call(const struct command_line *c,
+                            const struct http_call *call, struct http_answer *a,
+                            struct errmsg *em);
+
+struct history_printer {
+    const char *heading; /* title of the text, or NULL */
+    struct history_line line;
+    struct buf out;
+    uint64_t n; /* lines received */
+    uint64_t shown_max;
+    /* Keys that an undo does not change, because another author wrote them
+     * last. Keys written up to revision `kept_after` are ignored. */
+    uint64_t n_kept;
+    uint64_t kept_after;
+    struct buf kept;
+    bool is_json;
+};
+
+void history_printer_init(struct history_printer *p, bool is_json,
+                          uint64_t shown_max);
+void history_printer_release(struct history_printer *p);
+
+/* Print a line (change_line.h). Implements lines.take; `printer` is a struct
+ * history_printer. */
+MUST_CHECK int history_print(void *printer, struct bytes line,
+                             struct errmsg *em);
+
+/* Without --json, `raftexample undo` prints at most this many keys. */
+#define HISTORY_SHOWN_MAX 50
+
+/* Print how many lines were not shown, and p->kept. */
+void history_print_rest(const struct history_printer *p);
+
+/* Send a request, and print the lines of the response. *revision receives the
+ * field X-Revision of the response. */
+MUST_CHECK int history_call_and_print(const struct command_line *c,
+                                      const char *method, const char *fields,
+                                      struct history_printer *p,
+                                      uint64_t *revision, struct errmsg *em);
+
+#endif /* SRC_CLI_CHANGES_H */

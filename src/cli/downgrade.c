@@ -1,0 +1,109 @@
+/* `raftexample check-downgrade` finds keys that an earlier release would not
+ * find under all URLs of the key (docs/upgrade.md). Its clients could get a
+ * lock with such a name twice. */
+
+#include <ctype.h>
+#include <inttypes.h>
+
+#include "src/base/text.h"
+#include "src/client/cluster_calls.h"
+#include "src/cli/commands.h"
+#include "src/client/line_splitter.h"
+
+struct finder {
+    bool (*is_found)(struct bytes key); /* whether the release finds the key */
+    uint64_t n_lost;
+};
+
+/* Release 0.3 compares the URL with the stored name. They are equal only if no
+ * client percent-encodes a character of the name. */
+static bool is_found_by_3(struct bytes key)
+{
+    for (size_t i = 0; i < key.len; i++) {
+        if (!isalnum(key.data[i]) && strchr("/._~-", key.data[i]) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Release 0.4 does not find new names with both a space and an escape. %2F and
+ * %3F are the same in all names. */
+static bool is_found_by_4(struct bytes key)
+{
+    bool has_escape = false;
+
+    for (size_t i = 0; i < key.len; i++) {
+        has_escape |=
+            key.data[i] == '%' &&
+            (key.len - i < 3 || (memcmp(key.data + i, "%2F", 3) != 0 &&
+                                 memcmp(key.data + i, "%3F", 3) != 0));
+    }
+    return !has_escape || memchr(key.data, ' ', key.len) == NULL;
+}
+
+/* Check the key in a line {"key":"/a",...}. The key of a line that begins in
+ * another way is not valid UTF-8. */
+static int check_line(void *ctx, struct bytes line, struct errmsg *em)
+{
+    static const char begin[] = "{\"key\":\"";
+    const size_t n = sizeof(begin) - 1;
+    struct finder *f = ctx;
+    struct bytes key = line;
+    bool is_text = line.len > n && memcmp(line.data, begin, n) == 0;
+
+    (void)em;
+    if (is_text) {
+        size_t len = n;
+
+        while (len < line.len && line.data[len] != '"') {
+            len += line.data[len] == '\\' ? 2 : 1;
+        }
+        key = (struct bytes){line.data + n, min_size(len, line.len) - n};
+    }
+    if (!is_text || !f->is_found(key)) {
+        f->n_lost++;
+        (void)printf("%.*s\n", (int)min_size(key.len, 1000),
+                     (const char *)key.data);
+    }
+    return 0;
+}
+
+int check_downgrade(const struct command_line *c, struct errmsg *em)
+{
+    const char *release = c->words[1];
+    struct finder f = {.is_found = strcmp(release, "0.3") == 0 ? is_found_by_3
+                                                               : is_found_by_4};
+    struct lines lines;
+    struct http_call call = {.method = "GET",
+                             .target = "/",
+                             .fields = "Accept: application/x-ndjson\r\n",
+                             .on_body = lines_add,
+                             .ctx = &lines};
+    struct http_answer a;
+    int rc;
+
+    if (strcmp(release, "0.3") != 0 && strcmp(release, "0.4") != 0) {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s: this command checks the keys for release 0.3 "
+                           "or 0.4",
+                           release);
+    }
+    lines_init(&lines, check_line, &f);
+    rc = cluster_call(&c->to, &call, &a, em);
+    rc = rc < 0 ? rc : lines_end(&lines, em);
+    http_answer_release(&a);
+    lines_release(&lines);
+    if (rc == 0 && f.n_lost > 0) {
+        rc = errmsg_text(em, ERR_REFUSED,
+                         "release %s does not find all keys above (%" PRIu64
+                         ") under all their URLs: before you downgrade, stop "
+                         "the HTTP clients that use such names, save the "
+                         "values with raftexample export, delete these keys, "
+                         "and repeat this command",
+                         release, f.n_lost);
+    } else if (rc == 0) {
+        (void)printf("release %s finds all keys\n", release);
+    }
+    return rc;
+}

@@ -1,0 +1,94 @@
+/* See line_blame.h. */
+
+#include "src/cli/line_blame.h"
+
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "src/cli/line_diff.h"
+
+/* Copy a text. A missing newline at its end does not make a difference. */
+static void copy_text(struct buf *b, struct bytes text)
+{
+    buf_init(b, BUF_UNLIMITED);
+    (void)buf_append(b, text.data, text.len);
+    if (text.len > 0 && text.data[text.len - 1] != '\n') {
+        (void)buf_append_byte(b, '\n');
+    }
+}
+
+static size_t count_lines(struct bytes text)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < text.len; i++) {
+        n += text.data[i] == '\n';
+    }
+    return n;
+}
+
+void line_blame_init(struct line_blame *b, struct bytes text)
+{
+    copy_text(&b->version, text);
+    b->n = b->n_open = count_lines(buf_bytes(&b->version));
+    b->writers = xcalloc(b->n + 1, sizeof(*b->writers));
+    b->places = xcalloc(b->n + 1, sizeof(*b->places));
+    for (size_t i = 0; i < b->n; i++) {
+        b->places[i] = i;
+    }
+}
+
+void line_blame_release(struct line_blame *b)
+{
+    buf_release(&b->version);
+    xfree(b->writers);
+    xfree(b->places);
+}
+
+struct comparison {
+    struct line_blame *b;
+    size_t writer;
+    size_t *places; /* the new b->places */
+    size_t i;       /* next line of the earlier version */
+    size_t j;       /* next line of the later version */
+};
+
+static void take_line(void *arg, enum line_diff_kind kind, struct bytes line)
+{
+    struct comparison *c = arg;
+
+    (void)line;
+    ASSERT(kind != LINE_GAP);
+    if (kind == LINE_OLD) {
+        c->places[c->i++] = SIZE_MAX;
+        return;
+    }
+    size_t place = c->b->places[c->j++];
+    if (kind == LINE_SAME) {
+        c->places[c->i++] = place;
+    } else if (place != SIZE_MAX) {
+        c->b->writers[place] = c->writer;
+        c->b->n_open--;
+    }
+}
+
+void line_blame_compare(struct line_blame *b, struct bytes before,
+                        size_t writer)
+{
+    struct comparison c = {.b = b, .writer = writer};
+    struct buf version;
+
+    copy_text(&version, before);
+    if (version.len == b->version.len &&
+        (version.len == 0 ||
+         memcmp(version.data, b->version.data, version.len) == 0)) {
+        buf_release(&version);
+        return;
+    }
+    c.places = xcalloc(count_lines(buf_bytes(&version)) + 1, sizeof(*c.places));
+    line_diff(buf_bytes(&version), buf_bytes(&b->version), SIZE_MAX, take_line,
+              &c);
+    buf_release(&b->version);
+    xfree(b->places);
+    b->version = version;
+    b->places = c.places;
+}

@@ -1,0 +1,565 @@
+/* The commands that show and change the members of a running cluster.
+ *
+ * `raftexample member replace` adds the new member, which catches up while the
+ * others serve clients. When the new member has the role of the old one, and
+ * has everything that was committed when the command began, the old member is
+ * removed. If the old member leads, the cluster first transfers leadership.
+ * Steps that are already done have no effect, so the command can be repeated.
+ * If the new member gets the URL of the old one, because it runs on the same
+ * machine with another disk, the old one is removed first. */
+
+#include "src/cli/commands.h"
+
+#include <inttypes.h>
+
+#include <uv.h>
+
+#include "src/client/cluster_calls.h"
+#include "src/cli/member_role.h"
+
+#define POLL_MS  300
+#define PATIENCE 10 /* polls before the reason for waiting is printed */
+
+/* Time limit for removing the old member. The cluster refuses until it has a
+ * majority without this member. */
+#define REMOVE_MS 60000
+
+/* --- the command "member list" --- */
+
+/* Get the JSON from which member_role reads the roles. After an error,
+ * page->body is empty. */
+static void get_roles_page(const struct endpoint *to, struct http_answer *page)
+{
+    static const struct http_call c = {
+        .method = "GET",
+        .target = "/",
+        .fields = "Accept: " MEMBER_ROLE_PAGE "\r\n",
+    };
+
+    if (http_call(to, &c, page, NULL) < 0) {
+        buf_reset(&page->body);
+    }
+}
+
+static const char *role(const Etcd__Member *m, uint64_t leader,
+                        struct bytes page)
+{
+    const char *found = member_role(page, m->id);
+
+    if (m->id == leader) {
+        return "leader";
+    }
+    return found != NULL ? found : m->islearner ? "learner" : "voter";
+}
+
+int member_list(const struct command_line *c, struct errmsg *em)
+{
+    static const char columns[] = "%-20s %-8s %-32s %s\n";
+    Etcd__MemberListResponse *list;
+    Etcd__StatusResponse *st;
+    struct http_answer page;
+    int rc = cluster_status(&c->to, &st, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    rc = cluster_members(&c->to, &list, em);
+    if (rc == 0) {
+        get_roles_page(&c->to, &page);
+        (void)printf(columns, "ID", "ROLE", "PEER URL", "CLIENT URL");
+        for (size_t i = 0; i < list->n_members; i++) {
+            const Etcd__Member *m = list->members[i];
+            char id[24];
+
+            (void)snprintf(id, sizeof(id), "%" PRIu64, m->id);
+            (void)printf(columns, id,
+                         role(m, st->leader, buf_bytes(&page.body)),
+                         m->n_peerurls > 0 ? m->peerurls[0] : "?",
+                         m->n_clienturls > 0 ? m->clienturls[0] : "?");
+        }
+        http_answer_release(&page);
+        cluster_free(list);
+    }
+    for (size_t i = 0; i < st->n_errors; i++) {
+        (void)fprintf(stderr, "%s\n", st->errors[i]);
+    }
+    cluster_free(st);
+    return rc;
+}
+
+/* --- commands that add, remove, promote or demote a member --- */
+
+/* Print the members as ID=URL,... for --cluster, except the member `but`.
+ * `before` is printed before the first one. */
+static void print_members(const Etcd__MemberListResponse *list, uint64_t but,
+                          const char *before)
+{
+    for (size_t i = 0; i < list->n_members; i++) {
+        const Etcd__Member *m = list->members[i];
+
+        if (m->id != but && m->n_peerurls > 0) {
+            (void)printf("%s%" PRIu64 "=%s", before, m->id, m->peerurls[0]);
+            before = ",";
+        }
+    }
+}
+
+/* Print the command that starts the new member. --join needs no URL, because
+ * the cluster already has the member. */
+static void print_start(const struct command_line *c,
+                        const Etcd__MemberListResponse *list, uint64_t id,
+                        const char *peer_url)
+{
+    (void)printf("start it with an empty directory:\n"
+                 "  raftexample --id %" PRIu64 " --cluster %" PRIu64 "=%s",
+                 id, id, peer_url);
+    print_members(list, id, ",");
+    (void)printf(" --join --port PORT --data-dir DIR");
+    if (strncmp(peer_url, "https:", 6) == 0) {
+        (void)printf(" --peer-cert FILE --peer-key FILE --peer-ca FILE");
+    }
+    if (strncmp(c->to.url, "https:", 6) == 0) {
+        (void)printf(" --cert FILE --key FILE");
+    }
+    if (c->to.tls.cert != NULL) {
+        (void)printf(" --client-ca FILE");
+    }
+    if (c->to.token != NULL) {
+        (void)printf(" --tokens FILE");
+    }
+    (void)puts("");
+    (void)fflush(stdout);
+}
+
+/* Warn if the cluster now has two voters, because writes then need both. Does
+ * nothing for `member replace`, which later removes the old voter. */
+static void warn_of_two(const struct command_line *c,
+                        const Etcd__MemberListResponse *list, uint64_t id)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < list->n_members; i++) {
+        n += !list->members[i]->islearner && list->members[i]->id != id;
+    }
+    if (n == 1 && !c->copy && c->words[3] == NULL) {
+        (void)fprintf(stderr,
+                      "warning: with two voters, all writes stop if one of "
+                      "them fails: add a third member. If there are only two "
+                      "machines, make this member a copy without a vote: "
+                      "raftexample member add --copy %s %" PRIu64 " PEER-URL\n",
+                      c->to.url, id);
+    }
+}
+
+/* Add member `id`, and print how to start it. `next` is printed before the
+ * command. With `is_copy`, the member gets no vote. */
+static int add_and_print(const struct command_line *c, uint64_t id,
+                         const char *peer_url, bool is_copy, const char *next,
+                         struct errmsg *em)
+{
+    Etcd__MemberListResponse *list;
+    int rc = cluster_members(&c->to, &list, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    rc = cluster_add(&c->to, list, id, peer_url, is_copy, em);
+    if (rc == 0) {
+        warn_of_two(c, list, id);
+        (void)printf("member %" PRIu64 " is added%s; %s", id,
+                     is_copy ? " as a copy, without a vote" : "", next);
+        print_start(c, list, id, peer_url);
+    }
+    cluster_free(list);
+    return rc;
+}
+
+int member_add(const struct command_line *c, struct errmsg *em)
+{
+    uint64_t id;
+    int rc = command_line_id(c->words[1], &id, em);
+
+    return rc < 0 ? rc : add_and_print(c, id, c->words[2], c->copy, "", em);
+}
+
+static void print_removed(uint64_t id)
+{
+    (void)printf("member %" PRIu64
+                 " is removed. Its process exits if it is running. After that, "
+                 "you can delete its directories\n",
+                 id);
+}
+
+int member_remove(const struct command_line *c, struct errmsg *em)
+{
+    uint64_t id;
+    int rc = command_line_id(c->words[1], &id, em);
+
+    if (rc == 0) {
+        rc = cluster_remove(&c->to, id, em);
+    }
+    if (rc == 0) {
+        print_removed(id);
+    }
+    return rc;
+}
+
+/* Wait until the member votes. Returns at once if the node's release does not
+ * list roles. */
+static void await_promotion(const struct endpoint *to, uint64_t id)
+{
+    int n_polls = 0;
+    bool waits = true;
+
+    while (waits) {
+        struct http_answer page;
+        const char *now;
+
+        get_roles_page(to, &page);
+        now = member_role(buf_bytes(&page.body), id);
+        waits = now != NULL && strcmp(now, "learner") == 0;
+        http_answer_release(&page);
+        if (waits && ++n_polls == PATIENCE) {
+            (void)printf("waiting for member %" PRIu64
+                         " to catch up: start it if it is not running\n",
+                         id);
+            (void)fflush(stdout);
+        }
+        if (waits) {
+            uv_sleep(POLL_MS);
+        }
+    }
+}
+
+int member_promote(const struct command_line *c, struct errmsg *em)
+{
+    uint64_t id;
+    int rc = command_line_id(c->words[1], &id, em);
+
+    if (rc == 0) {
+        rc = cluster_set_vote(&c->to, id, true, em);
+    }
+    if (rc == 0) {
+        await_promotion(&c->to, id);
+        (void)printf("member %" PRIu64 " votes\n", id);
+    }
+    return rc;
+}
+
+int member_demote(const struct command_line *c, struct errmsg *em)
+{
+    uint64_t id;
+    int rc = command_line_id(c->words[1], &id, em);
+
+    if (rc == 0) {
+        rc = cluster_set_vote(&c->to, id, false, em);
+    }
+    if (rc == 0) {
+        (void)printf("member %" PRIu64 " is a copy now, without a vote\n", id);
+    }
+    return rc;
+}
+
+int move_leader(const struct command_line *c, struct errmsg *em)
+{
+    uint64_t id;
+    int rc = command_line_id(c->words[1], &id, em);
+
+    if (rc == 0) {
+        rc = cluster_move_leader(&c->to, id, em);
+    }
+    if (rc == 0) {
+        (void)printf("member %" PRIu64 " leads\n", id);
+    }
+    return rc;
+}
+
+/* --- the command "member replace" --- */
+
+struct replacement {
+    const struct command_line *c;
+    uint64_t old_id;
+    uint64_t new_id;
+    uint64_t index; /* commit index when the command began */
+    bool is_copy;   /* the old member is a copy, so the new one gets no vote */
+};
+
+/* Show the operator why the command is waiting, each time the reason
+ * changes. */
+static void note_reason(const struct replacement *r, const char *why,
+                        struct errmsg *last)
+{
+    if (strcmp(why, last->text) != 0) {
+        (void)errmsg_text(last, 0, "%s", why);
+        (void)printf("waiting: member %" PRIu64 " %s\n", r->new_id, why);
+        (void)fflush(stdout);
+    }
+}
+
+/* Return whether the new member has applied all entries up to r->index, and
+ * votes unless it is a copy. */
+static bool has_caught_up(const struct replacement *r, const char *url,
+                          struct errmsg *why)
+{
+    struct endpoint to = r->c->to;
+    Etcd__StatusResponse *st;
+    struct errmsg em = {{0}};
+    bool has;
+
+    to.url = url;
+    if (cluster_status(&to, &st, &em) < 0) {
+        (void)errmsg_text(
+            why, 0,
+            "does not report whether it has caught up (%s): make its client "
+            "URL reachable. Or check on the web page that it has caught up, "
+            "and then remove member %" PRIu64 " yourself",
+            em.text, r->old_id);
+        return false;
+    }
+    /* The list of members shows a new voter before it votes. */
+    has = st->raftappliedindex >= r->index && (r->is_copy || !st->islearner);
+    (void)errmsg_text(why, 0,
+                      st->raftappliedindex >= r->index ? "does not vote yet"
+                                                       : "is catching up");
+    cluster_free(st);
+    return has;
+}
+
+static bool is_ready(const struct replacement *r, struct errmsg *why)
+{
+    Etcd__MemberListResponse *list;
+    const Etcd__Member *m;
+    bool ready = false;
+
+    struct errmsg em = {{0}};
+
+    if (cluster_members(&r->c->to, &list, &em) < 0) {
+        (void)errmsg_text(why, 0, "cannot be looked up: %s", em.text);
+        return false;
+    }
+    m = cluster_find(list, r->new_id);
+    if (m == NULL || m->n_clienturls == 0) {
+        (void)errmsg_text(why, 0, "has not started yet");
+    } else if (m->islearner && !r->is_copy) {
+        (void)errmsg_text(why, 0, "does not vote yet");
+    } else {
+        ready = has_caught_up(r, m->clienturls[0], why);
+    }
+    cluster_free(list);
+    return ready;
+}
+
+static void await_new(const struct replacement *r)
+{
+    struct errmsg last = {{0}};
+    struct errmsg why = {{0}};
+
+    while (!is_ready(r, &why)) {
+        note_reason(r, why.text, &last);
+        uv_sleep(POLL_MS);
+    }
+}
+
+/* Remove the old member, if it still exists. Tries again for REMOVE_MS. */
+static int remove_old(const struct replacement *r, struct errmsg *em)
+{
+    uint64_t until_ms = uv_hrtime() / 1000000 + REMOVE_MS;
+    int rc;
+
+    do {
+        rc = cluster_remove(&r->c->to, r->old_id, em);
+        if (rc != ERR_NO_LEADER && rc != ERR_OUTCOME_UNKNOWN) {
+            break;
+        }
+        uv_sleep(POLL_MS);
+    } while (uv_hrtime() / 1000000 < until_ms);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* Refuse mistyped ids before anything is changed, and get the commit index. */
+static int check_ids(struct replacement *r,
+                     const Etcd__MemberListResponse *list, struct errmsg *em)
+{
+    Etcd__StatusResponse *st;
+    int rc;
+
+    if (r->old_id == r->new_id) {
+        return errmsg_text(em, ERR_INVALID,
+                           "the new member has the id of the old one: choose "
+                           "an id that was never used");
+    }
+    if (cluster_find(list, r->old_id) == NULL &&
+        cluster_find(list, r->new_id) == NULL) {
+        return errmsg_text(
+            em, ERR_INVALID,
+            "there is no member %" PRIu64
+            ": to list the members, run raftexample member list %s",
+            r->old_id, r->c->to.url);
+    }
+    rc = cluster_status(&r->c->to, &st, em);
+    if (rc == 0) {
+        r->index = st->raftindex;
+        cluster_free(st);
+    }
+    return rc;
+}
+
+/* Return whether the old member responds to clients. */
+static bool is_old_running(const struct replacement *r, const Etcd__Member *old)
+{
+    struct endpoint to = r->c->to;
+    Etcd__StatusResponse *st;
+    struct errmsg em;
+
+    if (old->n_clienturls == 0) {
+        return false;
+    }
+    to.url = old->clienturls[0];
+    if (cluster_status(&to, &st, &em) < 0) {
+        return false;
+    }
+    cluster_free(st);
+    return true;
+}
+
+/* Remove the old member if the new member gets the same URL. */
+static int free_url(const struct replacement *r,
+                    const Etcd__MemberListResponse *list, struct errmsg *em)
+{
+    const Etcd__Member *old = cluster_find(list, r->old_id);
+    char url[ADDR_URL_MAX];
+    int rc = cluster_check_new(list, r->new_id, r->c->words[3], url, em);
+
+    if (rc < 0 || old == NULL || old->n_peerurls == 0 ||
+        strcmp(old->peerurls[0], url) != 0) {
+        return rc;
+    }
+    if (is_old_running(r, old)) {
+        return errmsg_text(em, ERR_INVALID,
+                           "member %" PRIu64 " runs at %s: stop it, and repeat "
+                           "this command; or give the new member another URL",
+                           old->id, url);
+    }
+    rc = remove_old(r, em);
+    if (rc == 0) {
+        (void)printf("member %" PRIu64 " is removed, as the new one gets its "
+                     "URL\n",
+                     old->id);
+    }
+    return rc;
+}
+
+/* Set *is_copy to whether `m` is a copy, which gets no vote. `m` may be NULL.
+ * Returns false if the server's release does not report this. */
+static bool get_copy(const struct replacement *r, const Etcd__Member *m,
+                     bool *is_copy)
+{
+    struct http_answer page;
+    const char *found;
+
+    *is_copy = false;
+    if (m == NULL || !m->islearner) {
+        return true;
+    }
+    get_roles_page(&r->c->to, &page);
+    found = member_role(buf_bytes(&page.body), m->id);
+    *is_copy = found != NULL && strcmp(found, "copy") == 0;
+    http_answer_release(&page);
+    return found != NULL;
+}
+
+/* Determine the role of the new member, which is that of the old one. If an
+ * interrupted command has already removed the old member, the new member keeps
+ * its role. */
+static int choose_role(struct replacement *r,
+                       const Etcd__MemberListResponse *list, struct errmsg *em)
+{
+    const Etcd__Member *old = cluster_find(list, r->old_id);
+    const char *url = r->c->to.url;
+    bool is_copy;
+
+    /* A new member whose role is not reported will get a vote, because releases
+     * without this report cannot add copies. */
+    (void)get_copy(r, cluster_find(list, r->new_id), &is_copy);
+    if (old == NULL) {
+        r->is_copy = is_copy;
+        return 0;
+    }
+    if (!get_copy(r, old, &r->is_copy)) {
+        return errmsg_text(
+            em, ERR_INVALID,
+            "%s does not report whether member %" PRIu64
+            " will get a vote: run raftexample member add %s %" PRIu64
+            " %s, with --copy for a member without a vote, and then "
+            "raftexample member remove %s %" PRIu64,
+            url, old->id, url, r->new_id, r->c->words[3], url, old->id);
+    }
+    return is_copy && !r->is_copy
+               ? cluster_set_vote(&r->c->to, r->new_id, true, em)
+               : 0;
+}
+
+/* Check the arguments, and remove the old member if it has the URL of the new
+ * one. */
+static int prepare_replacement(struct replacement *r, struct errmsg *em)
+{
+    Etcd__MemberListResponse *list;
+    int rc = cluster_members(&r->c->to, &list, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    rc = check_ids(r, list, em);
+    if (rc == 0) {
+        rc = choose_role(r, list, em);
+    }
+    if (rc == 0) {
+        rc = free_url(r, list, em);
+    }
+    cluster_free(list);
+    return rc;
+}
+
+/* Print the value of --cluster with ids. After a replacement, the position of a
+ * URL in the list is no longer the id of its member. */
+static void print_cluster(const struct command_line *c)
+{
+    Etcd__MemberListResponse *list;
+
+    if (cluster_members(&c->to, &list, NULL) < 0) {
+        return;
+    }
+    (void)printf("at later starts, set for all members: --cluster");
+    print_members(list, 0, " ");
+    (void)puts("");
+    cluster_free(list);
+}
+
+int member_replace(const struct command_line *c, struct errmsg *em)
+{
+    struct replacement r = {.c = c};
+    int rc = command_line_id(c->words[1], &r.old_id, em);
+
+    if (rc == 0) {
+        rc = command_line_id(c->words[2], &r.new_id, em);
+    }
+    if (rc == 0) {
+        rc = prepare_replacement(&r, em);
+    }
+    if (rc == 0) {
+        rc = add_and_print(c, r.new_id, c->words[3], r.is_copy,
+                           "if it does not run yet, ", em);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    await_new(&r);
+    (void)printf("member %" PRIu64 " %s\n", r.new_id,
+                 r.is_copy ? "has all data" : "votes");
+    rc = remove_old(&r, em);
+    if (rc == 0) {
+        print_removed(r.old_id);
+        print_cluster(c);
+    }
+    return rc;
+}

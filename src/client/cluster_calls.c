@@ -1,0 +1,433 @@
+/* Calls to a running cluster. cluster_calls.h has the contract. */
+
+#include "src/client/cluster_calls.h"
+
+#include <inttypes.h>
+#include <uv.h>
+
+#include "src/base/log.h"
+#include "src/base/text.h"
+#include "src/rpc/proto_json.h"
+
+/* --- errors of calls to a cluster --- */
+
+void cluster_error_text(struct bytes body, char *out, size_t size)
+{
+    static const char name[] = "\"message\":\"";
+    const uint8_t *at = memmem(body.data, body.len, name, sizeof(name) - 1);
+    const uint8_t *end = body.data + body.len;
+    uint8_t last = '\n';
+    size_t n = 0;
+
+    if (at != NULL) {
+        at += sizeof(name) - 1;
+        last = '"';
+    } else {
+        at = body.data;
+    }
+    for (; at < end && *at != last && n + 1 < size; at++) {
+        if (last == '"' && *at == '\\' && at + 1 < end) {
+            at++;
+        }
+        out[n++] = (char)*at;
+    }
+    out[n] = '\0';
+}
+
+static int code_of(int status)
+{
+    switch (status) {
+    case 404:
+    case 410:
+        return ERR_NOT_FOUND;
+    case 503:
+        return ERR_NO_LEADER;
+    case 500:
+    case 504:
+        return ERR_OUTCOME_UNKNOWN;
+    default:
+        return ERR_REFUSED;
+    }
+}
+
+static const char *advice(int status, const char *target, const char *text)
+{
+    switch (status) {
+    case 404: /* a peer port sends "page not found" */
+        return strstr(text, "page not found") != NULL ? "; " CLUSTER_OTHER_URL
+                                                      : "";
+    case 405: /* a peer port accepts only GET for / */
+        return "; " CLUSTER_OTHER_URL;
+    case 400: /* an earlier release refuses the path */
+        return strstr(text, "the path is not a slash") != NULL
+                   ? "; this member runs an earlier release that does not "
+                     "support "
+                     "this command: upgrade it"
+               : strchr(target, '?') != NULL &&
+                       strstr(text, "path is not /ID") != NULL
+                   ? "; this member runs an earlier release that does not "
+                     "support "
+                     "copies without a vote: upgrade it"
+                   : "";
+    case 403:
+        if (strcmp(target, "/") == 0) {
+            return "; add a prefix that this token may read, such as /config/, "
+                   "or use another token";
+        }
+        if (strcmp(target, "/v3/maintenance/snapshot") == 0) {
+            return "; a backup contains password hashes, so it needs a token "
+                   "with the right admin, or one of the user root";
+        }
+        return "; use a token with this right, or run the command on the "
+               "machine "
+               "of the member";
+    default:
+        return "";
+    }
+}
+
+/* Return whether a request failed because its token is missing or unknown.
+ * etcd's API reports a missing token with the text "user name is empty". */
+static bool is_about_token(int status, const char *text)
+{
+    return status == 401 || strstr(text, "user name is empty") != NULL;
+}
+
+int cluster_call(const struct endpoint *to, const struct http_call *c,
+                 struct http_answer *a, struct errmsg *em)
+{
+    char text[256];
+    int rc = http_call(to, c, a, em);
+
+    if (rc < 0 || a->status / 100 == 2) {
+        return rc;
+    }
+    cluster_error_text(buf_bytes(&a->body), text, sizeof(text));
+    if (is_about_token(a->status, text)) {
+        return errmsg_text(em, code_of(a->status),
+                           to->token != NULL
+                               ? "%s does not accept the token in --token or "
+                                 "RAFTEXAMPLE_TOKEN"
+                           : to->login != NULL
+                               ? "%s does not accept its own token for the "
+                                 "user in RAFTEXAMPLE_USER: repeat the command"
+                               : "%s requires a token: set --token or "
+                                 "RAFTEXAMPLE_TOKEN, or a user and a password: "
+                                 "set RAFTEXAMPLE_USER=NAME:PASSWORD",
+                           to->url);
+    }
+    return errmsg_text(em, code_of(a->status), "%s answers %d: %s%s", to->url,
+                       a->status, text, advice(a->status, c->target, text));
+}
+
+/* --- waiting until a cluster responds --- */
+
+#define AWAIT_MS 500
+
+/* Return whether a request that failed with `rc` may succeed later. The result
+ * is false for wrong URLs and certificates. */
+static bool may_answer_later(int rc)
+{
+    switch (rc) {
+    case ERR_NO_LEADER:
+    case ERR_TIMED_OUT:
+    case UV_ECONNREFUSED:
+    case UV_EHOSTUNREACH:
+    case UV_ENETUNREACH:
+    case UV_ETIMEDOUT:
+    case UV_EAI_AGAIN:
+    case UV_EAI_NONAME: /* a container has no name before it starts */
+    case UV_EAI_NODATA:
+        return true;
+    default:
+        return false;
+    }
+}
+
+bool cluster_await(int rc, const struct errmsg *why, const struct logger *lg,
+                   bool *is_logged)
+{
+    if (!may_answer_later(rc)) {
+        return false;
+    }
+    if (!*is_logged) {
+        log_info(lg,
+                 "waiting for the cluster: %s; if the cluster is new, start "
+                 "its first member without --join",
+                 why->text);
+        *is_logged = true;
+    }
+    uv_sleep(AWAIT_MS);
+    return true;
+}
+
+/* --- calls of etcd's API --- */
+
+int cluster_read_answer(const struct endpoint *to, struct bytes json,
+                        const ProtobufCMessageDescriptor *d, void *out,
+                        struct errmsg *em)
+{
+    ProtobufCMessage *message = NULL;
+    struct buf b;
+    int rc;
+
+    buf_init(&b, BUF_UNLIMITED);
+    rc = json_read_message(d, &json, &b, em);
+    if (rc == 0) {
+        message = protobuf_c_message_unpack(d, NULL, b.len, b.data);
+        rc = message == NULL ? ERR_MALFORMED : 0;
+    }
+    buf_release(&b);
+    memcpy(out, &message, sizeof(message));
+    return rc < 0 ? errmsg_text(em, rc,
+                                "%s: the response is not from a member of a "
+                                "cluster: " CLUSTER_OTHER_URL,
+                                to->url)
+                  : 0;
+}
+
+/* Send a request. Unless `out` is NULL, parse the response like
+ * cluster_read_answer. */
+static int call(const struct endpoint *to, const struct http_call *c,
+                const ProtobufCMessageDescriptor *d, void *out,
+                struct errmsg *em)
+{
+    struct http_answer answer;
+    int rc = cluster_call(to, c, &answer, em);
+
+    if (rc == 0 && out != NULL) {
+        rc = cluster_read_answer(to, buf_bytes(&answer.body), d, out, em);
+    }
+    http_answer_release(&answer);
+    return rc;
+}
+
+int cluster_members(const struct endpoint *to, Etcd__MemberListResponse **out,
+                    struct errmsg *em)
+{
+    static const struct http_call c = {
+        .method = "POST", .target = "/v3/cluster/member/list", .body = "{}"};
+
+    return call(to, &c, &etcd__member_list_response__descriptor, out, em);
+}
+
+int cluster_status(const struct endpoint *to, Etcd__StatusResponse **out,
+                   struct errmsg *em)
+{
+    static const struct http_call c = {
+        .method = "POST", .target = "/v3/maintenance/status", .body = "{}"};
+    int rc = call(to, &c, &etcd__status_response__descriptor, out, em);
+
+    if (rc == 0 && (*out)->header == NULL) {
+        cluster_free(*out);
+        return errmsg_text(em, ERR_MALFORMED,
+                           "%s: the response is not from a member of a "
+                           "cluster: " CLUSTER_OTHER_URL,
+                           to->url);
+    }
+    return rc;
+}
+
+void cluster_free(void *message)
+{
+    protobuf_c_message_free_unpacked(message, NULL);
+}
+
+const Etcd__Member *cluster_find(const Etcd__MemberListResponse *list,
+                                 uint64_t id)
+{
+    for (size_t i = 0; i < list->n_members; i++) {
+        if (list->members[i]->id == id) {
+            return list->members[i];
+        }
+    }
+    return NULL;
+}
+
+/* --- moving the leadership --- */
+
+/* Check that member `id` can lead. `url` receives the client URL of the current
+ * leader. */
+static int check_move(const struct endpoint *to, uint64_t leader, uint64_t id,
+                      char url[ADDR_URL_MAX], struct errmsg *em)
+{
+    Etcd__MemberListResponse *list;
+    const Etcd__Member *now;
+    const Etcd__Member *next;
+    int rc = cluster_members(to, &list, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    now = cluster_find(list, leader);
+    next = cluster_find(list, id);
+    if (next == NULL || next->islearner) {
+        rc = errmsg_text(em, ERR_INVALID,
+                         "member %" PRIu64
+                         " is not a voter: to list the voters, run raftexample "
+                         "member list %s",
+                         id, to->url);
+    } else if (now == NULL || now->n_clienturls == 0) {
+        rc =
+            errmsg_text(em, ERR_NO_LEADER,
+                        "%s does not know the client URL of the leader: repeat "
+                        "this command with the client URL of member %" PRIu64,
+                        to->url, leader);
+    } else {
+        (void)snprintf(url, ADDR_URL_MAX, "%s", now->clienturls[0]);
+    }
+    cluster_free(list);
+    return rc;
+}
+
+int cluster_move_leader(const struct endpoint *to, uint64_t id,
+                        struct errmsg *em)
+{
+    struct endpoint leader = *to;
+    Etcd__StatusResponse *st;
+    char url[ADDR_URL_MAX];
+    char body[64];
+    struct http_call c = {.method = "POST",
+                          .target = "/v3/maintenance/transfer-leadership",
+                          .body = body};
+    uint64_t now;
+    int rc = cluster_status(to, &st, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    now = st->leader;
+    if (st->header->member_id != now) {
+        leader.url = url;
+    }
+    cluster_free(st);
+    if (now == 0) {
+        return errmsg_text(em, ERR_NO_LEADER,
+                           "%s: the cluster has no leader: start members until "
+                           "a majority is running",
+                           to->url);
+    }
+    rc = check_move(to, now, id, url, em);
+    if (rc < 0 || now == id) {
+        return rc;
+    }
+    (void)snprintf(body, sizeof(body), "{\"targetID\":\"%" PRIu64 "\"}", id);
+    rc = call(&leader, &c, NULL, NULL, em);
+    return rc == ERR_NO_LEADER || rc == ERR_OUTCOME_UNKNOWN
+               ? errmsg_prefix(em, rc,
+                               "member %" PRIu64
+                               " did not become the leader; check that it "
+                               "runs, and that the others can reach it",
+                               id)
+               : rc;
+}
+
+/* --- changing the members of a cluster --- */
+
+/* Send a request that adds, changes or removes member `id`. `query` is "", or
+ * selects whether the member votes (docs/http-api.md). */
+static int change(const struct endpoint *to, const char *method, uint64_t id,
+                  const char *query, const char *body, struct errmsg *em)
+{
+    char target[48];
+    struct http_call c = {.method = method,
+                          .target = target,
+                          .body = body,
+                          .fields =
+                              to->forces_changes ? "X-Force: true\r\n" : NULL};
+
+    (void)snprintf(target, sizeof(target), "/%" PRIu64 "%s", id, query);
+    return call(to, &c, NULL, NULL, em);
+}
+
+/* Check the peer URL of the new member `id` against the known member `m`.
+ * Either all connections between members use TLS or none. */
+static int check_new_url(const Etcd__Member *m, uint64_t id, const char *url,
+                         bool is_tls, struct errmsg *em)
+{
+    const char *known = m->n_peerurls > 0 ? m->peerurls[0] : url;
+
+    if (m->n_clienturls > 0 && strcmp(m->clienturls[0], url) == 0) {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s is the client URL of member %" PRIu64
+                           ": use the peer URL of the new member, at which the "
+                           "others will reach it",
+                           url, m->id);
+    }
+    if (m->id == id) {
+        return m->n_clienturls == 0 || strcmp(known, url) == 0
+                   ? 0
+                   : errmsg_text(em, ERR_INVALID,
+                                 "member %" PRIu64
+                                 " already exists at %s: a new member needs an "
+                                 "id that was never used",
+                                 id, known);
+    }
+    return (strncmp(known, "https:", 6) == 0) == is_tls
+               ? 0
+               : errmsg_text(em, ERR_INVALID,
+                             "%s: either all members have https:// URLs or "
+                             "none, but member %" PRIu64 " has %s",
+                             url, m->id, known);
+}
+
+int cluster_check_new(const Etcd__MemberListResponse *list, uint64_t id,
+                      const char *peer_url, char url[ADDR_URL_MAX],
+                      struct errmsg *em)
+{
+    struct errmsg why = {{0}};
+    struct addr a;
+    int rc = addr_parse_typed_url(text_bytes(peer_url), &a, &why);
+
+    if (rc < 0) {
+        return errmsg_text(em, rc,
+                           "\"%s\" is not a peer URL of the form "
+                           "http://host:port: %s",
+                           peer_url, why.text);
+    }
+    addr_print_url(&a, url);
+    for (size_t i = 0; i < list->n_members && rc == 0; i++) {
+        rc = check_new_url(list->members[i], id, url, a.is_tls, em);
+    }
+    return rc;
+}
+
+int cluster_add(const struct endpoint *to, const Etcd__MemberListResponse *list,
+                uint64_t id, const char *peer_url, bool is_copy,
+                struct errmsg *em)
+{
+    char url[ADDR_URL_MAX];
+    int rc = cluster_check_new(list, id, peer_url, url, em);
+
+    return rc < 0
+               ? rc
+               : change(to, "POST", id, is_copy ? "?vote=false" : "", url, em);
+}
+
+int cluster_set_vote(const struct endpoint *to, uint64_t id, bool votes,
+                     struct errmsg *em)
+{
+    Etcd__MemberListResponse *list;
+    const Etcd__Member *m;
+    int rc = cluster_members(to, &list, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    m = cluster_find(list, id);
+    rc = m == NULL || m->n_peerurls == 0
+             ? errmsg_text(
+                   em, ERR_NOT_FOUND,
+                   "there is no member %" PRIu64
+                   ": to list the members, run raftexample member list %s",
+                   id, to->url)
+             : change(to, "POST", id, votes ? "?vote=true" : "?vote=false",
+                      m->peerurls[0], em);
+    cluster_free(list);
+    return rc;
+}
+
+int cluster_remove(const struct endpoint *to, uint64_t id, struct errmsg *em)
+{
+    return change(to, "DELETE", id, "", NULL, em);
+}

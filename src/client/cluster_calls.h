@@ -1,0 +1,82 @@
+/* Requests that commands send to a running cluster.
+ *
+ * Errors, with a message for the operator:
+ *   ERR_NO_LEADER        nothing has happened, and the same call may succeed
+ *                        later
+ *   ERR_OUTCOME_UNKNOWN  the change may still happen
+ *   ERR_NOT_FOUND        no such member
+ *   ERR_INVALID          wrong arguments
+ *   ERR_MALFORMED        the response is not that of a member
+ *   ERR_REFUSED          any other error from the server
+ *   others               there was no response */
+
+#ifndef SRC_CLIENT_CLUSTER_CALLS_H
+#define SRC_CLIENT_CLUSTER_CALLS_H
+
+#include "proto/etcd.pb-c.h"
+#include "src/client/http_call.h"
+
+struct logger;
+
+/* Advice for the operator if a response is from a peer port. */
+#define CLUSTER_OTHER_URL "use the client URL, not the peer URL"
+
+/* Send a request like http_call. A status other than 2xx is an error, with the
+ * server's reason. */
+MUST_CHECK int cluster_call(const struct endpoint *to,
+                            const struct http_call *c, struct http_answer *out,
+                            struct errmsg *em);
+
+/* Parse a JSON response as a message of type `d`. `out` is the address of a
+ * pointer to the message. Free it with cluster_free. */
+MUST_CHECK int cluster_read_answer(const struct endpoint *to, struct bytes json,
+                                   const ProtobufCMessageDescriptor *d,
+                                   void *out, struct errmsg *em);
+
+/* Copy the error text of a response to `out`: "message" in JSON, or the first
+ * line of `body`. A long text is cut. */
+void cluster_error_text(struct bytes body, char *out, size_t size);
+
+/* Get the list of members, or the status of the member at `to`. Free *out with
+ * cluster_free. */
+MUST_CHECK int cluster_members(const struct endpoint *to,
+                               Etcd__MemberListResponse **out,
+                               struct errmsg *em);
+MUST_CHECK int cluster_status(const struct endpoint *to,
+                              Etcd__StatusResponse **out, struct errmsg *em);
+void cluster_free(void *message); /* `message` may be NULL */
+
+/* Return the member with this id, or NULL. */
+const Etcd__Member *cluster_find(const Etcd__MemberListResponse *list,
+                                 uint64_t id);
+
+/* Check whether cluster_add would accept a new member. `url` receives the
+ * canonical form of its peer URL. */
+MUST_CHECK int cluster_check_new(const Etcd__MemberListResponse *list,
+                                 uint64_t id, const char *peer_url,
+                                 char url[ADDR_URL_MAX], struct errmsg *em);
+
+/* Add member `id` to the cluster, whose members are in `list`. With `is_copy`,
+ * the new member gets no vote. Adding the same member twice succeeds. */
+MUST_CHECK int cluster_add(const struct endpoint *to,
+                           const Etcd__MemberListResponse *list, uint64_t id,
+                           const char *peer_url, bool is_copy,
+                           struct errmsg *em);
+
+/* Set whether a member votes. A new voter only votes when it has caught up. */
+MUST_CHECK int cluster_set_vote(const struct endpoint *to, uint64_t id,
+                                bool votes, struct errmsg *em);
+MUST_CHECK int cluster_remove(const struct endpoint *to, uint64_t id,
+                              struct errmsg *em);
+
+/* If a request that failed with `rc` may succeed later, wait for half a second
+ * and return true. Only the first wait is logged (*is_logged). */
+MUST_CHECK bool cluster_await(int rc, const struct errmsg *why,
+                              const struct logger *lg, bool *is_logged);
+
+/* Transfer leadership to member `id`, and wait until it leads. `to` may be any
+ * member. */
+MUST_CHECK int cluster_move_leader(const struct endpoint *to, uint64_t id,
+                                   struct errmsg *em);
+
+#endif /* SRC_CLIENT_CLUSTER_CALLS_H */

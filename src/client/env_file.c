@@ -1,0 +1,162 @@
+/* The file of --env-file. See env_file.h. */
+
+#include "src/client/env_file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "src/base/bounds.h"
+#include "src/base/text.h"
+
+#define FILE_MAX (64 * KiB)
+#define PREFIX   "RAFTEXAMPLE_"
+
+const char *const client_variables[CLIENT_N_VARIABLES] = {
+    [CLIENT_TOKEN] = PREFIX "TOKEN",       [CLIENT_USER] = PREFIX "USER",
+    [CLIENT_PASSWORD] = PREFIX "PASSWORD", [CLIENT_CACERT] = PREFIX "CACERT",
+    [CLIENT_CERT] = PREFIX "CLIENT_CERT",  [CLIENT_KEY] = PREFIX "CLIENT_KEY",
+};
+
+/* --- lines --- */
+
+/* Remove blanks from both ends of a text. */
+static char *trim(char *text)
+{
+    size_t len;
+
+    text += strspn(text, " \t");
+    len = strlen(text);
+    while (len > 0 && strchr(" \t\r", text[len - 1]) != NULL) {
+        text[--len] = '\0';
+    }
+    return text;
+}
+
+/* Remove the quotes around a value. Returns NULL if the value has further
+ * quotes or backslashes, which other programs read in different ways. */
+static char *unquote(char *value)
+{
+    size_t len = strlen(value);
+    bool is_quoted = len >= 2 && (*value == '\'' || *value == '"') &&
+                     value[len - 1] == *value;
+    const char *special = is_quoted && *value == '\'' ? "'" : "'\"\\";
+
+    if (is_quoted) {
+        value[len - 1] = '\0';
+        value++;
+    }
+    return strpbrk(value, special) == NULL ? value : NULL;
+}
+
+/* Read a line. Error messages do not contain it, because it can have a
+ * password. */
+static int read_line(struct env_file *f, char *line, const char *path,
+                     size_t number, struct errmsg *em)
+{
+    char *name = trim(line);
+    char *value = strchr(name, '=');
+    size_t i = 0;
+
+    if (*name == '\0' || *name == '#' || *name == ';') {
+        return 0;
+    }
+    if (value == NULL) {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s: line %zu is not of the form NAME=VALUE", path,
+                           number);
+    }
+    *value++ = '\0';
+    name = trim(name);
+    if (strncmp(name, PREFIX, strlen(PREFIX)) != 0) {
+        return 0;
+    }
+    while (i < CLIENT_N_VARIABLES && strcmp(name, client_variables[i]) != 0) {
+        i++;
+    }
+    if (i == CLIENT_N_VARIABLES) {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s: line %zu: commands have no variable %s", path,
+                           number, name);
+    }
+    value = unquote(trim(value));
+    if (value == NULL) {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s: line %zu: write the value of %s in single "
+                           "quotes; it cannot contain single quotes itself",
+                           path, number, name);
+    }
+    f->values[i] = value;
+    return 0;
+}
+
+/* --- the file --- */
+
+static int check_mode(FILE *file, const char *path, struct errmsg *em)
+{
+    struct stat st;
+
+    if (fstat(fileno(file), &st) < 0) {
+        return errmsg_set(em, -errno, "read %s", path);
+    }
+    if (!S_ISREG(st.st_mode)) {
+        return errmsg_text(em, ERR_INVALID, "%s is not a regular file", path);
+    }
+    return (st.st_mode & (S_IRWXG | S_IRWXO)) == 0
+               ? 0
+               : errmsg_text(em, ERR_INVALID,
+                             "%s can have a password, but other users may open "
+                             "it: run chmod 600 %s",
+                             path, path);
+}
+
+static int read_text(FILE *file, const char *path, struct buf *text,
+                     struct errmsg *em)
+{
+    char piece[4096];
+    size_t n;
+
+    while ((n = fread(piece, 1, sizeof(piece), file)) > 0) {
+        if (memchr(piece, '\0', n) != NULL || buf_append(text, piece, n) < 0) {
+            return errmsg_text(em, ERR_INVALID,
+                               "%s is not a file with lines NAME=VALUE", path);
+        }
+    }
+    return ferror(file) ? errmsg_set(em, -EIO, "read %s", path) : 0;
+}
+
+int env_file_read(const char *path, struct env_file *out, struct errmsg *em)
+{
+    FILE *file = fopen(path, "rb");
+    size_t number = 1;
+    int rc;
+
+    *out = (struct env_file){0};
+    buf_init(&out->text, FILE_MAX);
+    if (file == NULL) {
+        return errmsg_set(em, -errno, "open %s", path);
+    }
+    rc = check_mode(file, path, em);
+    rc = rc < 0 ? rc : read_text(file, path, &out->text, em);
+    (void)fclose(file);
+    if (rc < 0) {
+        return rc;
+    }
+    (void)buf_cstr(&out->text);
+    for (char *line = (char *)out->text.data; line != NULL && rc == 0;
+         number++) {
+        char *end = strchr(line, '\n');
+
+        if (end != NULL) {
+            *end++ = '\0';
+        }
+        rc = read_line(out, line, path, number, em);
+        line = end;
+    }
+    return rc;
+}
+
+void env_file_release(struct env_file *f)
+{
+    buf_release(&f->text);
+}

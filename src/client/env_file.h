@@ -1,0 +1,42 @@
+/* The environment variables that commands read, and the file of --env-file,
+ * which can replace them:
+ *
+ *   # comment
+ *   RAFTEXAMPLE_USER=root:secret
+ *   RAFTEXAMPLE_CACERT='/etc/my ca.pem'
+ *
+ * systemd's EnvironmentFile= and Docker's --env-file accept this form, too.
+ * Variables of other programs are skipped. */
+
+#ifndef SRC_CLIENT_ENV_FILE_H
+#define SRC_CLIENT_ENV_FILE_H
+
+#include "src/base/buf.h"
+#include "src/base/err.h"
+
+enum client_variable {
+    CLIENT_TOKEN,
+    CLIENT_USER,
+    CLIENT_PASSWORD,
+    CLIENT_CACERT,
+    CLIENT_CERT,
+    CLIENT_KEY,
+    CLIENT_N_VARIABLES
+};
+
+/* Names of the variables, such as "RAFTEXAMPLE_TOKEN". */
+extern const char *const client_variables[CLIENT_N_VARIABLES];
+
+struct env_file {
+    struct buf text;
+    const char *values[CLIENT_N_VARIABLES]; /* point into `text`, or NULL */
+};
+
+/* Read the file at `path`. Refuses a file that other users can read or write,
+ * because it can contain a password, and a line whose meaning is not certain.
+ * Release *out even after an error. */
+MUST_CHECK int env_file_read(const char *path, struct env_file *out,
+                             struct errmsg *em);
+void env_file_release(struct env_file *f);
+
+#endif /* SRC_CLIENT_ENV_FILE_H */

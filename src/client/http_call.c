@@ -1,0 +1,270 @@
+/* HTTP requests. See http_call.h. */
+
+#include "src/client/http_call.h"
+
+#include <uv.h>
+
+#include "src/base/bounds.h"
+#include "src/base/log.h"
+#include "src/base/text.h"
+#include "src/modules/tls/tls.h"
+#include "src/net/addr.h"
+#include "src/net/http.h"
+
+#define CONNECT_MS 5000
+#define SILENCE_MS 10000 /* longer than the default --request-timeout */
+#define HEAD_MAX   (16 * KiB)
+#define BODY_MAX   (4 * MiB) /* limit of http_answer.body */
+
+struct running_call {
+    const struct endpoint *to;
+    const struct http_call *c;
+    struct http_answer *answer;
+    struct errmsg *em;
+    int rc;
+    uv_loop_t loop;
+    uv_prepare_t prepare;
+    struct http_net *net;
+    struct http_client *client;
+};
+
+/* End the call with the result `rc`. Closes the connection, so that the event
+ * loop ends. */
+static void finish_call(struct running_call *r, int rc)
+{
+    r->rc = rc;
+    http_client_close(r->client);
+    r->client = NULL;
+    uv_close((uv_handle_t *)&r->prepare, NULL);
+}
+
+static void on_response(void *ctx, const struct http_head *head)
+{
+    struct running_call *r = ctx;
+
+    r->answer->status = head->status;
+    if (r->c->field != NULL) {
+        struct bytes value = http_head_field(head, r->c->field);
+
+        (void)buf_append(&r->answer->field, value.data, value.len);
+    }
+}
+
+static void on_body(void *ctx, struct bytes piece)
+{
+    struct running_call *r = ctx;
+    int rc;
+
+    if (r->c->on_body != NULL && r->answer->status == 200) {
+        rc = r->c->on_body(r->c->ctx, piece, r->em);
+    } else {
+        rc = buf_append(&r->answer->body, piece.data, piece.len);
+        if (rc < 0) {
+            errmsg_set(r->em, rc, "read the response of %s", r->to->url);
+        }
+    }
+    if (rc < 0) {
+        finish_call(r, rc);
+    }
+}
+
+/* Return what the operator can do about an error that OpenSSL reports, or
+ * NULL. */
+static const char *find_remedy(const char *why)
+{
+    static const struct {
+        const char *reason;
+        const char *remedy;
+    } known[] = {
+        {"wrong version number",
+         "this port does not use TLS: use http:// instead of https://"},
+        {"certificate required",
+         "the server requires a certificate: set --cert and --key, or the "
+         "variables RAFTEXAMPLE_CLIENT_CERT and RAFTEXAMPLE_CLIENT_KEY"},
+        {"tls: unknown ca",
+         "the server does not trust the CA that issued the certificate in "
+         "--cert: use a certificate of a CA that the server accepts"},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(known); i++) {
+        if (strstr(why, known[i].reason) != NULL) {
+            return known[i].remedy;
+        }
+    }
+    return NULL;
+}
+
+/* Return whether the server's certificate is from a CA that is not trusted
+ * here. */
+static bool lacks_ca(const char *why)
+{
+    return strstr(why, "signed certificate") != NULL ||
+           strstr(why, "issuer certificate") != NULL ||
+           strstr(why, "first certificate") != NULL;
+}
+
+static void on_end(void *ctx, int rc, const char *why)
+{
+    struct running_call *r = ctx;
+    const char *remedy = find_remedy(why);
+
+    if (rc < 0 && remedy != NULL) {
+        errmsg_text(r->em, rc, "%s: %s", r->to->url, remedy);
+    } else if (rc < 0 && lacks_ca(why)) {
+        errmsg_text(r->em, rc, "%s: %s; set %s to the CA of the server",
+                    r->to->url, why, r->to->ca_flag);
+    } else if (rc < 0) {
+        errmsg_text(r->em, rc, "%s: %s", r->to->url, why);
+    }
+    finish_call(r, rc);
+}
+
+static void on_prepare(uv_prepare_t *h)
+{
+    http_net_flush(((struct running_call *)h->data)->net);
+}
+
+static void send_request(struct running_call *r, const struct addr *addr,
+                         struct tls *tls)
+{
+    static const struct http_client_ops ops = {
+        .on_response = on_response, .on_body = on_body, .on_end = on_end};
+    const char *body = r->c->body == NULL ? "" : r->c->body;
+    uint64_t silence_ms = r->c->silence_ms == 0 ? SILENCE_MS : r->c->silence_ms;
+    struct buf fields;
+
+    r->client = http_client_new(
+        r->net, &(struct http_client_options){
+                    .addr = *addr,
+                    .filter = tls_filter(tls),
+                    .connect_timeout_ms = min_u64(CONNECT_MS, silence_ms),
+                    .head_max = HEAD_MAX,
+                    .ops = &ops,
+                    .ctx = r});
+    buf_init(&fields, BUF_UNLIMITED);
+    if (r->to->token != NULL) {
+        (void)buf_printf(&fields, "Authorization: Bearer %s\r\n", r->to->token);
+    } else if (r->to->login != NULL && r->to->login->token.len > 0) {
+        (void)buf_printf(&fields, "Authorization: Bearer %s\r\n",
+                         buf_cstr(&r->to->login->token));
+    }
+    if (r->c->fields != NULL) {
+        (void)buf_append_str(&fields, r->c->fields);
+    }
+    http_client_request(r->client, &(struct http_request){
+                                       .method = r->c->method,
+                                       .target = r->c->target,
+                                       .fields = buf_cstr(&fields),
+                                       .body = text_bytes(body),
+                                       .has_body = r->c->body != NULL,
+                                       .read_timeout_ms = silence_ms,
+                                   });
+    buf_release(&fields);
+}
+
+static int run_request(struct running_call *r, const struct addr *addr,
+                       struct tls *tls)
+{
+    const struct logger silent = {.level = LOG_NONE};
+    int rc = uv_loop_init(&r->loop);
+
+    if (rc < 0) {
+        return errmsg_set(r->em, rc, "set up the event loop");
+    }
+    (void)uv_prepare_init(&r->loop, &r->prepare);
+    r->prepare.data = r;
+    (void)uv_prepare_start(&r->prepare, on_prepare);
+    r->net = http_net_new(&r->loop, &silent);
+    send_request(r, addr, tls);
+    (void)uv_run(&r->loop, UV_RUN_DEFAULT);
+    http_net_free(r->net);
+    (void)uv_run(&r->loop, UV_RUN_DEFAULT); /* close the timer of r->net */
+    (void)uv_loop_close(&r->loop);
+    return r->rc;
+}
+
+const char *endpoint_path(const char *url)
+{
+    const char *host = strstr(url, "://");
+
+    return host == NULL || strncmp(url, "unix", 4) == 0
+               ? ""
+               : host + 3 + strcspn(host + 3, "/");
+}
+
+int endpoint_addr(const struct endpoint *to, struct addr *out,
+                  struct errmsg *em)
+{
+    struct errmsg why = {{0}};
+    struct bytes url = text_bytes(to->url);
+    int rc;
+
+    url.len -= to->has_path ? strlen(endpoint_path(to->url)) : 0;
+    rc = addr_parse_typed_url(url, out, &why);
+
+    return rc < 0 ? errmsg_text(em, rc,
+                                "\"%s\" is not a URL of the form "
+                                "http://host:port: %s",
+                                to->url, why.text)
+                  : 0;
+}
+
+static int call_once(const struct endpoint *to, const struct http_call *c,
+                     struct http_answer *out, struct errmsg *em)
+{
+    struct running_call r = {.to = to, .c = c, .answer = out, .em = em};
+    struct tls_options to_tls = {
+        /* Do not send a certificate that the node has created itself. No server
+         * requires it. */
+        .cert = to->tls.is_auto ? NULL : to->tls.cert,
+        .key = to->tls.is_auto ? NULL : to->tls.key,
+        .dial_cert = to->tls.dial_cert,
+        .dial_key = to->tls.dial_key,
+        .ca = to->tls.ca,
+        .trusts_all = to->tls.is_auto && to->tls.ca == NULL,
+        .what = "server",
+    };
+    struct tls *tls = NULL;
+    struct addr addr;
+    int rc;
+
+    *out = (struct http_answer){0};
+    buf_init(&out->body, BODY_MAX);
+    buf_init(&out->field, HEAD_MAX);
+    rc = endpoint_addr(to, &addr, em);
+    if (rc < 0) {
+        return rc;
+    }
+    if (addr.is_tls) {
+        rc = tls_new(&to_tls, &tls, em);
+    }
+    if (rc == 0) {
+        rc = run_request(&r, &addr, tls);
+    }
+    tls_free(tls);
+    return rc;
+}
+
+int http_call(const struct endpoint *to, const struct http_call *c,
+              struct http_answer *out, struct errmsg *em)
+{
+    struct login *login = to->token == NULL ? to->login : NULL;
+    int rc;
+
+    for (int i = 0;; i++) {
+        *out = (struct http_answer){0};
+        rc = login == NULL ? 0 : login_begin(login, to, em);
+        rc = rc < 0 ? rc : call_once(to, c, out, em);
+        if (rc < 0 || login == NULL || i > 0 ||
+            !login_has_expired(login, out)) {
+            return rc;
+        }
+        http_answer_release(out);
+    }
+}
+
+void http_answer_release(struct http_answer *a)
+{
+    buf_release(&a->body);
+    buf_release(&a->field);
+}

@@ -1,0 +1,57 @@
+/* One HTTP request from the command line, with its own event loop.
+ *
+ * The process must ignore SIGPIPE. */
+
+#ifndef SRC_CLIENT_HTTP_CALL_H
+#define SRC_CLIENT_HTTP_CALL_H
+
+#include "src/base/buf.h"
+#include "src/base/err.h"
+#include "src/client/login.h"
+#include "src/server/options.h"
+
+/* Destination and credentials of requests. All texts are borrowed. */
+struct endpoint {
+    const char *url;      /* http://host:port or https://host:port */
+    struct tls_files tls; /* for https; `cert` and `key` may be NULL */
+    const char *token;    /* for the Authorization field, or NULL */
+    struct login *login;  /* gets a token if `token` is NULL; or NULL */
+    const char *ca_flag;  /* flag that sets tls.ca, for error messages */
+    bool forces_changes;  /* allow member changes that stop all writes */
+    bool has_path;        /* `url` may have a path, which the caller uses */
+};
+
+/* Return the path in a URL, or "" if it has none. */
+const char *endpoint_path(const char *url);
+
+/* Parse to->url. The error message contains the URL. */
+MUST_CHECK int endpoint_addr(const struct endpoint *to, struct addr *out,
+                             struct errmsg *em);
+
+struct http_call {
+    const char *method;
+    const char *target;
+    const char *body;    /* request body, or NULL */
+    const char *fields;  /* further header fields, or NULL */
+    const char *field;   /* name of a response field to copy, or NULL */
+    uint64_t silence_ms; /* time limit without data; 0 selects 10 s */
+    /* Receives the body of a response with status 200, in pieces. Returning an
+     * error ends the call. For another status, or if on_body is NULL, the body
+     * is in http_answer.body. */
+    int (*on_body)(void *ctx, struct bytes piece, struct errmsg *em);
+    void *ctx;
+};
+
+struct http_answer {
+    int status;
+    struct buf body; /* empty if on_body has received it */
+    struct buf field;
+};
+
+/* Send the request, and wait for the whole response. Returns 0 for any HTTP
+ * status. Error messages contain the URL. Release *out even after an error. */
+MUST_CHECK int http_call(const struct endpoint *to, const struct http_call *c,
+                         struct http_answer *out, struct errmsg *em);
+void http_answer_release(struct http_answer *a);
+
+#endif /* SRC_CLIENT_HTTP_CALL_H */

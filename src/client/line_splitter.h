@@ -1,0 +1,30 @@
+/* Splits a stream of text into lines. */
+
+#ifndef SRC_CLIENT_LINE_SPLITTER_H
+#define SRC_CLIENT_LINE_SPLITTER_H
+
+#include "src/base/buf.h"
+#include "src/base/err.h"
+
+struct lines {
+    struct buf rest; /* beginning of an incomplete line */
+    uint64_t n;      /* number of lines that `take` has received */
+    /* Receives a line without its newline. The line is borrowed. After an
+     * error, no more lines follow. */
+    int (*take)(void *ctx, struct bytes line, struct errmsg *em);
+    void *ctx;
+};
+
+void lines_init(struct lines *l,
+                int (*take)(void *ctx, struct bytes line, struct errmsg *em),
+                void *ctx);
+void lines_release(struct lines *l);
+
+/* Add a piece of the text. Implements http_call.on_body; `lines` is a struct
+ * lines. */
+MUST_CHECK int lines_add(void *lines, struct bytes piece, struct errmsg *em);
+
+/* Call `take` for the last line if it has no newline. */
+MUST_CHECK int lines_end(struct lines *l, struct errmsg *em);
+
+#endif /* SRC_CLIENT_LINE_SPLITTER_H */

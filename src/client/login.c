@@ -1,0 +1,113 @@
+/* Logging in with a password. See login.h. */
+
+#include "src/client/login.h"
+
+#include "src/base/json.h"
+#include "src/base/text.h"
+#include "src/client/cluster_calls.h"
+
+int login_init(struct login *l, const char *user, const char *password,
+               struct errmsg *em)
+{
+    const char *colon;
+
+    user = user == NULL ? "" : user;
+    colon = password == NULL ? strchr(user, ':') : NULL;
+    *l = (struct login){.user = text_bytes(user)};
+    buf_init(&l->token, BUF_UNLIMITED);
+    if (colon != NULL) {
+        l->user.len = (size_t)(colon - user);
+        password = colon + 1;
+    }
+    if (password == NULL || *password == '\0' || l->user.len == 0) {
+        return errmsg_text(em, ERR_INVALID,
+                           "RAFTEXAMPLE_USER must be NAME:PASSWORD, or a name "
+                           "whose password is in RAFTEXAMPLE_PASSWORD");
+    }
+    l->password = text_bytes(password);
+    return 0;
+}
+
+void login_release(struct login *l)
+{
+    buf_release(&l->token);
+}
+
+static int take_token(struct login *l, const struct endpoint *to,
+                      struct bytes json, struct errmsg *em)
+{
+    Etcd__AuthenticateResponse *m;
+    int rc = cluster_read_answer(
+        to, json, &etcd__authenticate_response__descriptor, &m, em);
+
+    if (rc == 0) {
+        (void)buf_append_str(&l->token, m->token);
+        cluster_free(m);
+    }
+    return rc;
+}
+
+/* Process the refusal of a login. Servers without users or without this method
+ * get the request without a token, and refuse it themselves if necessary. */
+static int process_refusal(struct login *l, const struct endpoint *to,
+                           const struct http_answer *a, struct errmsg *em)
+{
+    char text[256];
+
+    cluster_error_text(buf_bytes(&a->body), text, sizeof(text));
+    if (a->status == 404 || a->status == 405 ||
+        strstr(text, err_str(ERR_AUTH_OFF)) != NULL) {
+        l->is_off = true;
+        return 0;
+    }
+    return errmsg_text(em, a->status == 503 ? ERR_NO_LEADER : ERR_REFUSED,
+                       "%s refuses to log in the user %.*s: %s", to->url,
+                       (int)min_size(l->user.len, 64),
+                       (const char *)l->user.data, text);
+}
+
+int login_begin(struct login *l, const struct endpoint *to, struct errmsg *em)
+{
+    struct endpoint anonymous = *to;
+    struct http_call c = {.method = "POST", .target = "/v3/auth/authenticate"};
+    struct http_answer a;
+    struct buf body;
+    int rc;
+
+    if (l->token.len > 0 || l->is_off) {
+        return 0;
+    }
+    anonymous.login = NULL;
+    buf_init(&body, BUF_UNLIMITED);
+    (void)buf_append_str(&body, "{\"name\":");
+    (void)json_put_bytes(&body, l->user);
+    (void)buf_append_str(&body, ",\"password\":");
+    (void)json_put_bytes(&body, l->password);
+    (void)buf_append_str(&body, "}");
+    c.body = buf_cstr(&body);
+    rc = http_call(&anonymous, &c, &a, em);
+    if (rc == 0) {
+        rc = a.status == 200 ? take_token(l, to, buf_bytes(&a.body), em)
+                             : process_refusal(l, to, &a, em);
+    }
+    http_answer_release(&a);
+    buf_release(&body);
+    return rc;
+}
+
+bool login_has_expired(struct login *l, const struct http_answer *a)
+{
+    char text[256];
+    bool is_expired;
+
+    cluster_error_text(buf_bytes(&a->body), text, sizeof(text));
+    is_expired = a->status == 401 ||
+                 (a->status != 200 &&
+                  (strstr(text, "user name is empty") != NULL ||
+                   strstr(text, "revision of auth store is old") != NULL));
+    if (is_expired) {
+        buf_reset(&l->token);
+        l->is_off = false;
+    }
+    return is_expired;
+}

@@ -1,0 +1,74 @@
+/* The lines of a dump. Each item is described once, for both text and JSON
+ * (out.h). */
+
+#ifndef SRC_DUMP_FORMAT_H
+#define SRC_DUMP_FORMAT_H
+
+#include "proto/raftpb.h"
+#include "src/kv/kvstore.h"
+#include "src/dump/out.h"
+#include "wal/inspect.h"
+
+/* Where and why reading of the log ended. */
+struct dump_end {
+    const char *file; /* segment; NULL if none was read */
+    uint64_t offset;
+    enum dump_end_state {
+        DUMP_END_CLEAN,
+        DUMP_END_WRITING, /* a running node was changing the log */
+        DUMP_END_TORN,    /* the last write is incomplete */
+        DUMP_END_DAMAGED, /* a node would refuse to start */
+    } state;
+    uint64_t bytes;   /* size of the incomplete write */
+    uint64_t records; /* records in the incomplete write */
+    const char *why;
+};
+
+/* A file of the snapshot directory. */
+struct dump_snapshot {
+    const char *file;
+    uint64_t size;
+    const struct raft_snapshot *snap; /* NULL if the file is damaged */
+    const char *why;                  /* why the file is damaged */
+    uint64_t keys;
+    struct kvstore *store; /* content of a .snap2 file, or NULL */
+    /* The keys are in the .snap2 file of the same name. */
+    bool is_notice;
+};
+
+/* Print the directories of a member. A directory that does not exist is
+ * NULL. */
+void format_member(struct out *o, const char *wal, const char *snap);
+void format_segment(struct out *o, const char *file, uint64_t size);
+void format_record(struct out *o, uint64_t off, const struct record *rec,
+                   enum record_fit crc);
+void format_end(struct out *o, const struct dump_end *end);
+
+/* Print the last hard state and the valid entries of the log. */
+void format_log(struct out *o, const struct replay *log);
+void format_marker(struct out *o, struct entry_id id);
+void format_snapshot(struct out *o, const struct dump_snapshot *s);
+
+/* Print a key and its value from a .snap file. */
+void format_pair(struct out *o, struct bytes key, struct bytes value);
+
+/* Print the content of a .snap2 file: first the leases, then the keys, then the
+ * changes. */
+void format_lease(struct out *o, const struct kv_lease *lease);
+void format_key(struct out *o, const struct kv_pair *pair);
+void format_change(struct out *o, const struct kv_change *change);
+
+/* Print the snapshot from which a node would start. m->index is 0 if the node
+ * needs no snapshot. `m` is NULL if a node could not start. */
+void format_start(struct out *o, const struct entry_id *m);
+
+/* --- fields inside a line of a dump (format_entry.c) --- */
+
+void format_entry(struct out *o, const struct raft_entry *e);
+
+/* Append the identity of the cluster, and the names of the members
+ * (proto/attributes.h), if the entry or snapshot has them. */
+void format_identity(struct out *o, const struct cluster_identity *c);
+void format_attributes(struct out *o, struct bytes attributes);
+
+#endif /* SRC_DUMP_FORMAT_H */

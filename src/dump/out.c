@@ -1,0 +1,220 @@
+/* Writer of the lines of a dump, as text or as JSON. */
+
+#include "src/dump/out.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+
+#include "src/base/json.h"
+#include "src/base/text.h"
+
+#define SHOWN_MAX 64 /* maximum length of a key or value in the text format */
+
+void out_words(struct out *o, const char *fmt, ...)
+{
+    va_list ap;
+
+    if (!o->to->json) {
+        va_start(ap, fmt);
+        (void)buf_vprintf(&o->line, fmt, ap);
+        va_end(ap);
+    }
+}
+
+/* Append what precedes a value: its name in JSON, `words` in text. Returns
+ * false if the format lacks the field. */
+static bool out_field(struct out *o, const char *name, const char *suffix,
+                      const char *words)
+{
+    struct buf *b = &o->line;
+
+    if (!o->to->json) {
+        (void)buf_append_str(b, words != NULL ? words : "");
+        return words != NULL;
+    }
+    if (name == NULL) {
+        return false;
+    }
+    if (b->data[b->len - 1] != '{' && b->data[b->len - 1] != '[') {
+        (void)buf_append_byte(b, ',');
+    }
+    if (name[0] != '\0') {
+        (void)buf_printf(b, "\"%s%s\":", name, suffix);
+    }
+    return true;
+}
+
+void out_begin(struct out *o, const char *kind)
+{
+    if (o->to->json) {
+        (void)buf_append_byte(&o->line, '{');
+        out_string(o, "kind", NULL, kind);
+    }
+}
+
+void out_end(struct out *o)
+{
+    (void)buf_append_str(&o->line, o->to->json ? "}\n" : "\n");
+    o->to->write(o->to->ctx, buf_bytes(&o->line));
+    buf_reset(&o->line);
+}
+
+void out_open(struct out *o, const char *name, const char *words,
+              const char *bracket)
+{
+    if (out_field(o, name, "", words) && o->to->json) {
+        (void)buf_append_str(&o->line, bracket);
+    }
+}
+
+void out_close(struct out *o, const char *bracket)
+{
+    if (o->to->json) {
+        (void)buf_append_str(&o->line, bracket);
+    }
+}
+
+void out_number(struct out *o, const char *name, const char *words, uint64_t v)
+{
+    if (out_field(o, name, "", words)) {
+        (void)buf_printf(&o->line, "%" PRIu64, v);
+    }
+}
+
+void out_signed(struct out *o, const char *name, const char *words, int64_t v)
+{
+    if (out_field(o, name, "", words)) {
+        (void)buf_printf(&o->line, "%" PRId64, v);
+    }
+}
+
+void out_id(struct out *o, const char *name, const char *words, uint64_t id)
+{
+    if (out_field(o, name, "", words)) {
+        (void)buf_printf(
+            &o->line, o->to->json ? "\"%016" PRIx64 "\"" : "%016" PRIx64, id);
+    }
+}
+
+void out_flag(struct out *o, const char *name, const char *words, bool v)
+{
+    if (out_field(o, name, "", v ? words : NULL) && o->to->json) {
+        (void)buf_append_str(&o->line, v ? "true" : "false");
+    }
+}
+
+void out_string(struct out *o, const char *name, const char *words,
+                const char *s)
+{
+    if (!out_field(o, name, "", words)) {
+        return;
+    }
+    if (!o->to->json) {
+        (void)buf_append_str(&o->line, s != NULL ? s : "none");
+    } else if (s == NULL) {
+        (void)buf_append_str(&o->line, "null");
+    } else {
+        (void)json_put_as_go(&o->line, text_bytes(s));
+    }
+}
+
+/* --- fields with bytes in a dump --- */
+
+static void put_hex(struct buf *b, struct bytes v)
+{
+    for (size_t i = 0; i < v.len; i++) {
+        (void)buf_printf(b, "%02x", v.data[i]);
+    }
+}
+
+static void put_quoted(struct buf *b, struct bytes v)
+{
+    struct bytes shown = {v.data, (size_t)min_u64(v.len, SHOWN_MAX)};
+
+    text_put_quoted(b, shown);
+    if (shown.len < v.len) {
+        (void)buf_printf(b, "... (%zu bytes)", v.len);
+    }
+}
+
+/* Append bytes. `encode` is used if they are not UTF-8. */
+static void out_encoded(struct out *o, const char *name, const char *words,
+                        struct bytes v, const char *suffix,
+                        void (*encode)(struct buf *b, struct bytes v))
+{
+    bool is_text = text_is_utf8(v);
+
+    if (!out_field(o, name, is_text ? "" : suffix, words)) {
+        return;
+    }
+    if (!o->to->json) {
+        put_quoted(&o->line, v);
+    } else if (is_text) {
+        (void)json_put_as_go(&o->line, v);
+    } else {
+        (void)buf_append_byte(&o->line, '"');
+        encode(&o->line, v);
+        (void)buf_append_byte(&o->line, '"');
+    }
+}
+
+void out_bytes(struct out *o, const char *name, const char *words,
+               struct bytes v)
+{
+    out_encoded(o, name, words, v, "_hex", put_hex);
+}
+
+void out_base64(struct out *o, const char *name, const char *words,
+                struct bytes v)
+{
+    out_encoded(o, name, words, v, "_base64", text_put_base64);
+}
+
+void out_hex(struct out *o, const char *name, struct bytes v)
+{
+    if (out_field(o, name, "", NULL)) {
+        (void)buf_append_byte(&o->line, '"');
+        put_hex(&o->line, v);
+        (void)buf_append_byte(&o->line, '"');
+    }
+}
+
+/* --- fields that a dump may leave out --- */
+
+void out_maybe_number(struct out *o, const char *name, const char *words,
+                      uint64_t v)
+{
+    if (v != 0) {
+        out_number(o, name, words, v);
+    }
+}
+
+void out_maybe_signed(struct out *o, const char *name, int64_t v)
+{
+    if (v != 0) {
+        out_signed(o, name, NULL, v);
+    }
+}
+
+void out_maybe_id(struct out *o, const char *name, const char *words,
+                  uint64_t id)
+{
+    if (id != 0) {
+        out_id(o, name, words, id);
+    }
+}
+
+void out_maybe_flag(struct out *o, const char *name, bool v)
+{
+    if (v) {
+        out_flag(o, name, NULL, v);
+    }
+}
+
+void out_maybe_base64(struct out *o, const char *name, const char *words,
+                      struct bytes v)
+{
+    if (v.len > 0) {
+        out_base64(o, name, words, v);
+    }
+}

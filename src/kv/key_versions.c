@@ -1,0 +1,97 @@
+/* See key_versions.h. Each item of a key has a pointer to the item that it
+ * replaced (item_before). */
+
+#include "src/kv/key_versions.h"
+
+#include "src/base/alloc.h"
+#include "src/kv/state.h"
+
+struct kv_chain {
+    struct kv_moment *moment; /* keeps the items in memory */
+    const struct item *next;  /* NULL at the end */
+    uint64_t revision;
+    uint64_t before; /* skip versions from this revision on */
+};
+
+static int check_revision(const struct kv_state *st, uint64_t revision)
+{
+    return revision > st->revision                    ? ERR_REVISION_FUTURE
+           : revision > 0 && revision < st->compacted ? ERR_REVISION_COMPACTED
+                                                      : 0;
+}
+
+int kv_chain_open(const struct kvstore *s, struct bytes key, uint64_t revision,
+                  struct kv_chain **out)
+{
+    struct kv_state *st = s->state;
+    int rc = check_revision(st, revision);
+    const struct item *newest;
+    struct kv_moment *moment;
+    struct kv_chain *c;
+
+    if (rc < 0) {
+        return rc;
+    }
+    moment = kv_moment_of(st);
+    newest = tree_find(moment->view.keys, key);
+    if (newest == NULL) {
+        kv_moment_unref(moment);
+        return ERR_NOT_FOUND;
+    }
+    c = xcalloc(1, sizeof(*c));
+    c->moment = moment;
+    c->next = newest;
+    c->revision = revision == 0 ? st->revision : revision;
+    c->before = st->revision == 0 ? UINT64_MAX : c->revision + 1;
+    *out = c;
+    return 0;
+}
+
+void kv_chain_close(struct kv_chain *c)
+{
+    if (c != NULL) {
+        kv_moment_unref(c->moment);
+        xfree(c);
+    }
+}
+
+uint64_t kv_chain_revision(const struct kv_chain *c)
+{
+    return c->revision;
+}
+
+/* Go to the previous version. The one before the last compaction may have been
+ * freed. */
+static const struct item *older(const struct kv_chain *c)
+{
+    return item_mod(c->next) > c->moment->view.compacted ? item_before(c->next)
+                                                         : NULL;
+}
+
+int kv_chain_next(struct kv_chain *c, size_t *n, struct kv_change *out)
+{
+    const struct item *item;
+
+    if (kv_view_was_ended(&c->moment->view)) {
+        return ERR_LIST_ENDED;
+    }
+    /* A transaction can put and delete a key. Only its last change counts. */
+    while (c->next != NULL && item_mod(c->next) >= c->before) {
+        if (*n == 0) {
+            return ERR_PENDING;
+        }
+        --*n;
+        c->next = older(c);
+    }
+    if (c->next == NULL) {
+        return 0;
+    }
+    item = c->next;
+    c->before = item_mod(item);
+    *out = (struct kv_change){
+        .revision = item_mod(item),
+        .is_deletion = !item_exists(item),
+        .pair = item_pair(item),
+    };
+    return 1;
+}

@@ -1,0 +1,584 @@
+/* Times and authors of revisions. revision_times.h has the contract. */
+
+#include "src/kv/revision_times.h"
+
+#include "src/base/alloc.h"
+#include "src/kv/records.h"
+
+/* Maximum number of rows in a snapshot's table of revision times. The table
+ * takes 1 MB if the names of the authors are short. */
+#define SAVED_ROWS 200000
+
+struct origin_author {
+    size_t n_rows;
+    uint64_t number; /* number of the author in a snapshot */
+    size_t len;
+    uint8_t name[];
+};
+
+/* --- names of authors --- */
+
+static struct bytes name_of_author(const void *item)
+{
+    const struct origin_author *a = item;
+
+    return (struct bytes){a->name, a->len};
+}
+
+static struct origin_author *ref_author(struct origins *o, struct bytes name)
+{
+    struct origin_author *a;
+
+    if (name.len == 0) {
+        return NULL;
+    }
+    name.len = name.len < AUTHOR_MAX ? name.len : AUTHOR_MAX;
+    a = map_find(&o->authors, name);
+    if (a == NULL) {
+        a = xcalloc(1, sizeof(*a) + name.len);
+        a->len = name.len;
+        memcpy(a->name, name.data, name.len);
+        (void)map_put(&o->authors, a);
+    }
+    a->n_rows++;
+    return a;
+}
+
+static void unref_author(struct origins *o, struct origin_author *a)
+{
+    if (a != NULL && --a->n_rows == 0) {
+        xfree(map_take(&o->authors, name_of_author(a)));
+    }
+}
+
+struct bytes origin_author_name(const struct origin_row *row)
+{
+    struct bytes none = {0};
+
+    return row->author == NULL ? none : name_of_author(row->author);
+}
+
+/* --- creation and release of the table of origins --- */
+
+void origins_init(struct origins *o)
+{
+    *o = (struct origins){0};
+    /* The hash needs no random seed. Clients do not choose the names, so they
+     * cannot choose many names with the same hash. */
+    map_init(&o->authors, name_of_author, 0);
+}
+
+void origins_release(struct origins *o)
+{
+    origins_forget(o, UINT64_MAX);
+    if (o->first < o->end) {
+        unref_author(o, o->rows[o->first].author);
+    }
+    map_release(&o->authors);
+    xfree(o->rows);
+    *o = (struct origins){0};
+}
+
+/* --- times of revisions --- */
+
+#define WIDTH_UNKNOWN UINT64_C(0x1fffffff)
+#define KIND_BITS     61
+
+/* Assume that a wrong clock was corrected after at most this many seconds. */
+#define WRONG_MAX 86400
+
+uint64_t clock_time_pack(const struct clock_time *t)
+{
+    uint64_t width = t->latest - t->earliest;
+
+    if (t->latest == UINT32_MAX || width > WIDTH_UNKNOWN) {
+        width = WIDTH_UNKNOWN;
+    }
+    return t->earliest | width << 32 | (uint64_t)t->kind << KIND_BITS;
+}
+
+struct clock_time clock_time_unpack(uint64_t packed)
+{
+    uint64_t earliest = packed & UINT32_MAX;
+    uint64_t width = packed >> 32 & WIDTH_UNKNOWN;
+
+    return (struct clock_time){
+        .earliest = earliest,
+        .latest = width == WIDTH_UNKNOWN
+                      ? UINT32_MAX
+                      : min_u64(earliest + width, UINT32_MAX),
+        .kind = (enum clock_kind)(packed >> KIND_BITS & 3),
+    };
+}
+
+/* Set the latest possible time of each row to at most `latest`. */
+static void limit_rows(struct origins *o, uint32_t latest)
+{
+    for (size_t i = o->end; i > o->first && o->rows[i - 1].latest > latest;
+         i--) {
+        o->rows[i - 1].latest = latest;
+    }
+}
+
+/* Replace each recorded time after o->doubt by the period from o->doubt to
+ * `latest`, because a clock was wrong. */
+static void blur_rows(struct origins *o, uint32_t latest)
+{
+    for (size_t i = o->end; i > o->first && o->rows[i - 1].second > o->doubt;
+         i--) {
+        o->rows[i - 1].second = o->doubt;
+        o->rows[i - 1].latest = latest;
+    }
+}
+
+/* Return the time from which recorded times are unreliable if the leader's
+ * clock is wrong. This is at most WRONG_MAX seconds before `earliest`. */
+static uint32_t begin_of_doubt(const struct origins *o, uint64_t earliest)
+{
+    uint64_t oldest = earliest < WRONG_MAX ? 1 : earliest - WRONG_MAX;
+
+    return (uint32_t)max_u64(1, min_u64(earliest, max_u64(o->since, oldest)));
+}
+
+/* Use `t` as the time of the revisions after `revision`. Call this only if `t`
+ * is reliable: most clocks in the cluster agree on it, or it is not lower than
+ * earlier times. */
+static void go_on(struct origins *o, const struct clock_time *t,
+                  uint64_t revision)
+{
+    if (o->is_behind) {
+        blur_rows(o, (uint32_t)t->latest);
+        corrections_add(&o->corrections, &(struct time_correction){
+                                             .revision = revision,
+                                             .after = o->doubt,
+                                             .until = (uint32_t)t->latest});
+    }
+    o->second = (uint32_t)max_u64(o->second, t->earliest);
+    o->latest = (uint32_t)max_u64(o->second, t->latest);
+    limit_rows(o, o->latest);
+    o->doubt = 0;
+    o->is_behind = false;
+}
+
+/* The leader's time `t` is lower than an earlier time, or its clock has jumped.
+ * Record that the times of recent revisions may be wrong. */
+static void doubt(struct origins *o, const struct clock_time *t)
+{
+    uint32_t from = begin_of_doubt(o, t->earliest);
+
+    o->doubt = o->doubt == 0 || from < o->doubt ? from : o->doubt;
+    o->is_behind |= t->earliest == t->latest;
+    o->second = (uint32_t)max_u64(o->second, t->earliest);
+    o->latest =
+        o->is_behind ? UINT32_MAX : (uint32_t)max_u64(o->latest, t->latest);
+}
+
+/* The leader's clock has jumped forward from t->earliest to t->latest. It may
+ * have been slow before, so the times that it has recorded may be too low.
+ * Extend each recorded period by the length of the jump. */
+static void add_width(struct origins *o, const struct clock_time *t,
+                      uint64_t revision)
+{
+    uint32_t from = begin_of_doubt(o, t->earliest);
+    uint32_t width = (uint32_t)(t->latest - t->earliest);
+
+    corrections_add(&o->corrections,
+                    &(struct time_correction){.revision = revision,
+                                              .after = from,
+                                              .until = (uint32_t)t->latest,
+                                              .width = width});
+    for (size_t i = o->end; i > o->first && o->rows[i - 1].second > from; i--) {
+        struct origin_row *row = &o->rows[i - 1];
+
+        row->latest =
+            (uint32_t)min_u64(t->latest, (uint64_t)row->latest + width);
+    }
+}
+
+void origins_set_time(struct origins *o, uint64_t packed, uint64_t term,
+                      uint64_t revision)
+{
+    struct clock_time t = clock_time_unpack(packed);
+    bool is_unknown = t.latest == UINT32_MAX;
+
+    if (t.kind == CLOCK_MOVED) {
+        add_width(o, &t, revision);
+        t.earliest = t.latest;
+    } else if (is_unknown) {
+        t.earliest = o->second;
+    }
+    bool is_less = t.earliest + CLOCK_TOLERANCE < o->second;
+    if (is_unknown && t.earliest == 0) {
+        o->term = term; /* no time is known yet */
+        return;
+    }
+    if (is_less && t.kind == CLOCK_AGREED) {
+        o->doubt = begin_of_doubt(o, t.earliest);
+        o->since = o->second = o->doubt;
+        o->is_behind = true;
+        go_on(o, &t, revision);
+    } else if (is_less || t.kind == CLOCK_JUMPED) {
+        doubt(o, &t);
+    } else if (!is_unknown || (o->second != 0 && !o->is_behind)) {
+        o->since = o->term == term ? o->since : o->second;
+        go_on(o, &t, revision);
+    }
+    o->term = term;
+}
+
+void origins_corrections(const struct origins *o, struct corrections *out)
+{
+    *out = o->corrections;
+    if (o->doubt != 0) {
+        corrections_add(out,
+                        &(struct time_correction){.revision = CORRECTION_OPEN,
+                                                  .after = o->doubt,
+                                                  .until = UINT32_MAX});
+    }
+}
+
+void origins_clear(struct origins *o, uint64_t revision)
+{
+    struct corrections corrections;
+
+    origins_corrections(o, &corrections);
+    if (o->doubt != 0) {
+        corrections.items[corrections.n - 1].revision = revision;
+    }
+    origins_release(o);
+    origins_init(o);
+    o->corrections = corrections;
+}
+
+/* --- rows of the table of origins --- */
+
+static void add_row(struct origins *o, const struct origin_row *row)
+{
+    if (o->end == o->cap) {
+        o->cap = grow_cap(o->cap, o->end + 1);
+        o->rows = xrealloc_array(o->rows, o->cap, sizeof(*o->rows));
+    }
+    o->rows[o->end++] = *row;
+}
+
+void origins_add(struct origins *o, uint64_t revision, struct bytes author,
+                 bool ends_lease)
+{
+    struct origin_row row = {revision, o->second, o->latest, ends_lease,
+                             ref_author(o, author)};
+    if (o->first < o->end) {
+        const struct origin_row *last = &o->rows[o->end - 1];
+
+        ASSERT(last->revision < revision);
+        if (last->second == row.second && last->latest == row.latest &&
+            last->author == row.author && last->ends_lease == ends_lease) {
+            unref_author(o, row.author);
+            return;
+        }
+    }
+    add_row(o, &row);
+}
+
+/* Return the index of the first element of o->rows whose revision is higher
+ * than `revision`. */
+static size_t row_after(const struct origins *o, uint64_t revision)
+{
+    size_t lo = o->first;
+    size_t hi = o->end;
+
+    while (lo < hi) {
+        size_t mid = lo + (hi - lo) / 2;
+
+        if (o->rows[mid].revision <= revision) {
+            lo = mid + 1;
+        } else {
+            hi = mid;
+        }
+    }
+    return lo;
+}
+
+void origins_forget(struct origins *o, uint64_t revision)
+{
+    size_t end = row_after(o, revision);
+
+    while (o->first + 1 < end) {
+        unref_author(o, o->rows[o->first++].author);
+    }
+    if (o->first > o->end / 2) {
+        o->end -= o->first;
+        memmove(o->rows, o->rows + o->first, o->end * sizeof(*o->rows));
+        o->first = 0;
+    }
+}
+
+const struct origin_row *origins_find(const struct origins *o,
+                                      uint64_t revision)
+{
+    size_t after = row_after(o, revision);
+
+    return after == o->first ? NULL : &o->rows[after - 1];
+}
+
+const struct origin_row *origins_next(const struct origins *o,
+                                      uint64_t revision)
+{
+    size_t after = row_after(o, revision);
+
+    return after == o->end ? NULL : &o->rows[after];
+}
+
+/* Find the first revision that was made at `second` or later. The exact time of
+ * a revision can be unknown. If `may_be` is true, accept a revision that was
+ * possibly made at `second` or later. */
+static const struct origin_row *row_since(const struct origins *o,
+                                          uint64_t second, bool may_be)
+{
+    size_t lo = o->first;
+    size_t hi = o->end;
+
+    while (lo < hi) {
+        size_t mid = lo + (hi - lo) / 2;
+        const struct origin_row *row = &o->rows[mid];
+
+        if ((may_be ? row->latest : row->second) < second) {
+            lo = mid + 1;
+        } else {
+            hi = mid;
+        }
+    }
+    return lo == o->end ? NULL : &o->rows[lo];
+}
+
+struct origins_moment origins_at(const struct origins *o, uint64_t second)
+{
+    struct origins_moment m = {row_since(o, second, true),
+                               row_since(o, second, false)};
+
+    if (o->doubt != 0 && second > o->doubt) {
+        const struct origin_row *row = row_since(o, o->doubt + 1, false);
+
+        m.first =
+            m.first == NULL || (row != NULL && row < m.first) ? row : m.first;
+        m.last = NULL;
+    }
+    return m;
+}
+
+/* --- times and authors of revisions in snapshots ---
+ *
+ * origins_encode writes `second` and `term`, and then for each row:
+ *
+ *   revision - revision of the previous row
+ *   second - second of the previous row
+ *   2 * author + ends_lease   authors are numbered from 1; 0: unknown
+ *   name of the author        only in the author's first row
+ *
+ * origins_encode_doubts writes `latest`, `doubt`, `since`, `is_behind` and the
+ * corrections. Then it groups neighbouring rows with equal `latest - second`,
+ * and writes for each group, beginning with the newest:
+ *
+ *   number of rows
+ *   latest - second
+ *
+ * Rows without a group have latest == second. */
+
+static void encode_rows(const struct origins *o, size_t begin, struct buf *b)
+{
+    struct origin_row before = {0};
+    uint64_t n_authors = 0;
+
+    for (size_t i = begin; i < o->end; i++) {
+        if (o->rows[i].author != NULL) {
+            o->rows[i].author->number = 0;
+        }
+    }
+    record_put_varint(b, o->second);
+    record_put_varint(b, o->term);
+    for (size_t i = begin; i < o->end; i++) {
+        const struct origin_row *row = &o->rows[i];
+        struct origin_author *a = row->author;
+        bool is_new = a != NULL && a->number == 0;
+
+        if (is_new) {
+            a->number = ++n_authors;
+        }
+        record_put_varint(b, row->revision - before.revision);
+        record_put_varint(b, row->second - before.second);
+        record_put_varint(b, 2 * (a == NULL ? 0 : a->number) + row->ends_lease);
+        if (is_new) {
+            record_put_bytes(b, name_of_author(a));
+        }
+        before = *row;
+    }
+}
+
+void origins_encode(const struct origins *o, struct buf *b)
+{
+    size_t n = o->end - o->first;
+
+    n = n < SAVED_ROWS ? n : SAVED_ROWS;
+    encode_rows(o, o->end - n, b);
+    while (b->len > ORIGINS_SAVED_MAX) { /* if author names are long */
+        buf_reset(b);
+        n /= 2;
+        encode_rows(o, o->end - n, b);
+    }
+}
+
+/* Maximum size, in a snapshot, of the list of revisions whose exact time is
+ * unknown. */
+#define DOUBTS_SAVED_MAX (256 * KiB)
+
+void origins_encode_doubts(const struct origins *o, struct buf *b)
+{
+    size_t end = o->end;
+
+    record_put_varint(b, o->latest);
+    record_put_varint(b, o->doubt);
+    record_put_varint(b, o->since);
+    record_put_varint(b, o->is_behind);
+    corrections_encode(&o->corrections, b);
+    while (end > o->first && b->len < DOUBTS_SAVED_MAX) {
+        uint32_t width = o->rows[end - 1].latest - o->rows[end - 1].second;
+        size_t n = 1;
+
+        while (end - n > o->first &&
+               o->rows[end - n - 1].latest - o->rows[end - n - 1].second ==
+                   width) {
+            n++;
+        }
+        end -= n;
+        if (width > 0 || end > o->first) {
+            record_put_varint(b, n);
+            record_put_varint(b, width);
+        }
+    }
+}
+
+/* The author names that were read from a snapshot so far. Revisions refer to
+ * them by number: names[0] has the number 1. */
+struct numbered {
+    struct bytes *names;
+    size_t n;
+    size_t cap;
+};
+
+static bool take_author(struct numbered *authors, struct bytes *in,
+                        struct bytes *out, bool *ends_lease)
+{
+    uint64_t number;
+
+    *out = (struct bytes){0};
+    if (!record_take_varint(in, &number) || number / 2 > authors->n + 1) {
+        return false;
+    }
+    *ends_lease = number % 2 != 0;
+    number /= 2;
+    if (number == 0) {
+        return true;
+    }
+    if (number == authors->n + 1) {
+        if (authors->n == authors->cap) {
+            authors->cap = grow_cap(authors->cap, authors->n + 1);
+            authors->names = xrealloc_array(authors->names, authors->cap,
+                                            sizeof(*authors->names));
+        }
+        if (!record_take_bytes(in, &authors->names[authors->n]) ||
+            authors->names[authors->n].len == 0) {
+            return false;
+        }
+        authors->n++;
+    }
+    *out = authors->names[number - 1];
+    return true;
+}
+
+static bool take_row(struct origins *o, struct numbered *authors,
+                     struct bytes *in)
+{
+    struct origin_row row = {0};
+    struct bytes author;
+    uint64_t more;
+    uint64_t later;
+
+    if (o->end > 0) {
+        row = o->rows[o->end - 1];
+    }
+    if (!record_take_varint(in, &more) || more == 0 ||
+        more > INT64_MAX - row.revision || !record_take_varint(in, &later) ||
+        later > o->second - row.second ||
+        !take_author(authors, in, &author, &row.ends_lease)) {
+        return false;
+    }
+    row.revision += more;
+    row.second += (uint32_t)later;
+    row.latest = row.second;
+    row.author = ref_author(o, author);
+    add_row(o, &row);
+    return true;
+}
+
+static bool take_second(struct bytes *in, uint32_t *out)
+{
+    uint64_t v;
+    bool ok = record_take_varint(in, &v) && v <= UINT32_MAX;
+
+    *out = ok ? (uint32_t)v : 0;
+    return ok;
+}
+
+static bool take_doubts(struct origins *o, struct bytes in)
+{
+    size_t end = o->end;
+    uint32_t latest = UINT32_MAX;
+    uint32_t width;
+    uint64_t v;
+
+    if (!take_second(&in, &o->latest) || o->latest < o->second ||
+        !take_second(&in, &o->doubt) || !take_second(&in, &o->since) ||
+        !record_take_varint(&in, &v) ||
+        !corrections_decode(&o->corrections, &in)) {
+        return false;
+    }
+    o->is_behind = v != 0;
+    while (in.len > 0) {
+        if (!record_take_varint(&in, &v) || !take_second(&in, &width)) {
+            return false;
+        }
+        /* `v` can exceed the number of rows that are left, because snapshots
+         * omit the oldest rows if there are too many. */
+        for (; v > 0 && end > 0; v--) {
+            struct origin_row *row = &o->rows[--end];
+
+            latest = (uint32_t)min_u64(latest, (uint64_t)row->second + width);
+            row->latest = latest;
+        }
+    }
+    return true;
+}
+
+bool origins_decode(struct origins *o, struct bytes in, struct bytes doubts)
+{
+    struct numbered authors = {0};
+    uint64_t second;
+    bool ok;
+
+    origins_release(o);
+    origins_init(o);
+    if (in.len == 0 || !record_take_varint(&in, &second) ||
+        second > UINT32_MAX || !record_take_varint(&in, &o->term)) {
+        return false;
+    }
+    o->second = o->latest = (uint32_t)second;
+    do {
+        ok = in.len == 0 || take_row(o, &authors, &in);
+    } while (ok && in.len > 0);
+    xfree(authors.names);
+    ok = ok && (doubts.len == 0 || take_doubts(o, doubts));
+    if (!ok) {
+        origins_release(o);
+        origins_init(o);
+    }
+    return ok;
+}

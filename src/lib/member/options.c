@@ -1,0 +1,253 @@
+/* Checking the options of a program. */
+
+#include <assert.h>
+
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "src/host/member_urls.h"
+#include "src/lib/member/state.h"
+
+#define ELECTION_MS 1000
+#define REQUEST_MS  5000
+#define SAVE_EVERY  10000
+#define MILLIS_MIN  10
+
+/* Compiled programs pass this struct, so its size must not change. A new option
+ * replaces a part of `reserved`. */
+static_assert(sizeof(void *) != 8 ||
+                  sizeof(struct etcdraft_member_options) == 408,
+              "programs of earlier releases pass a struct of this size");
+
+char *member_url(const struct etcdraft_member *m, struct bytes address)
+{
+    char *text = xasprintf("%s://%.*s", m->o.tls == NULL ? "http" : "https",
+                           (int)address.len, (const char *)address.data);
+    char *url = member_urls_check(NULL, text_bytes(text));
+
+    xfree(text);
+    return url;
+}
+
+/* --- the list of members --- */
+
+static int compare_ids(const void *a, const void *b)
+{
+    uint64_t x = ((const struct raftnode_peer *)a)->id;
+    uint64_t y = ((const struct raftnode_peer *)b)->id;
+
+    return x < y ? -1 : x > y;
+}
+
+static void add_member(struct etcdraft_member *m, uint64_t id, char *url)
+{
+    m->members =
+        xrealloc_array(m->members, m->n_members + 1, sizeof(*m->members));
+    m->members[m->n_members++] = (struct raftnode_peer){id, url};
+}
+
+/* Add the member "ID=HOST:PORT". */
+static int read_member(struct etcdraft_member *m, struct bytes item,
+                       struct errmsg *em)
+{
+    const uint8_t *sign = memchr(item.data, '=', item.len);
+    size_t len = sign == NULL ? item.len : (size_t)(sign - item.data);
+    uint64_t id = 0;
+    char *url = NULL;
+
+    if (sign != NULL &&
+        text_get_u64((struct bytes){item.data, len}, UINT64_MAX, &id) &&
+        id > 0) {
+        url = member_url(m, (struct bytes){sign + 1, item.len - len - 1});
+    }
+    if (url == NULL) {
+        return errmsg_text(
+            em, ERR_INVALID,
+            "members: \"%.*s\" does not have the form ID=HOST:PORT",
+            (int)item.len, (const char *)item.data);
+    }
+    add_member(m, id, url);
+    return 0;
+}
+
+static int read_members(struct etcdraft_member *m, struct errmsg *em)
+{
+    const char *text = m->o.members;
+
+    while (text != NULL && *text != '\0') {
+        size_t len = strcspn(text, ",");
+        int rc = read_member(m, (struct bytes){(const uint8_t *)text, len}, em);
+
+        if (rc < 0) {
+            return rc;
+        }
+        text += len + (text[len] == ',');
+    }
+    if (m->n_members > 1) {
+        qsort(m->members, m->n_members, sizeof(*m->members), compare_ids);
+    }
+    for (size_t i = 1; i < m->n_members; i++) {
+        if (m->members[i].id == m->members[i - 1].id) {
+            return errmsg_text(em, ERR_INVALID,
+                               "members: the number %" PRIu64 " is there twice",
+                               m->members[i].id);
+        }
+    }
+    return 0;
+}
+
+static int check_addresses(const struct etcdraft_member *m, struct errmsg *em)
+{
+    for (size_t i = 0; i < m->n_members; i++) {
+        for (size_t k = 0; k < i; k++) {
+            if (strcmp(m->members[k].url, m->members[i].url) == 0) {
+                return errmsg_text(em, ERR_INVALID,
+                                   "members: %" PRIu64 " and %" PRIu64
+                                   " have the same address",
+                                   m->members[k].id, m->members[i].id);
+            }
+        }
+    }
+    return 0;
+}
+
+/* Set the URL of this member, also in the list of members. */
+static int read_address(struct etcdraft_member *m, struct errmsg *em)
+{
+    struct raftnode_peer *own = NULL;
+
+    for (size_t i = 0; i < m->n_members; i++) {
+        own = m->members[i].id == m->o.id ? &m->members[i] : own;
+    }
+    if (m->o.address != NULL) {
+        m->url = member_url(m, text_bytes(m->o.address));
+        if (m->url == NULL) {
+            return errmsg_text(em, ERR_INVALID,
+                               "address: \"%s\" does not have the form "
+                               "HOST:PORT",
+                               m->o.address);
+        }
+    } else if (own != NULL) {
+        m->url = xstrdup(own->url);
+    } else {
+        return errmsg_text(em, ERR_INVALID,
+                           "the address of member %" PRIu64
+                           " is neither in address nor in members",
+                           m->o.id);
+    }
+    if (own != NULL) {
+        xfree((void *)(uintptr_t)own->url);
+        own->url = xstrdup(m->url);
+    } else if (m->n_members > 0) {
+        return errmsg_text(em, ERR_INVALID,
+                           "members: member %" PRIu64
+                           " is missing. To add it to a running group, set "
+                           "no members",
+                           m->o.id);
+    } else {
+        add_member(m, m->o.id, xstrdup(m->url));
+    }
+    return 0;
+}
+
+static int read_listen(struct etcdraft_member *m, struct errmsg *em)
+{
+    struct addr own;
+    int rc = addr_parse_url(text_bytes(m->url), &own, em);
+
+    if (rc < 0 || m->o.listen == NULL) {
+        m->listen = own;
+        return rc;
+    }
+    return addr_parse_listen(m->o.listen, &own, &m->listen, em);
+}
+
+/* --- the other options --- */
+
+static int check_functions(const struct etcdraft_member_options *o,
+                           struct errmsg *em)
+{
+    const char *missing = NULL;
+
+    if (o->apply == NULL) {
+        missing = "apply";
+    } else if (o->save == NULL) {
+        missing = "save";
+    } else if (o->load == NULL && o->prepare == NULL) {
+        missing = "load";
+    } else if ((o->freeze == NULL) != (o->thaw == NULL)) {
+        missing = o->thaw == NULL ? "thaw" : "freeze";
+    } else if (o->prepare != NULL && (o->adopt == NULL || o->discard == NULL)) {
+        missing = o->adopt == NULL ? "adopt" : "discard";
+    } else if (o->prepare == NULL && (o->adopt != NULL || o->discard != NULL)) {
+        missing = "prepare";
+    }
+    return missing == NULL ? 0
+                           : errmsg_text(em, ERR_INVALID,
+                                         "the function %s is missing", missing);
+}
+
+/* A program for a later release may have set options that this release does not
+ * have. */
+static int check_reserved(const struct etcdraft_member_options *o,
+                          struct errmsg *em)
+{
+    for (size_t i = 0; i < ARRAY_LEN(o->reserved); i++) {
+        if (o->reserved[i] != 0) {
+            return errmsg_text(
+                em, ERR_INVALID,
+                "an option is set that this release of libetcdraft-member does "
+                "not have: set all options to 0 that are not needed, or "
+                "install a newer release");
+        }
+    }
+    return 0;
+}
+
+static int check_required(const struct etcdraft_member_options *o,
+                          struct errmsg *em)
+{
+    if (o->id == 0) {
+        return errmsg_text(em, ERR_INVALID, "id: the first member is 1");
+    }
+    if (o->dir == NULL || o->dir[0] == '\0') {
+        return errmsg_text(em, ERR_INVALID, "dir is missing");
+    }
+    if ((o->election_ms != 0 && o->election_ms < MILLIS_MIN) ||
+        (o->request_ms != 0 && o->request_ms < MILLIS_MIN)) {
+        return errmsg_text(em, ERR_INVALID,
+                           "election_ms and request_ms must be at least %d",
+                           MILLIS_MIN);
+    }
+    if (o->tls == NULL &&
+        (o->tls_cert != NULL || o->tls_key != NULL || o->tls_ca != NULL)) {
+        return errmsg_text(em, ERR_INVALID,
+                           "tls is missing, but files for TLS are set: set tls "
+                           "to etcdraft_member_tls");
+    }
+    return check_functions(o, em);
+}
+
+int member_read_options(struct etcdraft_member *m, struct errmsg *em)
+{
+    struct etcdraft_member_options *o = &m->o;
+    int rc = check_reserved(o, em);
+
+    rc = rc < 0 ? rc : check_required(o, em);
+    rc = rc < 0 ? rc : read_members(m, em);
+    rc = rc < 0 ? rc : read_address(m, em);
+    rc = rc < 0 ? rc : check_addresses(m, em);
+    rc = rc < 0 ? rc : read_listen(m, em);
+    o->election_ms = o->election_ms == 0 ? ELECTION_MS : o->election_ms;
+    o->request_ms = o->request_ms == 0 ? REQUEST_MS : o->request_ms;
+    o->save_every = o->save_every == 0 ? SAVE_EVERY : o->save_every;
+    return rc;
+}
+
+void member_free_options(struct etcdraft_member *m)
+{
+    for (size_t i = 0; i < m->n_members; i++) {
+        xfree((void *)(uintptr_t)m->members[i].url);
+    }
+    xfree(m->members);
+    xfree(m->url);
+}

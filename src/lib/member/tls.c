@@ -1,0 +1,85 @@
+/* TLS between the members, based on the module tls of raftexample. */
+
+#include "src/modules/tls/tls.h"
+
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "src/lib/member/state.h"
+#include "src/modules/tls/http_tls.h"
+
+struct member_tls {
+    struct tls *tls;
+    /* The names of the files, which are read again when the files change, and
+     * the host of this member. */
+    char *cert;
+    char *key;
+    char *ca;
+    struct addr own;
+};
+
+static void close_tls(void *ctx)
+{
+    struct member_tls *t = ctx;
+
+    tls_free(t->tls);
+    xfree(t->cert);
+    xfree(t->key);
+    xfree(t->ca);
+    xfree(t);
+}
+
+static int load_files(struct member_tls *t, const struct logger *lg,
+                      struct errmsg *em)
+{
+    const struct tls_options to = {
+        .cert = t->cert,
+        .key = t->key,
+        .ca = t->ca,
+        .what = "peer",
+        .lg = lg,
+        .member_host = t->own.host,
+        .is_for_members = true,
+    };
+
+    if (t->cert == NULL || t->key == NULL || t->ca == NULL) {
+        return errmsg_text(em, ERR_INVALID,
+                           "tls needs the files tls_cert, tls_key and tls_ca");
+    }
+    return tls_new(&to, &t->tls, em);
+}
+
+static void *open_tls(const struct etcdraft_member *m, struct errmsg *em)
+{
+    struct member_tls *t = xcalloc(1, sizeof(*t));
+
+    t->cert = xstrdup(m->o.tls_cert);
+    t->key = xstrdup(m->o.tls_key);
+    t->ca = xstrdup(m->o.tls_ca);
+    if (addr_parse_url(text_bytes(m->url), &t->own, em) < 0 ||
+        load_files(t, &m->lg, em) < 0) {
+        close_tls(t);
+        return NULL;
+    }
+    return t;
+}
+
+static const struct http_filter *get_filter(void *ctx)
+{
+    return tls_filter(((struct member_tls *)ctx)->tls);
+}
+
+static void refresh(void *ctx, struct http_net *net)
+{
+    struct member_tls *t = ctx;
+
+    (void)tls_refresh(t->tls);
+    (void)http_tls_check(net, t->tls);
+}
+
+const struct etcdraft_member_tls_ops *etcdraft_member_tls(void)
+{
+    static const struct etcdraft_member_tls_ops ops = {open_tls, get_filter,
+                                                       refresh, close_tls};
+
+    return &ops;
+}

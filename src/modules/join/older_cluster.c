@@ -1,0 +1,152 @@
+/* Looking for a cluster that is already running. older_cluster.h has the
+ * contract.
+ *
+ * Members that do not respond are ignored, because a majority of the members
+ * can found a cluster while the others are down. */
+
+#include "src/modules/join/older_cluster.h"
+
+#include <inttypes.h>
+
+#include <uv.h>
+
+#include "src/base/log.h"
+#include "src/client/http_call.h"
+#include "src/os/vfs.h"
+#include "wal/wal.h"
+
+#define POLL_MS 500
+
+/* Log the reason for waiting again after this number of polls: a minute. */
+#define REMINDER 120
+
+/* A member that has just restarted may not have applied yet which founding
+ * members are awaited. Without a leader, its status counts after this number of
+ * polls. */
+#define PATIENCE 4
+
+/* Time limit for connecting to a member, and for its response. All members of a
+ * new cluster may be down, and this node asks one after the other. */
+#define ANSWER_MS 1000
+
+/* What the status of a member says about its cluster. */
+struct other_cluster {
+    bool is_older; /* this node cannot have founded it */
+    bool has_self; /* it has a member with the id of this node */
+    bool has_leader;
+};
+
+/* Read the response to /status. A cluster without an id may be new. A founding
+ * member that has not started before is marked as awaited. */
+static struct other_cluster read_status(const char *status, uint64_t own_id)
+{
+    char begin[40];
+    const char *self;
+    const char *awaited;
+
+    (void)snprintf(begin, sizeof(begin),
+                   "{\"id\":%" PRIu64 ",\"url\":", own_id);
+    self = strstr(status, begin);
+    awaited = self == NULL ? NULL : strstr(self, "\"awaited\":true");
+    return (struct other_cluster){
+        .is_older = strstr(status, "\"cluster\":\"") != NULL &&
+                    strstr(status, "\"cluster\":\"\"") == NULL &&
+                    (awaited == NULL || awaited > strchr(self, '}')),
+        .has_self = self != NULL,
+        .has_leader = strstr(status, "\"leader\":0,") == NULL,
+    };
+}
+
+/* Get the status of a member. Returns an error if it does not respond, or has
+ * no status yet. */
+static int ask(const struct options *o, const struct raftnode_peer *m,
+               struct other_cluster *out)
+{
+    struct endpoint to = {
+        .url = m->url, .tls = o->peer_tls, .ca_flag = "--peer-ca"};
+    struct http_call c = {
+        .method = "GET", .target = "/status", .silence_ms = ANSWER_MS};
+    struct http_answer answer;
+    int rc = http_call(&to, &c, &answer, NULL);
+
+    *out = (struct other_cluster){0};
+    if (rc == 0 && answer.status != 200) {
+        rc = ERR_NO_LEADER;
+    }
+    if (rc == 0) {
+        *out = read_status(buf_cstr(&answer.body), o->id);
+    }
+    http_answer_release(&answer);
+    return rc;
+}
+
+/* Return an error, because the older cluster has this node as a member. */
+static int refuse_listed(const struct options *o, const struct raftnode_peer *m,
+                         struct errmsg *em)
+{
+    return errmsg_text(
+        em, ERR_INVALID,
+        "--join is missing: the cluster of member %" PRIu64
+        " at %s has a member %" PRIu64
+        ", but there is no data in %s: check --data-dir and --wal-dir. If "
+        "this member is new, start it with --join. If it has lost its data, "
+        "run raftexample member replace. To found a new cluster, correct the "
+        "URL of member %" PRIu64 " in --cluster",
+        m->id, m->url, o->id, o->data_dir, m->id);
+}
+
+static void log_waiting(const struct logger *lg, const struct raftnode_peer *m)
+{
+    log_warn(
+        lg,
+        "waiting, because member %" PRIu64
+        " at %s already has a cluster, and this node would found a second "
+        "one without its data. To add this node to that cluster, start it "
+        "with --join %s. To found a new cluster, correct the URL of member "
+        "%" PRIu64
+        " in --cluster or, if that member is lost, restart this node",
+        m->id, m->url, m->url, m->id);
+}
+
+/* Wait while the member `m` belongs to an older cluster. If `m` then stops
+ * responding, continue to wait, because it may be restarting. */
+static int await_member(const struct options *o, const struct raftnode_peer *m,
+                        const struct logger *lg, struct errmsg *em)
+{
+    bool is_older = false;
+    int log_at = 0;
+
+    for (int n_polls = 0;; n_polls++) {
+        struct other_cluster its;
+        int rc = ask(o, m, &its);
+
+        if (rc < 0 ? !is_older : !its.is_older) {
+            return 0;
+        }
+        is_older = true;
+        if (its.has_self && (its.has_leader || n_polls >= PATIENCE)) {
+            return refuse_listed(o, m, em);
+        }
+        if (!its.has_self && n_polls >= log_at) {
+            log_waiting(lg, m);
+            log_at = n_polls + REMINDER;
+        }
+        uv_sleep(POLL_MS);
+    }
+}
+
+int older_cluster_check(const struct options *o, const struct logger *lg,
+                        struct errmsg *em)
+{
+    int rc = 0;
+
+    if (o->join || wal_exists(vfs_posix(), o->wal_dir)) {
+        return 0;
+    }
+    for (size_t i = 0; i < o->n_cluster && rc == 0; i++) {
+        if (o->cluster[i].id != o->id) {
+            rc = await_member(o, &o->cluster[i], lg, em);
+        }
+    }
+    return rc;
+}

@@ -1,0 +1,402 @@
+/* Calls as JSON over HTTP.
+ *
+ *   READING --body--> RUNNING --rpc_end--> over
+ *
+ * Methods with `sends_many` respond with a stream. A single response has a
+ * Content-Length, unless its first pieces exceed RPC_QUEUE_MAX. */
+
+#include "src/rpc/gateway.h"
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/buf.h"
+#include "src/base/json.h"
+#include "src/base/text.h"
+#include "src/rpc/proto_json.h"
+#include "src/net/http.h"
+
+#define JSON "application/json"
+
+struct gateway_call {
+    struct rpc_call call;
+    struct http_exchange *x;
+    struct json_writer writer;
+    struct buf out;
+    size_t left; /* bytes of the current message still to be written */
+    bool is_streaming;
+    bool is_taking; /* take_requests is running: do not free the call */
+    bool is_over;
+};
+
+static struct gateway_call *gateway_of_call(const struct rpc_call *call)
+{
+    return container_of(call, struct gateway_call, call);
+}
+
+/* --- responses to calls in JSON --- */
+
+static void begin_stream(struct gateway_call *gc)
+{
+    if (!gc->is_streaming) {
+        gc->is_streaming = true;
+        if (gc->call.method->sends_many) {
+            http_stream_begin(gc->x, 200,
+                              "Content-Type: " JSON "\r\n"
+                              "X-Accel-Buffering: no\r\n");
+        } else {
+            http_stream_begin_finite(gc->x, 200, "Content-Type: " JSON "\r\n");
+        }
+    }
+}
+
+static void send_out(struct gateway_call *gc)
+{
+    begin_stream(gc);
+    http_stream_write(gc->x, buf_bytes(&gc->out));
+    buf_reset(&gc->out);
+}
+
+static void end_message(struct gateway_call *gc)
+{
+    json_end(&gc->writer);
+    if (gc->call.method->sends_many) {
+        (void)buf_append_str(&gc->out, "}\n");
+        send_out(gc);
+    }
+}
+
+static void gateway_begin_message(struct rpc_call *call, size_t len)
+{
+    struct gateway_call *gc = gateway_of_call(call);
+
+    gc->left = len;
+    if (call->method->sends_many) {
+        (void)buf_append_str(&gc->out, "{\"result\":");
+    }
+    json_begin(&gc->writer, call->method->answer, &gc->out);
+    if (len == 0) {
+        end_message(gc);
+    }
+}
+
+static void gateway_write_data(struct rpc_call *call, struct bytes data)
+{
+    struct gateway_call *gc = gateway_of_call(call);
+
+    if (data.len == 0) {
+        return;
+    }
+    ASSERT(data.len <= gc->left);
+    json_write_fields(&gc->writer, data);
+    gc->left -= data.len;
+    if (gc->left == 0) {
+        end_message(gc);
+    } else if (gc->out.len > RPC_QUEUE_MAX) {
+        send_out(gc);
+    }
+}
+
+static bool gateway_has_room(struct rpc_call *call)
+{
+    struct gateway_call *gc = gateway_of_call(call);
+
+    return !gc->is_streaming || http_stream_has_room(gc->x, RPC_QUEUE_MAX);
+}
+
+static int http_status(enum rpc_status status)
+{
+    static const int statuses[] = {
+        [RPC_OK] = 200,
+        [RPC_CANCELLED] = 408,
+        [RPC_UNKNOWN] = 500,
+        [RPC_INVALID_ARGUMENT] = 400,
+        [RPC_DEADLINE_EXCEEDED] = 504,
+        [RPC_NOT_FOUND] = 404,
+        [RPC_PERMISSION_DENIED] = 403,
+        [RPC_RESOURCE_EXHAUSTED] = 429,
+        [RPC_FAILED_PRECONDITION] = 400, /* 412 is for HTTP preconditions */
+        [RPC_OUT_OF_RANGE] = 400,
+        [RPC_UNIMPLEMENTED] = 501,
+        [RPC_INTERNAL] = 500,
+        [RPC_UNAVAILABLE] = 503,
+        [RPC_DATA_LOSS] = 500,
+        [RPC_UNAUTHENTICATED] = 401,
+    };
+
+    return statuses[status];
+}
+
+static void put_error(struct buf *b, enum rpc_status status, const char *text)
+{
+    (void)buf_append_str(b, "{\"error\":");
+    (void)json_put_text(b, text);
+    (void)buf_append_str(b, ",\"message\":");
+    (void)json_put_text(b, text);
+    (void)buf_printf(b, ",\"code\":%d}", (int)status);
+}
+
+static void respond(struct http_exchange *x, int status, struct bytes body)
+{
+    http_respond(x, &(struct http_response){
+                        .status = status,
+                        .content_type = JSON,
+                        .body = body,
+                    });
+}
+
+void gateway_put_stream_error(struct buf *b, enum rpc_status status,
+                              const char *text)
+{
+    (void)buf_printf(b,
+                     "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,"
+                     "\"message\":",
+                     (int)status, http_status(status));
+    (void)json_put_text(b, text);
+    (void)buf_append_str(b, "}}");
+}
+
+static void end_stream(struct gateway_call *gc, enum rpc_status status,
+                       const char *text)
+{
+    if (status != RPC_OK) {
+        gateway_put_stream_error(&gc->out, status, text);
+        (void)buf_append_byte(&gc->out, '\n');
+    }
+    send_out(gc);
+    http_stream_end(gc->x, HTTP_NO_LIMIT);
+}
+
+static void free_call(struct gateway_call *gc)
+{
+    gc->is_over = true;
+    if (gc->is_taking) {
+        return;
+    }
+    json_abandon(&gc->writer);
+    buf_release(&gc->out);
+    xfree(gc);
+}
+
+static void gateway_end_call(struct rpc_call *call, enum rpc_status status,
+                             const char *text)
+{
+    struct gateway_call *gc = gateway_of_call(call);
+
+    if (gc->is_streaming && gc->left > 0) {
+        http_stream_abort(gc->x); /* shows the client that a part is missing */
+    } else if (gc->is_streaming) {
+        end_stream(gc, status, text);
+    } else {
+        if (status != RPC_OK) {
+            buf_reset(&gc->out);
+            put_error(&gc->out, status, text);
+        }
+        respond(gc->x, http_status(status), buf_bytes(&gc->out));
+    }
+    free_call(gc);
+}
+
+static const struct rpc_carrier carrier = {
+    .begin_message = gateway_begin_message,
+    .write = gateway_write_data,
+    .has_room = gateway_has_room,
+    .end = gateway_end_call,
+};
+
+/* --- requests of calls in JSON --- */
+
+int gateway_receive(struct rpc_call *call, struct bytes text,
+                    const bool *is_over, struct errmsg *em)
+{
+    const struct rpc_method *m = call->method;
+    struct buf message;
+    int rc = 0;
+
+    if (!text_is_utf8(text)) {
+        return errmsg_text(em, ERR_MALFORMED, "the request is not in UTF-8");
+    }
+    buf_init(&message, BUF_UNLIMITED);
+    while (rc == 0 && !*is_over && text.len > 0) {
+        buf_reset(&message);
+        rc = json_read_message(m->request, &text, &message, em);
+        if (rc == 0 && text.len > 0 && !m->takes_many) {
+            rc = errmsg_text(em, ERR_MALFORMED,
+                             "something follows the JSON object");
+        }
+        if (rc == 0) {
+            rpc_receive(call, buf_bytes(&message)); /* may set *is_over */
+        }
+    }
+    buf_release(&message);
+    return rc;
+}
+
+/* Pass the requests in the body to the service. */
+static int take_requests(struct gateway_call *gc, struct bytes body,
+                         struct errmsg *em)
+{
+    static const uint8_t no_fields[] = "{}";
+    const struct rpc_method *m = gc->call.method;
+    int rc;
+
+    if (body.len == 0) {
+        body = (struct bytes){no_fields, 2};
+    }
+    rc = gateway_receive(&gc->call, body, &gc->is_over, em);
+    if (rc == 0 && !gc->is_over && m->on_half_close != NULL) {
+        m->on_half_close(&gc->call);
+    }
+    return rc;
+}
+
+static void gateway_on_complete(void *ctx, struct http_exchange *x,
+                                struct bytes body)
+{
+    struct gateway_call *gc = http_exchange_data(x);
+    struct errmsg em = {{0}};
+    int rc;
+
+    (void)ctx;
+    if (gc->call.method->is_long) {
+        http_release_body(x);
+    }
+    gc->is_taking = true;
+    rc = take_requests(gc, body, &em);
+    gc->is_taking = false;
+    if (gc->is_over) {
+        free_call(gc);
+    } else if (rc < 0) {
+        rpc_cancel(&gc->call);
+        gateway_end_call(&gc->call, RPC_INVALID_ARGUMENT, em.text);
+    }
+}
+
+static void gateway_on_abort(void *ctx, struct http_exchange *x)
+{
+    struct gateway_call *gc = http_exchange_data(x);
+
+    (void)ctx;
+    rpc_report_end(&gc->call, RPC_CANCELLED);
+    rpc_cancel(&gc->call);
+    free_call(gc);
+}
+
+static void gateway_on_room(void *ctx, struct http_exchange *x)
+{
+    struct gateway_call *gc = http_exchange_data(x);
+
+    (void)ctx;
+    gc->call.method->on_room(&gc->call);
+}
+
+static const struct http_server_ops exchange_ops = {
+    .on_complete = gateway_on_complete,
+    .on_abort = gateway_on_abort,
+    .on_room = gateway_on_room,
+};
+
+/* --- paths of calls in JSON --- */
+
+/* Return the path after /v3/ in the target, without any query, or {NULL, 0}.
+ * /v3beta/ and /v3alpha/ are accepted instead of /v3/. */
+static struct bytes path_of(struct bytes target)
+{
+    static const char *const bases[] = {"/v3/", "/v3beta/", "/v3alpha/"};
+
+    for (size_t i = 0; i < ARRAY_LEN(bases); i++) {
+        if (text_starts_with(target, bases[i])) {
+            size_t len = strlen(bases[i]);
+            const uint8_t *query = text_find(target, '?');
+
+            if (query != NULL) {
+                target.len = (size_t)(query - target.data);
+            }
+            return (struct bytes){target.data + len, target.len - len};
+        }
+    }
+    return (struct bytes){NULL, 0};
+}
+
+bool gateway_serves(const struct http_head *head)
+{
+    return text_is(head->method, "POST") && path_of(head->target).data != NULL;
+}
+
+/* Return whether the request comes from a command such as raftexample backup.
+ * In all releases, these commands send neither a User-Agent nor an
+ * Accept-Encoding. All other clients send at least one of them [RFC 9110
+ * 10.1.5]. */
+static bool is_of_command(const struct http_head *head)
+{
+    return http_head_field(head, "User-Agent").data == NULL &&
+           http_head_field(head, "Accept-Encoding").data == NULL;
+}
+
+const struct rpc_method *
+gateway_find_method(const struct rpc_services *services,
+                    const struct http_head *head, const char **service)
+{
+    struct bytes path = path_of(head->target);
+
+    if (path.data == NULL) {
+        return NULL;
+    }
+    /* Some lease methods of etcd also have a path below kv/. */
+    if (text_starts_with(path, "kv/lease/")) {
+        path = (struct bytes){path.data + 3, path.len - 3};
+    }
+    /* Treat maintenance/hashkv as maintenance/hash, the path in etcd 3.4. */
+    if (text_is(path, "maintenance/hashkv")) {
+        path.len -= 2;
+    }
+    for (const struct rpc_service *s = services->table; s->name != NULL; s++) {
+        for (const struct rpc_method *m = s->methods; m->name != NULL; m++) {
+            if (m->path != NULL && text_is(path, m->path) &&
+                (!m->is_for_commands || is_of_command(head))) {
+                *service = s->name;
+                return m;
+            }
+        }
+    }
+    return NULL;
+}
+
+void gateway_take(const struct rpc_services *services, struct http_exchange *x,
+                  const struct http_head *head)
+{
+    const struct rpc_method *m;
+    const char *service;
+    struct bytes authorization = http_head_field(head, "Authorization");
+    struct gateway_call *gc;
+
+    ASSERT(gateway_serves(head));
+    m = gateway_find_method(services, head, &service);
+    if (m == NULL) {
+        struct buf b;
+
+        buf_init(&b, BUF_UNLIMITED);
+        put_error(&b, RPC_NOT_FOUND, "Not Found");
+        respond(x, 404, buf_bytes(&b));
+        buf_release(&b);
+        return;
+    }
+    gc = xcalloc(1, sizeof(*gc));
+    gc->call = (struct rpc_call){
+        .services = services,
+        .service = service,
+        .method = m,
+        .carrier = &carrier,
+        .began_ns = uv_hrtime(),
+        .needs_leader =
+            text_is(http_head_field(head, "Grpc-Metadata-hasleader"), "true"),
+    };
+    rpc_begin(&gc->call, authorization, http_exchange_peer(x),
+              http_exchange_certified(x));
+    gc->x = x;
+    rpc_report_begin(&gc->call);
+    buf_init(&gc->out, BUF_UNLIMITED);
+    http_exchange_set_ops(x, &exchange_ops, NULL);
+    http_exchange_set_data(x, gc);
+    /* Base64 encodes three bytes as four. */
+    http_accept_body(x, services->message_max / 3 * 4 + 4 * KiB);
+}

@@ -1,0 +1,296 @@
+/* HTTP/2 requests that are not gRPC calls. Each one is served like an HTTP/1.1
+ * request.
+ *
+ * Each request gets an HTTP/1.1 connection without a socket (http_conn_carry).
+ * This file translates the request to HTTP/1.1, and the response back to
+ * HTTP/2. The rules, limits and texts of src/net and the callbacks of the
+ * listener are therefore the same for both protocols.
+ *
+ *   HEADERS  -->  PUT /a HTTP/1.1, Host, Transfer-Encoding: chunked
+ *   DATA     -->  a chunk
+ *   the end  -->  the last chunk
+ *
+ * Possible failures:
+ * - The client resets the stream: the connection is closed.
+ * - The connection closes before its response is complete: the stream is
+ *   reset. */
+
+#include <stdlib.h>
+
+#include "src/base/alloc.h"
+#include "src/rpc/http2_internal.h"
+
+struct page {
+    struct http2_stream st;
+    struct http_conn *c; /* NULL if the connection is closed */
+    /* State of the response: */
+    bool has_head;
+    bool is_chunked;
+    bool has_ended;
+};
+
+static struct page *page_of_stream(struct http2_stream *st)
+{
+    return container_of(st, struct page, st);
+}
+
+/* --- translating responses from HTTP/1.1 to HTTP/2 ---
+ *
+ * http_exchange.c writes a response in one piece, or as whole chunks. */
+
+/* Remove the first line from `text`, and return it. */
+static struct bytes page_next_line(struct bytes *text)
+{
+    const uint8_t *end = text_find(*text, '\r');
+
+    ASSERT(end != NULL);
+    struct bytes line = {text->data, (size_t)(end - text->data)};
+    *text = (struct bytes){end + 2, text->len - line.len - 2};
+    return line;
+}
+
+/* Remove the head of a response from `out`, and send it as HTTP/2. */
+static void page_put_head(struct page *p, struct bytes *out)
+{
+    nghttp2_nv fields[HTTP_FIELDS_MAX];
+    struct bytes line = page_next_line(out); /* HTTP/1.1 200 OK */
+    bool is_answer = line.data[9] != '1';
+    size_t n = 0;
+
+    fields[n++] =
+        http2_nv(text_bytes(":status"), (struct bytes){line.data + 9, 3});
+    while ((line = page_next_line(out)).len > 0) {
+        const uint8_t *colon = text_find(line, ':');
+
+        ASSERT(colon != NULL && n < ARRAY_LEN(fields));
+        struct bytes name = {line.data, (size_t)(colon - line.data)};
+        if (text_alike(name, "transfer-encoding")) {
+            p->is_chunked = true;
+        } else if (!text_alike(name, "connection")) {
+            fields[n++] = http2_nv(
+                name, (struct bytes){colon + 2, line.len - name.len - 2});
+        }
+    }
+    p->has_head = is_answer;
+    if (is_answer) {
+        http2_stream_respond(&p->st, fields, n, p->is_chunked || out->len > 0);
+    } else {
+        http2_stream_send_interim(&p->st, fields, n);
+    }
+}
+
+static void page_on_output(void *ctx, struct bytes out)
+{
+    struct page *p = ctx;
+
+    while (!p->has_head) {
+        if (out.len == 0) {
+            return;
+        }
+        page_put_head(p, &out);
+    }
+    if (!p->is_chunked) {
+        http2_stream_write(&p->st, out);
+        p->has_ended = true;
+    }
+    while (p->is_chunked && out.len > 0) {
+        const char *digits = (const char *)page_next_line(&out).data;
+        size_t len = strtoul(digits, NULL, 16);
+
+        http2_stream_write(&p->st, (struct bytes){out.data, len});
+        out = (struct bytes){out.data + len + 2, out.len - len - 2};
+        p->has_ended = len == 0;
+    }
+    if (p->has_ended) {
+        http2_stream_end(&p->st);
+    }
+}
+
+/* Return how much output is queued for this page. While the whole session has
+ * too much output, return a high number, so that this page pauses. */
+static size_t page_queued(void *ctx)
+{
+    struct page *p = ctx;
+
+    if (!http2_stream_has_room(&p->st, SIZE_MAX)) {
+        return HTTP_WRITE_QUEUE_MAX - 1;
+    }
+    return http2_stream_has_room(&p->st, 0) ? 0 : http2_stream_queued(&p->st);
+}
+
+static void page_hold(void *ctx, bool is_held)
+{
+    struct page *p = ctx;
+
+    http2_stream_hold(&p->st, is_held);
+}
+
+static void page_on_gone(void *ctx)
+{
+    struct page *p = ctx;
+
+    p->c = NULL;
+    if (!p->has_ended) {
+        http2_stream_reset(&p->st, NGHTTP2_INTERNAL_ERROR);
+    }
+}
+
+static const struct http_carrier_ops page_carrier_ops = {
+    .on_output = page_on_output,
+    .queued = page_queued,
+    .hold = page_hold,
+    .on_gone = page_on_gone,
+};
+
+/* --- translating requests from HTTP/2 to HTTP/1.1 --- */
+
+static void page_take(struct page *p, struct bytes in)
+{
+    if (p->c != NULL && p->c->state == HTTP_CONN_OPEN) {
+        http_conn_take(p->c, in);
+    }
+}
+
+/* Pass on data of the request in chunks. The last chunk is sent only at the end
+ * of the stream, so that an incomplete value is not stored. */
+static void page_on_data(struct http2_stream *st, struct bytes data, bool ends)
+{
+    struct page *p = page_of_stream(st);
+    char size[24];
+
+    if (data.len > 0) {
+        (void)snprintf(size, sizeof(size), "%zx\r\n", data.len);
+        page_take(p, text_bytes(size));
+        page_take(p, data);
+        page_take(p, text_bytes("\r\n"));
+    }
+    if (ends) {
+        page_take(p, text_bytes("0\r\n\r\n"));
+    }
+}
+
+static void page_on_room(struct http2_stream *st)
+{
+    struct page *p = page_of_stream(st);
+
+    if (p->c != NULL) {
+        http_conn_dirty(p->c);
+    }
+}
+
+static void page_on_close(struct http2_stream *st)
+{
+    struct page *p = page_of_stream(st);
+
+    if (p->c != NULL) {
+        p->c->carrier_ctx = NULL;
+        http_conn_close(p->c);
+    }
+    http2_stream_release(st);
+    xfree(p);
+}
+
+static const struct http2_stream_ops page_stream_ops = {
+    .on_data = page_on_data,
+    .on_room = page_on_room,
+    .on_close = page_on_close,
+};
+
+static void page_append(struct buf *b, struct bytes text)
+{
+    (void)buf_append(b, text.data, text.len);
+}
+
+/* Return whether page_write_head must not copy this field of an HTTP/2 request.
+ * It writes the request line, Host and Transfer-Encoding instead. */
+static bool page_leaves_out(struct bytes name)
+{
+    return name.data[0] == ':' || text_alike(name, "host") ||
+           text_alike(name, "content-length");
+}
+
+/* Write the head of the request as HTTP/1.1. CONNECT has no :path, so its
+ * target is :authority. */
+static void page_write_head(const struct http2_head *h, struct buf *out)
+{
+    struct bytes authority = http2_field(h, ":authority");
+    struct bytes path = http2_field(h, ":path");
+
+    page_append(out, http2_field(h, ":method"));
+    (void)buf_append_str(out, " ");
+    page_append(out, path.data != NULL ? path : authority);
+    (void)buf_append_str(out, " HTTP/1.1\r\nHost: ");
+    page_append(out,
+                authority.data != NULL ? authority : http2_field(h, "host"));
+    (void)buf_append_str(out, "\r\nConnection: close\r\n"
+                              "Transfer-Encoding: chunked\r\n");
+    for (size_t i = 0; i < h->n; i++) {
+        struct http_field f = http2_field_at(h, i);
+
+        if (!page_leaves_out(f.name)) {
+            page_append(out, f.name);
+            (void)buf_append_str(out, ": ");
+            page_append(out, f.value);
+            (void)buf_append_str(out, "\r\n");
+        }
+    }
+    (void)buf_append_str(out, "\r\n");
+}
+
+/* Refuse an HTTP/2 request, without converting it to HTTP/1.1 first. */
+static void page_refuse(struct page *p, const char *status, const char *text)
+{
+    struct bytes method = http2_field(&p->st.s->head, ":method");
+    struct buf b;
+
+    buf_init(&b, BUF_UNLIMITED);
+    (void)buf_printf(&b,
+                     "HTTP/1.1 %s\r\n"
+                     "Content-Type: text/plain; charset=utf-8\r\n"
+                     "Content-Length: %zu\r\n\r\n%s",
+                     status, strlen(text),
+                     text_alike(method, "head") ? "" : text);
+    page_on_output(p, buf_bytes(&b));
+    buf_release(&b);
+}
+
+/* Refuse a request with a text that has the URL of the right port. */
+static void page_refuse_elsewhere(struct page *p,
+                                  const struct rpc_services *services)
+{
+    struct buf text;
+
+    buf_init(&text, BUF_UNLIMITED);
+    (void)buf_printf(&text, "%s\n", services->elsewhere(services->ctx));
+    page_refuse(p, "404 Not Found", buf_cstr(&text));
+    buf_release(&text);
+}
+
+void page_begin(struct http2_session *s, int32_t id)
+{
+    struct bytes type = http2_field(&s->head, "content-type");
+    struct page *p = xcalloc(1, sizeof(*p));
+    struct buf head;
+
+    http2_stream_init(&p->st, s, id, &page_stream_ops);
+    if (s->head.is_too_large) {
+        page_refuse(p, "431 Request Header Fields Too Large",
+                    "the header block is too large\n");
+        return;
+    }
+    if (text_starts_with(type, "application/grpc")) {
+        page_refuse(p, "415 Unsupported Media Type",
+                    "this kind of gRPC is not supported\n");
+        return;
+    }
+    if (s->h->services.elsewhere != NULL) {
+        page_refuse_elsewhere(p, &s->h->services);
+        return;
+    }
+    p->c = http_conn_carry(s->c, p->st.announced, &page_carrier_ops, p);
+    buf_init(&head, BUF_UNLIMITED);
+    http_net_take_buf(s->c->net, &head);
+    page_write_head(&s->head, &head);
+    page_take(p, buf_bytes(&head));
+    http_net_give_buf(s->c->net, &head);
+}

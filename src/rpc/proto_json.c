@@ -1,0 +1,494 @@
+/* Conversion between JSON and protobuf. */
+
+#include "src/rpc/proto_json.h"
+
+#include <inttypes.h>
+
+#include "proto/pb_append.h"
+#include "proto/pb_wire.h"
+#include "src/base/alloc.h"
+#include "src/base/json.h"
+#include "src/base/text.h"
+
+/* --- converting JSON to protobuf --- */
+
+/* Return whether a field of this type can hold the number. */
+static bool in_range(ProtobufCType type, bool negative, uint64_t v)
+{
+    switch (type) {
+    case PROTOBUF_C_TYPE_UINT64:
+        return !negative || v == 0;
+    case PROTOBUF_C_TYPE_UINT32:
+        return v <= (negative ? 0 : UINT32_MAX);
+    case PROTOBUF_C_TYPE_INT64:
+        return v <= (uint64_t)INT64_MAX + negative;
+    default: /* int32 and enumerations */
+        return v <= (uint64_t)INT32_MAX + negative;
+    }
+}
+
+/* Where to stop reading an exponent. No number has so many digits. */
+#define EXPONENT_MAX 1000000000000
+
+/* Return the exponent in a number such as 15e-1, or 0 if it has none, and
+ * remove it from *number. */
+static int64_t cut_exponent(struct bytes *number)
+{
+    int64_t exponent = 0;
+    size_t at = 0;
+
+    while (at < number->len && (number->data[at] | 0x20) != 'e') {
+        at++;
+    }
+    for (size_t i = at + 1; i < number->len; i++) {
+        uint8_t c = number->data[i];
+
+        if (c >= '0' && c <= '9' && exponent < EXPONENT_MAX) {
+            exponent = 10 * exponent + (c - '0');
+        }
+    }
+    if (at + 1 < number->len && number->data[at + 1] == '-') {
+        exponent = -exponent;
+    }
+    number->len = at;
+    return exponent;
+}
+
+/* Append a digit to *v. Returns false if *v would exceed 64 bits. */
+static bool add_digit(uint64_t *v, unsigned digit)
+{
+    return !__builtin_mul_overflow(*v, 10, v) &&
+           !__builtin_add_overflow(*v, digit, v);
+}
+
+/* Convert a JSON number without a sign, such as 150e-1, to the whole number *v.
+ * Returns NULL, or the reason why that is not possible. */
+static const char *read_whole(struct bytes number, uint64_t *v)
+{
+    int64_t exponent = cut_exponent(&number);
+    const uint8_t *point = text_find(number, '.');
+    int64_t n_digits = (int64_t)number.len - (point != NULL);
+    int64_t n_whole = point == NULL ? n_digits : point - number.data;
+    int64_t n = 0; /* digits that were read */
+
+    n_whole += exponent;
+    *v = 0;
+    for (size_t i = 0; i < number.len; i++) {
+        unsigned digit = number.data[i] - (unsigned)'0';
+
+        if (number.data + i == point) {
+            continue;
+        }
+        if (n >= n_whole && digit != 0) {
+            return "a whole number is expected";
+        }
+        if (n < n_whole && !add_digit(v, digit)) {
+            return "the number is out of range";
+        }
+        n++;
+    }
+    for (; n < n_whole && *v != 0; n++) {
+        if (!add_digit(v, 0)) {
+            return "the number is out of range";
+        }
+    }
+    return NULL;
+}
+
+/* Read a whole number, with or without quotes. */
+static int take_integer(struct json_reader *r, ProtobufCType type,
+                        uint64_t *out)
+{
+    struct bytes number;
+    const char *why;
+    bool negative;
+    uint64_t v;
+
+    json_skip_space(r);
+    if (r->p < r->end && *r->p == '"') {
+        int rc = json_take_string(r);
+
+        if (rc < 0) {
+            return rc;
+        }
+        number = buf_bytes(&r->text);
+    } else {
+        number = (struct bytes){r->p, (size_t)(r->end - r->p)};
+        number.len = json_number_len(number);
+        r->p += number.len;
+    }
+    if (number.len == 0 || json_number_len(number) != number.len) {
+        return json_fail(r, "a whole number is expected");
+    }
+    negative = number.data[0] == '-';
+    number = (struct bytes){number.data + negative, number.len - negative};
+    why = read_whole(number, &v);
+    if (why == NULL && !in_range(type, negative, v)) {
+        why = "the number is out of range";
+    }
+    if (why != NULL) {
+        return json_fail(r, why);
+    }
+    *out = negative ? 0 - v : v;
+    return 0;
+}
+
+static int take_enum(struct json_reader *r, const ProtobufCEnumDescriptor *d,
+                     uint64_t *out)
+{
+    json_skip_space(r);
+    if (r->p < r->end && *r->p != '"') {
+        return take_integer(r, PROTOBUF_C_TYPE_ENUM, out);
+    }
+    int rc = json_take_string(r);
+
+    if (rc == 0) {
+        const ProtobufCEnumValue *v =
+            protobuf_c_enum_descriptor_get_value_by_name(d, buf_cstr(&r->text));
+
+        if (v == NULL) {
+            return json_fail(r, "an unknown name");
+        }
+        *out = (uint64_t)(int64_t)v->value;
+    }
+    return rc;
+}
+
+static int take_message(struct json_reader *r,
+                        const ProtobufCMessageDescriptor *d, struct buf *out);
+
+/* Read one value, and append it to `out` as the field `f`. Default values are
+ * appended, too, because they can select the member of a oneof. */
+static int take_value(struct json_reader *r, const ProtobufCFieldDescriptor *f,
+                      struct buf *out)
+{
+    uint64_t v = 0;
+    size_t at;
+    int rc;
+
+    switch (f->type) {
+    case PROTOBUF_C_TYPE_MESSAGE:
+        at = pb_begin_message(out, f->id);
+        rc = take_message(r, f->descriptor, out);
+        pb_end_message(out, at);
+        return rc;
+    case PROTOBUF_C_TYPE_BYTES:
+    case PROTOBUF_C_TYPE_STRING:
+        rc = json_take_string(r);
+        at = pb_begin_message(out, f->id);
+        if (rc == 0 && f->type == PROTOBUF_C_TYPE_STRING) {
+            /* Services read these fields as C strings. */
+            rc = memchr(buf_cstr(&r->text), '\0', r->text.len) != NULL
+                     ? json_fail(r, "a character U+0000 in a text")
+                     : rc;
+            (void)buf_append(out, buf_cstr(&r->text), r->text.len);
+        } else if (rc == 0 && !text_get_base64(out, buf_bytes(&r->text))) {
+            rc = json_fail(r, "the string is not in base64");
+        }
+        pb_end_message(out, at);
+        return rc;
+    case PROTOBUF_C_TYPE_BOOL:
+        v = json_take_word(r, "true");
+        rc = v || json_take_word(r, "false")
+                 ? 0
+                 : json_fail(r, "true or false expected");
+        break;
+    case PROTOBUF_C_TYPE_ENUM:
+        rc = take_enum(r, f->descriptor, &v);
+        break;
+    default:
+        rc = take_integer(r, f->type, &v);
+        break;
+    }
+    pb_append_varint(out, (uint64_t)f->id << 3 | PB_VARINT);
+    pb_append_varint(out, v);
+    return rc;
+}
+
+/* Return whether a name in a JSON object stands for this protobuf field. Both
+ * range_end and rangeEnd are accepted. */
+static bool is_name_of(struct bytes name, const char *field)
+{
+    size_t at = 0;
+    bool camel = text_find(name, '_') == NULL;
+
+    for (const char *p = field; *p != '\0'; p++, at++) {
+        char c = *p;
+
+        if (camel && c == '_' && p[1] >= 'a' && p[1] <= 'z') {
+            c = (char)(*++p - 'a' + 'A');
+        }
+        if (at == name.len || name.data[at] != (uint8_t)c) {
+            return false;
+        }
+    }
+    return at == name.len;
+}
+
+static const ProtobufCFieldDescriptor *
+json_find_field(const ProtobufCMessageDescriptor *d, struct bytes name)
+{
+    for (unsigned i = 0; i < d->n_fields && name.len > 0; i++) {
+        if (is_name_of(name, d->fields[i].name)) {
+            return &d->fields[i];
+        }
+    }
+    return NULL;
+}
+
+/* State of reading one JSON object as a message. */
+struct json_target {
+    const ProtobufCMessageDescriptor *d;
+    const ProtobufCFieldDescriptor *f;
+    struct buf *out;
+    /* One bit for each field in d->fields. `named` includes fields with the
+     * value null, `set` does not. */
+    uint64_t named;
+    uint64_t set;
+};
+
+/* Return whether `f` belongs to a oneof that already has a value. All members
+ * of a oneof have the same quantifier_offset. */
+static bool is_oneof_set(const struct json_target *to,
+                         const ProtobufCFieldDescriptor *f)
+{
+    for (unsigned i = 0; i < to->d->n_fields; i++) {
+        const ProtobufCFieldDescriptor *other = &to->d->fields[i];
+
+        if ((to->set >> i & 1) != 0 &&
+            (other->flags & f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
+            other->quantifier_offset == f->quantifier_offset) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int take_item(struct json_reader *r, void *ctx)
+{
+    const struct json_target *to = ctx;
+
+    return take_value(r, to->f, to->out);
+}
+
+/* Read the value of a field of a JSON object. The name of the field is in
+ * r->text. */
+static int take_field(struct json_reader *r, void *ctx)
+{
+    struct json_target *to = ctx;
+    uint64_t bit;
+
+    to->f = json_find_field(to->d, buf_bytes(&r->text));
+    if (to->f == NULL) {
+        return json_skip_value(r, NULL);
+    }
+    bit = UINT64_C(1) << (to->f - to->d->fields);
+    if ((to->named & bit) != 0) {
+        return json_fail(r, "the object has this field twice");
+    }
+    to->named |= bit;
+    if (json_take_word(r, "null")) {
+        return 0;
+    }
+    if (is_oneof_set(to, to->f)) {
+        return json_fail(r, "the object can have only one of these fields");
+    }
+    to->set |= bit;
+    return to->f->label == PROTOBUF_C_LABEL_REPEATED
+               ? json_take_items(r, "[]", take_item, to)
+               : take_item(r, to);
+}
+
+static int take_message(struct json_reader *r,
+                        const ProtobufCMessageDescriptor *d, struct buf *out)
+{
+    struct json_target to = {.d = d, .out = out};
+
+    ASSERT(d->n_fields <= 64);
+    return json_take_items(r, "{}", take_field, &to);
+}
+
+int json_read_message(const ProtobufCMessageDescriptor *d, struct bytes *in,
+                      struct buf *out, struct errmsg *em)
+{
+    struct json_reader r;
+    int rc;
+
+    json_init(&r, *in, em);
+    r.is_strict = true;
+    rc = take_message(&r, d, out);
+    json_skip_space(&r);
+    json_release(&r);
+    in->len -= (size_t)(r.p - in->data);
+    in->data = r.p;
+    return rc;
+}
+
+/* --- converting protobuf to JSON --- */
+
+static void put_enum(struct buf *b, const ProtobufCEnumDescriptor *d,
+                     uint64_t v)
+{
+    const ProtobufCEnumValue *e =
+        protobuf_c_enum_descriptor_get_value(d, (int)v);
+
+    if (e != NULL) {
+        (void)buf_printf(b, "\"%s\"", e->name);
+    } else {
+        (void)buf_printf(b, "%d", (int)v);
+    }
+}
+
+/* Write a value that is not a message. */
+static void put_value(struct buf *b, const ProtobufCFieldDescriptor *f,
+                      const struct pb_field *v)
+{
+    struct bytes digits;
+    bool is_negative;
+    char out[20];
+
+    switch (f->type) {
+    case PROTOBUF_C_TYPE_BYTES:
+        (void)buf_append_byte(b, '"');
+        text_put_base64(b, v->bytes);
+        (void)buf_append_byte(b, '"');
+        break;
+    case PROTOBUF_C_TYPE_STRING:
+        (void)json_put_bytes(b, v->bytes);
+        break;
+    case PROTOBUF_C_TYPE_BOOL:
+        (void)buf_append_str(b, v->value != 0 ? "true" : "false");
+        break;
+    case PROTOBUF_C_TYPE_ENUM:
+        put_enum(b, f->descriptor, v->value);
+        break;
+    case PROTOBUF_C_TYPE_INT64:
+    case PROTOBUF_C_TYPE_UINT64:
+        is_negative = f->type == PROTOBUF_C_TYPE_INT64 && (int64_t)v->value < 0;
+        digits = text_digits(is_negative ? 0 - v->value : v->value, out);
+        (void)buf_append_str(b, is_negative ? "\"-" : "\"");
+        (void)buf_append(b, digits.data, digits.len);
+        (void)buf_append_byte(b, '"');
+        break;
+    default:
+        (void)buf_printf(b, "%" PRIu64, v->value);
+        break;
+    }
+}
+
+void json_begin(struct json_writer *w, const ProtobufCMessageDescriptor *d,
+                struct buf *out)
+{
+    *w = (struct json_writer){.out = out, .message = {.d = d}};
+    w->in = &w->message;
+    (void)buf_append_byte(out, '{');
+}
+
+/* Write what precedes a value: its name, or a comma in an array. */
+static void put_name(struct json_writer *w, const ProtobufCFieldDescriptor *f)
+{
+    struct json_level *l = w->in;
+
+    if (l->array == f->id) {
+        (void)buf_append_byte(w->out, ',');
+        return;
+    }
+    if (l->array != 0) {
+        (void)buf_append_byte(w->out, ']');
+    }
+    (void)buf_append_str(w->out, l->has_fields ? ",\"" : "\"");
+    (void)buf_append_str(w->out, f->name);
+    (void)buf_append_str(w->out, "\":");
+    l->array = f->label == PROTOBUF_C_LABEL_REPEATED ? f->id : 0;
+    (void)buf_append_str(w->out, l->array != 0 ? "[" : "");
+    l->has_fields = true;
+}
+
+static void open_message(struct json_writer *w,
+                         const ProtobufCMessageDescriptor *d, uint64_t len)
+{
+    struct json_level *l = xcalloc(1, sizeof(*l));
+
+    l->outer = w->in;
+    l->d = d;
+    l->left = len;
+    w->in = l;
+    (void)buf_append_byte(w->out, '{');
+}
+
+static void close_level(struct json_writer *w, const struct json_level *l)
+{
+    (void)buf_append_str(w->out, l->array != 0 ? "]}" : "}");
+}
+
+/* Write the closing brackets of nested messages that are complete. */
+static void close_complete(struct json_writer *w)
+{
+    while (w->in != &w->message && w->in->left == 0) {
+        struct json_level *l = w->in;
+
+        close_level(w, l);
+        w->in = l->outer;
+        xfree(l);
+    }
+}
+
+/* Count `n` bytes of the innermost message as written. */
+static void note_written(struct json_writer *w, uint64_t n)
+{
+    if (w->in != &w->message) {
+        ASSERT(n <= w->in->left);
+        w->in->left -= n;
+    }
+}
+
+/* Write the next field. The message was made by this program, so it is
+ * well-formed. */
+static void write_field(struct json_writer *w, struct pb_reader *r)
+{
+    const uint8_t *from = r->p;
+    const ProtobufCFieldDescriptor *f;
+    struct pb_field v;
+    uint64_t len;
+    bool ok = pb_get_head(r, &v, &len);
+
+    ASSERT(ok);
+    f = protobuf_c_message_descriptor_get_field(w->in->d, v.number);
+    ASSERT(f != NULL);
+    put_name(w, f);
+    note_written(w, (uint64_t)(r->p - from) + len);
+    if (f->type == PROTOBUF_C_TYPE_MESSAGE) {
+        open_message(w, f->descriptor, len);
+        return;
+    }
+    ASSERT(len <= (uint64_t)(r->end - r->p));
+    v.bytes = (struct bytes){r->p, (size_t)len};
+    r->p += len;
+    put_value(w->out, f, &v);
+}
+
+void json_write_fields(struct json_writer *w, struct bytes fields)
+{
+    struct pb_reader r = pb_reader_of(fields);
+
+    while (r.p < r.end) {
+        write_field(w, &r);
+        close_complete(w);
+    }
+}
+
+void json_end(struct json_writer *w)
+{
+    ASSERT(w->in == &w->message);
+    close_level(w, &w->message);
+}
+
+void json_abandon(struct json_writer *w)
+{
+    while (w->in != NULL && w->in != &w->message) {
+        struct json_level *l = w->in;
+
+        w->in = l->outer;
+        xfree(l);
+    }
+}

@@ -1,0 +1,37 @@
+/* Check of the strings in requests. */
+
+#include "src/rpc/rpc.h"
+
+#include "proto/pb_wire.h"
+#include "src/base/text.h"
+
+static bool has_strings(const ProtobufCMessageDescriptor *d)
+{
+    for (unsigned i = 0; d != NULL && i < d->n_fields; i++) {
+        if (d->fields[i].type == PROTOBUF_C_TYPE_STRING) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool rpc_has_valid_strings(const ProtobufCMessageDescriptor *d,
+                           struct bytes message)
+{
+    struct pb_reader r = pb_reader_of(message);
+    struct pb_field f;
+
+    if (!has_strings(d)) {
+        return true;
+    }
+    while (pb_next(&r, &f) > 0) {
+        const ProtobufCFieldDescriptor *field =
+            protobuf_c_message_descriptor_get_field(d, f.number);
+
+        if (field != NULL && field->type == PROTOBUF_C_TYPE_STRING &&
+            (text_find(f.bytes, '\0') != NULL || !text_is_utf8(f.bytes))) {
+            return false;
+        }
+    }
+    return true;
+}

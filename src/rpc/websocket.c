@@ -1,0 +1,567 @@
+/* WebSockets: the handshake, frames in both directions, and one call.
+ *
+ * The connection reads frames until the client sends a close frame or breaks a
+ * rule, or until the call ends. Then this file sends a close frame, and closes
+ * the connection after the client has read it. */
+
+#include <openssl/evp.h> /* comes first: banned.h forbids names in it */
+
+#include "src/rpc/websocket.h"
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/endian.h"
+#include "src/base/text.h"
+#include "src/rpc/gateway.h"
+#include "src/rpc/proto_json.h"
+#include "src/net/http_conn.h"
+#include "src/net/http_server.h"
+
+/* Limit for a message of a client. */
+#define MESSAGE_MAX (64 * KiB)
+
+/* Limit for the payload of a ping or close frame. */
+#define CONTROL_MAX 125
+
+/* No further frames are read while more output than this is queued. */
+#define UNREAD_MAX (16 * RPC_QUEUE_MAX)
+
+enum opcode {
+    WS_CONTINUATION = 0,
+    WS_TEXT = 1,
+    WS_BINARY = 2,
+    WS_CLOSE = 8,
+    WS_PING = 9,
+    WS_PONG = 10,
+};
+
+#define FIN 0x80
+
+/* Status codes of close frames [RFC 6455 7.4.1]. */
+enum close_code {
+    CLOSE_NORMAL = 1000,
+    CLOSE_GOING_AWAY = 1001,
+    CLOSE_PROTOCOL_ERROR = 1002,
+    CLOSE_NO_CODE = 1005, /* never sent */
+    CLOSE_NOT_UTF8 = 1007,
+    CLOSE_TOO_LARGE = 1009,
+    CLOSE_FAILED = 1011,
+};
+
+struct websocket {
+    struct http_conn *c;
+    struct rpc_call call;
+    bool is_over;       /* the service is no longer involved in the call */
+    bool service_waits; /* the service waits for space in the output */
+
+    /* The response that is being written. */
+    struct json_writer writer;
+    struct buf out;
+    size_t left;      /* bytes of the protobuf message still to be written */
+    bool has_started; /* the first frame of the response was sent */
+
+    /* The frame that is being read. */
+    bool in_frame;
+    uint8_t opcode;
+    bool is_last; /* last frame of its message */
+    uint8_t mask[4];
+    uint64_t frame_left; /* bytes of the payload still to be read */
+    struct buf control;  /* payload of a ping or close frame */
+
+    struct buf message; /* the part of the message that has arrived */
+    bool in_message;
+};
+
+static struct websocket *websocket_of(const struct rpc_call *call)
+{
+    return container_of(call, struct websocket, call);
+}
+
+/* --- frames to the client of a WebSocket --- */
+
+/* Send a frame. `first` is the opcode, plus FIN if the frame ends a message. */
+static void put_frame(struct websocket *ws, uint8_t first, struct bytes payload)
+{
+    struct buf *out = http_conn_out(ws->c);
+    uint8_t head[10] = {first};
+    unsigned n = payload.len > UINT16_MAX ? 8 : payload.len > 125 ? 2 : 0;
+
+    head[1] = n == 8 ? 127 : n == 2 ? 126 : (uint8_t)payload.len;
+    put_be(head + 2, payload.len, n);
+    (void)buf_append(out, head, 2 + n);
+    if (payload.len > 0) {
+        (void)buf_append(out, payload.data, payload.len);
+    }
+    http_conn_dirty(ws->c);
+}
+
+/* Send what is in ws->out. */
+static void send_text(struct websocket *ws, bool is_last)
+{
+    put_frame(ws,
+              (uint8_t)((ws->has_started ? WS_CONTINUATION : WS_TEXT) |
+                        (is_last ? FIN : 0)),
+              buf_bytes(&ws->out));
+    ws->has_started = !is_last;
+    buf_reset(&ws->out);
+}
+
+/* Send a close frame, and close the connection after the client has read it. */
+static void close_with(struct websocket *ws, enum close_code code)
+{
+    uint8_t payload[2];
+
+    put_be(payload, code, 2);
+    put_frame(ws, WS_CLOSE | FIN,
+              (struct bytes){payload, code == CLOSE_NO_CODE ? 0 : 2});
+    http_conn_finish(ws->c);
+}
+
+static void end_message(struct websocket *ws)
+{
+    json_end(&ws->writer);
+    (void)buf_append_byte(&ws->out, '}');
+    send_text(ws, true);
+}
+
+static void ws_begin_message(struct rpc_call *call, size_t len)
+{
+    struct websocket *ws = websocket_of(call);
+
+    ws->left = len;
+    (void)buf_append_str(&ws->out, "{\"result\":");
+    json_begin(&ws->writer, call->method->answer, &ws->out);
+    if (len == 0) {
+        end_message(ws);
+    }
+}
+
+static void ws_write_data(struct rpc_call *call, struct bytes data)
+{
+    struct websocket *ws = websocket_of(call);
+
+    if (data.len == 0) {
+        return;
+    }
+    ASSERT(data.len <= ws->left);
+    json_write_fields(&ws->writer, data);
+    ws->left -= data.len;
+    if (ws->left == 0) {
+        end_message(ws);
+    } else if (ws->out.len > RPC_QUEUE_MAX) {
+        send_text(ws, false);
+    }
+}
+
+static bool ws_has_room(struct rpc_call *call)
+{
+    struct websocket *ws = websocket_of(call);
+
+    if (http_conn_queued(ws->c) <= RPC_QUEUE_MAX) {
+        return true;
+    }
+    ws->service_waits = true;
+    ws->c->notify_sent = true;
+    return false;
+}
+
+static void ws_end_call(struct rpc_call *call, enum rpc_status status,
+                        const char *text)
+{
+    struct websocket *ws = websocket_of(call);
+
+    ws->is_over = true;
+    if (ws->left > 0) {
+        http_conn_close(ws->c); /* shows the client that a part is missing */
+        return;
+    }
+    if (status != RPC_OK) {
+        gateway_put_stream_error(&ws->out, status, text);
+        send_text(ws, true);
+    }
+    close_with(ws, status == RPC_OK            ? CLOSE_NORMAL
+                   : status == RPC_UNAVAILABLE ? CLOSE_GOING_AWAY
+                                               : CLOSE_FAILED);
+}
+
+static const struct rpc_carrier carrier = {
+    .begin_message = ws_begin_message,
+    .write = ws_write_data,
+    .has_room = ws_has_room,
+    .end = ws_end_call,
+};
+
+/* --- frames from the client of a WebSocket --- */
+
+/* End the call without a response, and close the WebSocket. */
+static void cancel_call(struct websocket *ws, enum close_code code)
+{
+    if (!ws->is_over) {
+        ws->is_over = true;
+        rpc_report_end(&ws->call, RPC_CANCELLED);
+        rpc_cancel(&ws->call);
+    }
+    if (ws->has_started) {
+        http_conn_close(ws->c); /* a close frame cannot follow half a message */
+    } else {
+        close_with(ws, code);
+    }
+}
+
+/* Return the code for the response to a close frame. */
+static enum close_code check_close(struct bytes payload)
+{
+    uint64_t code;
+
+    if (payload.len == 0) {
+        return CLOSE_NO_CODE;
+    }
+    code = payload.len == 1 ? 0 : get_be(payload.data, 2);
+    /* Codes from 3000 are for libraries and applications. */
+    if (code < 1000 || (code >= 1004 && code <= 1006) ||
+        (code >= 1015 && code < 3000) || code >= 5000) {
+        return CLOSE_PROTOCOL_ERROR;
+    }
+    return text_is_utf8((struct bytes){payload.data + 2, payload.len - 2})
+               ? (enum close_code)code
+               : CLOSE_NOT_UTF8;
+}
+
+static void take_message(struct websocket *ws)
+{
+    struct bytes text = buf_bytes(&ws->message);
+    struct errmsg em = {{0}};
+
+    if (!text_is_utf8(text)) {
+        cancel_call(ws, CLOSE_NOT_UTF8);
+        return;
+    }
+    if (gateway_receive(&ws->call, text, &ws->is_over, &em) < 0) {
+        rpc_cancel(&ws->call);
+        rpc_end(&ws->call, RPC_INVALID_ARGUMENT, em.text);
+    }
+    ws->in_message = false;
+    buf_reset(&ws->message);
+    http_session_set_idle(ws->c, ws->call.data == NULL);
+}
+
+/* Process a frame whose payload is complete. */
+static void take_frame(struct websocket *ws)
+{
+    ws->in_frame = false;
+    switch (ws->opcode) {
+    case WS_CLOSE:
+        cancel_call(ws, check_close(buf_bytes(&ws->control)));
+        return;
+    case WS_PING:
+        put_frame(ws, WS_PONG | FIN, buf_bytes(&ws->control));
+        return;
+    case WS_PONG:
+        return;
+    default:
+        if (ws->is_last) {
+            take_message(ws);
+        }
+        return;
+    }
+}
+
+/* Return whether a frame with these first two bytes may come next. */
+static bool is_expected(const struct websocket *ws, const uint8_t *p)
+{
+    uint8_t opcode = p[0] & 0xf;
+
+    if ((p[0] & 0x70) != 0 || (p[1] & 0x80) == 0) {
+        return false; /* an extension, or a payload without a mask */
+    }
+    switch (opcode) {
+    case WS_CLOSE:
+    case WS_PING:
+    case WS_PONG:
+        return (p[0] & FIN) != 0 && (p[1] & 0x7f) <= CONTROL_MAX;
+    case WS_CONTINUATION:
+        return ws->in_message;
+    default:
+        return opcode <= WS_BINARY && !ws->in_message;
+    }
+}
+
+/* Read the head of a frame. Returns its length, or 0 if it is incomplete. */
+static size_t begin_frame(struct websocket *ws, struct bytes in)
+{
+    bool is_control;
+    size_t n;
+
+    if (in.len < 2) {
+        return 0;
+    }
+    if (!is_expected(ws, in.data)) {
+        cancel_call(ws, CLOSE_PROTOCOL_ERROR);
+        return in.len;
+    }
+    n = (in.data[1] & 0x7f) == 127 ? 8 : (in.data[1] & 0x7f) == 126 ? 2 : 0;
+    if (in.len < 2 + n + sizeof(ws->mask)) {
+        return 0;
+    }
+    ws->frame_left =
+        n == 0 ? in.data[1] & 0x7f : get_be(in.data + 2, (unsigned)n);
+    ws->opcode = in.data[0] & 0xf;
+    is_control = ws->opcode >= WS_CLOSE;
+    if (!is_control && ws->frame_left > MESSAGE_MAX - ws->message.len) {
+        cancel_call(ws, CLOSE_TOO_LARGE);
+        return in.len;
+    }
+    ws->is_last = (in.data[0] & FIN) != 0;
+    ws->in_frame = true;
+    ws->in_message |= !is_control;
+    buf_reset(&ws->control);
+    memcpy(ws->mask, in.data + 2 + n, sizeof(ws->mask));
+    return 2 + n + sizeof(ws->mask);
+}
+
+/* Unmask and store the next piece of the payload. Returns the length of the
+ * piece. */
+static size_t take_payload(struct websocket *ws, struct bytes in)
+{
+    struct buf *to = ws->opcode >= WS_CLOSE ? &ws->control : &ws->message;
+    size_t n = (size_t)min_u64(ws->frame_left, in.len);
+    uint8_t *p = buf_reserve(to, n + 1);
+
+    for (size_t i = 0; i < n; i++) {
+        p[i] = in.data[i] ^ ws->mask[i % 4];
+    }
+    buf_commit(to, n);
+    ws->frame_left -= n;
+    if (n % 4 != 0) { /* rotate the mask for the next piece */
+        uint8_t mask[4];
+
+        for (size_t i = 0; i < 4; i++) {
+            mask[i] = ws->mask[(i + n) % 4];
+        }
+        memcpy(ws->mask, mask, sizeof(mask));
+    }
+    return n;
+}
+
+static size_t ws_on_input(struct http_conn *c, struct bytes in)
+{
+    struct websocket *ws = c->session;
+    size_t done = 0;
+
+    while (c->state == HTTP_CONN_OPEN && !c->paused) {
+        struct bytes rest = {in.data + done, in.len - done};
+        size_t n =
+            ws->in_frame ? take_payload(ws, rest) : begin_frame(ws, rest);
+
+        done += n;
+        if (c->state == HTTP_CONN_OPEN && ws->in_frame && ws->frame_left == 0) {
+            take_frame(ws);
+        } else if (n == 0) {
+            break;
+        }
+        c->paused = http_conn_queued(c) > UNREAD_MAX;
+        c->notify_sent |= c->paused;
+    }
+    return c->state == HTTP_CONN_OPEN ? done : in.len;
+}
+
+/* --- callbacks of a WebSocket's connection --- */
+
+static void ws_on_todo(struct http_conn *c)
+{
+    struct websocket *ws = c->session;
+
+    c->notify_sent = false;
+    if (ws->service_waits && !ws->is_over) {
+        ws->service_waits = false;
+        ws->call.method->on_room(&ws->call);
+    }
+    if (c->paused && http_conn_queued(c) <= UNREAD_MAX) {
+        http_conn_resume(c);
+    }
+    c->notify_sent |= c->paused;
+}
+
+static void ws_on_broken(struct http_conn *c, int rc)
+{
+    (void)rc;
+    http_conn_close(c);
+}
+
+/* Close the WebSocket if no call has begun. Services end running calls
+ * themselves. */
+static void ws_on_drain(struct http_conn *c)
+{
+    struct websocket *ws = c->session;
+
+    if (!ws->is_over && ws->call.data == NULL) {
+        cancel_call(ws, CLOSE_GOING_AWAY);
+    }
+}
+
+static void ws_on_gone(struct http_conn *c)
+{
+    struct websocket *ws = c->session;
+
+    if (!ws->is_over) {
+        rpc_report_end(&ws->call, RPC_CANCELLED);
+        rpc_cancel(&ws->call);
+    }
+    json_abandon(&ws->writer);
+    buf_release(&ws->out);
+    buf_release(&ws->control);
+    buf_release(&ws->message);
+    xfree(ws);
+    server_conn_gone(c);
+}
+
+static const struct http_conn_ops session_ops = {
+    .on_input = ws_on_input,
+    .on_broken = ws_on_broken,
+    .on_todo = ws_on_todo,
+    .on_deadline = http_conn_close,
+    .on_drain = ws_on_drain,
+    .on_idle_end = http_conn_close,
+    .on_gone = ws_on_gone,
+};
+
+/* --- handshake of a WebSocket --- */
+
+/* Return whether a list in a header field has this element. */
+static bool field_has(const struct http_head *h, const char *field,
+                      const char *element)
+{
+    struct bytes list;
+    struct bytes e;
+
+    for (size_t i = 0; i < h->n_fields; i++) {
+        list = h->fields[i].value;
+        while (text_alike(h->fields[i].name, field) &&
+               text_take_element(&list, &e)) {
+            if (text_alike(e, element)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Return the client's token. Scripts in browsers cannot set Authorization, so
+ * they send "Bearer, TOKEN" in Sec-WebSocket-Protocol. */
+static struct bytes token_of(const struct http_head *h)
+{
+    struct bytes list = http_head_field(h, "Sec-WebSocket-Protocol");
+    struct bytes first;
+    struct bytes token;
+
+    return text_take_element(&list, &first) && text_is(first, "Bearer") &&
+                   text_take_element(&list, &token)
+               ? token
+               : http_head_field(h, "Authorization");
+}
+
+/* Write the header lines of the response to a handshake. Returns false if the
+ * request has no valid key. */
+static bool write_fields(const struct http_head *h, struct buf *out)
+{
+    static const char guid[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
+    struct bytes key = http_head_field(h, "Sec-WebSocket-Key");
+    uint8_t hash[20];
+    struct buf b;
+    bool ok;
+
+    buf_init(&b, BUF_UNLIMITED);
+    ok = text_get_base64(&b, key) && b.len == 16;
+    buf_reset(&b);
+    (void)buf_append(&b, key.data, key.len);
+    (void)buf_append_str(&b, guid);
+    ok = ok && EVP_Digest(b.data, b.len, hash, NULL, EVP_sha1(), NULL) == 1;
+    (void)buf_append_str(out, "Upgrade: websocket\r\nConnection: Upgrade\r\n"
+                              "Sec-WebSocket-Accept: ");
+    text_put_base64(out, (struct bytes){hash, sizeof(hash)});
+    (void)buf_append_str(out, "\r\n");
+    if (token_of(h).data != http_head_field(h, "Authorization").data) {
+        (void)buf_append_str(out, "Sec-WebSocket-Protocol: Bearer\r\n");
+    }
+    buf_release(&b);
+    return ok;
+}
+
+static void refuse(struct http_exchange *x, int status, const char *fields,
+                   const char *text)
+{
+    http_respond(x, &(struct http_response){
+                        .status = status,
+                        .content_type = "text/plain; charset=utf-8",
+                        .fields = fields,
+                        .body = text_bytes(text),
+                        .close = true,
+                    });
+}
+
+/* Refuse pages of other sites that may not send POST requests, because browsers
+ * do not apply CORS to WebSockets. Returns whether the request was refused. */
+static bool is_foreign_page(struct http_exchange *x, const struct http_head *h)
+{
+    const struct http_gate *gate = x->sc->l->o.gate;
+    struct http_head post = *h;
+
+    post.method = text_bytes("POST");
+    xfree(x->gate_fields); /* `admit` may set them again */
+    x->gate_fields = NULL;
+    return gate != NULL && gate->admit != NULL &&
+           !gate->admit(gate->sites, x, &post);
+}
+
+static void open_websocket(struct rpc_call *call, struct http_exchange *x,
+                           const struct http_head *h, const char *fields)
+{
+    struct bytes token = token_of(h);
+    struct http_conn *c = http_exchange_upgrade(x, fields);
+    struct websocket *ws;
+
+    if (c == NULL) {
+        refuse(x, 400, NULL, "this request cannot open a WebSocket\n");
+        return;
+    }
+    ws = xcalloc(1, sizeof(*ws));
+    ws->c = c;
+    ws->call = *call;
+    buf_init(&ws->out, BUF_UNLIMITED);
+    buf_init(&ws->control, BUF_UNLIMITED);
+    buf_init(&ws->message, BUF_UNLIMITED);
+    c->ops = &session_ops;
+    c->session = ws;
+    http_session_set_idle(c, true);
+    rpc_begin(&ws->call, token, http_conn_peer(c), http_conn_certified(c));
+    rpc_report_begin(&ws->call);
+}
+
+bool websocket_take(const struct rpc_services *services,
+                    struct http_exchange *x, const struct http_head *head)
+{
+    struct rpc_call call = {
+        .services = services, .carrier = &carrier, .began_ns = uv_hrtime()};
+    struct buf fields;
+
+    if (!text_is(head->method, "GET") || head->minor == 0 ||
+        !field_has(head, "Upgrade", "websocket") ||
+        !field_has(head, "Connection", "Upgrade")) {
+        return false;
+    }
+    call.method = gateway_find_method(services, head, &call.service);
+    if (call.method == NULL || !call.method->takes_many) {
+        return false;
+    }
+    buf_init(&fields, BUF_UNLIMITED);
+    if (!text_is(http_head_field(head, "Sec-WebSocket-Version"), "13")) {
+        refuse(x, 426, "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n",
+               "only version 13 of WebSockets is supported\n");
+    } else if (!write_fields(head, &fields)) {
+        refuse(x, 400, NULL, "Sec-WebSocket-Key is not valid\n");
+    } else if (!is_foreign_page(x, head)) {
+        open_websocket(&call, x, head, buf_cstr(&fields));
+    }
+    buf_release(&fields);
+    return true;
+}

@@ -1,0 +1,837 @@
+/* Goal: the archive can return the keys of every moment as clients saw them,
+ * whatever happened to the node and to the archive's disk. It refuses moments
+ * that it lacks, and the node serves its clients all the time. Method: a node
+ * in virtual time gets random writes. The state at each second is compared with
+ * what the archive returns. */
+
+#include "tests/lib/archive_rig.h"
+
+#include <errno.h>
+
+#include "proto/command.h"
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/text.h"
+#include "src/kv/watch.h"
+#include "src/machine/machine.h"
+#include "src/machine/state.h"
+#include "src/machine/times.h"
+#include "src/modules/archive/archive_internal.h"
+#include "src/archive/folder.h"
+
+#define START 3 /* seconds until the first base */
+
+static void tear_down(void **state)
+{
+    archive_rig_end();
+}
+
+FIXTURE(NULL, tear_down);
+
+static void pass(struct archive_rig *r, size_t seconds, size_t writes)
+{
+    for (size_t i = 0; i < seconds; i++) {
+        archive_rig_second(r, i % 7 == 6 ? 0 : writes);
+    }
+}
+
+/* Let time pass until the archive has stored all changes. */
+static void settle(struct archive_rig *r)
+{
+    pass(r, 25, 0);
+    assert_null(archive_problem(&r->a));
+    assert_int_equal(r->a.durable,
+                     kvstore_revision(machine_store(r->a.o.node)));
+}
+
+/* Check all moments since START. By time, the last 25 seconds may be missing,
+ * because nothing was written in them. */
+static void expect_all(struct archive_rig *r)
+{
+    size_t end = r->n - 25;
+
+    assert_int_equal(archive_rig_check(r, START, r->n, false), r->n - START);
+    assert_int_equal(archive_rig_check(r, START, end, true), end - START);
+}
+
+TEST(test_each_second_comes_back)
+{
+    struct archive_rig *r = archive_rig_begin(1, 0);
+
+    pass(r, 120, 4);
+    settle(r);
+    expect_all(r);
+}
+
+/* Times in the archive are those of the leader. Its clock may be ahead of the
+ * clock of the archive's node. */
+TEST(test_a_clock_that_is_late)
+{
+    struct archive_rig *r = archive_rig_begin(21, 0);
+
+    r->behind = 40;
+    pass(r, 120, 4);
+    settle(r);
+    expect_all(r);
+    (void)archive_rig_check(r, 0, START, true); /* moments may be missing */
+}
+
+/* The time of the cluster is unknown, and the clock of this node is late. A
+ * backup of all keys must still not be dated before a write that it has. */
+TEST(test_a_backup_is_not_older_than_its_writes)
+{
+    struct archive_rig *r = archive_rig_begin(22, 0);
+    uint64_t revision;
+
+    r->behind = 40;
+    pass(r, 20, 4);
+    revision = kvstore_revision(machine_store(r->a.o.node));
+    machine_of(r->a.o.node)->times.clock_ms = NULL;
+    assert_true(archive_bound_of_now(&r->a) >=
+                machine_origin_of(r->a.o.node, revision).second);
+}
+
+static void expect_same_folder(const struct archive_rig *r)
+{
+    assert_string_equal(strrchr(r->a.writer.dir, '/'), "/1");
+}
+
+/* The clock of the only member is wrong for some seconds. The archive has the
+ * right state for all other seconds, and continues its folder. */
+TEST(test_a_clock_that_was_wrong)
+{
+    static const int64_t cases[] = {7200, -7200, 30};
+
+    for_each_row (i, cases) {
+        struct archive_rig *r = archive_rig_begin(22 + i, 0);
+        size_t end;
+
+        pass(r, 20, 4);
+        r->ahead = cases[i];
+        pass(r, 3, 4);
+        r->ahead = 0;
+        pass(r, 20, 4);
+        archive_rig_restart(r, false);
+        end = r->n;
+        settle(r);
+        assert_int_equal(archive_rig_check(r, START, 20, true), 20 - START);
+        (void)archive_rig_check(r, 20, 25, true); /* these may be refused */
+        assert_int_equal(archive_rig_check(r, 25, end, true), end - 25);
+        expect_same_folder(r);
+    }
+}
+
+/* The node starts while its clock is wrong, so the error is noticed later.
+ * Times that were archived before are corrected. */
+TEST(test_a_clock_that_is_corrected_later)
+{
+    static const int64_t cases[] = {7200, -7200, 30};
+
+    for_each_row (i, cases) {
+        struct archive_rig *r = archive_rig_begin(25 + i, 0);
+        struct archive_moment at = {0};
+
+        pass(r, 20, 4);
+        r->ahead = cases[i];
+        archive_rig_restart(r, true);
+        pass(r, 20, 4);
+        r->ahead = 0;
+        pass(r, 20, 4);
+        at.second = r->seconds[30];
+        settle(r);
+        assert_false(archive_rig_has(r, at, NULL));
+        (void)archive_rig_check(r, START, r->n, true);
+        assert_int_equal(archive_rig_check(r, START, r->n, false),
+                         r->n - START);
+        archive_rig_restart(r, true);
+        settle(r);
+        (void)archive_rig_check(r, START, r->n, true);
+        expect_same_folder(r);
+    }
+}
+
+/* After a minute without writes, the archive gets a mark. It shows that nothing
+ * was written until then. */
+TEST(test_a_quiet_time_is_known)
+{
+    struct archive_rig *r = archive_rig_begin(2, 0);
+
+    pass(r, 10, 1);
+    pass(r, 150, 0);
+    assert_int_equal(archive_rig_check(r, START, 120, true), 120 - START);
+}
+
+TEST(test_restarts_leave_no_gap)
+{
+    struct archive_rig *r = archive_rig_begin(3, 0);
+
+    pass(r, 10, 4);
+    for (int i = 0; i < 12; i++) {
+        pass(r, 1 + (size_t)i, 3);
+        archive_rig_restart(r, i % 2 == 0);
+    }
+    settle(r);
+    expect_all(r);
+}
+
+TEST(test_a_full_disk_stops_nothing)
+{
+    struct archive_rig *r = archive_rig_begin(4, 0);
+
+    pass(r, 20, 4);
+    sim_vfs_fail(r->disk, (struct sim_fault){.ops = SIM_CALL_WRITE,
+                                             .rc = -ENOSPC,
+                                             .forever = true,
+                                             .half = true});
+    pass(r, 40, 4);
+    assert_non_null(strstr(archive_problem(&r->a), "No space left"));
+    sim_vfs_heal(r->disk);
+    settle(r);
+    expect_all(r);
+}
+
+/* A write fails when a check of the folder is due. What was not written must
+ * not count as archived. */
+TEST(test_a_failed_write_is_not_remembered)
+{
+    struct archive_rig *r = archive_rig_begin(24, 0);
+    uint64_t durable;
+
+    r->keep_s = 3600;
+    archive_rig_restart(r, false);
+    pass(r, 20, 4);
+    durable = r->a.durable;
+    archive_rig_command(
+        r, &(struct command){
+               .kind = COMMAND_TXN,
+               .txn.success = {&(struct txn_op){.kind = TXN_OP_PUT,
+                                                .put.key = text_bytes("/k")},
+                               1}});
+    sim_vfs_fail(r->disk, (struct sim_fault){.ops = SIM_CALL_WRITE,
+                                             .rc = -ENOSPC,
+                                             .forever = true});
+    r->a.flushed_ms = r->a.checked_ms = r->a.pruned_ms = 0;
+    archive_tick(&r->a, r->now_ms + 1000000);
+    assert_non_null(archive_problem(&r->a));
+    assert_int_equal(r->a.writer.kept_revision, durable);
+    assert_in_range(r->a.place.memory.revision, 0, durable);
+}
+
+/* The calls write changes, write bases and delete old files. */
+TEST(test_each_call_of_the_disk_may_fail)
+{
+    bool has_failed = true;
+    uint64_t k = 0;
+
+    for (; has_failed; k++) {
+        struct archive_rig *r = archive_rig_begin(k, 0);
+
+        sim_vfs_fail_once(r->disk, k + 1, -EIO);
+        pass(r, 12, 2);
+        has_failed = sim_vfs_has_failed(r->disk);
+        sim_vfs_heal(r->disk);
+        pass(r, 50, 0); /* until a base is tried again */
+        settle(r);
+        (void)archive_rig_check(r, 0, 80, false); /* moments may be missing */
+        assert_int_equal(archive_rig_check(r, 80, 82, false), 2);
+    }
+    assert_true(k > 30);
+}
+
+TEST(test_a_disk_that_hangs_stops_nothing)
+{
+    struct archive_rig *r = archive_rig_begin(5, 0);
+
+    pass(r, 20, 4);
+    r->is_hung = true;
+    pass(r, 40, 4);
+    assert_string_equal(archive_problem(&r->a),
+                        "archive: the disk does not answer");
+    r->is_hung = false;
+    settle(r);
+    expect_all(r);
+}
+
+/* A backup fails because the folder was moved away. The node notices this when
+ * it next checks the folder. Until then, it must not write backup after backup,
+ * because each needs a snapshot of all keys. */
+TEST(test_a_backup_that_fails_is_not_repeated_at_once)
+{
+    struct archive_rig *r = archive_rig_begin(23, 0);
+    uint64_t n_calls;
+
+    pass(r, 20, 4);
+    settle(r);
+    sim_vfs_move(r->disk, r->a.writer.dir, "elsewhere");
+    r->a.checked_ms = r->now_ms;
+    r->a.needs_base = true;
+    n_calls = sim_vfs_calls(r->disk, SIM_CALL_OPEN);
+    pass(r, 9, 0);
+    assert_int_equal(sim_vfs_calls(r->disk, SIM_CALL_OPEN) - n_calls, 1);
+}
+
+/* An archive that is behind is reported before the disk counts as hung, and a
+ * gap for some minutes. */
+TEST(test_a_delay_is_reported)
+{
+    struct archive_rig *r = archive_rig_begin(22, 50);
+
+    pass(r, 20, 4);
+    assert_true(archive_is_ok(&r->a));
+    r->is_hung = true;
+    pass(r, 6, 4);
+    assert_false(archive_is_ok(&r->a));
+    assert_in_range(archive_delay_ms(&r->a), 3001, 6000);
+    r->is_hung = false;
+    settle(r);
+    assert_true(archive_is_ok(&r->a));
+    assert_int_equal(archive_delay_ms(&r->a), 0);
+    sim_vfs_fail_from(r->disk, 1, -EROFS);
+    pass(r, 10, 4);
+    archive_rig_restart(r, false);
+    pass(r, 20, 4);
+    sim_vfs_heal(r->disk);
+    settle(r);
+    assert_int_equal(archive_rig_check(r, 40, 50, false), 10);
+}
+
+/* The disk fails for longer than the store keeps its history, and with more
+ * changes than the archive keeps in memory. */
+TEST(test_a_disk_that_is_away_for_long)
+{
+    struct archive_rig *r = archive_rig_begin(15, 50);
+    uint8_t *value = xcalloc(1, MiB);
+    struct txn_op op = {
+        .kind = TXN_OP_PUT,
+        .put = {.key = text_bytes("/long"), .value = {value, MiB}}};
+    struct command c = {.kind = COMMAND_TXN, .txn.success = {&op, 1}};
+
+    pass(r, 20, 4);
+    sim_vfs_fail_from(r->disk, 1, -EROFS);
+    pass(r, 30, 4);
+    for (int i = 0; i < 6; i++) {
+        archive_rig_command(r, &c);
+    }
+    op = (struct txn_op){.kind = TXN_OP_DELETE,
+                         .delete = {.key = text_bytes("/long")}};
+    archive_rig_command(r, &c);
+    xfree(value);
+    pass(r, 30, 4);
+    sim_vfs_heal(r->disk);
+    settle(r);
+    for (size_t i = START; i < r->n; i += r->n / 5) {
+        assert_int_equal(archive_rig_check(r, i, i + 1, false), 1);
+    }
+}
+
+/* A client compacts changes that the archive could not write yet. */
+TEST(test_compacted_before_it_is_durable)
+{
+    struct archive_rig *r = archive_rig_begin(16, 0);
+
+    pass(r, 20, 4);
+    sim_vfs_fail(r->disk,
+                 (struct sim_fault){.ops = SIM_CALL_WRITE, .rc = -EIO});
+    pass(r, 1, 4);
+    archive_rig_command(r, &(struct command){.kind = COMMAND_COMPACTION,
+                                             .compact_to = kvstore_revision(
+                                                 machine_store(r->a.o.node))});
+    pass(r, 20, 4);
+    assert_true(sim_vfs_has_failed(r->disk));
+    settle(r);
+    expect_all(r);
+}
+
+/* The node restarts while the disk fails. Afterwards its store lacks some of
+ * the changes since the failure. */
+TEST(test_a_gap_is_refused)
+{
+    struct archive_rig *r = archive_rig_begin(6, 50);
+    struct archive_query q = {.fs = sim_vfs_base(r->disk), .dir = "archive"};
+    struct archive_state got;
+    struct errmsg em;
+
+    pass(r, 20, 4);
+    sim_vfs_fail_from(r->disk, 1, -EROFS);
+    pass(r, 60, 4);
+    archive_rig_restart(r, false);
+    sim_vfs_heal(r->disk);
+    pass(r, 40, 4);
+    settle(r);
+    assert_true(archive_rig_check(r, START, 16, true) == 16 - START);
+    assert_int_equal(archive_rig_check(r, 25, 75, true), 0);
+    assert_int_equal(archive_rig_check(r, 95, 120, true), 25);
+    q.at.second = RIG_BEGIN + 50;
+    assert_int_equal(archive_read(&q, &got, &em), ERR_NOT_FOUND);
+    assert_non_null(strstr(em.text, "archive does not have this moment; it has "
+                                    "2026-12-22T14:00:0"));
+    assert_non_null(strstr(em.text, ", 2026-12-22T14:01:"));
+    archive_state_release(&got);
+}
+
+/* The node restarts after a gap, before the archive has a new base. */
+TEST(test_a_gap_without_a_base)
+{
+    struct archive_rig *r = archive_rig_begin(19, 50);
+
+    pass(r, 20, 4);
+    sim_vfs_fail_from(r->disk, 1, -EROFS);
+    pass(r, 60, 4);
+    archive_rig_restart(r, false);
+    sim_vfs_heal(r->disk);
+    r->a.base_at_ms = UINT64_MAX;
+    pass(r, 20, 4);
+    archive_rig_restart(r, false);
+    settle(r);
+    assert_int_equal(archive_rig_check(r, r->n - 10, r->n, false), 10);
+}
+
+/* After a start, the store may still have to apply entries that the archive
+ * already has. No base is written then. */
+TEST(test_no_base_of_a_store_that_is_behind)
+{
+    struct archive_rig *r = archive_rig_begin(20, 0);
+    uint64_t durable;
+
+    pass(r, 20, 4);
+    durable = r->a.durable;
+    r->a.durable += 1000;
+    r->a.needs_base = true;
+    archive_tick(&r->a, r->now_ms);
+    assert_true(r->a.needs_base);
+    r->a.durable = durable;
+    archive_tick(&r->a, r->now_ms);
+    assert_false(r->a.needs_base);
+}
+
+/* A lease starts again with its whole TTL. Leases without a key are not
+ * returned. */
+TEST(test_leases_are_as_they_were)
+{
+    struct archive_rig *r = archive_rig_begin(8, 0);
+    struct archive_query q = {.fs = sim_vfs_base(r->disk), .dir = "archive"};
+    struct txn_op put = {
+        .kind = TXN_OP_PUT,
+        .put = {.key = text_bytes("/a"), .value = text_bytes("1"), .lease = 7},
+    };
+    struct command grant = {.kind = COMMAND_GRANT, .grant = {7, 300}};
+    struct command txn = {.kind = COMMAND_TXN, .txn.success = {&put, 1}};
+    struct archive_state got;
+    struct kv_pair pair;
+    struct errmsg em;
+
+    archive_rig_command(r, &grant);
+    grant.grant.id = 8;
+    archive_rig_command(r, &grant);
+    pass(r, 10, 0);
+    archive_rig_command(r, &txn);
+    settle(r);
+    assert_int_equal(archive_read(&q, &got, &em), 0);
+    assert_true(kvstore_get_pair(got.store, text_bytes("/a"), &pair));
+    assert_int_equal(pair.numbers.lease, 7);
+    assert_int_equal(pair.ttl, 300);
+    assert_int_equal(kvstore_n_leases(got.store), 1);
+    archive_state_release(&got);
+}
+
+/* While the disk does not respond, a lease ends, and a client uses its id again
+ * with a short TTL. A key of the first lease must not get this TTL. */
+TEST(test_a_lease_id_that_is_used_again)
+{
+    struct archive_rig *r = archive_rig_begin(31, 0);
+    struct archive_query q = {.fs = sim_vfs_base(r->disk), .dir = "archive"};
+    struct txn_op put = {
+        .kind = TXN_OP_PUT,
+        .put = {.key = text_bytes("/a"), .value = text_bytes("1"), .lease = 7},
+    };
+    struct command grant = {.kind = COMMAND_GRANT, .grant = {7, 5000}};
+    struct command txn = {.kind = COMMAND_TXN, .txn.success = {&put, 1}};
+    int64_t id = 7;
+    struct archive_state got;
+    struct kv_pair pair;
+    struct errmsg em;
+
+    pass(r, 10, 1);
+    r->is_hung = true;
+    archive_rig_command(r, &grant);
+    archive_rig_command(r, &txn);
+    q.at.revision = kvstore_revision(machine_store(r->a.o.node));
+    archive_rig_command(r, &(struct command){.kind = COMMAND_REVOKE,
+                                             .revoke = {.ids = &id, .n = 1}});
+    grant.grant.ttl = 5;
+    archive_rig_command(r, &grant);
+    archive_rig_restart(r, true);
+    r->is_hung = false;
+    pass(r, 25, 0);
+    assert_int_equal(archive_read(&q, &got, &em), 0);
+    assert_true(kvstore_get_pair(got.store, text_bytes("/a"), &pair));
+    assert_int_equal(pair.numbers.lease, 7);
+    assert_int_equal(pair.ttl, 600); /* LOST_TTL in playback.c */
+    archive_state_release(&got);
+}
+
+/* Each write with a TTL creates a lease. The cluster has room for the last one,
+ * but not for all of them. */
+TEST(test_leases_of_a_key_that_is_written_often)
+{
+    struct archive_rig *r = archive_rig_begin(17, 0);
+    struct txn_op put = {
+        .kind = TXN_OP_PUT,
+        .put = {.key = text_bytes("/a"), .value = text_bytes("1"), .ttl = 300}};
+    struct command txn = {.kind = COMMAND_TXN, .txn.success = {&put, 1}};
+
+    pass(r, 5, 0);
+    archive_rig_command(
+        r, &(struct command){.kind = COMMAND_MAX_DATA, .max_data = 20000});
+    r->a.needs_base = true;
+    pass(r, 5, 0);
+    for (int i = 0; i < 300; i++) {
+        archive_rig_command(r, &txn);
+    }
+    settle(r);
+    assert_true(
+        archive_rig_has(r, (struct archive_moment){0}, r->states[r->n - 1]));
+}
+
+struct changes {
+    char text[400];
+};
+
+static void put_change(void *arg, const struct kv_change *c, int64_t second,
+                       struct bytes by)
+{
+    char *text = ((struct changes *)arg)->text;
+    size_t len = strlen(text);
+
+    (void)snprintf(text + len, sizeof(struct changes) - len,
+                   "%d %.*s: %.*s -> %.*s by %.*s\n", (int)(second - RIG_BEGIN),
+                   (int)c->pair.key.len, (const char *)c->pair.key.data,
+                   c->has_before ? (int)c->before.value.len : 0,
+                   (const char *)c->before.value.data, (int)c->pair.value.len,
+                   (const char *)c->pair.value.data, (int)by.len,
+                   (const char *)by.data);
+}
+
+TEST(test_changes_with_what_was_before)
+{
+    struct archive_rig *r = archive_rig_begin(9, 0);
+    struct changes found = {""};
+    struct archive_query q = {
+        .fs = sim_vfs_base(r->disk),
+        .dir = "archive",
+        .since.second = RIG_BEGIN + 6,
+        .cb = put_change,
+        .arg = &found,
+    };
+    struct archive_state got;
+    struct errmsg em;
+
+    pass(r, 4, 0);
+    for (int i = 0; i < 4; i++) {
+        struct txn_op op = {
+            .kind = i == 3 ? TXN_OP_DELETE : TXN_OP_PUT,
+            .put = {.key = text_bytes("/a"),
+                    .value = text_bytes(i % 2 == 0 ? "x" : "y")}};
+        struct command c = {.kind = COMMAND_TXN,
+                            .txn.success = {&op, 1},
+                            .author = text_bytes("anna")};
+
+        if (i == 3) {
+            op.delete = (struct txn_delete){.key = text_bytes("/a")};
+        }
+        pass(r, 1, 0);
+        archive_rig_command(r, &c);
+    }
+    settle(r);
+    assert_int_equal(archive_read(&q, &got, &em), 0);
+    assert_string_equal(found.text, "6 /a: x -> y by anna\n"
+                                    "7 /a: y -> x by anna\n"
+                                    "8 /a: x ->  by anna\n");
+    archive_state_release(&got);
+
+    /* The start may be before the first change of the cluster. */
+    found.text[0] = '\0';
+    q.since.second = 1;
+    assert_int_equal(archive_read(&q, &got, &em), 0);
+    assert_non_null(strstr(found.text, "\n6 /a: x -> y by anna\n"));
+    archive_state_release(&got);
+}
+
+static void count_change(void *arg, const struct kv_change *c, int64_t second,
+                         struct bytes by)
+{
+    ++*(size_t *)arg;
+}
+
+/* A cluster gets many writes in its first second, before the archive is open.
+ * A restored cluster begins at a high revision. */
+TEST(test_changes_of_the_first_second)
+{
+    static const uint64_t begins[] = {1, 1000};
+
+    for_each_row (i, begins) {
+        struct archive_rig *r = archive_rig_begin(24 + i, 0);
+        const struct kvstore *s = machine_store(r->a.o.node);
+        struct txn_op op = {
+            .kind = TXN_OP_PUT,
+            .put = {.key = text_bytes("/a"), .value = text_bytes("x")}};
+        size_t n = 0;
+        struct archive_query q = {.fs = sim_vfs_base(r->disk),
+                                  .dir = "archive",
+                                  .since.revision = begins[i],
+                                  .cb = count_change,
+                                  .arg = &n};
+        struct archive_state got;
+        struct errmsg em;
+        uint64_t want;
+
+        if (begins[i] > 1) {
+            archive_rig_command(r, &(struct command){.kind = COMMAND_RESTORED,
+                                                     .goes_on_at = begins[i]});
+        }
+        for (int k = 0; k < 1100; k++) {
+            archive_rig_command(r, &(struct command){
+                                       .kind = COMMAND_TXN,
+                                       .txn.success = {&op, 1},
+                                   });
+        }
+        want = kvstore_end_place(s) - kvstore_place_of(s, begins[i] + 1);
+        settle(r);
+        assert_int_equal(archive_read(&q, &got, &em), 0);
+        assert_int_equal(n, want);
+        archive_state_release(&got);
+    }
+}
+
+/* An old cluster gets an archive, and its members do not know the time yet. */
+TEST(test_a_new_archive_of_an_old_cluster)
+{
+    struct archive_rig *r = archive_rig_begin(26, 0);
+    struct txn_op op = {
+        .kind = TXN_OP_PUT,
+        .put = {.key = text_bytes("/a"), .value = text_bytes("x")}};
+
+    for (int k = 0; k < 1100; k++) {
+        archive_rig_command(
+            r, &(struct command){.kind = COMMAND_TXN, .txn.success = {&op, 1}});
+    }
+    archive_rig_skip(r, 3600);
+    machine_of(r->a.o.node)->times.clock_ms = NULL;
+    archive_rig_second(r, 0);
+    assert_int_equal(r->a.begins_at,
+                     kvstore_revision(machine_store(r->a.o.node)));
+}
+
+/* An old cluster gets an archive. It keeps only the many changes of the last
+ * seconds. */
+TEST(test_a_new_archive_and_a_short_history)
+{
+    struct archive_rig *r = archive_rig_begin(27, 20);
+    struct txn_op op = {
+        .kind = TXN_OP_PUT,
+        .put = {.key = text_bytes("/a"), .value = text_bytes("x")}};
+
+    r->is_hung = true;
+    for (int k = 0; k < 4000; k++) {
+        if (k % 500 == 0) {
+            archive_rig_second(r, 0);
+        }
+        archive_rig_command(
+            r, &(struct command){.kind = COMMAND_TXN, .txn.success = {&op, 1}});
+    }
+    assert_int_equal(r->a.state, ARCHIVE_OPENING);
+    r->is_hung = false;
+    archive_rig_second(r, 0);
+    assert_int_equal(r->a.begins_at,
+                     kvstore_revision(machine_store(r->a.o.node)));
+}
+
+/* Copy the member's folder to `to`: the id of another member, or /NAME for
+ * another cluster. */
+static void copy_folder(struct archive_rig *r, const char *to)
+{
+    struct vfs_names clusters;
+    struct vfs_names names;
+    char from[100];
+
+    sim_vfs_names(r->disk, "archive", &clusters);
+    (void)snprintf(from, sizeof(from), "archive/%s/1", clusters.names[0]);
+    sim_vfs_names(r->disk, from, &names);
+    for (size_t i = 0; i < names.n; i++) {
+        char *path = vfs_join(from, names.names[i]);
+        char *target = to[0] == '/'
+                           ? xasprintf("archive%s/1/%s", to, names.names[i])
+                           : xasprintf("archive/%s/%s/%s", clusters.names[0],
+                                       to, names.names[i]);
+        size_t len;
+        uint8_t *content = sim_vfs_get(r->disk, path, &len);
+
+        sim_vfs_put(r->disk, target, (struct bytes){content, len});
+        xfree(content);
+        xfree(target);
+        xfree(path);
+    }
+    vfs_names_release(&names);
+    vfs_names_release(&clusters);
+}
+
+TEST(test_another_member_has_what_is_damaged)
+{
+    struct archive_rig *r = archive_rig_begin(10, 0);
+    struct folder f;
+
+    pass(r, 20, 4);
+    settle(r);
+    copy_folder(r, "2");
+    assert_int_equal(folder_open(sim_vfs_base(r->disk), r->a.writer.dir, &f),
+                     0);
+    sim_vfs_flip(r->disk, f.bases.items[0].path, 60, 1);
+    expect_all(r);
+    sim_vfs_cut(r->disk, f.changes.items[0].path, 500);
+    expect_all(r);
+    folder_release(&f);
+}
+
+/* A member that no longer runs had a clock that was ahead of the others. */
+TEST(test_the_last_state_of_several_members)
+{
+    struct archive_rig *r = archive_rig_begin(14, 0);
+    struct folder f;
+    uint8_t *content;
+    char *cluster;
+    char *dir;
+    char *path;
+    size_t len;
+
+    pass(r, 20, 4);
+    settle(r);
+    assert_int_equal(folder_open(sim_vfs_base(r->disk), r->a.writer.dir, &f),
+                     0);
+    cluster = vfs_parent(r->a.writer.dir);
+    dir = vfs_join(cluster, "2");
+    path = folder_base_path(dir, f.bases.items[0].revision,
+                            f.bases.items[0].second + 3600);
+    content = sim_vfs_get(r->disk, f.bases.items[0].path, &len);
+    sim_vfs_put(r->disk, path, (struct bytes){content, len});
+    assert_true(
+        archive_rig_has(r, (struct archive_moment){0}, r->states[r->n - 1]));
+    xfree(content);
+    xfree(path);
+    xfree(dir);
+    xfree(cluster);
+    folder_release(&f);
+}
+
+/* The archive returns the right keys of a moment, or refuses it. */
+TEST(test_lines_that_are_damaged)
+{
+    struct archive_rig *r = archive_rig_begin(18, 0);
+    struct folder f;
+
+    for (int i = 0; i < 3; i++) {
+        pass(r, 20, 1);
+        r->a.needs_base = true;
+    }
+    settle(r);
+    assert_int_equal(folder_open(sim_vfs_base(r->disk), r->a.writer.dir, &f),
+                     0);
+    assert_true(f.changes.n >= 3);
+    for (size_t i = 0; i < f.changes.n; i++) {
+        sim_vfs_flip(r->disk, f.changes.items[i].path, 30, 1);
+        assert_true(archive_rig_check(r, 0, r->n, false) < r->n);
+        assert_true(archive_rig_check(r, 0, r->n, true) < r->n);
+        sim_vfs_flip(r->disk, f.changes.items[i].path, 30, 1);
+    }
+    folder_release(&f);
+}
+
+/* Files are missing because a copy was interrupted. Everything before them can
+ * be read, and the result shows that there was more. */
+TEST(test_a_file_is_missing)
+{
+    struct archive_rig *r = archive_rig_begin(13, 0);
+    struct archive_query q = {.fs = sim_vfs_base(r->disk), .dir = "archive"};
+    struct archive_state got;
+    struct errmsg em;
+    struct folder f;
+
+    for (int i = 0; i < 2; i++) {
+        pass(r, 20, 4);
+        r->a.needs_base = true;
+    }
+    pass(r, 20, 4);
+    settle(r);
+    assert_int_equal(archive_read(&q, &got, &em), 0);
+    assert_false(got.is_damaged);
+    archive_state_release(&got);
+    assert_int_equal(folder_open(q.fs, r->a.writer.dir, &f), 0);
+    assert_int_equal(f.changes.n, 4); /* the first one is before all bases */
+    assert_int_equal(f.bases.n, 3);
+    sim_vfs_remove(r->disk, f.bases.items[1].path);
+    sim_vfs_remove(r->disk, f.bases.items[2].path);
+    for (size_t i = f.changes.n - 1; i-- > 1;) {
+        sim_vfs_remove(r->disk, f.changes.items[i].path);
+        assert_int_equal(archive_read(&q, &got, &em), 0);
+        assert_true(got.is_damaged);
+        archive_state_release(&got);
+    }
+    folder_release(&f);
+}
+
+TEST(test_several_clusters_are_not_mixed_up)
+{
+    struct archive_rig *r = archive_rig_begin(11, 0);
+    struct archive_query q = {.fs = sim_vfs_base(r->disk), .dir = "archive"};
+    struct archive_state got;
+    struct errmsg em;
+
+    pass(r, 20, 4);
+    settle(r);
+    copy_folder(r, "/other");
+    assert_int_equal(archive_read(&q, &got, &em), ERR_NOT_FOUND);
+    assert_string_equal(em.text, "archive has 2 clusters or histories that may "
+                                 "be meant");
+    assert_int_equal(got.n_choices, 2);
+    archive_state_release(&got);
+    q.dir = "archive/other";
+    assert_int_equal(archive_read(&q, &got, &em), 0);
+    archive_state_release(&got);
+}
+
+/* Only root may read lost+found, so the archive ignores it. */
+TEST(test_root_of_a_volume)
+{
+    struct archive_rig *r = archive_rig_begin(12, 0);
+
+    pass(r, 20, 4);
+    settle(r);
+    copy_folder(r, "/lost+found");
+    expect_all(r);
+}
+
+/* Each day has a base. After it is written, files are deleted that only moments
+ * older than --archive-for need. */
+TEST(test_only_some_days_are_kept)
+{
+    struct archive_rig *r = archive_rig_begin(12, 0);
+    struct folder f;
+
+    r->a.o.keep_s = 2 * 86400;
+    for (int day = 0; day < 6; day++) {
+        pass(r, 20, 2);
+        archive_rig_skip(r, 86400 - 20);
+    }
+    settle(r);
+    assert_int_equal(folder_open(sim_vfs_base(r->disk), r->a.writer.dir, &f),
+                     0);
+    assert_in_range(f.bases.n, 3, 4);
+    assert_in_range(f.changes.n, 3, 5);
+    folder_release(&f);
+    assert_int_equal(archive_rig_check(r, 80, 120, true), 40);
+    assert_int_equal(archive_rig_check(r, 0, 40, true), 0);
+    r->keep_s = 3600; /* used from the next start on */
+    archive_rig_restart(r, false);
+    settle(r);
+    assert_int_equal(archive_rig_check(r, 0, 80, true), 0);
+    assert_int_equal(archive_rig_check(r, 119, 120, true), 1);
+}

@@ -1,0 +1,352 @@
+/* Goal: the archive returns the users and roles of every moment, also when they
+ * change just before or after a key, or while the disk of the archive fails.
+ * Method: a node in virtual time, whose users and keys change. */
+
+#include "tests/lib/archive_rig.h"
+
+#include <errno.h>
+
+#include "proto/command.h"
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/text.h"
+#include "src/kv/users.h"
+#include "src/kv/watch.h"
+#include "src/machine/machine.h"
+#include "src/archive/record.h"
+
+static void tear_down(void **state)
+{
+    archive_rig_end();
+}
+
+FIXTURE(NULL, tear_down);
+
+static void pass(struct archive_rig *r, size_t seconds, size_t writes)
+{
+    for (size_t i = 0; i < seconds; i++) {
+        archive_rig_second(r, i % 7 == 6 ? 0 : writes);
+    }
+}
+
+/* Let time pass until the archive has stored all changes. */
+static void settle(struct archive_rig *r)
+{
+    pass(r, 25, 0);
+    assert_null(archive_problem(&r->a));
+    assert_int_equal(r->a.durable,
+                     kvstore_revision(machine_store(r->a.o.node)));
+}
+
+static void on_done(struct request *req, int rc)
+{
+    (void)req;
+    assert_int_equal(rc, 0);
+}
+
+static void change_users(struct archive_rig *r, uint64_t kind, const char *name)
+{
+    archive_rig_command(r, &(struct command){.kind = COMMAND_AUTH,
+                                             .auth = {.kind = kind,
+                                                      .name = text_bytes(name),
+                                                      .no_password = true}});
+}
+
+TEST(test_users_are_as_they_were)
+{
+    struct archive_rig *r = archive_rig_begin(7, 0);
+    struct archive_query q = {.fs = sim_vfs_base(r->disk), .dir = "archive"};
+
+    pass(r, 5, 1);
+    change_users(r, AUTH_USER_ADD, "anna");
+    pass(r, 5, 1);
+    change_users(r, AUTH_USER_ADD, "bert");
+    change_users(r, AUTH_USER_DELETE, "anna");
+    settle(r);
+    for (int i = 0; i < 3; i++) {
+        struct archive_state got;
+        struct errmsg em;
+
+        q.at.second = i == 2 ? 0 : RIG_BEGIN + 5 + 5 * i;
+        assert_int_equal(archive_read(&q, &got, &em), 0);
+        assert_int_equal(
+            users_find(kvstore_users(got.store), text_bytes("anna")) != NULL,
+            i == 1);
+        assert_int_equal(
+            users_find(kvstore_users(got.store), text_bytes("bert")) != NULL,
+            i == 2);
+        archive_state_release(&got);
+    }
+}
+
+/* Return whether the last state, or that of a revision, has the user. */
+static bool has_user(struct archive_rig *r, uint64_t revision, const char *name)
+{
+    struct archive_query q = {
+        .fs = sim_vfs_base(r->disk), .dir = "archive", .at.revision = revision};
+    struct archive_state got;
+    struct errmsg em;
+    bool has;
+
+    assert_int_equal(archive_read(&q, &got, &em), 0);
+    has = users_find(kvstore_users(got.store), text_bytes(name)) != NULL;
+    archive_state_release(&got);
+    return has;
+}
+
+/* A copy of the machine has added a user, and written the folder. The machine
+ * then begins its own folder, which must not return this user, even before it
+ * has a backup of all keys. */
+TEST(test_users_that_only_a_copy_has)
+{
+    struct archive_rig *r = archive_rig_begin(36, 0);
+    struct sim_vfs *own;
+
+    pass(r, 5, 1);
+    settle(r);
+    own = sim_vfs_clone(r->c->nodes[1].disk);
+    archive_rig_restart(r, false);
+    change_users(r, AUTH_USER_ADD, "anna");
+    settle(r);
+    assert_true(has_user(r, 0, "anna"));
+    archive_rig_set_back(r, own);
+    r->a.base_at_ms = UINT64_MAX;
+    pass(r, 10, 1);
+    assert_string_equal(strrchr(r->a.writer.dir, '/'), "/1-2");
+    assert_false(has_user(r, 0, "anna"));
+}
+
+/* Write the user anna to the folder of the archive, as a copy of the node
+ * does. */
+static void write_as_copy(struct archive_rig *r, struct bytes users)
+{
+    struct line l = {.kind = LINE_USERS,
+                     .revision = r->a.durable,
+                     .second = r->seconds[r->n - 1],
+                     .users = users};
+    char *name = vfs_join(r->a.writer.dir, ABOUT_NAME);
+    struct vfs *fs = sim_vfs_base(r->disk);
+    struct archive_about about;
+    struct writer w;
+    struct buf lines;
+
+    writer_init(&w, fs, r->a.writer.dir);
+    assert_int_equal(writer_open(&w, NULL), 0);
+    buf_init(&lines, BUF_UNLIMITED);
+    line_pack(&lines, &l);
+    assert_int_equal(writer_append(&w, buf_bytes(&lines), NULL), 0);
+    buf_release(&lines);
+    writer_release(&w);
+    assert_int_equal(about_read(fs, name, &about, NULL), 0);
+    about.owner++;
+    assert_int_equal(about_write(fs, name, &about, NULL), 0);
+    about_release(&about);
+    xfree(name);
+}
+
+/* While the machine runs, a copy adds a user, and writes the folder. */
+TEST(test_users_that_only_a_running_copy_has)
+{
+    struct archive_rig *r = archive_rig_begin(37, 0);
+    struct buf users;
+
+    change_users(r, AUTH_USER_ADD, "anna");
+    buf_init(&users, BUF_UNLIMITED);
+    kvstore_save_users(machine_store(r->a.o.node), &users);
+    r = archive_rig_begin(38, 0);
+    pass(r, 5, 1);
+    settle(r);
+    write_as_copy(r, buf_bytes(&users));
+    assert_true(has_user(r, 0, "anna"));
+    r->a.base_at_ms = UINT64_MAX;
+    pass(r, 10, 1);
+    assert_string_equal(strrchr(r->a.writer.dir, '/'), "/1-2");
+    assert_false(has_user(r, 0, "anna"));
+    buf_release(&users);
+}
+
+/* The disk of the archive was replaced by an empty one, so that the new folder
+ * has the name of the folder that it continues. */
+TEST(test_users_of_a_folder_with_the_name_of_its_parent)
+{
+    struct archive_rig *r = archive_rig_begin(39, 0);
+    struct vfs *fs = sim_vfs_base(r->disk);
+    struct archive_about about;
+    char *name;
+
+    pass(r, 5, 1);
+    settle(r);
+    name = vfs_join(r->a.writer.dir, ABOUT_NAME);
+    assert_int_equal(about_read(fs, name, &about, NULL), 0);
+    memcpy(about.parent.cluster, about.cluster, sizeof(about.cluster));
+    about.parent.folder = xstrdup("1");
+    about.parent.revision = 2;
+    assert_int_equal(about_write(fs, name, &about, NULL), 0);
+    about_release(&about);
+    xfree(name);
+    change_users(r, AUTH_USER_ADD, "anna");
+    pass(r, 5, 1);
+    change_users(r, AUTH_USER_ADD, "bert");
+    pass(r, 5, 1);
+    settle(r);
+    assert_true(has_user(r, 0, "bert"));
+}
+
+/* The disk of the archive is replaced by an older copy, which has the last
+ * revision, but not the change of users after it. */
+TEST(test_users_and_an_older_copy)
+{
+    struct archive_rig *r = archive_rig_begin(33, 0);
+    uint8_t *content;
+    char *path;
+    size_t len;
+
+    pass(r, 10, 1);
+    settle(r);
+    path = xstrdup(r->a.writer.path);
+    content = sim_vfs_get(r->disk, path, &len);
+    change_users(r, AUTH_USER_ADD, "anna");
+    settle(r);
+    sim_vfs_remove(r->disk, path);
+    sim_vfs_put(r->disk, path, (struct bytes){content, len});
+    pass(r, 10, 1);
+    settle(r);
+    assert_true(has_user(r, 0, "anna"));
+    xfree(content);
+    xfree(path);
+}
+
+/* Each attempt to write to a full disk opens the folder again. The users must
+ * not take more memory each time. */
+TEST(test_users_and_a_full_disk)
+{
+    struct archive_rig *r = archive_rig_begin(34, 0);
+    struct bytes in;
+    struct line l;
+    size_t n = 0;
+
+    pass(r, 5, 1);
+    change_users(r, AUTH_USER_ADD, "anna");
+    settle(r);
+    sim_vfs_set_capacity(r->disk, 0);
+    pass(r, 60, 1);
+    assert_non_null(archive_problem(&r->a));
+    in = buf_bytes(&r->a.lines);
+    while (line_unpack(&in, &l)) {
+        n += l.kind == LINE_USERS;
+    }
+    assert_in_range(n, 0, 1);
+}
+
+/* Enabling users does not change any of them. */
+TEST(test_users_are_enabled)
+{
+    struct archive_rig *r = archive_rig_begin(32, 0);
+    struct archive_query q = {.fs = sim_vfs_base(r->disk), .dir = "archive"};
+    struct command grant = {.kind = COMMAND_AUTH,
+                            .auth = {.kind = AUTH_USER_GRANT,
+                                     .name = text_bytes("root"),
+                                     .role = text_bytes("root")}};
+    struct archive_state got;
+    struct errmsg em;
+
+    change_users(r, AUTH_USER_ADD, "root");
+    archive_rig_command(r, &grant);
+    pass(r, 10, 1);
+    change_users(r, AUTH_ENABLE, "");
+    settle(r);
+    assert_int_equal(archive_read(&q, &got, &em), 0);
+    assert_true(kvstore_has_users_on(got.store));
+    archive_state_release(&got);
+}
+
+/* Users change after the last backup of all keys, without a change of a key.
+ * Then a new file of changes begins. */
+TEST(test_users_between_a_base_and_its_file)
+{
+    struct archive_rig *r = archive_rig_begin(23, 0);
+
+    pass(r, 5, 1);
+    r->a.needs_base = true;
+    r->is_hung = true;
+    pass(r, 3, 0);
+    assert_non_null(r->held[1].work);
+    r->is_hung = false;
+    change_users(r, AUTH_USER_ADD, "anna");
+    pass(r, 6, 1);
+    settle(r);
+    assert_true(has_user(r, 0, "anna"));
+}
+
+/* The users and roles need more memory than their earlier states may use. */
+TEST(test_users_that_are_large)
+{
+    struct archive_rig *r = archive_rig_begin(25, 0);
+    uint8_t *secret = xcalloc(1, 2 * MiB);
+    struct command c = {.kind = COMMAND_AUTH,
+                        .auth = {.kind = AUTH_USER_ADD,
+                                 .name = text_bytes("anna"),
+                                 .secret = {secret, 2 * MiB}}};
+
+    pass(r, 5, 1);
+    archive_rig_command(r, &c);
+    pass(r, 5, 1);
+    settle(r);
+    assert_true(has_user(r, 0, "anna"));
+    xfree(secret);
+}
+
+/* The disk does not work while users and keys change. */
+TEST(test_users_of_a_revision)
+{
+    struct archive_rig *r = archive_rig_begin(24, 0);
+    uint64_t revisions[3];
+
+    pass(r, 5, 1);
+    sim_vfs_fail_from(r->disk, 1, -EROFS);
+    for (size_t i = 0; i < ARRAY_LEN(revisions); i++) {
+        pass(r, 3, 1);
+        revisions[i] = kvstore_revision(machine_store(r->a.o.node));
+        if (i < 2) {
+            change_users(r, i == 0 ? AUTH_USER_ADD : AUTH_USER_DELETE, "anna");
+        }
+    }
+    sim_vfs_heal(r->disk);
+    pass(r, 10, 1);
+    settle(r);
+    assert_false(has_user(r, revisions[0] - 1, "anna"));
+    assert_true(has_user(r, revisions[1] - 1, "anna"));
+    assert_false(has_user(r, revisions[2], "anna"));
+}
+
+/* A change of users and two later changes of keys are committed together. */
+TEST(test_users_between_changes_of_one_write)
+{
+    struct archive_rig *r = archive_rig_begin(35, 0);
+    struct raftnode *rn = r->a.o.node;
+    struct txn_op put = {.kind = TXN_OP_PUT, .put.key = text_bytes("/a")};
+    struct command commands[3] = {
+        {.kind = COMMAND_AUTH,
+         .auth = {.kind = AUTH_USER_ADD,
+                  .name = text_bytes("anna"),
+                  .no_password = true}},
+        {.kind = COMMAND_TXN, .txn.success = {&put, 1}},
+        {.kind = COMMAND_TXN, .txn.success = {&put, 1}},
+    };
+    struct kv_request requests[ARRAY_LEN(commands)];
+    uint64_t before;
+
+    pass(r, 5, 1);
+    before = kvstore_revision(machine_store(rn));
+    for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
+        kv_request_command(rn, &requests[i], &commands[i], on_done);
+        raftnode_submit(rn, &requests[i].base);
+    }
+    while (sim_round(r->c)) {
+        (void)watch_hub_turn(machine_watches(rn), r->now_ms);
+        archive_turn(&r->a);
+    }
+    settle(r);
+    assert_false(has_user(r, before - 1, "anna"));
+    assert_true(has_user(r, before + 1, "anna"));
+}

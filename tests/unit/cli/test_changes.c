@@ -1,0 +1,79 @@
+/* Goal: times are converted to UTC before they are sent to a node, and only
+ * lines of a history are printed. Method: texts, and lines of other kinds. */
+
+#include "src/cli/changes.h"
+
+#include <stdlib.h>
+#include <time.h>
+
+#include "src/base/text.h"
+#include "src/client/http_call.h"
+#include "tests/lib/test.h"
+
+/* No server listens there, so times are by the clock of this machine. */
+static const struct endpoint nowhere = {.url = "http://127.0.0.1:1"};
+
+TEST(test_moments)
+{
+    static const struct {
+        const char *text;
+        const char *sent; /* NULL: not a moment */
+    } cases[] = {
+        {"0", "0"},
+        {"18446744073709551615", "18446744073709551615"},
+        {"2026-12-21 14:02", "2026-12-21T13:02:00Z"},
+        {"2026-12-21T14:02:30+03:00", "2026-12-21T11:02:30Z"},
+        {"", NULL},
+        {"-1", NULL},
+        {"yesterday", NULL},
+        {"10m\r\nX: y", NULL},
+    };
+    char out[HISTORY_MOMENT_SIZE];
+
+    (void)setenv("TZ", "CET-1", 1);
+    tzset();
+    for_each_row (i, cases) {
+        struct errmsg em = {{0}};
+        int rc = history_moment(&nowhere, "--to", cases[i].text, out, &em);
+
+        assert_int_equal(rc, cases[i].sent != NULL ? 0 : ERR_INVALID);
+        if (rc == 0) {
+            assert_string_equal(out, cases[i].sent);
+        } else {
+            assert_contains(em.text, "--to: ");
+        }
+    }
+}
+
+/* 10m is an age, not a time of day. */
+TEST(test_ages_become_times)
+{
+    char out[HISTORY_MOMENT_SIZE];
+
+    assert_int_equal(history_moment(&nowhere, "--since", "10m", out, NULL), 0);
+    assert_int_equal(strlen(out), strlen("2026-12-21T13:02:00Z"));
+    assert_int_equal(out[10], 'T');
+}
+
+TEST(test_lines_that_are_not_printed)
+{
+    struct history_printer p;
+    struct errmsg em = {{0}};
+
+    history_printer_init(&p, false, 0);
+    assert_int_equal(history_print(&p, text_bytes("{}"), &em), ERR_MALFORMED);
+    assert_int_equal(
+        history_print(
+            &p,
+            text_bytes("{\"key\":\"/a\",\"value\":\"\",\"revision\":2,"
+                       "\"created\":2,\"version\":1}"),
+            &em),
+        ERR_REFUSED);
+    assert_contains(em.text, "earlier release");
+    assert_int_equal(p.n, 0);
+    assert_int_equal(
+        history_print(&p, text_bytes("{\"key\":\"/a\",\"revision\":2}"), &em),
+        0);
+    assert_int_equal(p.n, 1);
+    history_printer_release(&p);
+}

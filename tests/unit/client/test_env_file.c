@@ -1,0 +1,200 @@
+/* Goal: commands read their credentials from a file that only its owner can
+ * open, and refuse lines that other programs read in another way. Method: real
+ * files, and the variables of a fake environment. */
+
+#include "src/client/env_file.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "src/cli/command_line.h"
+#include "tests/lib/test.h"
+
+struct test_file {
+    char path[32];
+};
+
+static struct test_file make(const char *text, mode_t mode)
+{
+    struct test_file f = {"/tmp/test_env_file.XXXXXX"};
+    int fd = mkstemp(f.path);
+    size_t len = strlen(text);
+
+    assert_true(fd >= 0);
+    assert_int_equal(write(fd, text, len), len);
+    assert_int_equal(fchmod(fd, mode), 0);
+    assert_int_equal(close(fd), 0);
+    return f;
+}
+
+static int read_once(const char *text, mode_t mode, struct env_file *out,
+                     struct errmsg *em)
+{
+    struct test_file f = make(text, mode);
+    int rc = env_file_read(f.path, out, em);
+
+    assert_int_equal(unlink(f.path), 0);
+    return rc;
+}
+
+TEST(test_values)
+{
+    struct env_file f;
+
+    assert_int_equal(read_once("# comment\n"
+                               "; comment\n"
+                               "\n"
+                               "BACKUP_FROM=\"http://a:1\" 'b'\n"
+                               "RAFTEXAMPLE_USER='a:\"\\ b'\r\n"
+                               " RAFTEXAMPLE_CACERT = \"/my ca.pem\" \n"
+                               "RAFTEXAMPLE_TOKEN=\n"
+                               "RAFTEXAMPLE_PASSWORD=a=b#c",
+                               0600, &f, NULL),
+                     0);
+    assert_string_equal(f.values[CLIENT_USER], "a:\"\\ b");
+    assert_string_equal(f.values[CLIENT_CACERT], "/my ca.pem");
+    assert_string_equal(f.values[CLIENT_PASSWORD], "a=b#c");
+    assert_string_equal(f.values[CLIENT_TOKEN], "");
+    assert_null(f.values[CLIENT_KEY]);
+    env_file_release(&f);
+    assert_int_equal(read_once("", 0400, &f, NULL), 0);
+    env_file_release(&f);
+}
+
+TEST(test_refused_files)
+{
+    static const struct {
+        const char *text;
+        mode_t mode;
+        const char *says;
+    } cases[] = {
+        {"", 0640, "chmod 600"},
+        {"", 0604, "chmod 600"},
+        {"\nsecret\n", 0600, "line 2 is not of the form"},
+        {"RAFTEXAMPLE_PASWORD=secret", 0600, "no variable RAFTEXAMPLE_PASWORD"},
+        {"RAFTEXAMPLE_USER=a:secret\\", 0600, "in single quotes"},
+        {"RAFTEXAMPLE_USER='a:'secret", 0600, "in single quotes"},
+        {"RAFTEXAMPLE_USER=\"a:\\secret\"", 0600, "in single quotes"},
+    };
+    struct env_file f;
+    struct errmsg em = {{0}};
+
+    for_each_row (i, cases) {
+        assert_int_equal(read_once(cases[i].text, cases[i].mode, &f, &em),
+                         ERR_INVALID);
+        assert_contains(em.text, cases[i].says);
+        assert_null(strstr(em.text, "secret"));
+        env_file_release(&f);
+    }
+    assert_int_equal(env_file_read("/", &f, &em), ERR_INVALID);
+    env_file_release(&f);
+    assert_int_equal(env_file_read("/nonexistent", &f, &em), -ENOENT);
+    env_file_release(&f);
+}
+
+/* --- the choice between flags, the file, and the environment --- */
+
+/* A fake environment: NAME=VALUE texts up to a NULL. */
+static const char *fake_getenv(void *ctx, const char *name)
+{
+    size_t len = strlen(name);
+
+    for (const char *const *v = ctx; *v != NULL; v++) {
+        if (strncmp(*v, name, len) == 0 && (*v)[len] == '=') {
+            return *v + len + 1;
+        }
+    }
+    return NULL;
+}
+
+static int parse(const char *file, const char *flag, const char *const *env,
+                 struct command_line *out, struct errmsg *em)
+{
+    struct test_file f = make(file, 0600);
+    char url[] = "http://a:1";
+    char name[] = "--env-file";
+    char *argv[] = {url, name, f.path, (char *)(uintptr_t)flag};
+    int rc = command_line_parse(argv, flag == NULL ? 3 : 4,
+                                &(struct command_form){.n_words = 1},
+                                fake_getenv, (void *)(uintptr_t)env, out, em);
+
+    assert_int_equal(unlink(f.path), 0);
+    return rc;
+}
+
+static void assert_login(const struct command_line *c, const char *user,
+                         const char *password)
+{
+    assert_ptr_equal(c->to.login, &c->login);
+    assert_null(c->to.token);
+    assert_memory_equal(c->login.user.data, user, strlen(user));
+    assert_int_equal(c->login.user.len, strlen(user));
+    assert_string_equal((const char *)c->login.password.data, password);
+}
+
+TEST(test_sources)
+{
+    static const char *const none[] = {NULL};
+    static const char *const env[] = {
+        "RAFTEXAMPLE_USER=a:b:c", "RAFTEXAMPLE_CACERT=ca",
+        "RAFTEXAMPLE_TOKEN=", "RAFTEXAMPLE_CERT=of-the-server", NULL};
+    static const char *const parts[] = {"RAFTEXAMPLE_USER=a:b",
+                                        "RAFTEXAMPLE_PASSWORD=c", NULL};
+    struct command_line c;
+
+    assert_int_equal(parse("", NULL, env, &c, NULL), 0);
+    assert_login(&c, "a", "b:c");
+    assert_string_equal(c.to.tls.ca, "ca");
+    assert_null(c.to.tls.cert);
+    command_line_release(&c);
+
+    assert_int_equal(parse("", NULL, parts, &c, NULL), 0);
+    assert_login(&c, "a:b", "c");
+    command_line_release(&c);
+
+    assert_int_equal(parse("RAFTEXAMPLE_USER=d:e", NULL, parts, &c, NULL), 0);
+    assert_login(&c, "d", "e");
+    command_line_release(&c);
+
+    assert_int_equal(parse("RAFTEXAMPLE_TOKEN=t", NULL, env, &c, NULL), 0);
+    assert_string_equal(c.to.token, "t");
+    assert_null(c.to.login);
+    command_line_release(&c);
+
+    assert_int_equal(parse("RAFTEXAMPLE_USER=d:e\nRAFTEXAMPLE_CLIENT_CERT=x\n"
+                           "RAFTEXAMPLE_CLIENT_KEY=y",
+                           "--token=t", none, &c, NULL),
+                     0);
+    assert_string_equal(c.to.token, "t");
+    assert_null(c.to.login);
+    assert_string_equal(c.to.tls.cert, "x");
+    assert_string_equal(c.to.tls.key, "y");
+    command_line_release(&c);
+}
+
+TEST(test_refused_variables)
+{
+    static const struct {
+        const char *file;
+        const char *says;
+    } cases[] = {
+        {"RAFTEXAMPLE_USER=root", "NAME:PASSWORD"},
+        {"RAFTEXAMPLE_USER=root:", "NAME:PASSWORD"},
+        {"RAFTEXAMPLE_USER=:secret", "NAME:PASSWORD"},
+        {"RAFTEXAMPLE_PASSWORD=x", "NAME:PASSWORD"},
+        {"RAFTEXAMPLE_USER=a:b\nRAFTEXAMPLE_TOKEN=t", "remove one"},
+        {"RAFTEXAMPLE_CLIENT_KEY=k", "set together"},
+        {"RAFTEXAMPLE_TOKEN='a b'", "blanks"},
+    };
+    static const char *const none[] = {NULL};
+    struct command_line c;
+
+    for_each_row (i, cases) {
+        struct errmsg em = {{0}};
+
+        assert_int_equal(parse(cases[i].file, NULL, none, &c, &em),
+                         ERR_INVALID);
+        assert_contains(em.text, cases[i].says);
+    }
+}
