@@ -2,7 +2,7 @@
  * versions. Does no I/O.
  *
  * The page of the keys does the same (src/modules/pages/text_diff.js). Both
- * pass the cases in tests/samples/blame. */
+ * pass the cases in tests/lib/samples/blame. */
 
 #ifndef SRC_CLI_LINE_BLAME_H
 #define SRC_CLI_LINE_BLAME_H

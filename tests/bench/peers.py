@@ -1,5 +1,5 @@
 """Other replicated stores. Each has three nodes, and confirms a write after a majority of
-them has synced it. ../etcd/load measures them by their own client libraries.
+them has synced it. tests/foreign/etcd/load measures them by their own client libraries.
 """
 
 import json

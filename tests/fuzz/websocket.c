@@ -10,7 +10,7 @@
 #include "proto/etcd.pb-c.h"
 #include "src/base/alloc.h"
 #include "tests/fuzz/lib/fuzz.h"
-#include "tests/wire/http_wire.h"
+#include "tests/lib/wire/http_wire.h"
 
 static const char handshake[] =
     "GET /v3/watch HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\n"

@@ -1,9 +1,9 @@
 """Limits for the resident memory and the latency of nodes with hostile or slow clients.
 
-Most scenarios are tests of tests/integration, which state their limits but measure
+Most scenarios are tests of tests/process, which state their limits but measure
 nothing. Run them on an idle machine, with a build without sanitizers:
 
-    tests/integration/run -j 1 -d tests/bench/limits
+    tests/process/run -j 1 -d tests/bench/limits
 """
 
 import statistics

@@ -1,7 +1,7 @@
 /* Goal: the reader returns what the writer wrote, whatever the sizes, and
  * reports an error if the file is damaged. Method: buckets of many shapes in a
  * file in memory, then one kind of damage for each check of the reader.
- * tests/backups compares the bytes with those of bbolt. */
+ * tests/foreign/backups compares the bytes with those of bbolt. */
 
 #include "proto/raftpb.h"
 #include "src/base/alloc.h"

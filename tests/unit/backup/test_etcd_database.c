@@ -1,7 +1,8 @@
 /* Goal: etcd's database contains everything that the store has, in the form
  * that etcd expects, and a store restored from it is equal. Method: a store
  * with a history, deletions and leases is saved. Its database is checked entry
- * by entry, and read back. tests/backups checks that etcd accepts the file. */
+ * by entry, and read back. tests/foreign/backups checks that etcd accepts the
+ * file. */
 
 #include "src/backup/etcd_database.h"
 

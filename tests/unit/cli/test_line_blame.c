@@ -1,5 +1,5 @@
 /* Goal: the writer of each line is found, and JSON is spread over lines as on
- * the page of the keys. Method: the cases in tests/samples/blame, which the
+ * the page of the keys. Method: the cases in tests/lib/samples/blame, which the
  * page passes, too. */
 
 #include "src/cli/line_blame.h"
@@ -67,7 +67,7 @@ static void check_writers(char *versions, const char *want)
 
 TEST(test_writers_of_lines)
 {
-    char *rest = read_cases("tests/samples/blame/lines");
+    char *rest = read_cases("tests/lib/samples/blame/lines");
     size_t n = 0;
 
     for (char *row; (row = cut(&rest, "\n")) != NULL;) {
@@ -83,7 +83,7 @@ TEST(test_writers_of_lines)
 
 TEST(test_spread_json)
 {
-    char *rest = read_cases("tests/samples/blame/spread");
+    char *rest = read_cases("tests/lib/samples/blame/spread");
     struct buf b;
 
     buf_init(&b, BUF_UNLIMITED);

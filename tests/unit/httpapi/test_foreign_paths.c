@@ -5,7 +5,7 @@
 #include "httpapi/foreign_paths.h"
 #include "src/base/text.h"
 #include "tests/lib/test.h"
-#include "tests/wire/api_rig.h"
+#include "tests/lib/wire/api_rig.h"
 
 TEST(test_conditions)
 {

@@ -6,7 +6,7 @@
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "tests/lib/test.h"
-#include "tests/wire/api_rig.h"
+#include "tests/lib/wire/api_rig.h"
 
 #define LIST(path)                                                             \
     "GET " path " HTTP/1.1\r\nHost: x\r\nAccept: application/x-ndjson\r\n"

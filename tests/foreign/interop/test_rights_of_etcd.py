@@ -1,0 +1,24 @@
+"""The model of the rights (tests/lib/python/rights.py) also predicts the responses of etcd
+itself, so its rules for etcd's API are right."""
+
+import os
+import tempfile
+import unittest
+
+import etcd
+from rights import RandomUsers
+
+prepare = etcd.is_built
+
+
+class RightsOfEtcd(unittest.TestCase):
+    def test_random_requests(self):
+        if not etcd.is_built():
+            self.skipTest("this needs Go 1.26, and etcd's modules")
+        with tempfile.TemporaryDirectory() as d, etcd.Server(etcd.newest(), d) as server:
+            users = RandomUsers(self, [server.port])
+            users.run(int(os.environ.get("RIGHTS_REQUESTS", "2000")), users.by_etcd)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,107 @@
+"""A cluster whose time the test moves forward, so that it need not wait for timeouts.
+
+The time moves in steps of one tick, and each step waits until all nodes have processed
+it. A node that gets no processor therefore holds up the time, and no other node takes it
+for dead. Real time passes, too. clock.c is the part that runs in the nodes.
+"""
+
+import contextlib
+import mmap
+import os
+import threading
+import time
+
+import cluster
+from cluster import ELECTION_S, Cluster
+
+NODES_MAX = 64
+AHEAD_MS, BACK_MS, IS_MOVING, DONE_MS = range(4)  # fields of struct shared in clock.c
+
+# Each tick is a step, so ticks are longer than in other tests. Founders wait for an absent
+# one for 30 election timeouts. Tests of this use FEW_TICKS.
+TICKS = {"tick_ms": 100, "election_ticks": 10 * ELECTION_S}
+FEW_TICKS = {"tick_ms": 500, "election_ticks": 2 * ELECTION_S}
+
+
+def prepare():
+    """Build the library, and return its path."""
+    return cluster.preloaded_library("tests/lib/python/clock.c")
+
+
+class TimedCluster(Cluster):
+    """A cluster whose nodes use the clock of the test. Their wall clock begins `back_s`
+    seconds in the past, so that other programs do not see times in the future."""
+
+    def __init__(self, n=3, flags=None, back_s=0, **options):
+        self.back_s = back_s
+        self.shared = None
+        super().__init__(n, {**TICKS, **(flags or {})}, **options)
+
+    def clock_env(self):
+        """Return the variables with which a program uses this clock."""
+        path = os.path.join(self.dir, "clock")
+        if self.shared is None:
+            with open(path, "w+b") as f:
+                f.truncate(8 * (DONE_MS + NODES_MAX))
+                self.shared = memoryview(mmap.mmap(f.fileno(), 0)).cast("q")
+            self.shared[BACK_MS] = 1000 * self.back_s
+        return cluster.preloading(prepare(), {"TEST_CLOCK": path})
+
+    def env_of(self, node, env):
+        return cluster.preloading(prepare(), {
+            **self.clock_env(), **env, "TEST_CLOCK_NODE": str(self.nodes.index(node))})
+
+    def now(self):
+        """Return the wall clock of the nodes, like time.time()."""
+        return time.time() + (self.shared[AHEAD_MS] - self.shared[BACK_MS]) / 1000
+
+    def _step(self, ms, is_over):
+        """Move the time, and wait until all running nodes have processed it."""
+        self.shared[AHEAD_MS] += ms
+        time.sleep(0.001)
+        for i, node in enumerate(self.nodes):
+            while (self.shared[DONE_MS + i] < self.shared[AHEAD_MS] and node.is_running()
+                   and not node.is_paused and not is_over()):
+                time.sleep(0.001)
+
+    def pass_time(self, seconds, step_ms=None):
+        """Let time pass. Steps that are longer than a tick are quicker. They count as one
+        tick, so that only limits of the clock expire, such as those for clients."""
+        step_ms = step_ms or self.flags["tick_ms"]
+        deadline = time.monotonic() + 120 * cluster.PATIENCE
+
+        def is_over():
+            assert time.monotonic() < deadline, "a node does not run its event loop"
+        self.shared[IS_MOVING] = True
+        for left in range(round(1000 * seconds), 0, -step_ms):
+            self._step(min(left, step_ms), is_over)
+        self.shared[IS_MOVING] = False
+
+    def next_second(self):
+        """Move to the next second, and return it. All earlier writes are before it."""
+        second = int(self.now()) + 1
+        self.pass_time(second - self.now() + 0.002, 1000)
+        return second
+
+    @contextlib.contextmanager
+    def hurried(self):
+        """Let time pass as quickly as the nodes can follow, during a with statement."""
+        end = threading.Event()
+
+        def move():
+            while not end.is_set():
+                self._step(self.flags["tick_ms"], end.is_set)
+        mover = threading.Thread(target=move)
+        self.shared[IS_MOVING] = True
+        mover.start()
+        try:
+            yield
+        finally:
+            end.set()
+            mover.join()
+            self.shared[IS_MOVING] = False
+
+    def hurry_until(self, condition, what):
+        """Call wait_for for a condition that becomes true after a timeout."""
+        with self.hurried():
+            return cluster.wait_for(condition, what)

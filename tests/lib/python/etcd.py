@@ -1,0 +1,134 @@
+"""Releases of etcd with their tools, for comparison: Debian's release, and the one in
+tests/foreign/etcd/go.mod, which is built with Go. Releases that are not available are left out."""
+
+import functools
+import json
+import os
+import shutil
+import subprocess
+
+import golang
+from cluster import BINARY, PATIENCE, Process, free_port, http
+
+BUILT = os.path.join(os.path.dirname(os.path.abspath(BINARY)), "tests", "etcd")
+PACKAGES = (golang.ETCD, "go.etcd.io/etcd/etcdctl/v3", "go.etcd.io/etcd/etcdutl/v3",
+            "go.etcd.io/bbolt/cmd/bbolt", "./conformance", "./compare", "./permissions",
+            "./rolling")
+
+
+def run(*args, status=0, **kw):
+    """Run a program, check its exit status, and return its output."""
+    r = subprocess.run([str(a) for a in args], stdin=subprocess.DEVNULL,
+                       capture_output=True, text=True, timeout=120 * PATIENCE,
+                       env=dict(os.environ, ETCDCTL_API="3"), check=False, **kw)
+    assert r.returncode == status, (args, r.returncode, r.stdout, r.stderr[-3000:])
+    return r.stdout if status == 0 else r.stderr
+
+
+@functools.cache
+def is_built():
+    """Build the programs of tests/foreign/etcd. Returns whether this is possible. The first time
+    takes minutes."""
+    if golang.missing(*PACKAGES):
+        return False
+    os.makedirs(BUILT, exist_ok=True)
+    why = golang.build(BUILT + "/", *PACKAGES)
+    assert why is None, why
+    return True
+
+
+class Release:
+    def __init__(self, name, server, client, tool):
+        self.name = name
+        self.server = server
+        self.client = client
+        self.tool = tool  # the tool that reads snapshots
+
+    def save(self, port, path):
+        run(self.client, "--endpoints=127.0.0.1:%d" % port, "snapshot", "save", path)
+
+    def status(self, path):
+        return json.loads(run(self.tool, "snapshot", "status", path, "-w", "json"))
+
+    def restore(self, path, directory):
+        """Create a server with the state of a snapshot. It is not started."""
+        server = Server(self, directory)
+        run(self.tool, "snapshot", "restore", path, "--name=n1",
+            "--initial-cluster=n1=" + server.peer_url,
+            "--initial-advertise-peer-urls=" + server.peer_url,
+            "--data-dir=" + server.data)
+        return server
+
+
+def newest():
+    """Return the release that is_built() has built."""
+    return Release("3.7", *(os.path.join(BUILT, program)
+                            for program in ("server", "etcdctl", "etcdutl")))
+
+
+def releases():
+    found = []
+    if not shutil.which("etcdctl"):  # the tests use it for all servers
+        return found
+    if shutil.which("etcd"):
+        found.append(Release("3.4", "etcd", "etcdctl", "etcdctl"))
+    if is_built():
+        found.append(newest())
+    return found
+
+
+class Server(Process):
+    """A server of etcd with one member, for a with statement."""
+
+    def __init__(self, release, directory):
+        self.release = release
+        self.port = free_port()
+        self.peer_url = "http://127.0.0.1:%d" % free_port()
+        self.data = os.path.join(directory, "etcd-%s-%d" % (release.name, self.port))
+        super().__init__(self.data + ".log")
+
+    def __enter__(self):
+        url = "http://127.0.0.1:%d" % self.port
+        self.spawn([self.release.server, "--name=n1", "--data-dir=" + self.data,
+                    "--listen-client-urls=" + url, "--advertise-client-urls=" + url,
+                    "--listen-peer-urls=" + self.peer_url,
+                    "--initial-advertise-peer-urls=" + self.peer_url,
+                    "--initial-cluster=n1=" + self.peer_url])
+        self.wait(self.answers, "etcd " + self.release.name)
+        return self
+
+    def __exit__(self, *_):
+        self.stop()
+
+    def answers(self):
+        try:  # /health needs no user
+            return http(self.port, "GET", "/health").status == 200
+        except OSError:
+            return False
+
+
+class Member(Process):
+    """The only member of a cluster, started with etcd's flags. `command` starts etcd,
+    or this program in place of etcd. If `certs` is set, a directory of
+    scripts/certificates, clients need a certificate."""
+
+    def __init__(self, command, directory, certs=None):
+        self.command, self.port, self.certs = command, free_port(), certs
+        self.data = os.path.join(directory, "member-%d" % self.port)
+        super().__init__(self.data + ".log")
+
+    def __enter__(self):
+        url = "%s://127.0.0.1:%d" % ("https" if self.certs else "http", self.port)
+        peer_url = "http://127.0.0.1:%d" % free_port()
+        tls = ["--client-cert-auth", "--cert-file=" + self.certs + "/node.pem",
+               "--key-file=" + self.certs + "/node.key",
+               "--trusted-ca-file=" + self.certs + "/ca.pem"] if self.certs else []
+        self.spawn([*self.command, "--name=n1", "--data-dir=" + self.data,
+                    "--listen-client-urls=" + url, "--advertise-client-urls=" + url,
+                    "--listen-peer-urls=" + peer_url, "--initial-cluster=n1=" + peer_url,
+                    "--initial-advertise-peer-urls=" + peer_url, *tls])
+        self.wait(lambda: self.said("ready to serve client requests"), "the start")
+        return self
+
+    def __exit__(self, *_):
+        self.stop()

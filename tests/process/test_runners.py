@@ -1,0 +1,198 @@
+"""Test which tests scripts/test selects, the summaries that it and the test runners print,
+and the verdicts of .ci/run."""
+
+import glob
+import importlib.machinery
+import importlib.util
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from cluster import BINARY, ROOT
+
+
+def load(path):
+    """Load a Python program as a module."""
+    loader = importlib.machinery.SourceFileLoader("scripts_test", path)
+    module = importlib.util.module_from_spec(importlib.util.spec_from_loader("scripts_test", loader))
+    loader.exec_module(module)
+    return module
+
+
+def folders(chosen):
+    return {program.split("/")[2] for program in chosen.units}
+
+
+class Choice(unittest.TestCase):
+    def setUp(self):
+        here = os.getcwd()
+        self.addCleanup(os.chdir, here)
+        self.run = load(os.path.join(ROOT, "tests", "run"))
+
+    def test_files_of_the_topics_exist(self):
+        words = {w for row in self.run.TOPICS.values() for w in row.split()}
+        self.assertEqual(words - {*self.run.real_files()}, set())
+
+    def test_words(self):
+        for word, units, real in (("wal", {"wal"}, "kill9"), ("src/raft/", {"raft"}, "failover"),
+                                  ("test_keys", {"httpapi"}, "keys"),
+                                  ("tests/unit/wal/test_repair.c", {"wal"}, None),
+                                  ("no_acknowledged_write", set(),
+                                   "kill9.test_no_acknowledged_write_is_lost")):
+            with self.subTest(word):
+                chosen = self.run.by_words([word])
+                self.assertEqual(folders(chosen), units)
+                self.assertEqual(real in chosen.real, real is not None)
+        # If a program contains other tests, too, only those with the word are selected.
+        self.assertEqual(self.run.by_words(["test_every_phase_of_a_growth"]).units,
+                         {"tests/unit/base/test_map": "test_every_phase_of_a_growth"})
+
+    def test_without_words(self):
+        """The tests do not depend on what has changed in the clone."""
+        chosen = self.run.everything()
+        self.assertEqual(len(chosen.units), len(glob.glob("tests/unit/*/test_*.c")))
+        self.assertEqual(len(chosen.real), len(glob.glob("tests/process/**/test_*.py", recursive=True)))
+
+
+FILE = """import os, unittest
+class A(unittest.TestCase):
+    def test_a_fails(self): self.fail("so")
+    def test_b_passes(self): pass
+    def test_c_ends_its_process(self): os._exit(0)
+class B(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls): raise ValueError
+    def test_d_is_not_run(self): pass
+"""
+
+
+class LastLines(unittest.TestCase):
+    def setUp(self):
+        self.dir = tempfile.TemporaryDirectory(prefix="raftexample-runners-")
+        self.addCleanup(self.dir.cleanup)
+
+    def last_lines(self, n, *command):
+        p = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=300)
+        self.assertEqual(p.returncode, 1, p)
+        return p.stdout.splitlines()[-n:]
+
+    def write(self, name, text):
+        path = os.path.join(self.dir.name, name)
+        with open(path, "w", encoding="utf-8") as f:
+            f.write(text)
+        os.chmod(path, 0o755)
+        return path
+
+    def test_of_tests_with_real_processes(self):
+        self.write("test_it.py", FILE)
+        command = (sys.executable, "tests/process/run", "-d", self.dir.name, BINARY)
+        lines = self.last_lines(3, *command, "test_a", "test_b", "test_c")
+        self.assertRegex(lines[0], r"FAILED test_it.test_a_fails, again: tests/process/run "
+                                   r"-d .* test_it.test_a_fails$")
+        self.assertRegex(lines[1], "FAILED test_it.test_c_ends_its_process, again: ")
+        self.assertEqual(lines[2], "1 passed, 2 failed")
+        lines = self.last_lines(2, *command, "test_d")
+        self.assertRegex(lines[0], r"FAILED setUpClass \(test_it.B\), again: .* test_it$")
+        self.assertEqual(lines[1], "0 passed, 1 failed")
+
+    def test_of_programs(self):
+        fails = self.write("fails", "#!/bin/sh\necho 'ok      test_a\nfailed  test_b\n"
+                                    "  repeat it: SEED=7 ./fails test_b\n1 passed, 1 failed'\nexit 1\n")
+        crashes = self.write("crashes", "#!/bin/sh\nexit 3\n")
+        passes = self.write("passes", "#!/bin/sh\necho \"$# passed, 0 failed, 1 skipped\"\n")
+        lines = self.last_lines(3, "scripts/run-tests", fails, crashes, passes + " test_c test_d")
+        self.assertEqual(sorted(lines[:2]), [
+            "FAILED %s, again: %s" % (crashes, crashes),
+            "FAILED test_b, again: SEED=7 ./fails test_b"])
+        self.assertEqual(lines[2], "3 passed, 2 failed, 1 skipped")
+
+    def test_help_and_mistakes(self):
+        for words, status, text in ((["--help"], 0, "scripts/test WORD..."),
+                                    (["--all"], 2, "no option --all"),
+                                    (["wal", "nothing-like-it"], 2, "is named nothing-like-it")):
+            p = subprocess.run(["scripts/test", *words], cwd=ROOT, capture_output=True, text=True,
+                               timeout=300)
+            self.assertEqual(p.returncode, status, p)
+            self.assertIn(text, p.stdout + p.stderr)
+
+
+STAGES = """
+# A comment.
+build  | gate | build   | a | echo built >order
+nodes  | gate | nodes   | b | echo "nodes $TEST_PORTS" >>order | echo prepared >>order
+counts | gate | compute |   | cat output; exit $(cat status)
+long   | all  | alone   | c | echo "long $SEED" >>order
+"""
+
+
+class Ci(unittest.TestCase):
+    """.ci/run with a table of stages that only print."""
+
+    def setUp(self):
+        self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for folder in ".ci", "scripts":
+            (self.dir / folder).mkdir()
+        shutil.copy(os.path.join(ROOT, ".ci", "run"), self.dir / ".ci")
+        (self.dir / ".ci/stages").write_text(STAGES)
+        (self.dir / ".ci/skips").write_text("# The reason.\ncounts: no moon\nlong: no sun\n")
+        (self.dir / "scripts/tools").write_text('#!/bin/sh\necho "$@" >tools\n')
+        (self.dir / "scripts/tools").chmod(0o755)
+
+    def ci(self, *words, output="", status=0, **env):
+        (self.dir / "output").write_text(output)
+        (self.dir / "status").write_text(str(status))
+        return subprocess.run([".ci/run", *words], cwd=self.dir, capture_output=True, text=True,
+                              env={"PATH": os.environ["PATH"], "HOME": self.dir, **env}, timeout=300)
+
+    def lines_of(self, name):
+        return (self.dir / name).read_text().splitlines()
+
+    def test_gate_installs_and_prepares_first(self):
+        self.assertIn("SEED=1;", self.ci(SEED="7").stdout)
+        self.assertEqual(self.lines_of("tools"), ["a b"])
+        self.assertRegex(" ".join(self.lines_of("order")), r"^built prepared nodes \d+-\d+$")
+
+    def test_all_prints_a_fresh_seed(self):
+        seeds = [re.match(r"SEED=(\d+)", self.ci("all").stdout)[1] for _ in range(3)]
+        self.assertGreater(len(set(seeds)), 1)
+        self.assertEqual(self.lines_of("order")[-1], "long " + seeds[-1])
+
+    def test_one_stage(self):
+        self.ci("long", SEED="7")
+        self.assertEqual(self.lines_of("order"), ["built", "long 7"])
+        p = self.ci("lnog")
+        self.assertEqual(p.returncode, 2)
+        self.assertIn('no stage "lnog", but: build nodes counts long', p.stderr)
+
+    def test_verdicts(self):
+        """The installation and the build count as two tests."""
+        for output, status, last in (
+                ("", 0, "3 passed, 0 failed"),
+                ("", 1, "2 passed, 1 failed"),
+                ("5 passed, 0 failed\n", 1, "7 passed, 1 failed"),
+                ("5 passed, 2 failed\n", 0, "7 passed, 2 failed"),
+                ("0 passed, 0 failed\n", 0, "2 passed, 1 failed"),
+                ("t skipped: no moon\n5 passed, 0 failed, 1 skipped\n", 0, "7 passed, 0 failed, 1 skipped"),
+                ("t skipped: no sun\n5 passed, 0 failed, 1 skipped\n", 0, "7 passed, 1 failed, 1 skipped"),
+                ("musl: skipped, it is missing\n", 0, "3 passed, 1 failed, 1 skipped"),
+                ("5 passed, 0 failed, 1 skipped\n", 0, "7 passed, 1 failed")):
+            with self.subTest(output=output, status=status):
+                p = self.ci("counts", output=output, status=status)
+                self.assertEqual(p.stdout.splitlines()[-1], last)
+                self.assertEqual(p.returncode, int(", 0 failed" not in last))
+                self.assertEqual("again: SEED=1 .ci/run counts" in p.stdout, p.returncode == 1)
+
+    def test_nothing_runs_without_its_tools(self):
+        (self.dir / "scripts/tools").write_text("#!/bin/sh\nexit 1\n")
+        p = self.ci()
+        self.assertEqual((p.returncode, p.stdout.splitlines()[-1]), (1, "0 passed, 1 failed"))
+        self.assertFalse((self.dir / "order").exists())
+
+
+if __name__ == "__main__":
+    unittest.main()
