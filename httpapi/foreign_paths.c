@@ -84,7 +84,7 @@ static bool has_condition(const struct api *api, struct bytes parameters,
     return is_found;
 }
 
-bool other_api_has_condition(struct bytes target, struct bytes body)
+bool foreign_api_has_condition(struct bytes target, struct bytes body)
 {
     const struct api *api = find_other_api(target);
     struct bytes query;
@@ -97,7 +97,7 @@ bool other_api_has_condition(struct bytes target, struct bytes body)
            (api->fields[0] != NULL && has_condition(api, body, api->fields));
 }
 
-bool other_api_has_path(struct bytes target)
+bool foreign_api_has_path(struct bytes target)
 {
     return find_other_api(target) != NULL;
 }

@@ -12,9 +12,9 @@
 /* Return whether a PUT or DELETE contains a condition of etcd's v2 API or of
  * Consul. Without a condition, a request for a path such as /v1/kv/a writes an
  * ordinary key. */
-bool other_api_has_condition(struct bytes target, struct bytes body);
+bool foreign_api_has_condition(struct bytes target, struct bytes body);
 
 /* Return whether the path belongs to etcd's v2 API or to Consul. */
-bool other_api_has_path(struct bytes target);
+bool foreign_api_has_path(struct bytes target);
 
 #endif /* HTTPAPI_FOREIGN_PATHS_H */

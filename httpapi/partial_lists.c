@@ -13,7 +13,7 @@
 #include "src/base/alloc.h"
 #include "src/kv/cursor.h"
 
-/* Maximum number of names that ways_add appends. */
+/* Maximum number of names that partial_list_add appends. */
 #define STEP_NAMES 256
 
 struct way {
@@ -244,7 +244,7 @@ static void print_ways(struct ways *w)
     }
 }
 
-int ways_add(struct httpapi_call *call)
+int partial_list_add(struct httpapi_call *call)
 {
     const struct http_gate *gate = call->api->o.listener.gate;
     struct ways w = {.call = call, .last = buf_bytes(&call->after)};
@@ -281,7 +281,7 @@ static void find_range(void *arg, struct bytes from, struct bytes end)
     }
 }
 
-bool ways_exist(const struct httpapi_call *call)
+bool partial_list_is_possible(const struct httpapi_call *call)
 {
     const struct http_gate *gate = call->api->o.listener.gate;
     struct search s = {.call = call};

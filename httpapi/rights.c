@@ -85,7 +85,7 @@ enum access_verdict call_check_rights(struct httpapi_call *call)
         (call->lines != NULL || route_has_condition(&call->route))) {
         v = check_right(call, ACCESS_READ);
     }
-    call->is_partial = v == ACCESS_DENIED && ways_exist(call);
+    call->is_partial = v == ACCESS_DENIED && partial_list_is_possible(call);
     return call->is_partial ? ACCESS_GRANTED : v;
 }
 

@@ -114,7 +114,7 @@ int base_write(struct vfs *fs, const char *dir, uint64_t owner,
     if (rc == 0) {
         path = folder_base_path(dir, revision, second);
         rc = write_part(fs, part, snap, size, em);
-        rc = rc < 0 ? rc : about_check_owner(fs, dir, owner, em);
+        rc = rc < 0 ? rc : folder_info_check_owner(fs, dir, owner, em);
     }
     if (rc == 0) {
         rc = vfs_rename(fs, part, path);

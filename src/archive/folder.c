@@ -172,14 +172,15 @@ int folder_sync_error(int rc)
 
 /* --- reading lines from archive files --- */
 
-void lines_open(struct lines *l, const struct folder *f, size_t i)
+void record_reader_open(struct record_reader *l, const struct folder *f,
+                        size_t i)
 {
-    *l = (struct lines){.folder = f, .next = i, .end = f->changes.n};
+    *l = (struct record_reader){.folder = f, .next = i, .end = f->changes.n};
     buf_init(&l->part, PART_MAX);
     buf_init(&l->text, PART_MAX);
 }
 
-static void lines_close_file(struct lines *l)
+static void close_file(struct record_reader *l)
 {
     if (l->file != NULL) {
         gzip_reader_release(&l->gzip);
@@ -188,15 +189,15 @@ static void lines_close_file(struct lines *l)
     }
 }
 
-void lines_close(struct lines *l)
+void record_reader_close(struct record_reader *l)
 {
-    lines_close_file(l);
+    close_file(l);
     buf_release(&l->part);
     buf_release(&l->text);
 }
 
 /* Open the next file. Returns 1, or 0 if there is none. */
-static int open_next(struct lines *l)
+static int open_next(struct record_reader *l)
 {
     const struct folder_files *files = &l->folder->changes;
     int rc;
@@ -218,7 +219,7 @@ static int open_next(struct lines *l)
 
 /* Read the next part, if necessary from the next file. Returns 1, 0 after the
  * last file, or -errno. */
-static int read_part(struct lines *l)
+static int read_part(struct record_reader *l)
 {
     int rc = l->file == NULL ? open_next(l) : 1;
 
@@ -235,7 +236,7 @@ static int read_part(struct lines *l)
             return rc;
         }
         l->is_damaged |= rc != ERR_EOF && rc != ERR_TORN;
-        lines_close_file(l);
+        close_file(l);
         rc = open_next(l);
     }
     return rc;
@@ -246,7 +247,7 @@ static bool is_change(const struct line *line)
     return line->kind == LINE_PUT || line->kind == LINE_DELETION;
 }
 
-static bool is_first(const struct lines *l, const struct line *line)
+static bool is_first(const struct record_reader *l, const struct line *line)
 {
     return (line->kind == LINE_BEGIN || line->kind == LINE_MARK) &&
            (l->from == 0 || line->revision <= l->from);
@@ -254,7 +255,7 @@ static bool is_first(const struct lines *l, const struct line *line)
 
 /* Return whether the line can come after the previous ones. After a crash, the
  * changes of an incomplete revision may be repeated. */
-static bool follows(const struct lines *l, const struct line *line)
+static bool follows(const struct record_reader *l, const struct line *line)
 {
     return l->revision == 0 ? is_first(l, line)
            : is_change(line)
@@ -262,7 +263,7 @@ static bool follows(const struct lines *l, const struct line *line)
                : line->kind != LINE_BEGIN && line->revision <= l->revision;
 }
 
-static void note(struct lines *l, const struct line *line)
+static void note(struct record_reader *l, const struct line *line)
 {
     l->begun = line->revision;
     if (!line->is_followed) {
@@ -274,7 +275,7 @@ static void note(struct lines *l, const struct line *line)
     }
 }
 
-int lines_next(struct lines *l, struct line *out)
+int record_reader_next(struct record_reader *l, struct line *out)
 {
     const uint8_t *end;
     int rc;
@@ -308,12 +309,12 @@ int lines_next(struct lines *l, struct line *out)
 
 bool folder_begins(const struct folder *f, size_t i)
 {
-    struct lines lines;
+    struct record_reader lines;
     struct line l;
     bool is_new;
 
-    lines_open(&lines, f, i);
-    is_new = lines_next(&lines, &l) > 0 && l.kind == LINE_BEGIN;
-    lines_close(&lines);
+    record_reader_open(&lines, f, i);
+    is_new = record_reader_next(&lines, &l) > 0 && l.kind == LINE_BEGIN;
+    record_reader_close(&lines);
     return is_new;
 }

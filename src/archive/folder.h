@@ -62,7 +62,7 @@ int folder_sync_error(int rc);
 
 /* --- reading lines from archive files --- */
 
-struct lines {
+struct record_reader {
     const struct folder *folder; /* borrowed */
     size_t next;                 /* index of the next file to open */
     size_t end;                  /* index after the last file to read */
@@ -81,12 +81,13 @@ struct lines {
 };
 
 /* Begin reading at the i-th file of changes. */
-void lines_open(struct lines *l, const struct folder *f, size_t i);
-void lines_close(struct lines *l);
+void record_reader_open(struct record_reader *l, const struct folder *f,
+                        size_t i);
+void record_reader_close(struct record_reader *l);
 
 /* Read the next line, which is borrowed until the next call. Returns 1, or
  * -errno. Returns 0 at the end, or where lines are missing. */
-MUST_CHECK int lines_next(struct lines *l, struct line *out);
+MUST_CHECK int record_reader_next(struct record_reader *l, struct line *out);
 
 /* Return whether changes are missing before the i-th file of changes. Such a
  * file begins with LINE_BEGIN. */

@@ -89,7 +89,7 @@ static void put_parent(struct buf *b, const struct archive_parent *p)
     }
 }
 
-static void print(struct buf *b, const struct archive_about *a)
+static void print(struct buf *b, const struct folder_info *a)
 {
     (void)buf_append_byte(b, '{');
     put_text(b, "cluster", a->cluster);
@@ -121,8 +121,8 @@ static int write_part(struct vfs *fs, const char *part, struct bytes text)
     return rc;
 }
 
-int about_replace(struct vfs *fs, const char *path, const char *part,
-                  struct bytes text, struct errmsg *em)
+int folder_info_replace(struct vfs *fs, const char *path, const char *part,
+                        struct bytes text, struct errmsg *em)
 {
     int rc = write_part(fs, part, text);
 
@@ -135,8 +135,8 @@ int about_replace(struct vfs *fs, const char *path, const char *part,
     return rc < 0 ? errmsg_set(em, rc, "write %s", path) : 0;
 }
 
-int about_write(struct vfs *fs, const char *path,
-                const struct archive_about *about, struct errmsg *em)
+int folder_info_write(struct vfs *fs, const char *path,
+                      const struct folder_info *about, struct errmsg *em)
 {
     /* Put a random number into the name, because another process with a copy of
      * this node's data may write the same file now. */
@@ -148,7 +148,7 @@ int about_write(struct vfs *fs, const char *path,
 
     buf_init(&text, BUF_UNLIMITED);
     print(&text, about);
-    rc = about_replace(fs, path, part, buf_bytes(&text), em);
+    rc = folder_info_replace(fs, path, part, buf_bytes(&text), em);
     buf_release(&text);
     xfree(part);
     return rc;
@@ -247,7 +247,7 @@ static int read_parent_member(struct json_reader *r, void *ctx)
 
 static int read_member(struct json_reader *r, void *ctx)
 {
-    struct archive_about *a = ctx;
+    struct folder_info *a = ctx;
     struct bytes name = buf_bytes(&r->text);
 
     return text_is(name, "cluster")  ? read_cluster(r, a->cluster)
@@ -266,8 +266,8 @@ static int read_member(struct json_reader *r, void *ctx)
                                          : json_skip_value(r, NULL);
 }
 
-int about_read(struct vfs *fs, const char *path, struct archive_about *out,
-               struct errmsg *em)
+int folder_info_read(struct vfs *fs, const char *path, struct folder_info *out,
+                     struct errmsg *em)
 {
     struct json_reader r;
     struct errmsg why;
@@ -275,7 +275,7 @@ int about_read(struct vfs *fs, const char *path, struct archive_about *out,
     size_t len;
     int rc;
 
-    *out = (struct archive_about){0};
+    *out = (struct folder_info){0};
     rc = vfs_read_file(fs, path, SIZE_MAX_BYTES, &text, &len, em);
     if (rc < 0) {
         return rc;
@@ -288,10 +288,10 @@ int about_read(struct vfs *fs, const char *path, struct archive_about *out,
     return rc < 0 ? errmsg_text(em, ERR_DAMAGED, "%s: %s", path, why.text) : 0;
 }
 
-int about_check_owner(struct vfs *fs, const char *dir, uint64_t owner,
-                      struct errmsg *em)
+int folder_info_check_owner(struct vfs *fs, const char *dir, uint64_t owner,
+                            struct errmsg *em)
 {
-    struct archive_about about;
+    struct folder_info about;
     char *path;
     int rc;
 
@@ -299,21 +299,21 @@ int about_check_owner(struct vfs *fs, const char *dir, uint64_t owner,
         return 0;
     }
     path = vfs_join(dir, ABOUT_NAME);
-    rc = about_read(fs, path, &about, em);
+    rc = folder_info_read(fs, path, &about, em);
     if (rc == 0 && about.owner != owner) {
         rc =
             errmsg_text(em, ERR_CHANGED, "%s: written by another process", dir);
     }
-    about_release(&about);
+    folder_info_release(&about);
     xfree(path);
     return rc;
 }
 
-void about_release(struct archive_about *about)
+void folder_info_release(struct folder_info *about)
 {
     xfree(about->name);
     xfree(about->urls);
     xfree(about->parent.folder);
     xfree(about->folder);
-    *about = (struct archive_about){0};
+    *about = (struct folder_info){0};
 }

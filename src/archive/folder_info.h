@@ -32,7 +32,7 @@ struct archive_parent {
 
 /* The JSON file omits fields that are 0, NULL or empty. The strings are
  * owned. */
-struct archive_about {
+struct folder_info {
     char cluster[CLUSTER_ID_TEXT_SIZE];
     char *name;      /* --cluster-name */
     uint64_t member; /* id */
@@ -52,25 +52,26 @@ struct archive_about {
 
 /* Read the file `path`. Release *out even after an error. Returns ERR_DAMAGED
  * if the file is invalid, or -errno. */
-MUST_CHECK int about_read(struct vfs *fs, const char *path,
-                          struct archive_about *out, struct errmsg *em);
+MUST_CHECK int folder_info_read(struct vfs *fs, const char *path,
+                                struct folder_info *out, struct errmsg *em);
 
 /* Replace the file `path` atomically and durably. */
-MUST_CHECK int about_write(struct vfs *fs, const char *path,
-                           const struct archive_about *about,
-                           struct errmsg *em);
+MUST_CHECK int folder_info_write(struct vfs *fs, const char *path,
+                                 const struct folder_info *about,
+                                 struct errmsg *em);
 
 /* Check that the process with this random number owns the folder `dir`. Returns
- * ERR_CHANGED if another process does, or an error of about_read. Does nothing
- * if `owner` is 0. */
-MUST_CHECK int about_check_owner(struct vfs *fs, const char *dir,
-                                 uint64_t owner, struct errmsg *em);
+ * ERR_CHANGED if another process does, or an error of folder_info_read. Does
+ * nothing if `owner` is 0. */
+MUST_CHECK int folder_info_check_owner(struct vfs *fs, const char *dir,
+                                       uint64_t owner, struct errmsg *em);
 
-void about_release(struct archive_about *about);
+void folder_info_release(struct folder_info *about);
 
 /* Replace the file `path` by `text`, atomically and durably. `part` is the path
  * of the temporary file. */
-MUST_CHECK int about_replace(struct vfs *fs, const char *path, const char *part,
-                             struct bytes text, struct errmsg *em);
+MUST_CHECK int folder_info_replace(struct vfs *fs, const char *path,
+                                   const char *part, struct bytes text,
+                                   struct errmsg *em);
 
 #endif /* SRC_ARCHIVE_FOLDER_INFO_H */

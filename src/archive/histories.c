@@ -47,7 +47,7 @@ static void find_end(struct history_folder *f)
 /* Find the earliest and the latest time in the files of the folder. */
 static void find_times(struct history_folder *f)
 {
-    struct lines lines;
+    struct record_reader lines;
     struct line l;
 
     f->began = f->files.bases.n > 0 ? f->files.bases.items[0].named : 0;
@@ -56,12 +56,12 @@ static void find_times(struct history_folder *f)
                   : 0;
     f->seen = f->second > f->seen ? f->second : f->seen;
     if (f->files.changes.n > 0) {
-        lines_open(&lines, &f->files, 0);
-        if (lines_next(&lines, &l) > 0 && l.second != 0 &&
+        record_reader_open(&lines, &f->files, 0);
+        if (record_reader_next(&lines, &l) > 0 && l.second != 0 &&
             (f->began == 0 || l.second < f->began)) {
             f->began = l.second;
         }
-        lines_close(&lines);
+        record_reader_close(&lines);
     }
 }
 
@@ -78,10 +78,10 @@ static void read_about(struct histories *all, struct history_folder *f)
     char *path = vfs_join(f->dir, ABOUT_NAME);
     char *home = vfs_parent(f->dir);
     struct errmsg em;
-    int rc = about_read(all->fs, path, &f->about, &em);
+    int rc = folder_info_read(all->fs, path, &f->about, &em);
 
     if (rc < 0) {
-        about_release(&f->about);
+        folder_info_release(&f->about);
         /* Release 0.4 wrote no about.json, but also no folders ID-N. */
         f->lacks_about =
             rc != -ENOENT || strchr(history_folder_name(f->dir), '-') != NULL;
@@ -516,7 +516,7 @@ void histories_release(struct histories *all)
 {
     for (size_t i = 0; i < all->n_folders; i++) {
         folder_release(&all->folders[i].files);
-        about_release(&all->folders[i].about);
+        folder_info_release(&all->folders[i].about);
         xfree(all->folders[i].dir);
     }
     for (size_t i = 0; i < all->n; i++) {
@@ -568,11 +568,11 @@ static void print_last(const struct history_folder *f, struct buf *b)
     bool is_tail = changes->n > 0;
 
     for (uint64_t back = 1; is_tail && b->len == start; back *= 16) {
-        struct lines lines;
+        struct record_reader lines;
         struct line l;
 
         is_tail = tail_open(&lines, &f->files, changes->n - 1, back);
-        while (lines_next(&lines, &l) > 0) {
+        while (record_reader_next(&lines, &l) > 0) {
             if (l.kind == LINE_PUT || l.kind == LINE_DELETION) {
                 b->len = start;
                 (void)buf_append_str(b, ", last change: ");
@@ -584,7 +584,7 @@ static void print_last(const struct history_folder *f, struct buf *b)
                 text_put_quoted(b, l.pair.value);
             }
         }
-        lines_close(&lines);
+        record_reader_close(&lines);
     }
 }
 

@@ -26,7 +26,7 @@ struct archive_moment {
 struct history_folder {
     char *dir;
     struct folder files;
-    struct archive_about about;
+    struct folder_info about;
     uint64_t revision; /* last revision */
     int64_t second;    /* all changes before this time are in the folder */
     int64_t began;     /* earliest time in the folder's files; 0 if unknown */

@@ -16,7 +16,7 @@ void merged_open(struct merged *m, const struct histories *all, size_t history,
 static void close_folder(struct merged *m)
 {
     if (m->is_open) {
-        lines_close(&m->lines);
+        record_reader_close(&m->lines);
         m->is_open = false;
     }
 }
@@ -41,7 +41,7 @@ static bool open_folder(struct merged *m)
             first == f->files.changes.n) {
             continue;
         }
-        lines_open(&m->lines, &f->files, first);
+        record_reader_open(&m->lines, &f->files, first);
         m->lines.from = m->revision;
         m->folder = i;
         m->first = first;
@@ -146,7 +146,7 @@ bool merged_next(struct merged *m, struct line *out)
         int rc;
 
         *out = (struct line){.kind = LINE_MARK};
-        rc = lines_next(&m->lines, out);
+        rc = record_reader_next(&m->lines, out);
         if (rc <= 0) {
             leave(m, rc, out);
         } else if (is_new(m, out)) {

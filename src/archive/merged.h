@@ -13,7 +13,7 @@ struct merged {
     bool is_open;
     bool has_lines; /* merged_next has returned a line */
     size_t source;  /* index of the folder with the last returned line */
-    struct lines lines;
+    struct record_reader lines;
     size_t first;      /* index of the first file that is read in the folder */
     uint64_t begin;    /* revision after which the folder is read */
     uint64_t revision; /* last revision whose changes were all returned */

@@ -211,15 +211,15 @@ static bool begins_without_time(const struct reading *r, uint64_t first)
 
     for (size_t i = 0; i < r->all->n_folders && !is_found; i++) {
         const struct history_folder *f = &r->all->folders[i];
-        struct lines lines;
+        struct record_reader lines;
         struct line l;
 
         if (f->history == r->history && f->files.changes.n > 0 &&
             f->files.changes.items[0].revision == first) {
-            lines_open(&lines, &f->files, 0);
-            is_found = lines_next(&lines, &l) > 0 && l.kind == LINE_BEGIN &&
-                       l.second == 0;
-            lines_close(&lines);
+            record_reader_open(&lines, &f->files, 0);
+            is_found = record_reader_next(&lines, &l) > 0 &&
+                       l.kind == LINE_BEGIN && l.second == 0;
+            record_reader_close(&lines);
         }
     }
     return is_found;

@@ -29,7 +29,7 @@ struct trace {
 
 /* Open the changes after `from` in the file that contains `revision`. Some
  * earlier changes may come first, perhaps not all of their revision. */
-static void open_before(struct lines *lines, const struct folder *f,
+static void open_before(struct record_reader *lines, const struct folder *f,
                         uint64_t from, uint64_t revision)
 {
     size_t i =
@@ -37,11 +37,11 @@ static void open_before(struct lines *lines, const struct folder *f,
     uint64_t back = 1;
 
     if (i == f->changes.n) {
-        lines_open(lines, f, i);
+        record_reader_open(lines, f, i);
         return;
     }
     while (tail_open(lines, f, i, back) && lines->revision >= from) {
-        lines_close(lines);
+        record_reader_close(lines);
         back *= 16;
     }
 }
@@ -51,13 +51,13 @@ static void find_trace(const struct folder *f, uint64_t revision,
 {
     uint64_t from = revision - min_u64(revision, TRACE_REVISIONS);
     struct revision_sum sum = {0};
-    struct lines lines;
+    struct record_reader lines;
     struct line l;
 
     *out = (struct trace){0};
     buf_init(&out->text, BUF_UNLIMITED);
     open_before(&lines, f, from, revision);
-    while (!out->is_there && lines_next(&lines, &l) > 0 &&
+    while (!out->is_there && record_reader_next(&lines, &l) > 0 &&
            l.revision <= revision) {
         if (l.revision <= from ||
             (l.kind != LINE_PUT && l.kind != LINE_DELETION)) {
@@ -72,7 +72,7 @@ static void find_trace(const struct folder *f, uint64_t revision,
         }
     }
     revision_sum_release(&sum);
-    lines_close(&lines);
+    record_reader_close(&lines);
 }
 
 /* Return whether one text ends with the other. One folder may lack older

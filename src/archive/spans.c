@@ -26,12 +26,12 @@ static void add_run(struct spans *s, const struct folder *f, size_t first,
                     size_t end)
 {
     struct span span = {.first = f->changes.items[first].revision};
-    struct lines lines;
+    struct record_reader lines;
     struct line l;
 
-    lines_open(&lines, f, first);
-    span.from = lines_next(&lines, &l) > 0 ? l.second : 0;
-    lines_close(&lines);
+    record_reader_open(&lines, f, first);
+    span.from = record_reader_next(&lines, &l) > 0 ? l.second : 0;
+    record_reader_close(&lines);
     for (size_t i = end; span.last == 0 && i-- > first;) {
         struct tail tail;
 

@@ -65,14 +65,15 @@ static bool look(struct vfs_file *file, uint64_t at, uint64_t *revision)
     return ok && *revision > 0;
 }
 
-bool tail_open(struct lines *l, const struct folder *f, size_t i, uint64_t back)
+bool tail_open(struct record_reader *l, const struct folder *f, size_t i,
+               uint64_t back)
 {
     struct vfs_file *file;
     uint64_t revision = 0;
     int64_t size;
     uint64_t at;
 
-    lines_open(l, f, i);
+    record_reader_open(l, f, i);
     if (vfs_open(f->fs, f->changes.items[i].path, VFS_READ, &file) < 0) {
         return false;
     }
@@ -114,17 +115,17 @@ void tail_read(const struct folder *f, size_t i, struct tail *out)
 
     *out = (struct tail){0};
     for (uint64_t back = 1; is_tail && out->second == 0; back *= 16) {
-        struct lines lines;
+        struct record_reader lines;
         struct line l;
         int rc;
 
         is_tail = tail_open(&lines, f, i, back);
         lines.end = i + 1;
-        while ((rc = lines_next(&lines, &l)) > 0) {
+        while ((rc = record_reader_next(&lines, &l)) > 0) {
         }
         out->revision = lines.revision;
         out->second = lines.second;
         out->has_rest = rc < 0 || lines.is_damaged || lines.whole < size;
-        lines_close(&lines);
+        record_reader_close(&lines);
     }
 }

@@ -20,7 +20,7 @@ uint64_t tail_file_size(struct vfs *fs, const char *path);
 
 /* Open the i-th file of changes, to read at least its last `back` bytes.
  * Returns false if it is read from its beginning. */
-bool tail_open(struct lines *l, const struct folder *f, size_t i,
+bool tail_open(struct record_reader *l, const struct folder *f, size_t i,
                uint64_t back);
 
 #endif /* SRC_ARCHIVE_TAIL_H */

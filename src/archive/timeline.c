@@ -13,7 +13,7 @@
 /* Compare the size of the store with its limit after this number of lines. */
 #define LINES_PER_CHECK 1024
 
-/* Term for origins_set_time. The archive does not have the terms. */
+/* Term for revision_times_set_time. The archive does not have the terms. */
 #define TERM 1
 
 struct loading {
@@ -34,19 +34,19 @@ struct loading {
 /* Set the earliest and latest time of the next changes, or 0 if unknown. */
 static void set_time(struct loading *l, int64_t earliest, int64_t latest)
 {
-    struct origins *o = &l->out->origins;
+    struct revision_times *o = &l->out->origins;
     struct clock_time t = {(uint64_t)earliest, (uint64_t)latest, CLOCK_USUAL};
 
     if (earliest == 0) { /* not before the previous change */
         t = (struct clock_time){o->second, UINT32_MAX, CLOCK_USUAL};
     }
-    origins_set_time(o, clock_time_pack(&t), TERM, l->last_origin);
+    revision_times_set_time(o, clock_time_pack(&t), TERM, l->last_origin);
 }
 
 static void add_origin(struct loading *l, uint64_t revision, struct bytes by)
 {
     if (l->out->origins.second != 0 && revision > l->last_origin) {
-        origins_add(&l->out->origins, revision, by, false);
+        revision_times_add(&l->out->origins, revision, by, false);
         l->last_origin = revision;
     }
 }
@@ -84,7 +84,7 @@ static bool has_room(struct loading *l)
     since = kvstore_revision_for(s, kvstore_history_bytes(s) / 2);
     if (kvstore_compact(s, since) == 0) {
         kvstore_tidy(s, SIZE_MAX);
-        origins_forget(&l->out->origins, since);
+        revision_times_forget(&l->out->origins, since);
         l->is_cut = true;
     }
     return true;
@@ -178,8 +178,8 @@ static void begin_again(struct loading *l, size_t history,
     close_lines(l);
     kvstore_free(l->out->store);
     l->out->store = store;
-    origins_release(&l->out->origins);
-    origins_init(&l->out->origins);
+    revision_times_release(&l->out->origins);
+    revision_times_init(&l->out->origins);
     l->last_origin = 0;
     if (base != NULL && base->second != 0) {
         set_time(l, base->second, base->second);
@@ -412,7 +412,7 @@ void timeline_read(const struct timeline_query *q, struct timeline *out)
     size_t history = NO_HISTORY;
 
     *out = (struct timeline){.store = NULL};
-    origins_init(&out->origins);
+    revision_times_init(&out->origins);
     buf_init(&out->notes, BUF_UNLIMITED);
     if (histories_open(q->fs, q->dir, &l.all) == 0) {
         history = find_history(&l.all, q->folder);
@@ -467,7 +467,7 @@ uint64_t timeline_size(struct vfs *fs, const char *dir)
 void timeline_release(struct timeline *t)
 {
     kvstore_free(t->store);
-    origins_release(&t->origins);
+    revision_times_release(&t->origins);
     buf_release(&t->notes);
     *t = (struct timeline){.store = NULL};
 }

@@ -25,8 +25,9 @@ struct timeline_query {
 };
 
 struct timeline {
-    struct kvstore *store;  /* owned; NULL if nothing can be read */
-    struct origins origins; /* when the revisions were made, and by whom */
+    struct kvstore *store; /* owned; NULL if nothing can be read */
+    struct revision_times
+        origins;    /* when the revisions were made, and by whom */
     int64_t second; /* all changes before this time are included; 0: unknown */
     struct buf notes; /* what is left out, each with a newline */
 };

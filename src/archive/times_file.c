@@ -147,7 +147,7 @@ int times_file_write(struct vfs *fs, const char *dir,
     for (size_t i = 0; i < all.n; i++) {
         put_item(&text, &all.items[i]);
     }
-    rc = about_replace(fs, path, part, buf_bytes(&text), em);
+    rc = folder_info_replace(fs, path, part, buf_bytes(&text), em);
     buf_release(&text);
     xfree(part);
     xfree(path);

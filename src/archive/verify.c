@@ -27,13 +27,13 @@ static void verify_changes(const struct folder *f, size_t i,
 {
     const char *path = f->changes.items[i].path;
     uint64_t size = tail_file_size(f->fs, path);
-    struct lines lines;
+    struct record_reader lines;
     struct line l;
     int rc;
 
-    lines_open(&lines, f, i);
+    record_reader_open(&lines, f, i);
     lines.end = i + 1;
-    while ((rc = lines_next(&lines, &l)) > 0) {
+    while ((rc = record_reader_next(&lines, &l)) > 0) {
     }
     if (rc < 0) {
         (void)buf_printf(problems, "%s: %s\n", path, err_str(rc));
@@ -43,7 +43,7 @@ static void verify_changes(const struct folder *f, size_t i,
                          ", at byte %" PRIu64 "\n",
                          path, lines.revision, lines.whole);
     }
-    lines_close(&lines);
+    record_reader_close(&lines);
 }
 
 void verify_history(const struct histories *all, size_t history,

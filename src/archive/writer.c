@@ -87,17 +87,17 @@ static void add_point(struct writer *w, struct revision_sum *sum,
 
 /* Read the changes of the i-th file into w->points. */
 static int read_points(struct writer *w, const struct folder *f, size_t i,
-                       struct lines *lines)
+                       struct record_reader *lines)
 {
     struct revision_sum sum = {0};
     struct line l;
     int rc;
 
-    lines_open(lines, f, i);
+    record_reader_open(lines, f, i);
     lines->end = i + 1;
     w->points_file = f->changes.items[i].revision;
     w->n_points = 0;
-    while ((rc = lines_next(lines, &l)) > 0) {
+    while ((rc = record_reader_next(lines, &l)) > 0) {
         w->is_inside = l.is_followed;
         add_point(w, &sum, &l);
     }
@@ -114,14 +114,14 @@ static int find_end(struct writer *w, const struct folder *f, struct end *out)
     w->second = 0;
     out->file = f->changes.n;
     for (size_t i = f->changes.n; rc == 0 && w->revision == 0 && i-- > 0;) {
-        struct lines lines;
+        struct record_reader lines;
 
         rc = read_points(w, f, i, &lines);
         w->revision = lines.revision;
         w->second = lines.second;
         *out = (struct end){w->revision == 0 ? f->changes.n : i, lines.whole,
                             lines.is_damaged};
-        lines_close(&lines);
+        record_reader_close(&lines);
     }
     return rc;
 }
@@ -192,14 +192,14 @@ static int continue_file(struct writer *w, const struct folder_file *file,
  * gzip stream. */
 static bool is_torn(const struct folder *f, size_t i)
 {
-    struct lines lines;
+    struct record_reader lines;
     struct line l;
     bool is;
 
-    lines_open(&lines, f, i);
+    record_reader_open(&lines, f, i);
     lines.end = i + 1;
-    is = lines_next(&lines, &l) == 0 && !lines.is_damaged;
-    lines_close(&lines);
+    is = record_reader_next(&lines, &l) == 0 && !lines.is_damaged;
+    record_reader_close(&lines);
     return is;
 }
 
@@ -270,7 +270,7 @@ static int make_dirs(struct writer *w, struct errmsg *em)
 
 int writer_scan_earlier(struct writer *w, struct errmsg *em)
 {
-    struct lines lines;
+    struct record_reader lines;
     struct folder f;
     int rc = folder_open(w->fs, w->dir, &f);
     size_t i = f.changes.n;
@@ -280,7 +280,7 @@ int writer_scan_earlier(struct writer *w, struct errmsg *em)
     }
     if (rc == 0 && i > 0) {
         rc = read_points(w, &f, i - 1, &lines);
-        lines_close(&lines);
+        record_reader_close(&lines);
         rc = rc < 0 ? rc : 1;
     }
     folder_release(&f);
@@ -354,7 +354,7 @@ static int check_file(const struct writer *w, struct errmsg *em)
 /* Check that no other process writes the folder. */
 static int check_owner(struct writer *w, struct errmsg *em)
 {
-    int rc = about_check_owner(w->fs, w->dir, w->owner, em);
+    int rc = folder_info_check_owner(w->fs, w->dir, w->owner, em);
 
     rc = rc < 0 ? rc : check_file(w, em);
     if (rc == 0) {

@@ -19,19 +19,19 @@ static int compute_hash(struct vfs_file *file, uint64_t size,
 {
     uint8_t *chunk = xmalloc(CHUNK_BYTES);
     struct backup_hash *hash = backup_hash_begin();
-    struct progress shown;
+    struct progress_bar shown;
     uint64_t off = 0;
     int64_t n = 1;
 
-    progress_begin(&shown, "checking the backup");
+    progress_bar_begin(&shown, "checking the backup");
     while (off < size && n > 0) {
         n = vfs_pread(file, chunk, (size_t)min_u64(CHUNK_BYTES, size - off),
                       off);
         backup_hash_add(hash, chunk, n > 0 ? (size_t)n : 0);
         off += n > 0 ? (uint64_t)n : 0;
-        progress_show(&shown, off, size);
+        progress_bar_show(&shown, off, size);
     }
-    progress_end(&shown);
+    progress_bar_end(&shown);
     backup_hash_end(hash, out);
     xfree(chunk);
     return n < 0 ? (int)n : 0;
@@ -111,7 +111,7 @@ struct content_file {
     struct raft_file base;
     struct vfs_file *file; /* borrowed */
     uint64_t end;          /* end of the snapshot or database in the file */
-    struct progress shown;
+    struct progress_bar shown;
 };
 
 static int read_file(struct raft_file *f, uint8_t *p, size_t len, uint64_t off,
@@ -120,7 +120,7 @@ static int read_file(struct raft_file *f, uint8_t *p, size_t len, uint64_t off,
     struct content_file *s = (struct content_file *)f;
     int64_t n = vfs_pread(s->file, p, len, off);
 
-    progress_show(&s->shown, off, s->end);
+    progress_bar_show(&s->shown, off, s->end);
     if (n >= 0 && (size_t)n < len) {
         n = ERR_DAMAGED;
     }
@@ -129,7 +129,7 @@ static int read_file(struct raft_file *f, uint8_t *p, size_t len, uint64_t off,
 
 static void close_file(struct raft_file *f)
 {
-    progress_end(&((struct content_file *)f)->shown);
+    progress_bar_end(&((struct content_file *)f)->shown);
     xfree(f);
 }
 
@@ -142,7 +142,7 @@ struct raft_file *backup_file_content(struct vfs_file *file, uint64_t end)
     s->base.ops = &ops;
     s->file = file;
     s->end = end;
-    progress_begin(&s->shown, "reading the backup");
+    progress_bar_begin(&s->shown, "reading the backup");
     return &s->base;
 }
 

@@ -80,7 +80,7 @@ void new_cluster_set_parent(struct new_cluster *c,
  * terminal. */
 struct content {
     struct kv_view *view;
-    struct progress shown;
+    struct progress_bar shown;
     uint64_t done;
     int (*sink)(void *arg, struct bytes piece);
     void *arg;
@@ -91,7 +91,7 @@ static int write_content_piece(void *ctx, struct bytes piece)
     struct content *c = ctx;
 
     c->done += piece.len;
-    progress_show(&c->shown, c->done, kv_view_bytes(c->view));
+    progress_bar_show(&c->shown, c->done, kv_view_bytes(c->view));
     return c->sink(c->arg, piece);
 }
 
@@ -235,10 +235,10 @@ static int write_state(const struct new_cluster *c, const struct options *o,
     struct content content = {.view = kvstore_freeze(c->store)};
     int rc;
 
-    progress_begin(&content.shown, "writing the new directory");
+    progress_bar_begin(&content.shown, "writing the new directory");
     set_identity(&content, c, o, snap);
     rc = write_snapshot(snap, &content, disk, em);
-    progress_end(&content.shown);
+    progress_bar_end(&content.shown);
     kv_view_free(content.view);
     raft_snapshot_unref(snap);
     return rc;

@@ -18,17 +18,17 @@ static uint64_t now_ms(void)
     return uv_hrtime() / 1000000;
 }
 
-void progress_begin(struct progress *p, const char *what)
+void progress_bar_begin(struct progress_bar *p, const char *what)
 {
     bool is_terminal = uv_guess_handle(2) == UV_TTY;
 
-    *p = (struct progress){
+    *p = (struct progress_bar){
         .what = what,
         .next_ms = is_terminal ? now_ms() + FIRST_MS : UINT64_MAX,
     };
 }
 
-void progress_show(struct progress *p, uint64_t done, uint64_t total)
+void progress_bar_show(struct progress_bar *p, uint64_t done, uint64_t total)
 {
     if (p->next_ms == UINT64_MAX || now_ms() < p->next_ms) {
         return;
@@ -44,7 +44,7 @@ void progress_show(struct progress *p, uint64_t done, uint64_t total)
     }
 }
 
-void progress_end(struct progress *p)
+void progress_bar_end(struct progress_bar *p)
 {
     if (p->is_shown) {
         (void)fputs(CLEAR_LINE, stderr);

@@ -6,18 +6,18 @@
 
 #include "src/base/common.h"
 
-struct progress {
+struct progress_bar {
     const char *what; /* such as "reading"; borrowed */
     uint64_t next_ms; /* time of the next update */
     bool is_shown;
 };
 
-void progress_begin(struct progress *p, const char *what);
+void progress_bar_begin(struct progress_bar *p, const char *what);
 
 /* `done` and `total` are in bytes. `total` is 0 if it is unknown. */
-void progress_show(struct progress *p, uint64_t done, uint64_t total);
+void progress_bar_show(struct progress_bar *p, uint64_t done, uint64_t total);
 
 /* Remove the progress line from the terminal. */
-void progress_end(struct progress *p);
+void progress_bar_end(struct progress_bar *p);
 
 #endif /* SRC_BACKUP_PROGRESS_BAR_H */

@@ -152,7 +152,7 @@ static int parse_moment(const struct command_line *c, bool is_export,
     return rc;
 }
 
-static int print(const struct command_line *c, const struct retype *typed,
+static int print(const struct command_line *c, const struct suggest *typed,
                  struct errmsg *em)
 {
     const char *command = typed->argv[1];
@@ -175,12 +175,12 @@ static int print(const struct command_line *c, const struct retype *typed,
     history_printer_init(&p.lines, c->json, UINT64_MAX);
     buf_init(&p.text, BUF_UNLIMITED);
     rc = archive_read(&q, &state, em);
-    retype_notes(command, &state.notes);
+    suggest_notes(command, &state.notes);
     if (rc == 0) {
         rc = print_state(&p, &q, command, &state);
     } else if (state.n_choices > 0) {
         (void)fprintf(stderr, "raftexample %s: %s\n", command, em->text);
-        retype_choices(typed, &state);
+        suggest_choices(typed, &state);
         em->text[0] = '\0';
     }
     archive_state_release(&state);
@@ -223,7 +223,7 @@ int history_archive_run(int argc, char **argv)
         .has_prefix = true,
         .flags = is_export ? "--at" : "--since --json",
     };
-    struct retype typed = {.argc = argc, .flag = is_export ? "at" : "since"};
+    struct suggest typed = {.argc = argc, .flag = is_export ? "at" : "since"};
     struct errmsg em = {{0}};
     struct command_line c;
     char **words;

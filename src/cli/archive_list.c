@@ -163,7 +163,7 @@ static void put_text(struct buf *b, const struct listing *l,
     put_lines(b, "  problem: ", &e->problems);
     if (e->has_last) {
         (void)buf_append_str(b, "  raftexample restore");
-        retype_word(b, h->dir);
+        suggest_word(b, h->dir);
         (void)buf_append_str(b, " --id N --cluster ID=URL,...\n");
     }
 }

@@ -87,8 +87,9 @@ static void describe(const struct archive_state *s,
 /* Print the commands that create the other members from the same state. --at
  * needs the time, too, because changes of users have no revision. */
 static void propose(const struct archive_state *s,
-                    const struct archive_moment *at, const struct retype *typed,
-                    const struct options *o, struct buf *out)
+                    const struct archive_moment *at,
+                    const struct suggest *typed, const struct options *o,
+                    struct buf *out)
 {
     struct archive_moment same = {.second = at->second,
                                   .revision = s->revision};
@@ -97,7 +98,7 @@ static void propose(const struct archive_state *s,
     for (size_t i = 0; i < o->n_cluster; i++) {
         if (o->cluster[i].id != o->id) {
             (void)buf_append_str(out, "  ");
-            retype_print(typed, s->dir, &same, o->cluster[i].id, out);
+            suggest_print(typed, s->dir, &same, o->cluster[i].id, out);
             (void)buf_append_byte(out, '\n');
         }
     }
@@ -116,8 +117,9 @@ static void set_parent(const struct archive_state *s, struct new_cluster *c)
 
 static int write_member(const struct archive_state *s,
                         const struct archive_moment *at,
-                        const struct retype *typed, const struct member_line *l,
-                        const struct logger *lg, struct errmsg *em)
+                        const struct suggest *typed,
+                        const struct member_line *l, const struct logger *lg,
+                        struct errmsg *em)
 {
     /* All members must begin with the same log position. */
     struct new_cluster c = {
@@ -160,7 +162,7 @@ static int read_base(const struct member_line *l, struct archive_state *out,
 }
 
 static int restore(const struct member_line *l, const struct archive_moment *at,
-                   const struct retype *typed, const struct logger *lg,
+                   const struct suggest *typed, const struct logger *lg,
                    struct errmsg *em)
 {
     struct archive_query q = {.fs = vfs_posix(),
@@ -174,12 +176,12 @@ static int restore(const struct member_line *l, const struct archive_moment *at,
         rc = is_compressed(l->from) ? read_base(l, &state, em)
                                     : archive_read(&q, &state, em);
     }
-    retype_notes("restore", &state.notes);
+    suggest_notes("restore", &state.notes);
     if (rc == 0) {
         rc = write_member(&state, at, typed, l, lg, em);
     } else if (state.n_choices > 0) {
         (void)fprintf(stderr, "raftexample restore: %s\n", em->text);
-        retype_choices(typed, &state);
+        suggest_choices(typed, &state);
         em->text[0] = '\0';
     }
     archive_state_release(&state);
@@ -195,7 +197,7 @@ static void print_line(void *ctx, enum log_level level, const char *line)
 }
 
 static int run_restore(char **args, size_t n, const char *at,
-                       struct retype *typed)
+                       struct suggest *typed)
 {
     const struct logger lg = {.level = LOG_WARN, .sink = print_line};
     struct archive_moment moment = {0};
@@ -221,7 +223,7 @@ static int run_restore(char **args, size_t n, const char *at,
 
 int restore_archive_run(int argc, char **argv)
 {
-    struct retype typed = {.argv = argv, .argc = argc, .flag = "at"};
+    struct suggest typed = {.argv = argv, .argc = argc, .flag = "at"};
     char **args;
     const char *at;
     size_t n;

@@ -337,17 +337,17 @@ static int restore_key(struct import_batch *b, const struct changed_key *k,
                        bool exists, struct errmsg *em)
 {
     const struct version *v = target_of(k);
-    struct history_line l;
+    struct change_line l;
     int rc;
 
-    history_line_init(&l);
+    change_line_init(&l);
     (void)buf_append(&l.key, k->key, k->key_len);
     l.has_value = v->exists;
     if (v->exists) {
         (void)buf_append(&l.value, v->value, v->len);
     }
     rc = import_batch_restore(b, &l, exists ? k->revision : 0, em);
-    history_line_release(&l);
+    change_line_release(&l);
     return rc;
 }
 

@@ -39,7 +39,7 @@ struct backup {
     struct backup_hash *hash; /* checksum of data written to a pipe */
     bool is_verified;         /* the checksum of piped data was right */
     struct buf line;
-    struct progress shown;
+    struct progress_bar shown;
 };
 
 /* --- receiving the stream of a backup --- */
@@ -73,7 +73,7 @@ static int write_blob(struct backup *b, const Etcd__SnapshotResponse *m,
         return b->to.file == NULL ? rc : backup_target_fail(&b->to, rc, em);
     }
     b->len += m->blob.len;
-    progress_show(&b->shown, b->len, b->len + m->remaining_bytes);
+    progress_bar_show(&b->shown, b->len, b->len + m->remaining_bytes);
     return 0;
 }
 
@@ -139,10 +139,10 @@ static int receive(struct backup *b, struct errmsg *em)
     struct http_answer answer;
     int rc;
 
-    progress_begin(&b->shown, "receiving the backup");
+    progress_bar_begin(&b->shown, "receiving the backup");
     buf_init(&b->line, RESULT_MAX);
     rc = cluster_call(&b->from, &c, &answer, em);
-    progress_end(&b->shown);
+    progress_bar_end(&b->shown);
     http_answer_release(&answer);
     buf_release(&b->line);
     return rc;

@@ -99,12 +99,12 @@ static void put_key(struct buf *b, const char *name, const char *key)
 
 static int read_versions(struct blame *b, const char *at, struct errmsg *em)
 {
-    struct lines lines;
+    struct line_splitter lines;
     struct buf fields;
     struct http_call call = {.method = "GET",
                              .target = "/",
                              .field = "X-Revision",
-                             .on_body = lines_add,
+                             .on_body = line_splitter_add,
                              .ctx = &lines};
     struct http_answer a;
     int rc;
@@ -118,10 +118,10 @@ static int read_versions(struct blame *b, const char *at, struct errmsg *em)
     put_key(&fields, "X-Prefix: {\"key_base64\":\"", b->c->prefix);
     (void)buf_append_str(&fields, "}\r\n");
     call.fields = buf_cstr(&fields);
-    lines_init(&lines, take_version, b);
+    line_splitter_init(&lines, take_version, b);
     rc = cluster_call(&b->c->to, &call, &a, em);
     if (rc == 0) {
-        rc = lines_end(&lines, em);
+        rc = line_splitter_end(&lines, em);
     }
     if (a.status == 404 ||
         (rc == 0 &&
@@ -131,7 +131,7 @@ static int read_versions(struct blame *b, const char *at, struct errmsg *em)
                          b->c->prefix, at == NULL ? "" : " at this moment");
     }
     http_answer_release(&a);
-    lines_release(&lines);
+    line_splitter_release(&lines);
     buf_release(&fields);
     return rc;
 }

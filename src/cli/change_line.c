@@ -5,9 +5,9 @@
 #include "src/base/json.h"
 #include "src/base/text.h"
 
-void history_line_init(struct history_line *l)
+void change_line_init(struct change_line *l)
 {
-    *l = (struct history_line){.revision = 0};
+    *l = (struct change_line){.revision = 0};
     buf_init(&l->key, BUF_UNLIMITED);
     buf_init(&l->value, BUF_UNLIMITED);
     buf_init(&l->before, BUF_UNLIMITED);
@@ -15,7 +15,7 @@ void history_line_init(struct history_line *l)
     buf_init(&l->by, BUF_UNLIMITED);
 }
 
-void history_line_release(struct history_line *l)
+void change_line_release(struct change_line *l)
 {
     buf_release(&l->key);
     buf_release(&l->value);
@@ -27,7 +27,7 @@ void history_line_release(struct history_line *l)
 /* --- parsing the JSON members of a history line --- */
 
 struct reading {
-    struct history_line *l;
+    struct change_line *l;
     unsigned n_keys;
     bool ok;
 };
@@ -59,7 +59,7 @@ static bool take_bytes(struct reading *r, const struct json_member *m,
 
 static void take_number(struct reading *r, const struct json_member *m)
 {
-    struct history_line *l = r->l;
+    struct change_line *l = r->l;
 
     if (text_is(m->name, "revision")) {
         r->ok &= text_get_u64(m->value, UINT64_MAX, &l->revision);
@@ -78,7 +78,7 @@ static void take_number(struct reading *r, const struct json_member *m)
 static void take_member(void *ctx, const struct json_member *m)
 {
     struct reading *r = ctx;
-    struct history_line *l = r->l;
+    struct change_line *l = r->l;
 
     if (take_bytes(r, m, "key", &l->key)) {
         r->n_keys++;
@@ -92,7 +92,7 @@ static void take_member(void *ctx, const struct json_member *m)
     }
 }
 
-bool history_line_read(struct history_line *l, struct bytes text)
+bool change_line_read(struct change_line *l, struct bytes text)
 {
     struct reading r = {.l = l, .ok = true};
 

@@ -6,7 +6,7 @@
 
 #include "src/base/buf.h"
 
-struct history_line {
+struct change_line {
     struct buf key;
     struct buf value;
     struct buf before;
@@ -22,11 +22,11 @@ struct history_line {
     bool has_expired; /* the key's lease has ended */
 };
 
-void history_line_init(struct history_line *l);
-void history_line_release(struct history_line *l);
+void change_line_init(struct change_line *l);
+void change_line_release(struct change_line *l);
 
 /* Read a line, ignoring unknown fields. Returns false if it is not a JSON
  * object with a key. */
-bool history_line_read(struct history_line *l, struct bytes text);
+bool change_line_read(struct change_line *l, struct bytes text);
 
 #endif /* SRC_CLI_CHANGE_LINE_H */

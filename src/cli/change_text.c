@@ -29,7 +29,7 @@ void change_text_put_time(struct buf *b, int64_t second)
     }
 }
 
-static void put_time(struct buf *b, const struct history_line *l)
+static void put_time(struct buf *b, const struct change_line *l)
 {
     int64_t second;
 
@@ -40,7 +40,7 @@ static void put_time(struct buf *b, const struct history_line *l)
     }
 }
 
-static void put_author(struct buf *b, const struct history_line *l)
+static void put_author(struct buf *b, const struct change_line *l)
 {
     size_t from = b->len;
 
@@ -156,7 +156,7 @@ static void put_short(struct buf *b, struct bytes v)
     put_cut(b, v);
 }
 
-static void put_bytes_changed(struct buf *b, const struct history_line *l)
+static void put_bytes_changed(struct buf *b, const struct change_line *l)
 {
     if (!l->has_before) {
         (void)buf_printf(b, "  new: %zu B\n", l->value.len);
@@ -168,7 +168,7 @@ static void put_bytes_changed(struct buf *b, const struct history_line *l)
     }
 }
 
-static void put_values(struct buf *b, const struct history_line *l)
+static void put_values(struct buf *b, const struct change_line *l)
 {
     struct bytes before =
         l->has_before ? buf_bytes(&l->before) : (struct bytes){0};
@@ -204,13 +204,13 @@ static void put_values(struct buf *b, const struct history_line *l)
     }
 }
 
-void change_text_put_key(struct buf *b, const struct history_line *l)
+void change_text_put_key(struct buf *b, const struct change_line *l)
 {
     text_put_shown(b, buf_bytes(&l->key));
     put_values(b, l);
 }
 
-void change_text_put_kept(struct buf *b, const struct history_line *l)
+void change_text_put_kept(struct buf *b, const struct change_line *l)
 {
     (void)buf_append_str(b, "kept: ");
     text_put_shown(b, buf_bytes(&l->key));
@@ -226,7 +226,7 @@ void change_text_put_kept(struct buf *b, const struct history_line *l)
     (void)buf_append_byte(b, '\n');
 }
 
-void change_text_put(struct buf *b, const struct history_line *l)
+void change_text_put(struct buf *b, const struct change_line *l)
 {
     put_time(b, l);
     (void)buf_append_str(b, "  ");

@@ -16,19 +16,19 @@
 #include "src/base/common.h"
 
 struct buf;
-struct history_line;
+struct change_line;
 
 /* Append the text of a change, with its newline. The time is in the time zone
  * of the process. */
-void change_text_put(struct buf *b, const struct history_line *l);
+void change_text_put(struct buf *b, const struct change_line *l);
 
 /* Append the key and the values of a change, without its time and author. */
-void change_text_put_key(struct buf *b, const struct history_line *l);
+void change_text_put_key(struct buf *b, const struct change_line *l);
 
 /* Append a line about a key that an undo does not change:
  *
  *   kept: /config/a was written by ben at 2026-12-22 14:20:05 */
-void change_text_put_kept(struct buf *b, const struct history_line *l);
+void change_text_put_kept(struct buf *b, const struct change_line *l);
 
 /* Append the time `second`, counted from 1970, as a local time such as
  * "2026-12-22 14:02:07". */

@@ -125,14 +125,14 @@ void history_printer_init(struct history_printer *p, bool is_json,
                           uint64_t shown_max)
 {
     *p = (struct history_printer){.is_json = is_json, .shown_max = shown_max};
-    history_line_init(&p->line);
+    change_line_init(&p->line);
     buf_init(&p->out, BUF_UNLIMITED);
     buf_init(&p->kept, BUF_UNLIMITED);
 }
 
 void history_printer_release(struct history_printer *p)
 {
-    history_line_release(&p->line);
+    change_line_release(&p->line);
     buf_release(&p->out);
     buf_release(&p->kept);
 }
@@ -149,7 +149,7 @@ int history_print(void *printer, struct bytes line, struct errmsg *em)
 {
     struct history_printer *p = printer;
 
-    if (!history_line_read(&p->line, line)) {
+    if (!change_line_read(&p->line, line)) {
         return errmsg_text(em, ERR_MALFORMED,
                            "the response has a line that is not a change of a "
                            "key: " CLUSTER_OTHER_URL);
@@ -332,21 +332,21 @@ int history_call_and_print(const struct command_line *c, const char *method,
                            const char *fields, struct history_printer *p,
                            uint64_t *revision, struct errmsg *em)
 {
-    struct lines lines;
+    struct line_splitter lines;
     struct http_call call = {
         .method = method,
         .fields = fields,
         .field = "X-Revision",
-        .on_body = lines_add,
+        .on_body = line_splitter_add,
         .ctx = &lines,
     };
     struct http_answer a;
     int rc;
 
-    lines_init(&lines, history_print, p);
+    line_splitter_init(&lines, history_print, p);
     rc = history_call(c, &call, &a, em);
     if (rc == 0) {
-        rc = lines_end(&lines, em);
+        rc = line_splitter_end(&lines, em);
         if (p->n == 0) {
             note_slash(c->prefix);
         }
@@ -360,7 +360,7 @@ int history_call_and_print(const struct command_line *c, const char *method,
     }
     (void)fflush(stdout);
     http_answer_release(&a);
-    lines_release(&lines);
+    line_splitter_release(&lines);
     return rc;
 }
 

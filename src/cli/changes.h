@@ -35,7 +35,7 @@ MUST_CHECK int history_call(const struct command_line *c,
 
 struct history_printer {
     const char *heading; /* title of the text, or NULL */
-    struct history_line line;
+    struct change_line line;
     struct buf out;
     uint64_t n; /* lines received */
     uint64_t shown_max;

@@ -10,7 +10,7 @@
 
 #define LOOKUP_THREADS 4 /* default size of libuv's thread pool */
 
-struct command {
+struct cli_command {
     const char *name; /* one word or two */
     const char *arguments;
     const char *what;
@@ -41,7 +41,7 @@ static const char add_help[] =
     "  --copy                   add a copy, which gets no vote until it is "
     "promoted\n" FORCE_HELP;
 
-static const struct command commands[] = {
+static const struct cli_command commands[] = {
     {"backup",
      "URL FILE|DIR|- [--keep N]",
      "save the state of a running cluster in a new file, or write it to stdout",
@@ -240,7 +240,7 @@ static const struct command commands[] = {
 
 /* Return 1 or 2, the number of arguments that name command `c`, or 0 if they
  * name another. */
-static int match(const struct command *c, int argc, char *const *argv)
+static int match(const struct cli_command *c, int argc, char *const *argv)
 {
     const char *second = strchr(c->name, ' ');
     size_t len = second == NULL ? strlen(c->name) : (size_t)(second - c->name);
@@ -254,14 +254,14 @@ static int match(const struct command *c, int argc, char *const *argv)
     return argc > 2 && strcmp(argv[2], second + 1) == 0 ? 2 : 0;
 }
 
-static void print_command(FILE *out, const struct command *c)
+static void print_command(FILE *out, const struct cli_command *c)
 {
     (void)fprintf(out, "  raftexample %s %s\n      %s\n", c->name, c->arguments,
                   c->what);
 }
 
 /* Return whether command `c` is in the group `word`, such as "member". */
-static bool is_in_group(const struct command *c, const char *word)
+static bool is_in_group(const struct cli_command *c, const char *word)
 {
     size_t len = strlen(word);
 
@@ -269,7 +269,7 @@ static bool is_in_group(const struct command *c, const char *word)
 }
 
 /* Return the first command of a group such as "member", or NULL. */
-static const struct command *find_group(const char *word)
+static const struct cli_command *find_group(const char *word)
 {
     for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
         if (is_in_group(&commands[i], word)) {
@@ -290,7 +290,7 @@ static void print_commands(FILE *out, const char *group)
 }
 
 /* Print an example of a command that creates a member. */
-static void print_example(FILE *out, const struct command *c)
+static void print_example(FILE *out, const struct cli_command *c)
 {
     (void)fprintf(out,
                   "example for a cluster of one member:\n"
@@ -299,7 +299,7 @@ static void print_example(FILE *out, const struct command *c)
                   c->name, (int)strcspn(c->arguments, " |"), c->arguments);
 }
 
-static void print_flags(const struct command *c)
+static void print_flags(const struct cli_command *c)
 {
     if (c->make == NULL) {
         (void)puts(
@@ -378,13 +378,14 @@ static bool has_help_flag(int argc, char *const *argv)
 
 /* --- running commands --- */
 
-static int print_failure(const struct command *c, const struct errmsg *em)
+static int print_failure(const struct cli_command *c, const struct errmsg *em)
 {
     (void)fprintf(stderr, "raftexample %s: %s\n", c->name, em->text);
     return 1;
 }
 
-static int print_usage_error(const struct command *c, const struct errmsg *em)
+static int print_usage_error(const struct cli_command *c,
+                             const struct errmsg *em)
 {
     (void)fprintf(stderr, "raftexample %s: %s\nusage:\n", c->name, em->text);
     print_command(stderr, c);
@@ -418,7 +419,7 @@ static void choose_member(struct command_line *line)
     }
 }
 
-static int run_call(const struct command *c, int argc, char *const *argv)
+static int run_call(const struct cli_command *c, int argc, char *const *argv)
 {
     struct command_line line;
     struct errmsg em = {{0}};
@@ -439,7 +440,7 @@ static int run_call(const struct command *c, int argc, char *const *argv)
     return status;
 }
 
-static int run_make(const struct command *c, int argc, char *const *argv)
+static int run_make(const struct cli_command *c, int argc, char *const *argv)
 {
     const struct logger lg = {.level = LOG_WARN, .sink = print_line};
     struct errmsg em = {{0}};
@@ -472,13 +473,13 @@ static bool has_threads(void)
 
 int commands_run(int argc, char **argv)
 {
-    const struct command *group;
+    const struct cli_command *group;
 
     if (argc < 2 || argv[1][0] == '-' || options_typographic(argv[1]) != NULL) {
         return -1;
     }
     for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
-        const struct command *c = &commands[i];
+        const struct cli_command *c = &commands[i];
         int n = match(c, argc, argv);
 
         if (n > 0 && has_help_flag(argc, argv)) {

@@ -74,11 +74,11 @@ int check_downgrade(const struct command_line *c, struct errmsg *em)
     const char *release = c->words[1];
     struct finder f = {.is_found = strcmp(release, "0.3") == 0 ? is_found_by_3
                                                                : is_found_by_4};
-    struct lines lines;
+    struct line_splitter lines;
     struct http_call call = {.method = "GET",
                              .target = "/",
                              .fields = "Accept: application/x-ndjson\r\n",
-                             .on_body = lines_add,
+                             .on_body = line_splitter_add,
                              .ctx = &lines};
     struct http_answer a;
     int rc;
@@ -89,11 +89,11 @@ int check_downgrade(const struct command_line *c, struct errmsg *em)
                            "or 0.4",
                            release);
     }
-    lines_init(&lines, check_line, &f);
+    line_splitter_init(&lines, check_line, &f);
     rc = cluster_call(&c->to, &call, &a, em);
-    rc = rc < 0 ? rc : lines_end(&lines, em);
+    rc = rc < 0 ? rc : line_splitter_end(&lines, em);
     http_answer_release(&a);
-    lines_release(&lines);
+    line_splitter_release(&lines);
     if (rc == 0 && f.n_lost > 0) {
         rc = errmsg_text(em, ERR_REFUSED,
                          "release %s does not find all keys above (%" PRIu64

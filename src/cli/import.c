@@ -24,8 +24,8 @@
 struct import {
     const struct command_line *c;
     bool is_check; /* check the lines, set no keys */
-    struct history_line line;
-    struct lines lines; /* valid during read_lines */
+    struct change_line line;
+    struct line_splitter lines; /* valid during read_lines */
     struct import_batch batch;
     struct buf input; /* data from a pipe, which can be read only once */
     uint64_t n_expired;
@@ -41,7 +41,7 @@ struct import {
 
 /* --- comparing the import with the cluster --- */
 
-static void show(struct import *im, const struct history_line *l, bool is_newer)
+static void show(struct import *im, const struct change_line *l, bool is_newer)
 {
     if (im->n_shown++ < SHOWN_MAX) {
         (void)buf_append_str(&im->shown, is_newer ? "newer: " : "");
@@ -51,7 +51,7 @@ static void show(struct import *im, const struct history_line *l, bool is_newer)
 
 /* Count a key of the export as new, unchanged, older or newer. l->before is the
  * key's current value in the cluster, which was written at `revision`. */
-static void on_compared(void *import, const struct history_line *l,
+static void on_compared(void *import, const struct change_line *l,
                         uint64_t revision)
 {
     struct import *im = import;
@@ -106,7 +106,7 @@ static bool rename_key(const struct command_line *c, struct buf *key)
 static int import_line(void *ctx, struct bytes text, struct errmsg *em)
 {
     struct import *im = ctx;
-    struct history_line *l = &im->line;
+    struct change_line *l = &im->line;
 
     if (text.len > 0 && text.data[text.len - 1] == '\r') {
         text.len--; /* Windows ends lines with \r\n */
@@ -114,7 +114,7 @@ static int import_line(void *ctx, struct bytes text, struct errmsg *em)
     if (text_trim(text).len == 0) {
         return 0;
     }
-    if (!history_line_read(l, text) || !l->has_value || l->key.len == 0) {
+    if (!change_line_read(l, text) || !l->has_value || l->key.len == 0) {
         return errmsg_text(em, ERR_MALFORMED,
                            "line %" PRIu64
                            " is not a JSON object with a key and a value, as "
@@ -136,14 +136,14 @@ static int import_line(void *ctx, struct bytes text, struct errmsg *em)
     return import_batch_set(&im->batch, l, em);
 }
 
-static int read_file(FILE *f, struct lines *lines, struct errmsg *em)
+static int read_file(FILE *f, struct line_splitter *lines, struct errmsg *em)
 {
     static uint8_t piece[64 * KiB];
     size_t n;
     int rc = 0;
 
     while (rc == 0 && (n = fread(piece, 1, sizeof(piece), f)) > 0) {
-        rc = lines_add(lines, (struct bytes){piece, n}, em);
+        rc = line_splitter_add(lines, (struct bytes){piece, n}, em);
     }
     return rc;
 }
@@ -152,16 +152,17 @@ static int read_lines(struct import *im, FILE *f, struct errmsg *em)
 {
     int rc;
 
-    lines_init(&im->lines, import_line, im);
-    rc = im->input.len > 0 ? lines_add(&im->lines, buf_bytes(&im->input), em)
-                           : read_file(f, &im->lines, em);
+    line_splitter_init(&im->lines, import_line, im);
+    rc = im->input.len > 0
+             ? line_splitter_add(&im->lines, buf_bytes(&im->input), em)
+             : read_file(f, &im->lines, em);
     if (rc == 0 && ferror(f)) {
         rc = errmsg_set(em, -errno, "%s", im->c->words[1]);
     }
     if (rc == 0) {
-        rc = lines_end(&im->lines, em);
+        rc = line_splitter_end(&im->lines, em);
     }
-    lines_release(&im->lines);
+    line_splitter_release(&im->lines);
     return rc < 0 ? rc : import_batch_end(&im->batch, em);
 }
 
@@ -293,7 +294,7 @@ static int run_import(const struct command_line *c, FILE *f, struct errmsg *em)
     struct import im = {.c = c};
     int rc;
 
-    history_line_init(&im.line);
+    change_line_init(&im.line);
     buf_init(&im.input, BUF_UNLIMITED);
     buf_init(&im.shown, BUF_UNLIMITED);
     import_batch_init(&im.batch, c, on_compared, &im);
@@ -308,7 +309,7 @@ static int run_import(const struct command_line *c, FILE *f, struct errmsg *em)
     import_batch_release(&im.batch);
     buf_release(&im.shown);
     buf_release(&im.input);
-    history_line_release(&im.line);
+    change_line_release(&im.line);
     return rc;
 }
 

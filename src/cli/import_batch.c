@@ -22,14 +22,14 @@ void import_batch_init(struct import_batch *b, const struct command_line *c,
     buf_init(&b->txn, BUF_UNLIMITED);
     b->lines = xcalloc(IMPORT_BATCH_KEYS, sizeof(*b->lines));
     for (size_t i = 0; i < IMPORT_BATCH_KEYS; i++) {
-        history_line_init(&b->lines[i]);
+        change_line_init(&b->lines[i]);
     }
 }
 
 void import_batch_release(struct import_batch *b)
 {
     for (size_t i = 0; i < IMPORT_BATCH_KEYS; i++) {
-        history_line_release(&b->lines[i]);
+        change_line_release(&b->lines[i]);
     }
     xfree(b->lines);
     buf_release(&b->txn);
@@ -53,7 +53,7 @@ static int call_api(const struct import_batch *b, const char *target,
 static void take_comparison(struct import_batch *b, size_t i,
                             const Etcd__ResponseOp *op)
 {
-    struct history_line *l = &b->lines[i];
+    struct change_line *l = &b->lines[i];
     const Etcd__KeyValue *kv = NULL;
 
     if (op->response_case == ETCD__RESPONSE_OP__RESPONSE_RESPONSE_RANGE &&
@@ -138,10 +138,10 @@ static bool has_key(const struct import_batch *b, struct bytes key)
 }
 
 /* Begin the next operation, in a new transaction if the last one is full. */
-static int begin_line(struct import_batch *b, const struct history_line *l,
+static int begin_line(struct import_batch *b, const struct change_line *l,
                       struct errmsg *em)
 {
-    struct history_line *own;
+    struct change_line *own;
     int rc = 0;
 
     if (b->n == IMPORT_BATCH_KEYS ||
@@ -169,17 +169,17 @@ static void begin_operation(struct import_batch *b)
     (void)buf_append_str(&b->txn, b->n++ == 0 ? "{\"success\":[" : ",");
 }
 
-static void put_key(struct import_batch *b, const struct history_line *l)
+static void put_key(struct import_batch *b, const struct change_line *l)
 {
     (void)buf_append_str(&b->txn, "\"key\":\"");
     text_put_base64(&b->txn, buf_bytes(&l->key));
     (void)buf_append_byte(&b->txn, '"');
 }
 
-int import_batch_compare(struct import_batch *b, const struct history_line *l,
+int import_batch_compare(struct import_batch *b, const struct change_line *l,
                          struct errmsg *em)
 {
-    struct history_line *own;
+    struct change_line *own;
     int rc = begin_line(b, l, em);
 
     if (rc < 0) {
@@ -238,7 +238,7 @@ static int find_lease(struct import_batch *b, uint64_t ttl,
 
 /* Begin a nested transaction that sets a key under a condition. Returns false
  * if there is no condition. */
-static bool put_condition(struct import_batch *b, const struct history_line *l)
+static bool put_condition(struct import_batch *b, const struct change_line *l)
 {
     bool is_compared = !b->c->yes && l->revision > 0 && b->compared_at > 0;
 
@@ -260,7 +260,7 @@ static bool put_condition(struct import_batch *b, const struct history_line *l)
     return true;
 }
 
-int import_batch_set(struct import_batch *b, const struct history_line *l,
+int import_batch_set(struct import_batch *b, const struct change_line *l,
                      struct errmsg *em)
 {
     const struct import_lease *lease = NULL;
@@ -286,7 +286,7 @@ int import_batch_set(struct import_batch *b, const struct history_line *l,
     return 0;
 }
 
-int import_batch_restore(struct import_batch *b, const struct history_line *l,
+int import_batch_restore(struct import_batch *b, const struct change_line *l,
                          uint64_t last, struct errmsg *em)
 {
     int rc = begin_line(b, l, em);

@@ -7,7 +7,7 @@
 #include "src/base/err.h"
 
 struct command_line;
-struct history_line;
+struct change_line;
 
 /* Maximum number of keys in a transaction. Nodes accept 128 operations. */
 #define IMPORT_BATCH_KEYS 100
@@ -19,7 +19,7 @@ struct import_lease {
 
 /* Receives a line of the import. l->before is the key's value in the cluster.
  * `revision` is the key's last revision, or 0 for a new key. */
-typedef void import_compared_cb(void *arg, const struct history_line *l,
+typedef void import_compared_cb(void *arg, const struct change_line *l,
                                 uint64_t revision);
 
 struct import_batch {
@@ -37,7 +37,7 @@ struct import_batch {
     /* The current transaction as JSON, and the input lines that are in it. */
     struct buf txn;
     size_t n;
-    struct history_line *lines; /* IMPORT_BATCH_KEYS */
+    struct change_line *lines; /* IMPORT_BATCH_KEYS */
     struct import_lease leases[IMPORT_BATCH_KEYS];
     size_t n_leases;
 };
@@ -48,17 +48,16 @@ void import_batch_release(struct import_batch *b);
 
 /* Add a key to the current transaction. A full transaction is sent first. */
 MUST_CHECK int import_batch_compare(struct import_batch *b,
-                                    const struct history_line *l,
+                                    const struct change_line *l,
                                     struct errmsg *em);
 MUST_CHECK int import_batch_set(struct import_batch *b,
-                                const struct history_line *l,
-                                struct errmsg *em);
+                                const struct change_line *l, struct errmsg *em);
 
 /* Set the key to l->value, or delete it if the line has no value. Leaves the
  * key unchanged if its last revision is not `last`. 0 stands for a missing
  * key. */
 MUST_CHECK int import_batch_restore(struct import_batch *b,
-                                    const struct history_line *l, uint64_t last,
+                                    const struct change_line *l, uint64_t last,
                                     struct errmsg *em);
 
 /* Send the last transaction. Returns ERR_CHANGED if keys were not set, because

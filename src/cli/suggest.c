@@ -8,7 +8,7 @@
 #include "src/os/time_text.h"
 #include "src/server/options.h"
 
-void retype_word(struct buf *b, const char *word)
+void suggest_word(struct buf *b, const char *word)
 {
     static const char plain[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -32,7 +32,7 @@ void retype_word(struct buf *b, const char *word)
     (void)buf_append_byte(b, '\'');
 }
 
-static void put_moment(const struct retype *t, const struct archive_moment *at,
+static void put_moment(const struct suggest *t, const struct archive_moment *at,
                        struct buf *b)
 {
     char time[TIME_TEXT_SIZE];
@@ -45,13 +45,13 @@ static void put_moment(const struct retype *t, const struct archive_moment *at,
     }
 }
 
-void retype_print(const struct retype *t, const char *dir,
-                  const struct archive_moment *at, uint64_t id, struct buf *b)
+void suggest_print(const struct suggest *t, const char *dir,
+                   const struct archive_moment *at, uint64_t id, struct buf *b)
 {
     struct buf line;
 
     buf_init(&line, BUF_UNLIMITED);
-    retype_word(&line, t->argv[0]);
+    suggest_word(&line, t->argv[0]);
     for (int i = 1; i < t->argc; i++) {
         struct bytes name;
         const char *value;
@@ -63,30 +63,30 @@ void retype_print(const struct retype *t, const char *dir,
             i += value == NULL;
             (void)buf_printf(&line, " --id %" PRIu64, id);
         } else if (t->argv[i] == t->from) {
-            retype_word(&line, dir);
+            suggest_word(&line, dir);
             put_moment(t, at, &line);
         } else {
-            retype_word(&line, t->argv[i]);
+            suggest_word(&line, t->argv[i]);
         }
     }
     (void)buf_append(b, line.data, line.len);
     buf_release(&line);
 }
 
-void retype_choices(const struct retype *t, const struct archive_state *s)
+void suggest_choices(const struct suggest *t, const struct archive_state *s)
 {
     for (size_t i = 0; i < s->n_choices; i++) {
         const struct archive_choice *c = &s->choices[i];
         struct buf line;
 
         buf_init(&line, BUF_UNLIMITED);
-        retype_print(t, c->dir, &c->at, 0, &line);
+        suggest_print(t, c->dir, &c->at, 0, &line);
         (void)fprintf(stderr, "%s:\n  %s\n", c->text, buf_cstr(&line));
         buf_release(&line);
     }
 }
 
-void retype_notes(const char *command, const struct buf *notes)
+void suggest_notes(const char *command, const struct buf *notes)
 {
     struct bytes rest = buf_bytes(notes);
     const uint8_t *end;

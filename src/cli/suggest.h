@@ -6,7 +6,7 @@
 
 #include "src/archive/query.h"
 
-struct retype {
+struct suggest {
     char *const *argv; /* the arguments of main */
     int argc;
     const char *from; /* the word in `argv` that names the archive */
@@ -15,19 +15,19 @@ struct retype {
 
 /* Append a word, quoted for a shell. Adds a space before it unless `b` is
  * empty. */
-void retype_word(struct buf *b, const char *word);
+void suggest_word(struct buf *b, const char *word);
 
 /* Append the command that the user typed, but with other arguments: the archive
  * `dir`, the moment *at and the member `id`. If `id` is 0, --id is not
  * changed. */
-void retype_print(const struct retype *t, const char *dir,
-                  const struct archive_moment *at, uint64_t id, struct buf *b);
+void suggest_print(const struct suggest *t, const char *dir,
+                   const struct archive_moment *at, uint64_t id, struct buf *b);
 
 /* Print to stderr which states can be read instead of the requested one. Each
  * is printed as a command that reads it. */
-void retype_choices(const struct retype *t, const struct archive_state *s);
+void suggest_choices(const struct suggest *t, const struct archive_state *s);
 
 /* Print to stderr what is missing or uncertain in the state that was read. */
-void retype_notes(const char *command, const struct buf *notes);
+void suggest_notes(const char *command, const struct buf *notes);
 
 #endif /* SRC_CLI_SUGGEST_H */

@@ -51,7 +51,7 @@ static const char help[] =
 
 struct view {
     struct server_fixed node;
-    struct retype typed;
+    struct suggest typed;
     const char *at;
     const char *port;
     const char *host;
@@ -135,7 +135,7 @@ static bool read_timeline(struct server_fixed *node, struct fixed_data *out)
         v->timeline.second > out->second ? v->timeline.second : out->second;
     out->origins = v->timeline.origins;
     v->timeline.store = NULL;
-    origins_init(&v->timeline.origins);
+    revision_times_init(&v->timeline.origins);
     return true;
 }
 
@@ -143,7 +143,7 @@ static void print_notes(struct server_fixed *node)
 {
     const struct view *v = container_of(node, struct view, node);
 
-    retype_notes("view", &v->timeline.notes);
+    suggest_notes("view", &v->timeline.notes);
 }
 
 /* --- serving the data of an archive --- */
@@ -179,7 +179,7 @@ static void on_open(struct server_fixed *node, const char *url)
         (void)buf_printf(&b, ", written at %s", written);
     }
     (void)buf_append_str(&b, ". To restore this state: raftexample restore");
-    retype_word(&b, v->state.dir);
+    suggest_word(&b, v->state.dir);
     (void)buf_append_str(&b, " --at ");
     put_moment(v, &b);
     (void)buf_append_str(&b, " --id N --cluster ID=URL,...");
@@ -203,10 +203,10 @@ static int read_data(struct view *v, struct errmsg *em)
                               .now = (int64_t)time(NULL)};
     int rc = archive_read(&q, &v->state, em);
 
-    retype_notes("view", &v->state.notes);
+    suggest_notes("view", &v->state.notes);
     if (rc < 0 && v->state.n_choices > 0) {
         (void)fprintf(stderr, "raftexample view: %s\n", em->text);
-        retype_choices(&v->typed, &v->state);
+        suggest_choices(&v->typed, &v->state);
         em->text[0] = '\0';
     }
     if (rc < 0) {
@@ -224,7 +224,7 @@ static int read_data(struct view *v, struct errmsg *em)
             return 0;
         }
     }
-    origins_init(&v->node.data.origins);
+    revision_times_init(&v->node.data.origins);
     set_data(v, v->state.store, &v->node.data);
     v->state.store = NULL;
     return 0;
@@ -307,7 +307,7 @@ int view_run(int argc, char **argv)
         (void)printf("%s%s", usage, help);
         return 0;
     }
-    v.typed = (struct retype){.argv = argv, .argc = argc, .flag = "at"};
+    v.typed = (struct suggest){.argv = argv, .argc = argc, .flag = "at"};
     v.port = PORT;
     v.host = "127.0.0.1";
     if (!parse(&v, argc, argv)) {

@@ -4,26 +4,28 @@
 
 #include "src/base/text.h"
 
-void lines_init(struct lines *l,
-                int (*take)(void *ctx, struct bytes line, struct errmsg *em),
-                void *ctx)
+void line_splitter_init(struct line_splitter *l,
+                        int (*take)(void *ctx, struct bytes line,
+                                    struct errmsg *em),
+                        void *ctx)
 {
-    *l = (struct lines){.take = take, .ctx = ctx};
+    *l = (struct line_splitter){.take = take, .ctx = ctx};
     buf_init(&l->rest, BUF_UNLIMITED);
 }
 
-void lines_release(struct lines *l)
+void line_splitter_release(struct line_splitter *l)
 {
     buf_release(&l->rest);
 }
 
-static int deliver_line(struct lines *l, struct bytes line, struct errmsg *em)
+static int deliver_line(struct line_splitter *l, struct bytes line,
+                        struct errmsg *em)
 {
     l->n++;
     return l->take(l->ctx, line, em);
 }
 
-int lines_end(struct lines *l, struct errmsg *em)
+int line_splitter_end(struct line_splitter *l, struct errmsg *em)
 {
     int rc = l->rest.len == 0 ? 0 : deliver_line(l, buf_bytes(&l->rest), em);
 
@@ -31,9 +33,9 @@ int lines_end(struct lines *l, struct errmsg *em)
     return rc;
 }
 
-int lines_add(void *lines, struct bytes piece, struct errmsg *em)
+int line_splitter_add(void *lines, struct bytes piece, struct errmsg *em)
 {
-    struct lines *l = lines;
+    struct line_splitter *l = lines;
     const uint8_t *end;
     int rc = 0;
 

@@ -6,7 +6,7 @@
 #include "src/base/buf.h"
 #include "src/base/err.h"
 
-struct lines {
+struct line_splitter {
     struct buf rest; /* beginning of an incomplete line */
     uint64_t n;      /* number of lines that `take` has received */
     /* Receives a line without its newline. The line is borrowed. After an
@@ -15,16 +15,18 @@ struct lines {
     void *ctx;
 };
 
-void lines_init(struct lines *l,
-                int (*take)(void *ctx, struct bytes line, struct errmsg *em),
-                void *ctx);
-void lines_release(struct lines *l);
+void line_splitter_init(struct line_splitter *l,
+                        int (*take)(void *ctx, struct bytes line,
+                                    struct errmsg *em),
+                        void *ctx);
+void line_splitter_release(struct line_splitter *l);
 
 /* Add a piece of the text. Implements http_call.on_body; `lines` is a struct
  * lines. */
-MUST_CHECK int lines_add(void *lines, struct bytes piece, struct errmsg *em);
+MUST_CHECK int line_splitter_add(void *lines, struct bytes piece,
+                                 struct errmsg *em);
 
 /* Call `take` for the last line if it has no newline. */
-MUST_CHECK int lines_end(struct lines *l, struct errmsg *em);
+MUST_CHECK int line_splitter_end(struct line_splitter *l, struct errmsg *em);
 
 #endif /* SRC_CLIENT_LINE_SPLITTER_H */

@@ -6,7 +6,7 @@
 #include "src/base/alloc.h"
 #include "src/kv/state.h"
 
-struct kv_chain {
+struct key_versions {
     struct kv_moment *moment; /* keeps the items in memory */
     const struct item *next;  /* NULL at the end */
     uint64_t revision;
@@ -20,14 +20,14 @@ static int check_revision(const struct kv_state *st, uint64_t revision)
                                                       : 0;
 }
 
-int kv_chain_open(const struct kvstore *s, struct bytes key, uint64_t revision,
-                  struct kv_chain **out)
+int key_versions_open(const struct kvstore *s, struct bytes key,
+                      uint64_t revision, struct key_versions **out)
 {
     struct kv_state *st = s->state;
     int rc = check_revision(st, revision);
     const struct item *newest;
     struct kv_moment *moment;
-    struct kv_chain *c;
+    struct key_versions *c;
 
     if (rc < 0) {
         return rc;
@@ -47,7 +47,7 @@ int kv_chain_open(const struct kvstore *s, struct bytes key, uint64_t revision,
     return 0;
 }
 
-void kv_chain_close(struct kv_chain *c)
+void key_versions_close(struct key_versions *c)
 {
     if (c != NULL) {
         kv_moment_unref(c->moment);
@@ -55,20 +55,20 @@ void kv_chain_close(struct kv_chain *c)
     }
 }
 
-uint64_t kv_chain_revision(const struct kv_chain *c)
+uint64_t key_versions_revision(const struct key_versions *c)
 {
     return c->revision;
 }
 
 /* Go to the previous version. The one before the last compaction may have been
  * freed. */
-static const struct item *older(const struct kv_chain *c)
+static const struct item *older(const struct key_versions *c)
 {
     return item_mod(c->next) > c->moment->view.compacted ? item_before(c->next)
                                                          : NULL;
 }
 
-int kv_chain_next(struct kv_chain *c, size_t *n, struct kv_change *out)
+int key_versions_next(struct key_versions *c, size_t *n, struct kv_change *out)
 {
     const struct item *item;
 

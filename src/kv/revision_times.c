@@ -25,7 +25,8 @@ static struct bytes name_of_author(const void *item)
     return (struct bytes){a->name, a->len};
 }
 
-static struct origin_author *ref_author(struct origins *o, struct bytes name)
+static struct origin_author *ref_author(struct revision_times *o,
+                                        struct bytes name)
 {
     struct origin_author *a;
 
@@ -44,7 +45,7 @@ static struct origin_author *ref_author(struct origins *o, struct bytes name)
     return a;
 }
 
-static void unref_author(struct origins *o, struct origin_author *a)
+static void unref_author(struct revision_times *o, struct origin_author *a)
 {
     if (a != NULL && --a->n_rows == 0) {
         xfree(map_take(&o->authors, name_of_author(a)));
@@ -60,23 +61,23 @@ struct bytes origin_author_name(const struct origin_row *row)
 
 /* --- creation and release of the table of origins --- */
 
-void origins_init(struct origins *o)
+void revision_times_init(struct revision_times *o)
 {
-    *o = (struct origins){0};
+    *o = (struct revision_times){0};
     /* The hash needs no random seed. Clients do not choose the names, so they
      * cannot choose many names with the same hash. */
     map_init(&o->authors, name_of_author, 0);
 }
 
-void origins_release(struct origins *o)
+void revision_times_release(struct revision_times *o)
 {
-    origins_forget(o, UINT64_MAX);
+    revision_times_forget(o, UINT64_MAX);
     if (o->first < o->end) {
         unref_author(o, o->rows[o->first].author);
     }
     map_release(&o->authors);
     xfree(o->rows);
-    *o = (struct origins){0};
+    *o = (struct revision_times){0};
 }
 
 /* --- times of revisions --- */
@@ -112,7 +113,7 @@ struct clock_time clock_time_unpack(uint64_t packed)
 }
 
 /* Set the latest possible time of each row to at most `latest`. */
-static void limit_rows(struct origins *o, uint32_t latest)
+static void limit_rows(struct revision_times *o, uint32_t latest)
 {
     for (size_t i = o->end; i > o->first && o->rows[i - 1].latest > latest;
          i--) {
@@ -122,7 +123,7 @@ static void limit_rows(struct origins *o, uint32_t latest)
 
 /* Replace each recorded time after o->doubt by the period from o->doubt to
  * `latest`, because a clock was wrong. */
-static void blur_rows(struct origins *o, uint32_t latest)
+static void blur_rows(struct revision_times *o, uint32_t latest)
 {
     for (size_t i = o->end; i > o->first && o->rows[i - 1].second > o->doubt;
          i--) {
@@ -133,7 +134,8 @@ static void blur_rows(struct origins *o, uint32_t latest)
 
 /* Return the time from which recorded times are unreliable if the leader's
  * clock is wrong. This is at most WRONG_MAX seconds before `earliest`. */
-static uint32_t begin_of_doubt(const struct origins *o, uint64_t earliest)
+static uint32_t begin_of_doubt(const struct revision_times *o,
+                               uint64_t earliest)
 {
     uint64_t oldest = earliest < WRONG_MAX ? 1 : earliest - WRONG_MAX;
 
@@ -143,7 +145,7 @@ static uint32_t begin_of_doubt(const struct origins *o, uint64_t earliest)
 /* Use `t` as the time of the revisions after `revision`. Call this only if `t`
  * is reliable: most clocks in the cluster agree on it, or it is not lower than
  * earlier times. */
-static void go_on(struct origins *o, const struct clock_time *t,
+static void go_on(struct revision_times *o, const struct clock_time *t,
                   uint64_t revision)
 {
     if (o->is_behind) {
@@ -162,7 +164,7 @@ static void go_on(struct origins *o, const struct clock_time *t,
 
 /* The leader's time `t` is lower than an earlier time, or its clock has jumped.
  * Record that the times of recent revisions may be wrong. */
-static void doubt(struct origins *o, const struct clock_time *t)
+static void doubt(struct revision_times *o, const struct clock_time *t)
 {
     uint32_t from = begin_of_doubt(o, t->earliest);
 
@@ -176,7 +178,7 @@ static void doubt(struct origins *o, const struct clock_time *t)
 /* The leader's clock has jumped forward from t->earliest to t->latest. It may
  * have been slow before, so the times that it has recorded may be too low.
  * Extend each recorded period by the length of the jump. */
-static void add_width(struct origins *o, const struct clock_time *t,
+static void add_width(struct revision_times *o, const struct clock_time *t,
                       uint64_t revision)
 {
     uint32_t from = begin_of_doubt(o, t->earliest);
@@ -195,8 +197,8 @@ static void add_width(struct origins *o, const struct clock_time *t,
     }
 }
 
-void origins_set_time(struct origins *o, uint64_t packed, uint64_t term,
-                      uint64_t revision)
+void revision_times_set_time(struct revision_times *o, uint64_t packed,
+                             uint64_t term, uint64_t revision)
 {
     struct clock_time t = clock_time_unpack(packed);
     bool is_unknown = t.latest == UINT32_MAX;
@@ -226,7 +228,8 @@ void origins_set_time(struct origins *o, uint64_t packed, uint64_t term,
     o->term = term;
 }
 
-void origins_corrections(const struct origins *o, struct corrections *out)
+void revision_times_corrections(const struct revision_times *o,
+                                struct corrections *out)
 {
     *out = o->corrections;
     if (o->doubt != 0) {
@@ -237,22 +240,22 @@ void origins_corrections(const struct origins *o, struct corrections *out)
     }
 }
 
-void origins_clear(struct origins *o, uint64_t revision)
+void revision_times_clear(struct revision_times *o, uint64_t revision)
 {
     struct corrections corrections;
 
-    origins_corrections(o, &corrections);
+    revision_times_corrections(o, &corrections);
     if (o->doubt != 0) {
         corrections.items[corrections.n - 1].revision = revision;
     }
-    origins_release(o);
-    origins_init(o);
+    revision_times_release(o);
+    revision_times_init(o);
     o->corrections = corrections;
 }
 
 /* --- rows of the table of origins --- */
 
-static void add_row(struct origins *o, const struct origin_row *row)
+static void add_row(struct revision_times *o, const struct origin_row *row)
 {
     if (o->end == o->cap) {
         o->cap = grow_cap(o->cap, o->end + 1);
@@ -261,8 +264,8 @@ static void add_row(struct origins *o, const struct origin_row *row)
     o->rows[o->end++] = *row;
 }
 
-void origins_add(struct origins *o, uint64_t revision, struct bytes author,
-                 bool ends_lease)
+void revision_times_add(struct revision_times *o, uint64_t revision,
+                        struct bytes author, bool ends_lease)
 {
     struct origin_row row = {revision, o->second, o->latest, ends_lease,
                              ref_author(o, author)};
@@ -281,7 +284,7 @@ void origins_add(struct origins *o, uint64_t revision, struct bytes author,
 
 /* Return the index of the first element of o->rows whose revision is higher
  * than `revision`. */
-static size_t row_after(const struct origins *o, uint64_t revision)
+static size_t row_after(const struct revision_times *o, uint64_t revision)
 {
     size_t lo = o->first;
     size_t hi = o->end;
@@ -298,7 +301,7 @@ static size_t row_after(const struct origins *o, uint64_t revision)
     return lo;
 }
 
-void origins_forget(struct origins *o, uint64_t revision)
+void revision_times_forget(struct revision_times *o, uint64_t revision)
 {
     size_t end = row_after(o, revision);
 
@@ -312,16 +315,16 @@ void origins_forget(struct origins *o, uint64_t revision)
     }
 }
 
-const struct origin_row *origins_find(const struct origins *o,
-                                      uint64_t revision)
+const struct origin_row *revision_times_find(const struct revision_times *o,
+                                             uint64_t revision)
 {
     size_t after = row_after(o, revision);
 
     return after == o->first ? NULL : &o->rows[after - 1];
 }
 
-const struct origin_row *origins_next(const struct origins *o,
-                                      uint64_t revision)
+const struct origin_row *revision_times_next(const struct revision_times *o,
+                                             uint64_t revision)
 {
     size_t after = row_after(o, revision);
 
@@ -331,7 +334,7 @@ const struct origin_row *origins_next(const struct origins *o,
 /* Find the first revision that was made at `second` or later. The exact time of
  * a revision can be unknown. If `may_be` is true, accept a revision that was
  * possibly made at `second` or later. */
-static const struct origin_row *row_since(const struct origins *o,
+static const struct origin_row *row_since(const struct revision_times *o,
                                           uint64_t second, bool may_be)
 {
     size_t lo = o->first;
@@ -350,10 +353,11 @@ static const struct origin_row *row_since(const struct origins *o,
     return lo == o->end ? NULL : &o->rows[lo];
 }
 
-struct origins_moment origins_at(const struct origins *o, uint64_t second)
+struct revision_times_moment revision_times_at(const struct revision_times *o,
+                                               uint64_t second)
 {
-    struct origins_moment m = {row_since(o, second, true),
-                               row_since(o, second, false)};
+    struct revision_times_moment m = {row_since(o, second, true),
+                                      row_since(o, second, false)};
 
     if (o->doubt != 0 && second > o->doubt) {
         const struct origin_row *row = row_since(o, o->doubt + 1, false);
@@ -367,23 +371,24 @@ struct origins_moment origins_at(const struct origins *o, uint64_t second)
 
 /* --- times and authors of revisions in snapshots ---
  *
- * origins_encode writes `second` and `term`, and then for each row:
+ * revision_times_encode writes `second` and `term`, and then for each row:
  *
  *   revision - revision of the previous row
  *   second - second of the previous row
  *   2 * author + ends_lease   authors are numbered from 1; 0: unknown
  *   name of the author        only in the author's first row
  *
- * origins_encode_doubts writes `latest`, `doubt`, `since`, `is_behind` and the
- * corrections. Then it groups neighbouring rows with equal `latest - second`,
- * and writes for each group, beginning with the newest:
+ * revision_times_encode_doubts writes `latest`, `doubt`, `since`, `is_behind`
+ * and the corrections. Then it groups neighbouring rows with equal `latest -
+ * second`, and writes for each group, beginning with the newest:
  *
  *   number of rows
  *   latest - second
  *
  * Rows without a group have latest == second. */
 
-static void encode_rows(const struct origins *o, size_t begin, struct buf *b)
+static void encode_rows(const struct revision_times *o, size_t begin,
+                        struct buf *b)
 {
     struct origin_row before = {0};
     uint64_t n_authors = 0;
@@ -413,7 +418,7 @@ static void encode_rows(const struct origins *o, size_t begin, struct buf *b)
     }
 }
 
-void origins_encode(const struct origins *o, struct buf *b)
+void revision_times_encode(const struct revision_times *o, struct buf *b)
 {
     size_t n = o->end - o->first;
 
@@ -430,7 +435,7 @@ void origins_encode(const struct origins *o, struct buf *b)
  * unknown. */
 #define DOUBTS_SAVED_MAX (256 * KiB)
 
-void origins_encode_doubts(const struct origins *o, struct buf *b)
+void revision_times_encode_doubts(const struct revision_times *o, struct buf *b)
 {
     size_t end = o->end;
 
@@ -494,7 +499,7 @@ static bool take_author(struct numbered *authors, struct bytes *in,
     return true;
 }
 
-static bool take_row(struct origins *o, struct numbered *authors,
+static bool take_row(struct revision_times *o, struct numbered *authors,
                      struct bytes *in)
 {
     struct origin_row row = {0};
@@ -528,7 +533,7 @@ static bool take_second(struct bytes *in, uint32_t *out)
     return ok;
 }
 
-static bool take_doubts(struct origins *o, struct bytes in)
+static bool take_doubts(struct revision_times *o, struct bytes in)
 {
     size_t end = o->end;
     uint32_t latest = UINT32_MAX;
@@ -558,14 +563,15 @@ static bool take_doubts(struct origins *o, struct bytes in)
     return true;
 }
 
-bool origins_decode(struct origins *o, struct bytes in, struct bytes doubts)
+bool revision_times_decode(struct revision_times *o, struct bytes in,
+                           struct bytes doubts)
 {
     struct numbered authors = {0};
     uint64_t second;
     bool ok;
 
-    origins_release(o);
-    origins_init(o);
+    revision_times_release(o);
+    revision_times_init(o);
     if (in.len == 0 || !record_take_varint(&in, &second) ||
         second > UINT32_MAX || !record_take_varint(&in, &o->term)) {
         return false;
@@ -577,8 +583,8 @@ bool origins_decode(struct origins *o, struct bytes in, struct bytes doubts)
     xfree(authors.names);
     ok = ok && (doubts.len == 0 || take_doubts(o, doubts));
     if (!ok) {
-        origins_release(o);
-        origins_init(o);
+        revision_times_release(o);
+        revision_times_init(o);
     }
     return ok;
 }

@@ -68,7 +68,7 @@ struct origin_row {
     struct origin_author *author; /* NULL if unknown */
 };
 
-struct origins {
+struct revision_times {
     struct origin_row *rows; /* sorted by revision */
     size_t first;            /* index of the oldest row */
     size_t end;
@@ -89,43 +89,44 @@ struct origins {
     struct map authors;
 };
 
-void origins_init(struct origins *o);
-void origins_release(struct origins *o);
+void revision_times_init(struct revision_times *o);
+void revision_times_release(struct revision_times *o);
 
 /* Forget all times and authors, but not how to correct the times of the
  * revisions up to `revision`. */
-void origins_clear(struct origins *o, uint64_t revision);
+void revision_times_clear(struct revision_times *o, uint64_t revision);
 
 /* Set the time of the revisions after `revision` to `packed` (clock_time_pack),
  * written by the leader of `term`. Also corrects recorded times that were
  * wrong. */
-void origins_set_time(struct origins *o, uint64_t packed, uint64_t term,
-                      uint64_t revision);
+void revision_times_set_time(struct revision_times *o, uint64_t packed,
+                             uint64_t term, uint64_t revision);
 
 /* Get all corrections of times. If recorded times may still be wrong, the last
  * correction covers them (CORRECTION_OPEN). */
-void origins_corrections(const struct origins *o, struct corrections *out);
+void revision_times_corrections(const struct revision_times *o,
+                                struct corrections *out);
 
 /* Add the next revision, made at the current time. `author` is empty if it is
  * unknown. */
-void origins_add(struct origins *o, uint64_t revision, struct bytes author,
-                 bool ends_lease);
+void revision_times_add(struct revision_times *o, uint64_t revision,
+                        struct bytes author, bool ends_lease);
 
 /* Forget when, and by whom, the revisions before `revision` were made. */
-void origins_forget(struct origins *o, uint64_t revision);
+void revision_times_forget(struct revision_times *o, uint64_t revision);
 
 /* Return the time and author of this revision, or NULL if they are unknown. */
-const struct origin_row *origins_find(const struct origins *o,
-                                      uint64_t revision);
+const struct origin_row *revision_times_find(const struct revision_times *o,
+                                             uint64_t revision);
 
 /* Return the first element of o->rows whose revision is higher than `revision`,
  * or NULL. */
-const struct origin_row *origins_next(const struct origins *o,
-                                      uint64_t revision);
+const struct origin_row *revision_times_next(const struct revision_times *o,
+                                             uint64_t revision);
 
 /* The first revision that was made at a requested time or later. If times are
  * uncertain, it can be any from `first` to `last`. */
-struct origins_moment {
+struct revision_times_moment {
     /* Earliest possible result: the first revision that may have been made at
      * the requested time or later. NULL if all revisions are older. */
     const struct origin_row *first;
@@ -133,7 +134,8 @@ struct origins_moment {
      * requested time or later. NULL if there is none. */
     const struct origin_row *last;
 };
-struct origins_moment origins_at(const struct origins *o, uint64_t second);
+struct revision_times_moment revision_times_at(const struct revision_times *o,
+                                               uint64_t second);
 
 /* Return the author's name, or no bytes if it is unknown. The name may be freed
  * together with `row`. */
@@ -142,15 +144,17 @@ struct bytes origin_author_name(const struct origin_row *row);
 /* Write the times and authors of the newest revisions to `b`, which is empty.
  * Writes at most ORIGINS_SAVED_MAX bytes: all releases can read that many. */
 #define ORIGINS_SAVED_MAX (1 * MiB)
-void origins_encode(const struct origins *o, struct buf *b);
+void revision_times_encode(const struct revision_times *o, struct buf *b);
 
 /* Append a list of the revisions whose exact time is unknown to `b`. Releases
  * up to 0.4 ignore this part of a snapshot. */
-void origins_encode_doubts(const struct origins *o, struct buf *b);
+void revision_times_encode_doubts(const struct revision_times *o,
+                                  struct buf *b);
 
-/* Read into `o` what origins_encode and origins_encode_doubts have written.
- * Snapshots of releases up to 0.4 have no `doubts`. Returns false if the bytes
- * are not valid; `o` is then empty. */
-bool origins_decode(struct origins *o, struct bytes in, struct bytes doubts);
+/* Read into `o` what revision_times_encode and revision_times_encode_doubts
+ * have written. Snapshots of releases up to 0.4 have no `doubts`. Returns false
+ * if the bytes are not valid; `o` is then empty. */
+bool revision_times_decode(struct revision_times *o, struct bytes in,
+                           struct bytes doubts);
 
 #endif /* SRC_KV_REVISION_TIMES_H */

@@ -39,7 +39,7 @@ static int adopt_fixed(void *machine, const struct raft_snapshot *snap,
     (void)machine;
     (void)em;
     ASSERT(raft_snapshot_data_len(snap) == 0);
-    images_free(image);
+    snapshots_free(image);
     return 0;
 }
 
@@ -50,10 +50,10 @@ static uint64_t clock_of_fixed(void *ctx)
 
 static void set_times(struct kv_machine *m, struct fixed_data *data)
 {
-    origins_release(&m->times.origins);
+    revision_times_release(&m->times.origins);
     m->times = (struct time_keeper){
         .origins = data->origins, .clock_ms = clock_of_fixed, .ctx = m};
-    origins_init(&data->origins);
+    revision_times_init(&data->origins);
     m->fixed_second = data->second;
 }
 

@@ -21,8 +21,9 @@ struct shown_moment {
 };
 
 struct fixed_data {
-    struct kvstore *store;  /* has revisions, but no users */
-    struct origins origins; /* when the revisions were made, and by whom */
+    struct kvstore *store; /* has revisions, but no users */
+    struct revision_times
+        origins; /* when the revisions were made, and by whom */
     struct shown_moment shown;
     /* The clock of the machine always shows this time, in seconds since
      * 1970. */

@@ -21,7 +21,7 @@ static struct image *image_of(struct machine_image *base)
     return container_of(base, struct image, base);
 }
 
-struct machine_image *images_freeze(void *machine)
+struct machine_image *snapshots_freeze(void *machine)
 {
     struct kv_machine *m = machine;
     struct image *i = xcalloc(1, sizeof(*i));
@@ -30,8 +30,8 @@ struct machine_image *images_freeze(void *machine)
     return &i->base;
 }
 
-int images_write(void *image, int (*sink)(void *arg, struct bytes piece),
-                 void *arg)
+int snapshots_write(void *image, int (*sink)(void *arg, struct bytes piece),
+                    void *arg)
 {
     struct image *i = image_of(image);
     int rc = kv_view_write(i->view, sink, arg);
@@ -51,8 +51,8 @@ static bool has_room_for_two(const struct kv_machine *m,
     return kvstore_memory(m->store) + len + len / 2 <= m->store_bytes;
 }
 
-struct machine_image *images_expect(void *machine,
-                                    const struct raft_snapshot *snap)
+struct machine_image *snapshots_expect(void *machine,
+                                       const struct raft_snapshot *snap)
 {
     struct kv_machine *m = machine;
     struct image *i = xcalloc(1, sizeof(*i));
@@ -65,7 +65,7 @@ struct machine_image *images_expect(void *machine,
     return &i->base;
 }
 
-int images_read(struct machine_image *image, struct errmsg *em)
+int snapshots_read(struct machine_image *image, struct errmsg *em)
 {
     struct image *i = image_of(image);
     struct raft_snapshot_reader reader = {.snap = i->snap};
@@ -84,8 +84,8 @@ int images_read(struct machine_image *image, struct errmsg *em)
                                       em);
 }
 
-int images_adopt(void *machine, const struct raft_snapshot *snap,
-                 struct machine_image *image, struct errmsg *em)
+int snapshots_adopt(void *machine, const struct raft_snapshot *snap,
+                    struct machine_image *image, struct errmsg *em)
 {
     struct kv_machine *m = machine;
     struct raft_snapshot_reader reader = {.snap = snap};
@@ -94,9 +94,9 @@ int images_adopt(void *machine, const struct raft_snapshot *snap,
     if (image != NULL && !image_of(image)->is_checked_only) {
         kvstore_adopt(m->store, image_of(image)->content);
         image_of(image)->content = NULL;
-        images_free(image);
+        snapshots_free(image);
     } else {
-        images_free(image);
+        snapshots_free(image);
         if (!has_room_for_two(m, snap)) {
             kvstore_clear(m->store);
         }
@@ -107,7 +107,7 @@ int images_adopt(void *machine, const struct raft_snapshot *snap,
     return rc;
 }
 
-void images_stop(struct machine_image *image)
+void snapshots_stop(struct machine_image *image)
 {
     struct image *i = image_of(image);
 
@@ -118,7 +118,7 @@ void images_stop(struct machine_image *image)
     }
 }
 
-void images_free(struct machine_image *image)
+void snapshots_free(struct machine_image *image)
 {
     if (image != NULL) {
         kv_view_free(image_of(image)->view);

@@ -10,12 +10,12 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-    struct history_line l;
+    struct change_line l;
     struct buf b;
 
-    history_line_init(&l);
+    change_line_init(&l);
     buf_init(&b, BUF_UNLIMITED);
-    if (history_line_read(&l, (struct bytes){data, len})) {
+    if (change_line_read(&l, (struct bytes){data, len})) {
         change_text_put(&b, &l);
         ASSERT(b.len > 0 && b.data[b.len - 1] == '\n');
         ASSERT(text_is_utf8(buf_bytes(&b)));
@@ -28,6 +28,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         }
     }
     buf_release(&b);
-    history_line_release(&l);
+    change_line_release(&l);
     return 0;
 }

@@ -122,12 +122,12 @@ struct tenant *tenant_new(struct tenant_world *w, uint64_t n,
                                .index = max_u64(from->parent.revision, 1),
                                .term = 1,
                                .cluster = from->number};
-        struct archive_about about = {.parent = from->parent};
+        struct folder_info about = {.parent = from->parent};
         int rc;
 
         sim_restore(&t->c.nodes[id], &b, n, (uint64_t)w->wall_s * 1000000);
-        rc = about_write(sim_vfs_base(t->c.nodes[id].disk),
-                         "snap/" ABOUT_MEMORY, &about, NULL);
+        rc = folder_info_write(sim_vfs_base(t->c.nodes[id].disk),
+                               "snap/" ABOUT_MEMORY, &about, NULL);
         ASSERT(rc == 0);
     }
     tenant_start(t);

@@ -57,7 +57,7 @@ static int prune(struct archive *a, struct errmsg *em)
                           &a->place.notes, em);
         /* former_prune may have deleted folders. Without this call, the next
          * check would report a copy of this node. */
-        (void)place_has_copy(&a->place);
+        (void)own_folder_has_copy(&a->place);
     }
     return rc;
 }
@@ -95,7 +95,7 @@ static void find_folder(void *arg)
     struct archive *a = arg;
     struct archive_job *job = &a->changes;
 
-    job->rc = place_find(&a->place, &job->em);
+    job->rc = own_folder_find(&a->place, &job->em);
     if (job->rc == 0 && a->o.keep_s > 0) {
         job->rc = find_passed(a, &job->em);
     }
@@ -124,7 +124,7 @@ static void take_folder(void *arg)
     struct errmsg em;
     int rc;
 
-    job->rc = place_find(&a->place, &job->em);
+    job->rc = own_folder_find(&a->place, &job->em);
     continues = a->place.kind == PLACE_OWN && !a->place.is_taken;
     if (job->rc == 0 && a->place.kind == PLACE_OTHER && !is_other) {
         job->rc =
@@ -132,7 +132,7 @@ static void take_folder(void *arg)
                         a->place.folder);
     }
     if (job->rc == 0) {
-        job->rc = place_take(&a->place, a->began, &job->em);
+        job->rc = own_folder_take(&a->place, a->began, &job->em);
     }
     if (job->rc == 0) {
         use_folder(a);
@@ -145,7 +145,8 @@ static void take_folder(void *arg)
                               "%s: written by another process", a->writer.dir);
     }
     if (job->rc == 0) {
-        place_remember(&a->place, a->writer.revision, a->place.memory.passed);
+        own_folder_remember(&a->place, a->writer.revision,
+                            a->place.memory.passed);
     }
     if (job->rc == 0 || (job->rc == -ENOSPC && is_own(a))) {
         rc = prune(a, &em);
@@ -159,7 +160,7 @@ static void take_folder(void *arg)
 /* Report a problem if the folder that this member wrote before is missing. */
 static void note_lost(struct archive *a)
 {
-    const struct archive_about *lost = &a->place.lost;
+    const struct folder_info *lost = &a->place.lost;
 
     a->problems[ARCHIVE_LOST].text[0] = '\0';
     if (lost->folder != NULL) {
@@ -447,7 +448,7 @@ static void on_found(void *arg)
 /* Set the ids and URLs that about.json will contain. */
 static void set_about(struct archive *a)
 {
-    struct archive_about *own = &a->place.own;
+    struct folder_info *own = &a->place.own;
     const char *url = members_own_url(a->o.node);
 
     cluster_id_print(members_identity(a->o.node), own->cluster);
@@ -482,15 +483,15 @@ static void check_folder(void *arg)
 
     job->rc = writer_check(&a->writer, &job->em);
     if (job->rc == 0 && a->place.lost.folder != NULL &&
-        !place_forgets_lost(&a->place)) {
-        job->rc = place_find(&a->place, &job->em);
+        !own_folder_forgets_lost(&a->place)) {
+        job->rc = own_folder_find(&a->place, &job->em);
         if (job->rc == 0 && !a->place.is_taken) {
             job->rc = -ENOENT; /* lets fail_changes open the lost folder */
         }
     }
-    a->has_copy = job->rc == 0 && place_has_copy(&a->place);
+    a->has_copy = job->rc == 0 && own_folder_has_copy(&a->place);
     if (job->rc == 0 && a->prunes_at != 0) {
-        place_remember(&a->place, a->writer.revision, a->prunes_at);
+        own_folder_remember(&a->place, a->writer.revision, a->prunes_at);
         job->rc = prune(a, &job->em);
     }
 }

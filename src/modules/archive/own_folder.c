@@ -13,16 +13,16 @@
 
 #define NUMBER_MAX 1000000000 /* highest number in the name of a folder */
 
-void place_init(struct place *p)
+void own_folder_init(struct own_folder *p)
 {
     buf_init(&p->notes, BUF_UNLIMITED);
 }
 
-void place_release(struct place *p)
+void own_folder_release(struct own_folder *p)
 {
-    about_release(&p->own);
-    about_release(&p->memory);
-    about_release(&p->lost);
+    folder_info_release(&p->own);
+    folder_info_release(&p->memory);
+    folder_info_release(&p->lost);
     xfree(p->folder);
     p->folder = NULL;
     buf_release(&p->notes);
@@ -30,17 +30,17 @@ void place_release(struct place *p)
 
 /* --- notes about the archive in the data directory --- */
 
-static int read_memory(struct place *p, const char *name,
-                       struct archive_about *out, struct errmsg *em)
+static int read_memory(struct own_folder *p, const char *name,
+                       struct folder_info *out, struct errmsg *em)
 {
     char *path = vfs_join(p->data_dir, name);
     int rc;
 
-    about_release(out); /* an earlier call may have read only this file */
-    rc = about_read(p->data_fs, path, out, em);
+    folder_info_release(out); /* an earlier call may have read only this file */
+    rc = folder_info_read(p->data_fs, path, out, em);
     if (rc == ERR_DAMAGED) {
         (void)buf_printf(&p->notes, "%s\n", em->text);
-        about_release(out);
+        folder_info_release(out);
     }
     xfree(path);
     return rc == -ENOENT || rc == ERR_DAMAGED ? 0 : rc;
@@ -48,12 +48,12 @@ static int read_memory(struct place *p, const char *name,
 
 /* Write a file in the data directory. After an error, adds a note and
  * returns false. */
-static bool write_memory(struct place *p, const char *name,
-                         const struct archive_about *about)
+static bool write_memory(struct own_folder *p, const char *name,
+                         const struct folder_info *about)
 {
     char *path = vfs_join(p->data_dir, name);
     struct errmsg em;
-    int rc = about_write(p->data_fs, path, about, &em);
+    int rc = folder_info_write(p->data_fs, path, about, &em);
 
     if (rc < 0) {
         (void)buf_printf(&p->notes, "%s\n", em.text);
@@ -62,16 +62,16 @@ static bool write_memory(struct place *p, const char *name,
     return rc == 0;
 }
 
-static void delete_lost(struct place *p)
+static void delete_lost(struct own_folder *p)
 {
     char *path = vfs_join(p->data_dir, ABOUT_LOST);
 
     (void)vfs_unlink(p->data_fs, path);
     xfree(path);
-    about_release(&p->lost);
+    folder_info_release(&p->lost);
 }
 
-static int recall(struct place *p, struct errmsg *em)
+static int recall(struct own_folder *p, struct errmsg *em)
 {
     int rc = 0;
 
@@ -83,14 +83,15 @@ static int recall(struct place *p, struct errmsg *em)
     return rc;
 }
 
-void place_remember(struct place *p, uint64_t revision, int64_t passed)
+void own_folder_remember(struct own_folder *p, uint64_t revision,
+                         int64_t passed)
 {
     p->memory.revision = revision;
     p->memory.passed = passed;
     (void)write_memory(p, ABOUT_MEMORY, &p->memory);
 }
 
-bool place_forgets_lost(struct place *p)
+bool own_folder_forgets_lost(struct own_folder *p)
 {
     char *path = vfs_join(p->data_dir, ABOUT_LOST);
     bool is_gone = p->lost.folder != NULL && !vfs_exists(p->data_fs, path);
@@ -99,7 +100,7 @@ bool place_forgets_lost(struct place *p)
         (void)buf_printf(&p->notes,
                          "%s was deleted: %s is no longer expected\n", path,
                          p->lost.folder);
-        about_release(&p->lost);
+        folder_info_release(&p->lost);
     }
     xfree(path);
     return is_gone;
@@ -120,13 +121,13 @@ static int has_files(struct vfs *fs, const char *dir)
 
 /* Determine from about.json to whom the folder `path` belongs. The file may be
  * missing: earlier releases did not write it. */
-static int look(const struct place *p, const char *path,
-                const struct archive_about *memory, enum place_kind *kind,
+static int look(const struct own_folder *p, const char *path,
+                const struct folder_info *memory, enum place_kind *kind,
                 struct errmsg *em)
 {
     char *name = vfs_join(path, ABOUT_NAME);
-    struct archive_about about;
-    int rc = about_read(p->fs, name, &about, em);
+    struct folder_info about;
+    int rc = folder_info_read(p->fs, name, &about, em);
 
     if (rc == 0) {
         *kind = about.owner != 0 && (about.owner == memory->owner ||
@@ -141,14 +142,14 @@ static int look(const struct place *p, const char *path,
         *kind = rc > 0 ? PLACE_UNMARKED : PLACE_NEW;
         rc = rc < 0 ? errmsg_set(em, rc, "%s", path) : 0;
     }
-    about_release(&about);
+    folder_info_release(&about);
     xfree(name);
     return rc;
 }
 
 /* Return the path of the i-th folder that this member may write:
  * DIR/CLUSTER/ID, then DIR/CLUSTER/ID-2, and so on. */
-static char *path_of(const struct place *p, unsigned i)
+static char *path_of(const struct own_folder *p, unsigned i)
 {
     char number[16] = "";
 
@@ -160,7 +161,7 @@ static char *path_of(const struct place *p, unsigned i)
 }
 
 /* Return i if `name` is that of the i-th folder of this member, otherwise 0. */
-static unsigned number_of(const struct place *p, const char *name)
+static unsigned number_of(const struct own_folder *p, const char *name)
 {
     struct bytes text = text_bytes(name);
     uint64_t id;
@@ -181,7 +182,8 @@ static unsigned number_of(const struct place *p, const char *name)
 
 /* Find the number of the last folder of this member that has files. *out is 0
  * if there is none. */
-static int find_last(const struct place *p, unsigned *out, struct errmsg *em)
+static int find_last(const struct own_folder *p, unsigned *out,
+                     struct errmsg *em)
 {
     char *home = vfs_join(p->dir, p->own.cluster);
     struct vfs_names names = {0};
@@ -208,7 +210,7 @@ static int find_last(const struct place *p, unsigned *out, struct errmsg *em)
 
 /* Return whether a folder is in --archive, and belongs to the current cluster.
  * `folder` may be NULL. */
-static bool is_of_cluster(const struct place *p, const char *folder)
+static bool is_of_cluster(const struct own_folder *p, const char *folder)
 {
     char *home = xasprintf("%s/%s/", p->dir, p->own.cluster);
     bool is = folder != NULL && strncmp(folder, home, strlen(home)) == 0;
@@ -217,7 +219,7 @@ static bool is_of_cluster(const struct place *p, const char *folder)
     return is;
 }
 
-static bool is_remembered(const struct place *p)
+static bool is_remembered(const struct own_folder *p)
 {
     return is_of_cluster(p, p->memory.folder);
 }
@@ -226,7 +228,7 @@ static bool is_remembered(const struct place *p)
  * memory of it, for example because it has lost its disk, choose its last
  * folder in the archive. Later calls must choose the same one, because it is
  * compared with the store in between. */
-static int choose_folder(struct place *p, struct errmsg *em)
+static int choose_folder(struct own_folder *p, struct errmsg *em)
 {
     unsigned last;
     int rc = 0;
@@ -246,11 +248,11 @@ static int choose_folder(struct place *p, struct errmsg *em)
 
 /* Remember that the member's folder is missing, for example because a disk is
  * not mounted. If the folder appears again, the member continues it. */
-static void lose(struct place *p)
+static void lose(struct own_folder *p)
 {
-    struct archive_about rest = {.began = p->memory.began,
-                                 .parent = p->memory.parent,
-                                 .passed = p->memory.passed};
+    struct folder_info rest = {.began = p->memory.began,
+                               .parent = p->memory.parent,
+                               .passed = p->memory.passed};
 
     if (p->memory.parent.folder != NULL) {
         rest.parent.folder = xstrdup(p->memory.parent.folder);
@@ -259,13 +261,13 @@ static void lose(struct place *p)
         p->lost = p->memory;
         (void)write_memory(p, ABOUT_LOST, &p->lost);
     } else {
-        about_release(&p->memory);
+        folder_info_release(&p->memory);
     }
     p->memory = rest;
 }
 
 /* Use the missing folder again after it was found. */
-static void find_again(struct place *p)
+static void find_again(struct own_folder *p)
 {
     (void)buf_printf(&p->notes,
                      "%s is there again, and is continued; %s has what was "
@@ -273,16 +275,16 @@ static void find_again(struct place *p)
                      p->lost.folder,
                      p->memory.folder == NULL ? "no other folder"
                                               : p->memory.folder);
-    about_release(&p->memory);
+    folder_info_release(&p->memory);
     p->memory = p->lost;
-    p->lost = (struct archive_about){0};
+    p->lost = (struct folder_info){0};
     (void)write_memory(p, ABOUT_MEMORY, &p->memory);
     delete_lost(p);
     p->is_taken = false;
     p->kind = PLACE_OWN;
 }
 
-int place_find(struct place *p, struct errmsg *em)
+int own_folder_find(struct own_folder *p, struct errmsg *em)
 {
     enum place_kind kind = PLACE_NEW;
     int rc = recall(p, em);
@@ -318,11 +320,11 @@ int place_find(struct place *p, struct errmsg *em)
 static uint32_t sum_of(struct vfs *fs, const char *dir)
 {
     char *path = vfs_join(dir, ABOUT_NAME);
-    struct archive_about about;
+    struct folder_info about;
     uint64_t parts[3] = {0};
     struct folder f;
 
-    if (about_read(fs, path, &about, NULL) == 0) {
+    if (folder_info_read(fs, path, &about, NULL) == 0) {
         parts[0] = about.owner;
     }
     if (folder_open(fs, dir, &f) == 0 && f.changes.n > 0) {
@@ -331,12 +333,12 @@ static uint32_t sum_of(struct vfs *fs, const char *dir)
             fs, f.changes.items[f.changes.n - 1].path);
     }
     folder_release(&f);
-    about_release(&about);
+    folder_info_release(&about);
     xfree(path);
     return (uint32_t)crc32(0, (const uint8_t *)parts, sizeof(parts));
 }
 
-bool place_has_copy(struct place *p)
+bool own_folder_has_copy(struct own_folder *p)
 {
     char *home = vfs_parent(p->folder);
     struct vfs_names names = {0};
@@ -365,7 +367,8 @@ bool place_has_copy(struct place *p)
 
 /* Create the folder `path` in DIR/CLUSTER. Other members may create their
  * folders there, too. */
-static int make_dirs(const struct place *p, const char *path, struct errmsg *em)
+static int make_dirs(const struct own_folder *p, const char *path,
+                     struct errmsg *em)
 {
     char *home = vfs_parent(path);
     int rc = vfs_make_dirs(p->fs, home, em);
@@ -383,7 +386,7 @@ static int make_dirs(const struct place *p, const char *path, struct errmsg *em)
 
 /* Create a folder after the last one of this member. The names of deleted
  * folders are not used again while a later folder may continue them. */
-static int make_folder(struct place *p, struct errmsg *em)
+static int make_folder(struct own_folder *p, struct errmsg *em)
 {
     unsigned last;
     int rc = find_last(p, &last, em);
@@ -404,7 +407,7 @@ static int make_folder(struct place *p, struct errmsg *em)
  * nothing in it may be from this node, for example because two clusters were
  * restored from the same state. The parent then remains the one from which this
  * node was restored. */
-static void set_parent(struct place *p, const char *before, int64_t began)
+static void set_parent(struct own_folder *p, const char *before, int64_t began)
 {
     struct archive_parent *parent = &p->memory.parent;
 
@@ -424,14 +427,14 @@ static void set_parent(struct place *p, const char *before, int64_t began)
 
 /* Read the random number of the folder's owner from about.json. Syncs the
  * folder, so that a crash does not restore an older number. */
-static int read_owner(const struct place *p, const char *name, uint64_t *owner,
-                      struct errmsg *em)
+static int read_owner(const struct own_folder *p, const char *name,
+                      uint64_t *owner, struct errmsg *em)
 {
-    struct archive_about there;
-    int rc = about_read(p->fs, name, &there, em);
+    struct folder_info there;
+    int rc = folder_info_read(p->fs, name, &there, em);
 
     *owner = there.owner;
-    about_release(&there);
+    folder_info_release(&there);
     if (rc == 0) {
         rc = folder_sync_error(vfs_sync_dir(p->fs, p->folder));
         return rc < 0 ? errmsg_set(em, rc, "sync %s", p->folder) : 0;
@@ -439,7 +442,7 @@ static int read_owner(const struct place *p, const char *name, uint64_t *owner,
     return rc == -ENOENT ? 0 : rc;
 }
 
-static void remember_folder(struct place *p)
+static void remember_folder(struct own_folder *p)
 {
     xfree(p->memory.folder);
     p->memory.folder = xstrdup(p->folder);
@@ -448,9 +451,9 @@ static void remember_folder(struct place *p)
 /* Mark this process as the owner of the folder, by a new random number
  * (own_folder.h). If the data directory is full, continue with the old number.
  */
-static int mark(struct place *p, struct errmsg *em)
+static int mark(struct own_folder *p, struct errmsg *em)
 {
-    struct archive_about about = p->own;
+    struct folder_info about = p->own;
     char *name = vfs_join(p->folder, ABOUT_NAME);
     uint64_t owner;
     int rc = read_owner(p, name, &owner, em);
@@ -468,19 +471,19 @@ static int mark(struct place *p, struct errmsg *em)
         about.owner = p->memory.next_owner;
         about.parent = p->memory.parent;
         about.began = p->memory.began;
-        rc = about_write(p->fs, name, &about, em);
+        rc = folder_info_write(p->fs, name, &about, em);
         p->memory.owner = rc == 0 ? about.owner : owner;
     }
     if (rc == 0) { /* remember the folder, to notice if it is missing later */
         (void)write_memory(p, ABOUT_MEMORY, &p->memory);
         p->is_taken = true;
-        (void)place_has_copy(p);
+        (void)own_folder_has_copy(p);
     }
     xfree(name);
     return rc;
 }
 
-static void note_new(struct place *p, const char *before)
+static void note_new(struct own_folder *p, const char *before)
 {
     if (p->kind == PLACE_OTHER) {
         (void)buf_printf(
@@ -499,7 +502,7 @@ static void note_new(struct place *p, const char *before)
 }
 
 /* Begin a new folder. */
-static int begin_folder(struct place *p, int64_t began, struct errmsg *em)
+static int begin_folder(struct own_folder *p, int64_t began, struct errmsg *em)
 {
     char *before = xstrdup(p->folder);
     int rc = make_folder(p, em);
@@ -516,7 +519,7 @@ static int begin_folder(struct place *p, int64_t began, struct errmsg *em)
     return rc;
 }
 
-int place_take(struct place *p, int64_t began, struct errmsg *em)
+int own_folder_take(struct own_folder *p, int64_t began, struct errmsg *em)
 {
     int rc = 0;
 

@@ -6,8 +6,8 @@
  * folder (about.json). A process that finds a foreign number in the folder
  * begins a new folder.
  *
- * place_find finds the folder, and place_take prepares it for writing. Both
- * wait for the disk, so they run in a worker thread. */
+ * own_folder_find finds the folder, and own_folder_take prepares it for
+ * writing. Both wait for the disk, so they run in a worker thread. */
 
 #ifndef SRC_MODULES_ARCHIVE_OWN_FOLDER_H
 #define SRC_MODULES_ARCHIVE_OWN_FOLDER_H
@@ -23,17 +23,17 @@ enum place_kind {
     PLACE_OTHER,    /* this node may not write the folder */
 };
 
-struct place {
-    struct vfs *fs;           /* file system of the archive; borrowed */
-    const char *dir;          /* --archive; borrowed */
-    struct vfs *data_fs;      /* file system of `data_dir`; borrowed */
-    const char *data_dir;     /* directory for ABOUT_MEMORY; borrowed */
-    struct rng rng;           /* generates the random numbers in about.json */
-    struct archive_about own; /* new content for about.json; owned */
+struct own_folder {
+    struct vfs *fs;         /* file system of the archive; borrowed */
+    const char *dir;        /* --archive; borrowed */
+    struct vfs *data_fs;    /* file system of `data_dir`; borrowed */
+    const char *data_dir;   /* directory for ABOUT_MEMORY; borrowed */
+    struct rng rng;         /* generates the random numbers in about.json */
+    struct folder_info own; /* new content for about.json; owned */
 
-    bool has_memory;             /* `memory` and `lost` were read */
-    struct archive_about memory; /* folder that was written last */
-    struct archive_about lost;   /* folder that is missing now */
+    bool has_memory;           /* `memory` and `lost` were read */
+    struct folder_info memory; /* folder that was written last */
+    struct folder_info lost;   /* folder that is missing now */
 
     char *folder; /* path, owned */
     enum place_kind kind;
@@ -49,27 +49,29 @@ struct place {
     struct buf notes; /* texts for the log, each with a newline */
 };
 
-void place_init(struct place *p);
-void place_release(struct place *p);
+void own_folder_init(struct own_folder *p);
+void own_folder_release(struct own_folder *p);
 
 /* Find the member's folder, without changing the archive. Sets p->folder and
  * p->kind. If p->kind was PLACE_OTHER, it remains so while the folder
  * exists. */
-MUST_CHECK int place_find(struct place *p, struct errmsg *em);
+MUST_CHECK int own_folder_find(struct own_folder *p, struct errmsg *em);
 
 /* Prepare the folder for writing by this process. Creates a new folder if
  * necessary, with the changes of this node since the time `began`. */
-MUST_CHECK int place_take(struct place *p, int64_t began, struct errmsg *em);
+MUST_CHECK int own_folder_take(struct own_folder *p, int64_t began,
+                               struct errmsg *em);
 
 /* Write `revision` and `passed` to ABOUT_MEMORY. An error is only logged. */
-void place_remember(struct place *p, uint64_t revision, int64_t passed);
+void own_folder_remember(struct own_folder *p, uint64_t revision,
+                         int64_t passed);
 
 /* Return whether a process has written to another folder with this member's id
  * since the last call. If so, a copy of this node is running. */
-bool place_has_copy(struct place *p);
+bool own_folder_has_copy(struct own_folder *p);
 
 /* If the operator has deleted the file ABOUT_LOST, forget the missing folder
  * that it describes, and return true. */
-bool place_forgets_lost(struct place *p);
+bool own_folder_forgets_lost(struct own_folder *p);
 
 #endif /* SRC_MODULES_ARCHIVE_OWN_FOLDER_H */

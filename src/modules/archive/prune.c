@@ -70,13 +70,13 @@ static int last_of(struct vfs *fs, const char *path, int64_t enough,
 
     *second = rc < 0 || f.bases.n == 0 ? 0 : f.bases.items[f.bases.n - 1].named;
     for (size_t i = f.changes.n; rc == 0 && *second < enough && i-- > 0;) {
-        struct lines lines;
+        struct record_reader lines;
 
-        lines_open(&lines, &f, i);
-        while ((rc = lines_next(&lines, &l)) > 0) {
+        record_reader_open(&lines, &f, i);
+        while ((rc = record_reader_next(&lines, &l)) > 0) {
             *second = l.second > *second ? l.second : *second;
         }
-        lines_close(&lines);
+        record_reader_close(&lines);
         if (lines.revision != 0) {
             break;
         }

@@ -16,7 +16,7 @@ struct versions {
     const struct raftnode *rn;
     struct moment at;
     uint64_t n_left;
-    struct kv_chain *chain; /* NULL until it is opened */
+    struct key_versions *chain; /* NULL until it is opened */
     char why[MOMENT_ERROR_SIZE];
 };
 
@@ -25,7 +25,7 @@ struct versions {
 static struct bytes choose_key(const struct versions *v,
                                const struct kvstore *store)
 {
-    struct kv_chain *chain;
+    struct key_versions *chain;
     struct bytes value;
     struct bytes key;
 
@@ -35,8 +35,8 @@ static struct bytes choose_key(const struct versions *v,
         }
     }
     for (size_t i = 0; (key = httpapi_spelling(&v->lines, i)).len > 0; i++) {
-        if (kv_chain_open(store, key, 0, &chain) == 0) {
-            kv_chain_close(chain);
+        if (key_versions_open(store, key, 0, &chain) == 0) {
+            key_versions_close(chain);
             return key;
         }
     }
@@ -53,14 +53,16 @@ static int begin(struct versions *v)
         revision = machine_shown_revision(v->rn);
     }
     if (rc == 0) {
-        rc = kv_chain_open(store, choose_key(v, store), revision, &v->chain);
+        rc =
+            key_versions_open(store, choose_key(v, store), revision, &v->chain);
     }
     if (rc < 0) {
         v->lines.why = moment_error(&v->at, v->rn, rc, v->why);
         return rc;
     }
     (void)snprintf(v->lines.fields, sizeof(v->lines.fields),
-                   "X-Revision: %" PRIu64 "\r\n", kv_chain_revision(v->chain));
+                   "X-Revision: %" PRIu64 "\r\n",
+                   key_versions_revision(v->chain));
     return 0;
 }
 
@@ -96,7 +98,7 @@ static int versions_next(struct httpapi_lines *l, size_t *n, struct buf *out)
         if (out->len >= HTTPAPI_PIECE_BYTES) {
             return 1;
         }
-        rc = kv_chain_next(v->chain, n, &c);
+        rc = key_versions_next(v->chain, n, &c);
         if (rc <= 0) {
             return rc == ERR_PENDING ? 1 : rc;
         }
@@ -110,7 +112,7 @@ static void versions_free(struct httpapi_lines *l)
 {
     struct versions *v = container_of(l, struct versions, lines);
 
-    kv_chain_close(v->chain);
+    key_versions_close(v->chain);
     xfree(v);
 }
 

@@ -33,12 +33,12 @@ TEST(test_all_members)
 {
     struct sim_vfs *v = sim_vfs_new();
     struct vfs *fs = sim_vfs_base(v);
-    struct archive_about a;
+    struct folder_info a;
     uint8_t *text;
     size_t len;
 
     put(v, whole);
-    assert_int_equal(about_read(fs, "a/about.json", &a, NULL), 0);
+    assert_int_equal(folder_info_read(fs, "a/about.json", &a, NULL), 0);
     assert_string_equal(a.cluster, CLUSTER);
     assert_string_equal(a.name, "the \"shop\"");
     assert_int_equal(a.member, 1);
@@ -48,11 +48,11 @@ TEST(test_all_members)
     assert_int_equal(a.parent.revision, 1234);
     assert_int_equal(a.parent.second, 1797861720);
     assert_int_equal(a.began, 1797926400);
-    assert_int_equal(about_write(fs, "a/copy", &a, NULL), 0);
+    assert_int_equal(folder_info_write(fs, "a/copy", &a, NULL), 0);
     assert_int_equal(vfs_read_file(fs, "a/copy", 9999, &text, &len, NULL), 0);
     assert_true(text_is((struct bytes){text, len}, whole));
     xfree(text);
-    about_release(&a);
+    folder_info_release(&a);
     sim_vfs_free(v);
 }
 
@@ -60,16 +60,17 @@ TEST(test_all_members)
 TEST(test_few_and_unknown_members)
 {
     struct sim_vfs *v = sim_vfs_new();
-    struct archive_about a;
+    struct folder_info a;
 
     put(v, " { \"new\": [1, {\"x\": null}], \"member\" : 7, \"parent\": "
            "{\"why\": \"restore\"} } ");
-    assert_int_equal(about_read(sim_vfs_base(v), "a/about.json", &a, NULL), 0);
+    assert_int_equal(
+        folder_info_read(sim_vfs_base(v), "a/about.json", &a, NULL), 0);
     assert_int_equal(a.member, 7);
     assert_string_equal(a.cluster, "");
     assert_string_equal(a.parent.cluster, "");
     assert_null(a.name);
-    about_release(&a);
+    folder_info_release(&a);
     sim_vfs_free(v);
 }
 
@@ -89,18 +90,19 @@ TEST(test_files_that_cannot_be_read)
         "{} {}",
     };
     struct sim_vfs *v = sim_vfs_new();
-    struct archive_about a;
+    struct folder_info a;
     struct errmsg em;
 
-    assert_int_equal(about_read(sim_vfs_base(v), "a/about.json", &a, NULL),
-                     -ENOENT);
-    about_release(&a);
+    assert_int_equal(
+        folder_info_read(sim_vfs_base(v), "a/about.json", &a, NULL), -ENOENT);
+    folder_info_release(&a);
     for_each_row (i, texts) {
         put(v, texts[i]);
-        assert_int_equal(about_read(sim_vfs_base(v), "a/about.json", &a, &em),
-                         ERR_DAMAGED);
+        assert_int_equal(
+            folder_info_read(sim_vfs_base(v), "a/about.json", &a, &em),
+            ERR_DAMAGED);
         assert_non_null(strstr(em.text, "a/about.json: "));
-        about_release(&a);
+        folder_info_release(&a);
     }
     sim_vfs_free(v);
 }
@@ -115,20 +117,20 @@ TEST(test_each_call_of_the_disk_may_fail)
     for (uint64_t k = 1; !is_over; k++) {
         struct sim_vfs *v = sim_vfs_new();
         struct vfs *fs = sim_vfs_base(v);
-        struct archive_about a = {.member = 1};
+        struct folder_info a = {.member = 1};
         int rc;
 
         assert_int_equal(vfs_make_dirs(fs, "a", NULL), 0);
-        assert_int_equal(about_write(fs, "a/b", &a, NULL), 0);
+        assert_int_equal(folder_info_write(fs, "a/b", &a, NULL), 0);
         sim_vfs_fail_from(v, k, -EIO);
         a.member = 2;
-        rc = about_write(fs, "a/b", &a, NULL);
+        rc = folder_info_write(fs, "a/b", &a, NULL);
         is_over = !sim_vfs_has_failed(v);
         sim_vfs_power_off(v);
         sim_vfs_crash(v, SIM_CRASH_TORN, &rng);
-        assert_int_equal(about_read(fs, "a/b", &a, NULL), 0);
+        assert_int_equal(folder_info_read(fs, "a/b", &a, NULL), 0);
         assert_true(a.member == 2 || (a.member == 1 && rc < 0));
-        about_release(&a);
+        folder_info_release(&a);
         sim_vfs_free(v);
     }
 }

@@ -249,10 +249,10 @@ static void put_restored(const char *dir, uint64_t revision, uint64_t member,
         AT(revision, began),
         PUT(revision + 1, began + 10, "/a", value, 1, revision + 1),
         AT(revision + 1, began + 100)};
-    struct archive_about about = {.cluster = BANK,
-                                  .member = member,
-                                  .parent = {SHOP, "1", 2, BEGIN + 20},
-                                  .began = BEGIN + began};
+    struct folder_info about = {.cluster = BANK,
+                                .member = member,
+                                .parent = {SHOP, "1", 2, BEGIN + 20},
+                                .began = BEGIN + began};
     struct kvstore *s = kvstore_new(0);
     char *path = vfs_join(dir, ABOUT_NAME);
 
@@ -260,7 +260,8 @@ static void put_restored(const char *dir, uint64_t revision, uint64_t member,
     kvstore_go_on_at(s, revision);
     archive_base_write(sim_vfs_base(disk), dir, s, BEGIN + began);
     put_changes(dir, true, entries, ARRAY_LEN(entries));
-    assert_int_equal(about_write(sim_vfs_base(disk), path, &about, &em), 0);
+    assert_int_equal(folder_info_write(sim_vfs_base(disk), path, &about, &em),
+                     0);
     kvstore_free(s);
     xfree(path);
 }

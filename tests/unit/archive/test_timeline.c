@@ -45,7 +45,7 @@ static bool has_second(const struct archive_rig *r, const struct timeline *t,
                        size_t i)
 {
     uint64_t revision = r->revisions[i];
-    struct origins_moment at;
+    struct revision_times_moment at;
     char *got;
 
     if (t->store == NULL || revision > kvstore_revision(t->store) ||
@@ -55,7 +55,7 @@ static bool has_second(const struct archive_rig *r, const struct timeline *t,
     got = archive_rig_text_at(t->store, revision);
     assert_string_equal(got, r->states[i]);
     xfree(got);
-    at = origins_at(&t->origins, (uint64_t)r->seconds[i]);
+    at = revision_times_at(&t->origins, (uint64_t)r->seconds[i]);
     if (at.first != NULL && at.first != &t->origins.rows[t->origins.first]) {
         assert_ptr_equal(at.first, at.last);
         assert_int_equal(at.first->revision - 1, revision);

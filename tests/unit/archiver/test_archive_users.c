@@ -126,7 +126,7 @@ static void write_as_copy(struct archive_rig *r, struct bytes users)
                      .users = users};
     char *name = vfs_join(r->a.writer.dir, ABOUT_NAME);
     struct vfs *fs = sim_vfs_base(r->disk);
-    struct archive_about about;
+    struct folder_info about;
     struct writer w;
     struct buf lines;
 
@@ -137,10 +137,10 @@ static void write_as_copy(struct archive_rig *r, struct bytes users)
     assert_int_equal(writer_append(&w, buf_bytes(&lines), NULL), 0);
     buf_release(&lines);
     writer_release(&w);
-    assert_int_equal(about_read(fs, name, &about, NULL), 0);
+    assert_int_equal(folder_info_read(fs, name, &about, NULL), 0);
     about.owner++;
-    assert_int_equal(about_write(fs, name, &about, NULL), 0);
-    about_release(&about);
+    assert_int_equal(folder_info_write(fs, name, &about, NULL), 0);
+    folder_info_release(&about);
     xfree(name);
 }
 
@@ -171,18 +171,18 @@ TEST(test_users_of_a_folder_with_the_name_of_its_parent)
 {
     struct archive_rig *r = archive_rig_begin(39, 0);
     struct vfs *fs = sim_vfs_base(r->disk);
-    struct archive_about about;
+    struct folder_info about;
     char *name;
 
     pass(r, 5, 1);
     settle(r);
     name = vfs_join(r->a.writer.dir, ABOUT_NAME);
-    assert_int_equal(about_read(fs, name, &about, NULL), 0);
+    assert_int_equal(folder_info_read(fs, name, &about, NULL), 0);
     memcpy(about.parent.cluster, about.cluster, sizeof(about.cluster));
     about.parent.folder = xstrdup("1");
     about.parent.revision = 2;
-    assert_int_equal(about_write(fs, name, &about, NULL), 0);
-    about_release(&about);
+    assert_int_equal(folder_info_write(fs, name, &about, NULL), 0);
+    folder_info_release(&about);
     xfree(name);
     change_users(r, AUTH_USER_ADD, "anna");
     pass(r, 5, 1);

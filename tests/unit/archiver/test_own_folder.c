@@ -56,11 +56,12 @@ static void expect_copy(struct archive_rig *r)
     pass(r, 12, 0);
 }
 
-static void read_about(struct archive_rig *r, struct archive_about *out)
+static void read_about(struct archive_rig *r, struct folder_info *out)
 {
     char *path = vfs_join(r->a.writer.dir, ABOUT_NAME);
 
-    assert_int_equal(about_read(sim_vfs_base(r->disk), path, out, NULL), 0);
+    assert_int_equal(folder_info_read(sim_vfs_base(r->disk), path, out, NULL),
+                     0);
     xfree(path);
 }
 
@@ -68,19 +69,20 @@ static void read_about(struct archive_rig *r, struct archive_about *out)
 static void take_over(struct archive_rig *r)
 {
     char *path = vfs_join(r->a.writer.dir, ABOUT_NAME);
-    struct archive_about about;
+    struct folder_info about;
 
     read_about(r, &about);
     about.owner++;
-    assert_int_equal(about_write(sim_vfs_base(r->disk), path, &about, NULL), 0);
-    about_release(&about);
+    assert_int_equal(
+        folder_info_write(sim_vfs_base(r->disk), path, &about, NULL), 0);
+    folder_info_release(&about);
     xfree(path);
 }
 
 TEST(test_restarts_continue_the_folder)
 {
     struct archive_rig *r = archive_rig_begin(1, 0);
-    struct archive_about about;
+    struct folder_info about;
     uint64_t owner = 0;
 
     for (int i = 0; i < 10; i++) {
@@ -90,7 +92,7 @@ TEST(test_restarts_continue_the_folder)
         assert_int_equal(about.member, 1);
         assert_string_equal(about.parent.cluster, "");
         owner = about.owner;
-        about_release(&about);
+        folder_info_release(&about);
         archive_rig_restart(r, i % 2 == 0);
     }
     pass(r, 5, 0);
@@ -115,7 +117,7 @@ TEST(test_an_empty_value_is_compared)
 TEST(test_set_back_to_an_old_state)
 {
     struct archive_rig *r = archive_rig_begin(2, 0);
-    struct archive_about about;
+    struct folder_info about;
     struct sim_vfs *image;
     uint64_t revision;
     uint32_t hash;
@@ -140,7 +142,7 @@ TEST(test_set_back_to_an_old_state)
     assert_string_equal(about.parent.cluster, about.cluster);
     assert_string_equal(about.parent.folder, "1");
     assert_int_equal(about.parent.revision, revision);
-    about_release(&about);
+    folder_info_release(&about);
     xfree(before);
 }
 
@@ -149,7 +151,7 @@ TEST(test_set_back_to_an_old_state)
 TEST(test_set_back_to_an_earlier_file)
 {
     struct archive_rig *r = archive_rig_begin(15, 0);
-    struct archive_about about;
+    struct folder_info about;
     struct sim_vfs *image;
     uint64_t revision;
 
@@ -166,7 +168,7 @@ TEST(test_set_back_to_an_earlier_file)
     read_about(r, &about);
     assert_string_equal(about.parent.folder, "1");
     assert_int_equal(about.parent.revision, revision);
-    about_release(&about);
+    folder_info_release(&about);
 }
 
 /* After the node was set back, clients write more than the archive has before
@@ -334,39 +336,40 @@ TEST(test_set_back_while_the_disk_fails)
  * attempt reads them again. AddressSanitizer reports memory that this loses. */
 TEST(test_the_notes_cannot_be_read_once)
 {
-    struct archive_about about = {.folder = "archive/" SHOP "/1", .owner = 1};
+    struct folder_info about = {.folder = "archive/" SHOP "/1", .owner = 1};
     struct sim_vfs *disk = sim_vfs_new();
     struct vfs *fs = sim_vfs_base(disk);
-    struct place p = {0};
+    struct own_folder p = {0};
     struct errmsg em;
 
     assert_int_equal(vfs_make_dirs(fs, "snap", &em), 0);
-    assert_int_equal(about_write(fs, "snap/" ABOUT_MEMORY, &about, &em), 0);
-    assert_int_equal(about_write(fs, "snap/" ABOUT_LOST, &about, &em), 0);
+    assert_int_equal(folder_info_write(fs, "snap/" ABOUT_MEMORY, &about, &em),
+                     0);
+    assert_int_equal(folder_info_write(fs, "snap/" ABOUT_LOST, &about, &em), 0);
     for (uint64_t k = 1; !p.has_memory; k++) {
-        place_release(&p);
-        p = (struct place){.fs = fs,
-                           .dir = "archive",
-                           .data_fs = fs,
-                           .data_dir = "snap",
-                           .own = {.cluster = SHOP, .member = 1}};
-        place_init(&p);
+        own_folder_release(&p);
+        p = (struct own_folder){.fs = fs,
+                                .dir = "archive",
+                                .data_fs = fs,
+                                .data_dir = "snap",
+                                .own = {.cluster = SHOP, .member = 1}};
+        own_folder_init(&p);
         sim_vfs_fail_once(disk, k, -EIO);
-        if (place_find(&p, &em) < 0 && !p.has_memory) {
-            assert_int_equal(place_find(&p, &em), 0);
+        if (own_folder_find(&p, &em) < 0 && !p.has_memory) {
+            assert_int_equal(own_folder_find(&p, &em), 0);
             assert_string_equal(p.lost.folder, about.folder);
             p.has_memory = false;
         }
     }
     assert_true(sim_vfs_has_failed(disk));
-    place_release(&p);
+    own_folder_release(&p);
     sim_vfs_free(disk);
 }
 
 TEST(test_another_process_writes_the_folder)
 {
     struct archive_rig *r = archive_rig_begin(4, 0);
-    struct archive_about about;
+    struct folder_info about;
     uint32_t hash;
     char *before;
 
@@ -382,7 +385,7 @@ TEST(test_another_process_writes_the_folder)
     expect_well(r, "1-2");
     read_about(r, &about);
     assert_string_equal(about.parent.folder, "1");
-    about_release(&about);
+    folder_info_release(&about);
     xfree(before);
 
     take_over(r); /* while the node is down */
@@ -468,7 +471,7 @@ static void forget(struct archive_rig *r)
 TEST(test_a_disk_that_is_lost_twice)
 {
     struct archive_rig *r = archive_rig_begin(20, 0);
-    struct archive_about about;
+    struct folder_info about;
     char *first;
 
     pass(r, 10, 3);
@@ -480,14 +483,14 @@ TEST(test_a_disk_that_is_lost_twice)
     expect_well(r, "1-3");
     read_about(r, &about);
     assert_string_equal(about.parent.folder, "1-2");
-    about_release(&about);
+    folder_info_release(&about);
     xfree(first);
 }
 
 /* Return the disk of a member that was restored from the cluster SHOP. */
 static struct sim_vfs *restored_disk(void)
 {
-    struct archive_about about = {.parent = {SHOP, "1", 1, RIG_BEGIN}};
+    struct folder_info about = {.parent = {SHOP, "1", 1, RIG_BEGIN}};
     struct sim_backup b = {.store = kvstore_new(0), .index = 1, .term = 1};
     struct sim_node n;
     struct sim_vfs *disk;
@@ -497,8 +500,9 @@ static struct sim_vfs *restored_disk(void)
     sim_node_init(&n, 1, &(struct sim_node_hooks){0});
     sim_restore(&n, &b, 1, RIG_BEGIN * UINT64_C(1000000));
     disk = sim_vfs_clone(n.disk);
-    assert_int_equal(
-        about_write(sim_vfs_base(disk), "snap/" ABOUT_MEMORY, &about, NULL), 0);
+    assert_int_equal(folder_info_write(sim_vfs_base(disk), "snap/" ABOUT_MEMORY,
+                                       &about, NULL),
+                     0);
     sim_node_release(&n);
     kvstore_free(b.store);
     return disk;
@@ -528,7 +532,7 @@ TEST(test_a_restored_cluster_begins)
 TEST(test_two_clusters_restored_from_one_state)
 {
     struct archive_rig *r = archive_rig_begin(18, 0);
-    struct archive_about about;
+    struct folder_info about;
 
     for (int i = 0; i < 2; i++) {
         archive_rig_set_back(r, restored_disk());
@@ -536,7 +540,7 @@ TEST(test_two_clusters_restored_from_one_state)
         read_about(r, &about);
         assert_string_equal(about.parent.cluster, SHOP);
         assert_int_equal(about.parent.revision, 1);
-        about_release(&about);
+        folder_info_release(&about);
     }
     assert_string_equal(strrchr(r->a.writer.dir, '/'), "/1-2");
 }

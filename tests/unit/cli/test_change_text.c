@@ -22,12 +22,12 @@ FIXTURE(setup, NULL);
 
 static void check(const char *json, const char *text)
 {
-    struct history_line l;
+    struct change_line l;
     struct buf b;
 
-    history_line_init(&l);
+    change_line_init(&l);
     buf_init(&b, BUF_UNLIMITED);
-    assert_true(history_line_read(&l, text_bytes(json)));
+    assert_true(change_line_read(&l, text_bytes(json)));
     if (l.is_kept) {
         change_text_put_kept(&b, &l);
     } else {
@@ -35,7 +35,7 @@ static void check(const char *json, const char *text)
     }
     assert_string_equal(buf_cstr(&b), text);
     buf_release(&b);
-    history_line_release(&l);
+    change_line_release(&l);
 }
 
 #define T "2026-12-22 14:02:07  "
@@ -108,26 +108,26 @@ TEST(test_long_lines)
                   "y" TEN "...\n");
     (void)snprintf(json, sizeof(json), J "\"key\":\"/a\",\"value\":\"%s\"}",
                    value);
-    struct history_line l;
+    struct change_line l;
     struct buf b;
-    history_line_init(&l);
+    change_line_init(&l);
     buf_init(&b, BUF_UNLIMITED);
-    assert_true(history_line_read(&l, text_bytes(json)));
+    assert_true(change_line_read(&l, text_bytes(json)));
     change_text_put(&b, &l);
     assert_contains(buf_cstr(&b), "... (300 bytes)\n");
     assert_true(text_is_utf8(buf_bytes(&b)));
     buf_release(&b);
-    history_line_release(&l);
+    change_line_release(&l);
 }
 
 TEST(test_long_diffs_are_cut)
 {
-    struct history_line l;
+    struct change_line l;
     struct buf b;
 
-    history_line_init(&l);
+    change_line_init(&l);
     buf_init(&b, BUF_UNLIMITED);
-    assert_true(history_line_read(&l, text_bytes(J "\"key\":\"/a\"}")));
+    assert_true(change_line_read(&l, text_bytes(J "\"key\":\"/a\"}")));
     l.has_value = true;
     for (int i = 0; i < 100; i++) {
         (void)buf_printf(&l.value, "%d\n", i);
@@ -135,7 +135,7 @@ TEST(test_long_diffs_are_cut)
     change_text_put(&b, &l);
     assert_contains(buf_cstr(&b), "+ 59\n    ... 40 more lines");
     buf_release(&b);
-    history_line_release(&l);
+    change_line_release(&l);
 }
 
 TEST(test_lines_that_are_none)
@@ -150,18 +150,18 @@ TEST(test_lines_that_are_none)
                                       "{\"key\":\"a\",\"ttl\":-1}",
                                       "{\"key\":\"a\"",
                                       "{\"folder\":\"a\"}"};
-    struct history_line l;
+    struct change_line l;
 
-    history_line_init(&l);
+    change_line_init(&l);
     for_each_row (i, bad) {
-        assert_false(history_line_read(&l, text_bytes(bad[i])));
+        assert_false(change_line_read(&l, text_bytes(bad[i])));
     }
-    assert_true(history_line_read(
+    assert_true(change_line_read(
         &l, text_bytes("{\"key\":\"a\",\"value\":\"v\",\"created\":2,"
                        "\"ttl\":30,\"keys\":\"other\",\"more\":[1]}")));
     assert_true(l.is_pair);
     assert_int_equal(l.ttl, 30);
-    history_line_release(&l);
+    change_line_release(&l);
 }
 
 /* --- lines --- */
@@ -177,35 +177,36 @@ PROPERTY(test_lines_in_pieces)
 {
     static const char text[] = "a\n\nbcd\ne";
     struct bytes rest = text_bytes(text);
-    struct lines l;
+    struct line_splitter l;
     struct buf b;
 
     buf_init(&b, BUF_UNLIMITED);
-    lines_init(&l, collect, &b);
+    line_splitter_init(&l, collect, &b);
     while (rest.len > 0) {
         size_t n = property_between(p, 1, rest.len);
 
-        PROPERTY_OK(p, lines_add(&l, (struct bytes){rest.data, n}, NULL));
+        PROPERTY_OK(p,
+                    line_splitter_add(&l, (struct bytes){rest.data, n}, NULL));
         rest = (struct bytes){rest.data + n, rest.len - n};
     }
-    PROPERTY_OK(p, lines_end(&l, NULL));
-    PROPERTY_OK(p, lines_end(&l, NULL));
+    PROPERTY_OK(p, line_splitter_end(&l, NULL));
+    PROPERTY_OK(p, line_splitter_end(&l, NULL));
     assert_string_equal(buf_cstr(&b), "<a<<bcd<e");
     PROPERTY_EQ(p, l.n, 4);
-    lines_release(&l);
+    line_splitter_release(&l);
     buf_release(&b);
 }
 
 TEST(test_line_that_ends_the_text)
 {
-    struct lines l;
+    struct line_splitter l;
     struct buf b;
 
     buf_init(&b, BUF_UNLIMITED);
-    lines_init(&l, collect, &b);
-    assert_int_equal(lines_add(&l, text_bytes("a\nstop\nb\n"), NULL),
+    line_splitter_init(&l, collect, &b);
+    assert_int_equal(line_splitter_add(&l, text_bytes("a\nstop\nb\n"), NULL),
                      ERR_STOPPED);
     assert_string_equal(buf_cstr(&b), "<a<stop");
-    lines_release(&l);
+    line_splitter_release(&l);
     buf_release(&b);
 }

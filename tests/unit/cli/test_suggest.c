@@ -11,11 +11,11 @@ static void expect(struct archive_moment at, uint64_t id, const char *want)
     char *argv[] = {"raftexample", "restore", archive,     "--at=10m",
                     "--id",        "1",       "--cluster", "http://a:1",
                     "--data-dir",  "ar",      "it's"};
-    struct retype t = {argv, ARRAY_LEN(argv), archive, "at"};
+    struct suggest t = {argv, ARRAY_LEN(argv), archive, "at"};
     struct buf b;
 
     buf_init(&b, BUF_UNLIMITED);
-    retype_print(&t, "ar/my cluster", &at, id, &b);
+    suggest_print(&t, "ar/my cluster", &at, id, &b);
     assert_string_equal(buf_cstr(&b), want);
     buf_release(&b);
 }

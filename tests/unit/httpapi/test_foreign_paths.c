@@ -41,21 +41,21 @@ TEST(test_conditions)
     };
 
     for_each_row (i, cases) {
-        assert_int_equal(other_api_has_condition(text_bytes(cases[i].target),
-                                                 text_bytes(cases[i].body)),
+        assert_int_equal(foreign_api_has_condition(text_bytes(cases[i].target),
+                                                   text_bytes(cases[i].body)),
                          cases[i].is_condition);
     }
 }
 
 TEST(test_paths)
 {
-    assert_true(other_api_has_path(text_bytes("/v2/keys")));
-    assert_true(other_api_has_path(text_bytes("/v2/keys?recursive=true")));
-    assert_true(other_api_has_path(text_bytes("/v1/session/create")));
-    assert_true(other_api_has_path(text_bytes("/v1/kv/a")));
-    assert_false(other_api_has_path(text_bytes("/v1/kva")));
-    assert_false(other_api_has_path(text_bytes("/v3/keys")));
-    assert_false(other_api_has_path(text_bytes("v2/keys")));
+    assert_true(foreign_api_has_path(text_bytes("/v2/keys")));
+    assert_true(foreign_api_has_path(text_bytes("/v2/keys?recursive=true")));
+    assert_true(foreign_api_has_path(text_bytes("/v1/session/create")));
+    assert_true(foreign_api_has_path(text_bytes("/v1/kv/a")));
+    assert_false(foreign_api_has_path(text_bytes("/v1/kva")));
+    assert_false(foreign_api_has_path(text_bytes("/v3/keys")));
+    assert_false(foreign_api_has_path(text_bytes("v2/keys")));
 }
 
 static int status_of(const char *request)

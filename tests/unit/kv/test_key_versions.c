@@ -36,17 +36,17 @@ static void apply(struct txn_op *ops, size_t n)
     assert_int_equal(kvstore_apply_txn(s, &t, NULL), 0);
 }
 
-static struct kv_chain *open_at(uint64_t revision)
+static struct key_versions *open_at(uint64_t revision)
 {
-    struct kv_chain *c;
+    struct key_versions *c;
 
-    assert_int_equal(kv_chain_open(s, KEY, revision, &c), 0);
+    assert_int_equal(key_versions_open(s, KEY, revision, &c), 0);
     return c;
 }
 
 /* Read the rest of the list with `n` steps in each call, and close it. A
  * deletion is listed as a negative number. */
-static void expect(struct kv_chain *c, size_t n, const char *want)
+static void expect(struct key_versions *c, size_t n, const char *want)
 {
     struct kv_change got;
     struct buf b;
@@ -56,7 +56,7 @@ static void expect(struct kv_chain *c, size_t n, const char *want)
     do {
         size_t left = n;
 
-        rc = kv_chain_next(c, &left, &got);
+        rc = key_versions_next(c, &left, &got);
         if (rc == 1) {
             (void)buf_printf(&b, "%s%" PRIu64 " ", got.is_deletion ? "-" : "",
                              got.revision);
@@ -64,16 +64,16 @@ static void expect(struct kv_chain *c, size_t n, const char *want)
     } while (rc != 0);
     assert_string_equal(buf_cstr(&b), want);
     buf_release(&b);
-    kv_chain_close(c);
+    key_versions_close(c);
 }
 
 TEST(test_versions_of_a_key)
 {
     struct txn_op put = {.kind = TXN_OP_PUT, .put = {.key = KEY}};
     struct txn_op del = {.kind = TXN_OP_DELETE, .delete = {.key = KEY}};
-    struct kv_chain *c;
+    struct key_versions *c;
 
-    assert_int_equal(kv_chain_open(s, KEY, 0, &c), ERR_NOT_FOUND);
+    assert_int_equal(key_versions_open(s, KEY, 0, &c), ERR_NOT_FOUND);
     apply(&put, 1); /* revision 2 */
     (void)kvstore_set(s, text_bytes("other"), KEY);
     apply(&put, 1);
@@ -81,7 +81,7 @@ TEST(test_versions_of_a_key)
     apply(&put, 1); /* revision 6 */
     expect(open_at(0), 1, "6 -5 4 2 ");
     expect(open_at(3), 1, "2 ");
-    assert_int_equal(kv_chain_open(s, KEY, 7, &c), ERR_REVISION_FUTURE);
+    assert_int_equal(key_versions_open(s, KEY, 7, &c), ERR_REVISION_FUTURE);
 
     c = open_at(0);
     apply(&put, 1);
@@ -91,7 +91,7 @@ TEST(test_versions_of_a_key)
     kvstore_tidy(s, SIZE_MAX);
     expect(c, 1, "6 -5 4 2 ");
     expect(open_at(0), 9, "9 8 7 6 -5 4 ");
-    assert_int_equal(kv_chain_open(s, KEY, 3, &c), ERR_REVISION_COMPACTED);
+    assert_int_equal(key_versions_open(s, KEY, 3, &c), ERR_REVISION_COMPACTED);
 }
 
 /* Only the last change of a transaction is visible. */
@@ -118,14 +118,15 @@ TEST(test_versions_within_a_long_change)
         {.kind = TXN_OP_PUT, .put = {.key = text_bytes("other")}},
     };
     struct txn t = {.success = {ops, ARRAY_LEN(ops)}};
-    struct kv_chain *c;
+    struct key_versions *c;
     struct kv_txn *x;
     size_t n = 5;
 
     apply(&ops[1], 1); /* revision 2 */
     x = kv_txn_begin(s, &t, NULL);
     assert_int_equal(kv_txn_go_on(x, &n), 1);
-    assert_int_equal(kv_chain_open(s, text_bytes("new"), 0, &c), ERR_NOT_FOUND);
+    assert_int_equal(key_versions_open(s, text_bytes("new"), 0, &c),
+                     ERR_NOT_FOUND);
     c = open_at(0);
     n = 100;
     assert_int_equal(kv_txn_go_on(x, &n), 0);
@@ -141,12 +142,12 @@ TEST(test_list_is_ended)
 {
     struct txn_op put = {.kind = TXN_OP_PUT, .put = {.key = KEY}};
     struct kv_change got;
-    struct kv_chain *c;
+    struct key_versions *c;
     size_t n = 9;
 
     apply(&put, 1);
     c = open_at(0);
     kvstore_clear(s);
-    assert_int_equal(kv_chain_next(c, &n, &got), ERR_LIST_ENDED);
-    kv_chain_close(c);
+    assert_int_equal(key_versions_next(c, &n, &got), ERR_LIST_ENDED);
+    key_versions_close(c);
 }

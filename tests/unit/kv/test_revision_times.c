@@ -13,10 +13,10 @@
 #define REVISIONS 300
 #define NOTHING   ((struct bytes){0})
 
-static void expect(const struct origins *o, uint64_t revision, uint32_t second,
-                   const char *author)
+static void expect(const struct revision_times *o, uint64_t revision,
+                   uint32_t second, const char *author)
 {
-    const struct origin_row *row = origins_find(o, revision);
+    const struct origin_row *row = revision_times_find(o, revision);
 
     assert_non_null(row);
     assert_int_equal(row->second, second);
@@ -25,71 +25,73 @@ static void expect(const struct origins *o, uint64_t revision, uint32_t second,
 
 TEST(test_rows)
 {
-    struct origins o;
+    struct revision_times o;
 
-    origins_init(&o);
-    assert_null(origins_find(&o, 5));
-    assert_null(origins_at(&o, 0).last);
-    origins_set_time(&o, 100, 1, 0);
-    origins_add(&o, 2, (struct bytes){0}, false);
-    origins_add(&o, 3, (struct bytes){0}, false);
-    origins_add(&o, 4, text_bytes("anna"), false);
-    origins_add(&o, 5, text_bytes("anna"), false);
-    origins_set_time(&o, 103, 1, 0);
-    origins_add(&o, 6, text_bytes("anna"), false);
-    origins_set_time(&o, 102, 1, 0); /* another clock, a little behind */
-    origins_add(&o, 7, text_bytes("ben"), false);
+    revision_times_init(&o);
+    assert_null(revision_times_find(&o, 5));
+    assert_null(revision_times_at(&o, 0).last);
+    revision_times_set_time(&o, 100, 1, 0);
+    revision_times_add(&o, 2, (struct bytes){0}, false);
+    revision_times_add(&o, 3, (struct bytes){0}, false);
+    revision_times_add(&o, 4, text_bytes("anna"), false);
+    revision_times_add(&o, 5, text_bytes("anna"), false);
+    revision_times_set_time(&o, 103, 1, 0);
+    revision_times_add(&o, 6, text_bytes("anna"), false);
+    revision_times_set_time(&o, 102, 1, 0); /* another clock, a little behind */
+    revision_times_add(&o, 7, text_bytes("ben"), false);
     assert_int_equal(o.end, 4);
-    assert_null(origins_find(&o, 1));
+    assert_null(revision_times_find(&o, 1));
     expect(&o, 3, 100, "");
     expect(&o, 5, 100, "anna");
     expect(&o, 6, 103, "anna");
     expect(&o, 9, 103, "ben");
-    assert_int_equal(origins_at(&o, 100).last->revision, 2);
-    assert_int_equal(origins_at(&o, 101).last->revision, 6);
-    assert_null(origins_at(&o, 104).last);
+    assert_int_equal(revision_times_at(&o, 100).last->revision, 2);
+    assert_int_equal(revision_times_at(&o, 101).last->revision, 6);
+    assert_null(revision_times_at(&o, 104).last);
 
-    origins_forget(&o, 5);
-    assert_null(origins_find(&o, 3));
+    revision_times_forget(&o, 5);
+    assert_null(revision_times_find(&o, 3));
     expect(&o, 5, 100, "anna");
-    origins_forget(&o, 100);
+    revision_times_forget(&o, 100);
     expect(&o, 100, 103, "ben");
     assert_int_equal(o.authors.len, 1);
-    origins_release(&o);
+    revision_times_release(&o);
 }
 
 TEST(test_ends_of_leases)
 {
-    struct origins o;
+    struct revision_times o;
     struct buf b;
 
-    origins_init(&o);
+    revision_times_init(&o);
     buf_init(&b, BUF_UNLIMITED);
-    origins_set_time(&o, 100, 1, 0);
-    origins_add(&o, 2, text_bytes("anna"), false);
-    origins_add(&o, 3, text_bytes("anna"), true);
-    origins_add(&o, 4, (struct bytes){0}, true);
-    origins_encode(&o, &b);
-    assert_true(origins_decode(&o, buf_bytes(&b), NOTHING));
-    assert_false(origins_find(&o, 2)->ends_lease);
-    assert_true(origins_find(&o, 3)->ends_lease);
+    revision_times_set_time(&o, 100, 1, 0);
+    revision_times_add(&o, 2, text_bytes("anna"), false);
+    revision_times_add(&o, 3, text_bytes("anna"), true);
+    revision_times_add(&o, 4, (struct bytes){0}, true);
+    revision_times_encode(&o, &b);
+    assert_true(revision_times_decode(&o, buf_bytes(&b), NOTHING));
+    assert_false(revision_times_find(&o, 2)->ends_lease);
+    assert_true(revision_times_find(&o, 3)->ends_lease);
     expect(&o, 3, 100, "anna");
-    assert_true(origins_find(&o, 4)->ends_lease);
+    assert_true(revision_times_find(&o, 4)->ends_lease);
     expect(&o, 4, 100, "");
     buf_release(&b);
-    origins_release(&o);
+    revision_times_release(&o);
 }
 
 TEST(test_long_name)
 {
     char name[AUTHOR_MAX + 10];
-    struct origins o;
+    struct revision_times o;
 
     memset(name, 'x', sizeof(name));
-    origins_init(&o);
-    origins_add(&o, 1, (struct bytes){(uint8_t *)name, sizeof(name)}, false);
-    assert_int_equal(origin_author_name(origins_find(&o, 1)).len, AUTHOR_MAX);
-    origins_release(&o);
+    revision_times_init(&o);
+    revision_times_add(&o, 1, (struct bytes){(uint8_t *)name, sizeof(name)},
+                       false);
+    assert_int_equal(origin_author_name(revision_times_find(&o, 1)).len,
+                     AUTHOR_MAX);
+    revision_times_release(&o);
 }
 
 TEST(test_random_tables)
@@ -99,28 +101,28 @@ TEST(test_random_tables)
     for (uint64_t seed = 1; seed <= 20; seed++) {
         uint32_t seconds[REVISIONS];
         size_t authors[REVISIONS];
-        struct origins o;
-        struct origins copy;
+        struct revision_times o;
+        struct revision_times copy;
         struct buf b;
         struct rng rng;
         uint64_t second = 1000;
 
         rng_seed(&rng, seed);
-        origins_init(&o);
-        origins_init(&copy);
+        revision_times_init(&o);
+        revision_times_init(&copy);
         for (uint64_t r = 0; r < REVISIONS; r++) {
             if (rng_next(&rng) % 4 == 0) {
                 second += rng_next(&rng) % 100;
-                origins_set_time(&o, second, 1, 0);
+                revision_times_set_time(&o, second, 1, 0);
             }
             seconds[r] = o.second;
             authors[r] = rng_next(&rng) % (seed % 4 + 1);
-            origins_add(&o, r + 1, text_bytes(names[authors[r]]), false);
+            revision_times_add(&o, r + 1, text_bytes(names[authors[r]]), false);
         }
         buf_init(&b, BUF_UNLIMITED);
         o.term = seed;
-        origins_encode(&o, &b);
-        assert_true(origins_decode(&copy, buf_bytes(&b), NOTHING));
+        revision_times_encode(&o, &b);
+        assert_true(revision_times_decode(&copy, buf_bytes(&b), NOTHING));
         assert_int_equal(copy.second, o.second);
         assert_int_equal(copy.term, seed);
         for (uint64_t r = 0; r < REVISIONS; r++) {
@@ -129,41 +131,42 @@ TEST(test_random_tables)
         }
         /* If a truncated table is accepted, its first row is right. */
         for (size_t len = 0; len < b.len; len++) {
-            if (origins_decode(&copy, (struct bytes){b.data, len}, NOTHING) &&
+            if (revision_times_decode(&copy, (struct bytes){b.data, len},
+                                      NOTHING) &&
                 copy.end > 0) {
                 expect(&copy, 1, seconds[0], names[authors[0]]);
             }
         }
         buf_release(&b);
-        origins_release(&o);
-        origins_release(&copy);
+        revision_times_release(&o);
+        revision_times_release(&copy);
     }
 }
 
 /* A snapshot lacks the oldest authors if there are too many. */
 TEST(test_many_authors)
 {
-    struct origins o;
-    struct origins copy;
+    struct revision_times o;
+    struct revision_times copy;
     char name[AUTHOR_MAX + 1];
     struct buf b;
 
-    origins_init(&o);
-    origins_init(&copy);
-    origins_set_time(&o, 1, 1, 0);
+    revision_times_init(&o);
+    revision_times_init(&copy);
+    revision_times_set_time(&o, 1, 1, 0);
     for (uint64_t r = 1; r <= 40000; r++) {
         (void)snprintf(name, sizeof(name), "%064d", (int)r);
-        origins_add(&o, r, text_bytes(name), false);
+        revision_times_add(&o, r, text_bytes(name), false);
     }
     buf_init(&b, BUF_UNLIMITED);
-    origins_encode(&o, &b);
+    revision_times_encode(&o, &b);
     assert_in_range(b.len, ORIGINS_SAVED_MAX / 2, ORIGINS_SAVED_MAX);
-    assert_true(origins_decode(&copy, buf_bytes(&b), NOTHING));
+    assert_true(revision_times_decode(&copy, buf_bytes(&b), NOTHING));
     expect(&copy, 40000, 1, name);
-    assert_null(origins_find(&copy, 10000));
+    assert_null(revision_times_find(&copy, 10000));
     buf_release(&b);
-    origins_release(&o);
-    origins_release(&copy);
+    revision_times_release(&o);
+    revision_times_release(&copy);
 }
 
 TEST(test_invalid_bytes)
@@ -180,13 +183,13 @@ TEST(test_invalid_bytes)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(all); i++) {
-        struct origins o;
+        struct revision_times o;
 
-        origins_init(&o);
-        origins_add(&o, 1, text_bytes("anna"), false);
-        assert_false(origins_decode(&o, all[i], NOTHING));
+        revision_times_init(&o);
+        revision_times_add(&o, 1, text_bytes("anna"), false);
+        assert_false(revision_times_decode(&o, all[i], NOTHING));
         assert_int_equal(o.end, 0);
-        origins_release(&o);
+        revision_times_release(&o);
     }
 }
 
@@ -211,9 +214,9 @@ struct report {
 
 /* Return a letter for the state at `second`: "." if it is right, "?" if it is
  * uncertain, and "X" if it is wrong. */
-static char answer_at(const struct origins *o, size_t second)
+static char answer_at(const struct revision_times *o, size_t second)
 {
-    struct origins_moment at = origins_at(o, second);
+    struct revision_times_moment at = revision_times_at(o, second);
 
     if (at.first != at.last) {
         return '?';
@@ -253,16 +256,16 @@ static char corrected_answer(const struct corrections *c,
  * state. */
 TEST(test_unknown_time)
 {
-    struct origins o;
+    struct revision_times o;
 
-    origins_init(&o);
-    origins_set_time(&o,
-                     clock_time_pack(&(struct clock_time){
-                         .latest = UINT32_MAX, .kind = CLOCK_JUMPED}),
-                     1, 1);
+    revision_times_init(&o);
+    revision_times_set_time(&o,
+                            clock_time_pack(&(struct clock_time){
+                                .latest = UINT32_MAX, .kind = CLOCK_JUMPED}),
+                            1, 1);
     assert_int_equal(o.latest, 0);
     assert_int_equal(o.doubt, 0);
-    origins_release(&o);
+    revision_times_release(&o);
 }
 
 TEST(test_wrong_clocks)
@@ -319,27 +322,27 @@ TEST(test_wrong_clocks)
         struct recorded recorded[ARRAY_LEN(cases[i].reports)];
         struct corrections corrections;
         size_t n = 0;
-        struct origins o;
-        struct origins copy;
+        struct revision_times o;
+        struct revision_times copy;
         struct buf b;
         struct buf doubts;
 
         test_row("%s", cases[i].name);
-        origins_init(&o);
-        origins_init(&copy);
+        revision_times_init(&o);
+        revision_times_init(&copy);
         for (size_t k = 0; r[k].term != 0; k++) {
-            origins_set_time(&o,
-                             clock_time_pack(&(struct clock_time){
-                                 r[k].earliest, r[k].latest, r[k].kind}),
-                             r[k].term, k + 1);
-            origins_add(&o, k + 2, (struct bytes){0}, false);
+            revision_times_set_time(&o,
+                                    clock_time_pack(&(struct clock_time){
+                                        r[k].earliest, r[k].latest, r[k].kind}),
+                                    r[k].term, k + 1);
+            revision_times_add(&o, k + 2, (struct bytes){0}, false);
             recorded[n++] = (struct recorded){o.second, o.latest};
         }
         for (size_t k = 0; r[k].term != 0; k++) {
             answers[k] = answer_at(&o, 100 + k);
         }
         assert_string_equal(answers, cases[i].answers);
-        origins_corrections(&o, &corrections);
+        revision_times_corrections(&o, &corrections);
         for (size_t k = 0; k < n; k++) {
             answers[k] = corrected_answer(&corrections, recorded, n, 100 + k);
         }
@@ -347,9 +350,10 @@ TEST(test_wrong_clocks)
 
         buf_init(&b, BUF_UNLIMITED);
         buf_init(&doubts, BUF_UNLIMITED);
-        origins_encode(&o, &b);
-        origins_encode_doubts(&o, &doubts);
-        assert_true(origins_decode(&copy, buf_bytes(&b), buf_bytes(&doubts)));
+        revision_times_encode(&o, &b);
+        revision_times_encode_doubts(&o, &doubts);
+        assert_true(
+            revision_times_decode(&copy, buf_bytes(&b), buf_bytes(&doubts)));
         assert_int_equal(copy.end, o.end - o.first);
         assert_int_equal(copy.since, o.since);
         assert_int_equal(copy.latest, o.latest);
@@ -360,8 +364,8 @@ TEST(test_wrong_clocks)
         }
         buf_release(&b);
         buf_release(&doubts);
-        origins_release(&o);
-        origins_release(&copy);
+        revision_times_release(&o);
+        revision_times_release(&copy);
     }
 }
 
@@ -374,13 +378,13 @@ TEST(test_corrected_times_stay_as_they_are)
         {300, 310, CLOCK_MOVED},
     };
     struct corrections corrections;
-    struct origins o;
+    struct revision_times o;
 
-    origins_init(&o);
+    revision_times_init(&o);
     for_each_row (i, times) {
-        origins_set_time(&o, clock_time_pack(&times[i]), 1, i + 1);
-        origins_add(&o, i + 2, (struct bytes){0}, false);
-        origins_corrections(&o, &corrections);
+        revision_times_set_time(&o, clock_time_pack(&times[i]), 1, i + 1);
+        revision_times_add(&o, i + 2, (struct bytes){0}, false);
+        revision_times_corrections(&o, &corrections);
         for (size_t k = o.first; k < o.end; k++) {
             int64_t second = o.rows[k].second;
             int64_t latest = o.rows[k].latest;
@@ -391,6 +395,6 @@ TEST(test_corrected_times_stay_as_they_are)
             assert_int_equal(latest, o.rows[k].latest);
         }
     }
-    assert_int_equal(origins_find(&o, 2)->latest, 120);
-    origins_release(&o);
+    assert_int_equal(revision_times_find(&o, 2)->latest, 120);
+    revision_times_release(&o);
 }
