@@ -1,17 +1,16 @@
 #compdef raftexample raftexample-dump
-# Completion for zsh. Commands and flags are taken from --help.
+# Completion for zsh. Commands and flags, with their descriptions, are taken from --help.
 
-local command= help
-if (( CURRENT > 2 )) && [[ $words[2] == [a-z]* ]]; then
-    command=$words[2]
-fi
-help=$($words[1] $command --help 2>&1)
+local -a command lines choices
+(( CURRENT > 2 )) && [[ $words[2] == [a-z]* ]] && command=($words[2])
+(( CURRENT > 3 )) && [[ $command == member ]] && command+=($words[3])
+lines=(${(f)"$($words[1] $command --help 2>&1)"})
 if [[ $PREFIX == -* ]]; then
-    compadd -- $(grep -oE -e '--[a-z-]+' <<<$help | sort -u)
-elif [[ $words[CURRENT-1] == member ]]; then
-    compadd -- $(sed -nE 's/^ *raftexample member ([a-z]+) .*/\1/p' <<<$help)
+    choices=(${(f)"$(print -l -- $lines | sed -nE 's/^  (--[a-z-]+)( [^ ]+)?  +/\1:/p')"})
 elif (( CURRENT == 2 )); then
-    compadd -- $(sed -n '/these commands:$/,/^$/p' <<<$help | sed 1d)
-else
-    _files
+    choices=(${(f)"$(print -l -- $lines |
+        sed -nE 's/^  member list .*/member:list and change the members/p; s/^  ([a-z][a-z-]*)  +/\1:/p')"})
+elif (( CURRENT == 3 )) && [[ $command == member ]]; then
+    choices=(${(f)"$(print -l -- $lines | sed -nE 's/^  member ([a-z]+) +/\1:/p')"})
 fi
+_describe 'commands and flags' choices || _files

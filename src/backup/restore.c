@@ -1,6 +1,6 @@
-/* Creating a new cluster from a backup, or from a database of etcd. */
+/* Restoring a backup. See restore.h. */
 
-#include "src/cli/commands.h"
+#include "src/backup/restore.h"
 
 #include <errno.h>
 #include <uv.h>
@@ -65,21 +65,21 @@ static int enable_users(struct kvstore *store, struct errmsg *em)
 }
 
 static int load_database(struct raft_file *content, const struct backup_file *b,
-                         const struct member_line *l, const struct logger *lg,
+                         const struct restore *r, const struct logger *lg,
                          struct new_cluster *out, struct errmsg *em)
 {
-    struct etcd_database db = {.skips_users = l->own_flag};
+    struct etcd_database db = {.skips_users = r->skips_users};
     int rc = etcd_database_load(content, b->len, out->store, &db, em);
 
     /* The term is 0 in a database of etcd 3.4. */
     out->index = max_u64(db.index, 1);
     out->term = max_u64(db.term, 1);
-    if (b->is_unhashed && !l->is_start) {
+    if (b->is_unhashed && !r->is_start) {
         log_warn(
             lg,
             "%s has no checksum, because it was copied from the data directory "
             "of etcd: it is only complete if etcd was stopped before the copy",
-            l->from);
+            r->from);
     }
     if (db.skips_users && db.n_users > 0) {
         log_warn(lg,
@@ -93,21 +93,21 @@ static int load_database(struct raft_file *content, const struct backup_file *b,
 }
 
 /* Load the backup. *out gets its state, index and term. */
-static int load(struct vfs_file *file, const struct member_line *l,
+static int load(struct vfs_file *file, const struct restore *r,
                 const struct logger *lg, struct new_cluster *out,
                 struct errmsg *em)
 {
     struct raft_file *content;
     struct entry_id at = {0};
     struct backup_file b;
-    int rc = backup_file_check(file, l->from, &b, em);
+    int rc = backup_file_check(file, r->from, &b, em);
 
     if (rc < 0) {
         return rc;
     }
     content = backup_file_content(file, b.off + b.len);
     if (b.is_database) {
-        rc = load_database(content, &b, l, lg, out, em);
+        rc = load_database(content, &b, r, lg, out, em);
     } else {
         rc = backup_file_load(&content, &b, out->store, &at, em);
         out->index = at.index;
@@ -116,10 +116,10 @@ static int load(struct vfs_file *file, const struct member_line *l,
     if (content != NULL) {
         content->ops->close(content);
     }
-    return rc < 0 ? errmsg_prefix(em, rc, "%s", l->from) : 0;
+    return rc < 0 ? errmsg_prefix(em, rc, "%s", r->from) : 0;
 }
 
-/* --- the command "restore", also with a backup from a pipe --- */
+/* --- backups in files and pipes --- */
 
 /* Return the data directory, or its nearest parent that exists. */
 static char *find_place(const char *data_dir)
@@ -183,10 +183,10 @@ static int open_pipe(const char *path, const char *data_dir,
     return rc;
 }
 
-static int open_backup(const struct member_line *l, struct vfs_file **out,
+static int open_backup(const struct restore *r, struct vfs_file **out,
                        struct errmsg *em)
 {
-    const char *path = l->from;
+    const char *path = r->from;
     enum vfs_kind kind = VFS_FILE;
     int rc;
 
@@ -195,7 +195,7 @@ static int open_backup(const struct member_line *l, struct vfs_file **out,
                    ? errmsg_text(em, ERR_INVALID,
                                  "stdin is a terminal: read the backup from a "
                                  "pipe or a file")
-                   : open_pipe(path, l->o.data_dir, out, em);
+                   : open_pipe(path, r->o->data_dir, out, em);
     }
     rc = vfs_stat(vfs_posix(), path, &kind);
     if (rc == 0 && kind == VFS_DIR) {
@@ -205,42 +205,42 @@ static int open_backup(const struct member_line *l, struct vfs_file **out,
                            path);
     }
     if (rc == 0 && kind == VFS_OTHER) {
-        return open_pipe(path, l->o.data_dir, out, em);
+        return open_pipe(path, r->o->data_dir, out, em);
     }
     rc = vfs_open(vfs_posix(), path, VFS_READ, out);
     return rc < 0 ? errmsg_set(em, rc, "open %s", path) : 0;
 }
 
-int restore_run(const struct member_line *l, const struct logger *lg,
-                struct errmsg *em)
+int restore_backup(const struct restore *r, const struct logger *lg,
+                   struct errmsg *em)
 {
     struct new_cluster c = {.store = NULL};
     struct backup_origin origin;
     struct vfs_file *file;
-    int rc = new_cluster_check(&l->o, em);
+    int rc = new_cluster_check(r->o, em);
 
     if (rc == 0) {
-        rc = open_backup(l, &file, em);
+        rc = open_backup(r, &file, em);
     }
     if (rc < 0) {
         return rc;
     }
     c.store = kvstore_new(0);
-    rc = load(file, l, lg, &c, em);
-    if (l->origin != NULL) {
-        c.origin = l->origin;
-        c.index = l->at.index;
-        c.term = l->at.term;
+    rc = load(file, r, lg, &c, em);
+    if (r->origin != NULL) {
+        c.origin = r->origin;
+        c.index = r->at.index;
+        c.term = r->at.term;
     }
-    if (rc == 0 && l->origin == NULL &&
-        backup_file_origin(file, l->from, &origin, NULL) == 0) {
+    if (rc == 0 && r->origin == NULL &&
+        backup_file_origin(file, r->from, &origin, NULL) == 0) {
         new_cluster_set_parent(&c, &origin.cluster);
     }
     if (rc == 0) {
-        rc = new_cluster_write(&c, &l->o, lg, em);
+        rc = new_cluster_write(&c, r->o, lg, em);
     }
-    if (rc == 0 && !l->is_start) {
-        new_cluster_report(&c, &l->o);
+    if (rc == 0 && !r->is_start) {
+        new_cluster_report(&c, r->o);
     }
     kvstore_free(c.store);
     (void)vfs_close(file);

@@ -1,21 +1,17 @@
-/* Printing an archive. See archive_changes.h. */
-
-#include "src/cli/archive_changes.h"
+/* `raftexample changes ARCHIVE` and `raftexample export ARCHIVE`: print an
+ * archive in the format that these commands use for a node. */
 
 #include <errno.h>
 #include <inttypes.h>
-#include <time.h>
 
 #include "httpapi/pair_json.h"
-#include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/cli/archive_moment.h"
 #include "src/cli/suggest.h"
-#include "src/cli/command_line.h"
+#include "src/cli/commands.h"
 #include "src/cli/changes.h"
 #include "src/os/time_text.h"
-#include "src/os/vfs.h"
 
 #define LIST_KEYS 4096 /* number of keys read from the store at once */
 
@@ -152,17 +148,13 @@ static int parse_moment(const struct command_line *c, bool is_export,
     return rc;
 }
 
-static int print(const struct command_line *c, const struct suggest *typed,
+static int print(const struct command_line *c, bool is_export,
                  struct errmsg *em)
 {
-    const char *command = typed->argv[1];
-    bool is_export = strcmp(command, "export") == 0;
+    const struct suggest typed = {c, is_export ? "at" : "since"};
     struct printing p = {.em = em};
-    struct archive_query q = {.fs = vfs_posix(),
-                              .dir = typed->from,
-                              .cb = is_export ? NULL : print_change,
-                              .arg = &p,
-                              .now = (int64_t)time(NULL)};
+    struct archive_query q = {
+        .dir = c->words[0], .cb = is_export ? NULL : print_change, .arg = &p};
     struct archive_state state;
     int rc = parse_moment(c, is_export, &q, em);
 
@@ -174,14 +166,9 @@ static int print(const struct command_line *c, const struct suggest *typed,
     }
     history_printer_init(&p.lines, c->json, UINT64_MAX);
     buf_init(&p.text, BUF_UNLIMITED);
-    rc = archive_read(&q, &state, em);
-    suggest_notes(command, &state.notes);
+    rc = suggest_read(&typed, &q, &state, em);
     if (rc == 0) {
-        rc = print_state(&p, &q, command, &state);
-    } else if (state.n_choices > 0) {
-        (void)fprintf(stderr, "raftexample %s: %s\n", command, em->text);
-        suggest_choices(typed, &state);
-        em->text[0] = '\0';
+        rc = print_state(&p, &q, c->command->name, &state);
     }
     archive_state_release(&state);
     history_printer_release(&p.lines);
@@ -189,77 +176,12 @@ static int print(const struct command_line *c, const struct suggest *typed,
     return rc == -EPIPE ? 0 : rc; /* the program that reads stdout has ended */
 }
 
-static bool is_directory(const char *path)
+int changes_of_archive(const struct command_line *c, struct errmsg *em)
 {
-    enum vfs_kind kind;
-
-    return vfs_stat(vfs_posix(), path, &kind) == 0 && kind == VFS_DIR;
+    return print(c, false, em);
 }
 
-/* Return the index in `argv` of the first archive, or 0. Without a URL, any
- * directory is accepted. */
-static int find_archive(int argc, char *const *argv)
+int export_of_archive(const struct command_line *c, struct errmsg *em)
 {
-    bool has_url = false;
-    int directory = 0;
-
-    for (int i = 2; i < argc; i++) {
-        if (argv[i][0] != '-' && archive_exists(vfs_posix(), argv[i])) {
-            return i;
-        }
-        has_url |= strstr(argv[i], "://") != NULL;
-        directory = directory == 0 && is_directory(argv[i]) ? i : directory;
-    }
-    return has_url ? 0 : directory;
-}
-
-int history_archive_run(int argc, char **argv)
-{
-    static char no_url[] = "http://archive";
-    bool is_export = argc > 2 && strcmp(argv[1], "export") == 0;
-    struct command_form form = {
-        .n_words = 1,
-        .n_optional = 1,
-        .has_prefix = true,
-        .flags = is_export ? "--at" : "--since --json",
-    };
-    struct suggest typed = {.argc = argc, .flag = is_export ? "at" : "since"};
-    struct errmsg em = {{0}};
-    struct command_line c;
-    char **words;
-    int rc;
-    int i;
-
-    if (argc < 3 || (!is_export && strcmp(argv[1], "changes") != 0)) {
-        return -1;
-    }
-    i = find_archive(argc, argv);
-    if (i == 0 && (argv[2][0] == '-' || strchr(argv[2], ':') != NULL)) {
-        return -1;
-    }
-    if (i == 0) {
-        (void)fprintf(stderr,
-                      "raftexample %s: \"%s\" is neither a URL such as "
-                      "http://host:port nor a directory with an archive\n",
-                      argv[1], argv[2]);
-        return 2;
-    }
-    typed.argv = argv;
-    typed.from = argv[i];
-    words = xcalloc((size_t)argc, sizeof(*words));
-    memcpy(words, argv, (size_t)argc * sizeof(*words));
-    words[i] = no_url;
-    rc = command_line_parse(words + 2, (size_t)argc - 2, &form,
-                            options_environment, NULL, &c, &em);
-    if (rc == 0) {
-        rc = print(&c, &typed, &em) < 0;
-        command_line_release(&c);
-    } else {
-        rc = 2;
-    }
-    if (rc != 0 && em.text[0] != '\0') {
-        (void)fprintf(stderr, "raftexample %s: %s\n", argv[1], em.text);
-    }
-    xfree(words);
-    return rc;
+    return print(c, true, em);
 }

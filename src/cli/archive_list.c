@@ -1,6 +1,5 @@
-/* Listing an archive. See archive_list.h. */
-
-#include "src/cli/archive_list.h"
+/* `raftexample archive DIR`: list what an archive has, and what can be restored
+ * from it. Changes nothing. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -9,25 +8,13 @@
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/archive/query.h"
+#include "src/cli/commands.h"
 #include "src/cli/suggest.h"
 #include "src/archive/spans.h"
 #include "src/archive/tail.h"
 #include "src/archive/verify.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
-#include "src/server/options.h"
-
-static const char usage[] =
-    "usage:\n"
-    "  raftexample archive DIR [--verify] [--json]\n"
-    "      list the clusters in the directory of --archive, and what can be "
-    "restored\n";
-
-static const char help[] =
-    "\n"
-    "DIR may also be the directory of one cluster in it. Nothing is changed.\n"
-    "  --verify                 read all files, and list the damaged ones\n"
-    "  --json                   a JSON object a line for each history\n";
 
 struct listing {
     const char *dir;
@@ -312,59 +299,11 @@ static int list(struct listing *l, struct errmsg *em)
     return rc;
 }
 
-/* Parse the arguments after the name of the command. Returns false for wrong
- * ones. */
-static bool parse(struct listing *l, int argc, char *const *argv)
+int archive_run(const struct command_line *c, struct errmsg *em)
 {
-    for (int i = 2; i < argc; i++) {
-        struct bytes name;
-        const char *value;
+    struct listing l = {
+        .dir = c->words[0], .verifies = c->verify, .is_json = c->json};
+    int rc = list(&l, em);
 
-        if (!options_split(argv[i], &name, &value)) {
-            if (l->dir != NULL) {
-                return false;
-            }
-            l->dir = argv[i];
-        } else if (value == NULL && text_is(name, "verify")) {
-            l->verifies = true;
-        } else if (value == NULL && text_is(name, "json")) {
-            l->is_json = true;
-        } else {
-            return false;
-        }
-    }
-    return l->dir != NULL;
-}
-
-static bool wants_help(int argc, char *const *argv)
-{
-    for (int i = 2; i < argc; i++) {
-        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-int list_archive_run(int argc, char **argv)
-{
-    struct listing l = {0};
-    struct errmsg em = {{0}};
-
-    if (argc < 2 || strcmp(argv[1], "archive") != 0) {
-        return -1;
-    }
-    if (wants_help(argc, argv)) {
-        (void)printf("%s%s", usage, help);
-        return 0;
-    }
-    if (!parse(&l, argc, argv)) {
-        (void)fprintf(stderr, "%s", usage);
-        return 2;
-    }
-    if (list(&l, &em) < 0) {
-        (void)fprintf(stderr, "raftexample archive: %s\n", em.text);
-        return 1;
-    }
-    return l.verifies && l.is_damaged;
+    return rc < 0 ? rc : l.verifies && l.is_damaged;
 }

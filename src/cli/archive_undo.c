@@ -1,9 +1,7 @@
-/* See archive_undo.h.
+/* `raftexample undo --from ARCHIVE`.
  *
  * Finds the changed keys and their old values in the archive. Never
  * overwrites a change that the archive lacks. */
-
-#include "src/cli/archive_undo.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -18,7 +16,7 @@
 #include "src/kv/revision_times.h"
 #include "src/cli/archive_moment.h"
 #include "src/client/cluster_calls.h"
-#include "src/cli/command_line.h"
+#include "src/cli/commands.h"
 #include "src/cli/import_batch.h"
 #include "src/cli/undo.h"
 #include "src/os/time_text.h"
@@ -410,42 +408,18 @@ static int request(struct undo *undo, bool is_dry, uint64_t unless_after,
 
 /* --- the command "undo" for archives --- */
 
-int undo_archive_run(int argc, char **argv)
+int undo_from_archive(const struct command_line *c, struct errmsg *em)
 {
-    static const struct command_form form = {
-        .n_words = 1,
-        .n_optional = 1,
-        .has_prefix = true,
-        .flags = "--to --by --from --dry-run --yes --json",
-    };
-    struct archive_undo u = {.undo = {.request = request}};
-    struct errmsg em = {{0}};
-    struct command_line c;
-    struct addr addr;
+    struct archive_undo u = {.undo = {.c = c, .request = request}};
     int rc;
 
-    if (argc < 3 || strcmp(argv[1], "undo") != 0 ||
-        command_line_parse(argv + 2, (size_t)argc - 2, &form,
-                           options_environment, NULL, &c, &em) < 0) {
-        return -1;
-    }
-    if (c.from == NULL) {
-        command_line_release(&c);
-        return -1; /* another module does an undo without an archive */
-    }
-    u.undo.c = &c;
-    if (c.prefix != NULL && strcmp(c.prefix, "/") != 0) {
-        u.prefix = text_bytes(c.prefix);
+    if (c->prefix != NULL && strcmp(c->prefix, "/") != 0) {
+        u.prefix = text_bytes(c->prefix);
     }
     map_init(&u.map, key_of, 0);
-    rc = endpoint_addr(&c.to, &addr, &em);
-    rc = rc < 0 ? rc : undo_execute(&u.undo, &em);
+    rc = undo_execute(&u.undo, em);
     forget(&u);
     map_release(&u.map);
     xfree(u.keys);
-    command_line_release(&c);
-    if (rc < 0) {
-        (void)fprintf(stderr, "raftexample undo: %s\n", em.text);
-    }
-    return rc < 0;
+    return rc;
 }

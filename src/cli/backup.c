@@ -17,7 +17,7 @@
 #include "src/backup/backup_file.h"
 #include "src/cli/backup_target.h"
 #include "src/client/cluster_calls.h"
-#include "src/cli/health.h"
+#include "src/client/health.h"
 #include "src/backup/progress_bar.h"
 #include "src/os/vfs.h"
 

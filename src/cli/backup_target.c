@@ -34,7 +34,7 @@ static int parse_destination(struct backup_target *out, const char *name,
     if (is_directory(name)) {
         out->dir = name;
     } else if (keep != NULL) {
-        return errmsg_text(em, ERR_INVALID,
+        return errmsg_text(em, ERR_USAGE,
                            "--keep requires a directory, but %s is not one",
                            name);
     } else if (name[0] != '\0' && name[strlen(name) - 1] == '/') {
@@ -51,7 +51,7 @@ static int parse_destination(struct backup_target *out, const char *name,
     }
     return keep != NULL && command_line_id(keep, &out->keep, NULL) < 0
                ? errmsg_text(
-                     em, ERR_INVALID,
+                     em, ERR_USAGE,
                      "--keep: \"%s\" is not a whole number greater than 0",
                      keep)
                : 0;

@@ -1,89 +1,129 @@
-/* Parsing the arguments of commands: positional arguments, and flags anywhere
- * between them. */
+/* The one parser of all commands: words, and flags anywhere between them. The
+ * row of a command in table.c says what it accepts. */
 
 #ifndef SRC_CLI_COMMAND_LINE_H
 #define SRC_CLI_COMMAND_LINE_H
 
-#include "src/client/env_file.h"
-#include "src/client/http_call.h"
+#include "src/client/credentials.h"
+#include "src/server/flag.h"
 
 #define COMMAND_WORDS_MAX 4
 #define COMMAND_URLS_MAX  8
 
-/* All strings in the structs below are borrowed from the arguments, the
- * environment, and the file of --env-file. */
+/* Error of a command that was typed wrongly, which ends with status 2. Only for
+ * errmsg_text, because this code has no text of its own. */
+#define ERR_USAGE (-20000)
 
-/* Arguments of a command that calls a running cluster. */
+/* A parsed command. Strings are borrowed from the arguments, the environment
+ * and the file of --env-file, unless they are marked as owned. */
 struct command_line {
-    const char *words[COMMAND_WORDS_MAX]; /* positional arguments, or NULL */
-    struct endpoint to;                   /* server, at first urls[0] */
-    const char *urls[COMMAND_URLS_MAX];   /* the URLs in words[0] */
-    size_t n_urls;
-    const char *env_path;     /* --env-file, or NULL */
-    struct env_file env_file; /* its content */
-    struct login login;       /* user and password; used if to.login is set */
+    const struct cli_command *command;
+    char *const *argv; /* the arguments of main */
+    int argc;
 
-    /* Flags that only some commands have. NULL if not given. */
-    const char *prefix; /* beginning of the keys to use */
+    /* The words of command->arguments, in that order, or NULL. A URL is always
+     * words[0], even if it comes from RAFTEXAMPLE_URL. */
+    const char *words[COMMAND_WORDS_MAX];
+    const char *prefix; /* /PREFIX or /KEY, from a word or the URL; or NULL */
+
+    char *urls[COMMAND_URLS_MAX]; /* those in words[0], with schemes; owned */
+    size_t n_urls;                /* 0 if words[0] is a path, or is missing */
+    struct endpoint to;           /* the member to call, one of `urls` */
+    struct credentials credentials;
+
+    /* With command->takes_member_flags: the flags for options_parse, after the
+     * name of the program. The array is owned. */
+    char **member_argv;
+    int member_argc;
+
+    /* Flags that only some commands have. NULL, 0 or false if not given. */
     const char *keep;
     const char *since;
     const char *at;
     const char *from;
     const char *until; /* --to */
     const char *by;
+    const char *host;
+    const char *port;
     bool json;
     bool dry_run;
     bool yes;
     bool missing;
     bool copy;
+    bool alive;
+    bool verify;
+    bool without_users;
+    bool uncommitted;
 };
 
-/* Positional arguments and flags that a command accepts. */
-struct command_form {
-    size_t n_words;    /* required arguments, at least 1 */
-    size_t n_optional; /* optional arguments */
-    bool tries_all;    /* the command itself chooses one of the URLs */
-    bool has_prefix;   /* accepts a key prefix, in the URL or after it */
-    const char *flags; /* extra flags of the command, such as "--json --to" */
+/* Run a command. Returns 0; or an error, whose text in `em` is printed unless
+ * it is empty; or an exit status above 0. */
+typedef int command_run(const struct command_line *c, struct errmsg *em);
+
+/* A row of the table of commands. */
+struct cli_command {
+    const char *heading; /* begins a section of --help; usually NULL */
+    const char *name;    /* one word or two */
+    /* The words, optional ones in brackets, and then the required flags. If the
+     * second word begins with a slash, it is a key or a prefix. */
+    const char *arguments;
+    const char *summary;
+    const char *example;      /* arguments; a test runs them */
+    const char *details;      /* lines for --help, or NULL */
+    const char *other_names;  /* what people type in its place, or NULL */
+    const struct flag *flags; /* ends with a row without a name; or NULL */
+
+    /* Only the first word decides which function runs. Either may be NULL. */
+    command_run *with_url;
+    command_run *without_url;
+    bool tries_all;          /* with_url chooses among the URLs by itself */
+    bool takes_member_flags; /* without_url accepts the flags of a server */
 };
 
-/* Parse the `n` arguments after the name of the command. Overwrites the commas
- * in a list of URLs. Credentials and files of TLS that no flag sets come from
- * the file of --env-file or, if it has none, from the environment (env_file.h).
- * Returns 0 or an error. After success, release *out, which must not move. */
-MUST_CHECK int command_line_parse(char *const *args, size_t n,
-                                  const struct command_form *form,
-                                  options_getenv *env, void *env_ctx,
-                                  struct command_line *out, struct errmsg *em);
+/* Rows for cli_command.flags. `f` is the field of struct command_line. */
+#define COMMAND_FIELD(f) offsetof(struct command_line, f)
+#define SWITCH(name, f, help)                                                  \
+    {                                                                          \
+        name, NULL, 0, help, "true or false", flag_set_bool, COMMAND_FIELD(f), \
+            0, 0                                                               \
+    }
+#define WORD(name, value, f, help)                                             \
+    {                                                                          \
+        name, value, 0, help, "a value", command_line_set_word,                \
+            COMMAND_FIELD(f), 1, 0                                             \
+    }
+#define MOMENT(name, f, help)                                                  \
+    {                                                                          \
+        name, "MOMENT", 0, help,                                               \
+            "a revision, or a time such as 14:02, \"2026-12-21 14:02\" or "    \
+            "10m",                                                             \
+            command_line_set_moment, COMMAND_FIELD(f), 0, 0                    \
+    }
+
+/* Store a text with at least f->min bytes, or one that is a time or revision.
+ */
+bool command_line_set_word(const struct flag *f, const char *v, void *field);
+bool command_line_set_moment(const struct flag *f, const char *v, void *field);
+
+/* The flags of all commands that take a URL. */
+extern const struct flag connection_flags[];
+
+/* Parse the arguments of main, which begin with the name of `command`. Returns
+ * 0 or an error. Release *out, which must not move, even after an error. */
+MUST_CHECK int command_line_parse(const struct cli_command *command, int argc,
+                                  char *const *argv, options_getenv *env,
+                                  void *env_ctx, struct command_line *out,
+                                  struct errmsg *em);
 void command_line_release(struct command_line *c);
 
-/* Set the credentials and files of TLS that c->to lacks, as command_line_parse
- * does. Release *c after success. */
-MUST_CHECK int command_line_credentials(struct command_line *c,
-                                        options_getenv *env, void *env_ctx,
-                                        struct errmsg *em);
+/* Parse the flags of the member that a command creates. Requires --id and
+ * --cluster, because their defaults would create a cluster of one member.
+ * Returns 0 or ERR_USAGE. Release *out even after an error. */
+MUST_CHECK int command_line_member(const struct command_line *c,
+                                   options_getenv *env, void *env_ctx,
+                                   struct options *out, struct errmsg *em);
 
-/* Arguments of a command that creates the directory of a member. */
-struct member_line {
-    const char *from; /* file or directory to read the state from */
-    bool own_flag;    /* --without-users or --uncommitted was given */
-    bool is_start;    /* the caller is a starting server, not an operator */
-    /* Last log entry in `from`. Only used if `origin` is set. */
-    struct entry_id at;
-    const char *origin; /* value for new_cluster.origin, or NULL */
-    struct options o;
-};
-
-/* Parse one positional argument and the flags of a server. `own_flag` is a
- * further flag, or NULL. Requires --id and --cluster: their defaults would
- * create a cluster of one member. Release *out even after an error. */
-MUST_CHECK int member_line_parse(char *const *args, size_t n,
-                                 const char *own_flag, options_getenv *env,
-                                 void *env_ctx, struct member_line *out,
-                                 struct errmsg *em);
-void member_line_release(struct member_line *l);
-
-/* Parse a member id: a decimal number from 1. */
+/* Parse a member id, a decimal number from 1. Returns 0 or ERR_USAGE. */
 MUST_CHECK int command_line_id(const char *text, uint64_t *out,
                                struct errmsg *em);
 

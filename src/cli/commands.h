@@ -1,64 +1,62 @@
 /* The commands of raftexample other than the server: raftexample NAME
  * ARGUMENTS.
  *
- * Results go to stdout, and errors to stderr. */
+ *   table.c         the table of commands and their flags
+ *   command_line.c  parses a command by its row, with words.c
+ *   help.c          prints --help from the table
+ *   module.c        finds the row, and runs its function
+ *
+ * A new command is a row of the table and a file with its function. Results go
+ * to stdout, and errors to stderr. The exit status is 1 after an error, and 2
+ * if the command was typed wrongly. */
 
 #ifndef SRC_CLI_COMMANDS_H
 #define SRC_CLI_COMMANDS_H
 
 #include "src/cli/command_line.h"
 
-struct logger;
+/* The last row has no name. */
+extern const struct cli_command cli_commands[];
 
-/* Run the command in argv[1], and return the exit status: 1 after an error, 2
- * for wrong arguments. Returns -1 if argv[1] is missing, is a flag, or has
- * typographic quotes or dashes. */
-int commands_run(int argc, char **argv);
+/* The functions in the rows, and undo_from_archive for `undo --from`. */
+command_run changes_run, changes_of_archive;
+command_run blame_run;
+command_run undo_run, undo_from_archive;
+command_run export_run, export_of_archive;
+command_run import_run;
+command_run backup_run;
+command_run restore_run;
+command_run recover_run;
+command_run archive_run;
+command_run view_run;
+command_run member_list, member_add, member_remove, member_promote,
+    member_demote, member_replace;
+command_run move_leader;
+command_run health_run, health_here;
+command_run rights_run;
+command_run check_downgrade;
 
-/* --- commands on a running cluster (commands.c lists their arguments) --- */
+/* --- help.c --- */
 
-/* Save the state of the cluster to a file, from which restore_run creates a new
- * cluster. */
-MUST_CHECK int backup_run(const struct command_line *c, struct errmsg *em);
+/* Append one line for each command, or only for those of `group`, such as
+ * "member". */
+void help_put_list(struct buf *out, const char *group);
 
-/* Print the changes of keys, or undo them. */
-MUST_CHECK int changes_run(const struct command_line *c, struct errmsg *em);
-MUST_CHECK int undo_run(const struct command_line *c, struct errmsg *em);
+/* Append how to call a command, with an example. `is_whole` adds its summary
+ * and flags. */
+void help_put_command(struct buf *out, const struct cli_command *c,
+                      bool is_whole);
 
-/* Print who wrote each line of a value. */
-MUST_CHECK int blame_run(const struct command_line *c, struct errmsg *em);
+/* --- module.c --- */
 
-/* Write keys to stdout as lines of JSON, or set the keys in such lines. */
-MUST_CHECK int export_run(const struct command_line *c, struct errmsg *em);
-MUST_CHECK int import_run(const struct command_line *c, struct errmsg *em);
+/* Prints warnings and errors to stderr. */
+extern const struct logger command_logger;
 
-MUST_CHECK int member_list(const struct command_line *c, struct errmsg *em);
-MUST_CHECK int member_add(const struct command_line *c, struct errmsg *em);
-MUST_CHECK int member_remove(const struct command_line *c, struct errmsg *em);
-MUST_CHECK int member_promote(const struct command_line *c, struct errmsg *em);
-MUST_CHECK int member_demote(const struct command_line *c, struct errmsg *em);
-
-/* Replace a member. Can be repeated after an interruption. */
-MUST_CHECK int member_replace(const struct command_line *c, struct errmsg *em);
-MUST_CHECK int move_leader(const struct command_line *c, struct errmsg *em);
-
-/* Print the keys that an earlier release would not find. Returns ERR_REFUSED if
- * there are any. */
-MUST_CHECK int check_downgrade(const struct command_line *c, struct errmsg *em);
-
-/* Print which users and tokens may do what. */
-MUST_CHECK int rights_run(const struct command_line *c, struct errmsg *em);
-
-/* --- commands on files: create a member of a new cluster --- */
-
-/* Create a member's directory from the backup l->from. */
-MUST_CHECK int restore_run(const struct member_line *l, const struct logger *lg,
-                           struct errmsg *em);
-
-/* Create a member of a new cluster after an old one has lost its majority.
- * l->from is the log or data directory of a stopped member. With l->own_flag
- * (--uncommitted), also use entries not known to be committed. */
-MUST_CHECK int recover_run(const struct member_line *l, const struct logger *lg,
-                           struct errmsg *em);
+/* Parse the flags of the member to create, and call `create` with them. */
+MUST_CHECK int command_create_member(const struct command_line *c,
+                                     int (*create)(const struct command_line *c,
+                                                   const struct options *o,
+                                                   struct errmsg *em),
+                                     struct errmsg *em);
 
 #endif /* SRC_CLI_COMMANDS_H */

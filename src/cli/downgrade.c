@@ -84,7 +84,7 @@ int check_downgrade(const struct command_line *c, struct errmsg *em)
     int rc;
 
     if (strcmp(release, "0.3") != 0 && strcmp(release, "0.4") != 0) {
-        return errmsg_text(em, ERR_INVALID,
+        return errmsg_text(em, ERR_USAGE,
                            "%s: this command checks the keys for release 0.3 "
                            "or 0.4",
                            release);

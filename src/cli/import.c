@@ -321,7 +321,7 @@ int import_run(const struct command_line *c, struct errmsg *em)
     int rc;
 
     if ((c->from == NULL) != (c->until == NULL)) {
-        return errmsg_text(em, ERR_INVALID,
+        return errmsg_text(em, ERR_USAGE,
                            "--from and --to must be set together");
     }
     f = is_stdin ? stdin : fopen(c->words[1], "re");

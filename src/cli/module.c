@@ -1,11 +1,198 @@
-/* Module with all commands. */
+/* Finds the command that was typed, and runs it. */
 
-#include "src/cli/commands.h"
 #include "src/server/module.h"
 
-const struct module cli_module = {
-    .commands = "changes blame undo export import backup restore recover "
-                "member move-leader check-downgrade rights health "
-                "archive view etcd",
-    .run = commands_run,
-};
+#include "src/base/text.h"
+#include "src/cli/commands.h"
+#include "src/client/health.h"
+#include "src/server/environment.h"
+#include "src/server/threads.h"
+#include "src/server/typo.h"
+
+#define LOOKUP_THREADS 4 /* default size of libuv's thread pool */
+
+static void print_line(void *ctx, enum log_level level, const char *line)
+{
+    (void)ctx;
+    (void)fprintf(stderr, "%s: %s\n", log_level_name(level), line);
+}
+
+const struct logger command_logger = {.level = LOG_WARN, .sink = print_line};
+
+/* --- running a command --- */
+
+int command_create_member(const struct command_line *c,
+                          int (*create)(const struct command_line *c,
+                                        const struct options *o,
+                                        struct errmsg *em),
+                          struct errmsg *em)
+{
+    struct options o;
+    int rc;
+
+    environment_check(environ, &command_logger);
+    rc = command_line_member(c, options_environment, NULL, &o, em);
+    rc = rc < 0 ? rc : create(c, &o, em);
+    options_release(&o);
+    return rc;
+}
+
+/* Choose the first healthy member in the list of URLs or, if there is none, the
+ * first one that responds. */
+static void choose_member(struct command_line *line)
+{
+    struct endpoint to = line->to;
+    struct errmsg why;
+
+    for (int alive = 0; alive < 2; alive++) {
+        for (size_t i = 0; i < line->n_urls; i++) {
+            to.url = line->urls[i];
+            if (health_check(&to, alive != 0, &why) == 0) {
+                line->to.url = to.url;
+                return;
+            }
+        }
+    }
+}
+
+static int run_parsed(struct command_line *line, struct errmsg *em)
+{
+    const struct cli_command *c = line->command;
+    /* libuv aborts if it cannot create the threads that look up host names. */
+    int rc = c->with_url == NULL ? 0 : threads_check(LOOKUP_THREADS, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (line->n_urls > 1 && !c->tries_all) {
+        choose_member(line);
+    }
+    return (line->n_urls > 0 ? c->with_url : c->without_url)(line, em);
+}
+
+/* Run a command, and return its exit status. *help gets what to print after a
+ * usage error. */
+static int run_command(const struct cli_command *c, int argc, char *const *argv,
+                       struct buf *help)
+{
+    struct command_line line;
+    struct errmsg em = {{0}};
+    int rc = command_line_parse(c, argc, argv, options_environment, NULL, &line,
+                                &em);
+
+    rc = rc < 0 ? ERR_USAGE : run_parsed(&line, &em);
+    command_line_release(&line);
+    if (rc < 0 && em.text[0] != '\0') {
+        (void)fprintf(stderr, "raftexample %s: %s\n", c->name, em.text);
+    }
+    if (rc == ERR_USAGE) {
+        help_put_command(help, c, false);
+    }
+    return rc == ERR_USAGE ? 2 : rc < 0 ? 1 : rc;
+}
+
+/* --- finding a command --- */
+
+/* Return the command whose name is the first argument, or the first two.
+ * *is_group is set if the first one only begins names, as "member" does. */
+static const struct cli_command *find_command(int argc, char *const *argv,
+                                              bool *is_group)
+{
+    size_t len = strlen(argv[1]);
+
+    for (const struct cli_command *c = cli_commands; c->name != NULL; c++) {
+        if (strncmp(c->name, argv[1], len) != 0 ||
+            len != strcspn(c->name, " ")) {
+            continue;
+        }
+        if (c->name[len] == '\0' ||
+            (argc > 2 && strcmp(c->name + len + 1, argv[2]) == 0)) {
+            return c;
+        }
+        *is_group = true;
+    }
+    return NULL;
+}
+
+/* Compare `typed` with the names of all commands, and return the one that it
+ * probably means, or NULL. */
+static const char *find_similar(const char *typed)
+{
+    struct typo t = {.typed = text_bytes(typed)};
+
+    for (const struct cli_command *c = cli_commands; c->name != NULL; c++) {
+        struct bytes rest =
+            text_bytes(c->other_names == NULL ? "" : c->other_names);
+        struct bytes name;
+
+        while (text_take_element(&rest, &name)) {
+            if (text_alike(name, typed)) {
+                return c->name;
+            }
+        }
+        typo_compare(&t, c->name);
+    }
+    return t.meant;
+}
+
+static void report_unknown(int argc, char *const *argv, bool is_group)
+{
+    char two[100];
+    const char *meant;
+
+    (void)snprintf(two, sizeof(two), "%s %s", argv[1], argc > 2 ? argv[2] : "");
+    meant = is_group ? NULL : find_similar(argv[1]);
+    meant = meant != NULL ? meant : find_similar(two);
+    (void)fprintf(stderr, "raftexample: %s: no such command: %s%s%s\n",
+                  is_group ? two : argv[1],
+                  meant == NULL ? "raftexample --help lists them"
+                                : "did you mean \"",
+                  meant == NULL ? "" : meant, meant == NULL ? "" : "\"?");
+}
+
+static bool has_help_flag(int argc, char *const *argv)
+{
+    for (int i = 2; i < argc && strcmp(argv[i], "--") != 0; i++) {
+        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-help") == 0 ||
+            strcmp(argv[i], "-h") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Implements module.run. The server reports a typographic dash. */
+static int run(int argc, char **argv)
+{
+    bool wants_help = has_help_flag(argc, argv);
+    const struct cli_command *c;
+    bool is_group = false;
+    struct buf help;
+    int status = wants_help ? 0 : 2;
+
+    if (argc < 2 || argv[1][0] == '-' || options_typographic(argv[1]) != NULL) {
+        return -1;
+    }
+    buf_init(&help, BUF_UNLIMITED);
+    c = find_command(argc, argv, &is_group);
+    if (c != NULL && wants_help) {
+        help_put_command(&help, c, true);
+    } else if (c != NULL) {
+        status = run_command(c, argc, argv, &help);
+    } else if (is_group && (argc == 2 || argv[2][0] == '-')) {
+        help_put_list(&help, argv[1]);
+    } else {
+        report_unknown(argc, argv, is_group);
+        status = 2;
+    }
+    (void)fputs(buf_cstr(&help), status == 0 ? stdout : stderr);
+    buf_release(&help);
+    return status;
+}
+
+static void put_usage(struct buf *out)
+{
+    help_put_list(out, NULL);
+}
+
+const struct module cli_module = {.usage = put_usage, .run = run};

@@ -85,33 +85,34 @@ static void report_left_out(uint64_t n)
                  n);
 }
 
-int recover_run(const struct member_line *l, const struct logger *lg,
-                struct errmsg *em)
+static int recover(const struct command_line *l, const struct options *o,
+                   struct errmsg *em)
 {
     struct offline_state s = {.store = NULL};
     char *wal_dir = NULL;
     char *snap_dir;
-    int rc = new_cluster_check(&l->o, em);
+    int rc = new_cluster_check(o, em);
 
     if (rc == 0) {
-        rc = find_log(l->from, &wal_dir, em);
+        rc = find_log(l->words[0], &wal_dir, em);
     }
     if (rc < 0) {
         return rc;
     }
     snap_dir = xasprintf("%s-snap", wal_dir);
-    rc = offline_read(vfs_posix(), lg, wal_dir, snap_dir, l->own_flag, &s, em);
+    rc = offline_read(vfs_posix(), &command_logger, wal_dir, snap_dir,
+                      l->uncommitted, &s, em);
     if (rc == 0) {
         struct new_cluster c = {
             .store = s.store, .index = s.index, .term = s.term};
 
         new_cluster_set_parent(&c, &s.identity);
-        rc = new_cluster_write(&c, &l->o, lg, em);
-        if (rc == 0 && s.n_uncommitted > 0 && !l->own_flag) {
+        rc = new_cluster_write(&c, o, &command_logger, em);
+        if (rc == 0 && s.n_uncommitted > 0 && !l->uncommitted) {
             report_left_out(s.n_uncommitted);
         }
         if (rc == 0) {
-            new_cluster_report(&c, &l->o);
+            new_cluster_report(&c, o);
         }
     }
     kvstore_free(s.store);
@@ -119,4 +120,9 @@ int recover_run(const struct member_line *l, const struct logger *lg,
     xfree(wal_dir);
     xfree(snap_dir);
     return rc;
+}
+
+int recover_run(const struct command_line *c, struct errmsg *em)
+{
+    return command_create_member(c, recover, em);
 }

@@ -3,10 +3,12 @@
 #include "src/cli/suggest.h"
 
 #include <inttypes.h>
+#include <time.h>
 
 #include "src/base/text.h"
+#include "src/cli/command_line.h"
 #include "src/os/time_text.h"
-#include "src/server/options.h"
+#include "src/os/vfs.h"
 
 void suggest_word(struct buf *b, const char *word)
 {
@@ -51,32 +53,45 @@ void suggest_print(const struct suggest *t, const char *dir,
     struct buf line;
 
     buf_init(&line, BUF_UNLIMITED);
-    suggest_word(&line, t->argv[0]);
-    for (int i = 1; i < t->argc; i++) {
+    suggest_word(&line, t->c->argv[0]);
+    for (int i = 1; i < t->c->argc; i++) {
         struct bytes name;
         const char *value;
-        bool is_flag = options_split(t->argv[i], &name, &value);
+        bool is_flag = options_split(t->c->argv[i], &name, &value);
 
         if (is_flag && text_is(name, t->flag)) {
             i += value == NULL;
         } else if (is_flag && text_is(name, "id") && id != 0) {
             i += value == NULL;
             (void)buf_printf(&line, " --id %" PRIu64, id);
-        } else if (t->argv[i] == t->from) {
+        } else if (t->c->argv[i] == t->c->words[0]) {
             suggest_word(&line, dir);
             put_moment(t, at, &line);
         } else {
-            suggest_word(&line, t->argv[i]);
+            suggest_word(&line, t->c->argv[i]);
         }
     }
     (void)buf_append(b, line.data, line.len);
     buf_release(&line);
 }
 
-void suggest_choices(const struct suggest *t, const struct archive_state *s)
+int suggest_read(const struct suggest *t, struct archive_query *q,
+                 struct archive_state *out, struct errmsg *em)
 {
-    for (size_t i = 0; i < s->n_choices; i++) {
-        const struct archive_choice *c = &s->choices[i];
+    const char *command = t->c->command->name;
+    int rc;
+
+    q->fs = vfs_posix();
+    q->now = (int64_t)time(NULL);
+    rc = archive_read(q, out, em);
+    suggest_notes(command, &out->notes);
+    if (rc == 0 || out->n_choices == 0) {
+        return rc;
+    }
+    (void)fprintf(stderr, "raftexample %s: %s\n", command, em->text);
+    em->text[0] = '\0';
+    for (size_t i = 0; i < out->n_choices; i++) {
+        const struct archive_choice *c = &out->choices[i];
         struct buf line;
 
         buf_init(&line, BUF_UNLIMITED);
@@ -84,6 +99,7 @@ void suggest_choices(const struct suggest *t, const struct archive_state *s)
         (void)fprintf(stderr, "%s:\n  %s\n", c->text, buf_cstr(&line));
         buf_release(&line);
     }
+    return rc;
 }
 
 void suggest_notes(const char *command, const struct buf *notes)

@@ -6,11 +6,11 @@
 
 #include "src/archive/query.h"
 
+struct command_line;
+
 struct suggest {
-    char *const *argv; /* the arguments of main */
-    int argc;
-    const char *from; /* the word in `argv` that names the archive */
-    const char *flag; /* flag with the moment: "at" or "since" */
+    const struct command_line *c; /* its first word names the archive */
+    const char *flag;             /* flag with the moment: "at" or "since" */
 };
 
 /* Append a word, quoted for a shell. Adds a space before it unless `b` is
@@ -23,9 +23,11 @@ void suggest_word(struct buf *b, const char *word);
 void suggest_print(const struct suggest *t, const char *dir,
                    const struct archive_moment *at, uint64_t id, struct buf *b);
 
-/* Print to stderr which states can be read instead of the requested one. Each
- * is printed as a command that reads it. */
-void suggest_choices(const struct suggest *t, const struct archive_state *s);
+/* Read the archive like archive_read, and print the notes. If the requested
+ * state cannot be read, print the error and a command for each state that can
+ * be read instead, and leave the text of `em` empty. Sets q->fs and q->now. */
+MUST_CHECK int suggest_read(const struct suggest *t, struct archive_query *q,
+                            struct archive_state *out, struct errmsg *em);
 
 /* Print to stderr what is missing or uncertain in the state that was read. */
 void suggest_notes(const char *command, const struct buf *notes);

@@ -157,7 +157,7 @@ int undo_execute(struct undo *u, struct errmsg *em)
 
     if (c->until == NULL || c->prefix == NULL) {
         return errmsg_text(
-            em, ERR_INVALID,
+            em, ERR_USAGE,
             c->until == NULL
                 ? "--to is missing: set it to the time or revision to restore"
                 : "the prefix of the keys is missing: add one such as "
@@ -187,8 +187,5 @@ int undo_run(const struct command_line *c, struct errmsg *em)
 {
     struct undo u = {.c = c, .request = request_undo};
 
-    return c->from == NULL
-               ? undo_execute(&u, em)
-               : errmsg_text(em, ERR_INVALID,
-                             "--from: this program was built without archives");
+    return c->from == NULL ? undo_execute(&u, em) : undo_from_archive(c, em);
 }

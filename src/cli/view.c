@@ -1,13 +1,11 @@
-/* Showing an archive. See view.h.
+/* `raftexample view ARCHIVE`: look at the state of an archive, and at its
+ * history, before a restore.
  *
  * The node starts with the requested state. The whole history is loaded later,
  * into a second store, because a store can only be extended at its end. The
  * history of a small archive is loaded before the start. */
 
-#include "src/cli/view.h"
-
 #include <inttypes.h>
-#include <time.h>
 
 #include "src/base/bounds.h"
 #include "src/base/crc32c.h"
@@ -15,6 +13,7 @@
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
 #include "src/cli/archive_moment.h"
+#include "src/cli/commands.h"
 #include "src/cli/suggest.h"
 #include "src/archive/timeline.h"
 #include "src/os/memory.h"
@@ -22,39 +21,15 @@
 #include "src/os/vfs.h"
 #include "src/server/server_fixed.h"
 
-#define PORT "12390"
-
 /* Read the history before the node starts if its files have at most this size.
  * This takes a second or two. */
 #define SMALL_BYTES (16 * MiB)
 
 #define LIST_KEYS 4096 /* number of keys read from a store at once */
 
-static const char usage[] =
-    "usage:\n"
-    "  raftexample view ARCHIVE [--at MOMENT] [--port PORT] [--host HOST]\n"
-    "      look into an archive before a restore, with a browser, curl or "
-    "etcdctl\n";
-
-static const char help[] =
-    "\n"
-    "ARCHIVE is the archive directory of a cluster. It is only read.\n"
-    "  --at MOMENT   state of the archive at \"2026-12-21 14:02\", at "
-    "14:02:30, "
-    "or with\n"
-    "                10m, 10 minutes ago (the latest state)\n"
-    "  --port PORT   port to open (" PORT ")\n"
-    "  --host HOST   address to open (127.0.0.1). Everybody who can connect "
-    "can "
-    "read all\n"
-    "                keys, without a login\n";
-
 struct view {
     struct server_fixed node;
-    struct suggest typed;
-    const char *at;
-    const char *port;
-    const char *host;
+    const char *dir;
     struct archive_moment moment;
     struct archive_state state; /* the requested state */
     uint32_t sum;               /* checksum of the requested state */
@@ -116,7 +91,7 @@ static bool read_timeline(struct server_fixed *node, struct fixed_data *out)
     struct view *v = container_of(node, struct view, node);
     struct timeline_query q = {
         .fs = vfs_posix(),
-        .dir = v->typed.from,
+        .dir = v->dir,
         .folder = v->state.folder,
         .revision = v->state.revision,
         .bytes_max = memory_available("") / 2,
@@ -188,32 +163,18 @@ static void on_open(struct server_fixed *node, const char *url)
     buf_release(&b);
 }
 
-static void print_line(void *ctx, enum log_level level, const char *line)
-{
-    (void)ctx;
-    (void)fprintf(stderr, "%s: %s\n", log_level_name(level), line);
-}
-
 /* Read the requested state, and also the history if the archive is small. */
-static int read_data(struct view *v, struct errmsg *em)
+static int read_data(struct view *v, const struct command_line *c,
+                     struct errmsg *em)
 {
-    struct archive_query q = {.fs = vfs_posix(),
-                              .dir = v->typed.from,
-                              .at = v->moment,
-                              .now = (int64_t)time(NULL)};
-    int rc = archive_read(&q, &v->state, em);
+    struct archive_query q = {.dir = v->dir, .at = v->moment};
+    int rc = suggest_read(&(struct suggest){c, "at"}, &q, &v->state, em);
 
-    suggest_notes("view", &v->state.notes);
-    if (rc < 0 && v->state.n_choices > 0) {
-        (void)fprintf(stderr, "raftexample view: %s\n", em->text);
-        suggest_choices(&v->typed, &v->state);
-        em->text[0] = '\0';
-    }
     if (rc < 0) {
         return rc;
     }
     v->sum = sum_of(v->state.store, v->state.revision);
-    if (timeline_size(vfs_posix(), v->typed.from) > SMALL_BYTES) {
+    if (timeline_size(vfs_posix(), v->dir) > SMALL_BYTES) {
         v->node.read_more = read_timeline;
         v->node.on_more = print_notes;
     } else {
@@ -230,94 +191,27 @@ static int read_data(struct view *v, struct errmsg *em)
     return 0;
 }
 
-static int serve(struct view *v, struct errmsg *em)
+int view_run(const struct command_line *c, struct errmsg *em)
 {
-    const struct logger lg = {.level = LOG_WARN, .sink = print_line};
+    /* Never released, because a worker may read the history until the process
+     * exits. */
+    static struct view v;
     struct options o;
-    int status = 2;
+    int rc = ERR_USAGE;
 
-    if (server_fixed_options(v->host, v->port, &o, em) == 0 &&
-        archive_moment_parse("--at", v->at, &v->moment, em) == 0) {
+    v.dir = c->words[0];
+    if (server_fixed_options(c->host == NULL ? "127.0.0.1" : c->host,
+                             c->port == NULL ? "12390" : c->port, &o,
+                             em) == 0 &&
+        archive_moment_parse("--at", c->at, &v.moment, em) == 0) {
         server_fixed_prepare();
-        v->node.on_open = on_open;
-        status = 1;
-        if (read_data(v, em) == 0) {
-            o.cluster_name = v->state.name;
-            status = server_fixed_run(&v->node, &o, &lg);
-        }
+        v.node.on_open = on_open;
+        rc = read_data(&v, c, em);
+    }
+    if (rc == 0) {
+        o.cluster_name = v.state.name;
+        rc = server_fixed_run(&v.node, &o, &command_logger);
     }
     options_release(&o);
-    return status;
-}
-
-/* --- the command "view" --- */
-
-/* Set the field of the flag `name`. Returns false if there is no such flag. */
-static const char **field_of(struct view *v, struct bytes name)
-{
-    return text_is(name, "at")     ? &v->at
-           : text_is(name, "port") ? &v->port
-           : text_is(name, "host") ? &v->host
-                                   : NULL;
-}
-
-static bool parse(struct view *v, int argc, char *const *argv)
-{
-    for (int i = 2; i < argc; i++) {
-        struct bytes name;
-        const char *value;
-        const char **field;
-
-        if (!options_split(argv[i], &name, &value)) {
-            if (v->typed.from != NULL) {
-                return false;
-            }
-            v->typed.from = argv[i];
-            continue;
-        }
-        field = field_of(v, name);
-        if (field == NULL || (value == NULL && ++i == argc)) {
-            return false;
-        }
-        *field = value == NULL ? argv[i] : value;
-    }
-    return v->typed.from != NULL;
-}
-
-static bool wants_help(int argc, char *const *argv)
-{
-    for (int i = 2; i < argc; i++) {
-        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-int view_run(int argc, char **argv)
-{
-    static struct view v; /* a thread may use it until the process exits */
-    struct errmsg em = {{0}};
-    int status;
-
-    if (argc < 2 || strcmp(argv[1], "view") != 0) {
-        return -1;
-    }
-    if (wants_help(argc, argv)) {
-        (void)printf("%s%s", usage, help);
-        return 0;
-    }
-    v.typed = (struct suggest){.argv = argv, .argc = argc, .flag = "at"};
-    v.port = PORT;
-    v.host = "127.0.0.1";
-    if (!parse(&v, argc, argv)) {
-        (void)fprintf(stderr, "%s", usage);
-        return 2;
-    }
-    status = serve(&v, &em);
-    if (em.text[0] != '\0') {
-        (void)fprintf(stderr, "raftexample view: %s\n", em.text);
-    }
-    /* `v` is not released, because a worker may still read the history. */
-    return status;
+    return rc;
 }

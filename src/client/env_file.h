@@ -15,6 +15,7 @@
 #include "src/base/err.h"
 
 enum client_variable {
+    CLIENT_URL,
     CLIENT_TOKEN,
     CLIENT_USER,
     CLIENT_PASSWORD,

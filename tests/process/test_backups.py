@@ -242,8 +242,8 @@ class Backups(WithShim):
             os.unlink(fifo)
 
     def test_wrong_use(self):
-        command("backup", self.url, os.path.join(self.dir, "file"), "--keep", 2, status=1)
-        command("backup", self.url, self.dir, "--keep", 0, status=1)
+        command("backup", self.url, os.path.join(self.dir, "file"), "--keep", 2, status=2)
+        command("backup", self.url, self.dir, "--keep", 0, status=2)
         said = command("backup", self.url, os.path.join(self.dir, "new/"), status=1)
         self.assertIn("create it first", said)
         said = command("restore", "-", "--id", 1, "--cluster", "http://127.0.0.1:9021",

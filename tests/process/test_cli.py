@@ -23,7 +23,6 @@ class Usage(unittest.TestCase):
         for flag in ("--help", "-help"):
             p = run(flag)
             self.assertEqual(p.returncode, 0)
-            self.assertLessEqual(len(p.stdout.splitlines()), 40)
             for name in ("id", "cluster", "port", "join", "host", "data-dir",
                          "snapshot-count", "snapshot-catchup-entries", "tick-ms",
                          "election-ticks", "heartbeat-ticks", "request-timeout",

@@ -316,7 +316,7 @@ class Members(unittest.TestCase):
             self.assertIn("above (2)", command("check-downgrade", url, "0.3", status=1))
             put_all(c[1], {"/my%20keys/50%2525": b"3"})
             self.assertIn("above (1)", command("check-downgrade", url, "0.4", status=1))
-            self.assertIn("0.3 or 0.4", command("check-downgrade", url, "0.2", status=1))
+            self.assertIn("0.3 or 0.4", command("check-downgrade", url, "0.2", status=2))
 
     def test_list_add_remove_and_lead(self):
         with Cluster(3) as c:
@@ -578,22 +578,18 @@ class Security(unittest.TestCase):
 
 class Usage(unittest.TestCase):
     def test_errors(self):
-        for args, says in ((["member"], "member: a command is missing\nusage:\n"),
-                           (["member"], "member replace"),
-                           (["member", "lst"], "member: lst: no such command"),
-                           (["member", "lst"], "member list URL"),
-                           (["nonsense"], "nonsense: no such command"),
-                           (["nonsense"], "move-leader URL"),
+        for args, says in ((["member"], "member replace"),
+                           (["member", "lst"], "member lst: no such command"),
+                           (["member", "remove", "http://127.0.0.1:1", "x"], "member id"),
+                           (["backup", "a", "http://127.0.0.1:1"], '"a" is not a URL'),
                            (["backup", "http://127.0.0.1:1"], "missing"),
-                           (["move-leader", "a", "b", "c"], "too many"),
-                           (["restore", *ALONE], "an argument is missing"),
+                           (["move-leader", "a:1", "b", "c"], "too many"),
+                           (["restore", *ALONE], "FILE|ARCHIVE|- is missing"),
                            (["restore", "x"], "--id and --cluster are missing"),
-                           (["recover", "x"], "recover DIR --id 1 --cluster 1=http://"),
+                           (["recover", "x"], "recover old-data --id 1 --cluster 1=http://"),
                            (["restore", "x", *ALONE, "--uncommitted"], "no such flag")):
             self.assertIn(says, command(*args, status=2))
-        for args, says in ((["member", "list", "127.0.0.1:1"], "http://host:port"),
-                           (["member", "remove", "http://127.0.0.1:1", "x"], "member id"),
-                           (["backup", "a", "http://127.0.0.1:1"], "http://host:port"),
+        for args, says in ((["member", "list", "127.0.0.1:1"], "http://127.0.0.1:1: connect"),
                            (["restore", "/", *ALONE], "raftexample recover"),
                            (["recover", BINARY, *ALONE], "raftexample restore"),
                            (["restore", "/nonexistent", *ALONE], "No such file")):
@@ -601,10 +597,9 @@ class Usage(unittest.TestCase):
 
     def test_help(self):
         for args, says in ((["backup"], "RAFTEXAMPLE_TOKEN"),
-                           (["member"], "usage:\n  raftexample member list"),
-                           (["member"], "--cacert"),
+                           (["member"], "  member list  "),
                            (["member", "add"], "--cacert"),
                            (["restore"], "--cluster"),
                            (["recover"], "--uncommitted"),
-                           (["recover"], "create a member of a new cluster from")):
+                           (["recover"], "create a member of a new cluster after")):
             self.assertIn(says, command(*args, "--help"))

@@ -6,9 +6,9 @@ import re
 import subprocess
 import unittest
 
-from cluster import BINARY
+from cluster import BINARY, ROOT
+from test_command_table import names
 
-ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 PROGRAMS = (BINARY, os.path.join(os.path.dirname(BINARY), "raftexample-dump"))
 
 
@@ -18,14 +18,14 @@ def output(*command, **kw):
 
 
 def flags_of(program):
-    return set(re.findall(r"--[a-z-]+", output(program, "--help")))
+    return set(re.findall(r"--[a-z][a-z-]*", output(program, "--help")))
 
 
-def described(page, macro):
-    """Return the arguments of `macro` in the items of a manual page."""
+def described(page):
+    """Return the flags in the items of a manual page."""
     with open(os.path.join(ROOT, "docs/man", page + ".1"), encoding="utf-8") as f:
-        items = re.findall(r"^\.It (.*)", f.read(), re.M)
-    return set(re.findall(macro + r" ([a-z-]+)", " ".join(items)))
+        items = re.findall(r"^\.It (Fl .*)", f.read(), re.M)
+    return {"-" + flag for flag in re.findall(r"Fl ([a-z-]+)", " ".join(items))}
 
 
 def complete(program, *words):
@@ -44,13 +44,13 @@ class Manual(unittest.TestCase):
             with self.subTest(name):
                 flags = flags_of(program)
                 self.assertIn("--version", flags)
-                self.assertEqual({"-" + flag for flag in described(name, "Fl")}, flags)
+                self.assertEqual(described(name), flags)
                 self.assertEqual(complete(program, "-"), flags)
 
     def test_commands(self):
         commands = complete(BINARY, "")
-        self.assertIn("restore", commands)
-        self.assertEqual(described("raftexample", "Cm") - {"loopback"}, commands)
+        self.assertEqual(commands, {name.split()[0] for name in names()})
+        self.assertIn("--copy", complete(BINARY, "member", "add", "--c"))
         self.assertIn("replace", complete(BINARY, "member", ""))
         self.assertIn("--cacert", complete(BINARY, "backup", "--c"))
 

@@ -241,7 +241,7 @@ class Small(unittest.TestCase):
             self.assertEqual(sorted(values, key=str), [(404, b"1"), (b"5", 404)])
         self.assertIn("does not have this moment", refused(self.archive, "--at", "2020-01-01"))
         self.assertIn("has no archive", refused(self.cluster.data))
-        self.assertIn("is no moment", refused(self.archive, "--at", "soon"))
+        self.assertIn("is not a revision, or a time", refused(self.archive, "--at", "soon"))
         self.assertIn("is not a port", refused(self.archive, "--port", "0"))
         self.assertIn("usage:", refused())
 

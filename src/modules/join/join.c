@@ -11,7 +11,7 @@
 #include "proto/hello.h"
 #include "src/base/log.h"
 #include "src/client/cluster_calls.h"
-#include "src/cli/command_line.h"
+#include "src/client/credentials.h"
 #include "src/os/vfs.h"
 #include "src/server/peer_urls.h"
 #include "wal/wal.h"
@@ -164,23 +164,22 @@ static int add_self(struct options *o, struct endpoint to,
 }
 
 /* Set the endpoint of --join URL, with the credentials from flags, the file of
- * --env-file, or the environment. Release *c after success. */
-static int find_credentials(const struct options *o, struct command_line *c,
-                            struct errmsg *em)
+ * --env-file, or the environment. */
+static int find_credentials(const struct options *o, struct credentials *c,
+                            struct endpoint *to, struct errmsg *em)
 {
     int rc;
 
-    *c = (struct command_line){.env_path = o->env_path,
-                               .to = {.url = o->join_url,
-                                      .tls = o->client_tls,
-                                      .token = o->token,
-                                      .ca_flag = "--client-ca"}};
-    rc = command_line_credentials(c, options_environment, NULL, em);
+    *to = (struct endpoint){.url = o->join_url,
+                            .tls = o->client_tls,
+                            .token = o->token,
+                            .ca_flag = "--client-ca"};
+    rc = credentials_find(c, to, options_environment, NULL, em);
     /* If no CA is set, check the other member's certificate with the CA of
      * --peer-ca, which has probably issued it. */
-    if (rc == 0 && c->to.tls.ca == NULL && o->peer_tls.ca != NULL) {
-        c->to.tls.ca = o->peer_tls.ca;
-        c->to.ca_flag = "--peer-ca";
+    if (rc == 0 && to->tls.ca == NULL && o->peer_tls.ca != NULL) {
+        to->tls.ca = o->peer_tls.ca;
+        to->ca_flag = "--peer-ca";
     }
     return rc;
 }
@@ -188,20 +187,22 @@ static int find_credentials(const struct options *o, struct command_line *c,
 int join_cluster(struct options *o, const struct logger *lg, struct errmsg *em)
 {
     bool is_logged = false;
-    struct command_line c = {0};
+    struct credentials c = {.env_path = o->env_path};
+    struct endpoint to = {0};
     int rc;
 
     if (!o->join || wal_exists(vfs_posix(), o->wal_dir)) {
         return 0;
     }
-    rc = o->join_url == NULL ? 0 : find_credentials(o, &c, em);
+    rc = o->join_url == NULL ? 0 : find_credentials(o, &c, &to, em);
     if (rc < 0) {
+        credentials_release(&c);
         return errmsg_prefix(em, rc, "--join");
     }
     do {
-        rc = o->join_url == NULL ? refuse_voter(o, em)
-                                 : add_self(o, c.to, lg, em);
+        rc =
+            o->join_url == NULL ? refuse_voter(o, em) : add_self(o, to, lg, em);
     } while (cluster_await(rc, em, lg, &is_logged));
-    command_line_release(&c);
+    credentials_release(&c);
     return rc < 0 ? errmsg_prefix(em, rc, "--join") : 0;
 }

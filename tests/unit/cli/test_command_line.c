@@ -1,172 +1,205 @@
 /* Goal: words and flags of the commands are accepted in any order, and checked.
- * Method: argument lists and their results. */
+ * Method: lines for the commands of the real table, and their results. */
 
 #include "src/cli/command_line.h"
 
+#include "src/cli/commands.h"
 #include "tests/lib/test.h"
+
+#define URL     "RAFTEXAMPLE_URL=db:1 "
+#define MEMBERS "--cluster=1=http://a:1,2=http://b:1"
+
+/* A parsed line. Its leading words NAME=VALUE are the environment. */
+struct typed {
+    char text[256];
+    char *words[16];
+    int n_variables;
+    struct command_line c;
+    struct errmsg em;
+};
 
 static const char *fake_getenv(void *ctx, const char *name)
 {
-    return strcmp(name, "RAFTEXAMPLE_TOKEN") == 0 ? ctx : NULL;
-}
+    const struct typed *t = ctx;
+    size_t len = strlen(name);
 
-static size_t to_argv(const char *const *args, char *argv[16])
-{
-    size_t n = 0;
-
-    for (; args[n] != NULL; n++) {
-        argv[n] = (char *)(uintptr_t)args[n];
+    for (int i = 1; i <= t->n_variables; i++) {
+        if (strncmp(t->words[i], name, len) == 0 && t->words[i][len] == '=') {
+            return t->words[i] + len + 1;
+        }
     }
-    return n;
+    return NULL;
 }
 
-static int parse(const char *const *args, size_t n_words, const char *token,
-                 struct command_line *out, struct errmsg *em)
+/* Parse `line`, in which "+" stands for a blank inside a word. */
+static int parse(const char *line, struct typed *t)
 {
-    char *argv[16];
-    size_t n = to_argv(args, argv);
+    static char program[] = "raftexample";
+    static char *argv[16] = {program};
+    const struct cli_command *c = cli_commands;
+    const char *name;
+    int n = 1;
 
-    return command_line_parse(
-        argv, n,
-        &(struct command_form){.n_words = n_words, .flags = "--to --json"},
-        fake_getenv, (void *)(uintptr_t)token, out, em);
+    *t = (struct typed){0};
+    (void)snprintf(t->text, sizeof(t->text), "%s", line);
+    for (char *rest = t->text; rest != NULL; n++) {
+        t->words[n] = strsep(&rest, " ");
+        t->n_variables += strncmp(t->words[n], "RAFTEXAMPLE_", 12) == 0 &&
+                          t->n_variables == n - 1;
+        for (char *plus; (plus = strchr(t->words[n], '+')) != NULL;) {
+            *plus = ' ';
+        }
+    }
+    name = line + (t->words[t->n_variables + 1] - t->text);
+    while (strncmp(c->name, name, strlen(c->name)) != 0) {
+        c++;
+    }
+    n -= t->n_variables;
+    memcpy(argv + 1, t->words + 1 + t->n_variables,
+           (size_t)(n - 1) * sizeof(*argv));
+    return command_line_parse(c, n, argv, fake_getenv, t, &t->c, &t->em);
+}
+
+static void parse_good(const char *line, struct typed *t)
+{
+    if (parse(line, t) < 0) {
+        fail_msg("%s: %s", line, t->em.text);
+    }
 }
 
 TEST(test_words_and_flags_in_any_order)
 {
-    const char *const args[] = {"--cacert",   "ca",   "http://a:1",
-                                "-token=t=1", "file", NULL};
-    const char *const certs[] = {"u", "--cert=c", "--key", "k", NULL};
-    struct command_line c;
+    struct typed t;
 
-    assert_int_equal(parse(args, 2, "other", &c, NULL), 0);
-    assert_string_equal(c.to.url, "http://a:1");
-    assert_string_equal(c.words[1], "file");
-    assert_string_equal(c.to.tls.ca, "ca");
-    assert_string_equal(c.to.token, "t=1");
-    assert_int_equal(parse(certs, 1, "from-the-environment", &c, NULL), 0);
-    assert_string_equal(c.to.tls.cert, "c");
-    assert_string_equal(c.to.tls.key, "k");
-    assert_string_equal(c.to.token, "from-the-environment");
+    parse_good(
+        "RAFTEXAMPLE_TOKEN=other backup --cacert ca http://a:1 -token=t=1 file",
+        &t);
+    assert_string_equal(t.c.to.url, "http://a:1");
+    assert_string_equal(t.c.words[1], "file");
+    assert_string_equal(t.c.to.tls.ca, "ca");
+    assert_string_equal(t.c.to.token, "t=1");
+    command_line_release(&t.c);
+
+    parse_good("RAFTEXAMPLE_TOKEN=variable undo a:1 --cert=c / --key k --to "
+               "14:02 --json",
+               &t);
+    assert_string_equal(t.c.to.tls.cert, "c");
+    assert_string_equal(t.c.to.tls.key, "k");
+    assert_string_equal(t.c.to.token, "variable");
+    assert_true(t.c.json);
+    command_line_release(&t.c);
+}
+
+/* The result is the URLs, or "path", and then the further words. */
+TEST(test_meaning_of_the_words)
+{
+    static const char *const cases[][2] = {
+        {"export http://a:1", "http://a:1"},
+        {"export http://a:1/", "http://a:1/ /"},
+        {"export http://a:1/b,c/", "http://a:1/b,c/ /b,c/"},
+        {"export http://a:1/b,httpd", "http://a:1/b,httpd /b,httpd"},
+        {"export http://a:1/ /b/", "http://a:1/ /b/"},
+        {"export unix:///a/b /c", "unix:///a/b /c"},
+        {"export http://a:1 b",
+         "http://a:1 b"}, /* a key as etcd's clients name it */
+        {"export http://a:1 /a+b", "http://a:1 /a b"},
+        {"export http://a:1,https://b:2 /c/", "http://a:1 https://b:2 /c/"},
+        /* URLs without a scheme */
+        {"export localhost:12380/a", "http://localhost:12380/a /a"},
+        {"export [::1]:2,db-2.x:3,http://c:4",
+         "http://[::1]:2 http://db-2.x:3 http://c:4"},
+        {"export a:1 --cacert ca", "https://a:1"},
+        {"RAFTEXAMPLE_CACERT=ca export a:1,http://b:2",
+         "https://a:1 http://b:2"},
+        /* Only the first word can be an archive. */
+        {"export /tmp /a/", "path /a/"},
+        {"export a:1 /tmp", "http://a:1 /tmp"},
+        /* a default URL */
+        {URL "export", "http://db:1"},
+        {URL "export /tmp", "http://db:1 /tmp"},
+        {URL "export .", "path"},
+        {URL "export /web/http://a", "http://db:1 /web/http://a"},
+        {URL "export http://a:1", "http://a:1"},
+        {URL "export localhost:2", "http://localhost:2"},
+        {URL "export 10.0.0.1:2", "http://10.0.0.1:2"},
+        {URL "export a:1 /b", "http://a:1 /b"},
+        {URL "blame user:7", "http://db:1 user:7"},
+        {URL "backup a:1 f", "http://a:1 f"},
+        {URL "member add 4 http://p:1", "http://db:1 4 http://p:1"},
+        {URL "health", "http://db:1"},
+        {URL "health --port 1", "path"},
+        {"health", "path"},
+        /* words that look like flags */
+        {"backup a:1 -", "http://a:1 -"},
+        {"backup a:1 -5", "http://a:1 -5"},
+        {"backup a:1 -- --keep", "http://a:1 --keep"},
+        {"backup a:1 -- \u201cf\u201d", "http://a:1 \u201cf\u201d"},
+    };
+
+    for_each_row (i, cases) {
+        struct typed t;
+        struct buf b;
+
+        parse_good(cases[i][0], &t);
+        buf_init(&b, BUF_UNLIMITED);
+        (void)buf_append_str(&b, t.c.n_urls == 0 ? " path" : "");
+        for (size_t k = 0; k < t.c.n_urls; k++) {
+            (void)buf_printf(&b, " %s", t.c.urls[k]);
+        }
+        for (size_t k = 1; k < COMMAND_WORDS_MAX && t.c.words[k] != NULL; k++) {
+            (void)buf_printf(&b, " %s", t.c.words[k]);
+        }
+        assert_string_equal(buf_cstr(&b) + 1, cases[i][1]);
+        buf_release(&b);
+        command_line_release(&t.c);
+    }
 }
 
 TEST(test_errors)
 {
-    static const struct {
-        const char *args[5];
-        const char *says;
-    } cases[] = {
-        {{"u", NULL}, "missing"},
-        {{"u", "f", "x", NULL}, "x: one argument too many"},
-        {{"u", "f", "--cacert", NULL}, "--cacert: a value is missing"},
-        {{"u", "f", "--key=", NULL}, "--key: a value is missing"},
-        {{"u", "f", "--nonsense", NULL}, "no such flag"},
-        {{"u", "f", "-", NULL}, "-: one argument too many"},
-        {{"u", "\u2013json", NULL}, "\u2013json: it begins with a typographic"},
-        {{"u", "\u201cf\u201d", NULL}, "the quotes are part of it"},
-        {{"u", "f", "--key=\u201ck\u201d", NULL}, "the quotes are part of it"},
-        {{"u", "f", "--cert=c", NULL}, "must be set together"},
-        {{"u", "f", "--token=a b", NULL}, "blanks"},
-        {{"u", "f", "--token=a\r\nX: y", NULL}, "blanks"},
-    };
-    struct command_line c;
-
-    for_each_row (i, cases) {
-        struct errmsg em = {{0}};
-
-        assert_int_equal(parse(cases[i].args, 2, NULL, &c, &em), ERR_INVALID);
-        assert_contains(em.text, cases[i].says);
-    }
-}
-
-static int parse_prefix(const char *url, const char *word,
-                        struct command_line *out, struct errmsg *em)
-{
-    const char *const args[] = {url, word, NULL};
-    char *argv[16];
-    size_t n = to_argv(args, argv);
-
-    return command_line_parse(argv, n,
-                              &(struct command_form){.n_words = 1,
-                                                     .n_optional = 1,
-                                                     .has_prefix = true},
-                              fake_getenv, NULL, out, em);
-}
-
-TEST(test_prefixes)
-{
-    static const struct {
-        const char *url;
-        const char *word;
-        const char *prefix; /* NULL: none */
-        const char *error;
-    } cases[] = {
-        {"http://a:1", NULL, NULL, NULL},
-        {"http://a:1/", NULL, "/", NULL},
-        {"http://a:1/b,c/", NULL, "/b,c/", NULL},
-        {"http://a:1", "/b/", "/b/", NULL},
-        {"http://a:1/", "/b/", "/b/", NULL},
-        {"unix:///a/b", "/c", "/c", NULL},
-        {"http://a:1/b", "/c", NULL, "already selects the keys"},
-        {"http://a:1", "b", "b", NULL}, /* as etcd's clients name keys */
-        {"http://a:1", "/a b", "/a b", NULL},
+    static const char *const cases[][2] = {
+        {"backup", "URL is missing"},
+        {"backup f", "\"f\" is not a URL"},
+        {"export /nowhere", "neither a URL nor a directory"},
+        {"backup a:1", "FILE|DIR|- is missing"},
+        {"blame a:1", "/KEY is missing"},
+        {"backup a:1 f x", "x: one argument too many"},
+        {"backup a:1 f -", "-: one argument too many"},
+        {"backup http://a:1/b f", "is not a URL of the form"},
+        {"backup a:1,b:99999 f", "is not a URL of the form"},
+        {"backup a:1,a:2,a:3,a:4,a:5,a:6,a:7,a:8,a:9 f", "too many URLs"},
+        {"export http://a:1/b /c", "already selects the keys"},
+        {"export a:1,http://b:2/c/",
+         "http://b:2/c/: in a list, URLs have no path"},
+        {"RAFTEXAMPLE_URL=a:1/b export",
+         "RAFTEXAMPLE_URL: \"http://a:1/b\" is not"},
+        {URL "export user:7 --at 5", "raftexample export db:1 user:7 --at 5\n"},
+        {URL "export user:7 --at 5", "raftexample export http://user:7 --at 5"},
+        {"backup a:1 f --cacert", "--cacert: a value is missing"},
+        {"backup a:1 f --key=", "--key: \"\" is not a value"},
+        {"backup a:1 f --nonsense", "--nonsense: no such flag"},
+        {"backup a:1 f --json", "--json: no such flag"},
+        {"backup a:1 f --kep 1", "did you mean --keep?"},
+        {"restore f --clutser x", "did you mean --cluster?"},
+        {"restore f --cacert x", "--cacert: no such flag"},
+        {"restore f --version", "--version: no such flag"},
+        {"export a:1 --at noon", "--at: \"noon\" is not a revision, or a time"},
+        {"health a:1 --port 2", "--port is a flag of a member"},
+        {"backup a:1 \u2013json", "\u2013json: it begins with a typographic"},
+        {"backup a:1 \u201cf\u201d", "the quotes are part of it"},
+        {"backup a:1 f --key=\u201ck\u201d", "the quotes are part of it"},
+        {"backup a:1 f --key \u201ck\u201d", "the quotes are part of it"},
+        {"backup a:1 f --cert=c", "must be set together"},
+        {"backup a:1 f --token=a+b", "blanks"},
+        {"backup a:1 f --token=a\r\nX:y", "blanks"},
     };
 
     for_each_row (i, cases) {
-        struct errmsg em = {{0}};
-        struct command_line c;
-        struct addr addr;
-        int rc = parse_prefix(cases[i].url, cases[i].word, &c, &em);
+        struct typed t;
 
-        if (cases[i].error != NULL) {
-            assert_int_equal(rc, ERR_INVALID);
-            assert_contains(em.text, cases[i].error);
-            continue;
-        }
-        assert_int_equal(rc, 0);
-        assert_int_equal(endpoint_addr(&c.to, &addr, &em), 0);
-        if (cases[i].prefix == NULL) {
-            assert_null(c.prefix);
-        } else {
-            assert_string_equal(c.prefix, cases[i].prefix);
-        }
-    }
-}
-
-TEST(test_lists_of_urls)
-{
-    char two[] = "http://a:1,http://b:2";
-    char path[] = "http://a:1,http://b:2/c/";
-    struct errmsg em = {{0}};
-    struct command_line c;
-
-    assert_int_equal(parse_prefix(two, "/c/", &c, &em), 0);
-    assert_int_equal(c.n_urls, 2);
-    assert_string_equal(c.to.url, "http://a:1");
-    assert_string_equal(c.urls[1], "http://b:2");
-    assert_string_equal(c.prefix, "/c/");
-    assert_int_equal(parse_prefix(path, NULL, &c, &em), ERR_INVALID);
-    assert_contains(em.text, "http://b:2/c/: in a list, URLs have no path");
-}
-
-TEST(test_own_flags)
-{
-    static const char *const given[] = {"u", "--to", "14:02", "--json", NULL};
-    static const char *const others[][3] = {
-        {"u", "--keep=3", NULL},  {"u", "--force", NULL},
-        {"u", "--json=1", NULL},  {"u", "--jso", NULL},
-        {"u", "--since=3", NULL},
-    };
-    struct command_line c;
-
-    assert_int_equal(parse(given, 1, NULL, &c, NULL), 0);
-    assert_string_equal(c.until, "14:02");
-    assert_true(c.json);
-    for_each_row (i, others) {
-        struct errmsg em = {{0}};
-
-        assert_int_equal(parse(others[i], 1, NULL, &c, &em), ERR_INVALID);
-        assert_contains(em.text, "no such flag");
+        assert_true(parse(cases[i][0], &t) < 0);
+        assert_contains(t.em.text, cases[i][1]);
+        command_line_release(&t.c);
     }
 }
 
@@ -179,95 +212,71 @@ TEST(test_ids)
     assert_int_equal(command_line_id("18446744073709551615", &id, NULL), 0);
     assert_true(id == UINT64_MAX);
     for_each_row (i, bad) {
-        assert_int_equal(command_line_id(bad[i], &id, NULL), ERR_INVALID);
+        assert_int_equal(command_line_id(bad[i], &id, NULL), ERR_USAGE);
     }
 }
 
 /* --- commands that create a member --- */
 
-#define LIST    "1=http://a:1,2=http://b:1"
-#define MEMBERS "--cluster=" LIST
-
-static const char *fake_service(void *ctx, const char *name)
+static int parse_member(const char *line, struct typed *t, struct options *o)
 {
-    return strcmp(name, "RAFTEXAMPLE_ID") == 0        ? "2"
-           : strcmp(name, "RAFTEXAMPLE_CLUSTER") == 0 ? LIST
-                                                      : NULL;
-}
+    int rc = parse(line, t);
 
-static const char *fake_nothing(void *ctx, const char *name)
-{
-    return NULL;
-}
-
-static int parse_member_line(const char *const *args, options_getenv *env,
-                             struct member_line *out, struct errmsg *em)
-{
-    char *argv[16];
-    size_t n = to_argv(args, argv);
-
-    return member_line_parse(argv, n, "--uncommitted", env, NULL, out, em);
+    *o = (struct options){0};
+    return rc < 0 ? rc : command_line_member(&t->c, fake_getenv, t, o, &t->em);
 }
 
 TEST(test_member_lines_in_any_order)
 {
-    static const char *const cases[][9] = {
-        {"dir", "--id", "2", MEMBERS, "--uncommitted", NULL},
-        {"--uncommitted", "dir", "--id", "2", MEMBERS, NULL},
-        {"-uncommitted", "--id", "2", MEMBERS, "--data-dir", "d", "dir", NULL},
-        {MEMBERS, "--moved", "--uncommitted", "--id=2", "--join", "dir", NULL},
-        {MEMBERS, "--join", "http://a:1", "dir", "--uncommitted", "--id=2",
-         NULL},
-        {MEMBERS, "--uncommitted", "--id=2", "--auto-tls", "dir", NULL},
+    static const char *const cases[] = {
+        "recover dir --id 2 " MEMBERS " --uncommitted",
+        "recover --uncommitted dir --id 2 " MEMBERS,
+        "recover -uncommitted --id 2 " MEMBERS " --data-dir d dir",
+        "recover " MEMBERS " --moved --uncommitted --id=2 --join dir",
+        "recover " MEMBERS " --join http://a:1 dir --uncommitted --id=2",
+        "recover " MEMBERS " --uncommitted --id=2 --auto-tls dir",
+        "RAFTEXAMPLE_ID=2 RAFTEXAMPLE_CLUSTER=http://a:1,http://b:1 recover "
+        "--uncommitted dir",
     };
-    static const char *const service[] = {"--uncommitted", "dir", NULL};
 
-    for (size_t i = 0; i <= ARRAY_LEN(cases); i++) {
-        bool is_last = i == ARRAY_LEN(cases);
-        struct member_line l;
-        struct errmsg em = {{0}};
+    for_each_row (i, cases) {
+        struct options o;
+        struct typed t;
 
-        if (parse_member_line(is_last ? service : cases[i],
-                              is_last ? fake_service : fake_nothing, &l,
-                              &em) < 0) {
-            fail_msg("case %zu: %s", i, em.text);
+        if (parse_member(cases[i], &t, &o) < 0) {
+            fail_msg("%s: %s", cases[i], t.em.text);
         }
-        assert_string_equal(l.from, "dir");
-        assert_true(l.own_flag);
-        assert_int_equal(l.o.id, 2);
-        assert_int_equal(l.o.n_cluster, 2);
-        member_line_release(&l);
+        assert_string_equal(t.c.words[0], "dir");
+        assert_true(t.c.uncommitted);
+        assert_int_equal(o.id, 2);
+        assert_int_equal(o.n_cluster, 2);
+        options_release(&o);
+        command_line_release(&t.c);
     }
 }
 
 TEST(test_member_lines_that_are_wrong)
 {
-    static const struct {
-        const char *args[6];
-        const char *says;
-    } cases[] = {
-        {{NULL}, "an argument is missing"},
-        {{"--id=1", MEMBERS, NULL}, "an argument is missing"},
-        {{"dir", NULL}, "--id and --cluster are missing"},
-        {{"dir", "--id=2", NULL}, "--cluster is missing"},
-        {{"dir", MEMBERS, NULL}, "--id is missing"},
-        {{"dir", "--id=1", MEMBERS, "x", NULL}, "x: one argument too many"},
-        {{"dir", "--id=1", MEMBERS, "\u2013all", NULL}, "\u2013all: it begins"},
-        {{"--id=1", MEMBERS, "\u201cdir\u201d", NULL}, "the quotes are part"},
-        {{"dir", "--id=3", MEMBERS, NULL}, "3 is not listed"},
-        {{"dir", "--clutser", "x", NULL}, "--clutser: no such flag"},
-        {{"dir", "--id", NULL}, "--id: a value is missing"},
-        {{"dir", "--version", NULL}, "--version is not a flag"},
+    static const char *const cases[][2] = {
+        {"recover", "DIR is missing"},
+        {"recover --id=1 " MEMBERS, "DIR is missing"},
+        {"recover dir", "--id and --cluster are missing"},
+        {"recover dir --id=2", "--cluster is missing"},
+        {"recover dir " MEMBERS, "--id is missing"},
+        {"recover dir --id=1 " MEMBERS " x", "x: one argument too many"},
+        {"recover dir --id=1 " MEMBERS " \u2013all", "\u2013all: it begins"},
+        {"recover --id=1 " MEMBERS " \u201cdir\u201d", "the quotes are part"},
+        {"recover dir --id=3 " MEMBERS, "3 is not listed"},
+        {"recover dir --id", "--id: a value is missing"},
     };
 
     for_each_row (i, cases) {
-        struct member_line l;
-        struct errmsg em = {{0}};
+        struct options o;
+        struct typed t;
 
-        assert_int_equal(
-            parse_member_line(cases[i].args, fake_nothing, &l, &em),
-            ERR_INVALID);
-        assert_contains(em.text, cases[i].says);
-        member_line_release(&l);
+        assert_int_equal(parse_member(cases[i][0], &t, &o), ERR_USAGE);
+        assert_contains(t.em.text, cases[i][1]);
+        options_release(&o);
+        command_line_release(&t.c);
     }
 }

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "src/cli/command_line.h"
+#include "src/client/credentials.h"
 #include "tests/lib/test.h"
 
 struct test_file {
@@ -108,29 +108,36 @@ static const char *fake_getenv(void *ctx, const char *name)
     return NULL;
 }
 
-static int parse(const char *file, const char *flag, const char *const *env,
-                 struct command_line *out, struct errmsg *em)
+struct client {
+    struct credentials found;
+    struct endpoint to;
+};
+
+/* Find the credentials for this file, value of --token, and environment. */
+static int parse(const char *file, const char *token, const char *const *env,
+                 struct client *out, struct errmsg *em)
 {
     struct test_file f = make(file, 0600);
-    char url[] = "http://a:1";
-    char name[] = "--env-file";
-    char *argv[] = {url, name, f.path, (char *)(uintptr_t)flag};
-    int rc = command_line_parse(argv, flag == NULL ? 3 : 4,
-                                &(struct command_form){.n_words = 1},
-                                fake_getenv, (void *)(uintptr_t)env, out, em);
+    int rc;
 
+    *out = (struct client){.found.env_path = f.path, .to.token = token};
+    rc = credentials_find(&out->found, &out->to, fake_getenv,
+                          (void *)(uintptr_t)env, em);
+    if (rc < 0) {
+        credentials_release(&out->found);
+    }
     assert_int_equal(unlink(f.path), 0);
     return rc;
 }
 
-static void assert_login(const struct command_line *c, const char *user,
+static void assert_login(const struct client *c, const char *user,
                          const char *password)
 {
-    assert_ptr_equal(c->to.login, &c->login);
+    assert_ptr_equal(c->to.login, &c->found.login);
     assert_null(c->to.token);
-    assert_memory_equal(c->login.user.data, user, strlen(user));
-    assert_int_equal(c->login.user.len, strlen(user));
-    assert_string_equal((const char *)c->login.password.data, password);
+    assert_memory_equal(c->found.login.user.data, user, strlen(user));
+    assert_int_equal(c->found.login.user.len, strlen(user));
+    assert_string_equal((const char *)c->found.login.password.data, password);
 }
 
 TEST(test_sources)
@@ -141,36 +148,36 @@ TEST(test_sources)
         "RAFTEXAMPLE_TOKEN=", "RAFTEXAMPLE_CERT=of-the-server", NULL};
     static const char *const parts[] = {"RAFTEXAMPLE_USER=a:b",
                                         "RAFTEXAMPLE_PASSWORD=c", NULL};
-    struct command_line c;
+    struct client c;
 
     assert_int_equal(parse("", NULL, env, &c, NULL), 0);
     assert_login(&c, "a", "b:c");
     assert_string_equal(c.to.tls.ca, "ca");
     assert_null(c.to.tls.cert);
-    command_line_release(&c);
+    credentials_release(&c.found);
 
     assert_int_equal(parse("", NULL, parts, &c, NULL), 0);
     assert_login(&c, "a:b", "c");
-    command_line_release(&c);
+    credentials_release(&c.found);
 
     assert_int_equal(parse("RAFTEXAMPLE_USER=d:e", NULL, parts, &c, NULL), 0);
     assert_login(&c, "d", "e");
-    command_line_release(&c);
+    credentials_release(&c.found);
 
     assert_int_equal(parse("RAFTEXAMPLE_TOKEN=t", NULL, env, &c, NULL), 0);
     assert_string_equal(c.to.token, "t");
     assert_null(c.to.login);
-    command_line_release(&c);
+    credentials_release(&c.found);
 
     assert_int_equal(parse("RAFTEXAMPLE_USER=d:e\nRAFTEXAMPLE_CLIENT_CERT=x\n"
                            "RAFTEXAMPLE_CLIENT_KEY=y",
-                           "--token=t", none, &c, NULL),
+                           "t", none, &c, NULL),
                      0);
     assert_string_equal(c.to.token, "t");
     assert_null(c.to.login);
     assert_string_equal(c.to.tls.cert, "x");
     assert_string_equal(c.to.tls.key, "y");
-    command_line_release(&c);
+    credentials_release(&c.found);
 }
 
 TEST(test_refused_variables)
@@ -188,7 +195,7 @@ TEST(test_refused_variables)
         {"RAFTEXAMPLE_TOKEN='a b'", "blanks"},
     };
     static const char *const none[] = {NULL};
-    struct command_line c;
+    struct client c;
 
     for_each_row (i, cases) {
         struct errmsg em = {{0}};

@@ -1,46 +1,17 @@
-/* New clusters from an archive. See archive_restore.h. */
-
-#include "src/cli/archive_restore.h"
+/* raftexample restore: create a member of a new cluster from a backup, or with
+ * the state of an archive at a moment. */
 
 #include <inttypes.h>
-#include <time.h>
 
-#include "src/base/alloc.h"
-#include "src/base/log.h"
-#include "src/base/text.h"
+#include "src/backup/restore.h"
 #include "src/kv/kvstore.h"
 #include "src/archive/base.h"
 #include "src/cli/archive_moment.h"
 #include "src/cli/suggest.h"
-#include "src/cli/command_line.h"
+#include "src/cli/commands.h"
 #include "src/backup/new_cluster.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
-#include "src/server/environment.h"
-
-/* Take --at and its value out of the arguments. Returns false if the value is
- * missing. */
-static bool take_at(char **args, size_t *n, const char **at)
-{
-    size_t left = 0;
-
-    *at = NULL;
-    for (size_t i = 0; i < *n; i++) {
-        struct bytes name;
-        const char *value;
-
-        if (!options_split(args[i], &name, &value) || !text_is(name, "at")) {
-            args[left++] = args[i];
-            continue;
-        }
-        if (value == NULL && ++i == *n) {
-            return false;
-        }
-        *at = value == NULL ? args[i] : value;
-    }
-    *n = left;
-    return true;
-}
 
 /* Return whether a file is compressed. Returns false for pipes, which cannot be
  * read twice. */
@@ -117,8 +88,7 @@ static void set_parent(const struct archive_state *s, struct new_cluster *c)
 
 static int write_member(const struct archive_state *s,
                         const struct archive_moment *at,
-                        const struct suggest *typed,
-                        const struct member_line *l, const struct logger *lg,
+                        const struct suggest *typed, const struct options *o,
                         struct errmsg *em)
 {
     /* All members must begin with the same log position. */
@@ -137,12 +107,12 @@ static int write_member(const struct archive_state *s,
     c.moment = buf_cstr(&moment);
     if (s->dir != NULL) {
         set_parent(s, &c);
-        propose(s, at, typed, &l->o, &next);
+        propose(s, at, typed, o, &next);
         c.next = buf_cstr(&next);
     }
-    rc = new_cluster_write(&c, &l->o, lg, em);
+    rc = new_cluster_write(&c, o, &command_logger, em);
     if (rc == 0) {
-        new_cluster_report(&c, &l->o);
+        new_cluster_report(&c, o);
     }
     buf_release(&moment);
     buf_release(&next);
@@ -150,94 +120,54 @@ static int write_member(const struct archive_state *s,
 }
 
 /* Read a single backup file of an archive, without the changes after it. */
-static int read_base(const struct member_line *l, struct archive_state *out,
+static int read_base(const char *path, struct archive_state *out,
                      struct errmsg *em)
 {
     int rc;
 
     out->store = kvstore_new(0);
-    rc = base_read(vfs_posix(), l->from, out->store, em);
+    rc = base_read(vfs_posix(), path, out->store, em);
     out->revision = kvstore_revision(out->store);
     return rc;
 }
 
-static int restore(const struct member_line *l, const struct archive_moment *at,
-                   const struct suggest *typed, const struct logger *lg,
-                   struct errmsg *em)
+static int restore_archive(const struct command_line *c,
+                           const struct options *o, struct errmsg *em)
 {
-    struct archive_query q = {.fs = vfs_posix(),
-                              .dir = l->from,
-                              .at = *at,
-                              .now = (int64_t)time(NULL)};
+    const struct suggest typed = {c, "at"};
+    struct archive_query q = {
+        .dir = c->words[0],
+    };
     struct archive_state state = {0};
-    int rc = new_cluster_check(&l->o, em);
+    int rc = archive_moment_parse("--at", c->at, &q.at, em);
 
+    rc = rc < 0 ? rc : new_cluster_check(o, em);
     if (rc == 0) {
-        rc = is_compressed(l->from) ? read_base(l, &state, em)
-                                    : archive_read(&q, &state, em);
+        rc = is_compressed(q.dir) ? read_base(q.dir, &state, em)
+                                  : suggest_read(&typed, &q, &state, em);
     }
-    suggest_notes("restore", &state.notes);
     if (rc == 0) {
-        rc = write_member(&state, at, typed, l, lg, em);
-    } else if (state.n_choices > 0) {
-        (void)fprintf(stderr, "raftexample restore: %s\n", em->text);
-        suggest_choices(typed, &state);
-        em->text[0] = '\0';
+        rc = write_member(&state, &q.at, &typed, o, em);
     }
     archive_state_release(&state);
     return rc;
 }
 
-/* --- the command "restore" for archives --- */
+/* --- the command "restore" --- */
 
-static void print_line(void *ctx, enum log_level level, const char *line)
+static int restore(const struct command_line *c, const struct options *o,
+                   struct errmsg *em)
 {
-    (void)ctx;
-    (void)fprintf(stderr, "%s: %s\n", log_level_name(level), line);
+    const struct restore r = {
+        .from = c->words[0], .o = o, .skips_users = c->without_users};
+
+    return c->at != NULL || archive_exists(vfs_posix(), r.from) ||
+                   is_compressed(r.from)
+               ? restore_archive(c, o, em)
+               : restore_backup(&r, &command_logger, em);
 }
 
-static int run_restore(char **args, size_t n, const char *at,
-                       struct suggest *typed)
+int restore_run(const struct command_line *c, struct errmsg *em)
 {
-    const struct logger lg = {.level = LOG_WARN, .sink = print_line};
-    struct archive_moment moment = {0};
-    struct errmsg em = {{0}};
-    struct member_line l;
-    int status = -1;
-    int rc = member_line_parse(args, n, "--without-users", options_environment,
-                               NULL, &l, &em);
-
-    typed->from = l.from;
-    if (at != NULL || (rc == 0 && (archive_exists(vfs_posix(), l.from) ||
-                                   is_compressed(l.from)))) {
-        environment_check(environ, &lg);
-        rc = rc == 0 ? archive_moment_parse("--at", at, &moment, &em) : rc;
-        status = rc < 0 ? 2 : restore(&l, &moment, typed, &lg, &em) < 0 ? 1 : 0;
-    }
-    if (status > 0 && em.text[0] != '\0') {
-        (void)fprintf(stderr, "raftexample restore: %s\n", em.text);
-    }
-    member_line_release(&l);
-    return status;
-}
-
-int restore_archive_run(int argc, char **argv)
-{
-    struct suggest typed = {.argv = argv, .argc = argc, .flag = "at"};
-    char **args;
-    const char *at;
-    size_t n;
-    int status = -1;
-
-    if (argc < 3 || strcmp(argv[1], "restore") != 0) {
-        return -1;
-    }
-    n = (size_t)argc - 2;
-    args = xcalloc(n, sizeof(*args));
-    memcpy(args, argv + 2, n * sizeof(*args));
-    if (take_at(args, &n, &at)) {
-        status = run_restore(args, n, at, &typed);
-    }
-    xfree(args);
-    return status;
+    return command_create_member(c, restore, em);
 }

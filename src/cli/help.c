@@ -1,0 +1,75 @@
+/* The help of the commands, which is generated from their table. */
+
+#include "src/cli/commands.h"
+
+/* Column at which the descriptions of commands and of their flags begin. */
+#define HELP_COLUMN 20
+
+void help_put_list(struct buf *out, const char *group)
+{
+    size_t len = group == NULL ? 0 : strlen(group);
+
+    for (const struct cli_command *c = cli_commands; c->name != NULL; c++) {
+        if (group == NULL && c->heading != NULL) {
+            (void)buf_printf(out, "\n%s:\n", c->heading);
+        }
+        if (group == NULL ||
+            (strncmp(c->name, group, len) == 0 && c->name[len] == ' ')) {
+            (void)buf_printf(out, "  %-*s%s\n", HELP_COLUMN - 2, c->name,
+                             c->summary);
+        }
+    }
+    (void)buf_append_str(out, "\nraftexample COMMAND --help shows an example "
+                              "and the flags of a command.\n");
+}
+
+/* Append the lines of some flags. Returns whether one of them takes a moment.
+ */
+static bool put_flags(struct buf *out, const struct flag *flags)
+{
+    bool has_moment = false;
+
+    for (const struct flag *f = flags; f->name != NULL; f++) {
+        flag_put_help(out, f, HELP_COLUMN);
+        has_moment |= f->set == command_line_set_moment;
+    }
+    return has_moment;
+}
+
+void help_put_command(struct buf *out, const struct cli_command *c,
+                      bool is_whole)
+{
+    bool has_moment = false;
+
+    (void)buf_printf(
+        out, "example: raftexample %s %s\nusage:   raftexample %s %s%s\n",
+        c->name, c->example, c->name, c->arguments,
+        is_whole ? "" : " (see --help)");
+    if (!is_whole) {
+        return;
+    }
+    (void)buf_printf(out, "         %s\n", c->summary);
+    if (c->flags != NULL) {
+        (void)buf_append_byte(out, '\n');
+        has_moment = put_flags(out, c->flags);
+    }
+    if (c->details != NULL) {
+        (void)buf_printf(out, "\n%s\n", c->details);
+    }
+    if (has_moment) {
+        (void)buf_append_str(out,
+                             "\nMOMENT is a time such as 14:02 or \"2026-12-21 "
+                             "14:02\", a revision, or 10m for\n"
+                             "10 minutes ago.\n");
+    }
+    if (c->with_url != NULL) {
+        (void)buf_append_str(out,
+                             "\nURL is the client URL of any member, such as "
+                             "localhost:12380 or https://db1:443.\n"
+                             "Of a list URL,URL the first healthy member is "
+                             "used. With RAFTEXAMPLE_URL set,\n"
+                             "you can leave it out. "
+                             "RAFTEXAMPLE_USER=NAME:PASSWORD logs in.\n\n");
+        (void)put_flags(out, connection_flags);
+    }
+}

@@ -1,0 +1,246 @@
+/* The table of all commands and their flags. The parser, --help, the
+ * completions and docs/commands.md come from it, and a test holds the man page
+ * against it. struct cli_command describes the columns. */
+
+#include "src/cli/commands.h"
+
+/* clang-format off */
+
+#define FLAGS(...) (const struct flag[]){__VA_ARGS__, {0}}
+
+#define JSON SWITCH("json", json, "print one JSON object per line")
+#define DRY_RUN SWITCH("dry-run", dry_run, "only show what would change")
+#define FORCE SWITCH("force", to.forces_changes,                               \
+                     "do it even if too few voters for writes remain connected")
+
+#define ABOUT_ARCHIVE "ARCHIVE is the directory of --archive."
+#define ABOUT_NEW_MEMBER                                                       \
+    "--id N is the member to create, --cluster lists the peer URLs of all members,\n" \
+    "and --data-dir DIR says where to create it. Run this command for each member,\n" \
+    "with the same source and the same --cluster. Then start each member with these\n" \
+    "flags. Existing data is never changed."
+
+const struct cli_command cli_commands[] = {
+    {
+        .heading = "Commands for the history of keys",
+        .name = "changes",
+        .arguments = "URL|ARCHIVE [/PREFIX]",
+        .summary = "show the changes of keys, with their times and authors",
+        .example = "localhost:12380 /config/ --since 1h",
+        .details = ABOUT_ARCHIVE,
+        .other_names = "log, history, diff",
+        .flags = FLAGS(
+            MOMENT("since", since, "show the changes after this moment (10m)"),
+            JSON),
+        .with_url = changes_run,
+        .without_url = changes_of_archive,
+    },
+    {
+        .name = "blame",
+        .arguments = "URL /KEY",
+        .summary = "show who wrote each line of a value, and when",
+        .example = "localhost:12380 /config/colour",
+        .flags = FLAGS(MOMENT("at", at, "show the value at this moment")),
+        .with_url = blame_run,
+    },
+    {
+        .name = "undo",
+        .arguments = "URL /PREFIX --to MOMENT",
+        .summary = "put keys back as they were at an earlier moment",
+        .example = "localhost:12380 /config/ --to 10m --dry-run",
+        .details = "The prefix / means all keys. " ABOUT_ARCHIVE,
+        .other_names = "revert, rollback",
+        .flags = FLAGS(
+            MOMENT("to", until, "restore the state at this moment"),
+            WORD("by", "AUTHOR", by, "undo only the changes of this author; - for none"),
+            WORD("from", "ARCHIVE", from, "read old values that the members have forgotten"),
+            DRY_RUN,
+            SWITCH("yes", yes, "do not ask for confirmation"),
+            JSON),
+        .with_url = undo_run,
+    },
+
+    {
+        .heading = "Commands for copies of the data",
+        .name = "export",
+        .arguments = "URL|ARCHIVE [/PREFIX]",
+        .summary = "write keys to stdout, one JSON object per line",
+        .example = "localhost:12380 /config/ >keys.jsonl",
+        .details = ABOUT_ARCHIVE,
+        .other_names = "dump",
+        .flags = FLAGS(MOMENT("at", at, "write their state at this moment")),
+        .with_url = export_run,
+        .without_url = export_of_archive,
+    },
+    {
+        .name = "import",
+        .arguments = "URL FILE|-",
+        .summary = "set the keys in a file that export has written",
+        .example = "localhost:12380 keys.jsonl --from /config/ --to /test/",
+        .other_names = "load",
+        .flags = FLAGS(
+            WORD("from", "/A/", from, "replace /A/ at the beginning of the keys"),
+            WORD("to", "/B/", until, "by /B/"),
+            SWITCH("missing", missing, "set only keys that do not exist"),
+            DRY_RUN,
+            SWITCH("yes", yes, "overwrite newer values without asking")),
+        .with_url = import_run,
+    },
+    {
+        .name = "backup",
+        .arguments = "URL FILE|DIR|-",
+        .summary = "save the state of a running cluster in a new file",
+        .example = "localhost:12380 backup.db",
+        .other_names = "snapshot, save",
+        .flags = FLAGS(WORD("keep", "N", keep, "delete all but the last N backups in DIR")),
+        .with_url = backup_run,
+        .tries_all = true,
+    },
+    {
+        .name = "restore",
+        .arguments = "FILE|ARCHIVE|- --id N --cluster ID=URL,...",
+        .summary = "create a member of a new cluster from a backup or archive",
+        .example = "backup.db --id 1 --cluster 1=http://127.0.0.1:9021",
+        .details = "FILE is a backup of raftexample or etcd. " ABOUT_ARCHIVE "\n" ABOUT_NEW_MEMBER,
+        .flags = FLAGS(
+            MOMENT("at", at, "restore the archive to this moment (the latest state)"),
+            SWITCH("without-users", without_users, "leave out etcd's users: all clients can then use all keys")),
+        .without_url = restore_run,
+        .takes_member_flags = true,
+    },
+    {
+        .name = "recover",
+        .arguments = "DIR --id N --cluster ID=URL,...",
+        .summary = "create a member of a new cluster after a majority is lost",
+        .example = "old-data --id 1 --cluster 1=http://127.0.0.1:9021",
+        .details = "DIR is the data directory of a stopped member.\n" ABOUT_NEW_MEMBER,
+        .flags = FLAGS(
+            SWITCH("uncommitted", uncommitted, "include the last log entries, which may not be committed")),
+        .without_url = recover_run,
+        .takes_member_flags = true,
+    },
+    {
+        .name = "archive",
+        .arguments = "DIR",
+        .summary = "list the clusters in an archive, and what can be restored",
+        .example = "./archive --verify",
+        .details = "DIR is the directory of --archive, or of one cluster in it. Nothing is changed.",
+        .flags = FLAGS(
+            SWITCH("verify", verify, "read all files, and list the damaged ones"),
+            JSON),
+        .without_url = archive_run,
+    },
+    {
+        .name = "view",
+        .arguments = "ARCHIVE",
+        .summary = "look into an archive with a browser, curl or etcdctl",
+        .example = "./archive --port 12390",
+        .details = ABOUT_ARCHIVE " It is only read. Everybody who can\n"
+                   "connect can read all keys, without a login.",
+        .flags = FLAGS(
+            MOMENT("at", at, "show the state at this moment (the latest state)"),
+            WORD("port", "PORT", port, "port to open (12390)"),
+            WORD("host", "HOST", host, "address to open (127.0.0.1)")),
+        .without_url = view_run,
+    },
+
+    {
+        .heading = "Commands for the cluster",
+        .name = "health",
+        .arguments = "[URL]",
+        .summary = "check whether one member serves its clients",
+        .example = "localhost:12380",
+        .details = "The exit status is 0 if it does. Without a URL, the member on this machine is\n"
+                   "checked: add the flags with which it runs, such as --port. In its container, no\n"
+                   "flags are needed.",
+        .other_names = "ping",
+        .flags = FLAGS(SWITCH("alive", alive, "also accept a member that has no leader")),
+        .with_url = health_run,
+        .without_url = health_here,
+        .takes_member_flags = true,
+    },
+    {
+        .name = "member list",
+        .arguments = "URL",
+        .summary = "list the members",
+        .example = "localhost:12380",
+        .other_names = "members, member ls",
+        .with_url = member_list,
+    },
+    {
+        .name = "member add",
+        .arguments = "URL ID PEER-URL",
+        .summary = "add a member, and print the command that starts it",
+        .example = "localhost:12380 4 http://127.0.0.1:42379",
+        .other_names = "join",
+        .flags = FLAGS(
+            SWITCH("copy", copy, "add a copy, which gets no vote until it is promoted"),
+            FORCE),
+        .with_url = member_add,
+    },
+    {
+        .name = "member remove",
+        .arguments = "URL ID",
+        .summary = "remove a member, whose process then exits",
+        .example = "localhost:12380 4",
+        .other_names = "member rm, member del, member delete, leave",
+        .flags = FLAGS(FORCE),
+        .with_url = member_remove,
+    },
+    {
+        .name = "member demote",
+        .arguments = "URL ID",
+        .summary = "take the vote from a member, which remains as a copy",
+        .example = "localhost:12380 3",
+        .flags = FLAGS(FORCE),
+        .with_url = member_demote,
+    },
+    {
+        .name = "member promote",
+        .arguments = "URL ID",
+        .summary = "give a copy a vote, and wait until it votes",
+        .example = "localhost:12380 3",
+        .flags = FLAGS(FORCE),
+        .with_url = member_promote,
+    },
+    {
+        .name = "member replace",
+        .arguments = "URL OLD-ID NEW-ID PEER-URL",
+        .summary = "replace a member by a new one with the same role",
+        .example = "localhost:12380 3 5 http://127.0.0.1:52379",
+        .details = "After an interruption, repeat the command.",
+        .flags = FLAGS(FORCE),
+        .with_url = member_replace,
+    },
+    {
+        .name = "move-leader",
+        .arguments = "URL ID",
+        .summary = "make a member the leader",
+        .example = "localhost:12380 2",
+        .with_url = move_leader,
+    },
+    {
+        .name = "rights",
+        .arguments = "URL",
+        .summary = "show which users and tokens may do what",
+        .example = "localhost:12380",
+        .with_url = rights_run,
+    },
+    {
+        .name = "check-downgrade",
+        .arguments = "URL 0.3|0.4",
+        .summary = "list the keys that an earlier release would not find",
+        .example = "localhost:12380 0.4",
+        .details = "The exit status is 0 if there are none.",
+        .with_url = check_downgrade,
+    },
+    /* src/modules/etcdflags runs this command before this table is searched,
+     * because etcd's flags have another syntax. */
+    {
+        .name = "etcd",
+        .summary = "run a member with the flags and the directories of etcd",
+    },
+    {0},
+};
+
+/* clang-format on */

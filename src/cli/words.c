@@ -1,0 +1,270 @@
+/* The words of a command. See words.h. */
+
+#include "src/cli/words.h"
+
+#include "src/archive/query.h"
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "src/cli/suggest.h"
+#include "src/os/vfs.h"
+
+#define DIGITS  "0123456789"
+#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+
+/* The words in cli_command.arguments. */
+struct form {
+    const char *names[COMMAND_WORDS_MAX]; /* each ends at a blank, or the end */
+    size_t n;
+    size_t n_required;
+    bool has_key; /* the second word is a key or a prefix */
+};
+
+enum first_word {
+    FIRST_IS_URL,
+    FIRST_IS_PATH,
+    FIRST_IS_OTHER, /* the URL was left out */
+};
+
+static struct form read_form(const char *arguments)
+{
+    struct form f = {0};
+
+    for (const char *at = arguments; *at != '\0' && *at != '-';) {
+        ASSERT(f.n < COMMAND_WORDS_MAX);
+        f.has_key |= f.n == 1 && at[*at == '['] == '/';
+        f.n_required += *at != '[';
+        f.names[f.n++] = at;
+        at += strcspn(at, " ");
+        at += *at == ' ';
+    }
+    return f;
+}
+
+/* --- URLs --- */
+
+static bool has_scheme(const char *text)
+{
+    return text_starts_with(text_bytes(text + strspn(text, LETTERS)), "://");
+}
+
+/* Return whether `text` begins with HOST:PORT, followed by a path, a comma or
+ * nothing. */
+static bool is_address(const char *text)
+{
+    size_t host = *text == '['
+                      ? strcspn(text, "]") + (strchr(text, ']') != NULL)
+                      : strspn(text, LETTERS DIGITS ".-_");
+    size_t port = text[host] == ':' ? strspn(text + host + 1, DIGITS) : 0;
+
+    return host > 0 && port > 0 && strchr("/,", text[host + 1 + port]) != NULL;
+}
+
+/* Return whether the host of an address is localhost or an IP address. */
+static bool is_plainly_host(const char *address)
+{
+    size_t len = strcspn(address, ":");
+
+    return *address == '[' || strncmp(address, "localhost:", 10) == 0 ||
+           (strspn(address, DIGITS ".") == len &&
+            memchr(address, '.', len) != NULL);
+}
+
+/* Return the length of the first URL in a list. A comma can also be a part of a
+ * path. */
+static size_t first_url_len(const char *list)
+{
+    const char *comma = strchr(list, ',');
+
+    while (comma != NULL && !has_scheme(comma + 1) && !is_address(comma + 1)) {
+        comma = strchr(comma + 1, ',');
+    }
+    return comma == NULL ? strlen(list) : (size_t)(comma - list);
+}
+
+/* Split and check a list of URLs. A client with files of TLS means https if it
+ * names no scheme, so that its token is not sent in the clear. */
+static int take_urls(struct command_line *c, const char *list,
+                     struct errmsg *em)
+{
+    const char *scheme =
+        c->to.tls.ca != NULL || c->to.tls.cert != NULL ? "https://" : "http://";
+
+    do {
+        size_t len = first_url_len(list);
+        struct addr addr;
+
+        if (c->n_urls == COMMAND_URLS_MAX) {
+            return errmsg_text(em, ERR_USAGE,
+                               "too many URLs: the maximum is %d",
+                               COMMAND_URLS_MAX);
+        }
+        c->to.url = c->urls[c->n_urls++] =
+            xasprintf("%s%.*s", is_address(list) ? scheme : "", (int)len, list);
+        list += len + (list[len] == ',');
+        if (endpoint_addr(&c->to, &addr, em) < 0) {
+            return ERR_USAGE;
+        }
+        if ((c->n_urls > 1 || *list != '\0') &&
+            strlen(endpoint_path(c->to.url)) > 1) {
+            return errmsg_text(em, ERR_USAGE,
+                               "%s: in a list, URLs have no path: write the "
+                               "beginning of the keys after the list",
+                               c->to.url);
+        }
+    } while (*list != '\0');
+    c->to.url = c->urls[0];
+    return 0;
+}
+
+/* --- the first word --- */
+
+static bool is_archive(const struct command_line *c, const char *word)
+{
+    enum vfs_kind kind;
+
+    if (strstr(c->command->arguments, "|ARCHIVE") == NULL) {
+        return false;
+    }
+    /* With a default URL, /home/ may just as well be a prefix of keys. */
+    return c->credentials.url != NULL && word[0] != '.'
+               ? archive_exists(vfs_posix(), word)
+               : vfs_stat(vfs_posix(), word, &kind) == 0 && kind == VFS_DIR;
+}
+
+/* Append the command that was typed, with two words in place of `word`. The
+ * second may be NULL. */
+static void put_choice(struct buf *b, const struct command_line *c,
+                       const char *word, const char *first, const char *second)
+{
+    for (int i = 0; i < c->argc; i++) {
+        suggest_word(b, c->argv[i] == word ? first : c->argv[i]);
+        if (c->argv[i] == word && second != NULL) {
+            suggest_word(b, second);
+        }
+    }
+}
+
+static int refuse_ambiguous(const struct command_line *c, const char *word,
+                            bool is_path, struct errmsg *em)
+{
+    char *url = xasprintf("http://%s", word);
+    struct buf b;
+
+    buf_init(&b, BUF_UNLIMITED);
+    (void)buf_append_str(&b, "for keys of that URL:\n ");
+    put_choice(&b, c, word, c->credentials.url, word);
+    (void)buf_printf(&b, "\nfor the %s:\n ", is_path ? "archive" : "member");
+    put_choice(&b, c, word, is_path ? word : url, is_path ? "/" : NULL);
+    (void)errmsg_text(em, ERR_USAGE,
+                      "\"%s\" has two meanings, because RAFTEXAMPLE_URL is "
+                      "set\n%s",
+                      word, buf_cstr(&b));
+    buf_release(&b);
+    xfree(url);
+    return ERR_USAGE;
+}
+
+/* Return an enum first_word, or ERR_USAGE. With a default URL, "user:7" or
+ * "/backup/" can be a key, too. The number of words often tells which. */
+static int judge_first(const struct command_line *c, const struct form *f,
+                       const char *word, size_t n, struct errmsg *em)
+{
+    bool is_path;
+
+    if (word[0] != '/' && strstr(word, "://") != NULL) {
+        return FIRST_IS_URL;
+    }
+    is_path = is_archive(c, word);
+    if (!is_path && !is_address(word)) {
+        return FIRST_IS_OTHER;
+    }
+    if (c->credentials.url == NULL || !f->has_key || n == f->n ||
+        (is_path ? word[0] == '.' : is_plainly_host(word))) {
+        return is_path ? FIRST_IS_PATH : FIRST_IS_URL;
+    }
+    return n < f->n_required && strchr(word, '/') == NULL
+               ? FIRST_IS_OTHER
+               : refuse_ambiguous(c, word, is_path, em);
+}
+
+static int refuse_missing_url(const struct command_line *c, const char *word,
+                              struct errmsg *em)
+{
+    static const char advice[] = "begin with the client URL of a member, such "
+                                 "as localhost:12380, or set RAFTEXAMPLE_URL";
+
+    return word == NULL
+               ? errmsg_text(em, ERR_USAGE, "URL is missing: %s", advice)
+           : strstr(c->command->arguments, "|ARCHIVE") != NULL
+               ? errmsg_text(em, ERR_USAGE,
+                             "\"%s\" is neither a URL nor a directory with an "
+                             "archive: %s",
+                             word, advice)
+               : errmsg_text(em, ERR_USAGE, "\"%s\" is not a URL: %s", word,
+                             advice);
+}
+
+/* Set the URLs, and the words that were not typed on their own: the default
+ * URL, or a URL and the key in its path. Returns the number of words set, and
+ * *n_used is the number of typed words that they replace. */
+static int take_first(struct command_line *c, const struct form *f,
+                      const char *const *typed, size_t n, size_t *n_used,
+                      struct errmsg *em)
+{
+    int first = n == 0 ? FIRST_IS_OTHER : judge_first(c, f, typed[0], n, em);
+    const char *path;
+
+    if (first < 0 || first == FIRST_IS_PATH) {
+        return first < 0 ? first : 0;
+    }
+    if (first == FIRST_IS_OTHER && c->credentials.url == NULL) {
+        return n == 0 && f->n_required == 0
+                   ? 0
+                   : refuse_missing_url(c, n == 0 ? NULL : typed[0], em);
+    }
+    *n_used = first == FIRST_IS_URL;
+    c->words[0] = first == FIRST_IS_URL ? typed[0] : c->credentials.url;
+    c->to.has_path = first == FIRST_IS_URL && f->has_key;
+    if (take_urls(c, c->words[0], em) < 0) {
+        return first == FIRST_IS_URL
+                   ? ERR_USAGE
+                   : errmsg_prefix(em, ERR_USAGE, "RAFTEXAMPLE_URL");
+    }
+    path = endpoint_path(c->to.url);
+    if (!c->to.has_path || *path == '\0' || (path[1] == '\0' && n > 1)) {
+        return 1;
+    }
+    c->words[1] = path;
+    return n < f->n ? 2
+                    : errmsg_text(em, ERR_USAGE,
+                                  "%s: the path of the URL already selects the "
+                                  "keys: leave out one of the two",
+                                  typed[1]);
+}
+
+int words_assign(struct command_line *c, const char *const *typed, size_t n,
+                 struct errmsg *em)
+{
+    struct form f = read_form(c->command->arguments);
+    size_t i = 0;
+    int rc =
+        c->command->with_url == NULL ? 0 : take_first(c, &f, typed, n, &i, em);
+    size_t n_set = (size_t)rc;
+
+    if (rc < 0) {
+        return rc;
+    }
+    for (; i < n; i++) {
+        if (n_set == f.n) {
+            return errmsg_text(em, ERR_USAGE, "%s: one argument too many",
+                               typed[i]);
+        }
+        c->words[n_set++] = typed[i];
+    }
+    if (n_set < f.n_required) {
+        return errmsg_text(em, ERR_USAGE, "%.*s is missing",
+                           (int)strcspn(f.names[n_set], " "), f.names[n_set]);
+    }
+    c->prefix = f.has_key ? c->words[1] : NULL;
+    return 0;
+}

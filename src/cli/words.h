@@ -1,0 +1,14 @@
+/* Assigns the words that were typed to the arguments of a command, and decides
+ * whether the first one is a URL, an archive, or left out. */
+
+#ifndef SRC_CLI_WORDS_H
+#define SRC_CLI_WORDS_H
+
+#include "src/cli/command_line.h"
+
+/* Set c->words, c->prefix and the URLs from the `n` typed words and from
+ * c->credentials. Returns 0 or ERR_USAGE. */
+MUST_CHECK int words_assign(struct command_line *c, const char *const *typed,
+                            size_t n, struct errmsg *em);
+
+#endif /* SRC_CLI_WORDS_H */

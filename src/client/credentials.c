@@ -1,0 +1,100 @@
+/* Credentials from variables. See credentials.h. */
+
+#include "src/client/credentials.h"
+
+/* Return whether a token has only visible ASCII characters. A line break would
+ * end the header field. */
+static bool is_token(const char *text)
+{
+    for (; *text > ' ' && *text <= '~'; text++) {
+    }
+    return *text == '\0';
+}
+
+static int check_together(const struct endpoint *to, struct errmsg *em)
+{
+    if ((to->tls.cert == NULL) != (to->tls.key == NULL)) {
+        return errmsg_text(em, ERR_INVALID,
+                           "--cert and --key must be set together, or the "
+                           "variables RAFTEXAMPLE_CLIENT_CERT and "
+                           "RAFTEXAMPLE_CLIENT_KEY");
+    }
+    if (to->token != NULL && !is_token(to->token)) {
+        return errmsg_text(em, ERR_INVALID,
+                           "--token: a token can only have visible ASCII "
+                           "characters, and no blanks");
+    }
+    return 0;
+}
+
+static const char *read_env_file(void *ctx, const char *name)
+{
+    const struct env_file *f = ctx;
+
+    for (size_t i = 0; i < CLIENT_N_VARIABLES; i++) {
+        if (strcmp(name, client_variables[i]) == 0) {
+            return f->values[i];
+        }
+    }
+    return NULL;
+}
+
+/* Set the credentials and files of TLS that are not set yet. A user and the
+ * password, or a certificate and its key, are always from the same source. */
+static int take_variables(struct credentials *c, struct endpoint *to,
+                          options_getenv *env, void *ctx, struct errmsg *em)
+{
+    const char *values[CLIENT_N_VARIABLES];
+
+    for (size_t i = 0; i < CLIENT_N_VARIABLES; i++) {
+        values[i] = env(ctx, client_variables[i]);
+        if (values[i] != NULL && *values[i] == '\0') {
+            values[i] = NULL;
+        }
+    }
+    if (c->url == NULL) {
+        c->url = values[CLIENT_URL];
+    }
+    if (to->tls.ca == NULL) {
+        to->tls.ca = values[CLIENT_CACERT];
+    }
+    if (to->tls.cert == NULL && to->tls.key == NULL) {
+        to->tls.cert = values[CLIENT_CERT];
+        to->tls.key = values[CLIENT_KEY];
+    }
+    if (to->token != NULL || to->login != NULL) {
+        return 0;
+    }
+    to->token = values[CLIENT_TOKEN];
+    if (values[CLIENT_USER] == NULL && values[CLIENT_PASSWORD] == NULL) {
+        return 0;
+    }
+    if (to->token != NULL) {
+        return errmsg_text(em, ERR_INVALID,
+                           "RAFTEXAMPLE_TOKEN and RAFTEXAMPLE_USER are both "
+                           "set: remove one of them");
+    }
+    to->login = &c->login;
+    return login_init(&c->login, values[CLIENT_USER], values[CLIENT_PASSWORD],
+                      em);
+}
+
+int credentials_find(struct credentials *c, struct endpoint *to,
+                     options_getenv *env, void *env_ctx, struct errmsg *em)
+{
+    int rc = 0;
+
+    if (c->env_path != NULL) {
+        rc = env_file_read(c->env_path, &c->env_file, em);
+        rc = rc < 0 ? rc
+                    : take_variables(c, to, read_env_file, &c->env_file, em);
+    }
+    rc = rc < 0 ? rc : take_variables(c, to, env, env_ctx, em);
+    return rc < 0 ? rc : check_together(to, em);
+}
+
+void credentials_release(struct credentials *c)
+{
+    env_file_release(&c->env_file);
+    login_release(&c->login);
+}

@@ -1,0 +1,26 @@
+/* What a client takes from variables: its URL, token or user, and files of TLS.
+ *
+ * Flags have priority over the file of --env-file, and that file over the
+ * environment. */
+
+#ifndef SRC_CLIENT_CREDENTIALS_H
+#define SRC_CLIENT_CREDENTIALS_H
+
+#include "src/client/env_file.h"
+#include "src/client/http_call.h"
+
+struct credentials {
+    const char *env_path;     /* --env-file, or NULL; set by the caller */
+    struct env_file env_file; /* its content */
+    struct login login;       /* user and password, if endpoint.login is set */
+    const char *url;          /* RAFTEXAMPLE_URL, or NULL */
+};
+
+/* Set the credentials and files of TLS that *to lacks. *to then points into *c,
+ * which must not move. Release *c even after an error. */
+MUST_CHECK int credentials_find(struct credentials *c, struct endpoint *to,
+                                options_getenv *env, void *env_ctx,
+                                struct errmsg *em);
+void credentials_release(struct credentials *c);
+
+#endif /* SRC_CLIENT_CREDENTIALS_H */

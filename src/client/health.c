@@ -1,0 +1,104 @@
+/* Health checks. See health.h. */
+
+#include "src/client/health.h"
+
+#include "src/client/http_call.h"
+
+/* Copy the text between `begin` and `end` to *why. Returns false if `begin` is
+ * not in the response. */
+static bool find_reason(const char *body, const char *begin, char end,
+                        struct errmsg *why)
+{
+    const char *at = strstr(body, begin);
+
+    if (at != NULL) {
+        at += strlen(begin);
+        (void)errmsg_text(why, 0, "%.*s", (int)strcspn(at, (char[]){end, 0}),
+                          at);
+    }
+    return at != NULL;
+}
+
+/* Return whether the member has refused the certificate of this client. */
+static bool refuses_certificate(const struct errmsg *em)
+{
+    return strstr(em->text, "remote error: tls: ") != NULL;
+}
+
+int health_check(const struct endpoint *to, bool alive, struct errmsg *em)
+{
+    struct endpoint anonymous = *to; /* health checks need no login */
+    struct http_call c = {.method = "GET",
+                          .target = alive ? "/livez" : "/health"};
+    struct http_answer a;
+    struct errmsg why;
+    int status;
+    int rc;
+
+    anonymous.login = NULL;
+    rc = http_call(&anonymous, &c, &a, em);
+    status = a.status;
+    if (rc < 0 && refuses_certificate(em)) {
+        why = *em;
+        rc = alive ? 0
+                   : errmsg_text(em, rc,
+                                 "%s; if the member has --listen-metrics, use "
+                                 "that address, which needs no certificate",
+                                 why.text);
+    } else if (rc == 0 && status != 200) {
+        const char *body = buf_cstr(&a.body);
+
+        rc = find_reason(body, "\"reason\":\"", '"', &why) ||
+                     find_reason(body, " failed: ", '\n', &why)
+                 ? errmsg_text(em, ERR_REFUSED, "%s: %s", to->url, why.text)
+                 : errmsg_text(em, ERR_REFUSED, "%s answers %d%s", to->url,
+                               status,
+                               status == 404 ? ": it is not a member, or its "
+                                               "release has no health checks"
+                                             : "");
+    }
+    http_answer_release(&a);
+    return rc;
+}
+
+int health_print(const struct endpoint *to, bool alive, struct errmsg *em)
+{
+    int rc = health_check(to, alive, em);
+
+    if (rc == 0) {
+        (void)printf("%s is %s\n", to->url, alive ? "alive" : "healthy");
+    }
+    return rc;
+}
+
+/* Return the TLS files for requests to the member on this machine. They include
+ * the member's certificate if clients need one. The server is not verified,
+ * because its certificate may lack localhost. */
+static struct tls_files client_files(const struct tls_files *own)
+{
+    struct tls_files f = {.is_auto = true};
+
+    if (own->ca != NULL) {
+        bool has_other = own->dial_cert != NULL;
+
+        f.dial_cert = has_other ? own->dial_cert : own->cert;
+        f.dial_key = has_other ? own->dial_key : own->key;
+    }
+    return f;
+}
+
+int health_print_own(const struct options *o, bool alive, struct errmsg *em)
+{
+    bool has_metrics = addr_is_set(&o->metrics_addr);
+    struct addr a = has_metrics ? o->metrics_addr : o->client_addr;
+    char url[ADDR_URL_MAX];
+    struct endpoint to = {
+        .url = url, .tls = client_files(&o->client_tls), .ca_flag = "--cacert"};
+
+    if (addr_is_any(&a)) {
+        (void)snprintf(a.host, sizeof(a.host), "%s",
+                       strchr(a.host, ':') != NULL ? "::1" : "127.0.0.1");
+    }
+    addr_print_url(&a, url);
+    return health_print(&to, alive, em);
+}

@@ -1,0 +1,176 @@
+"""What holds for every command. The tests loop over the list in --help, so they also
+cover a command that is added later."""
+
+import json
+import os
+import re
+import shlex
+import signal
+import subprocess
+import unittest
+
+from cluster import BINARY, ROOT, Cluster, free_port, is_free, wait_for
+from test_commands import client_url, command, finish, start_command
+
+DOWN = "localhost:1"
+FLAG = re.compile(r"^  (--[a-z-]+)", re.M)
+
+
+def names():
+    sections = re.findall(r"^Commands.*:\n((?:  .*\n)+)", command("--help"), re.M)
+    return re.findall(r"^  (\S+(?: \S+)?)  +\w", "".join(sections), re.M)
+
+
+def help_of(name):
+    return command(*name.split(), "--help")
+
+
+def own_flags(name):
+    return set(FLAG.findall(help_of(name).partition("\nURL is the client URL")[0]))
+
+
+def read(path):
+    with open(os.path.join(ROOT, path), encoding="utf-8") as f:
+        return f.read()
+
+
+class Help(unittest.TestCase):
+    def test_help(self):
+        self.assertGreater(len(names()), 20)
+        for name in names():
+            with self.subTest(name):
+                text = help_of(name)
+                self.assertRegex(text, r"^example: raftexample %s .*\nusage: +raftexample %s "
+                                 % (name, name))
+                self.assertEqual(command("help", *name.split()), text)
+                if name != "etcd":
+                    self.assertEqual([line for line in text.splitlines()[1:] if len(line) > 80], [])
+                    self.assertEqual(command(*name.split(), "--at", "1", "x", "-h"), text)
+        self.assertEqual([line for line in command("--help").splitlines() if len(line) > 80], [])
+
+    def test_man_page(self):
+        """The entry of each command names all its own flags, and there is no other entry."""
+        page = read("docs/man/raftexample.1").partition(".Sh COMMANDS")[2].partition("\n.El")[0]
+        entries = {}
+        for entry in page.split("\n.It Cm ")[1:]:
+            name = re.match(r"member Ar \w+|[a-z-]+", entry)[0].replace(" Ar", "")
+            entries[name] = entries.get(name, "") + entry
+        self.assertEqual(sorted(entries), sorted(names()))
+        for name in set(names()) - {"etcd"}:
+            with self.subTest(name):
+                described = {"-" + flag for flag in re.findall(r"\bFl (-[a-z-]+)", entries[name])}
+                self.assertEqual(own_flags(name) - described, set())
+
+    def test_reference(self):
+        made = subprocess.run([os.path.join(ROOT, "scripts", "reference"), BINARY],
+                              capture_output=True, text=True, check=True).stdout
+        self.assertEqual(read("docs/commands.md"), made, "run make reference")
+
+    def test_usage_errors(self):
+        """A mistake ends with status 2 and a few lines, before any member is called."""
+        for name in names():
+            mistakes = [["--nonsense"]]
+            if name != "etcd":
+                mistakes += [[DOWN, *"abcde"], *([DOWN, flag + "="] for flag in own_flags(name))]
+            for mistake in mistakes:
+                with self.subTest(name, mistake=mistake):
+                    text = command(*name.split(), *mistake, status=2)
+                    self.assertLessEqual(len(text.splitlines()), 3, text)
+
+    def test_typos(self):
+        for typed, meant in (("chnages", "changes"), ("member lst", "member list"),
+                             ("members", "member list"), ("rollback", "undo"),
+                             ("move leader", "move-leader"), ("--data-dri x", "--data-dir"),
+                             ("undo --dryrun", "--dry-run")):
+            with self.subTest(typed):
+                self.assertRegex(command(*typed.split(), status=2), 'did you mean "?%s"?\\?' % meant)
+        self.assertEqual(command("xyzzy", status=2),
+                         "raftexample: xyzzy: no such command: raftexample --help lists them\n")
+
+
+class Examples(unittest.TestCase):
+    """The examples run one after the other, in the order of --help, in one directory and
+    with one cluster. The URL is a list whose first member is down."""
+
+    def setUp(self):
+        self.c = Cluster(3, start=False)
+        self.addCleanup(self.c.__exit__, None, None, None)
+        self.c.flags["archive"] = os.path.join(self.c.dir, "archive")
+        self.c.start()
+        self.assertEqual(self.c[1].put("/config/colour", "blue").status, 204)
+        self.ports = {}
+
+    def start(self, name):
+        line = help_of(name).splitlines()[0].removeprefix("example: raftexample ")
+        if name not in ("etcd", "view"):
+            line = line.replace("localhost:12380", "%s,%s" % (DOWN, client_url(self.c[1])))
+        line = re.sub(r"\b(12380|12390|\d2379)\b",
+                      lambda m: str(self.ports.setdefault(m[0], free_port())), line)
+        return subprocess.Popen("exec %s %s" % (shlex.quote(BINARY), line), shell=True,
+                                cwd=self.c.dir, stdin=subprocess.DEVNULL, text=True,
+                                stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                                env=dict(os.environ, ETCD_LISTEN_PEER_URLS="http://127.0.0.1:%d"
+                                         % free_port()))
+
+    def serve(self, name, port):
+        proc = self.start(name)
+        self.addCleanup(proc.kill)
+        url = "localhost:%d" % self.ports[port]
+        wait_for(lambda: proc.poll() is not None or not is_free(self.ports[port]), name)
+        wait_for(lambda: proc.poll() is not None or start_command("health", url).communicate()[0],
+                 name + " to be healthy")
+        proc.send_signal(signal.SIGTERM)
+        finish(proc)
+
+    # Examples that need something before they run, or while they do.
+
+    def run_view(self):
+        self.serve("view", "12390")
+
+    def run_etcd(self):
+        self.serve("etcd", "12380")
+
+    def run_recover(self):
+        for name in ("raftexample-1", "raftexample-1-snap"):  # restore has made them
+            os.renames(os.path.join(self.c.dir, name), os.path.join(self.c.dir, "old-data", name))
+        finish(self.start("recover"))
+
+    def run_archive(self):
+        wait_for(lambda: all(node.status()["archive"]["ok"] and node.status()["archive"]["revision"]
+                             for node in self.c.nodes), "the archive")
+        finish(self.start("archive"))
+
+    def run_member_replace(self):
+        new = self.c.add_node(5)
+        self.ports["52379"] = new.peer_port
+        proc = self.start("member replace")
+        self.addCleanup(proc.kill)
+        wait_for(lambda: new.url in command("member", "list", client_url(self.c[1])), "member 5")
+        new.urls, new.join = ["5=" + new.url], False
+        new.start(join=client_url(self.c[1]))
+        finish(proc)
+        self.assertEqual(self.c[3].wait_exit(), 0)
+
+    def test_examples(self):
+        for name in names():
+            with self.subTest(name):
+                getattr(self, "run_" + name.replace(" ", "_"), lambda: finish(self.start(name)))()
+
+    def test_default_url(self):
+        env = {"RAFTEXAMPLE_URL": "%s,localhost:%d" % (DOWN, self.c[2].port)}
+        self.assertEqual(json.loads(command("export", "/config/", env=env))["value"], "blue")
+        self.assertIn(str(self.c[2].port), command("health", env=env))
+
+    def test_prefix_that_is_also_an_archive(self):
+        """After a URL it is a prefix. With a default URL, both meanings are offered."""
+        prefix = self.c.flags["archive"] + "/"
+        url = client_url(self.c[1])
+        self.assertEqual(self.c[1].put(prefix + "k", "v").status, 204)
+        self.run_archive()
+        for name in ("export", "changes"):
+            self.assertIn(prefix + "k", command(name, url, prefix))
+        env = {"RAFTEXAMPLE_URL": url}
+        keys, archive = (shlex.split(line)[1:] for line in re.findall(
+            r"^  (.*)", command("export", prefix, status=2, env=env), re.M))
+        self.assertNotIn("/config/colour", command(*keys, env=env))
+        wait_for(lambda: "/config/colour" in command(*archive, env=env), "the key in the archive")
