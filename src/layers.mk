@@ -5,7 +5,7 @@
 # A folder is named by the last part of its path, unless DIR_NAME gives its path. The
 # path of a header allows only what this header declares.
 
-# Ring 1 makes a write durable on a majority.
+# The core makes a write durable on a majority.
 USES_base      :=
 USES_proto     := base
 USES_os        := base
@@ -14,11 +14,11 @@ USES_snap      := base proto src/os/vfs.h
 USES_raft      := base proto/raftpb.h proto/message_check.h
 USES_node      := base proto os wal snap raft
 
-# Ring 3 is the state machine, which must do the same on all members.
+# The state machine must do the same on all members.
 USES_kv        := base proto/command.h
 USES_machine   := $(USES_node) node kv
 
-# Ring 2 connects the members, and serves clients.
+# The server connects the members, and serves clients.
 USES_members   := $(USES_node) node
 USES_net       := base
 USES_transport := base proto net src/os/time_text.h
@@ -27,32 +27,33 @@ USES_httpapi   := base proto kv net src/node/raftnode.h src/node/startup.h src/m
                   $(patsubst %,src/machine/%.h,machine moment requests times)
 USES_server    := $(USES_host) host kv machine httpapi
 
-RINGS := $(USES_server) server
+# The folders of every build.
+ESSENTIAL := $(USES_server) server
 
 # What modules and commands build on.
-USES_rpc       := $(RINGS)
-USES_backup    := $(RINGS)
-USES_archive   := $(RINGS) backup
-USES_client    := $(RINGS) rpc tls
+USES_rpc       := $(ESSENTIAL)
+USES_backup    := $(ESSENTIAL)
+USES_archive   := $(ESSENTIAL) backup
+USES_client    := $(ESSENTIAL) rpc tls
 
 # Modules of the server.
-USES_tls       := $(RINGS)
-USES_auth      := $(RINGS)
-USES_browser   := $(RINGS)
-USES_etcdapi   := $(RINGS) auth backup rpc
-USES_changes   := $(RINGS)
-USES_pages     := $(RINGS) src/modules/etcdapi/version.h
-USES_etcdflags := $(RINGS) backup client src/modules/etcdapi/version.h
-USES_archiver  := $(RINGS) archive
-USES_join      := $(RINGS) client
+USES_tls       := $(ESSENTIAL)
+USES_auth      := $(ESSENTIAL)
+USES_browser   := $(ESSENTIAL)
+USES_etcdapi   := $(ESSENTIAL) auth backup rpc
+USES_changes   := $(ESSENTIAL)
+USES_pages     := $(ESSENTIAL) src/modules/etcdapi/version.h
+USES_etcdflags := $(ESSENTIAL) backup client src/modules/etcdapi/version.h
+USES_archiver  := $(ESSENTIAL) archive
+USES_join      := $(ESSENTIAL) client
 
 # The commands.
-USES_cli       := $(RINGS) archive backup client
+USES_cli       := $(ESSENTIAL) archive backup client
 
 # raftexample-dump, libetcdraft and libetcdraft-member.
 USES_dump      := $(USES_node) kv
 USES_library   := $(USES_node) node
-USES_member    := $(RINGS) src/modules/tls/tls.h src/modules/tls/http_tls.h
+USES_member    := $(ESSENTIAL) src/modules/tls/tls.h src/modules/tls/http_tls.h
 
 DIR_archiver := src/modules/archive
 DIR_library  := src/lib/core
