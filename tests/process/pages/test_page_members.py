@@ -37,6 +37,8 @@ class Sentences(Page):
                  "%s. %s" % (verdict, detail))
         wait_for(lambda: self.browser.run("[...document.querySelectorAll('#members li')]"
                                           ".map((item) => item.textContent)") == list(members), members)
+        self.assertEqual(self.browser.run("[...document.querySelectorAll('#members .good')].map((item) => item.textContent)"),
+                         [text for text in members if text.endswith("safe to restart")])
 
     def test_sentences(self):
         safe = {str(i): {"safe": True} for i in (1, 2, 3)}
@@ -47,24 +49,24 @@ class Sentences(Page):
         up = "All 3 members are up"
         for leader, others, *want in (
                 ({"restart": safe, "spare_voters": 1}, [{}, {}], up, "db1 leads. Writes continue if 1 voter fails.",
-                 "db1 leads", "db2 safe to restart", "db3 safe to restart"),
+                 "db1 leads, safe to restart", "db2 safe to restart", "db3 safe to restart"),
                 (lacks(waits_for="entries", entries=90000, seconds=12), [{}, {}], up,
                  "db1 leads. Writes stop if a voter fails before db3 has caught up.",
-                 "db1 leads", "db2 do not restart yet", "db3 catching up, 12 s"),
+                 "db1 leads, do not restart yet", "db2 do not restart yet", "db3 catching up, 12 s"),
                 (lacks(waits_for="snapshot"), [{}, {}], up,
                  "db1 leads. Writes stop if a voter fails before db3 has caught up.",
-                 "db1 leads", "db2 do not restart yet", "db3 needs a snapshot"),
+                 "db1 leads, do not restart yet", "db2 do not restart yet", "db3 needs a snapshot"),
                 (lacks(waits_for="connection"), [{}, None], "db3 does not answer",
                  "db1 leads. Writes stop if a voter fails now.",
-                 "db1 leads", "db2 do not restart yet", "db3 does not answer"),
+                 "db1 leads, do not restart yet", "db2 do not restart yet", "db3 does not answer"),
                 ({}, [{}, {}], up, "db1 leads.", "db1 leads", "db2 follows", "db3 follows"),
                 ({"restart": safe, "spare_voters": 1}, [{"healthy": False, "reason": "the disk is slow"}, {}],
                  "db2 is not healthy: the disk is slow", "db1 leads. Writes continue if 1 voter fails.",
-                 "db1 leads", "db2 the disk is slow", "db3 safe to restart"),
+                 "db1 leads, safe to restart", "db2 the disk is slow", "db3 safe to restart"),
                 ({"restart": safe, "spare_voters": 1, "full": True}, [{}, {}], "No room for more keys",
                  "Writes that need memory are refused: the keys take 27 MB of 1.8 GB. Delete some keys, "
                  "or raise --max-data. db1 leads. Writes continue if 1 voter fails.",
-                 "db1 leads", "db2 safe to restart", "db3 safe to restart"),
+                 "db1 leads, safe to restart", "db2 safe to restart", "db3 safe to restart"),
                 ({"leader": 0}, [{"leader": 0}, {"leader": 0}], "Electing a leader",
                  "Requests wait until there is one.", "db1 follows", "db2 follows", "db3 follows"),
                 ({"leader": 0}, [None, None], "No majority",
@@ -119,6 +121,8 @@ class Members(Page):
         self.assertEqual(self.browser.run("document.activeElement.tagName"), "A")
         other.kill()
         self.wait_text("#verdict", "raftexample%d does not answer" % other.id)
+        self.wait_text("#members", "raftexample%d leads, do not restart yet" % lead.id)
+        self.assertEqual(self.text("#members .good"), "")
         self.wait_text("#steps", "member replace http://127.0.0.1:%d %d 4 " % (self.node.port, other.id))
         lead.kill()
         self.wait_text("#verdict", "No majority")
@@ -137,4 +141,5 @@ class TwoVoters(Page):
         self.open()
         self.wait_text("#verdict", "Only two voters")
         self.wait_text("#detail", "Writes stop if either of the two fails")
+        self.wait_text("#members", "leads, writes stop without it")
         self.wait_text("#steps", "raftexample member add http://127.0.0.1:%d 3 " % self.node.port)
