@@ -41,3 +41,37 @@ function clusterName({cluster_name: name}, members) {
     return hosts.length > 1 && domains.size === 1 && !domains.has('') ? [...domains][0]
         : hosts.length <= 3 ? hosts.join(', ') : `${hosts.slice(0, 2).join(', ')} and ${hosts.length - 2} more`;
 }
+
+/* --- requests to the client port of the node that served the page --- */
+
+/* The URL of the node, which may have the path of a proxy. It has no "/" at the end. */
+const root = new URL('.', location.href).href.slice(0, -1);
+
+/* A proxy has ended the login of the user. */
+class LoggedOut extends Error {}
+
+/* Browsers add cookies and client certificates to these requests, for proxies and nodes that require
+ * them. Without the field, the browser would open its own login window after status 401. */
+async function fetchHere(path, {headers, ...options}) {
+    const answer = await fetch(root + path, {
+        cache: 'no-store', redirect: 'manual', headers: {...headers, 'X-Requested-With': 'XMLHttpRequest'}, ...options,
+    });
+
+    /* The node never redirects, and describes its own login with status 401. */
+    if (answer.type === 'opaqueredirect' || (answer.status === 401 && !/^Bearer$|"raftexample"/.test(answer.headers.get('WWW-Authenticate')))) {
+        throw new LoggedOut('The proxy of this node requires a login');
+    }
+    return answer;
+}
+
+/* Returns the answer that module.c describes, or null while the node still waits for other members.
+ * `statuses` has the status of each member, or null, by its id as text. `own` is that of the node. */
+async function readCluster() {
+    const answer = await fetchHere('/', {
+        headers: {Accept: 'application/vnd.raftexample.cluster+json'}, signal: AbortSignal.timeout(5000),
+    });
+    const {id, members, asking, ...more} = await answer.json();
+    const statuses = new Map(members.map((member) => [member.id, parseStatus(member.status)]));
+
+    return asking && members.some(({status}) => status === null) ? null : {own: statuses.get(id), statuses, ...more};
+}

@@ -14,6 +14,9 @@ const highest = (list, key) => list.reduce((a, b) => (a && a[key] >= b[key] ? a 
 
 /* --- requests to the members --- */
 
+/* At the client port, the browser usually cannot reach peer ports, so the node relays the status of
+ * the other members. Their metrics are not available there. */
+const isRelayed = location.search === '?cluster';
 const members = new Map(); /* by id */
 const names = new Map();   /* of members that have answered, by id */
 const nameOf = (id) => names.get(id) ?? `Node ${id}`;
@@ -99,23 +102,61 @@ async function readMetrics(member, base) {
         return;
     }
     try {
-        takeMetrics(member, await (await read(base, '/metrics')).text());
+        /* At the client port, /metrics without a query may be a key. */
+        takeMetrics(member, await (await read(base, '/metrics?page')).text());
     } catch {
         member.histograms = null;
         member.metricsAfter = performance.now() + RETRY_MS;
     }
 }
 
-/* Reads the members from the node that served the page. No member is known before
- * that. */
-async function findMembers() {
-    const status = await readStatus(location.origin);
-
+/* Takes the members from the status of the node that served the page. No member is
+ * known before that. */
+function findMembers(status) {
     servedBy = status.id;
     members.set(servedBy, newMember(servedBy));
     takeStatus(members.get(servedBy), status);
     members.get(servedBy).answers = true;
     followMembership(status, false);
+}
+
+/* Requests the status from each member. Returns whether there is a state to show. */
+async function pollEach() {
+    if (members.size === 0) {
+        findMembers(await readStatus(location.origin));
+    }
+    await Promise.race([Promise.all([...members.values()].map(poll)), sleep(TURN_MS)]);
+    /* Members on this machine answer without a network, too. */
+    if (!navigator.onLine && ![...members.values()].some((m) => m.answers)) {
+        showStale('This browser is offline');
+        return false;
+    }
+    return true;
+}
+
+/* Like pollEach, but sends requests only to the node that served the page. */
+async function pollRelay() {
+    const cluster = await readCluster().catch((error) => {
+        showStale(error instanceof LoggedOut ? error.message : 'This node does not answer');
+        return null;
+    });
+
+    if (cluster === null) {
+        return false;
+    }
+    if (members.size === 0) {
+        findMembers(cluster.own);
+    }
+    for (const member of members.values()) {
+        const status = cluster.statuses.get(String(member.id));
+
+        member.answers = status?.id === member.id;
+        if (member.answers) {
+            takeStatus(member, status);
+        }
+    }
+    await readMetrics(members.get(servedBy), root);
+    return true;
 }
 
 /* --- evaluating the status of the members --- */
@@ -415,6 +456,9 @@ function verdictOf(state) {
         return ['warn', 'Electing a leader', 'Requests wait until there is one.'];
     }
     const leads = `${nameOf(leader.id)} leads. `;
+    if (isPartial && isRelayed) {
+        return ['warn', 'This node cannot reach all members', `${leads}Open its page, which shows all members.`];
+    }
     if (isPartial) {
         /* This page is then at the port of --listen-metrics, which has no TLS, but
          * the URLs of the members require a certificate. */
@@ -466,6 +510,8 @@ function showSummary(state) {
         const build = latest.build ? ` (${latest.build})` : '';
         setText($('cluster'), `${latest.version}${build} · ${plural(latest.keys, 'key')}` +
                 (latest.cluster === '' ? '' : ` · cluster ${latest.cluster.slice(0, 8)}`));
+    }
+    if (latest !== null && !isRelayed) {
         const {answers, status} = members.get(servedBy) ?? {};
         const url = (answers ? status : latest).client_url;
         $('keys').hidden = urlOf(url) === null;
@@ -596,7 +642,7 @@ function showMember(member, leader, scale) {
     setText(row.querySelector('.term'), noteOf(member, leader));
     setText(row.querySelector('.behind'), behindOf(member, leader));
     setText(link, member.url?.replace(/^http:\/\//, '') ?? 'no URL');
-    if (urlOf(member.url) !== null) {
+    if (urlOf(member.url) !== null && !isRelayed) {
         link.href = member.url;
     }
     row.querySelector('.log').hidden = log === null;
@@ -784,22 +830,15 @@ async function untilActive() {
 }
 
 async function update() {
-    if (members.size === 0) {
-        await findMembers();
-    }
-    const polls = [...members.values()].map(poll);
-    await Promise.race([Promise.all(polls), sleep(TURN_MS)]);
-    if (!isActive()) {
-        return;
-    }
-    /* Members on this machine answer without a network, too. */
-    if (!navigator.onLine && ![...members.values()].some((m) => m.answers)) {
-        showStale('This browser is offline');
-    } else {
+    if (await (isRelayed ? pollRelay() : pollEach()) && isActive()) {
         show();
     }
 }
 
+if (isRelayed) {
+    Object.assign($('keys'), {hidden: false, href: `./${location.hash}`});
+    document.querySelectorAll('.whose').forEach((part) => setText(part, ' to this node'));
+}
 $('pause').addEventListener('click', () => {
     isPaused = !isPaused;
     $('pause').textContent = isPaused ? 'Resume' : 'Pause';

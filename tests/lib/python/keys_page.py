@@ -52,8 +52,11 @@ class Page(unittest.TestCase):
     def setUpClass(cls):
         cls.browser = cls.enterClassContext(browser.Browser(flags=browser.ONE_PROCESS))
 
+    def make_cluster(self):
+        return TimedCluster(self.n_nodes)
+
     def setUp(self):
-        self.cluster = self.enterContext(TimedCluster(self.n_nodes))
+        self.cluster = self.enterContext(self.make_cluster())
         self.node = self.cluster[1]
         self.browser.new_tab()
         self.addCleanup(self.browser.call, "Page.close")

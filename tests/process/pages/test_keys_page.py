@@ -539,3 +539,7 @@ class BelowAPath(Page):
         self.wait_text("#command", "curl '%sk'" % url)
         self.click("#link")
         self.wait_text("#command", "%s#key=/k" % url)
+        self.click("#members-page")
+        self.wait_text(".member .role", "Leader")
+        self.click("#keys")
+        self.wait_value("two")

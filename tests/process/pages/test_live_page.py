@@ -1,5 +1,5 @@
-"""The live page at / of the peer port: its header fields, which pages of other members
-can be read, and what a browser shows when the leader changes and nodes die.
+"""The live page at the peer port and at the client port: its header fields, which pages of
+other members can be read, and what a browser shows when the leader changes and nodes die.
 """
 
 import base64
@@ -12,6 +12,7 @@ import browser
 import clock
 from clock import TimedCluster
 from cluster import Cluster, free_port, http, wait_for
+from keys_page import Page
 
 prepare = clock.prepare
 
@@ -39,6 +40,22 @@ class Fields(unittest.TestCase):
             want = "%s-src %s;" % (tag.decode(), hash_of(page.body, tag))
             self.assertIn(want, policy.group(1).decode(), "put this into the policy "
                           "of src/modules/pages/live_page.html: " + want)
+
+    def test_client_port(self):
+        """Only browsers get the page, by the same rules as the page of the keys."""
+        node = self.cluster[1]
+        html = {"Accept": "text/html"}
+        page = node.get("/?cluster", headers=html)
+        self.assertEqual(page.body, node.page("/").body)
+        self.assertEqual(page.headers["content-security-policy"], "frame-ancestors 'none'")
+        self.assertEqual(node.put("/?cluster", "v").status, 204)
+        self.assertEqual(node.get("/?cluster").body, b"v")
+        link = {"Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "navigate", "Sec-Fetch-Dest": "document"}
+        for headers, status in ((link, 200), ({**link, "Sec-Fetch-Dest": "iframe"}, 403),
+                                ({**link, "Host": "example.com"}, 421)):
+            with self.subTest(headers):
+                self.assertEqual([node.get(path, headers={**html, **headers}).status for path in ("/", "/?cluster")],
+                                 [status, status])
 
     def test_only_members_may_read(self):
         c = self.cluster
@@ -230,6 +247,39 @@ class Metrics(unittest.TestCase):
                 b.open("http://127.0.0.1:%d/" % ports[node.id])
                 wait_for(lambda: b.run("document.querySelector('%s')?.textContent"
                                        % selector) == text, text)
+
+
+class ClientPort(Page):
+    def make_cluster(self):
+        """Members need certificates, so the browser cannot open any peer port."""
+        return Cluster(3, certs="certs")
+
+    def test_tab_shows_all_members(self):
+        c = self.cluster
+        self.node, other = c.followers()
+        self.node.put("/metrics", "a key")
+        self.browser.call("Security.setIgnoreCertificateErrors", ignore=True)
+        self.browser.open("https://127.0.0.1:%d/#key=/metrics" % self.node.port)
+        self.wait_value("a key")
+        self.wait_text("#verdict", "All 3 members are up")
+        self.click("#members-page")
+        self.wait_text(".member[data-role=leader] h3", "raftexample%d" % c.leader().id)
+        self.wait_text("#verdict", "All 3 members are up")
+        wait_for(lambda: self.node.put("/k", "v") and self.text("#latency") != "\u2013", "a latency")
+        other.kill()
+        self.wait_text("#verdict", "raftexample%d does not answer" % other.id)
+        self.assertEqual(self.browser.run(
+            "[...performance.getEntriesByType('resource').map(({name}) => name), ...[...document.links].map(({href}) => href)]"
+            ".filter((url) => new URL(url).origin !== location.origin)"), [])
+
+        # The end of this node reveals nothing about the others.
+        other.start()
+        self.node.stop()
+        self.wait_text("#verdict", "This node does not answer")
+        self.node.start()
+        self.wait_text("#verdict", "All 3 members are up")
+        self.click("#keys")
+        self.wait_value("a key")
 
 
 if __name__ == "__main__":

@@ -85,17 +85,10 @@ class Sentences(Page):
         wait_for(lambda: self.text("#cluster") == "prod-eu.example", "what their hosts have in common")
 
     def test_port_that_browsers_refuse(self):
-        self.say([{}], n_members=1, url="http://10.0.0.%d:6000")
-        wait_for(lambda: self.browser.run("document.querySelector('#members button') !== null"), "a button")
-        self.click("#members button")
-        self.wait_text("#message", "Browsers refuse to open port 6000")
-        self.wait_text("#command", "curl 'http://10.0.0.1:6000/status'")
-        self.say([{}, {"client_url": "http://10.0.0.2:6000"}], n_members=2)
+        self.say([{}, {"client_url": "http://10.0.0.2:6000"}, {"client_url": "http://10.0.0.3:2379"}])
         self.wait_text("#members", "db2")
         self.browser.run("window.cluster = 'no answer'")
-        self.wait_text("#detail", "Open the page of db2.")
-        self.click("#detail button")
-        self.wait_text("#command", "curl 'http://10.0.0.2:6000/status'")
+        self.wait_text("#detail", "Open the page of db3.")
 
 
 class Members(Page):
@@ -113,12 +106,13 @@ class Members(Page):
         wait_for(lambda: self.text("#verdict") not in ("", "Contacting this node"), "a headline")
         self.assertEqual(self.text("#verdict"), "All 3 members are up")
         self.wait_text("#detail", "Writes continue if 1 voter fails")
-        # Later responses must not move the focus.
-        self.browser.run("document.querySelector('#members a').focus()")
+        # Later responses must not end a selection.
+        self.wait_text("#members", "leads, safe to restart")
+        self.browser.run("getSelection().selectAllChildren(document.querySelector('#members b'))")
         n_asked = "performance.getEntriesByName(location.href, 'resource').length"
         before = self.browser.run(n_asked)
         wait_for(lambda: self.browser.run(n_asked) > before + 2, "more answers")
-        self.assertEqual(self.browser.run("document.activeElement.tagName"), "A")
+        self.assertIn("safe to restart", self.browser.run("getSelection().toString()"))
         other.kill()
         self.wait_text("#verdict", "raftexample%d does not answer" % other.id)
         self.wait_text("#members", "raftexample%d leads, do not restart yet" % lead.id)
