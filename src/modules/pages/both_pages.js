@@ -17,6 +17,10 @@ function setText(element, text) {
 const parseStatus = (text) => JSON.parse(text, (key, value, context) =>
     (Number.isInteger(value) && !Number.isSafeInteger(value) ? context?.source ?? value : value));
 
+/* Returns whether a member answers the leader, whose status is `leader`. `recent_active` alone remains
+ * true for up to an election timeout after the connection has ended. */
+const answersLeader = (leader, id) => leader?.progress[id]?.recent_active === true && leader.restart?.[id]?.waits_for !== 'connection';
+
 /* Returns the URL, or null if the text is not a URL for browsers. Texts come from users. */
 function urlOf(text) {
     try {

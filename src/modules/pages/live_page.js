@@ -221,13 +221,15 @@ function conditionOf(member, leader, now) {
     return member.status !== null || member.progress !== null ? 'down' : 'unknown';
 }
 
+const isLive = ({condition}) => condition === 'up' || condition === 'hidden';
+
 function takeProgress(leader, now) {
     for (const member of members.values()) {
         const progress = leader?.answers ? leader.status.progress[member.id] : undefined;
 
         if (progress !== undefined) {
             member.progress = progress;
-            member.activeAt = progress.recent_active ? now : member.activeAt;
+            member.activeAt = answersLeader(leader.status, member.id) ? now : member.activeAt;
         }
     }
 }
@@ -247,7 +249,7 @@ function clusterState(now) {
         followCondition(member, conditionOf(member, leader, now));
     }
     const voters = all.filter((m) => m.role === 'voter');
-    const nLive = voters.filter((m) => m.condition === 'up' || m.condition === 'hidden').length;
+    const nLive = voters.filter(isLive).length;
     const majority = Math.floor(voters.length / 2) + 1;
     const down = all.filter((m) => m.condition === 'down');
     const isPartial = leader !== null && all.some((m) => m.condition === 'unknown');
@@ -306,7 +308,7 @@ function followLeader(state, now) {
 
         if (leaderSeen !== null && (leaderSeen.id !== leader.id || leaderSeen.term !== term)) {
             report('leader', `${nameOf(leader.id)} became leader in term ${term}`);
-            marks.push({at: now, text: `${nameOf(leader.id)} leads`});
+            marks.push({at: now});
         }
         leaderSeen = {id: leader.id, term};
     }
@@ -320,7 +322,7 @@ function followLeader(state, now) {
 /* --- throughput and latency of the cluster --- */
 
 const samples = []; /* from takeSample; null where nothing is known */
-const marks = [];   /* {at, text}: changes of the leader */
+const marks = [];   /* {at}: changes of the leader */
 /* Patterns of their lines in the text format of Prometheus. Streams of etcd's API
  * are left out, because their duration depends on the client. */
 const HISTOGRAMS = {
@@ -598,7 +600,7 @@ function behindOf(member, leader) {
     if (log.last + 1 < leader.status.first_index) {
         return 'needs a snapshot';
     }
-    return lag === 0 ? 'up to date' : `${count(lag)} behind`;
+    return lag > 0 ? `${count(lag)} behind` : isLive(member) ? 'up to date' : '';
 }
 
 function showLog({row, status}, log, {low, high}) {
@@ -723,14 +725,7 @@ function drawGrid({width, height, y}, grid) {
     ];
 }
 
-function drawMark({width, height, x}, {at, text}) {
-    const isLate = x(at) > width - 80;
-
-    return [
-        draw('line', {class: 'mark', x1: x(at), x2: x(at), y1: 0, y2: height}),
-        draw('text', {x: x(at) + (isLate ? -4 : 4), y: 11, 'text-anchor': isLate ? 'end' : 'start'}, text),
-    ];
-}
+const drawMark = ({height, x}, {at}) => draw('line', {class: 'mark', x1: x(at), x2: x(at), y1: 0, y2: height});
 
 function drawLine({x, y}, key, style) {
     return stretches(key).map((stretch) => {
@@ -750,7 +745,7 @@ function plot(svg, lines, scaleOf, now) {
         y: (value) => height * (1 - place(value)),
     };
 
-    svg.replaceChildren(...drawGrid(frame, grid), ...marks.flatMap((mark) => drawMark(frame, mark)),
+    svg.replaceChildren(...drawGrid(frame, grid), ...marks.map((mark) => drawMark(frame, mark)),
                         ...lines.flatMap(([key, style]) => drawLine(frame, key, style)));
     return most;
 }
@@ -765,6 +760,7 @@ function showRate(now) {
     const text = rate === null ? '–' : count(rate);
 
     setText($('rate'), text);
+    $('marks-key').hidden = marks.length === 0;
     $('requests-key').hidden = samples.every((s) => s.requests === null);
     $('rate-plot').setAttribute('aria-label',
         `Per second: ${text} log entries` + (requests === null ? '' : `, ${count(requests)} requests`) +

@@ -13,6 +13,7 @@ import clock
 from clock import TimedCluster
 from cluster import Cluster, free_port, http, wait_for
 from keys_page import Page
+from test_commands import client_url, command
 
 prepare = clock.prepare
 
@@ -268,6 +269,8 @@ class ClientPort(Page):
         wait_for(lambda: self.node.put("/k", "v") and self.text("#latency") != "\u2013", "a latency")
         other.kill()
         self.wait_text("#verdict", "raftexample%d does not answer" % other.id)
+        self.assertEqual(self.text(".gone .role"), "Down")
+        self.assertNotIn("up to date", self.text(".gone"))
         self.assertEqual(self.browser.run(
             "[...performance.getEntriesByType('resource').map(({name}) => name), ...[...document.links].map(({href}) => href)]"
             ".filter((url) => new URL(url).origin !== location.origin)"), [])
@@ -280,6 +283,47 @@ class ClientPort(Page):
         self.wait_text("#verdict", "All 3 members are up")
         self.click("#keys")
         self.wait_value("a key")
+
+
+class Labels(Page):
+    # Returns the texts that cover each other, or extend beyond the window.
+    COLLISIONS = """(() => {
+        const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+        const boxes = [];
+        while (walker.nextNode()) {
+            const range = new Range();
+            range.selectNode(walker.currentNode);
+            if (walker.currentNode.data.trim() !== '' && !walker.currentNode.parentElement.closest('.unseen')) {
+                boxes.push(...[...range.getClientRects()].map((box) => [box, walker.currentNode.data]));
+            }
+        }
+        const cover = (a, b) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > 2 && Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 4;
+        return boxes.filter(([a], i) => a.left < 0 || a.right > innerWidth || boxes.some(([b], k) => k !== i && cover(a, b))).map(([, text]) => text);
+    })()"""
+
+    def make_cluster(self):
+        return Cluster(3, start=False)
+
+    def check(self):
+        for width in (1440, 900, 390):
+            self.browser.resize(width, 900)
+            self.browser.run("new Promise((done) => { requestAnimationFrame(() => requestAnimationFrame(done)); })")
+            self.assertEqual(self.browser.run(self.COLLISIONS), [], width)
+
+    def test_long_names_and_quick_changes_of_the_leader(self):
+        c = self.cluster
+        for node in c.nodes:
+            node.start(name="etcd_production_eu_central_1b_kubernetes_events_node_%d" % node.id)
+        c.wait_ready()
+        self.browser.open(self.node.url + "/")
+        self.wait_text("#verdict", "All 3 members are up")
+        for node in c.followers():
+            command("move-leader", client_url(node), node.id)
+            self.wait_text("#events li", "node_%d became leader" % node.id)
+        self.check()
+        self.open()
+        self.wait_text("#members", "leads, safe to restart")
+        self.check()
 
 
 if __name__ == "__main__":
