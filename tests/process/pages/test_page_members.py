@@ -1,10 +1,13 @@
 """The headline of the page of the keys, which describes the state of the members."""
 
+import hashlib
 import json
+import os
 
 import clock
-from cluster import wait_for
+from cluster import Cluster, free_port, wait_for
 from keys_page import Page
+from test_commands import client_url, command
 
 prepare = clock.prepare
 
@@ -137,3 +140,26 @@ class TwoVoters(Page):
         self.wait_text("#detail", "Writes stop if either of the two fails")
         self.wait_text("#members", "leads, writes stop without it")
         self.wait_text("#steps", "raftexample member add http://127.0.0.1:%d 3 " % self.node.port)
+
+
+class NewMember(Page):
+    def check(self, page, url, peer_scheme, *flags):
+        """The page shows the command that `member add` prints."""
+        printed = command("member", "add", url, 16, "%s://127.0.0.1:%d" % (peer_scheme, free_port()), *flags)
+        self.browser.open(page)
+        self.wait_text("#verdict", "Node 16 has not started yet")
+        self.assertEqual([self.text("#steps")], [line.strip() for line in printed.splitlines() if " --join " in line])
+
+    def test_plain(self):
+        self.check(client_url(self.node), client_url(self.node), "http")
+
+    def test_with_tls_and_tokens(self):
+        c = self.enterContext(Cluster(1, certs="certs", start=False))
+        tokens = os.path.join(c.dir, "tokens")
+        with open(tokens, "w", encoding="utf-8") as f:
+            f.write("%s read,members\n" % hashlib.sha256(b"secret").hexdigest())
+        c.flags["tokens"] = tokens
+        c.start()
+        self.browser.call("Security.setIgnoreCertificateErrors", ignore=True)
+        url = "https://127.0.0.1:%d" % c[1].port
+        self.check(url, url, "https", "--cacert", c.flags["peer_ca"], "--token", "secret")
