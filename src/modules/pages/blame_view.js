@@ -252,6 +252,8 @@ async function showDifference() {
     const compared = await findCompared();
     const {versions, newest, before, after} = compared;
     const texts = await Promise.all([before, after].map(linesOfPair));
+    const isMoment = selected === null && moment.last === null;
+    const present = isMoment ? after : (await read(shownPair.key)).pair;
 
     if (!isShown()) {
         return;
@@ -259,7 +261,6 @@ async function showDifference() {
     const isSame = before?.value === after?.value;
     const isUnknown = isOldest(compared);
     /* A moment is shown with the value of that time, a change with the value that it has made. */
-    const isMoment = selected === null && moment.last === null;
     const [whole, wholePair, wholeText] = isMoment ? [compared.oldest, before, texts[0]] : [newest, after, texts[1]];
     /* Do not offer to restore a key with a lease. Without the lease, a lock would be held for ever. */
     const expires = [before, after].some((pair) => (pair?.lease ?? '0') !== '0');
@@ -272,7 +273,7 @@ async function showDifference() {
         }
     };
 
-    chosen.compared = compared;
+    chosen.compared = {...compared, present};
     drawVersions(compared);
     setText($('about'), comparedText(compared, texts, expires));
     $('difference').hidden = hunks.length === 0;
@@ -280,8 +281,9 @@ async function showDifference() {
     $('blame').hidden = wholePair === undefined;
     setText($('blame').firstElementChild, `The whole value${isMoment ? ` at ${timeText(moment.second)}` : ''}, with who wrote each line`);
     $('facts').hidden = !isSame;
-    $('save').textContent = selected === null && moment.last === null ? `Restore the state of ${timeText(moment.second)}` : 'Undo this change';
-    $('save').disabled = isSame;
+    const label = isMoment ? `Restore the state of ${timeText(moment.second)}` : 'Undo this change';
+    $('save').disabled = isSame || before?.value === present?.value;
+    $('save').textContent = $('save').disabled ? label : undoLabel(label, before, present);
     $('save').hidden = expires || isUnknown;
     chosen.drawLines = draw;
     draw();
@@ -334,11 +336,10 @@ function withoutChange(before, after, present) {
     return lines.join('\n') + (present.endsWith('\n') ? '\n' : '');
 }
 
-/* Undoes the change that is shown. Later changes of other lines stay. */
+/* Undoes the change that is shown. Later changes of other lines stay. The write fails unless the key
+ * is still as in `present`, so it does what the label of the button states. */
 async function undoShown() {
-    const {key, compared: {before, after}, selected} = chosen;
-    const isToNow = selected === null && past.last === null;
-    const {pair: present} = isToNow ? {pair: after} : await read(key);
+    const {key, compared: {before, after, present}} = chosen;
     const write = (value) => change(key, () => writeIf(key, present, value), present, value === undefined ? 'Deleted.' : 'Restored.');
 
     if (present?.value === after?.value) {
@@ -349,7 +350,7 @@ async function undoShown() {
     const value = texts.includes(null) ? null : withoutChange(...texts);
     if (value === null) {
         confirmFirst('The same lines have changed again since. Restore the whole value from before this change?',
-                     before === undefined ? 'Delete the key' : 'Restore the whole value', () => write(before?.value));
+                     capital(effectText([{then: before, today: present}])), () => write(before?.value));
     } else {
         await write(fromText(value));
     }

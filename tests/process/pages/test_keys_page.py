@@ -149,7 +149,7 @@ class Keys(Page):
         self.wait_text("#message", "Deleted.")
         self.browser.run("window.isHeld = false")
         self.wait_rows("/heard", "/stays")
-        self.assertEqual(self.text("#message"), "Deleted. Undo")
+        self.assertEqual(self.text("#message"), "Deleted. Undo (creates 1 key)")
         self.click("#save")
         self.wait_text("#message", "Saved.")
         self.assertEqual(self.node.get("/k").body, b"mine")

@@ -102,7 +102,8 @@ class Time(Page):
 
     def test_key_is_put_back(self):
         self.go_back()
-        for key, then, now in (("/k", b"old", b"new"), ("/gone", b"v", None), ("/later", None, b"v")):
+        for key, then, now, effect, reverse in (("/k", b"old", b"new", "changes", "changes"), ("/gone", b"v", None, "creates", "deletes"),
+                                                ("/later", None, b"v", "deletes", "creates")):
             with self.subTest(key):
                 def wait_key(value):
                     wait_for(lambda: (self.node.get(key).status == 404) if value is None
@@ -110,8 +111,9 @@ class Time(Page):
                 wait_for(lambda: key in str(self.changes()), "the change")
                 self.open_change(key)
                 wait_for(lambda: not self.browser.run("document.querySelector('#difference').hidden"), "lines")
+                self.wait_text("#save", "(%s 1 key)" % effect)
                 self.click("#save")
-                self.wait_text("#message", "Undo")
+                self.wait_text("#message", "Undo (%s 1 key)" % reverse)
                 wait_key(then)
                 self.click("#message button")
                 self.wait_text("#message", "Undone.")
@@ -135,16 +137,26 @@ class Time(Page):
         self.wait_text("#about", "2 keys changed since then")
         self.click("#save")
         self.wait_text("#question", "2 keys below /config/ will be as they were at ")
-        self.wait_text("#question", "Of these, 1 did not exist, and will be deleted.")
+        self.wait_text("#question", "This changes 1 key, deletes 1 key.")
+        self.assertEqual(self.text("#question button"), "Change 1 key, delete 1 key")
         self.assertEqual(self.node.get("/config/a").body, b"one")
         self.click("#question button")
-        self.wait_text("#message", "2 keys restored.")
+        self.wait_text("#message", "Changed 1 key, deleted 1 key.")
         self.assertEqual((self.node.get("/config/a").body, self.node.get("/config/c").status), (b"1", 404))
         self.click("#message button")
-        self.wait_text("#question", "will be as they were before.")
+        self.wait_text("#question", "will be as they were before. This changes 1 key, creates 1 key.")
         self.click("#question button")
         wait_for(lambda: self.node.get("/config/a").body == b"one", "the undo of the undo")
         self.assertEqual(self.node.get("/config/c").body, b"3")
+
+    def test_all_keys_are_put_back(self):
+        self.go_back()
+        self.wait_text("#changes", "/gone")
+        self.click("#undo")
+        self.wait_text("#question", "This changes 2 keys, creates 1 key, deletes 2 keys.")
+        self.assertEqual(self.text("#question button"), "Change 2 keys, create 1 key, delete 2 keys")
+        self.click("#question button")
+        self.wait_text("#message", "Changed 2 keys, created 1 key, deleted 2 keys.")
 
     def test_folder_is_deleted(self):
         self.choose("/config/")
@@ -152,12 +164,13 @@ class Time(Page):
         self.click("#delete")
         self.wait_text("#question", "3 keys below /config/ will be deleted.")
         self.click("#question button")
-        self.wait_text("#message", "3 keys deleted.")
+        self.wait_text("#message", "Deleted 3 keys.")
         self.wait_rows("/k", "/later")
+        self.node.put("/config/since", "v")  # the undo leaves it alone
         self.click("#message button")
         self.wait_text("#question", "3 keys below /config/ will be as they were before.")
         self.click("#question button")
-        self.wait_text("#message", "3 keys restored.")
+        self.wait_text("#message", "Created 3 keys.")
         self.assertEqual(self.node.get("/config/c").body, b"3")
 
     def test_many_keys_of_a_folder_are_one_row(self):

@@ -136,6 +136,21 @@ class Value(Page):
         self.wait_text("#about", "2 of 3 lines")
         self.wait_text("#about", "anna, ben")
 
+    def test_undo_of_the_first_version_deletes_the_key(self):
+        self.write("anna", "one")
+        self.write("ben", "two")
+        self.browser.open("http://127.0.0.1:%d/#key=/k" % self.node.port)
+        self.wait_value("two\n")
+        self.click("#history")
+        self.wait_text("#save", "Undo this change (changes 1 key)")
+        self.click("#versions button")
+        self.wait_text("#save", "Undo this change (deletes 1 key)")
+        self.click("#save")
+        self.wait_text("#question button", "Delete 1 key")
+        self.click("#question button")
+        self.wait_text("#message", "Deleted. Undo (creates 1 key)")
+        wait_for(lambda: self.browser.run("document.querySelector('#save').disabled"), "nothing left to undo")
+
     def test_key_without_versions(self):
         self.browser.open("http://127.0.0.1:%d/#key=/none" % self.node.port)
         self.wait_text("#message", "There is no such key now.")
