@@ -136,6 +136,8 @@ function selectVersion(i) {
     chosen.selected = chosen.compared.versions.all[i].revision;
     closeQuestion();
     showMessage('');
+    keepPlace();
+    draw();
     showDifference().catch(showFault);
 }
 

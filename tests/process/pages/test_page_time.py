@@ -104,6 +104,67 @@ class Stretch(Page):
         self.wait_text("#difference .plus .text", "2")
         self.assertEqual(self.text("#difference .minus .text"), "1")
 
+    def reopen(self):
+        """Open the address of the page in another tab, as the receiver of a link does."""
+        url = self.browser.run("location.href")
+        self.browser.call("Page.close")
+        self.browser.new_tab()
+        self.browser.open(url)
+        return url
+
+    def test_links_keep_what_was_chosen(self):
+        self.let_authors_write()
+        self.write("anna", "/a", "0")
+        begin = self.next_second()
+        for author, value in (("anna", "1"), ("ben", "2"), ("ben", "3")):
+            self.write(author, "/a", value)
+        end = self.next_second()
+        stretch = "http://127.0.0.1:%d/#at=%s&until=%s" % (self.node.port, link_time(begin), link_time(end))
+        self.browser.open(stretch)
+        self.press("ben")
+        self.wait_changes("/a|ben|2 → 3", "/a|ben|1 → 2")
+        self.click("#changes li:last-child button")
+        wait_for(lambda: "version=" in self.browser.run("location.hash"), "the URL")
+        url = self.reopen()
+        self.wait_changes("/a|ben|2 → 3", "/a|ben|1 → 2")
+        self.wait_text("#difference .plus .text", "2")
+        self.wait_text("#changes [aria-current=true] .what", "→ 2")
+        self.assertEqual(self.browser.run("location.href"), url)
+
+        self.press("ben")
+        self.click("#compare")
+        self.reopen()
+        self.wait_changes("/a|ben|0 → 3")
+        self.press("All keys")
+        self.reopen()
+        self.wait_text("#heading", "Keys as they were")
+        self.browser.open(stretch + "&by=%3cb%3ecarla")
+        self.wait_text("#none", "There are no changes of this author.")
+        self.press("<b>carla")
+        self.wait_changes("/a|ben|2 → 3", "/a|ben|1 → 2", "/a|anna|0 → 1")
+        self.browser.run("history.back()")
+        self.wait_text("#authors [aria-pressed=true]", "<b>carla")
+
+    def test_links_keep_the_version(self):
+        for value in "123":
+            self.node.put("/a", value)
+        self.browser.open("http://127.0.0.1:%d/#key=/a" % self.node.port)
+        self.wait_value("3")
+        self.click("#history")
+        self.reopen()
+        self.wait_text("#difference .plus .text", "3")
+        self.click("#link")
+        self.node.put("/a", "4")
+        self.reopen()
+        self.wait_text("#difference .plus .text", "3")
+        self.click("#versions li:nth-child(2) button")
+        self.reopen()
+        self.wait_text("#difference .plus .text", "2")
+        self.press("Edit")
+        wait_for(lambda: self.browser.run("location.hash") == "#key=/a", "the URL of the value")
+        self.browser.run("location.hash += '&version=999'")
+        self.wait_text("#message", "This node has no version of this key with revision 999.")
+
     def mouse(self, kind, place):
         self.browser.call("Input.dispatchMouseEvent", type=kind, x=place[0], y=place[1], button="left", clickCount=1)
 
