@@ -356,15 +356,23 @@ class Keys(Page):
         self.assertEqual(self.text("#message"), "")
 
     def test_line_ends_stay(self):
-        for value in (b"a\r\nb\r\n", b"a\nb", b"a\r\nb\nc", b"a\rb"):
+        """Text is shown as text with any line ends, and saving changes only the edited lines."""
+        self.open()
+        for i, (value, typed, saved) in enumerate((
+                (b"a\r\nb\r\n", "a\nb\nc\n", b"a\r\nb\r\nc\r\n"), (b"a\nb", "a\nb", b"a\nb"), (b"a\rb", "a\nb", b"a\rb"),
+                (b"\n\r\r\na\r", "\n\n\na\n", b"\n\r\r\na\r"), (b"a\r\nb\nc\r\nd", "a\nB\nc\nd", b"a\r\nB\nc\r\nd"),
+                (b"a\r\nb\nc\r\nd\n", "new\na\nc\nd\n", b"new\r\na\r\nc\r\nd\n"), (b"a\rb\nc", "a\n\nc", b"a\r\rc"),
+                (b"a\r\nb\n", "", b""))):
             with self.subTest(value):
-                self.node.put("/k", value)
-                self.open()
-                self.choose("/k")
-                wait_for(self.value, "the value")
+                key = "/%d" % i
+                self.node.put(key, value)
+                self.choose(key)
+                self.wait_text("#title", key)
+                self.assertEqual(self.value(), re.sub("\r\n?", "\n", value.decode()))
+                self.fill("#value", typed)
                 self.click("#save")
                 self.wait_text("#message", "Saved.")
-                self.assertEqual(self.node.get("/k").body, value)
+                self.assertEqual(self.node.get(key).body, saved)
 
     def test_refused_writes(self):
         """If a write is refused, the page reports that nothing was written."""
