@@ -320,18 +320,24 @@ class Keys(Page):
         self.node.put("/k", "later")
         self.wait_value("later")
 
-    def test_more_tabs_than_connections(self):
-        """Browsers open at most six connections to a node. Hidden tabs must not need
-        one."""
-        self.node.put("/k", "v")
-        first = self.browser.session
-        for _ in range(6):
+    def test_more_windows_than_connections(self):
+        """Browsers open at most six connections to a node, for all windows together."""
+        self.node.put("/k", "one")
+        first, windows = self.browser.session, []
+        for _ in range(7):
             self.browser.new_tab()
+            self.browser.before_page("Object.defineProperty(document, 'hidden', {value: false})")
+            windows.append(self.browser.session)
             self.open()
             self.wait_rows("/k")
+        for value in ("two", "three"):
+            self.node.put("/k", value)
+            for self.browser.session in windows:
+                self.wait_text("#tree .note", value)
+                self.assertEqual(self.text("#verdict"), "The only member is up")
+        for self.browser.session in windows:
+            self.browser.call("Page.close")
         self.browser.session = first
-        self.open()
-        self.wait_text("#verdict", "The only member is up")
 
     def test_history_that_is_gone(self):
         """A tab was hidden for so long that the node no longer has the changes since
