@@ -30,6 +30,7 @@ struct shop {
     struct rng rng;
     uint64_t opened_at; /* seconds since 1970 */
     struct routes routes;
+    size_t n_products; /* on sale so far */
     int stock[KINDS * SIZES];
 };
 
@@ -148,21 +149,24 @@ static double price(size_t i)
     return 4.90 + (double)(i * 37 % 90);
 }
 
-static void stock_up(struct shop *s)
+/* Add a product every 15 seconds, until the shop has all of them. */
+static void stock_up(struct shop *s, int second)
 {
+    size_t i = s->n_products;
     char name[32];
 
-    for (size_t i = 0; i < KINDS * SIZES; i++) {
+    if (i < KINDS * SIZES && (second - OPENED) % 15 == 0) {
         s->stock[i] = 40 + (int)rng_below(&s->rng, 60);
         put_number(s, "price-import", "/prices/", product(i, name), price(i),
                    2);
         put_number(s, "warehouse", "/stock/", name, s->stock[i], 0);
+        s->n_products++;
     }
 }
 
 static void sell(struct shop *s)
 {
-    size_t i = rng_below(&s->rng, KINDS * SIZES);
+    size_t i = rng_below(&s->rng, s->n_products);
     char name[32];
 
     s->stock[i] -= 1 + (int)rng_below(&s->rng, 3);
@@ -171,30 +175,13 @@ static void sell(struct shop *s)
 
 /* --- customers --- */
 
-/* Let `n` customers log in, in one transaction. */
-static void log_in(struct shop *s, size_t n)
+static void log_in(struct shop *s)
 {
-    struct txn_op ops[16];
-    char keys[16][32];
+    char key[32];
 
-    ASSERT(n <= ARRAY_LEN(ops));
-    for (size_t i = 0; i < n; i++) {
-        (void)snprintf(keys[i], sizeof(keys[i]), "/sessions/%05" PRIu64,
-                       1000 * i + rng_below(&s->rng, 1000));
-        ops[i] = put_op(keys[i], "eu");
-    }
-    change(s, "login", ops, n);
-}
-
-static void end_sessions(struct shop *s)
-{
-    struct txn_op op = {
-        .kind = TXN_OP_DELETE,
-        .delete = {.key = text_bytes("/sessions/"),
-                   .range_end = text_bytes("/sessions0")},
-    };
-
-    change(s, "cleanup", &op, 1);
+    (void)snprintf(key, sizeof(key), "/sessions/%05" PRIu64,
+                   rng_below(&s->rng, 100000));
+    put(s, "login", key, "eu");
 }
 
 static void lock_report(struct shop *s)
@@ -207,15 +194,14 @@ static void lock_report(struct shop *s)
 
 /* --- the hour --- */
 
-/* Set all prices to 0, one after the other. */
-static void import_prices(struct shop *s, int second)
+/* The accident: set all prices to 0. Nothing else in the hour changes nearly as
+ * many keys at once, so that this is the tallest bar on the time axis. */
+static void import_prices(struct shop *s)
 {
-    int at = second - 34 * MINUTE;
     char name[32];
 
-    if (at >= 0 && at < 4 * KINDS * SIZES && at % 4 == 0) {
-        put_number(s, "price-import", "/prices/", product((size_t)at / 4, name),
-                   0, 2);
+    for (size_t i = 0; i < s->n_products; i++) {
+        put_number(s, "price-import", "/prices/", product(i, name), 0, 2);
     }
 }
 
@@ -225,7 +211,6 @@ static void work(struct shop *s, int second)
     switch (second) {
     case OPENED:
         configure(s);
-        stock_up(s);
         break;
     case 13 * MINUTE + 12:
         s->routes.timeout = 10;
@@ -233,6 +218,9 @@ static void work(struct shop *s, int second)
         break;
     case 25 * MINUTE + 41:
         put(s, "deploy", "/deploy/web/version", "2.15.0");
+        break;
+    case 34 * MINUTE:
+        import_prices(s);
         break;
     case 37 * MINUTE + 5:
         put(s, "anna", "/prices/espresso-large", "24.90");
@@ -243,9 +231,6 @@ static void work(struct shop *s, int second)
         break;
     case 48 * MINUTE + 50:
         put(s, "anna", "/config/mailer/log-level", "debug");
-        break;
-    case 52 * MINUTE:
-        end_sessions(s);
         break;
     case 55 * MINUTE + 8:
         lock_report(s);
@@ -273,12 +258,12 @@ void shop_open(struct sim_cluster *c)
             continue;
         }
         work(&s, second);
-        import_prices(&s, second);
+        stock_up(&s, second);
         if (rng_below(&s.rng, 25) == 0) {
             sell(&s);
         }
-        if (rng_below(&s.rng, 240) == 0) {
-            log_in(&s, 1 + rng_below(&s.rng, 15));
+        if (rng_below(&s.rng, 400) == 0) {
+            log_in(&s);
         }
     }
 }

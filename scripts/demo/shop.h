@@ -1,7 +1,7 @@
 /* An hour in a small shop that keeps its configuration, its prices and its
  * stock in the store.
  *
- * Programs and people change keys. A script writes wrong prices, while anna
+ * Programs and people change keys. A script writes wrong prices, and anna
  * corrects one of them. Ben changes the weight of one route. */
 
 #ifndef SCRIPTS_DEMO_SHOP_H

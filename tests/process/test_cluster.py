@@ -1,5 +1,6 @@
 """Run scripts/cluster as a new user does, in a clone with other ports (clone.py)."""
 
+import collections
 import json
 import os
 import pty
@@ -8,6 +9,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import time
 
 from clone import CloneTest
 from cluster import BINARY, free_port, http, is_free
@@ -203,3 +205,15 @@ class ClusterScript(CloneTest):
                            capture_output=True, timeout=60, check=True)
         self.assertRegex(p.stdout, r' carla +/config/gateway/routes.json\n(.*\n)* +\+ +"timeout": "10s"\n')
         self.assertRegex(p.stdout, r' ben +/config/gateway/routes.json\n(.*\n)* +\+ +"weight": 5,\n')
+
+        # The accident is by far the tallest bar on the time axis of the page.
+        times = json.loads(http(self.client_ports[1], "GET", "/times", headers={"Accept": "application/json"}).body)
+        minutes = collections.Counter()
+        for (second, _), (n, _) in zip(times["rows"], times["changes"]):
+            minutes[second // 60] += n
+        (minute, most), (_, next_most) = minutes.most_common(2)
+        self.assertGreater(most, 3 * next_most)
+        since = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(60 * minute))
+        changes = http(self.client_ports[1], "GET", "/prices/", headers={
+            "Accept": "application/x-ndjson", "X-Since": since, "X-Limit": "72"}).body.splitlines()
+        self.assertEqual([json.loads(line)["value"] for line in changes], ["0.00"] * 72)
