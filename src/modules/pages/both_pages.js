@@ -1,9 +1,26 @@
-/* The first part of the scripts of both pages: elements and numbers, and the members of a cluster. */
+/* The first part of the scripts of both pages: elements and numbers, the members of a cluster, and
+ * requests to the node. */
 
 const $ = (id) => document.getElementById(id);
 const sleep = (ms) => new Promise((done) => { setTimeout(done, ms); });
 const count = (n) => Math.round(n).toLocaleString('en');
 const plural = (n, word) => `${count(n)} ${word}${n === 1 ? '' : 's'}`;
+
+function make(name, className = '', ...content) {
+    const element = document.createElement(name);
+
+    element.className = className;
+    element.append(...content);
+    return element;
+}
+
+function svg(name, attributes, text = '') {
+    const element = document.createElementNS('http://www.w3.org/2000/svg', name);
+
+    Object.entries(attributes).forEach(([key, value]) => element.setAttribute(key, value));
+    element.textContent = text;
+    return element;
+}
 
 /* Sets a text only if it differs, because screen readers read out every text that is set. */
 function setText(element, text) {

@@ -265,15 +265,10 @@ let leaderSeen = null; /* {id, term} */
 let hadMajority = null;
 
 function report(icon, text) {
-    const item = document.createElement('li');
-    const time = document.createElement('time');
     const now = new Date();
+    const time = Object.assign(make('time', 'muted', now.toLocaleTimeString('en-GB')), {dateTime: now.toISOString()});
 
-    time.className = 'muted';
-    time.dateTime = now.toISOString();
-    time.textContent = now.toLocaleTimeString('en-GB');
-    item.append(time, newIcon(icon), text);
-    $('events').prepend(item);
+    $('events').prepend(make('li', '', time, newIcon(icon), text));
     $('no-events').hidden = true;
     while ($('events').children.length > EVENTS_MAX) {
         $('events').lastChild.remove();
@@ -672,16 +667,6 @@ function showMembers({all, leader}) {
 
 /* --- plots of activity --- */
 
-function draw(name, attributes, text = '') {
-    const element = document.createElementNS('http://www.w3.org/2000/svg', name);
-
-    for (const [key, value] of Object.entries(attributes)) {
-        element.setAttribute(key, value);
-    }
-    element.textContent = text;
-    return element;
-}
-
 /* A scale has the values of its grid, and a function that returns the place of a
  * value, from 0 to 1. */
 
@@ -718,25 +703,25 @@ function stretches(key) {
 
 function drawGrid({width, height, y}, grid) {
     return [
-        ...grid.map((value) => draw('line', {class: 'grid', x1: 0, x2: width, y1: y(value), y2: y(value)})),
-        ...grid.slice(1).map((value) => draw('text', {x: 0, y: y(value) - 4}, value.toLocaleString('en'))),
-        draw('text', {x: 0, y: height + 14}, '2 minutes ago'),
-        draw('text', {x: width, y: height + 14, 'text-anchor': 'end'}, 'now'),
+        ...grid.map((value) => svg('line', {class: 'grid', x1: 0, x2: width, y1: y(value), y2: y(value)})),
+        ...grid.slice(1).map((value) => svg('text', {x: 0, y: y(value) - 4}, value.toLocaleString('en'))),
+        svg('text', {x: 0, y: height + 14}, '2 minutes ago'),
+        svg('text', {x: width, y: height + 14, 'text-anchor': 'end'}, 'now'),
     ];
 }
 
-const drawMark = ({height, x}, {at}) => draw('line', {class: 'mark', x1: x(at), x2: x(at), y1: 0, y2: height});
+const drawMark = ({height, x}, {at}) => svg('line', {class: 'mark', x1: x(at), x2: x(at), y1: 0, y2: height});
 
 function drawLine({x, y}, key, style) {
     return stretches(key).map((stretch) => {
         const points = stretch.map((s) => `${x(s.at).toFixed(1)},${y(s[key]).toFixed(1)}`);
-        return draw('path', {class: style, d: `M${points.join('L')}`});
+        return svg('path', {class: style, d: `M${points.join('L')}`});
     });
 }
 
 /* Draws a plot. `lines` are pairs of a key and a class. Returns the highest value. */
-function plot(svg, lines, scaleOf, now) {
-    const [width, height] = [svg.clientWidth, svg.clientHeight - 16];
+function plot(element, lines, scaleOf, now) {
+    const [width, height] = [element.clientWidth, element.clientHeight - 16];
     const most = Math.max(...samples.flatMap((s) => lines.map(([key]) => s[key] ?? 0)));
     const {grid, place} = scaleOf(most);
     const frame = {
@@ -745,8 +730,8 @@ function plot(svg, lines, scaleOf, now) {
         y: (value) => height * (1 - place(value)),
     };
 
-    svg.replaceChildren(...drawGrid(frame, grid), ...marks.map((mark) => drawMark(frame, mark)),
-                        ...lines.flatMap(([key, style]) => drawLine(frame, key, style)));
+    element.replaceChildren(...drawGrid(frame, grid), ...marks.map((mark) => drawMark(frame, mark)),
+                            ...lines.flatMap(([key, style]) => drawLine(frame, key, style)));
     return most;
 }
 
