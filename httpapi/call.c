@@ -1,0 +1,361 @@
+/* Creates the call for a request, sends its response, and frees it. */
+
+#include "httpapi/call.h"
+
+#include "httpapi/pair_json.h"
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "src/machine/machine.h"
+#include "src/members/members.h"
+
+/* Maximum size of the header fields of a response, including the ETag. */
+#define FIELDS_MAX 256
+
+/* Total size of the buffers that an unused struct httpapi_call may keep. */
+#define KEEP_BYTES 1024
+
+/* --- creation and release of calls --- */
+
+static void release_buffers(struct httpapi_call *call)
+{
+    buf_release(&call->key);
+    buf_release(&call->after);
+    buf_release(&call->search);
+    buf_release(&call->feed);
+    buf_release(&call->authorization);
+    buf_release(&call->body);
+}
+
+struct httpapi_call *call_new(struct httpapi *api, struct http_exchange *x,
+                              const struct route *r, struct bytes key)
+{
+    struct list *link = list_pop_front(&api->free_calls);
+    struct httpapi_call *call;
+
+    if (link != NULL) {
+        api->n_free--;
+        call = container_of(link, struct httpapi_call, link);
+    } else {
+        call = xcalloc(1, sizeof(*call));
+        buf_init(&call->key, KEY_SIZE_MAX);
+        buf_init(&call->after, HTTP_HEADERS_MAX);
+        buf_init(&call->search, HTTP_HEADERS_MAX);
+        buf_init(&call->feed, BUF_UNLIMITED);
+        buf_init(&call->authorization, HTTP_HEADERS_MAX);
+        buf_init(&call->body, BUF_UNLIMITED);
+        list_init(&call->in_turn);
+    }
+    call->api = api;
+    call->x = x;
+    call->state = CALL_READING;
+    call->route = *r;
+    call->revision = 0;
+    buf_reset(&call->key);
+    int rc = 0;
+    if (r->prefix.len == 0) {
+        rc = buf_append(&call->key, key.data, key.len);
+    } else {
+        bool ok = pair_json_get_key(&call->key, r->prefix);
+        ASSERT(ok); /* take_prefix has checked r->prefix */
+    }
+    ASSERT(rc == 0); /* a key has at most KEY_SIZE_MAX bytes */
+    call->aliases =
+        r->prefix.len == 0 ? aliases_new(buf_bytes(&call->key)) : NULL;
+    buf_reset(&call->after);
+    if (r->after.len > 0 && !pair_json_get_key(&call->after, r->after)) {
+        buf_reset(&call->after);
+        rc = buf_append(&call->after, r->after.data, r->after.len);
+        ASSERT(rc == 0); /* all header fields fit into HTTP_HEADERS_MAX */
+    }
+    buf_reset(&call->search);
+    rc = buf_append(&call->search, r->search.data, r->search.len);
+    ASSERT(rc == 0);
+    list_push_back(&api->calls, &call->link);
+    http_exchange_set_data(x, call);
+    return call;
+}
+
+void call_free(struct httpapi_call *call)
+{
+    struct httpapi *api = call->api;
+
+    list_remove(&call->link);
+    lists_free_lines(call);
+    aliases_free(call->aliases);
+    call->aliases = NULL;
+    buf_release(&call->authorization); /* the field may contain a password */
+    buf_reset(&call->body);
+    if (api->n_free == HTTP_POOL_EXCHANGES) {
+        release_buffers(call);
+        xfree(call);
+        return;
+    }
+    if (call->key.cap + call->after.cap + call->search.cap + call->feed.cap +
+            call->body.cap >
+        KEEP_BYTES) {
+        release_buffers(call);
+    }
+    list_push_back(&api->free_calls, &call->link);
+    api->n_free++;
+}
+
+void call_free_unused(struct httpapi *api)
+{
+    struct list *it;
+
+    while ((it = list_pop_front(&api->free_calls)) != NULL) {
+        struct httpapi_call *call = container_of(it, struct httpapi_call, link);
+
+        release_buffers(call);
+        xfree(call);
+    }
+}
+
+/* --- responses to clients --- */
+
+void call_send_answer(struct http_exchange *x, const struct route_answer *a,
+                      const char *fields, struct bytes value)
+{
+    char text[LEVEL_TEXT_MAX + 200];
+    struct http_response r = {
+        .status = a->status,
+        .fields = fields != NULL ? fields : a->fields,
+        .close = a->close,
+    };
+
+    if (a->text != NULL) {
+        bool is_event = a->status == 200;
+        int n = snprintf(text, sizeof(text),
+                         is_event ? ": %s\nretry: 2000\n\n" : "%s\n", a->text);
+
+        ASSERT((size_t)n < sizeof(text));
+        r.content_type =
+            is_event ? "text/event-stream" : "text/plain; charset=utf-8";
+        r.body = (struct bytes){(const uint8_t *)text, (size_t)n};
+    } else if (a->status == 200) {
+        r.content_type = "application/octet-stream";
+        r.body = value;
+    }
+    http_respond(x, &r);
+}
+
+static char *put_text(char *p, const char *text, size_t len)
+{
+    memcpy(p, text, len);
+    return p + len;
+}
+
+/* Append `number`, between two string literals, to `p`. */
+#define PUT_NUMBER(p, before, number, after)                                   \
+    do {                                                                       \
+        char digits_[20];                                                      \
+        struct bytes d_ = text_digits(number, digits_);                        \
+                                                                               \
+        (p) = put_text(p, before, sizeof(before) - 1);                         \
+        (p) = put_text(p, (const char *)d_.data, d_.len);                      \
+        (p) = put_text(p, after, sizeof(after) - 1);                           \
+    } while (0)
+
+/* Write a->fields, an ETag and an X-Revision to `out`. Omits a number that is
+ * 0. Faster than snprintf. */
+static const char *add_numbers(const struct route_answer *a, uint64_t etag,
+                               uint64_t revision, char out[FIELDS_MAX])
+{
+    size_t len = a->fields == NULL ? 0 : strlen(a->fields);
+    char *p = out;
+
+    ASSERT(len + sizeof("ETag: \"\"\r\nX-Revision: \r\n") + 40 < FIELDS_MAX);
+    if (len > 0) {
+        p = put_text(p, a->fields, len);
+    }
+    if (etag > 0) {
+        PUT_NUMBER(p, "ETag: \"", etag, "\"\r\n");
+    }
+    if (revision > 0) {
+        PUT_NUMBER(p, "X-Revision: ", revision, "\r\n");
+    }
+    *p = '\0';
+    return out;
+}
+
+static void answer_call(struct httpapi_call *call, const struct route_answer *a,
+                        uint64_t revision, struct bytes value)
+{
+    struct http_exchange *x = call->x;
+    uint64_t at = call->route.op == ROUTE_GET ? call->revision : 0;
+    char fields[FIELDS_MAX];
+
+    call_free(call);
+    call_send_answer(
+        x, a,
+        revision > 0 || at > 0 ? add_numbers(a, revision, at, fields) : NULL,
+        value);
+}
+
+void call_refuse(struct httpapi_call *call, const struct route_answer *a)
+{
+    answer_call(call, a, 0, (struct bytes){0});
+}
+
+/* Check the conditions of a GET, and return its outcome. If the key exists, but
+ * `revision` is 0, the cluster uses an older data format without revisions. The
+ * conditions are then ignored. */
+static int check_get(const struct httpapi_call *call, int outcome,
+                     uint64_t revision)
+{
+    if (outcome == ERR_NOT_FOUND) {
+        return route_check_tags(&call->route, 0);
+    }
+    return outcome == 0 && revision > 0
+               ? route_check_tags(&call->route, revision)
+               : outcome;
+}
+
+bool call_answer_with_page(struct httpapi_call *call)
+{
+    const struct httpapi_options *o = &call->api->o;
+    struct http_exchange *x = call->x;
+    struct http_response r = {.status = 0};
+    struct buf body;
+
+    if (o->page == NULL || call->route.op != ROUTE_GET ||
+        route_is_of_past(&call->route)) {
+        return false;
+    }
+    buf_init(&body, BUF_UNLIMITED);
+    r.status = o->page(o->ctx, buf_bytes(&call->key), &body, &r.content_type);
+    r.body = buf_bytes(&body);
+    if (r.status != 0) {
+        call_free(call);
+        http_respond(x, &r);
+    }
+    buf_release(&body);
+    return r.status != 0;
+}
+
+void call_record_outcome(const struct httpapi_call *call, int outcome)
+{
+    const struct httpapi_options *o = &call->api->o;
+
+    if (o->on_outcome != NULL) {
+        o->on_outcome(o->ctx, &call->route, outcome,
+                      call->state == CALL_DEFERRED
+                          ? call->took_ns
+                          : uv_hrtime() - call->began_ns);
+    }
+}
+
+void call_finish(struct httpapi_call *call, int outcome, uint64_t revision,
+                 struct bytes value)
+{
+    const struct route *r = &call->route;
+    int recorded = outcome;      /* outcome before conditions are checked */
+    char why[MOMENT_ERROR_SIZE]; /* buffer for the explanation of an error */
+
+    static_assert(sizeof(why) >= LEVEL_TEXT_MAX, "room for all texts");
+    ASSERT(call->state == CALL_SUBMITTED || call->state == CALL_FEEDING);
+    if (r->op == ROUTE_GET) {
+        outcome = check_get(call, outcome, revision);
+        if (outcome == 0 && !r->head &&
+            !http_exchange_has_room(call->x, value.len)) {
+            call->took_ns = uv_hrtime() - call->began_ns;
+            call->state = CALL_DEFERRED;
+            return;
+        }
+    }
+    call_record_outcome(call, recorded);
+    if (outcome == ERR_NOT_FOUND && r->op == ROUTE_DELETE &&
+        !call_may_learn(call)) {
+        outcome = 0; /* do not reveal that the key did not exist */
+    }
+    if (outcome < 0 && call_answer_with_page(call)) {
+        return;
+    }
+    struct route_answer a = route_for_browser(r, route_outcome(r, outcome));
+    if (outcome == ERR_NOT_FOUND) {
+        const char *text = route_missing_folder(r, buf_bytes(&call->key));
+
+        a.text = text != NULL ? text : a.text;
+    } else if (outcome == ERR_LEVEL) {
+        members_explain_level(call->api->node, why);
+        a.text = why;
+    } else if (outcome == ERR_NO_SPACE) {
+        machine_explain_space(call->api->node, why);
+        a.text = why;
+    } else if (outcome == ERR_UNHEALTHY) {
+        a.text = members_explain_refusal(call->api->node);
+    } else if (call->lines != NULL && call->lines->why != NULL) {
+        (void)snprintf(why, sizeof(why), "%s", call->lines->why);
+        a.text = why; /* copied, because answer_call frees call->lines */
+    } else if (outcome == ERR_CHANGED && route_has_condition(r)) {
+        a.text = route_failed_condition(r, revision);
+    } else if (outcome == ERR_REVISION_COMPACTED ||
+               outcome == ERR_TIME_UNCERTAIN) {
+        a.text = moment_error(&r->at, call->api->node, outcome, why);
+    } else if (a.status == 503) {
+        (void)raftnode_has_cluster_state(call->api->node, &a.text);
+    }
+    answer_call(call, &a, revision, value);
+}
+
+/* --- the keys and the client of a call, for other files --- */
+
+struct bytes call_prefix(const struct httpapi_call *call)
+{
+    return call->aliases != NULL ? aliases_common(call->aliases)
+                                 : buf_bytes(&call->key);
+}
+
+struct bytes call_prefix_of(const struct httpapi_call *call, struct bytes key)
+{
+    struct bytes target = buf_bytes(&call->key);
+
+    return call->aliases != NULL ? aliases_prefix_of(call->aliases, key)
+           : key_begins_with(key, target) ? target
+                                          : (struct bytes){NULL, 0};
+}
+
+bool call_covers_key(const struct httpapi_call *call, struct bytes key)
+{
+    return call->aliases != NULL ? aliases_prefix_of(call->aliases, key).len > 0
+                                 : key_begins_with(key, buf_bytes(&call->key));
+}
+
+void call_keep_body(struct httpapi_call *call, struct bytes body)
+{
+    if (body.data != call->body.data) {
+        buf_reset(&call->body);
+        (void)buf_append(&call->body, body.data, body.len);
+    }
+}
+
+struct bytes call_author(const struct httpapi_call *call)
+{
+    return http_gate_name(call->api->o.listener.gate, &call->client);
+}
+
+bool httpapi_covers_key(const struct httpapi_lines *l, struct bytes key)
+{
+    return call_covers_key(l->call, key);
+}
+
+struct bytes httpapi_spelling(const struct httpapi_lines *l, size_t i)
+{
+    const struct httpapi_call *call = l->call;
+
+    if (call->aliases == NULL) {
+        return i == 0 ? buf_bytes(&call->key) : (struct bytes){0};
+    }
+    return i < call->aliases->all.n ? call->aliases->all.items[i]
+                                    : (struct bytes){0};
+}
+
+struct bytes httpapi_author(const struct httpapi_lines *l)
+{
+    return call_author(l->call);
+}
+
+uint64_t httpapi_user(const struct httpapi_lines *l)
+{
+    return l->call->client.user;
+}
