@@ -21,27 +21,14 @@ static const struct api {
     {"/v1/session", {NULL}, {NULL}},
 };
 
-/* Return the part of `text` before the first character `end`, and set *rest to
- * the part after it. */
-static struct bytes cut(struct bytes text, char end, struct bytes *rest)
-{
-    const uint8_t *at = text_find(text, end);
-    size_t len = at == NULL ? text.len : (size_t)(at - text.data);
-    size_t next = at == NULL ? len : len + 1;
-
-    *rest = (struct bytes){text.data + next, text.len - next};
-    return (struct bytes){text.data, len};
-}
-
 static const struct api *find_other_api(struct bytes target)
 {
-    struct bytes query;
     struct bytes path;
 
     if (!text_starts_with(target, "/v")) {
         return NULL; /* the usual case */
     }
-    path = cut(target, '?', &query);
+    path = text_cut(&target, '?');
     for (size_t i = 0; i < ARRAY_LEN(apis); i++) {
         size_t len = strlen(apis[i].path);
 
@@ -72,8 +59,8 @@ static bool has_condition(const struct api *api, struct bytes parameters,
     bool is_found = false;
 
     while (parameters.len > 0) {
-        struct bytes value;
-        struct bytes name = cut(cut(parameters, '&', &parameters), '=', &value);
+        struct bytes parameter = text_cut(&parameters, '&');
+        struct bytes name = text_cut(&parameter, '=');
 
         if (is_one_of(name, api->conditions)) {
             is_found = true;
@@ -87,12 +74,12 @@ static bool has_condition(const struct api *api, struct bytes parameters,
 bool foreign_api_has_condition(struct bytes target, struct bytes body)
 {
     const struct api *api = find_other_api(target);
-    struct bytes query;
+    struct bytes query = target;
 
     if (api == NULL) {
         return false;
     }
-    (void)cut(target, '?', &query);
+    (void)text_cut(&query, '?');
     return has_condition(api, query, NULL) ||
            (api->fields[0] != NULL && has_condition(api, body, api->fields));
 }

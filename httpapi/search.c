@@ -2,6 +2,8 @@
 
 #include "httpapi/search.h"
 
+#include "src/base/text.h"
+
 static uint8_t in_lower_case(uint8_t c)
 {
     return c >= 'A' && c <= 'Z' ? (uint8_t)(c - 'A' + 'a') : c;
@@ -32,34 +34,14 @@ static bool skip_past(struct bytes *text, struct bytes part)
     return false;
 }
 
-/* Move the beginning of *text, up to the next `separator`, to *out. Returns
- * false if *text is empty. */
-static bool take_up_to(struct bytes *text, char separator, struct bytes *out)
-{
-    const uint8_t *end;
-    size_t n;
-
-    if (text->len == 0) {
-        return false;
-    }
-    end = memchr(text->data, separator, text->len);
-    n = end == NULL ? text->len : (size_t)(end - text->data);
-    *out = (struct bytes){text->data, n};
-    n += end != NULL;
-    *text = (struct bytes){text->data + n, text->len - n};
-    return true;
-}
-
 bool search_matches(struct bytes words, struct bytes name)
 {
-    struct bytes word;
-    struct bytes part;
-
-    while (take_up_to(&words, ' ', &word)) {
+    while (words.len > 0) {
+        struct bytes word = text_cut(&words, ' ');
         struct bytes rest = name;
 
-        while (take_up_to(&word, '*', &part)) {
-            if (!skip_past(&rest, part)) {
+        while (word.len > 0) {
+            if (!skip_past(&rest, text_cut(&word, '*'))) {
                 return false;
             }
         }
