@@ -4,15 +4,10 @@
 
 #include "src/base/text.h"
 
-static uint8_t in_lower_case(uint8_t c)
-{
-    return c >= 'A' && c <= 'Z' ? (uint8_t)(c - 'A' + 'a') : c;
-}
-
 static bool begins_alike(const uint8_t *text, struct bytes part)
 {
     for (size_t i = 0; i < part.len; i++) {
-        if (in_lower_case(text[i]) != in_lower_case(part.data[i])) {
+        if (text_lower(text[i]) != text_lower(part.data[i])) {
             return false;
         }
     }
