@@ -32,6 +32,49 @@ struct bytes http_head_field(const struct http_head *h, const char *name)
     return value;
 }
 
+bool http_take_element(struct bytes *list, struct bytes *out)
+{
+    bool is_quoted = false;
+    size_t n = 0;
+
+    if (list->data == NULL) {
+        return false;
+    }
+    while (n < list->len && (is_quoted || list->data[n] != ',')) {
+        is_quoted ^= list->data[n] == '"';
+        n++;
+    }
+    *out = text_trim((struct bytes){list->data, n});
+    if (n == list->len) {
+        *list = (struct bytes){0};
+    } else {
+        *list = (struct bytes){list->data + n + 1, list->len - n - 1};
+    }
+    return true;
+}
+
+bool http_head_has_element(const struct http_head *h, const char *name,
+                           const char *element)
+{
+    size_t len = strlen(name);
+
+    for (size_t i = 0; i < h->n_fields; i++) {
+        struct bytes list = h->fields[i].value;
+        struct bytes e;
+
+        if (h->fields[i].name.len != len ||
+            !text_alike(h->fields[i].name, name)) {
+            continue;
+        }
+        while (http_take_element(&list, &e)) {
+            if (text_alike(text_trim(text_cut(&e, ';')), element)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* Return whether the white space after the value of a field contains a tab.
  * `value` must point into its line. */
 static bool has_tab_after(struct bytes value)

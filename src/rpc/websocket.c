@@ -427,25 +427,6 @@ static const struct http_conn_ops session_ops = {
 
 /* --- handshake of a WebSocket --- */
 
-/* Return whether a list in a header field has this element. */
-static bool field_has(const struct http_head *h, const char *field,
-                      const char *element)
-{
-    struct bytes list;
-    struct bytes e;
-
-    for (size_t i = 0; i < h->n_fields; i++) {
-        list = h->fields[i].value;
-        while (text_alike(h->fields[i].name, field) &&
-               text_take_element(&list, &e)) {
-            if (text_alike(e, element)) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 /* Return the client's token. Scripts in browsers cannot set Authorization, so
  * they send "Bearer, TOKEN" in Sec-WebSocket-Protocol. */
 static struct bytes token_of(const struct http_head *h)
@@ -545,8 +526,8 @@ bool websocket_take(const struct rpc_services *services,
     struct buf fields;
 
     if (!text_is(head->method, "GET") || head->minor == 0 ||
-        !field_has(head, "Upgrade", "websocket") ||
-        !field_has(head, "Connection", "Upgrade")) {
+        !http_head_has_element(head, "Upgrade", "websocket") ||
+        !http_head_has_element(head, "Connection", "Upgrade")) {
         return false;
     }
     call.method = gateway_find_method(services, head, &call.service);
