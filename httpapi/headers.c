@@ -1,0 +1,117 @@
+/* The table of the request headers of the client API. See headers.h.
+ *
+ * Most headers are ignored in requests that they are not for, because clients
+ * often send the same headers with every request. A header is binding if the
+ * client would get another write than the one it meant. */
+
+#include "httpapi/headers.h"
+
+#include "src/base/text.h"
+
+/* The kinds of requests. */
+enum {
+    READ = 1 << 0, /* GET and HEAD */
+    PUT = 1 << 1,
+    DELETE = 1 << 2, /* of a key or a member */
+    POST = 1 << 3,   /* for members, and for etcd's API */
+    UNDO = 1 << 4,   /* POST with the headers of an undo */
+    ANY = (1 << 5) - 1,
+};
+
+static const struct header {
+    const char *name;
+    unsigned kinds; /* the requests that the header is for */
+    bool is_switch; /* false and 0 mean the same as no header */
+    /* For a binding header, the requests that it is for, in words. The name of
+     * a binding header must begin with X. */
+    const char *only_with;
+} headers[] = {
+    {"Authorization", ANY, false, NULL},
+    {"Content-Type", ANY, false, NULL},
+    {"If-Match", READ | PUT | DELETE, false, NULL},
+    {"If-None-Match", READ | PUT | DELETE, false, NULL},
+    {"Last-Event-ID", READ, false, NULL},
+    {"Prefer", PUT, false, NULL},
+    {"X-After", READ, false, NULL},
+    {"X-Consistency", READ, false, NULL},
+    {"X-Delimiter", READ, false, NULL},
+    {"X-Dry-Run", UNDO, true, "an undo"},
+    {"X-Force", POST | DELETE, true, NULL},
+    {"X-Limit", READ, false, NULL},
+    {"X-Prefix", READ | UNDO, false, "GET or an undo"},
+    {"X-Revision", READ | UNDO, false, NULL},
+    {"X-Search", READ, false, NULL},
+    {"X-Since", READ | UNDO, false, NULL},
+    {"X-TTL", PUT, false, NULL},
+    {"X-Undo-By", UNDO, false, "POST"},
+    {"X-Undo-To", UNDO, false, "POST"},
+    {"X-Until", READ | UNDO, false, NULL},
+    {"X-Versions", READ, false, NULL},
+};
+
+void api_headers_put_names(struct buf *b)
+{
+    for (size_t i = 0; i < ARRAY_LEN(headers); i++) {
+        (void)buf_printf(b, "%s, ", headers[i].name);
+    }
+}
+
+static bool is_off(struct bytes value)
+{
+    return text_alike(value, "false") || text_is(value, "0");
+}
+
+bool api_headers_select_undo(const struct http_head *h)
+{
+    return http_head_count(h, "X-Undo-To") > 0 ||
+           http_head_count(h, "X-Undo-By") > 0 ||
+           http_head_count(h, "X-Until") > 0;
+}
+
+static unsigned kind_of_request(const struct http_head *h)
+{
+    if (text_is(h->method, "POST")) {
+        return api_headers_select_undo(h) ? UNDO : POST;
+    }
+    if (text_is(h->method, "DELETE")) {
+        return DELETE;
+    }
+    return text_is(h->method, "PUT") ? PUT : READ;
+}
+
+/* Return the row of a field. Returns NULL if there is none, or if the field is
+ * a switch that is off. */
+static const struct header *find_header(const struct http_field *f)
+{
+    for (size_t i = 0; i < ARRAY_LEN(headers); i++) {
+        if (text_alike(f->name, headers[i].name)) {
+            return headers[i].is_switch && is_off(f->value) ? NULL
+                                                            : &headers[i];
+        }
+    }
+    return NULL;
+}
+
+bool api_headers_check(const struct http_head *h,
+                       char why[API_HEADERS_WHY_SIZE])
+{
+    unsigned kind = kind_of_request(h);
+
+    for (size_t i = 0; i < h->n_fields && kind != READ; i++) {
+        const struct http_field *f = &h->fields[i];
+        /* Spare a plain PUT the search in the table. */
+        bool may_bind = f->name.len > 0 && text_lower(*f->name.data) == 'x';
+        const struct header *row = may_bind ? find_header(f) : NULL;
+
+        if (row == NULL || (row->kinds & kind) != 0) {
+            continue;
+        }
+        if (row->only_with != NULL) {
+            (void)snprintf(why, API_HEADERS_WHY_SIZE,
+                           "%s requires %s, so nothing was changed", row->name,
+                           row->only_with);
+            return false;
+        }
+    }
+    return true;
+}
