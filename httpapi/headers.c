@@ -2,7 +2,9 @@
  *
  * Most headers are ignored in requests that they are not for, because clients
  * often send the same headers with every request. A header is binding if the
- * client would get another write than the one it meant. */
+ * client would get another write than the one it meant. For the deletion of a
+ * folder, all headers are binding: X-Search or X-Limit would seem to restrict
+ * it. */
 
 #include "httpapi/headers.h"
 
@@ -15,7 +17,8 @@ enum {
     DELETE = 1 << 2, /* of a key or a member */
     POST = 1 << 3,   /* for members, and for etcd's API */
     UNDO = 1 << 4,   /* POST with the headers of an undo */
-    ANY = (1 << 5) - 1,
+    FOLDER = 1 << 5, /* DELETE with X-Recursive */
+    ANY = (1 << 6) - 1,
 };
 
 static const struct header {
@@ -35,11 +38,13 @@ static const struct header {
     {"X-After", READ, false, NULL},
     {"X-Consistency", READ, false, NULL},
     {"X-Delimiter", READ, false, NULL},
-    {"X-Dry-Run", UNDO, true, "an undo"},
+    {"X-Dry-Run", UNDO | FOLDER, true, "an undo or the deletion of a folder"},
     {"X-Force", POST | DELETE, true, NULL},
     {"X-Limit", READ, false, NULL},
-    {"X-Prefix", READ | UNDO, false, "GET or an undo"},
-    {"X-Revision", READ | UNDO, false, NULL},
+    {"X-Prefix", READ | UNDO | FOLDER, false,
+     "GET, an undo, or DELETE with X-Recursive"},
+    {"X-Recursive", UNDO | FOLDER, true, "DELETE"},
+    {"X-Revision", READ | UNDO | FOLDER, false, NULL},
     {"X-Search", READ, false, NULL},
     {"X-Since", READ | UNDO, false, NULL},
     {"X-TTL", PUT, false, NULL},
@@ -61,6 +66,17 @@ static bool is_off(struct bytes value)
     return text_alike(value, "false") || text_is(value, "0");
 }
 
+bool api_header_is_on(const struct http_head *h, const char *name)
+{
+    for (size_t i = 0; i < h->n_fields; i++) {
+        if (text_alike(h->fields[i].name, name) &&
+            !is_off(h->fields[i].value)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool api_headers_select_undo(const struct http_head *h)
 {
     return http_head_count(h, "X-Undo-To") > 0 ||
@@ -74,7 +90,7 @@ static unsigned kind_of_request(const struct http_head *h)
         return api_headers_select_undo(h) ? UNDO : POST;
     }
     if (text_is(h->method, "DELETE")) {
-        return DELETE;
+        return api_header_is_on(h, "X-Recursive") ? FOLDER : DELETE;
     }
     return text_is(h->method, "PUT") ? PUT : READ;
 }
@@ -100,7 +116,8 @@ bool api_headers_check(const struct http_head *h,
     for (size_t i = 0; i < h->n_fields && kind != READ; i++) {
         const struct http_field *f = &h->fields[i];
         /* Spare a plain PUT the search in the table. */
-        bool may_bind = f->name.len > 0 && text_lower(*f->name.data) == 'x';
+        bool may_bind = kind == FOLDER ||
+                        (f->name.len > 0 && text_lower(*f->name.data) == 'x');
         const struct header *row = may_bind ? find_header(f) : NULL;
 
         if (row == NULL || (row->kinds & kind) != 0) {
@@ -110,6 +127,13 @@ bool api_headers_check(const struct http_head *h,
             (void)snprintf(why, API_HEADERS_WHY_SIZE,
                            "%s requires %s, so nothing was changed", row->name,
                            row->only_with);
+            return false;
+        }
+        if (kind == FOLDER) {
+            (void)snprintf(
+                why, API_HEADERS_WHY_SIZE,
+                "%s cannot be used with X-Recursive, so nothing was deleted",
+                row->name);
             return false;
         }
     }

@@ -10,6 +10,10 @@ struct buf;
 /* Append the names of all headers, each followed by ", ". */
 void api_headers_put_names(struct buf *b);
 
+/* Return whether the request has the header `name`, such as X-Dry-Run, with any
+ * value but false or 0. */
+bool api_header_is_on(const struct http_head *h, const char *name);
+
 /* Return whether a POST requests an undo. */
 bool api_headers_select_undo(const struct http_head *h);
 

@@ -198,6 +198,13 @@ struct route_answer route_outcome(const struct route *r, int outcome)
             404, FIELDS_OF_KEY,
             "the key did not exist at that revision or time", false};
     }
+    if (outcome == ERR_CHANGED && r->is_recursive) {
+        return (struct route_answer){
+            412, NULL,
+            "a key of the folder was written after the revision in X-Revision, "
+            "so nothing was deleted: list the keys again",
+            false};
+    }
     if (outcome == ERR_READ_ONLY && r->op == ROUTE_WATCH) {
         return (struct route_answer){
             400, NULL,
@@ -263,15 +270,16 @@ const char *route_missing_folder(const struct route *r, struct bytes key)
         return NULL;
     }
     return r->op == ROUTE_DELETE
-               ? "the key does not exist; DELETE removes one key, not all keys "
-                 "of a folder"
+               ? "the key does not exist; to delete all keys of this folder, "
+                 "add -H 'X-Recursive: true'"
                : "the key does not exist; to list the keys of this folder, add "
                  "-H 'Accept: application/x-ndjson'";
 }
 
 struct route_answer route_refused(const struct route *r, enum access_verdict v)
 {
-    bool is_feed = r->op == ROUTE_LIST || r->op == ROUTE_WATCH;
+    bool is_feed =
+        (r->op == ROUTE_LIST && !r->is_recursive) || r->op == ROUTE_WATCH;
 
     ASSERT(v != ACCESS_GRANTED && v != ACCESS_PENDING);
     if (v == ACCESS_NOT_YET) {

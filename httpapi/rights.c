@@ -17,7 +17,7 @@ static enum access_verdict check_spelling(const struct httpapi_call *call,
     struct buf b;
 
     buf_init(&b, BUF_UNLIMITED);
-    if (r->op == ROUTE_LIST || r->op == ROUTE_WATCH ||
+    if (r->op == ROUTE_LIST || r->op == ROUTE_WATCH || r->is_recursive ||
         (r->op == ROUTE_LINES && !call->lines->is_of_key)) {
         end = key_end_of_prefix(&b, key);
     }
@@ -79,10 +79,12 @@ enum access_verdict call_check_rights(struct httpapi_call *call)
     if (http_gate_limits(call->api->o.listener.gate) == ACCESS_FREE) {
         return ACCESS_GRANTED;
     }
-    v = check_right(call, call->lines != NULL ? call->lines->right
-                                              : rights[call->route.op]);
+    v = check_right(call, call->lines != NULL        ? call->lines->right
+                          : call->route.is_recursive ? ACCESS_WRITE
+                                                     : rights[call->route.op]);
     if (v == ACCESS_GRANTED &&
-        (call->lines != NULL || route_has_condition(&call->route))) {
+        (call->lines != NULL || call->route.is_recursive ||
+         route_has_condition(&call->route))) {
         v = check_right(call, ACCESS_READ);
     }
     call->is_partial = v == ACCESS_DENIED && partial_list_is_possible(call);
