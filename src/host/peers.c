@@ -159,7 +159,7 @@ static void log_bad_url(const struct host *h, uint64_t id, const char *url,
                         int rc)
 {
     if (rc < 0) {
-        log_warn(h->lg, "member %" PRIx64 " is not reachable at %s: %s", id,
+        log_warn(h->lg, "member %" PRI_MEMBER " is not reachable at %s: %s", id,
                  url, err_str(rc));
     }
 }

@@ -57,14 +57,15 @@ static void log_difference(struct kv_machine *m, struct member_clock *c,
         c->differs = true;
         log_warn(
             m->rn->lg,
-            "the clock of member %" PRIx64 " is %" PRIi64 ".%" PRIi64
+            "the clock of member %" PRI_MEMBER " is %" PRIi64 ".%" PRIi64
             " s %s the clock of this member: check the time on both machines",
             c->id, ms / 1000, ms % 1000 / 100,
             ahead > 0 ? "ahead of" : "behind");
     } else if (c->differs && ms < CLOCKS_AGREE_MS / 2) {
         c->differs = false;
         log_info(m->rn->lg,
-                 "the clocks of member %" PRIx64 " and this member agree again",
+                 "the clocks of member %" PRI_MEMBER
+                 " and this member agree again",
                  c->id);
     }
 }

@@ -31,7 +31,7 @@ static bool all_support(const struct raftnode *rn, const char *what,
         if (id != rn->id && !knows(&h)) {
             (void)snprintf(
                 why, LEVEL_TEXT_MAX,
-                "%s need all members, and member %" PRIx64 " %s", what, id,
+                "%s need all members, and member %" PRI_MEMBER " %s", what, id,
                 is_there ? "runs an older release" : "is not connected");
             return false;
         }

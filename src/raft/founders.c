@@ -99,7 +99,7 @@ void raft_report_missing_founder(struct raft *r)
         if (!has_responded(r, founders->ids[i])) {
             if (may_log_line(r)) {
                 log_warn(r->lg,
-                         "%" PRIx64 " waits for founder %" PRIx64
+                         "%" PRI_MEMBER " waits for founder %" PRI_MEMBER
                          ": a new group begins when all founders have started",
                          r->id, founders->ids[i]);
             }
@@ -156,7 +156,8 @@ bool raft_founder_ignores(struct raft *r, const struct raft_message *m, int *rc)
         r->ticks + LISTEN_TIMEOUTS * (uint64_t)r->election_timeout;
     if (may_log_line(r)) {
         log_warn(r->lg,
-                 "%" PRIx64 " has no data, but its group is already running: "
+                 "%" PRI_MEMBER
+                 " has no data, but its group is already running: "
                  "its disk was lost. Remove it from the group, and add a new "
                  "member with another id",
                  r->id);

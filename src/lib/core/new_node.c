@@ -86,17 +86,18 @@ void raft_load_applied(struct raft *r, uint64_t applied)
     }
     if (applied < r->log.applied) {
         log_fatal(r->lg,
-                  "%" PRIx64 " the state machine has the entries up to %" PRIu64
+                  "%" PRI_MEMBER
+                  " the state machine has the entries up to %" PRIu64
                   ", but the log begins after %" PRIu64
                   ": load the stored snapshot into it first",
                   r->id, applied, r->log.applied);
     }
     if (applied > last) {
-        log_fatal(r->lg,
-                  "%" PRIx64 " the state machine has the entries up to %" PRIu64
-                  ", but the log ends at %" PRIu64
-                  ": entries of the log are lost",
-                  r->id, applied, last);
+        log_fatal(
+            r->lg,
+            "%" PRI_MEMBER " the state machine has the entries up to %" PRIu64
+            ", but the log ends at %" PRIu64 ": entries of the log are lost",
+            r->id, applied, last);
     }
     /* Applied entries were committed. The stored commit index may be lower,
      * because it is not synced [raft-rules RD-2]. */
