@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include "src/base/bounds.h"
 #include "src/base/text.h"
@@ -95,6 +96,7 @@ static int read_line(struct env_file *f, char *line, const char *path,
 
 static int check_mode(FILE *file, const char *path, struct errmsg *em)
 {
+    struct statvfs fs;
     struct stat st;
 
     if (fstat(fileno(file), &st) < 0) {
@@ -103,12 +105,17 @@ static int check_mode(FILE *file, const char *path, struct errmsg *em)
     if (!S_ISREG(st.st_mode)) {
         return errmsg_text(em, ERR_INVALID, "%s is not a regular file", path);
     }
-    return (st.st_mode & (S_IRWXG | S_IRWXO)) == 0
-               ? 0
-               : errmsg_text(em, ERR_INVALID,
-                             "%s can have a password, but other users may open "
-                             "it: run chmod 600 %s",
-                             path, path);
+    /* Kubernetes and Docker provide secrets that everybody in the container can
+     * read, on a read-only file system or with mode 444. */
+    if ((st.st_mode & (S_IRWXG | S_IRWXO)) == 0 ||
+        (st.st_mode & (S_IWUSR | S_IWGRP | S_IWOTH)) == 0 ||
+        (fstatvfs(fileno(file), &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0)) {
+        return 0;
+    }
+    return errmsg_text(em, ERR_INVALID,
+                       "%s can have a password, but other users may open "
+                       "it: run chmod 600 %s",
+                       path, path);
 }
 
 static int read_text(FILE *file, const char *path, struct buf *text,

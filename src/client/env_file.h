@@ -33,9 +33,9 @@ struct env_file {
     const char *values[CLIENT_N_VARIABLES]; /* point into `text`, or NULL */
 };
 
-/* Read the file at `path`. Refuses a file that other users can read or write,
- * because it can contain a password, and a line whose meaning is not certain.
- * Release *out even after an error. */
+/* Read the file at `path`. Refuses a line whose meaning is not certain. Because
+ * of passwords, also refuses a file that other users can open, unless it is
+ * read-only like a mounted secret. Release *out even after an error. */
 MUST_CHECK int env_file_read(const char *path, struct env_file *out,
                              struct errmsg *em);
 void env_file_release(struct env_file *f);

@@ -58,8 +58,18 @@ TEST(test_values)
     assert_string_equal(f.values[CLIENT_TOKEN], "");
     assert_null(f.values[CLIENT_KEY]);
     env_file_release(&f);
-    assert_int_equal(read_once("", 0400, &f, NULL), 0);
-    env_file_release(&f);
+}
+
+/* These are the modes of secrets in containers. */
+TEST(test_read_only_files)
+{
+    static const mode_t modes[] = {0400, 0440, 0444};
+    struct env_file f;
+
+    for_each_row (i, modes) {
+        assert_int_equal(read_once("", modes[i], &f, NULL), 0);
+        env_file_release(&f);
+    }
 }
 
 TEST(test_refused_files)
@@ -71,6 +81,8 @@ TEST(test_refused_files)
     } cases[] = {
         {"", 0640, "chmod 600"},
         {"", 0604, "chmod 600"},
+        {"", 0460, "chmod 600"},
+        {"", 0442, "chmod 600"},
         {"\nsecret\n", 0600, "line 2 is not of the form"},
         {"RAFTEXAMPLE_PASWORD=secret", 0600, "no variable RAFTEXAMPLE_PASWORD"},
         {"RAFTEXAMPLE_USER=a:secret\\", 0600, "in single quotes"},
