@@ -1,0 +1,296 @@
+/* The rules in the file of tokens. See token_file.h. */
+
+#include <openssl/evp.h> /* must precede banned.h */
+
+#include "src/modules/auth/token_file.h"
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/text.h"
+#include "src/server/options.h"
+
+#define BLANKS " \t"
+
+void rules_release(struct rules *r)
+{
+    for (size_t i = 0; i < r->n; i++) {
+        xfree(r->items[i].prefixes);
+    }
+    xfree(r->items);
+    xfree(r->text);
+    *r = (struct rules){0};
+}
+
+/* --- parsing the file --- */
+
+static bool parse_hash(const char *word, uint8_t out[ACCESS_HASH])
+{
+    if (strlen(word) != (size_t)2 * ACCESS_HASH) {
+        return false;
+    }
+    for (size_t i = 0; i < ACCESS_HASH; i++) {
+        int high = text_hex_digit((uint8_t)word[2 * i]);
+        int low = text_hex_digit((uint8_t)word[2 * i + 1]);
+
+        if (high < 0 || low < 0) {
+            return false;
+        }
+        out[i] = (uint8_t)(high << 4 | low);
+    }
+    return true;
+}
+
+/* Names of the rights, in the order of the bits in enum access_right. */
+static const char *const right_names[] = {"read", "write", "members", "admin"};
+
+static bool parse_rights(char *word, unsigned *out)
+{
+    size_t len = strlen(word);
+    char *rest = NULL;
+
+    if (len > 0 && word[len - 1] == ',') {
+        return false; /* "read, write" must not have a blank */
+    }
+    for (char *name = strtok_r(word, ",", &rest); name != NULL;
+         name = strtok_r(NULL, ",", &rest)) {
+        size_t i = 0;
+
+        while (i < ARRAY_LEN(right_names) &&
+               strcmp(name, right_names[i]) != 0) {
+            i++;
+        }
+        if (i == ARRAY_LEN(right_names)) {
+            return false;
+        }
+        *out |= 1u << i;
+    }
+    return *out != 0;
+}
+
+/* Return whether this is the hash of an empty token, which any client can
+ * send. */
+static bool is_hash_of_nothing(const uint8_t hash[ACCESS_HASH])
+{
+    static const char *const texts[] = {"", "\n"};
+    uint8_t none[ACCESS_HASH];
+
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+        if (EVP_Digest(texts[i], strlen(texts[i]), none, NULL, EVP_sha256(),
+                       NULL) == 1 &&
+            memcmp(hash, none, sizeof(none)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Cut the next word out of *rest. Returns "" at the end. */
+static char *take_word(char **rest)
+{
+    char *word = *rest + strspn(*rest, BLANKS);
+    char *end = word + strcspn(word, BLANKS);
+
+    *rest = end + (*end != '\0');
+    *end = '\0';
+    return word;
+}
+
+/* Return whether a word may be meant as a comment, such as "//text" or
+ * "/web/#text". */
+static bool may_be_comment(const char *word)
+{
+    return strchr(word, '#') != NULL || strncmp(word, "//", 2) == 0 ||
+           strncmp(word, "/*", 2) == 0 || strncmp(word, "--", 2) == 0 ||
+           word[0] == ';';
+}
+
+/* Remove a word, or a text in quotes, from the front of *rest. Returns NULL, or
+ * an error text. */
+static const char *take_prefix(char **rest, const char **out)
+{
+    char quote = **rest;
+    char *end;
+
+    if (quote != '"' && quote != '\'') {
+        *out = take_word(rest);
+        if (options_typographic(*out) != NULL) {
+            return "a key has typographic quotes or dashes, which are part of "
+                   "it: write \" around keys, and # before comments";
+        }
+        return may_be_comment(*out)
+                   ? "a comment begins with a blank, # and a blank; write "
+                     "quotes around keys that look like one"
+                   : NULL;
+    }
+    *out = *rest + 1;
+    end = strchr(*out, quote);
+    if (end == NULL || end == *out || strchr(BLANKS, end[1]) == NULL) {
+        return "quotes belong around the whole beginning of keys";
+    }
+    *end = '\0';
+    *rest = end + 1;
+    return NULL;
+}
+
+/* Parse the prefixes of a rule, up to a comment. "read #/web/" is an error,
+ * because "read" alone would grant access to all keys. */
+static const char *parse_prefixes(char *rest, struct rule *rule)
+{
+    const char *why = NULL;
+    const char *prefix;
+    bool has_path = false;
+    bool has_word = false;
+
+    while (why == NULL && *(rest += strspn(rest, BLANKS)) != '\0') {
+        bool is_quoted = *rest == '"' || *rest == '\'';
+
+        if (rest[0] == '#' &&
+            (rule->n_prefixes > 0 || strchr(BLANKS, rest[1]) != NULL)) {
+            break;
+        }
+        why = take_prefix(&rest, &prefix);
+        if (why == NULL && !text_is_utf8(text_bytes(prefix))) {
+            why = "it is not in UTF-8";
+        }
+        has_path |= !is_quoted && prefix[0] == '/';
+        has_word |= !is_quoted && prefix[0] != '/';
+        rule->prefixes = xrealloc_array(rule->prefixes, rule->n_prefixes + 1,
+                                        sizeof(*rule->prefixes));
+        rule->prefixes[rule->n_prefixes++] = text_bytes(prefix);
+    }
+    if (why == NULL && has_path && has_word) {
+        /* Refuse lines such as "read,write not /secrets/". */
+        why = "some keys begin with / and others do not: if these are keys, "
+              "too, write them in a line of their own";
+    }
+    return why;
+}
+
+/* Move the name from "NAME:HASH" to the rule. Returns NULL, or what is wrong
+ * with the name. */
+static const char *take_name(const char **word, struct rule *rule)
+{
+    const char *colon = strrchr(*word, ':');
+
+    if (colon == NULL) {
+        return NULL;
+    }
+    rule->name =
+        (struct bytes){(const uint8_t *)*word, (size_t)(colon - *word)};
+    *word = colon + 1;
+    return rule->name.len == 0 || rule->name.len > ACCESS_NAME_MAX ||
+                   !text_is_utf8(rule->name)
+               ? "the name before the colon has 1 to 64 bytes of UTF-8"
+               : NULL;
+}
+
+/* Parse the line `number`. Returns NULL, or what is wrong with it. */
+static const char *parse_line(char *line, size_t number, struct rules *r)
+{
+    const char *word = take_word(&line);
+    struct rule *rule;
+    const char *why;
+
+    if (word[0] == '\0' || word[0] == '#') {
+        return NULL;
+    }
+    r->items = xrealloc_array(r->items, r->n + 1, sizeof(*r->items));
+    rule = &r->items[r->n++];
+    *rule = (struct rule){.line = number, .is_for_all = strcmp(word, "-") == 0};
+    why = take_name(&word, rule);
+    if (why != NULL) {
+        return why;
+    }
+    if (!rule->is_for_all && !parse_hash(word, rule->hash)) {
+        return "the first word must be -, the SHA-256 of a token in 64 hex "
+               "digits, or NAME: before these digits";
+    }
+    if (!rule->is_for_all && is_hash_of_nothing(rule->hash)) {
+        return "this is the SHA-256 of an empty token, which everybody has";
+    }
+    if (!parse_rights(take_word(&line), &rule->rights)) {
+        return "the second word must list read, write, members or admin, with "
+               "commas and without blanks";
+    }
+    return parse_prefixes(line, rule);
+}
+
+int rules_parse(const char *path, struct rules *r, struct errmsg *em)
+{
+    size_t number = 1;
+
+    for (char *line = r->text; *line != '\0'; number++) {
+        size_t len = strcspn(line, "\n"); /* each line ends with a newline */
+        const char *why;
+
+        line[len] = '\0';
+        why = parse_line(line, number, r);
+        if (why != NULL) {
+            return errmsg_text(em, ERR_INVALID, "%s, line %zu: %s", path,
+                               number, why);
+        }
+        line += len + 1;
+    }
+    return 0;
+}
+
+/* --- log lines about changes of the file --- */
+
+static bool is_same_rule(const struct rule *a, const struct rule *b)
+{
+    if (memcmp(a->hash, b->hash, sizeof(a->hash)) != 0 ||
+        a->is_for_all != b->is_for_all || a->rights != b->rights ||
+        a->n_prefixes != b->n_prefixes || !bytes_equal(a->name, b->name)) {
+        return false;
+    }
+    for (size_t i = 0; i < a->n_prefixes; i++) {
+        if (!bytes_equal(a->prefixes[i], b->prefixes[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void rule_describe(struct buf *b, const struct rule *r)
+{
+    (void)buf_append_str(b, r->is_for_all ? "everybody" : "token");
+    if (r->name.len > 0) {
+        (void)buf_append_byte(b, ' ');
+        text_put_quoted(b, r->name);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(right_names); i++) {
+        if ((r->rights & 1u << i) != 0) {
+            (void)buf_printf(b, " %s", right_names[i]);
+        }
+    }
+    for (size_t i = 0; i < r->n_prefixes; i++) {
+        (void)buf_append_byte(b, ' ');
+        text_put_quoted(b, r->prefixes[i]);
+    }
+}
+
+bool rules_log_difference(const struct logger *lg, const char *path,
+                          const struct rules *r, const struct rules *other,
+                          const char *what)
+{
+    bool differs = false;
+
+    for (size_t i = 0; i < r->n; i++) {
+        size_t k = 0;
+
+        while (k < other->n && !is_same_rule(&r->items[i], &other->items[k])) {
+            k++;
+        }
+        if (k == other->n) {
+            struct buf b;
+
+            buf_init(&b, BUF_UNLIMITED);
+            rule_describe(&b, &r->items[i]);
+            log_info(lg, "%s: line %zu %s: %s", path, r->items[i].line, what,
+                     buf_cstr(&b));
+            buf_release(&b);
+            differs = true;
+        }
+    }
+    return differs;
+}
