@@ -198,7 +198,7 @@ void call_refuse(struct httpapi_call *call, const struct route_answer *a)
 }
 
 /* Check the conditions of a GET, and return its outcome. If the key exists, but
- * `revision` is 0, the cluster uses an older data format without revisions. The
+ * `revision` is 0, the cluster is below level 3, and has no revisions. The
  * conditions are then ignored. */
 static int check_get(const struct httpapi_call *call, int outcome,
                      uint64_t revision)

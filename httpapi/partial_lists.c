@@ -37,7 +37,7 @@ static void add_way(struct ways *w, struct bytes name, bool is_key)
     w->items[w->n++] = (struct way){name, is_key};
 }
 
-/* Return the number of percent-encodings of the requested path. */
+/* Return the number of spellings of the requested path. */
 static size_t n_paths(const struct httpapi_call *call)
 {
     return call->aliases == NULL ? 1 : call->aliases->all.n;
@@ -49,7 +49,7 @@ static struct bytes spelled_path(const struct httpapi_call *call, size_t i)
                                  : call->aliases->all.items[i];
 }
 
-/* Return the index of the first percent-encoding that check_right checks. */
+/* Return the index of the first spelling that check_right checks. */
 static size_t first_path(const struct httpapi_call *call)
 {
     return call->aliases == NULL ? 0
@@ -158,7 +158,7 @@ static struct bytes move_key(struct buf *b, struct bytes key, struct bytes path,
 }
 
 /* Add the names of the stored keys in a range. Only keys below `path` count, in
- * any percent-encoding. */
+ * any spelling. */
 static void read_range(struct ways *w, struct bytes path, struct bytes from,
                        struct bytes end)
 {

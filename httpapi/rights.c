@@ -32,11 +32,12 @@ static enum access_verdict check_spelling(const struct httpapi_call *call,
 }
 
 /* Check whether the client has a right for the requested key, or for all keys
- * that begin with the path. A right for one percent-encoding of the key, such
- * as /straße, is also a right for the others.
+ * that begin with the path. A right for one spelling of the key, such as
+ * /straße, is also a right for the others.
  *
- * Only the forms that common programs send are checked. For example, a right
- * for the range from / to /b must not allow a read of /secret as /%73ecret. */
+ * Only the spellings that common programs send are checked. For example, a
+ * right for the range from / to /b must not allow a read of /secret as
+ * /%73ecret. */
 static enum access_verdict check_right(const struct httpapi_call *call,
                                        enum access_right right)
 {

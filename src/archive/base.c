@@ -1,4 +1,4 @@
-/* Backups in an archive. See base.h. */
+/* Bases in an archive. See base.h. */
 
 #include "src/archive/base.h"
 
@@ -16,10 +16,10 @@
 
 #define CHUNK_BYTES (256 * KiB)
 
-/* Name of a backup file until it is complete. Only one is written at a time. */
+/* Name of a base until it is complete. Only one is written at a time. */
 #define PART_NAME "base.part"
 
-/* --- writing a backup to an archive --- */
+/* --- writing a base to an archive --- */
 
 struct writing {
     const char *part;
@@ -129,9 +129,9 @@ int base_write(struct vfs *fs, const char *dir, uint64_t owner,
     return rc;
 }
 
-/* --- reading a backup from an archive --- */
+/* --- reading a base from an archive --- */
 
-/* Read the uncompressed size of the backup from its header. */
+/* Read the uncompressed size of the base from its header. */
 static int find_size(struct vfs_file *file, uint64_t *size)
 {
     uint8_t block[BACKUP_BLOCK] = {0};

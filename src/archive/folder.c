@@ -61,7 +61,7 @@ static bool take_revision(struct bytes *name, const char *prefix,
     return true;
 }
 
-/* Parse the end of the name of a backup file, "-2026-12-21T14-02-07Z.gz". */
+/* Parse the end of the name of a base, "-2026-12-21T14-02-07Z.gz". */
 static bool read_time(struct bytes rest, int64_t *second)
 {
     char time[TIME_TEXT_SIZE] = "";
@@ -92,7 +92,7 @@ static void release_files(struct folder_files *f)
     *f = (struct folder_files){0};
 }
 
-/* Set `second` of each backup to the latest possible time of its changes. */
+/* Set `second` of each base to the latest possible time of its changes. */
 void folder_correct(struct folder *f, const struct corrections *times)
 {
     f->times = *times;

@@ -19,8 +19,8 @@ struct vfs;
 
 struct folder_file {
     uint64_t revision;
-    int64_t named;  /* time in the name of a backup file */
-    int64_t second; /* everything in the backup file was written by then */
+    int64_t named;  /* time in the name of a base */
+    int64_t second; /* everything in the base was written by then */
     char *path;     /* owned */
 };
 

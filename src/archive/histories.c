@@ -336,8 +336,8 @@ static bool is_ancestor(const struct histories *all, size_t h, size_t other)
     return other == h;
 }
 
-/* Return whether the oldest backup of all keys in a folder of this history has
- * the given revision. */
+/* Return whether the oldest base in a folder of this history has the given
+ * revision. */
 static bool has_base(const struct histories *all, size_t history,
                      uint64_t revision)
 {

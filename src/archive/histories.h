@@ -22,7 +22,7 @@ struct archive_moment {
     uint64_t revision;
 };
 
-/* The archive folder of one member, with backups and changes of keys. */
+/* The archive folder of one member, with bases and changes of keys. */
 struct history_folder {
     char *dir;
     struct folder files;

@@ -12,7 +12,7 @@ typedef void playback_cb(void *arg, const struct kv_change *c,
 
 struct playback {
     struct kvstore *store; /* borrowed */
-    /* Reading began without a backup, so older keys are missing. */
+    /* Reading began without a base, so older keys are missing. */
     bool is_partial;
     /* The store has the state of the parent history. Changes after that state
      * may be missing. If a line shows this, is_partial is set. */

@@ -49,7 +49,7 @@ struct archive_state {
     int64_t second;  /* time of the last write; 0 if unknown */
     char *folder;    /* folder that was read last, owned */
     bool is_damaged; /* the newest changes cannot be read */
-    /* `store` lacks keys, because there was no backup. Always false if
+    /* `store` lacks keys, because there was no base. Always false if
      * archive_query.cb is NULL. */
     bool is_partial;
 

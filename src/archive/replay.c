@@ -124,10 +124,10 @@ static void on_change(void *arg, const struct kv_change *c,
     }
 }
 
-/* --- bases, which are backups in the archive --- */
+/* --- finding and loading bases --- */
 
-/* Find the newest backup of all keys before `at`. If `after` is not NULL, find
- * the oldest backup between the revision *after and `at`. */
+/* Find the newest base before `at`. If `after` is not NULL, find the oldest
+ * base between the revision *after and `at`. */
 static struct base find_base(const struct reading *r,
                              const struct archive_moment *at,
                              const uint64_t *after)
@@ -155,8 +155,7 @@ static struct base find_base(const struct reading *r,
     return best;
 }
 
-/* Remove an unusable backup from the list of backups. Its file is not
- * deleted. */
+/* Remove an unusable base from the list of bases. Its file is not deleted. */
 static void forget_base(struct reading *r, const struct base *b)
 {
     struct folder_files *files = &r->all->folders[b->folder].files.bases;
@@ -242,8 +241,8 @@ static bool compare_pair(void *arg, const struct kv_pair *pair)
     return !c->differs;
 }
 
-/* Return whether the next backup of all keys has no change that was made
- * between the state in `parent` and the revision `first`. */
+/* Return whether the next base has no change that was made between the state in
+ * `parent` and the revision `first`. */
 static bool fits_next_base(const struct reading *r,
                            const struct kvstore *parent, uint64_t first)
 {
@@ -290,9 +289,9 @@ static struct kvstore *state_of_parent(const struct reading *r, uint64_t first)
     return store;
 }
 
-/* Create the store from the backup `b`. Without a backup, use the state of the
+/* Create the store from the base `b`. Without a base, use the state of the
  * parent history, or create an empty store. Returns ERR_NOT_FOUND if the
- * archive lacks a necessary backup. */
+ * archive lacks a necessary base. */
 static int load_base(struct reading *r, const struct base *b, struct errmsg *em)
 {
     uint64_t first = b->file == NULL ? first_revision(r) : b->file->revision;
@@ -542,7 +541,7 @@ static void note_beginning(struct reading *r)
     }
 }
 
-/* Find the backup with the state before all archived changes. */
+/* Find the base with the state before all archived changes. */
 static struct base find_first_base(const struct reading *r)
 {
     uint64_t first = first_revision(r);
@@ -552,8 +551,8 @@ static struct base find_first_base(const struct reading *r)
     return b.file != NULL && b.file->revision == first ? b : (struct base){0};
 }
 
-/* Load the newest backup of all keys that is older than `before`. If it cannot
- * be read, try older ones. */
+/* Load the newest base that is older than `before`. If it cannot be read, try
+ * older ones. */
 static int begin(struct reading *r, const struct archive_moment *before,
                  struct errmsg *em)
 {
@@ -575,13 +574,13 @@ static int begin(struct reading *r, const struct archive_moment *before,
 }
 
 /* Return whether r->out->store may lack keys, because it was begun without a
- * backup. */
+ * base. */
 static bool lacks_base(const struct reading *r)
 {
     return r->playback.is_partial || r->playback.is_of_parent;
 }
 
-/* Load the next readable backup of all keys. Returns false if there is none. */
+/* Load the next readable base. Returns false if there is none. */
 static bool go_on(struct reading *r, struct errmsg *em)
 {
     uint64_t revision = r->out->revision;
@@ -601,8 +600,8 @@ static bool go_on(struct reading *r, struct errmsg *em)
 }
 
 /* Return the last revision to read into r->out->store, or UINT64_MAX. If the
- * store was begun without a backup, it may lack keys. Then reading stops at the
- * next backup, from which a complete store is made. */
+ * store was begun without a base, it may lack keys. Then reading stops at the
+ * next base, from which a complete store is made. */
 static uint64_t limit_of(const struct reading *r)
 {
     struct base b = {0};

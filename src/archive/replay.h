@@ -11,7 +11,7 @@
 #include "src/archive/merged.h"
 #include "src/archive/playback.h"
 
-/* A backup of all keys, in the folder of a member. */
+/* A base file, in the folder of a member. */
 struct base {
     size_t folder;
     size_t index;
@@ -34,7 +34,7 @@ struct reading {
     struct archive_moment at; /* read changes up to this time or revision */
     struct archive_state *out;
 
-    struct base base; /* backup of all keys from which out->store was made */
+    struct base base; /* base from which out->store was made */
     struct merged lines;
     struct playback playback;
     bool is_reached;       /* there is a change after `at` */
@@ -58,8 +58,8 @@ reading_history(const struct reading *r)
 
 /* --- functions in replay.c --- */
 
-/* Read the changes of r->history up to r->at. If they contradict the backup to
- * which they are applied, try an earlier backup. Errors are those of
+/* Read the changes of r->history up to r->at. If they contradict the base to
+ * which they are applied, try an earlier base. Errors are those of
  * archive_read. */
 MUST_CHECK int reading_run(struct reading *r, struct errmsg *em);
 

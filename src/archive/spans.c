@@ -113,8 +113,8 @@ static const struct folder_file *find_base(const struct histories *all,
     return best;
 }
 
-/* Let each time span begin at its first backup, because a restore needs one.
- * Only the changes of a new, empty cluster need no backup. */
+/* Let each time span begin at its first base, because a restore needs one. Only
+ * the changes of a new, empty cluster need no base. */
 static void begin_with_bases(struct spans *s, const struct histories *all,
                              size_t history)
 {

@@ -112,9 +112,9 @@ static void load_lines(struct loading *l, uint64_t last)
     }
 }
 
-/* --- loading bases, which are backups in the archive --- */
+/* --- loading bases --- */
 
-/* Find the oldest backup of all keys after a revision, or return NULL. */
+/* Find the oldest base after a revision, or return NULL. */
 static const struct folder_file *next_base(const struct loading *l,
                                            size_t history, uint64_t after)
 {
@@ -219,7 +219,7 @@ static bool was_same(const struct kvstore *s, uint64_t revision,
     return !c.differs && c.n == kvstore_len(other);
 }
 
-/* Copy the changes after l->revision from a backup. Their times are unknown. */
+/* Copy the changes after l->revision from a base. Their times are unknown. */
 static void copy_changes(struct loading *l, const struct kvstore *from)
 {
     struct kvstore *to = l->out->store;
@@ -242,12 +242,11 @@ static void copy_changes(struct loading *l, const struct kvstore *from)
     }
 }
 
-/* Continue the history with the backup `b`, whose state is in `store`. Returns
- * false if changes before the backup are missing.
+/* Continue the history with the base `b`, whose state is in `store`. Returns
+ * false if changes before the base are missing.
  *
- * A backup also contains recent changes, which must follow the loaded ones.
- * Only a restored cluster may begin at a higher revision
- * (restored_revision.c). */
+ * A base also contains recent changes, which must follow the loaded ones. Only
+ * a restored cluster may begin at a higher revision (restored_revision.c). */
 static bool join(struct loading *l, size_t history, const struct folder_file *b,
                  const struct kvstore *store, bool is_child)
 {
@@ -278,8 +277,8 @@ static void end_history(struct loading *l)
     l->is_over = true;
 }
 
-/* Continue with the next readable backup after the revision `after`. If changes
- * before the backup are missing, keeps only the part of the history that has
+/* Continue with the next readable base after the revision `after`. If changes
+ * before the base are missing, keeps only the part of the history that has
  * q->revision. Returns false at the end of the history. */
 static bool go_on(struct loading *l, size_t history, uint64_t after,
                   bool is_child)

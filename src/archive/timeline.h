@@ -5,7 +5,7 @@
  * one comes first, up to the restored revision. If another cluster was restored
  * from this one and replaced it, the history continues with the new cluster.
  * Where changes are missing, the history ends, or begins again with the next
- * backup of all keys. */
+ * base. */
 
 #ifndef SRC_ARCHIVE_TIMELINE_H
 #define SRC_ARCHIVE_TIMELINE_H

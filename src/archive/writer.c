@@ -126,7 +126,7 @@ static int find_end(struct writer *w, const struct folder *f, struct end *out)
     return rc;
 }
 
-/* Determine the size of the last backup, and of the changes after it. */
+/* Determine the size of the last base, and of the changes after it. */
 static int measure(struct writer *w, const struct folder *f)
 {
     const struct folder_file *base =
@@ -547,7 +547,7 @@ int writer_prune(struct vfs *fs, const char *dir, int64_t second,
     int rc = folder_open(fs, dir, &f);
     size_t first = f.bases.n;
 
-    /* Find the last backup from before `second`, or else the first one. */
+    /* Find the last base from before `second`, or else the first one. */
     while (first > 0 && f.bases.items[--first].second >= second) {
     }
     for (size_t i = 0; rc == 0 && i < first; i++) {

@@ -58,10 +58,10 @@ struct writer {
     size_t points_cap;
     struct buf notes; /* texts for the log, each with a newline */
 
-    /* The last backup, and how much was written after it. */
-    bool lacks_base;        /* the last changes have no backup to start from */
-    uint64_t base_revision; /* revision of the last backup, from writer_check */
-    size_t n_after;         /* number of files with changes since that backup */
+    /* The last base, and how much was written after it. */
+    bool lacks_base;        /* the last changes have no base to start from */
+    uint64_t base_revision; /* revision of the last base, from writer_check */
+    size_t n_after;         /* number of files with changes since that base */
     int64_t base_second;
     uint64_t base_bytes;
     uint64_t changes_bytes;
@@ -91,11 +91,11 @@ MUST_CHECK int writer_append(struct writer *w, struct bytes lines,
                              struct errmsg *em);
 
 /* Check that the folder still belongs to this process. Errors are those of
- * writer_append. Sets w->lacks_base if the last backup was deleted. */
+ * writer_append. Sets w->lacks_base if the last base was deleted. */
 MUST_CHECK int writer_check(struct writer *w, struct errmsg *em);
 
 /* Delete files that are only needed to restore states from before `second`.
- * Always keeps the newest backup and the changes after it. */
+ * Always keeps the newest base and the changes after it. */
 MUST_CHECK int writer_prune(struct vfs *fs, const char *dir, int64_t second,
                             struct errmsg *em);
 

@@ -2,8 +2,8 @@
  * connections to the other members, its timers and its threads.
  *
  * The program that uses a host provides the state machine, and may do work of
- * its own in each iteration of the loop. src/server serves the keys in this
- * way. Flags, clients and signals are not the subject of this folder.
+ * its own in each turn. src/server serves the keys in this way. Flags, clients
+ * and signals are not the subject of this folder.
  *
  * Order of the calls:
  *
@@ -48,11 +48,10 @@ struct host_user {
     /* Return the URL at which this node connects to a member whose URL in the
      * log is `url`. Borrowed. */
     const char *(*dialed_url)(struct host *h, uint64_t id, const char *url);
-    /* Work in each iteration of the loop, after the node. Return whether the
-     * loop must continue without waiting for input. `more` is true if the node
-     * has more to do. */
+    /* Work in each turn, after the node. Return whether the loop must continue
+     * without waiting for input. `more` is true if the node has more to do. */
     bool (*turn)(struct host *h, bool more);
-    /* Record the duration of an iteration, without the wait for input. */
+    /* Record the duration of a turn, without the wait for input. */
     void (*turn_took)(struct host *h, uint64_t ns);
     /* Regular work that does not depend on input: at least once per second, and
      * at the time that upkeep_due returns. */
@@ -73,7 +72,7 @@ struct host {
     const struct logger *lg;
     uv_loop_t *loop;
     uint64_t id;
-    /* Newest data format that the node accepts (proto/cluster_identity.h). */
+    /* Highest level that the node accepts (proto/cluster_identity.h). */
     uint64_t level;
     uint64_t tick_ms;
     /* URL of this node for other members, until its log has one. Optional. */
@@ -108,7 +107,7 @@ struct host {
     struct ticker ticker;   /* decides when the node ticks */
     uint64_t upkeep_ms;     /* time of the next upkeep */
     uint64_t wake_ms;       /* time for which tick_timer is set */
-    uint64_t turn_began_ns; /* start of the iteration; 0 if idle */
+    uint64_t turn_began_ns; /* start of the turn; 0 if idle */
     bool is_handing_over;   /* the node transfers its leadership */
     uint64_t handover_retry_ms;
     bool leaves_workers; /* host_leave_workers was called */
@@ -199,7 +198,7 @@ void host_break(struct host *h, const char *why);
  * occurred, the functions of the node that are still running must end, too. */
 void host_check_return(const struct host *h);
 
-/* --- iterations of the event loop, in turn.c --- */
+/* --- turns of the event loop, in turn.c --- */
 
 /* Begin to process ticks and input. */
 void host_start(struct host *h);
@@ -235,7 +234,7 @@ void host_hand_over_again(struct host *h);
 
 /* --- closing, called by host.c and turn.c --- */
 
-/* Call host_close_when_idle in each iteration of the loop. */
+/* Call host_close_when_idle in each turn. */
 void host_await_end(struct host *h);
 
 /* Close all handles, unless a job or a connection still exists. */

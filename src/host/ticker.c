@@ -26,7 +26,7 @@ bool ticker_take(struct ticker *t, uint64_t now_ms)
         return false;
     }
     /* After a pause of the process, the loop may not have read its input yet.
-     * Tick one iteration later, so that the loop reads the input first. */
+     * Tick one turn later, so that the loop reads the input first. */
     t->has_paused = !t->has_paused && now_ms - t->due_ms >= t->period_ms;
     if (t->has_paused) {
         return false;

@@ -1,7 +1,7 @@
-/* One iteration of the event loop. Callbacks only pass messages, requests and
- * ticks to the node. `prepare`, which libuv calls immediately before it waits
- * for input, does the work for all of them: raftnode_process, then the output
- * of all connections.
+/* One turn, which is an iteration of the event loop. Callbacks only pass
+ * messages, requests and ticks to the node. `prepare`, which libuv calls
+ * immediately before it waits for input, does the work for all of them:
+ * raftnode_process, then the output of all connections.
  *
  * Small writes of the log run on the thread of the loop, after the loop has
  * read the input that has already arrived (workers.h). Longer work is done by
@@ -29,8 +29,8 @@ static void on_idle(uv_idle_t *t)
     (void)t;
 }
 
-/* Measure the duration of this loop iteration, without the wait for input.
- * libuv's own measurement needs two system calls for each wait. */
+/* Measure the duration of this turn, without the wait for input. libuv's own
+ * measurement needs two system calls for each wait. */
 static void measure_turn(struct host *h)
 {
     uint64_t now = uv_hrtime();

@@ -8,7 +8,7 @@
 
 #include "src/machine/state.h"
 
-/* Number of replaced keys to free in one iteration of the event loop. */
+/* Number of replaced keys to free in one turn. */
 #define TIDY_ITEMS 4096
 
 /* Implements machine.check. Questions about the remaining time of a lease are

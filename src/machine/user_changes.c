@@ -83,9 +83,9 @@ int user_changes_apply(struct kv_machine *m, const struct auth_change *c,
     if (rc == 0 && kvstore_users_version(m->store) != before) {
         put_change(&line, c);
         log_change(m->rn, "%s%s", buf_cstr(&line), buf_cstr(&author));
-        /* Apply the next entry in the next iteration of the event loop. The
-         * archive looks at users and roles once per iteration, and must know
-         * at which revision they changed. */
+        /* Apply the next entry in the next turn. The archive looks at users and
+         * roles once per turn, and must know at which revision they
+         * changed. */
         *items = 0;
     }
     buf_release(&author);

@@ -18,7 +18,7 @@
 
 #define FILE_NAME "member"
 
-/* Default version of the data format of this release. */
+/* Default level of this release. */
 #define ORIGIN 3
 
 /* The second line begins at LINE. It has the level, the ids in hexadecimal, and

@@ -8,11 +8,10 @@
  * be copied to another member (docs/upgrade.md). The node then only logs a
  * warning.
  *
- * The first line of the file has one digit: the version of the data format that
- * was the default when the directory was created, or 0 if unknown. Earlier
- * releases read only this digit, and etcd's raftexample ignores the file. The
- * second line has the owner, and a checksum. Without a valid second line, the
- * owner is unknown. */
+ * The first line of the file has one digit: the level that was the default when
+ * the directory was created, or 0 if unknown. Earlier releases read only this
+ * digit, and etcd's raftexample ignores the file. The second line has the
+ * owner, and a checksum. Without a valid second line, the owner is unknown. */
 
 #ifndef SRC_NODE_OWNER_H
 #define SRC_NODE_OWNER_H

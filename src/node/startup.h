@@ -23,7 +23,7 @@
 enum startup_step {
     STARTUP_LOG = 1 << 0,      /* it has applied its log, or has joined */
     STARTUP_LEADER = 1 << 1,   /* it has applied an entry of its leader */
-    STARTUP_LEVEL = 1 << 2,    /* it uses the data format that its log has */
+    STARTUP_LEVEL = 1 << 2,    /* it uses the level that its log has */
     STARTUP_MEMBERS = 1 << 3,  /* it is connected to all members */
     STARTUP_CLOCKS = 1 << 4,   /* it has read the clocks of a majority */
     STARTUP_VOTE = 1 << 5,     /* it votes, unless it is a permanent learner */

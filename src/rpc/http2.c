@@ -2,8 +2,8 @@
  *
  * Normal operation: input goes to nghttp2, whose callbacks collect the head of
  * a request, begin a stream for it, and then pass on its data. Responses are
- * appended to the output of their streams. In each iteration of the event loop,
- * nghttp2 makes frames of this output, as far as the socket takes them.
+ * appended to the output of their streams. In each turn, nghttp2 makes frames
+ * of this output, as far as the socket takes them.
  *
  * Possible failures:
  * - The connection breaks. Every stream gets on_close.

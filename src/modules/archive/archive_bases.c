@@ -1,5 +1,4 @@
-/* Writes bases, the backups of all keys in an archive. See
- * archive_internal.h. */
+/* Writes bases. See archive_internal.h. */
 
 #include "src/modules/archive/archive_internal.h"
 
@@ -9,8 +8,7 @@
 #include "src/base/bounds.h"
 #include "src/archive/base.h"
 
-/* A backup of all keys is written each day, or each hour if there are many
- * changes. */
+/* A base is written each day, or each hour if there are many changes. */
 #define BASE_DAY_S   86400
 #define BASE_HOUR_S  3600
 #define BASE_MIN     (64 * MiB)
@@ -56,12 +54,12 @@ static void on_base(void *arg)
     }
 }
 
-/* Return whether to write a backup of all keys now. Must not be called while a
- * job uses a->writer.
+/* Return whether to write a base now. Must not be called while a job uses
+ * a->writer.
  *
- * The last LINE_BEGIN must be on disk before the backup. The backup must
- * contain all changes on disk. Its name contains the current time, which must
- * be known. */
+ * The last LINE_BEGIN must be on disk before the base. The base must contain
+ * all changes on disk. Its name contains the current time, which must be
+ * known. */
 static bool is_base_due(const struct archive *a)
 {
     const struct writer *w = &a->writer;
@@ -76,10 +74,9 @@ static bool is_base_due(const struct archive *a)
                w->changes_bytes >= max_u64(BASE_MIN, w->base_bytes)))));
 }
 
-/* Write the snapshot a->snap to the archive, as a backup of all keys. Wait
- * until the archive has all changes that are in the snapshot: the changes of a
- * folder show whether it is that of this node, and so must include those in its
- * backups. */
+/* Write the snapshot a->snap to the archive, as a base. Wait until the archive
+ * has all changes that are in the snapshot: the changes of a folder show
+ * whether it is that of this node, and so must include those in its bases. */
 static void maybe_begin_base(struct archive *a)
 {
     if (a->base_begins != a->begins_at) { /* the archive has begun anew */

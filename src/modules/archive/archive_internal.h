@@ -89,8 +89,7 @@ void archive_maybe_check(struct archive *a);
 
 /* --- functions in archive_bases.c --- */
 
-/* Begin or continue to write a backup of all keys to the archive, if one is
- * due. */
+/* Begin or continue to write a base to the archive, if one is due. */
 void archive_look_at_bases(struct archive *a);
 
 #endif /* SRC_MODULES_ARCHIVE_ARCHIVE_INTERNAL_H */

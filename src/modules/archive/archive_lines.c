@@ -97,8 +97,8 @@ static void watch(struct archive *a, uint64_t revision)
 }
 
 /* Begin to archive the changes after `revision`, which was the last one at the
- * time `second`. Request a new backup of all keys, because these changes are
- * useless without it. */
+ * time `second`. Request a new base, because these changes are useless without
+ * it. */
 static void begin_at(struct archive *a, uint64_t revision, int64_t second)
 {
     struct line l = {

@@ -78,8 +78,8 @@ static int add_others(struct options *o, const Etcd__MemberListResponse *list,
 /* --- refusing to join as a voter without data --- */
 
 /* Return whether /status lists `id` as a voter that has connected before.
- * Founding members that never connected may still join. Before version 3 of the
- * data format, the result is always false. */
+ * Founding members that never connected may still join. Before level 3, the
+ * result is always false. */
 static bool is_voter(const char *status, uint64_t id)
 {
     static const char level[] = "\"level\":";
