@@ -71,4 +71,7 @@ void sim_expect_running(struct sim_cluster *c, uint64_t id);
 const char *sim_member_url(const struct sim_cluster *c, uint64_t at,
                            uint64_t id);
 
+/* Return whether a PUT of this value is in the log of any running node. */
+bool sim_in_a_log(const struct sim_cluster *c, const char *value);
+
 #endif /* TESTS_LIB_SIM_FEED_H */

@@ -1,0 +1,502 @@
+/* Goal: an undo reverts exactly the changes since a moment, in one transaction,
+ * under the condition that nobody else has written the keys in the meantime.
+ * Method: a node in this process, and connections in memory. */
+
+#include "tests/unit/changes/history.h"
+
+/* --- undo --- */
+
+TEST(test_undo)
+{
+    static const char lines[] =
+        "{\"revision\":7,\"key\":\"/p/1\",\"before\":\"new\","
+        "\"value\":\"a\"}\n"
+        "{\"revision\":8,\"key\":\"/p/2\",\"value\":\"b\"}\n"
+        "{\"revision\":9,\"key\":\"/p/4\",\"before\":\"d\"}\n";
+    const struct raw_answer *a;
+
+    put("/p/1", "a");
+    put("/p/2", "b");
+    put("/p/3", "c");
+    put("/q", "q"); /* revision 5 */
+    put("/q", "new");
+    put("/p/1", "new");
+    delete_all("/p/2", "");
+    put("/p/4", "d"); /* revision 9 */
+    put("/p/3", "x");
+    put("/p/3", "c"); /* revision 11, with the old value */
+    put("/p/5", "e");
+    delete_all("/p/5", "");
+    a = expect(UNDO "X-Undo-To: 5\r\n" DRY_RUN E, 200, lines);
+    assert_string_equal(raw_field(a, "X-Revision"), "13");
+    assert_string_equal(raw_field(a, "X-Parts"), "1");
+    expect_pair("/p/1", "new", 0);
+    a = expect(UNDO "X-Undo-To: 5\r\nX-Revision: 13\r\n" E, 200, lines);
+    assert_string_equal(raw_field(a, "X-Revision"), "14");
+    assert_int_equal(kvstore_revision(store_of()), 14);
+    expect_pair("/p/1", "a", 0);
+    expect_pair("/p/2", "b", 0);
+    expect_pair("/p/3", "c", 0);
+    expect_pair("/p/4", NULL, 0);
+    expect_pair("/q", "new", 0);
+
+    /* An undo is a change that can be undone. */
+    expect(UNDO "X-Undo-To: 13\r\n" E, 200,
+           "{\"revision\":14,\"key\":\"/p/1\",\"before\":\"a\","
+           "\"value\":\"new\"}\n"
+           "{\"revision\":14,\"key\":\"/p/2\",\"before\":\"b\"}\n"
+           "{\"revision\":14,\"key\":\"/p/4\",\"value\":\"d\"}\n");
+    expect_pair("/p/1", "new", 0);
+    expect_pair("/p/2", NULL, 0);
+    a = expect(UNDO "X-Undo-To: 13\r\n" E, 200, "");
+    assert_string_equal(raw_field(a, "X-Parts"), "0");
+    assert_int_equal(kvstore_revision(store_of()), 15);
+}
+
+/* curl encodes the name of this folder. The answer has the keys in all
+ * spellings of the folder, and no others. */
+TEST(test_folder_with_aliases)
+{
+    put("/%c3%9f/1", "a");
+    put("/\xc3\x9f/2", "b");
+    put("/%c4%81/3", "c");
+    expect("GET /%C3%9F/ HTTP/1.1\r\n" H LINES "X-Since: 1\r\n" E, 200,
+           "{\"revision\":2,\"key\":\"/%c3%9f/1\",\"value\":\"a\"}\n"
+           "{\"revision\":3,\"key\":\"/\xc3\x9f/2\",\"value\":\"b\"}\n");
+    expect("POST /%C3%9F/ HTTP/1.1\r\n" H "X-Undo-To: 1\r\n" E, 200,
+           "{\"revision\":2,\"key\":\"/%c3%9f/1\",\"before\":\"a\"}\n"
+           "{\"revision\":3,\"key\":\"/\xc3\x9f/2\",\"before\":\"b\"}\n");
+    expect_pair("/%c3%9f/1", NULL, 0);
+    expect_pair("/\xc3\x9f/2", NULL, 0);
+    expect_pair("/%c4%81/3", "c", 0);
+}
+
+/* The prefix could also be the id of a member. */
+TEST(test_undo_of_a_number)
+{
+    put("/3", "a");
+    put("/3", "b");
+    expect("POST /3 HTTP/1.1\r\n" H "X-Undo-To: 2\r\n" E, 200,
+           "{\"revision\":3,\"key\":\"/3\",\"before\":\"b\","
+           "\"value\":\"a\"}\n");
+}
+
+TEST(test_undo_and_leases)
+{
+    int64_t id;
+    struct kv_pair pair;
+
+    grant(7, 70);
+    grant(8, 80);
+    put_leased("/p/1", "a", 7);
+    put_leased("/p/2", "b", 8);
+    put_leased("/p/3", "c", 8);
+    put_with_ttl("/p/4", "d", 40);
+    put("/p/5", "e"); /* revision 6 */
+    assert_true(kvstore_get_pair(store_of(), text_bytes("/p/4"), &pair));
+    id = pair.numbers.lease;
+    put("/p/1", "x");
+    end_lease(8);
+    grant(9, 90);
+    put_leased("/p/3", "c", 9); /* by a client that has restarted */
+    txn((struct txn_op){.kind = TXN_OP_PUT,
+                        .put = {.key = text_bytes("/p/4"),
+                                .value = text_bytes("x"),
+                                .ignore_lease = true}});
+    put_leased("/p/5", "e", 9);
+    expect(UNDO "X-Undo-To: 6\r\n" E, 200,
+           "{\"revision\":7,\"key\":\"/p/1\",\"before\":\"x\","
+           "\"value\":\"a\",\"ttl\":70}\n"
+           "{\"revision\":10,\"key\":\"/p/4\",\"before\":\"x\","
+           "\"value\":\"d\",\"ttl\":40}\n"
+           "{\"revision\":11,\"key\":\"/p/5\",\"before\":\"e\","
+           "\"value\":\"e\"}\n");
+    expect_pair("/p/1", "a", 7);
+    expect_pair("/p/2", NULL, 0); /* it was deleted with its lease */
+    expect_pair("/p/3", "c", 9);
+    expect_pair("/p/4", "d", id);
+    expect_pair("/p/5", "e", 0);
+}
+
+/* Send an undo, and stop when the node has read the keys. */
+static void undo_half(const char *request)
+{
+    r->is_held = true;
+    api_dial(&end, SIZE_MAX);
+    api_send(&end, request);
+    sim_settle(r->c);
+    assert_int_equal(end.got.len, 0);
+}
+
+static void go_on(void)
+{
+    r->is_held = false;
+    api_pass(0);
+}
+
+TEST(test_somebody_writes_meanwhile)
+{
+    put("/p/1", "a");
+    put("/p/2", "b");
+    delete_all("/p/", "/q");
+    undo_half(UNDO "X-Undo-To: 3\r\nX-Revision: 4\r\n" E);
+    put("/p/2", "theirs");
+    go_on();
+    assert_int_equal(count("HTTP/1.1 412 "), 1);
+    assert_int_equal(count("review the changes"), 1);
+    expect_pair("/p/1", NULL, 0);
+    expect_pair("/p/2", "theirs", 0);
+    api_release(&end);
+
+    /* Without X-Revision, the undo also reverts the other client's write, and
+     * the answer shows that. */
+    undo_half(UNDO "X-Undo-To: 3\r\n" E);
+    put("/p/2", "others");
+    go_on();
+    assert_int_equal(count("\"before\":\"others\",\"value\":\"b\""), 1);
+    expect_pair("/p/1", "a", 0);
+    expect_pair("/p/2", "b", 0);
+}
+
+/* Keys that were deleted with their lease are marked, unlike those that a
+ * client has deleted. */
+TEST(test_expired_keys)
+{
+    r->c->nodes[1].wall_s = T0;
+    grant(7, 70);
+    put_leased("/p/lock", "a", 7);
+    put("/p/other", "b");
+    end_lease(7);
+    delete_all("/p/", "/q");
+    expect(GET "X-Since: 3\r\n" E, 200,
+           "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":4,\"key\":\"/p/"
+           "lock\",\"before\":\"a\","
+           "\"expired\":true}\n"
+           "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":5,\"key\":\"/p/"
+           "other\",\"before\":\"b\"}\n");
+}
+
+/* A lease ends between the reading of the keys and the undo. */
+TEST(test_lease_ends_meanwhile)
+{
+    grant(7, 70);
+    put_leased("/p/1", "a", 7);
+    delete_all("/p/", "/q");
+    undo_half(UNDO "X-Undo-To: 2\r\n" E);
+    end_lease(7);
+    go_on();
+    assert_int_equal(count("HTTP/1.1 200 "), 1);
+    assert_int_equal(count("/p/1"), 0);
+    expect_pair("/p/1", NULL, 0);
+}
+
+/* By now another client has the lock, and a new client is registered. */
+TEST(test_keys_of_clients_are_left_alone)
+{
+    grant(7, 70);
+    put_leased("/p/lock", "a", 7);
+    put_with_ttl("/p/alive", "a", 40); /* revision 3 */
+    end_lease(7);
+    grant(9, 90);
+    put_leased("/p/lock", "b", 9);
+    put_leased("/p/new", "b", 9);
+    delete_all("/p/alive", "/p/b");
+    expect(UNDO "X-Undo-To: 3\r\n" E, 200, "");
+    expect_pair("/p/lock", "b", 9);
+    expect_pair("/p/new", "b", 9);
+    expect_pair("/p/alive", NULL, 0);
+}
+
+/* A client has granted a lease with the id of one that had ended. The new lease
+ * has nothing to do with the old keys. */
+TEST(test_undo_and_a_lease_id_that_is_used_again)
+{
+    grant(7, 70);
+    put_leased("/p/1", "a", 7);
+    put("/p/1", "x");
+    end_lease(7);
+    grant(7, 5);
+    expect(UNDO "X-Undo-To: 2\r\n" E, 200, "");
+    expect_pair("/p/1", "x", 0);
+}
+
+/* The lease of a client can continue after the client has released a lock. */
+TEST(test_released_lock)
+{
+    grant(7, 70);
+    put_leased("/p/lock", "a", 7);
+    delete_all("/p/lock", "/p/m");
+    expect(UNDO "X-Undo-To: 2\r\n" E, 200, "");
+    expect_pair("/p/lock", NULL, 0);
+}
+
+TEST(test_keys_that_change_all_the_time)
+{
+    put("/p", "a");
+    put("/p", "b");
+    undo_half(UNDO "X-Undo-To: 2\r\n" E);
+    for (int i = 0; i < 30; i++) {
+        (void)sim_put(r->c, 1, "/p", "c");
+        (void)httpapi_turn(r->api);
+        sim_settle(r->c);
+    }
+    go_on();
+    assert_int_equal(count("HTTP/1.1 412 "), 1);
+    assert_int_equal(count("change all the time"), 1);
+    expect_pair("/p", "c", 0);
+}
+
+/* --- undo of one author --- */
+
+#define BY "X-Since: 3\r\nX-Undo-By: "
+
+static void put_as(const char *author, const char *key, const char *value)
+{
+    struct txn_op op = {
+        .kind = TXN_OP_PUT,
+        .put = {.key = text_bytes(key), .value = text_bytes(value)}};
+
+    command(&(struct command){.kind = COMMAND_TXN,
+                              .author = text_bytes(author),
+                              .txn = {.success = {&op, 1}}});
+}
+
+static void delete_as(const char *author, const char *key)
+{
+    struct txn_op op = {.kind = TXN_OP_DELETE,
+                        .delete = {.key = text_bytes(key)}};
+
+    command(&(struct command){.kind = COMMAND_TXN,
+                              .author = text_bytes(author),
+                              .txn = {.success = {&op, 1}}});
+}
+
+/* The keys that somebody else has written later are kept and listed. If the
+ * author has overwritten them again, the value of the other one returns. */
+TEST(test_undo_of_an_author)
+{
+    static const char lines[] =
+        "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":4,\"key\":\"/p/1\","
+        "\"before\":\"bad\",\"value\":\"a\",\"by\":\"a script\"}\n"
+        "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":6,\"key\":\"/p/2\","
+        "\"value\":\"good\",\"by\":\"ben\",\"kept\":true}\n"
+        "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":10,\"key\":\"/p/3\","
+        "\"before\":\"bad\",\"value\":\"good\",\"by\":\"a script\"}\n"
+        "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":12,\"key\":\"/p/5\","
+        "\"before\":\"bad\",\"by\":\"a script\"}\n"
+        "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":14,\"key\":\"/p/6\","
+        "\"by\":\"ben\",\"kept\":true}\n";
+
+    r->c->nodes[1].wall_s = T0;
+    put_as("a script", "/p/1", "a");
+    put_as("a script", "/p/6", "a"); /* revision 3 */
+    put_as("a script", "/p/1", "bad");
+    put_as("a script", "/p/2", "bad");
+    put_as("ben", "/p/2", "good");
+    put_as("a script", "/p/3", "bad");
+    put_as("ben", "/p/3", "good");
+    put_as("ben", "/p/4", "good");
+    put_as("a script", "/p/3", "bad");
+    put_as("ben", "/q", "good");
+    put_as("a script", "/p/5", "bad");
+    put_as("a script", "/p/6", "bad");
+    delete_as("ben", "/p/6"); /* revision 14 */
+    expect(UNDO BY "a script\r\n" DRY_RUN E, 200, lines);
+    expect(UNDO BY "{\"by_base64\":\"YSBzY3JpcHQ=\"}\r\n" DRY_RUN E, 200,
+           lines);
+    expect(UNDO BY "a scrip\r\n" E, 200, "");
+    expect(UNDO BY "-\r\n" E, 200, "");
+    assert_int_equal(kvstore_revision(store_of()), 14);
+    expect(UNDO BY "a script\r\nX-Revision: 14\r\n" E, 200, lines);
+    assert_int_equal(kvstore_revision(store_of()), 15);
+    expect_pair("/p/1", "a", 0);
+    expect_pair("/p/2", "good", 0);
+    expect_pair("/p/3", "good", 0);
+    expect_pair("/p/4", "good", 0);
+    expect_pair("/p/5", NULL, 0);
+    expect_pair("/p/6", NULL, 0);
+}
+
+/* Keys that were written after the period are kept and listed. */
+TEST(test_undo_of_a_period)
+{
+    static const char by_anna[] =
+        "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":4,\"key\":\"/p/1\","
+        "\"before\":\"bad\",\"value\":\"a\",\"by\":\"anna\"}\n"
+        "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":6,\"key\":\"/p/3\","
+        "\"before\":\"bad\",\"by\":\"anna\"}\n";
+
+    r->c->nodes[1].wall_s = T0;
+    put("/p/1", "a");
+    put("/p/2", "a"); /* revision 3 */
+    put_as("anna", "/p/1", "bad");
+    put_as("ben", "/p/2", "bad");
+    put_as("anna", "/p/3", "bad"); /* revision 6 */
+    put_as("ben", "/p/2", "good");
+    put_as("ben", "/p/4", "good");
+    expect(UNDO BY "anna\r\nX-Until: 6\r\n" DRY_RUN E, 200, by_anna);
+    expect(UNDO "X-Since: 3\r\nX-Until: 6\r\n" E, 200,
+           "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":4,"
+           "\"key\":\"/p/1\",\"before\":\"bad\",\"value\":\"a\","
+           "\"by\":\"anna\"}\n"
+           "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":7,"
+           "\"key\":\"/p/2\",\"value\":\"good\",\"by\":\"ben\","
+           "\"kept\":true}\n"
+           "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":6,"
+           "\"key\":\"/p/3\",\"before\":\"bad\",\"by\":\"anna\"}\n");
+    expect_pair("/p/1", "a", 0);
+    expect_pair("/p/2", "good", 0);
+    expect_pair("/p/3", NULL, 0);
+    expect_pair("/p/4", "good", 0);
+}
+
+/* A key that has expired is restored if the author had given it its TTL. */
+TEST(test_undo_of_an_author_and_leases)
+{
+    r->c->nodes[1].wall_s = T0;
+    grant(7, 70);
+    put("/p/1", "a"); /* revision 2 */
+    put("/p/2", "a"); /* revision 3 */
+    put_leased("/p/1", "bad", 7);
+    end_lease(7);
+    put_as("ben", "/p/2", "b");
+    expect(UNDO BY "-\r\n" E, 200,
+           "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":5,\"key\":\"/p/1\","
+           "\"value\":\"a\"}\n");
+    expect_pair("/p/1", "a", 0);
+    expect_pair("/p/2", "b", 0);
+}
+
+/* Somebody writes a key after the undo has read it: the key is kept. */
+TEST(test_good_write_during_the_undo_of_an_author)
+{
+    r->c->nodes[1].wall_s = T0;
+    put_as("anna", "/p/1", "a");
+    put_as("anna", "/p/2", "a"); /* revision 3 */
+    put_as("anna", "/p/1", "bad");
+    put_as("anna", "/p/2", "bad");
+    undo_half(UNDO BY "anna\r\n" E);
+    put_as("ben", "/p/2", "good");
+    go_on();
+    assert_int_equal(count("HTTP/1.1 200 "), 1);
+    assert_int_equal(count("\"by\":\"ben\",\"kept\":true"), 1);
+    expect_pair("/p/1", "a", 0);
+    expect_pair("/p/2", "good", 0);
+}
+
+/* The times and authors of changes are lost when an earlier release leads. */
+TEST(test_undo_without_known_authors)
+{
+    put("/p", "a");
+    put("/p", "b");
+    put("/p", "c");
+    expect_error(UNDO BY "-\r\n" E, 410, "authors are only known");
+    expect_pair("/p", "c", 0);
+    expect(UNDO "X-Since: 4\r\nX-Undo-By: -\r\n" E, 200, "");
+}
+
+/* --- more than one transaction --- */
+
+static void put_many(unsigned n)
+{
+    static char value[900001];
+    char key[20];
+
+    memset(value, 'v', sizeof(value) - 1);
+    for (unsigned i = 0; i < n; i++) {
+        (void)snprintf(key, sizeof(key), "/p/%02u", i);
+        put(key, value);
+    }
+}
+
+/* Nine values of this size fit into one part. */
+TEST(test_undo_in_parts)
+{
+    uint64_t revision;
+
+    put_many(20);
+    delete_all("/p/", "/q");
+    revision = kvstore_revision(store_of());
+    api_dial(&end, SIZE_MAX);
+    api_send(&end, UNDO "X-Undo-To: 21\r\n" E);
+    read_all();
+    assert_int_equal(count("X-Parts: 3\r\n"), 1);
+    assert_int_equal(count("{\"revision\":"), 20);
+    assert_int_equal(kvstore_revision(store_of()), revision + 3);
+    assert_int_equal(kvstore_len(store_of()), 20);
+}
+
+/* A part is done, and others write to its keys and to keys of a later part.
+ * Only the later part reverts such a write. */
+TEST(test_conflict_in_a_later_part)
+{
+    put_many(20);
+    delete_all("/p/", "/q");
+    api_dial(&end, 1000);
+    api_send(&end, UNDO "X-Undo-To: 21\r\n" E);
+    assert_int_equal(kvstore_len(store_of()), 9);
+    put("/p/00", "theirs");
+    put("/p/10", "theirs");
+    read_all();
+    assert_int_equal(kvstore_len(store_of()), 20);
+    assert_int_equal(count("\"before\":\"theirs\""), 1);
+    assert_int_equal(count("\r\n0\r\n\r\n"), 1);
+    expect_pair("/p/00", "theirs", 0);
+}
+
+/* The old versions are dropped because others need the memory: first before the
+ * undo writes, then after it. */
+TEST(test_old_versions_are_dropped)
+{
+    struct kvstore *store = machine_of(r->c->nodes[1].node)->store;
+
+    put_many(2);
+    delete_all("/p/", "/q");
+    undo_half(UNDO "X-Undo-To: 3\r\n" E);
+    put("/q", "");
+    assert_int_equal(kvstore_limit_lists(store, 0), 1);
+    go_on();
+    assert_int_equal(count("HTTP/1.1 503 "), 1);
+    assert_int_equal(kvstore_len(store), 1);
+    api_release(&end);
+
+    undo_half(UNDO "X-Undo-To: 3\r\n" E);
+    (void)httpapi_turn(r->api);
+    sim_settle(r->c);
+    assert_int_equal(kvstore_len(store), 3);
+    assert_int_equal(kvstore_limit_lists(store, 0), 1);
+    go_on();
+    assert_int_equal(count("HTTP/1.1 504 "), 1);
+    assert_int_equal(count("the undo has written keys"), 1);
+}
+
+/* --- clients and nodes that end --- */
+
+TEST(test_client_that_leaves)
+{
+    put("/p", "a");
+    put("/p", "b");
+    undo_half(UNDO "X-Undo-To: 2\r\n" E);
+    api_release(&end);
+    go_on();
+    expect_pair("/p", "b", 0);
+
+    /* The client leaves while its write waits in the node. */
+    undo_half(UNDO "X-Undo-To: 2\r\n" E);
+    (void)httpapi_turn(r->api);
+    api_release(&end);
+    go_on();
+    assert_int_equal(r->outcome, -ECANCELED);
+    expect_pair("/p", "b", 0);
+}
+
+TEST(test_node_that_stops)
+{
+    put("/p", "a");
+    put("/p", "b");
+    undo_half(UNDO "X-Undo-To: 2\r\n" E);
+    (void)httpapi_turn(r->api);
+    api_close();
+    go_on();
+    expect_pair("/p", "b", 0);
+}

@@ -1,0 +1,360 @@
+/* Check which work on the disk is left to a worker thread, and what the node
+ * does meanwhile. The disk is in memory, and the tests run the jobs of the
+ * worker. */
+
+#include "tests/unit/node/storage.h"
+
+/* A worker that runs each job immediately. */
+struct worker {
+    int n_brief;
+    int n_long;
+};
+
+static void run_now(void *ctx, bool brief, void (*work)(void *arg),
+                    void (*done)(void *arg), void *arg)
+{
+    struct worker *w = ctx;
+
+    w->n_brief += brief;
+    w->n_long += !brief;
+    work(arg);
+    done(arg);
+}
+
+static struct raft_entry *make_long_entry(uint64_t index, size_t len)
+{
+    struct raft_entry *e = raft_entry_alloc(RAFT_ENTRY_NORMAL, len);
+
+    memset(e->data, 'x', len);
+    e->term = 1;
+    e->index = index;
+    return e;
+}
+
+/* A write of much data is done by another thread, because it takes longer than
+ * its sync. */
+TEST(test_worker_is_told_what_is_brief)
+{
+    static const struct {
+        const char *name;
+        size_t len; /* size of each of the two entries */
+        bool brief;
+    } cases[] = {
+        {"small", 100, true},
+        {"just so", 8 * 1024, true},
+        {"large", 8 * 1024 + 1, false},
+        {"begins a segment", 100, false},
+        {"in the new segment", 100, true},
+    };
+    struct sim_vfs *disk = sim_vfs_new();
+    struct worker worker = {0};
+    struct persist_options o = {
+        .fs = sim_vfs_base(disk),
+        .wal_dir = "wal",
+        .snap_dir = "snap",
+        .segment_bytes = 32 * 1024,
+        .worker = {.ctx = &worker, .run = run_now},
+    };
+    struct raftnode_recovered found;
+    struct persist *st;
+    struct errmsg em;
+
+    assert_int_equal(persist_open(&o, &st, &found, &em), 0);
+    for_each_row (i, cases) {
+        struct raftnode_storage seam = persist_seam(st);
+        struct raft_entries entries = {0};
+        struct result r = {0};
+
+        raft_entries_take(&entries, make_long_entry(2 * i + 1, cases[i].len));
+        raft_entries_take(&entries, make_long_entry(2 * i + 2, cases[i].len));
+        struct raftnode_write w = {
+            .hard_state = {1, 1, 0},
+            .entries = entries.items,
+            .n_entries = entries.len,
+            .must_sync = true,
+        };
+        worker = (struct worker){0};
+        seam.submit(seam.ctx, &w, on_done, &r);
+        assert_true(r.called);
+        if (worker.n_brief != cases[i].brief ||
+            worker.n_long == cases[i].brief) {
+            fail_msg("%s", cases[i].name);
+        }
+        raft_entries_release(&entries);
+    }
+    close_storage(st, &found);
+    sim_vfs_free(disk);
+}
+
+/* Time that passes between two calls of stepping_clock. */
+static uint64_t step_ns;
+
+static uint64_t stepping_clock(void)
+{
+    static uint64_t now_ns;
+
+    now_ns += step_ns;
+    return now_ns;
+}
+
+/* After a slow sync, the next ones are done by another thread, until one is
+ * fast again. Writes without a sync do not reach the disk, so their duration
+ * does not matter. */
+TEST(test_slow_disk_is_left_to_another_thread)
+{
+    static const struct {
+        bool must_sync;
+        uint64_t step_ns;
+        bool brief;
+    } writes[] = {
+        {true, 1000000, true},  {true, 1000001, true},  {true, 5000000, false},
+        {false, 1, true},       {true, 5000000, false}, {false, 5000000, true},
+        {true, 1000000, false}, {true, 1000000, true},
+    };
+    struct sim_vfs *disk = sim_vfs_new();
+    struct worker worker = {0};
+    struct persist_options o = {
+        .fs = sim_vfs_base(disk),
+        .wal_dir = "wal",
+        .snap_dir = "snap",
+        .worker = {.ctx = &worker, .run = run_now},
+        .now_ns = stepping_clock,
+    };
+    struct raftnode_recovered found;
+    struct persist *st;
+    struct errmsg em;
+
+    assert_int_equal(persist_open(&o, &st, &found, &em), 0);
+    struct raftnode_storage seam = persist_seam(st);
+    for (uint64_t i = 0; i < ARRAY_LEN(writes); i++) {
+        struct raftnode_write w = {.hard_state = {1 + i, 1, 0},
+                                   .must_sync = writes[i].must_sync};
+        struct result r = {0};
+
+        step_ns = writes[i].step_ns;
+        worker = (struct worker){0};
+        seam.submit(seam.ctx, &w, on_done, &r);
+        assert_int_equal(r.rc, 0);
+        /* A HardState without a sync stays in memory. */
+        assert_int_equal(worker.n_brief,
+                         writes[i].must_sync && writes[i].brief);
+        assert_int_equal(worker.n_long, !writes[i].brief);
+    }
+    close_storage(st, &found);
+    sim_vfs_free(disk);
+}
+
+static struct {
+    uint64_t n;
+    uint64_t sum;
+} events[NODE_SNAPSHOT_WRITTEN + 1];
+
+static void count_event(void *ctx, enum node_event e, uint64_t value)
+{
+    (void)ctx;
+    events[e].n++;
+    events[e].sum += value;
+}
+
+TEST(test_times_of_syncs_and_snapshots)
+{
+    struct sim_vfs *disk = sim_vfs_new();
+    struct persist_options o = {
+        .fs = sim_vfs_base(disk),
+        .wal_dir = "wal",
+        .snap_dir = "snap",
+        .now_ns = stepping_clock,
+        .observer = {NULL, count_event},
+    };
+    struct raftnode_recovered found;
+    struct persist *st;
+    struct errmsg em;
+
+    memset(events, 0, sizeof(events));
+    step_ns = 3000000;
+    assert_int_equal(persist_open(&o, &st, &found, &em), 0);
+    assert_int_equal(write_entries(st, 1, 10).rc, 0);
+    assert_int_equal(save_snapshot(st, 8).rc, 0); /* syncs the log */
+    assert_int_equal(compact(st), 0);             /* reports no event */
+    assert_int_equal(events[NODE_WRITE_BEGINS].n, 2);
+    assert_int_equal(events[NODE_WRITE_ENDS].n, 2);
+    assert_int_equal(events[NODE_SYNCED].n, 2);
+    assert_int_equal(events[NODE_SYNCED].sum, 6000000);
+    assert_int_equal(events[NODE_SNAPSHOT_WRITTEN].n, 1);
+    assert_int_equal(events[NODE_SNAPSHOT_WRITTEN].sum, 3000000);
+    close_storage(st, &found);
+    sim_vfs_free(disk);
+}
+
+/* A worker that holds its job until the test calls run_held and done_held. */
+struct held_worker {
+    void (*work)(void *arg); /* NULL if the job is done or there is none */
+    void (*done)(void *arg); /* NULL if there is no job */
+    void *arg;
+};
+
+static void hold_job(void *ctx, bool brief, void (*work)(void *arg),
+                     void (*done)(void *arg), void *arg)
+{
+    struct held_worker *w = ctx;
+
+    (void)brief;
+    assert_true(w->done == NULL); /* raftnode_worker has one job at a time */
+    *w = (struct held_worker){work, done, arg};
+}
+
+static void run_held(struct held_worker *w)
+{
+    w->work(w->arg);
+    w->work = NULL;
+}
+
+static void done_held(struct held_worker *w)
+{
+    void (*done)(void *arg) = w->done;
+
+    assert_true(w->work == NULL);
+    w->done = NULL;
+    done(w->arg);
+}
+
+static const char *const log_path = "wal/0000000000000000-0000000000000000.wal";
+
+static struct persist *open_with(struct sim_vfs *disk, struct held_worker *w,
+                                 uint64_t (*clock)(void),
+                                 struct raftnode_recovered *found)
+{
+    struct persist_options o = {
+        .fs = sim_vfs_base(disk),
+        .wal_dir = "wal",
+        .snap_dir = "snap",
+        .segment_bytes = 4096,
+        .worker = {w, hold_job},
+        .now_ns = clock,
+    };
+    struct persist *st;
+    struct errmsg em = {{0}};
+
+    assert_int_equal(persist_open(&o, &st, found, &em), 0);
+    return st;
+}
+
+/* A tick must not repeat a write before the event loop has processed its
+ * result. */
+TEST(test_tick_between_the_end_of_a_write_and_its_completion)
+{
+    struct sim_vfs *disk = sim_vfs_new();
+    struct held_worker worker = {0};
+    struct raftnode_recovered found;
+    struct raftnode_write w = {.hard_state = {1, 1, 0}, .must_sync = true};
+    struct result r = {0};
+    struct persist *st = open_with(disk, &worker, NULL, &found);
+    struct raftnode_storage seam = persist_seam(st);
+
+    sim_vfs_move(disk, log_path, "elsewhere");
+    seam.submit(seam.ctx, &w, on_done, &r);
+    run_held(&worker);
+    sim_vfs_move(disk, "elsewhere", log_path);
+    (void)seam.is_in_place(seam.ctx); /* a tick */
+    done_held(&worker);
+    assert_false(r.called);
+    /* The next tick finds the log, and the write is repeated. */
+    (void)seam.is_in_place(seam.ctx);
+    run_held(&worker);
+    done_held(&worker);
+    run_held(&worker);
+    done_held(&worker);
+    assert_true(r.called);
+    assert_int_equal(r.rc, 0);
+    close_storage(st, &found);
+    sim_vfs_free(disk);
+}
+
+/* A tick must not access the disk on the thread of the node, which would stand
+ * still while the disk hangs. A write that is submitted during the check waits
+ * for it, because only one thread may use the log. */
+TEST(test_worker_checks_whether_the_log_is_missing)
+{
+    struct sim_vfs *disk = sim_vfs_new();
+    struct held_worker worker = {0};
+    struct raftnode_recovered found;
+    struct raftnode_write w = {.hard_state = {1, 1, 0}, .must_sync = true};
+    struct result r = {0};
+    struct persist *st = open_with(disk, &worker, NULL, &found);
+    struct raftnode_storage seam = persist_seam(st);
+
+    sim_vfs_move(disk, log_path, "elsewhere");
+    assert_true(seam.is_in_place(seam.ctx)); /* begins a check */
+    run_held(&worker);
+    done_held(&worker);
+    sim_vfs_move(disk, "elsewhere", log_path);
+    assert_false(seam.is_in_place(seam.ctx)); /* begins a check */
+    seam.submit(seam.ctx, &w, on_done, &r);
+    run_held(&worker);
+    done_held(&worker);
+    assert_false(r.called);
+    run_held(&worker);
+    done_held(&worker);
+    assert_true(r.called);
+    assert_int_equal(r.rc, 0);
+    close_storage(st, &found);
+    sim_vfs_free(disk);
+}
+
+/* Old log files are not deleted while a worker checks that the log exists. */
+TEST(test_deletion_waits_for_the_check)
+{
+    struct sim_vfs *disk = sim_vfs_new();
+    struct held_worker worker = {0};
+    struct raftnode_recovered found;
+    struct result r = {0};
+    struct persist *st = open_with(disk, &worker, NULL, &found);
+    struct raftnode_storage seam = persist_seam(st);
+
+    (void)seam.is_in_place(seam.ctx);
+    seam.compact(seam.ctx, on_done, &r);
+    assert_false(r.called);
+    run_held(&worker);
+    done_held(&worker);
+    assert_true(r.called);
+    assert_int_equal(r.rc, 0);
+    close_storage(st, &found);
+    sim_vfs_free(disk);
+}
+
+/* An idle node rarely checks whether its log exists. While the log is missing,
+ * the node checks at every tick. */
+TEST(test_ticks_check_rarely)
+{
+    struct sim_vfs *disk = sim_vfs_new();
+    struct held_worker worker = {0};
+    struct raftnode_recovered found;
+    struct raftnode_write w = {.hard_state = {1, 1, 0}, .must_sync = true};
+    struct result r = {0};
+
+    step_ns = UINT64_C(6000000000);
+    struct persist *st = open_with(disk, &worker, stepping_clock, &found);
+    struct raftnode_storage seam = persist_seam(st);
+
+    (void)seam.is_in_place(seam.ctx);
+    run_held(&worker);
+    step_ns = 1000;
+    done_held(&worker);
+    sim_vfs_move(disk, log_path, "elsewhere");
+    assert_true(seam.is_in_place(seam.ctx));
+    assert_true(worker.done == NULL);
+    step_ns = UINT64_C(6000000000);
+    assert_true(seam.is_in_place(seam.ctx));
+    step_ns = 1000;
+    run_held(&worker);
+    done_held(&worker);
+    seam.submit(seam.ctx, &w, on_done, &r);
+    run_held(&worker);
+    done_held(&worker);
+    assert_false(r.called);
+    assert_false(seam.is_in_place(seam.ctx));
+    run_held(&worker);
+    done_held(&worker);
+    close_storage(st, &found);
+    sim_vfs_free(disk);
+}
