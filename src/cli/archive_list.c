@@ -9,7 +9,6 @@
 #include "src/kv/kvstore.h"
 #include "src/archive/query.h"
 #include "src/cli/commands.h"
-#include "src/cli/suggest.h"
 #include "src/archive/spans.h"
 #include "src/archive/tail.h"
 #include "src/archive/verify.h"
@@ -150,7 +149,7 @@ static void put_text(struct buf *b, const struct listing *l,
     put_lines(b, "  problem: ", &e->problems);
     if (e->has_last) {
         (void)buf_append_str(b, "  raftexample restore");
-        suggest_word(b, h->dir);
+        text_put_shell_word(b, h->dir);
         (void)buf_append_str(b, " --id N --cluster ID=URL,...\n");
     }
 }

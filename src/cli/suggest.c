@@ -10,30 +10,6 @@
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
 
-void suggest_word(struct buf *b, const char *word)
-{
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-        "_@%+=:,./-";
-
-    if (b->len > 0) {
-        (void)buf_append_byte(b, ' ');
-    }
-    if (word[0] != '\0' && word[strspn(word, plain)] == '\0') {
-        (void)buf_append_str(b, word);
-        return;
-    }
-    (void)buf_append_byte(b, '\'');
-    for (; *word != '\0'; word++) {
-        if (*word == '\'') {
-            (void)buf_append_str(b, "'\\''");
-        } else {
-            (void)buf_append_byte(b, (uint8_t)*word);
-        }
-    }
-    (void)buf_append_byte(b, '\'');
-}
-
 static void put_moment(const struct suggest *t, const struct archive_moment *at,
                        struct buf *b)
 {
@@ -53,7 +29,7 @@ void suggest_print(const struct suggest *t, const char *dir,
     struct buf line;
 
     buf_init(&line, BUF_UNLIMITED);
-    suggest_word(&line, t->c->argv[0]);
+    text_put_shell_word(&line, t->c->argv[0]);
     for (int i = 1; i < t->c->argc; i++) {
         struct bytes name;
         const char *value;
@@ -65,10 +41,10 @@ void suggest_print(const struct suggest *t, const char *dir,
             i += value == NULL;
             (void)buf_printf(&line, " --id %" PRIu64, id);
         } else if (t->c->argv[i] == t->c->words[0]) {
-            suggest_word(&line, dir);
+            text_put_shell_word(&line, dir);
             put_moment(t, at, &line);
         } else {
-            suggest_word(&line, t->c->argv[i]);
+            text_put_shell_word(&line, t->c->argv[i]);
         }
     }
     (void)buf_append(b, line.data, line.len);

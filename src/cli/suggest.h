@@ -13,10 +13,6 @@ struct suggest {
     const char *flag;             /* flag with the moment: "at" or "since" */
 };
 
-/* Append a word, quoted for a shell. Adds a space before it unless `b` is
- * empty. */
-void suggest_word(struct buf *b, const char *word);
-
 /* Append the command that the user typed, but with other arguments: the archive
  * `dir`, the moment *at and the member `id`. If `id` is 0, --id is not
  * changed. */

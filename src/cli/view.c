@@ -154,7 +154,7 @@ static void on_open(struct server_fixed *node, const char *url)
         (void)buf_printf(&b, ", written at %s", written);
     }
     (void)buf_append_str(&b, ". To restore this state: raftexample restore");
-    suggest_word(&b, v->state.dir);
+    text_put_shell_word(&b, v->state.dir);
     (void)buf_append_str(&b, " --at ");
     put_moment(v, &b);
     (void)buf_append_str(&b, " --id N --cluster ID=URL,...");

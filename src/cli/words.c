@@ -5,7 +5,6 @@
 #include "src/archive/query.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/cli/suggest.h"
 #include "src/os/vfs.h"
 
 #define DIGITS  "0123456789"
@@ -137,9 +136,9 @@ static void put_choice(struct buf *b, const struct command_line *c,
                        const char *word, const char *first, const char *second)
 {
     for (int i = 0; i < c->argc; i++) {
-        suggest_word(b, c->argv[i] == word ? first : c->argv[i]);
+        text_put_shell_word(b, c->argv[i] == word ? first : c->argv[i]);
         if (c->argv[i] == word && second != NULL) {
-            suggest_word(b, second);
+            text_put_shell_word(b, second);
         }
     }
 }
