@@ -95,6 +95,19 @@ class EtcdPlace(unittest.TestCase):
         self.assertEqual(p.returncode, status, p.stdout + p.stderr)
         return p.stdout + p.stderr
 
+    def test_names_with_spaces_and_umlauts(self):
+        members = [Member(self, n) for n in ("Büro 1", "Bob's rack keys", "東京")]
+        for m in members:
+            m.start(m.flags(members))
+        for m in members:
+            m.wait_ready()
+            wait_for(lambda m=m: set(m.members()) == {o.name for o in members}, "their names")
+        members[0].wait_said("raftexample '--name=Büro 1' --id=2 ")
+        self.assertEqual(members[0].stop(), 0)
+        members[0].start(members[0].flags(members))
+        members[0].wait_ready()
+        self.assertEqual(members[0].members()["Büro 1"]["ID"], "2")
+
     def test_cluster_restart_and_new_member(self):
         members = [Member(self, n) for n in ("infra2", "infra1", "infra3")]
         for m in members:
