@@ -108,17 +108,28 @@ static const struct header *find_header(const struct http_field *f)
     return NULL;
 }
 
+static bool has_x_field(const struct http_head *h)
+{
+    for (size_t i = 0; i < h->n_fields; i++) {
+        struct bytes name = h->fields[i].name;
+
+        if (name.len > 0 && (*name.data == 'X' || *name.data == 'x')) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool api_headers_check(const struct http_head *h,
                        char why[API_HEADERS_WHY_SIZE])
 {
+    /* This spares a plain PUT the searches. */
+    if (!has_x_field(h)) {
+        return true;
+    }
     unsigned kind = kind_of_request(h);
-
     for (size_t i = 0; i < h->n_fields && kind != READ; i++) {
-        const struct http_field *f = &h->fields[i];
-        /* Spare a plain PUT the search in the table. */
-        bool may_bind = kind == FOLDER ||
-                        (f->name.len > 0 && text_lower(*f->name.data) == 'x');
-        const struct header *row = may_bind ? find_header(f) : NULL;
+        const struct header *row = find_header(&h->fields[i]);
 
         if (row == NULL || (row->kinds & kind) != 0) {
             continue;
