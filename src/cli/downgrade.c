@@ -8,6 +8,7 @@
 #include "src/base/text.h"
 #include "src/client/cluster_calls.h"
 #include "src/cli/commands.h"
+#include "src/client/json_field.h"
 #include "src/client/line_splitter.h"
 
 struct finder {
@@ -42,25 +43,16 @@ static bool is_found_by_4(struct bytes key)
     return !has_escape || memchr(key.data, ' ', key.len) == NULL;
 }
 
-/* Check the key in a line {"key":"/a",...}. The key of a line that begins in
- * another way is not valid UTF-8. */
+/* Check the key in a line of the list. If it is not valid UTF-8, the line has
+ * key_base64 instead, and is printed as it is. */
 static int check_line(void *ctx, struct bytes line, struct errmsg *em)
 {
-    static const char begin[] = "{\"key\":\"";
-    const size_t n = sizeof(begin) - 1;
     struct finder *f = ctx;
-    struct bytes key = line;
-    bool is_text = line.len > n && memcmp(line.data, begin, n) == 0;
+    struct bytes key = json_field(line, "key");
+    bool is_text = text_starts_with(key, "\"");
 
     (void)em;
-    if (is_text) {
-        size_t len = n;
-
-        while (len < line.len && line.data[len] != '"') {
-            len += line.data[len] == '\\' ? 2 : 1;
-        }
-        key = (struct bytes){line.data + n, min_size(len, line.len) - n};
-    }
+    key = is_text ? (struct bytes){key.data + 1, key.len - 2} : line;
     if (!is_text || !f->is_found(key)) {
         f->n_lost++;
         (void)printf("%.*s\n", (int)min_size(key.len, 1000),

@@ -7,31 +7,26 @@
 
 #include "src/base/log.h"
 #include "src/base/text.h"
+#include "src/client/json_field.h"
 #include "src/rpc/proto_json.h"
 
 /* --- errors of calls to a cluster --- */
 
 void cluster_error_text(struct bytes body, char *out, size_t size)
 {
-    static const char name[] = "\"message\":\"";
-    const uint8_t *at = memmem(body.data, body.len, name, sizeof(name) - 1);
-    const uint8_t *end = body.data + body.len;
-    uint8_t last = '\n';
-    size_t n = 0;
+    struct bytes inner = json_field(body, "error"); /* an object in streams */
+    const uint8_t *end = text_find(body, '\n');
+    struct buf line;
 
-    if (at != NULL) {
-        at += sizeof(name) - 1;
-        last = '"';
-    } else {
-        at = body.data;
+    json_field_shown(text_starts_with(inner, "{") ? inner : body, "message",
+                     out, size);
+    if (*out == '\0') {
+        body.len = end != NULL ? (size_t)(end - body.data) : body.len;
+        buf_init(&line, BUF_UNLIMITED);
+        text_put_shown(&line, body);
+        (void)snprintf(out, size, "%s", buf_cstr(&line));
+        buf_release(&line);
     }
-    for (; at < end && *at != last && n + 1 < size; at++) {
-        if (last == '"' && *at == '\\' && at + 1 < end) {
-            at++;
-        }
-        out[n++] = (char)*at;
-    }
-    out[n] = '\0';
 }
 
 static int code_of(int status)

@@ -34,7 +34,7 @@ MUST_CHECK int cluster_read_answer(const struct endpoint *to, struct bytes json,
                                    void *out, struct errmsg *em);
 
 /* Copy the error text of a response to `out`: "message" in JSON, or the first
- * line of `body`. A long text is cut. */
+ * line of `body`. A long text is cut, and control characters are escaped. */
 void cluster_error_text(struct bytes body, char *out, size_t size);
 
 /* Get the list of members, or the status of the member at `to`. Free *out with

@@ -2,21 +2,23 @@
 
 #include "src/client/health.h"
 
-#include "src/client/http_call.h"
+#include "src/base/text.h"
+#include "src/client/cluster_calls.h"
+#include "src/client/json_field.h"
 
-/* Copy the text between `begin` and `end` to *why. Returns false if `begin` is
- * not in the response. */
-static bool find_reason(const char *body, const char *begin, char end,
-                        struct errmsg *why)
+/* Copy the reason in a response of /health or /livez to *why. Returns false if
+ * there is none. */
+static bool find_reason(struct buf *body, struct errmsg *why)
 {
-    const char *at = strstr(body, begin);
+    static const char failed[] = " failed: ";
+    const char *at = strstr(buf_cstr(body), failed);
 
-    if (at != NULL) {
-        at += strlen(begin);
-        (void)errmsg_text(why, 0, "%.*s", (int)strcspn(at, (char[]){end, 0}),
-                          at);
+    json_field_shown(buf_bytes(body), "reason", why->text, sizeof(why->text));
+    if (why->text[0] == '\0' && at != NULL) {
+        cluster_error_text(text_bytes(at + strlen(failed)), why->text,
+                           sizeof(why->text));
     }
-    return at != NULL;
+    return why->text[0] != '\0';
 }
 
 /* Return whether the member has refused the certificate of this client. */
@@ -46,10 +48,7 @@ int health_check(const struct endpoint *to, bool alive, struct errmsg *em)
                                  "that address, which needs no certificate",
                                  why.text);
     } else if (rc == 0 && status != 200) {
-        const char *body = buf_cstr(&a.body);
-
-        rc = find_reason(body, "\"reason\":\"", '"', &why) ||
-                     find_reason(body, " failed: ", '\n', &why)
+        rc = find_reason(&a.body, &why)
                  ? errmsg_text(em, ERR_REFUSED, "%s: %s", to->url, why.text)
                  : errmsg_text(em, ERR_REFUSED, "%s answers %d%s", to->url,
                                status,

@@ -12,6 +12,7 @@
 #include "src/base/log.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/credentials.h"
+#include "src/client/node_status.h"
 #include "src/os/vfs.h"
 #include "src/server/peer_urls.h"
 #include "wal/wal.h"
@@ -80,45 +81,32 @@ static int add_others(struct options *o, const Etcd__MemberListResponse *list,
 /* Return whether /status lists `id` as a voter that has connected before.
  * Founding members that never connected may still join. Before level 3, the
  * result is always false. */
-static bool is_voter(const char *status, uint64_t id)
+static bool is_voter(const struct node_status *st, uint64_t id)
 {
-    static const char level[] = "\"level\":";
-    static const char voter[] = "\"role\":\"voter\"}";
-    const char *given = strstr(status, level);
-    const char *member;
-    char begin[40];
+    const struct listed_member *m = node_status_find(st, id);
 
-    (void)snprintf(begin, sizeof(begin), "{\"id\":%" PRIu64 ",\"url\":", id);
-    member = strstr(status, begin);
-    member = member == NULL ? NULL : strstr(member, "\"role\":");
-    return given != NULL && given[strlen(level)] >= '3' &&
-           strstr(status, "\"cluster\":\"\"") == NULL && member != NULL &&
-           strncmp(member, voter, strlen(voter)) == 0;
+    return st->level >= 3 && st->cluster[0] != '\0' && m != NULL &&
+           strcmp(m->role, "voter") == 0 && !m->is_awaited;
 }
 
 /* Return an error if this node is already a voter of the cluster. Uses the
  * status of the first member that responds. */
 static int refuse_voter(const struct options *o, struct errmsg *em)
 {
-    struct http_call c = {.method = "GET", .target = "/status"};
-    int rc = -1;
+    bool has_status = false;
     bool votes = false;
 
-    for (size_t i = 0; i < o->n_cluster && rc < 0; i++) {
+    for (size_t i = 0; i < o->n_cluster && !has_status; i++) {
         struct endpoint to = {.url = o->cluster[i].url,
                               .tls = o->peer_tls,
                               .ca_flag = "--peer-ca"};
-        struct http_answer answer;
+        struct node_status st;
 
-        if (o->cluster[i].id == o->id) {
-            continue;
+        if (o->cluster[i].id != o->id) {
+            has_status = client_get_status(&to, 0, &st);
+            votes = is_voter(&st, o->id);
+            node_status_release(&st);
         }
-        rc = http_call(&to, &c, &answer, NULL);
-        if (rc == 0 && answer.status != 200) {
-            rc = ERR_NOT_FOUND; /* this member has no cluster state yet */
-        }
-        votes = rc == 0 && is_voter(buf_cstr(&answer.body), o->id);
-        http_answer_release(&answer);
     }
     return votes ? errmsg_text(em, ERR_INVALID,
                                "member %" PRIu64

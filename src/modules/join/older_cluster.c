@@ -11,7 +11,7 @@
 #include <uv.h>
 
 #include "src/base/log.h"
-#include "src/client/http_call.h"
+#include "src/client/node_status.h"
 #include "src/os/vfs.h"
 #include "wal/wal.h"
 
@@ -36,48 +36,26 @@ struct other_cluster {
     bool has_leader;
 };
 
-/* Read the response to /status. A cluster without an id may be new. A founding
- * member that has not started before is marked as awaited. */
-static struct other_cluster read_status(const char *status, uint64_t own_id)
-{
-    char begin[40];
-    const char *self;
-    const char *awaited;
-
-    (void)snprintf(begin, sizeof(begin),
-                   "{\"id\":%" PRIu64 ",\"url\":", own_id);
-    self = strstr(status, begin);
-    awaited = self == NULL ? NULL : strstr(self, "\"awaited\":true");
-    return (struct other_cluster){
-        .is_older = strstr(status, "\"cluster\":\"") != NULL &&
-                    strstr(status, "\"cluster\":\"\"") == NULL &&
-                    (awaited == NULL || awaited > strchr(self, '}')),
-        .has_self = self != NULL,
-        .has_leader = strstr(status, "\"leader\":0,") == NULL,
-    };
-}
-
-/* Get the status of a member. Returns an error if it does not respond, or has
- * no status yet. */
-static int ask(const struct options *o, const struct raftnode_peer *m,
-               struct other_cluster *out)
+/* Get the status of a member. Returns false if it does not respond, or has no
+ * status yet. A cluster without an id may be new. A founding member that has
+ * not started before is marked as awaited. */
+static bool ask(const struct options *o, const struct raftnode_peer *m,
+                struct other_cluster *out)
 {
     struct endpoint to = {
         .url = m->url, .tls = o->peer_tls, .ca_flag = "--peer-ca"};
-    struct http_call c = {
-        .method = "GET", .target = "/status", .silence_ms = ANSWER_MS};
-    struct http_answer answer;
-    int rc = http_call(&to, &c, &answer, NULL);
+    struct node_status st;
+    bool ok = client_get_status(&to, ANSWER_MS, &st);
+    const struct listed_member *self = node_status_find(&st, o->id);
 
-    *out = (struct other_cluster){0};
-    if (rc == 0 && answer.status != 200) {
-        rc = ERR_NO_LEADER;
-    }
-    if (rc == 0) {
-        *out = read_status(buf_cstr(&answer.body), o->id);
-    }
-    http_answer_release(&answer);
-    return rc;
+    *out = (struct other_cluster){
+        .is_older =
+            st.cluster[0] != '\0' && (self == NULL || !self->is_awaited),
+        .has_self = self != NULL,
+        .has_leader = st.leader != 0,
+    };
+    node_status_release(&st);
+    return ok;
 }
 
 /* Return an error, because the older cluster has this node as a member. */
@@ -118,9 +96,8 @@ static int await_member(const struct options *o, const struct raftnode_peer *m,
 
     for (int n_polls = 0;; n_polls++) {
         struct other_cluster its;
-        int rc = ask(o, m, &its);
 
-        if (rc < 0 ? !is_older : !its.is_older) {
+        if (ask(o, m, &its) ? !its.is_older : !is_older) {
             return 0;
         }
         is_older = true;

@@ -1,0 +1,117 @@
+/* The page /status. See node_status.h. */
+
+#include "src/client/node_status.h"
+
+#include <inttypes.h>
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/text.h"
+#include "src/client/json_field.h"
+
+#define READ_TEXT(object, name, out)                                           \
+    json_field_shown(object, name, out, sizeof(out))
+
+void client_read_members(struct bytes json, struct node_status *out)
+{
+    struct bytes item;
+    size_t cap = 0;
+
+    *out = (struct node_status){0};
+    while (out->n_members < MEMBERS_MAX && json_field_take_item(&json, &item)) {
+        struct listed_member m = {
+            .id = json_field_u64(item, "id"),
+            .is_copy = json_field_is_true(item, "copy"),
+            .is_awaited = json_field_is_true(item, "awaited"),
+            .is_too_small = json_field_is_true(item, "too_small"),
+        };
+
+        READ_TEXT(item, "url", m.url);
+        READ_TEXT(item, "role", m.role);
+        out->members = xgrow(out->members, &cap, out->n_members + 1, sizeof(m));
+        out->members[out->n_members++] = m;
+    }
+}
+
+/* Read the objects of a status that have a field for each member. */
+static void read_details(struct bytes json, struct node_status *st)
+{
+    struct bytes restarts = json_field(json, "restart");
+    struct bytes progress = json_field(json, "progress");
+    struct bytes clocks = json_field(json, "clocks");
+
+    for (size_t i = 0; i < st->n_members; i++) {
+        struct listed_member *m = &st->members[i];
+        struct bytes restart;
+        struct bytes waits;
+        struct bytes clock;
+        char text[24];
+
+        (void)snprintf(text, sizeof(text), "%" PRIu64, m->id);
+        restart = json_field(restarts, text);
+        waits = json_field(restart, "waits_for");
+        m->is_safe = json_field_is_true(restart, "safe");
+        m->is_unsafe = text_is(json_field(restart, "safe"), "false");
+        m->is_cut_off = text_is(waits, "\"connection\"");
+        m->is_connected = restart.len > 0 && !m->is_cut_off;
+        m->is_behind =
+            m->is_connected && waits.len > 0 && !text_is(waits, "\"majority\"");
+        m->match = json_field_u64(json_field(progress, text), "match");
+        clock = json_field(clocks, text);
+        (void)snprintf(text, sizeof(text), "%.*s", (int)min_size(clock.len, 20),
+                       (const char *)clock.data);
+        m->clock_ahead_s = strtod(text, NULL);
+    }
+}
+
+bool client_read_status(struct bytes json, struct node_status *out)
+{
+    client_read_members(json_field(json, "members"), out);
+    read_details(json, out);
+    out->id = json_field_u64(json, "id");
+    out->level = json_field_u64(json, "level");
+    out->term = json_field_u64(json, "term");
+    out->leader = json_field_u64(json, "leader");
+    out->commit = json_field_u64(json, "commit");
+    out->is_healthy = json_field_is_true(json, "healthy");
+    out->is_full = json_field_is_true(json, "full");
+    READ_TEXT(json, "name", out->name);
+    READ_TEXT(json, "version", out->version);
+    READ_TEXT(json, "cluster", out->cluster);
+    READ_TEXT(json, "reason", out->reason);
+    READ_TEXT(json, "warning", out->warning);
+    READ_TEXT(json_field(json, "archive"), "reason", out->archive_fault);
+    return out->id != 0 && out->n_members > 0;
+}
+
+bool client_get_status(const struct endpoint *to, uint64_t silence_ms,
+                       struct node_status *out)
+{
+    const struct http_call c = {
+        .method = "GET", .target = "/status", .silence_ms = silence_ms};
+    struct http_answer a;
+    bool ok;
+
+    *out = (struct node_status){0};
+    ok = http_call(to, &c, &a, NULL) == 0 && a.status == 200 &&
+         client_read_status(buf_bytes(&a.body), out);
+    http_answer_release(&a);
+    return ok;
+}
+
+const struct listed_member *node_status_find(const struct node_status *st,
+                                             uint64_t id)
+{
+    for (size_t i = 0; i < st->n_members; i++) {
+        if (st->members[i].id == id) {
+            return &st->members[i];
+        }
+    }
+    return NULL;
+}
+
+void node_status_release(struct node_status *st)
+{
+    xfree(st->members);
+    *st = (struct node_status){0};
+}

@@ -1,0 +1,63 @@
+/* Reads the page /status of a member (docs/status.md). Fields that the member's
+ * release does not send are 0 or empty. All texts are safe for a terminal. */
+
+#ifndef SRC_CLIENT_NODE_STATUS_H
+#define SRC_CLIENT_NODE_STATUS_H
+
+#include "src/client/http_call.h"
+
+/* A member of the cluster, as the node of a status sees it. */
+struct listed_member {
+    uint64_t id;
+    char url[ADDR_URL_MAX]; /* peer URL */
+    char role[16];          /* "voter", "learner" or "leaving" */
+    bool is_copy;
+    bool is_awaited;   /* founding member that has never connected */
+    bool is_too_small; /* has too little memory for the data */
+    bool is_safe;      /* writes continue while it restarts */
+    bool is_unsafe;    /* writes stop; false if the node cannot tell */
+    bool is_connected; /* false also if the release does not report this */
+    bool is_cut_off;   /* the node reports that there is no connection */
+    bool is_behind;    /* lacks data, or its vote */
+    uint64_t match;    /* last index on its disk; only a leader reports it */
+    double clock_ahead_s;
+};
+
+struct node_status {
+    uint64_t id;
+    char name[128];
+    char version[32];
+    char cluster[64]; /* id of the cluster; "" if it has none yet */
+    uint64_t level;
+    uint64_t term;
+    uint64_t leader; /* 0 if none is known */
+    uint64_t commit;
+    bool is_healthy;
+    bool is_full;
+    char reason[256]; /* why the node is not healthy */
+    char warning[256];
+    char archive_fault[256];
+    struct listed_member *members; /* owned */
+    size_t n_members;
+};
+
+/* Read the JSON of /status. Returns false if it is something else. Release *out
+ * in both cases. */
+bool client_read_status(struct bytes json, struct node_status *out);
+
+/* Read the JSON of /members, which sets only out->members. Release *out. */
+void client_read_members(struct bytes json, struct node_status *out);
+
+/* Request /status at the peer port `to`, with the time limit of http_call.
+ * Returns false if the member does not respond, or has no status yet. Release
+ * *out in both cases. */
+bool client_get_status(const struct endpoint *to, uint64_t silence_ms,
+                       struct node_status *out);
+
+/* Return the member with this id, or NULL. */
+const struct listed_member *node_status_find(const struct node_status *st,
+                                             uint64_t id);
+
+void node_status_release(struct node_status *st);
+
+#endif /* SRC_CLIENT_NODE_STATUS_H */
