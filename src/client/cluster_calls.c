@@ -32,12 +32,17 @@ void cluster_error_text(struct bytes body, char *out, size_t size)
 static int code_of(int status)
 {
     switch (status) {
+    case 403:
+        return ERR_PERMISSION_DENIED;
     case 404:
     case 410:
         return ERR_NOT_FOUND;
+    case 412:
+        return ERR_CHANGED;
     case 503:
         return ERR_NO_LEADER;
     case 500:
+    case 502: /* from a proxy */
     case 504:
         return ERR_OUTCOME_UNKNOWN;
     default:
@@ -76,6 +81,10 @@ static const char *advice(int status, const char *target, const char *text)
         return "; use a token with this right, or run the command on the "
                "machine "
                "of the member";
+    case 503:
+        return strstr(text, "etcdserver: request timed out") != NULL
+                   ? "; raftexample status shows whether a majority is up"
+                   : "";
     default:
         return "";
     }
@@ -119,9 +128,13 @@ int cluster_call(const struct endpoint *to, const struct http_call *c,
 
 #define AWAIT_MS 500
 
-/* Return whether a request that failed with `rc` may succeed later. The result
- * is false for wrong URLs and certificates. */
-static bool may_answer_later(int rc)
+bool cluster_was_interrupted(int rc)
+{
+    return rc == ERR_OUTCOME_UNKNOWN || rc == ERR_EOF || rc == ERR_TIMED_OUT ||
+           rc == UV_ETIMEDOUT || rc == UV_ECONNRESET || rc == UV_EPIPE;
+}
+
+bool cluster_may_answer_later(int rc)
 {
     switch (rc) {
     case ERR_NO_LEADER:
@@ -142,7 +155,7 @@ static bool may_answer_later(int rc)
 bool cluster_await(int rc, const struct errmsg *why, const struct logger *lg,
                    bool *is_logged)
 {
-    if (!may_answer_later(rc)) {
+    if (!cluster_may_answer_later(rc)) {
         return false;
     }
     if (!*is_logged) {
@@ -181,18 +194,32 @@ int cluster_read_answer(const struct endpoint *to, struct bytes json,
                   : 0;
 }
 
-/* Send a request. Unless `out` is NULL, parse the response like
- * cluster_read_answer. */
+int cluster_post(const struct endpoint *to, const char *target,
+                 const char *body, const ProtobufCMessageDescriptor *d,
+                 void *out, struct errmsg *em)
+{
+    const struct http_call c = {
+        .method = "POST", .target = target, .body = body};
+    const ProtobufCMessage *none = NULL;
+    struct http_answer answer;
+    int rc = cluster_call(to, &c, &answer, em);
+
+    if (rc == 0) {
+        rc = cluster_read_answer(to, buf_bytes(&answer.body), d, out, em);
+    } else {
+        memcpy(out, &none, sizeof(none));
+    }
+    http_answer_release(&answer);
+    return rc;
+}
+
+/* Send a request whose response has no content of interest. */
 static int call(const struct endpoint *to, const struct http_call *c,
-                const ProtobufCMessageDescriptor *d, void *out,
                 struct errmsg *em)
 {
     struct http_answer answer;
     int rc = cluster_call(to, c, &answer, em);
 
-    if (rc == 0 && out != NULL) {
-        rc = cluster_read_answer(to, buf_bytes(&answer.body), d, out, em);
-    }
     http_answer_release(&answer);
     return rc;
 }
@@ -200,18 +227,15 @@ static int call(const struct endpoint *to, const struct http_call *c,
 int cluster_members(const struct endpoint *to, Etcd__MemberListResponse **out,
                     struct errmsg *em)
 {
-    static const struct http_call c = {
-        .method = "POST", .target = "/v3/cluster/member/list", .body = "{}"};
-
-    return call(to, &c, &etcd__member_list_response__descriptor, out, em);
+    return cluster_post(to, "/v3/cluster/member/list", "{}",
+                        &etcd__member_list_response__descriptor, out, em);
 }
 
 int cluster_status(const struct endpoint *to, Etcd__StatusResponse **out,
                    struct errmsg *em)
 {
-    static const struct http_call c = {
-        .method = "POST", .target = "/v3/maintenance/status", .body = "{}"};
-    int rc = call(to, &c, &etcd__status_response__descriptor, out, em);
+    int rc = cluster_post(to, "/v3/maintenance/status", "{}",
+                          &etcd__status_response__descriptor, out, em);
 
     if (rc == 0 && (*out)->header == NULL) {
         cluster_free(*out);
@@ -307,7 +331,7 @@ int cluster_move_leader(const struct endpoint *to, uint64_t id,
         return rc;
     }
     (void)snprintf(body, sizeof(body), "{\"targetID\":\"%" PRIu64 "\"}", id);
-    rc = call(&leader, &c, NULL, NULL, em);
+    rc = call(&leader, &c, em);
     return rc == ERR_NO_LEADER || rc == ERR_OUTCOME_UNKNOWN
                ? errmsg_prefix(em, rc,
                                "member %" PRIu64
@@ -332,7 +356,7 @@ static int change(const struct endpoint *to, const char *method, uint64_t id,
                               to->forces_changes ? "X-Force: true\r\n" : NULL};
 
     (void)snprintf(target, sizeof(target), "/%" PRIu64 "%s", id, query);
-    return call(to, &c, NULL, NULL, em);
+    return call(to, &c, em);
 }
 
 /* Check the peer URL of the new member `id` against the known member `m`.

@@ -1,14 +1,15 @@
 /* Requests that commands send to a running cluster.
  *
  * Errors, with a message for the operator:
- *   ERR_NO_LEADER        nothing has happened, and the same call may succeed
- *                        later
- *   ERR_OUTCOME_UNKNOWN  the change may still happen
- *   ERR_NOT_FOUND        no such member
- *   ERR_INVALID          wrong arguments
- *   ERR_MALFORMED        the response is not that of a member
- *   ERR_REFUSED          any other error from the server
- *   others               there was no response */
+ *   ERR_NO_LEADER          nothing has happened; the call may succeed later
+ *   ERR_OUTCOME_UNKNOWN    the change may still happen
+ *   ERR_NOT_FOUND          no such member
+ *   ERR_PERMISSION_DENIED  the client lacks a right
+ *   ERR_CHANGED            the condition of the request is false
+ *   ERR_INVALID            wrong arguments
+ *   ERR_MALFORMED          the response is not that of a member
+ *   ERR_REFUSED            any other error from the server
+ *   others                 there was no response */
 
 #ifndef SRC_CLIENT_CLUSTER_CALLS_H
 #define SRC_CLIENT_CLUSTER_CALLS_H
@@ -32,6 +33,13 @@ MUST_CHECK int cluster_call(const struct endpoint *to,
 MUST_CHECK int cluster_read_answer(const struct endpoint *to, struct bytes json,
                                    const ProtobufCMessageDescriptor *d,
                                    void *out, struct errmsg *em);
+
+/* Call a method of etcd's API with the JSON `body`, and parse the response like
+ * cluster_read_answer. After an error, the message is NULL. */
+MUST_CHECK int cluster_post(const struct endpoint *to, const char *target,
+                            const char *body,
+                            const ProtobufCMessageDescriptor *d, void *out,
+                            struct errmsg *em);
 
 /* Copy the error text of a response to `out`: "message" in JSON, or the first
  * line of `body`. A long text is cut, and control characters are escaped. */
@@ -68,6 +76,14 @@ MUST_CHECK int cluster_set_vote(const struct endpoint *to, uint64_t id,
                                 bool votes, struct errmsg *em);
 MUST_CHECK int cluster_remove(const struct endpoint *to, uint64_t id,
                               struct errmsg *em);
+
+/* Return whether a request that failed with `rc` may have reached the member,
+ * and may have had its effect. */
+bool cluster_was_interrupted(int rc);
+
+/* Return whether a request that failed with `rc` may succeed later. The result
+ * is false for wrong URLs and certificates. */
+bool cluster_may_answer_later(int rc);
 
 /* If a request that failed with `rc` may succeed later, wait for half a second
  * and return true. Only the first wait is logged (*is_logged). */

@@ -14,7 +14,9 @@
 #define CONNECT_MS 5000
 #define SILENCE_MS 10000 /* longer than the default --request-timeout */
 #define HEAD_MAX   (16 * KiB)
-#define BODY_MAX   (4 * MiB) /* limit of http_answer.body */
+
+/* Limit of http_answer.body: the largest value, in base64. */
+#define BODY_MAX (2 * VALUE_SIZE_LIMIT)
 
 struct running_call {
     const struct endpoint *to;
@@ -130,6 +132,7 @@ static void send_request(struct running_call *r, const struct addr *addr,
     static const struct http_client_ops ops = {
         .on_response = on_response, .on_body = on_body, .on_end = on_end};
     const char *body = r->c->body == NULL ? "" : r->c->body;
+    size_t len = r->c->body_len > 0 ? r->c->body_len : strlen(body);
     uint64_t silence_ms = r->c->silence_ms == 0 ? SILENCE_MS : r->c->silence_ms;
     struct buf fields;
 
@@ -155,7 +158,7 @@ static void send_request(struct running_call *r, const struct addr *addr,
                                        .method = r->c->method,
                                        .target = r->c->target,
                                        .fields = buf_cstr(&fields),
-                                       .body = text_bytes(body),
+                                       .body = {(const uint8_t *)body, len},
                                        .has_body = r->c->body != NULL,
                                        .read_timeout_ms = silence_ms,
                                    });

@@ -32,6 +32,7 @@ struct http_call {
     const char *method;
     const char *target;
     const char *body;    /* request body, or NULL */
+    size_t body_len;     /* 0 if `body` is a C string */
     const char *fields;  /* further header fields, or NULL */
     const char *field;   /* name of a response field to copy, or NULL */
     uint64_t silence_ms; /* time limit without data; 0 selects 10 s */

@@ -1,0 +1,399 @@
+/* Requests for keys. See key_calls.h. */
+
+#include "src/client/key_calls.h"
+
+#include <inttypes.h>
+
+#include "httpapi/spellings.h"
+#include "src/base/text.h"
+#include "src/kv/kvstore.h"
+
+/* Longest key that is sent as a path. The request line has up to 8 KiB. */
+#define PATH_BYTES_MAX 2048
+
+/* --- spellings of a typed name --- */
+
+struct names {
+    struct bytes items[1 + SPELLINGS_MAX]; /* the typed name comes first */
+    size_t n;
+    struct buf path; /* the name as a request target */
+    bool has_path;   /* `path` selects all items, including the typed name */
+    struct spellings all;
+};
+
+static void names_init(struct names *s, struct bytes typed)
+{
+    *s = (struct names){.items = {typed}, .n = 1};
+    buf_init(&s->path, BUF_UNLIMITED);
+    if (!text_starts_with(typed, "/") || typed.len > PATH_BYTES_MAX) {
+        return;
+    }
+    for (size_t i = 0; i < typed.len; i++) {
+        uint8_t c = typed.data[i];
+
+        (void)buf_printf(
+            &s->path, c <= ' ' || c >= 0x7f || c == '#' ? "%%%02X" : "%c", c);
+    }
+    (void)buf_cstr(&s->path); /* may move the text, so call it first */
+    if (!spellings_init(&s->all, buf_bytes(&s->path))) {
+        s->all = (struct spellings){.items = {buf_bytes(&s->path)}, .n = 1};
+    }
+    for (size_t i = 0; i < s->all.n; i++) {
+        if (bytes_equal(s->all.items[i], typed)) {
+            s->has_path = true;
+        } else {
+            s->items[s->n++] = s->all.items[i];
+        }
+    }
+}
+
+static void names_release(struct names *s)
+{
+    spellings_release(&s->all);
+    buf_release(&s->path);
+}
+
+/* --- reading keys --- */
+
+/* Append `before`, and the JSON field `name` with the bytes `v`. */
+static void put_base64_field(struct buf *b, const char *before,
+                             const char *name, struct bytes v)
+{
+    (void)buf_printf(b, "%s\"%s\":\"", before, name);
+    text_put_base64(b, v);
+    (void)buf_append_byte(b, '"');
+}
+
+/* Append `before`, and the fields that select a key, or all keys that begin
+ * with it. */
+static void put_selection(struct buf *b, const char *before, struct bytes key,
+                          bool is_prefix)
+{
+    struct buf end;
+
+    buf_init(&end, BUF_UNLIMITED);
+    put_base64_field(b, before, "key", key);
+    if (is_prefix) {
+        put_base64_field(b, ",", "range_end", key_end_of_prefix(&end, key));
+    }
+    buf_release(&end);
+}
+
+/* Read the key s->items[i], or count the keys that begin with it. *out is NULL
+ * if there are none, or if the client has no right for this further spelling.
+ */
+static int read_spelling(const struct endpoint *to, const struct names *s,
+                         size_t i, bool is_prefix, Etcd__RangeResponse **out,
+                         struct errmsg *em)
+{
+    struct buf b;
+    int rc;
+
+    buf_init(&b, BUF_UNLIMITED);
+    put_selection(&b, is_prefix ? "{\"count_only\":true," : "{", s->items[i],
+                  is_prefix);
+    (void)buf_append_byte(&b, '}');
+    rc = cluster_post(to, "/v3/kv/range", buf_cstr(&b),
+                      &etcd__range_response__descriptor, out, em);
+    buf_release(&b);
+    if (rc == 0 && (is_prefix ? (*out)->count == 0 || (*out)->header == NULL
+                              : (*out)->n_kvs == 0)) {
+        cluster_free(*out);
+        *out = NULL;
+    }
+    return rc == ERR_PERMISSION_DENIED && i > 0 ? 0 : rc;
+}
+
+int key_get(const struct endpoint *to, struct bytes key,
+            Etcd__RangeResponse **out, struct errmsg *em)
+{
+    struct names s;
+    int rc = 0;
+
+    *out = NULL;
+    names_init(&s, key);
+    for (size_t i = 0; i < s.n && rc == 0 && *out == NULL; i++) {
+        rc = read_spelling(to, &s, i, false, out, em);
+    }
+    names_release(&s);
+    return rc;
+}
+
+int key_call_prefix(const struct endpoint *to, struct bytes prefix,
+                    struct http_call call, struct http_answer *a,
+                    struct errmsg *em)
+{
+    struct names s;
+    struct buf fields;
+    int rc;
+
+    names_init(&s, prefix);
+    buf_init(&fields, BUF_UNLIMITED);
+    (void)buf_append_str(&fields, call.fields);
+    if (!s.has_path) {
+        put_base64_field(&fields, "X-Prefix: {", "key_base64", prefix);
+        (void)buf_append_str(&fields, "}\r\n");
+    }
+    call.target = s.has_path ? buf_cstr(&s.path) : "/";
+    call.fields = buf_cstr(&fields);
+    rc = cluster_call(to, &call, a, em);
+    buf_release(&fields);
+    names_release(&s);
+    return rc;
+}
+
+int key_revision(const struct endpoint *to, struct bytes prefix,
+                 uint64_t *revision, struct errmsg *em)
+{
+    const struct http_call call = {
+        .method = "GET",
+        .fields = "Accept: application/x-ndjson\r\nX-Limit: 1\r\n",
+        .field = "X-Revision"};
+    struct http_answer a;
+    int rc = key_call_prefix(to, prefix, call, &a, em);
+
+    if (rc == 0 && !text_get_u64(buf_bytes(&a.field), INT64_MAX, revision)) {
+        rc = errmsg_text(em, ERR_MALFORMED,
+                         "%s did not send keys; " CLUSTER_OTHER_URL, to->url);
+    }
+    http_answer_release(&a);
+    return rc;
+}
+
+/* --- writing a key --- */
+
+/* Return `rc`, the result of a write. If the member may have made the change in
+ * spite of an error, add this to `em`. */
+static int note_outcome(int rc, struct errmsg *em)
+{
+    return cluster_was_interrupted(rc)
+               ? errmsg_prefix(em, ERR_OUTCOME_UNKNOWN,
+                               "the change may have happened, so it was not "
+                               "sent again")
+               : rc;
+}
+
+/* Return whether a PUT to the path `key` writes the key with this name. */
+static bool is_own_path(struct bytes key)
+{
+    bool is = text_starts_with(key, "/") && key.len <= PATH_BYTES_MAX &&
+              !text_starts_with(key, "/v1/") && !text_starts_with(key, "/v2/");
+
+    for (size_t i = 0; i < key.len; i++) {
+        uint8_t c = key.data[i];
+
+        is &= c > ' ' && c < 0x7f && c != '#' && c != '%';
+    }
+    return is;
+}
+
+/* Write with PUT, which needs no separate request for the lease of a TTL. */
+static int put_to_path(const struct endpoint *to, const struct key_write *w,
+                       struct key_change *out, struct errmsg *em)
+{
+    struct http_call call = {
+        .method = "PUT",
+        .body = w->value.len > 0 ? (const char *)w->value.data : "",
+        .body_len = w->value.len,
+        .field = "ETag"};
+    struct http_answer a;
+    struct buf path;
+    struct buf fields;
+    int rc;
+
+    buf_init(&path, BUF_UNLIMITED);
+    buf_init(&fields, BUF_UNLIMITED);
+    (void)buf_append(&path, w->key.data, w->key.len);
+    if (w->ttl_s > 0) {
+        (void)buf_printf(&fields, "X-TTL: %" PRIu64 "s\r\n", w->ttl_s);
+    }
+    if (w->if_revision > 0) {
+        (void)buf_printf(&fields, "If-Match: \"%" PRIu64 "\"\r\n",
+                         w->if_revision);
+    } else if (w->has_condition) {
+        (void)buf_append_str(&fields, "If-None-Match: *\r\n");
+    }
+    call.target = buf_cstr(&path);
+    call.fields = buf_cstr(&fields);
+    rc = cluster_call(to, &call, &a, em);
+    out->n_keys = rc == 0;
+    out->revision =
+        a.field.len > 0 ? strtoull(buf_cstr(&a.field) + 1, NULL, 10) : 0;
+    http_answer_release(&a);
+    buf_release(&path);
+    buf_release(&fields);
+    return note_outcome(rc, em);
+}
+
+/* Send a transaction, whose operations are all puts or all deletions. */
+static int send_change(const struct endpoint *to, struct buf *txn,
+                       struct key_change *out, struct errmsg *em)
+{
+    Etcd__TxnResponse *r;
+    int rc = cluster_post(to, "/v3/kv/txn", buf_cstr(txn),
+                          &etcd__txn_response__descriptor, &r, em);
+
+    if (rc < 0) {
+        return note_outcome(rc, em);
+    }
+    for (size_t i = 0; i < r->n_responses; i++) {
+        const Etcd__ResponseOp *op = r->responses[i];
+
+        out->n_keys += op->response_case ==
+                               ETCD__RESPONSE_OP__RESPONSE_RESPONSE_DELETE_RANGE
+                           ? (uint64_t)op->response_delete_range->deleted
+                           : 1;
+    }
+    out->revision = r->header != NULL ? (uint64_t)r->header->revision : 0;
+    rc = r->succeeded ? 0 : ERR_CHANGED;
+    cluster_free(r);
+    return rc;
+}
+
+static int grant_lease(const struct endpoint *to, uint64_t ttl_s, int64_t *id,
+                       struct errmsg *em)
+{
+    Etcd__LeaseGrantResponse *r;
+    char body[40];
+    int rc;
+
+    (void)snprintf(body, sizeof(body), "{\"TTL\":\"%" PRIu64 "\"}", ttl_s);
+    rc = cluster_post(to, "/v3/lease/grant", body,
+                      &etcd__lease_grant_response__descriptor, &r, em);
+    *id = rc == 0 ? r->id : 0;
+    cluster_free(r);
+    return rc;
+}
+
+/* Write or delete the key with exactly the name `key`. */
+static int write_exact(const struct endpoint *to, const struct key_write *w,
+                       struct bytes key, struct key_change *out,
+                       struct errmsg *em)
+{
+    int64_t lease = 0;
+    struct buf b;
+    int rc = w->ttl_s > 0 ? grant_lease(to, w->ttl_s, &lease, em) : 0;
+
+    if (rc < 0) {
+        return rc;
+    }
+    buf_init(&b, BUF_UNLIMITED);
+    (void)buf_append_str(&b, "{\"compare\":[");
+    if (w->has_condition) {
+        put_base64_field(&b, "{", "key", key);
+        (void)buf_printf(
+            &b, ",\"target\":\"MOD\",\"mod_revision\":\"%" PRIu64 "\"}",
+            w->if_revision);
+    }
+    if (w->is_deletion) {
+        put_base64_field(&b, "],\"success\":[{\"requestDeleteRange\":{", "key",
+                         key);
+    } else {
+        put_base64_field(&b, "],\"success\":[{\"requestPut\":{", "key", key);
+        put_base64_field(&b, ",", "value", w->value);
+        (void)buf_printf(&b, ",\"lease\":\"%" PRId64 "\"", lease);
+    }
+    (void)buf_append_str(&b, "}}]}");
+    rc = send_change(to, &b, out, em);
+    buf_release(&b);
+    return rc;
+}
+
+int key_write(const struct endpoint *to, const struct key_write *w,
+              struct key_change *out, struct errmsg *em)
+{
+    Etcd__RangeResponse *found;
+    struct bytes key = w->key;
+    int rc;
+
+    *out = (struct key_change){0};
+    if (!w->is_deletion && is_own_path(key)) {
+        return put_to_path(to, w, out, em);
+    }
+    rc = key_get(to, key, &found, em);
+    if (found != NULL) {
+        key = (struct bytes){found->kvs[0]->key.data, found->kvs[0]->key.len};
+    }
+    if (rc == 0 || rc == ERR_PERMISSION_DENIED) { /* it may only write */
+        rc = write_exact(to, w, key, out, em);
+    }
+    cluster_free(found);
+    return rc;
+}
+
+/* --- deleting all keys with a prefix --- */
+
+/* Return whether the keys that begin with s->items[i] also begin with a shorter
+ * spelling, as for /50%25 and /50%. */
+static bool is_included(const struct names *s, size_t i)
+{
+    bool is = false;
+
+    for (size_t k = 0; k < s->n; k++) {
+        is |= k != i && key_begins_with(s->items[i], s->items[k]);
+    }
+    return is;
+}
+
+int key_count(const struct endpoint *to, struct bytes prefix,
+              struct key_count *out, struct errmsg *em)
+{
+    struct names s;
+    int rc = 0;
+
+    *out = (struct key_count){.revision = UINT64_MAX};
+    names_init(&s, prefix);
+    for (size_t i = 0; i < (s.has_path ? s.n : 1) && rc == 0; i++) {
+        Etcd__RangeResponse *r = NULL;
+
+        if (!s.has_path || !is_included(&s, i)) {
+            rc = read_spelling(to, &s, i, true, &r, em);
+        }
+        if (r != NULL) {
+            out->n_keys += (uint64_t)r->count;
+            out->revision =
+                min_u64(out->revision, (uint64_t)r->header->revision);
+            out->spellings |= 1u << i;
+        }
+        cluster_free(r);
+    }
+    names_release(&s);
+    return rc;
+}
+
+int key_delete_counted(const struct endpoint *to, struct bytes prefix,
+                       const struct key_count *count, bool unless_changed,
+                       struct key_change *out, struct errmsg *em)
+{
+    struct names s;
+    struct buf txn;
+    struct buf ops;
+    int rc;
+
+    *out = (struct key_change){0};
+    names_init(&s, prefix);
+    buf_init(&txn, BUF_UNLIMITED);
+    buf_init(&ops, BUF_UNLIMITED);
+    (void)buf_append_str(&txn, "{\"compare\":[");
+    for (size_t i = 0; i < s.n; i++) {
+        if ((count->spellings >> i & 1) == 0) {
+            continue;
+        }
+        if (unless_changed) {
+            put_selection(&txn, ops.len == 0 ? "{" : ",{", s.items[i], true);
+            (void)buf_printf(&txn,
+                             ",\"target\":\"MOD\",\"result\":\"LESS\","
+                             "\"mod_revision\":\"%" PRIu64 "\"}",
+                             count->revision + 1);
+        }
+        (void)buf_append_str(&ops, ops.len == 0 ? "" : ",");
+        put_selection(&ops, "{\"requestDeleteRange\":{", s.items[i], true);
+        (void)buf_append_str(&ops, "}}");
+    }
+    (void)buf_printf(&txn, "],\"success\":[%s]}", buf_cstr(&ops));
+    rc = send_change(to, &txn, out, em);
+    buf_release(&txn);
+    buf_release(&ops);
+    names_release(&s);
+    return rc;
+}

@@ -1,0 +1,222 @@
+/* The state of all members. See survey.h. */
+
+#include "src/client/survey.h"
+
+#include <uv.h>
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/client/cluster_calls.h"
+#include "src/client/json_field.h"
+
+#define POLL_MS 100
+
+const char *survey_state_name(enum survey_state state)
+{
+    static const char *const names[] = {
+        [SURVEY_UP] = "up",
+        [SURVEY_CATCHING_UP] = "catching-up",
+        [SURVEY_UNHEALTHY] = "unhealthy",
+        [SURVEY_UNREACHABLE] = "unreachable",
+        [SURVEY_NOT_STARTED] = "not-started",
+        [SURVEY_DOWN] = "down",
+    };
+
+    return names[state];
+}
+
+/* --- statuses in a page --- */
+
+static void read_statuses(struct bytes first, struct bytes page,
+                          struct survey *s)
+{
+    uint64_t own = json_field_u64(page, "id");
+    struct bytes items = json_field(page, "members");
+    struct bytes item;
+    struct buf text;
+    size_t cap = 0;
+
+    buf_init(&text, BUF_UNLIMITED);
+    while (s->n_statuses < MEMBERS_MAX && json_field_take_item(&items, &item)) {
+        uint64_t id = json_field_u64(item, "id");
+        struct node_status st;
+
+        buf_reset(&text);
+        if (id == own ||
+            memmem(first.data, first.len, item.data, item.len) == NULL) {
+            (void)json_field_string(item, "status", &text);
+        }
+        if (client_read_status(buf_bytes(&text), &st) && st.id == id) {
+            s->statuses =
+                xgrow(s->statuses, &cap, s->n_statuses + 1, sizeof(st));
+            s->statuses[s->n_statuses++] = st;
+        } else {
+            node_status_release(&st);
+        }
+    }
+    buf_release(&text);
+}
+
+/* Return the status of a member, or NULL. A node of another cluster may have
+ * taken over its URL. */
+static const struct node_status *status_of(const struct survey *s, uint64_t id)
+{
+    for (size_t i = 0; i < s->n_statuses; i++) {
+        const struct node_status *st = &s->statuses[i];
+
+        if (st->id == id &&
+            (s->own == NULL || strcmp(st->cluster, s->own->cluster) == 0)) {
+            return st;
+        }
+    }
+    return NULL;
+}
+
+/* Return the leader of the latest term that has one, or 0. A former leader that
+ * is cut off still reports itself for a while. */
+static uint64_t latest_leader(const struct survey *s)
+{
+    const struct node_status *latest = s->own;
+
+    for (size_t i = 0; i < s->n_statuses; i++) {
+        const struct node_status *st = status_of(s, s->statuses[i].id);
+
+        if (st != NULL && st->leader != 0 &&
+            (st->term > latest->term || latest->leader == 0)) {
+            latest = st;
+        }
+    }
+    return latest->leader;
+}
+
+/* --- state of each member --- */
+
+static enum survey_state state_of(const struct survey *s,
+                                  const struct survey_member *m)
+{
+    const struct listed_member *here = node_status_find(s->own, m->listed.id);
+
+    if (m->status == NULL && m->listed.is_connected) {
+        return SURVEY_UNREACHABLE;
+    }
+    if (m->status == NULL) {
+        return m->listed.is_awaited ? SURVEY_NOT_STARTED : SURVEY_DOWN;
+    }
+    if (m->listed.is_cut_off || here == NULL || here->is_cut_off) {
+        return SURVEY_UNREACHABLE;
+    }
+    if (m->listed.is_behind) {
+        return SURVEY_CATCHING_UP;
+    }
+    return m->status->is_healthy ? SURVEY_UP : SURVEY_UNHEALTHY;
+}
+
+static void add_member(struct survey *s, const struct listed_member *listed,
+                       uint64_t leader)
+{
+    struct survey_member *m = &s->members[s->n_members++];
+
+    m->listed = *listed;
+    m->status = status_of(s, listed->id);
+    m->is_voter = strcmp(listed->role, "voter") == 0;
+    m->role = listed->id == leader ? "leader"
+              : listed->is_copy    ? "copy"
+                                   : listed->role;
+    m->state = state_of(s, m);
+    s->n_voters += m->is_voter;
+    s->spare += m->is_voter && m->state == SURVEY_UP;
+    s->is_complete &= m->status != NULL || listed->is_cut_off;
+}
+
+bool survey_read(struct bytes first, struct bytes page, struct survey *s)
+{
+    const struct node_status *best;
+    uint64_t leader;
+
+    *s = (struct survey){.is_complete = true};
+    read_statuses(first, page, s);
+    s->own = status_of(s, json_field_u64(page, "id"));
+    if (s->own == NULL) {
+        return false;
+    }
+    leader = latest_leader(s);
+    best = status_of(s, leader);
+    s->leader = best != NULL && best->leader == leader ? best : NULL;
+    best = s->leader != NULL ? s->leader : s->own;
+    s->members = xcalloc(best->n_members, sizeof(*s->members));
+    for (size_t i = 0; i < best->n_members; i++) {
+        add_member(s, &best->members[i], leader);
+    }
+    s->spare -= s->n_voters / 2 + 1;
+    for (size_t i = 0; i < s->n_members; i++) {
+        struct survey_member *m = &s->members[i];
+
+        m->may_restart = s->leader != NULL && m->listed.is_safe &&
+                         s->spare >= (m->is_voter && m->state == SURVEY_UP);
+    }
+    return true;
+}
+
+const struct survey_member *survey_find(const struct survey *s, uint64_t id)
+{
+    for (size_t i = 0; i < s->n_members; i++) {
+        if (s->members[i].listed.id == id) {
+            return &s->members[i];
+        }
+    }
+    return NULL;
+}
+
+void survey_release(struct survey *s)
+{
+    for (size_t i = 0; i < s->n_statuses; i++) {
+        node_status_release(&s->statuses[i]);
+    }
+    xfree(s->statuses);
+    xfree(s->members);
+    *s = (struct survey){0};
+}
+
+/* --- requests for the page --- */
+
+int survey_take(const struct endpoint *to, uint64_t patience_ms,
+                struct survey *out, struct errmsg *em)
+{
+    static const struct http_call c = {
+        .method = "GET",
+        .target = "/",
+        .fields = "Accept: application/vnd.raftexample.cluster+json\r\n",
+    };
+    struct endpoint anonymous = *to;
+    struct http_answer first;
+    struct http_answer page = {0};
+    struct bytes latest;
+    int rc;
+
+    *out = (struct survey){0};
+    anonymous.login = NULL; /* a login would fail without a leader */
+    rc = cluster_call(&anonymous, &c, &first, em);
+    latest = buf_bytes(&first.body);
+    for (uint64_t ms = 0; rc == 0 || rc == ERR_NOT_FOUND; ms += POLL_MS) {
+        if (!survey_read(buf_bytes(&first.body), latest, out)) {
+            rc = errmsg_text(em, ERR_MALFORMED,
+                             "%s does not report the state of its "
+                             "cluster: " CLUSTER_OTHER_URL
+                             ", or upgrade this member if it "
+                             "runs an earlier release",
+                             to->url);
+            break;
+        }
+        if (out->is_complete || ms >= patience_ms) {
+            break;
+        }
+        survey_release(out);
+        http_answer_release(&page);
+        uv_sleep(POLL_MS);
+        rc = cluster_call(&anonymous, &c, &page, em);
+        latest = buf_bytes(&page.body);
+    }
+    http_answer_release(&first);
+    http_answer_release(&page);
+    return rc;
+}
