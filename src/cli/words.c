@@ -68,6 +68,13 @@ static bool is_plainly_host(const char *address)
             memchr(address, '.', len) != NULL);
 }
 
+bool words_may_be_url(const char *word)
+{
+    return (word[0] != '/' && strstr(word, "://") != NULL) ||
+           (is_address(word) &&
+            (is_plainly_host(word) || strchr(word, '/') != NULL));
+}
+
 /* Return the length of the first URL in a list. A comma can also be a part of a
  * path. */
 static size_t first_url_len(const char *list)
