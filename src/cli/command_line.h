@@ -45,6 +45,13 @@ struct command_line {
     const char *by;
     const char *host;
     const char *port;
+    const char *ttl;
+    const char *if_revision;
+    const char *may_restart;
+    uint64_t timeout_ms;
+    bool if_missing;
+    bool is_prefix; /* --prefix */
+    bool wait;
     bool json;
     bool dry_run;
     bool yes;

@@ -19,6 +19,7 @@
 extern const struct cli_command cli_commands[];
 
 /* The functions in the rows, and undo_from_archive for `undo --from`. */
+command_run put_run, get_run, ls_run, watch_run, del_run;
 command_run changes_run, changes_of_archive;
 command_run blame_run;
 command_run undo_run, undo_from_archive;
@@ -32,6 +33,7 @@ command_run view_run;
 command_run member_list, member_add, member_remove, member_promote,
     member_demote, member_replace;
 command_run move_leader;
+command_run status_run;
 command_run health_run, health_here;
 command_run rights_run;
 command_run check_downgrade;

@@ -14,8 +14,11 @@
 
 #include <uv.h>
 
+#include "src/base/json.h"
+#include "src/base/text.h"
+#include "src/cli/key_text.h"
 #include "src/client/cluster_calls.h"
-#include "src/cli/member_role.h"
+#include "src/client/survey.h"
 
 #define POLL_MS  300
 #define PATIENCE 10 /* polls before the reason for waiting is printed */
@@ -26,63 +29,83 @@
 
 /* --- the command "member list" --- */
 
-/* Get the JSON from which member_role reads the roles. After an error,
- * page->body is empty. */
-static void get_roles_page(const struct endpoint *to, struct http_answer *page)
+static void put_member(struct buf *b, bool is_json, const char *const cells[5])
 {
-    static const struct http_call c = {
-        .method = "GET",
-        .target = "/",
-        .fields = "Accept: " MEMBER_ROLE_PAGE "\r\n",
-    };
+    static const char *const names[] = {"id", "role", "peer_url", "client_url",
+                                        "state"};
+    static const size_t widths[] = {21, 9, 33, 33, 0};
 
-    if (http_call(to, &c, page, NULL) < 0) {
-        buf_reset(&page->body);
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        size_t end = b->len + widths[i];
+
+        if (is_json) {
+            (void)buf_printf(b, "%c\"%s\":", i == 0 ? '{' : ',', names[i]);
+            (void)(cells[i] == NULL ? buf_append_str(b, "null")
+                                    : json_put_text(b, cells[i]));
+        } else {
+            text_put_shown(b, text_bytes(cells[i] == NULL ? "?" : cells[i]));
+            (void)buf_printf(b, "%*s",
+                             b->len < end ? (int)(end - b->len) : widths[i] > 0,
+                             "");
+        }
     }
+    (void)buf_append_str(b, is_json ? "}\n" : "\n");
 }
 
-static const char *role(const Etcd__Member *m, uint64_t leader,
-                        struct bytes page)
+static int print_list(const struct command_line *c,
+                      const Etcd__MemberListResponse *list, uint64_t leader,
+                      struct errmsg *em)
 {
-    const char *found = member_role(page, m->id);
+    struct survey s;
+    struct buf b;
+    int rc = survey_take(&c->to, SURVEY_MS, &s, NULL);
 
-    if (m->id == leader) {
-        return "leader";
+    buf_init(&b, BUF_UNLIMITED);
+    if (!c->json) {
+        put_member(
+            &b, false,
+            (const char *[]){"ID", "ROLE", "PEER URL", "CLIENT URL", "STATE"});
     }
-    return found != NULL ? found : m->islearner ? "learner" : "voter";
+    for (size_t i = 0; i < list->n_members; i++) {
+        const Etcd__Member *m = list->members[i];
+        const struct survey_member *seen =
+            rc == 0 ? survey_find(&s, m->id) : NULL;
+        char id[24];
+
+        (void)snprintf(id, sizeof(id), "%" PRI_MEMBER, m->id);
+        put_member(&b, c->json,
+                   (const char *[]){
+                       id,
+                       seen != NULL      ? seen->role
+                       : m->id == leader ? "leader"
+                       : m->islearner    ? "learner"
+                                         : "voter",
+                       m->n_peerurls > 0 ? m->peerurls[0] : NULL,
+                       m->n_clienturls > 0 ? m->clienturls[0] : NULL,
+                       seen != NULL ? survey_state_name(seen->state) : NULL,
+                   });
+    }
+    rc = key_text_print(&b, em);
+    buf_release(&b);
+    survey_release(&s);
+    return rc;
 }
 
 int member_list(const struct command_line *c, struct errmsg *em)
 {
-    static const char columns[] = "%-20s %-8s %-32s %s\n";
     Etcd__MemberListResponse *list;
     Etcd__StatusResponse *st;
-    struct http_answer page;
     int rc = cluster_status(&c->to, &st, em);
 
     if (rc < 0) {
         return rc;
     }
     rc = cluster_members(&c->to, &list, em);
-    if (rc == 0) {
-        get_roles_page(&c->to, &page);
-        (void)printf(columns, "ID", "ROLE", "PEER URL", "CLIENT URL");
-        for (size_t i = 0; i < list->n_members; i++) {
-            const Etcd__Member *m = list->members[i];
-            char id[24];
-
-            (void)snprintf(id, sizeof(id), "%" PRIu64, m->id);
-            (void)printf(columns, id,
-                         role(m, st->leader, buf_bytes(&page.body)),
-                         m->n_peerurls > 0 ? m->peerurls[0] : "?",
-                         m->n_clienturls > 0 ? m->clienturls[0] : "?");
-        }
-        http_answer_release(&page);
-        cluster_free(list);
-    }
+    rc = rc < 0 ? rc : print_list(c, list, st->leader, em);
     for (size_t i = 0; i < st->n_errors; i++) {
         (void)fprintf(stderr, "%s\n", st->errors[i]);
     }
+    cluster_free(list);
     cluster_free(st);
     return rc;
 }
@@ -204,30 +227,36 @@ int member_remove(const struct command_line *c, struct errmsg *em)
     return rc;
 }
 
+/* Return whether member `id` has this role. Unlike a survey, etcd's API lists
+ * new voters before they vote. *is_known is false if the member's release does
+ * not report roles. */
+static bool has_role(const struct endpoint *to, uint64_t id, const char *role,
+                     bool *is_known)
+{
+    struct survey s;
+    const struct survey_member *m =
+        survey_take(to, 0, &s, NULL) == 0 ? survey_find(&s, id) : NULL;
+    bool has = m != NULL && strcmp(m->role, role) == 0;
+
+    *is_known = m != NULL;
+    survey_release(&s);
+    return has;
+}
+
 /* Wait until the member votes. Returns at once if the node's release does not
  * list roles. */
 static void await_promotion(const struct endpoint *to, uint64_t id)
 {
-    int n_polls = 0;
-    bool waits = true;
+    bool is_known;
 
-    while (waits) {
-        struct http_answer page;
-        const char *now;
-
-        get_roles_page(to, &page);
-        now = member_role(buf_bytes(&page.body), id);
-        waits = now != NULL && strcmp(now, "learner") == 0;
-        http_answer_release(&page);
-        if (waits && ++n_polls == PATIENCE) {
+    for (int n_polls = 1; has_role(to, id, "learner", &is_known); n_polls++) {
+        if (n_polls == PATIENCE) {
             (void)printf("waiting for member %" PRIu64
                          " to catch up: start it if it is not running\n",
                          id);
             (void)fflush(stdout);
         }
-        if (waits) {
-            uv_sleep(POLL_MS);
-        }
+        uv_sleep(POLL_MS);
     }
 }
 
@@ -454,18 +483,11 @@ static int free_url(const struct replacement *r,
 static bool get_copy(const struct replacement *r, const Etcd__Member *m,
                      bool *is_copy)
 {
-    struct http_answer page;
-    const char *found;
+    bool is_known = true;
 
-    *is_copy = false;
-    if (m == NULL || !m->islearner) {
-        return true;
-    }
-    get_roles_page(&r->c->to, &page);
-    found = member_role(buf_bytes(&page.body), m->id);
-    *is_copy = found != NULL && strcmp(found, "copy") == 0;
-    http_answer_release(&page);
-    return found != NULL;
+    *is_copy = m != NULL && m->islearner &&
+               has_role(&r->c->to, m->id, "copy", &is_known);
+    return is_known;
 }
 
 /* Determine the role of the new member, which is that of the old one. If an

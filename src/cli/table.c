@@ -10,9 +10,12 @@
 
 #define JSON SWITCH("json", json, "print one JSON object per line")
 #define DRY_RUN SWITCH("dry-run", dry_run, "only show what would change")
+#define IF_REVISION WORD("if-revision", "N", if_revision,                      \
+                         "only if get --json would still print this revision")
 #define FORCE SWITCH("force", to.forces_changes,                               \
                      "do it even if too few voters for writes remain connected")
 
+#define ABOUT_KEY "\nType the key without percent-encoding. Its first slash is a part of its name."
 #define ABOUT_ARCHIVE "ARCHIVE is the directory of --archive."
 #define ABOUT_NEW_MEMBER                                                       \
     "--id N is the member to create, --cluster lists the peer URLs of all members,\n" \
@@ -21,6 +24,64 @@
     "flags. Existing data is never changed."
 
 const struct cli_command cli_commands[] = {
+    {
+        .heading = "Commands for keys",
+        .name = "put",
+        .arguments = "URL /KEY [VALUE|-]",
+        .summary = "write a key",
+        .example = "localhost:12380 /config/size large",
+        .details = "Without a value, or with -, the value is read from stdin." ABOUT_KEY,
+        .other_names = "set, write",
+        .flags = FLAGS(
+            WORD("ttl", "DURATION", ttl, "delete the key after this time, such as 30s or 2h"),
+            SWITCH("if-missing", if_missing, "only if the key does not exist"),
+            IF_REVISION),
+        .with_url = put_run,
+    },
+    {
+        .name = "get",
+        .arguments = "URL /KEY",
+        .summary = "print the value of a key",
+        .example = "localhost:12380 /config/size",
+        .details = "The exit status is 1 if the key does not exist." ABOUT_KEY,
+        .other_names = "read, cat, show",
+        .flags = FLAGS(SWITCH("json", json, "print a JSON object that also has the revision")),
+        .with_url = get_run,
+    },
+    {
+        .name = "ls",
+        .arguments = "URL [/PREFIX]",
+        .summary = "list the keys that begin with a prefix, or all keys",
+        .example = "localhost:12380 /config/",
+        .details = "raftexample export prints the values, too.",
+        .other_names = "list, keys, dir",
+        .flags = FLAGS(JSON),
+        .with_url = ls_run,
+    },
+    {
+        .name = "watch",
+        .arguments = "URL [/PREFIX]",
+        .summary = "print each change of keys as it happens",
+        .example = "localhost:12380 /config/",
+        .details = "If the member fails, the command continues at another one, and prints each\n"
+                   "change exactly once. Ctrl-C ends it.",
+        .flags = FLAGS(JSON),
+        .with_url = watch_run,
+    },
+    {
+        .name = "del",
+        .arguments = "URL /KEY",
+        .summary = "delete a key, or all keys that begin with a prefix",
+        .example = "localhost:12380 /config/size",
+        .details = "raftexample undo brings deleted keys back.",
+        .other_names = "delete, rm, remove",
+        .flags = FLAGS(
+            SWITCH("prefix", is_prefix, "count all keys that begin with /KEY, ask, and delete them"),
+            SWITCH("yes", yes, "do not ask for confirmation"),
+            IF_REVISION),
+        .with_url = del_run,
+    },
+
     {
         .heading = "Commands for the history of keys",
         .name = "changes",
@@ -146,6 +207,23 @@ const struct cli_command cli_commands[] = {
 
     {
         .heading = "Commands for the cluster",
+        .name = "status",
+        .arguments = "URL",
+        .summary = "show which members are up, and which may be restarted",
+        .example = "localhost:12380 --may-restart 2 --wait",
+        .details = "The exit status is 0 if all members are up and accept writes. With\n"
+                   "--may-restart, it is 0 if writes continue while that member restarts.",
+        .other_names = "info, state",
+        .flags = FLAGS(
+            WORD("may-restart", "ID", may_restart, "check whether this member may be restarted now"),
+            SWITCH("wait", wait, "wait until the exit status is 0"),
+            {"timeout", "TIME", 0, "end --wait after this time, such as 5m (never)", "a duration such as 5m",
+             flag_set_duration, COMMAND_FIELD(timeout_ms), 1, 0},
+            SWITCH("json", json, "print one JSON object")),
+        .with_url = status_run,
+        .tries_all = true,
+    },
+    {
         .name = "health",
         .arguments = "[URL]",
         .summary = "check whether one member serves its clients",
@@ -162,9 +240,10 @@ const struct cli_command cli_commands[] = {
     {
         .name = "member list",
         .arguments = "URL",
-        .summary = "list the members",
+        .summary = "list the members, and show which are down",
         .example = "localhost:12380",
         .other_names = "members, member ls",
+        .flags = FLAGS(JSON),
         .with_url = member_list,
     },
     {

@@ -124,6 +124,15 @@ class Examples(unittest.TestCase):
 
     # Examples that need something before they run, or while they do.
 
+    def run_watch(self):
+        with self.start("watch") as proc:
+            try:
+                self.assertIn("watching", proc.stderr.readline())
+                self.assertEqual(self.c[2].put("/config/size", "small").status, 204)
+                self.assertIn("/config/size  small", proc.stdout.readline())
+            finally:
+                proc.kill()
+
     def run_view(self):
         self.serve("view", "12390")
 

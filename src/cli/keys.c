@@ -1,0 +1,362 @@
+/* The commands get, put, del and ls. src/client/key_calls.h describes which key
+ * a name means. */
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include <uv.h>
+
+#include "httpapi/pair_json.h"
+#include "src/base/bounds.h"
+#include "src/base/text.h"
+#include "src/cli/change_line.h"
+#include "src/cli/changes.h"
+#include "src/cli/commands.h"
+#include "src/cli/key_text.h"
+#include "src/client/key_calls.h"
+#include "src/client/line_splitter.h"
+
+/* A command for one key, or for the keys that begin with it. */
+struct job {
+    const struct command_line *c;
+    struct bytes key;
+    const char *shown; /* the key for messages */
+    struct buf out;    /* text for stdout */
+};
+
+/* Call `run` for the key or prefix of the command, and print job.out. */
+static int run_job(const struct command_line *c,
+                   int (*run)(struct job *j, struct errmsg *em),
+                   struct errmsg *em)
+{
+    struct job j = {.c = c};
+    struct buf key;
+    struct buf shown;
+    int rc;
+
+    buf_init(&key, BUF_UNLIMITED);
+    buf_init(&shown, BUF_UNLIMITED);
+    buf_init(&j.out, BUF_UNLIMITED);
+    key_text_get(&key, c->prefix != NULL ? c->prefix : "");
+    j.key = buf_bytes(&key);
+    key_text_put(&shown, j.key);
+    j.shown = buf_cstr(&shown);
+    rc = run(&j, em);
+    rc = rc < 0 ? rc : key_text_print(&j.out, em);
+    buf_release(&key);
+    buf_release(&shown);
+    buf_release(&j.out);
+    /* It is no error if a pager, or head, has closed the pipe. */
+    return rc == -EPIPE && ferror(stdout) ? 0 : rc;
+}
+
+/* Refuse an empty key, which usually is a variable that was not set. */
+static int check_key(const struct job *j, struct errmsg *em)
+{
+    return j->key.len > 0 ? 0 : errmsg_text(em, ERR_USAGE, "the key is empty");
+}
+
+/* Report a missing key. `how` is "", or "that begins with ". Users of curl may
+ * expect config/a to mean /config/a. */
+static int report_missing(const struct job *j, const char *how,
+                          struct errmsg *em)
+{
+    bool lacks_slash = j->key.data[0] != '/' && j->shown[0] != '$';
+
+    return errmsg_text(
+        em, ERR_NOT_FOUND, "there is no key %s%s%s%s", how, j->shown,
+        lacks_slash ? "; if the key begins with a slash, use /" : "",
+        lacks_slash ? j->shown : "");
+}
+
+/* --- reading keys --- */
+
+static void put_found(struct job *j, const Etcd__KeyValue *kv)
+{
+    struct bytes value = {kv->value.data, kv->value.len};
+    struct buf json;
+
+    if (j->c->json) {
+        buf_init(&json, BUF_UNLIMITED);
+        pair_json_put(&json,
+                      &(struct kv_pair){
+                          .key = {kv->key.data, kv->key.len},
+                          .value = value,
+                          .numbers = {.mod = (uint64_t)kv->mod_revision,
+                                      .created = (uint64_t)kv->create_revision,
+                                      .version = (uint64_t)kv->version}},
+                      true);
+        key_text_put_json(&j->out, buf_bytes(&json));
+        buf_release(&json);
+    } else if (uv_guess_handle(1) != UV_TTY) {
+        (void)buf_append(&j->out, value.data, value.len);
+    } else {
+        key_text_put_value(&j->out, value);
+        if (value.len > 0 && value.data[value.len - 1] != '\n') {
+            (void)buf_append_byte(&j->out, '\n');
+        }
+    }
+}
+
+static int get_key(struct job *j, struct errmsg *em)
+{
+    Etcd__RangeResponse *r;
+    int rc = check_key(j, em);
+
+    rc = rc < 0 ? rc : key_get(&j->c->to, j->key, &r, em);
+    if (rc < 0) {
+        return rc;
+    }
+    if (r == NULL) {
+        return report_missing(j, "", em);
+    }
+    put_found(j, r->kvs[0]);
+    cluster_free(r);
+    return 0;
+}
+
+int get_run(const struct command_line *c, struct errmsg *em)
+{
+    return run_job(c, get_key, em);
+}
+
+struct listing {
+    struct job *j;
+    struct change_line line;
+};
+
+static int list_key(void *ctx, struct bytes text, struct errmsg *em)
+{
+    struct listing *l = ctx;
+    struct buf *out = &l->j->out;
+
+    if (!change_line_read(&l->line, text)) {
+        return errmsg_text(em, ERR_MALFORMED,
+                           "%s did not send keys; " CLUSTER_OTHER_URL,
+                           l->j->c->to.url);
+    }
+    if (l->j->c->json) {
+        key_text_put_json(out, text);
+    } else {
+        key_text_put(out, buf_bytes(&l->line.key));
+        (void)buf_append_byte(out, '\n');
+    }
+    return out->len < 16 * KiB ? 0 : key_text_print(out, em);
+}
+
+static int list_keys(struct job *j, struct errmsg *em)
+{
+    struct listing l = {.j = j};
+    struct line_splitter lines;
+    /* A search for any name makes the member leave out the values. */
+    const struct http_call call = {
+        .method = "GET",
+        .fields = "Accept: application/x-ndjson\r\nX-Search: *\r\n",
+        .on_body = line_splitter_add,
+        .ctx = &lines};
+    struct http_answer a;
+    int rc = history_check_prefix(j->c, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    change_line_init(&l.line);
+    line_splitter_init(&lines, list_key, &l);
+    rc = key_call_prefix(&j->c->to, j->key, call, &a, em);
+    rc = rc < 0 ? rc : line_splitter_end(&lines, em);
+    if (rc == 0 && lines.n == 0 && j->key.len > 0) {
+        (void)report_missing(j, "that begins with ", em);
+        (void)fprintf(stderr, "%s\n", em->text);
+    }
+    http_answer_release(&a);
+    line_splitter_release(&lines);
+    change_line_release(&l.line);
+    return rc;
+}
+
+int ls_run(const struct command_line *c, struct errmsg *em)
+{
+    return run_job(c, list_keys, em);
+}
+
+/* --- writing and deleting one key --- */
+
+/* Set the key, the TTL and the condition of a write. */
+static int begin_write(const struct job *j, struct key_write *w,
+                       struct errmsg *em)
+{
+    const struct command_line *c = j->c;
+
+    w->key = j->key;
+    w->has_condition = c->if_missing || c->if_revision != NULL;
+    if (c->if_missing && c->if_revision != NULL) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--if-missing and --if-revision contradict each "
+                           "other: leave out one of the two");
+    }
+    if (c->if_revision != NULL &&
+        !text_get_u64(text_bytes(c->if_revision), INT64_MAX, &w->if_revision)) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--if-revision: \"%s\" is not a revision: use the "
+                           "number that raftexample get --json prints",
+                           c->if_revision);
+    }
+    if (c->ttl != NULL &&
+        (!text_get_seconds(text_bytes(c->ttl), (uint64_t)TTL_SECONDS_MAX,
+                           &w->ttl_s) ||
+         w->ttl_s == 0)) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--ttl: \"%s\" is not a valid duration: use a "
+                           "value such as 30s, 5m or 1d",
+                           c->ttl);
+    }
+    return check_key(j, em);
+}
+
+static int finish_write(struct job *j, const struct key_write *w,
+                        struct errmsg *em)
+{
+    struct key_change change;
+    int rc = key_write(&j->c->to, w, &change, em);
+
+    if (rc == ERR_CHANGED && w->if_revision == 0) {
+        return errmsg_text(em, rc, "%s exists already, and was not changed",
+                           j->shown);
+    }
+    if (rc == ERR_CHANGED) {
+        return errmsg_text(em, rc,
+                           "%s does not have revision %" PRIu64
+                           ", and was not changed: read it again",
+                           j->shown, w->if_revision);
+    }
+    if (rc == 0 && change.n_keys == 0) {
+        return report_missing(j, "", em);
+    }
+    (void)buf_printf(&j->out, "%s is %s", j->shown,
+                     w->is_deletion ? "deleted" : "written");
+    if (change.revision > 0) {
+        (void)buf_printf(&j->out, " at revision %" PRIu64, change.revision);
+    }
+    (void)buf_append_byte(&j->out, '\n');
+    return rc;
+}
+
+static int read_stdin(struct buf *b, struct errmsg *em)
+{
+    uint8_t piece[16 * KiB];
+    size_t n;
+
+    while (!b->failed && (n = fread(piece, 1, sizeof(piece), stdin)) > 0) {
+        (void)buf_append(b, piece, n);
+    }
+    return b->failed       ? errmsg_set(em, ERR_TOO_LARGE, "the value")
+           : ferror(stdin) ? errmsg_set(em, -errno, "read stdin")
+                           : 0;
+}
+
+static int put_key(struct job *j, struct errmsg *em)
+{
+    const char *word = j->c->words[2];
+    struct key_write w = {.is_deletion = false};
+    struct buf value;
+    int rc = begin_write(j, &w, em);
+
+    buf_init(&value, VALUE_SIZE_LIMIT);
+    if (rc == 0 && word == NULL && uv_guess_handle(0) == UV_TTY) {
+        rc = errmsg_text(em, ERR_USAGE,
+                         "the value is missing: add it, or - to type it");
+    } else if (rc == 0 && (word == NULL || strcmp(word, "-") == 0)) {
+        rc = read_stdin(&value, em);
+        w.value = buf_bytes(&value);
+    } else if (rc == 0) {
+        w.value = text_bytes(word);
+    }
+    rc = rc < 0 ? rc : finish_write(j, &w, em);
+    if (rc == 0 && j->key.data[0] != '/' && uv_guess_handle(2) == UV_TTY) {
+        (void)fputs("note: curl finds only keys that begin with a slash\n",
+                    stderr);
+    }
+    buf_release(&value);
+    return rc;
+}
+
+int put_run(const struct command_line *c, struct errmsg *em)
+{
+    return run_job(c, put_key, em);
+}
+
+static int delete_key(struct job *j, struct errmsg *em)
+{
+    struct key_write w = {.is_deletion = true};
+    int rc = begin_write(j, &w, em);
+
+    rc = rc < 0 ? rc : finish_write(j, &w, em);
+    if (rc == ERR_NOT_FOUND && j->key.data[j->key.len - 1] == '/') {
+        (void)errmsg_text(em, rc,
+                          "there is no key %s: to delete all keys that begin "
+                          "with it, add --prefix",
+                          j->shown);
+    }
+    return rc;
+}
+
+/* --- deleting all keys with a prefix --- */
+
+static int confirm_deletion(const struct job *j, uint64_t n, struct errmsg *em)
+{
+    const char *keys = n == 1 ? "key that begins" : "keys that begin";
+    char answer[8];
+
+    if (uv_guess_handle(0) != UV_TTY) {
+        return errmsg_text(em, ERR_USAGE,
+                           "there is no terminal to ask for confirmation: add "
+                           "--yes to delete %" PRIu64 " %s with %s",
+                           n, keys, j->shown);
+    }
+    (void)fprintf(stderr, "delete %" PRIu64 " %s with %s? [y/N] ", n, keys,
+                  j->shown);
+    return fgets(answer, sizeof(answer), stdin) != NULL &&
+                   (answer[0] == 'y' || answer[0] == 'Y')
+               ? 0
+               : errmsg_text(em, ERR_REFUSED,
+                             "cancelled: no keys were deleted");
+}
+
+static int delete_keys(struct job *j, struct errmsg *em)
+{
+    const struct command_line *c = j->c;
+    struct key_change change;
+    struct key_count count;
+    int rc = c->if_revision == NULL
+                 ? check_key(j, em)
+                 : errmsg_text(em, ERR_USAGE,
+                               "--if-revision works only for a single key");
+
+    rc = rc < 0 ? rc : key_count(&c->to, j->key, &count, em);
+    if (rc == 0 && count.n_keys == 0) {
+        return report_missing(j, "that begins with ", em);
+    }
+    if (rc == 0 && !c->yes) {
+        rc = confirm_deletion(j, count.n_keys, em);
+    }
+    rc = rc < 0
+             ? rc
+             : key_delete_counted(&c->to, j->key, &count, !c->yes, &change, em);
+    if (rc == 0) {
+        (void)buf_printf(
+            &j->out, "%" PRIu64 " %s deleted at revision %" PRIu64 "\n",
+            change.n_keys, change.n_keys == 1 ? "key is" : "keys are",
+            change.revision);
+    }
+    return rc != ERR_CHANGED
+               ? rc
+               : errmsg_text(
+                     em, rc,
+                     "some of the keys were written after they were "
+                     "counted, so none were deleted: repeat the command");
+}
+
+int del_run(const struct command_line *c, struct errmsg *em)
+{
+    return run_job(c, c->is_prefix ? delete_keys : delete_key, em);
+}

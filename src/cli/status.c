@@ -1,0 +1,389 @@
+/* `raftexample status` shows whether the members are up, and which of them may
+ * be restarted. */
+
+#include <inttypes.h>
+
+#include <uv.h>
+
+#include "src/base/json.h"
+#include "src/base/text.h"
+#include "src/cli/commands.h"
+#include "src/cli/key_text.h"
+#include "src/client/cluster_calls.h"
+#include "src/client/survey.h"
+
+#define PAUSE_MS 300 /* between two surveys of --wait */
+
+struct report {
+    struct survey s;
+    struct errmsg summary;
+    struct buf warnings; /* a line for each */
+    const char *fault;   /* reason for the exit status 1, or NULL */
+};
+
+/* --- sentences about the cluster --- */
+
+static void summarize(struct report *r)
+{
+    const struct survey *s = &r->s;
+    const struct survey_member *ill = NULL;
+    size_t n_ill = 0;
+    int n_live = 0;
+    char who[80];
+    char spare[32] = "one fails";
+
+    for (size_t i = 0; i < s->n_members; i++) {
+        const struct survey_member *m = &s->members[i];
+
+        ill = m->state != SURVEY_UP ? m : ill;
+        n_ill += m->state != SURVEY_UP;
+        n_live += m->is_voter && m->status != NULL;
+    }
+    r->fault = s->leader == NULL ? "no leader answers"
+               : n_ill > 0       ? "not all members are up"
+                                 : NULL;
+    if (s->leader == NULL && n_live <= s->n_voters / 2) {
+        (void)errmsg_text(&r->summary, 0,
+                          "No majority: member %" PRI_MEMBER
+                          " reaches %d of %d "
+                          "voters. Nothing can be written until %d answer.",
+                          s->own->id, n_live, s->n_voters, s->n_voters / 2 + 1);
+        return;
+    }
+    if (s->leader == NULL) {
+        (void)errmsg_text(&r->summary, 0,
+                          "No leader answers. Requests wait until one does.");
+        return;
+    }
+    if (n_ill == 1) {
+        (void)snprintf(who, sizeof(who), "Member %" PRI_MEMBER " is %s.",
+                       ill->listed.id, survey_state_name(ill->state));
+        for (char *dash; (dash = strchr(who, '-')) != NULL;) {
+            *dash = ' ';
+        }
+    } else if (n_ill > 1) {
+        (void)snprintf(who, sizeof(who), "%zu of %zu members are not up.",
+                       n_ill, s->n_members);
+    } else if (s->n_members > 1) {
+        (void)snprintf(who, sizeof(who), "All %zu members are up.",
+                       s->n_members);
+    } else {
+        (void)snprintf(who, sizeof(who), "The only member is up.");
+    }
+    if (s->spare > 1) {
+        (void)snprintf(spare, sizeof(spare), "%d fail", s->spare);
+    }
+    (void)errmsg_text(&r->summary, 0, "%s Writes %s%s.", who,
+                      s->spare > 0    ? "continue if "
+                      : s->spare == 0 ? "stop if a voter fails"
+                                      : "may wait until more voters are up",
+                      s->spare <= 0                ? ""
+                      : s->spare == 1 && n_ill > 0 ? "one more fails"
+                                                   : spare);
+}
+
+static void warn_of(struct report *r, uint64_t id, const char *what,
+                    const char *why)
+{
+    (void)buf_printf(&r->warnings, "member %" PRI_MEMBER " %s%s\n", id, what,
+                     why);
+}
+
+static void check_member(struct report *r, const struct survey_member *m)
+{
+    const struct node_status *st = m->status;
+    const struct listed_member *here = node_status_find(r->s.own, st->id);
+    double ahead = here != NULL ? here->clock_ahead_s : 0;
+
+    if (!st->is_healthy) {
+        warn_of(r, st->id, "is not healthy: ", st->reason);
+    }
+    if (st->is_full) {
+        r->fault = "the store is full";
+        warn_of(r, st->id, "has no room for more keys: ",
+                "delete some keys, or raise --max-data");
+    }
+    if (m->listed.is_too_small) {
+        warn_of(r, st->id, "has too little memory for the data", "");
+    }
+    if (st->archive_fault[0] != '\0') {
+        warn_of(r, st->id, "has an incomplete archive: ", st->archive_fault);
+    }
+    if (r->s.leader != NULL && strcmp(st->version, r->s.leader->version) != 0) {
+        warn_of(r, st->id, "runs another version than the leader", "");
+    }
+    if (ahead > 1 || ahead < -1) {
+        (void)buf_printf(
+            &r->warnings,
+            "the clock of member %" PRI_MEMBER " is %.0f s %s that of "
+            "member %" PRI_MEMBER ": changes may get a wrong time\n",
+            st->id, ahead > 0 ? ahead : -ahead,
+            ahead > 0 ? "ahead of" : "behind", r->s.own->id);
+    }
+}
+
+/* Add the alarms, which only etcd's API lists. Unlike the survey, this request
+ * may need a token. */
+static void check_alarms(struct report *r, const struct endpoint *to)
+{
+    Etcd__StatusResponse *st;
+    struct errmsg why;
+    int rc = cluster_status(to, &st, &why);
+
+    if (rc < 0) {
+        (void)buf_printf(&r->warnings, "alarms are not shown: %s\n", why.text);
+        return;
+    }
+    for (size_t i = 0; i < st->n_errors; i++) {
+        r->fault = "an alarm is on";
+        text_put_shown(&r->warnings, text_trim(text_bytes(st->errors[i])));
+        (void)buf_append_byte(&r->warnings, '\n');
+    }
+    cluster_free(st);
+}
+
+/* Make the report with the first member in the list of URLs that reaches a
+ * leader or, if there is none, with the first one that responds. */
+static int make_report(const struct command_line *c, struct report *r,
+                       struct errmsg *em)
+{
+    struct endpoint to = c->to;
+    int rc = 0;
+
+    survey_release(&r->s);
+    buf_reset(&r->warnings);
+    for (size_t i = 0; i < c->n_urls && r->s.leader == NULL; i++) {
+        struct survey s;
+
+        to.url = c->urls[i];
+        rc = survey_take(&to, SURVEY_MS, &s, em);
+        if (rc == 0 && (r->s.own == NULL || s.leader != NULL)) {
+            survey_release(&r->s);
+            r->s = s;
+        } else {
+            survey_release(&s);
+        }
+    }
+    if (r->s.own == NULL) {
+        return rc;
+    }
+    summarize(r);
+    if (r->s.own->warning[0] != '\0') {
+        (void)buf_printf(&r->warnings, "%s\n", r->s.own->warning);
+    }
+    for (size_t i = 0; i < r->s.n_members; i++) {
+        if (r->s.members[i].status != NULL) {
+            check_member(r, &r->s.members[i]);
+        }
+    }
+    if (r->s.leader != NULL) {
+        check_alarms(r, &to);
+    }
+    return 0;
+}
+
+/* --- printing the report --- */
+
+/* Print how many committed entries the member lacks, or `unknown`. */
+static const char *print_lag(const struct survey *s,
+                             const struct survey_member *m, const char *unknown,
+                             char out[24])
+{
+    if (s->leader == NULL || m->status == NULL) {
+        return unknown;
+    }
+    (void)snprintf(out, 24, "%" PRIu64,
+                   s->leader->commit -
+                       min_u64(s->leader->commit, m->listed.match));
+    return out;
+}
+
+/* Return the word for whether a restart is safe. A member that is down never
+ * gets `no`, because starting it may be what the cluster needs. */
+static const char *choose_safety(const struct survey_member *m, const char *yes,
+                                 const char *no, const char *unknown)
+{
+    return m->may_restart                             ? yes
+           : m->listed.is_unsafe && m->status != NULL ? no
+                                                      : unknown;
+}
+
+static void put_table(struct buf *b, const struct report *r)
+{
+    static const char row[] = "%-*s  %-7s  %s%-11s%s  %-7s  %-8s  %-15s  %s\n";
+    const char *no_color = getenv("NO_COLOR");
+    const char *term = getenv("TERM");
+    bool has_color = uv_guess_handle(1) == UV_TTY &&
+                     (no_color == NULL || *no_color == '\0') &&
+                     (term == NULL || strcmp(term, "dumb") != 0);
+    const struct survey *s = &r->s;
+    int width = 2;
+    char id[24];
+    char lag[24];
+
+    for (size_t i = 0; i < s->n_members; i++) {
+        int n =
+            snprintf(id, sizeof(id), "%" PRI_MEMBER, s->members[i].listed.id);
+
+        width = n > width ? n : width;
+    }
+    (void)buf_printf(b, "%s\n\n", r->summary.text);
+    (void)buf_printf(b, row, width, "ID", "ROLE", "", "STATE", "", "LAG",
+                     "VERSION", "SAFE TO RESTART", "PEER URL");
+    for (size_t i = 0; i < s->n_members; i++) {
+        const struct survey_member *m = &s->members[i];
+        const char *color = m->state == SURVEY_UP ? "\033[32m"
+                            : m->status != NULL   ? "\033[33m"
+                                                  : "\033[31m";
+
+        (void)snprintf(id, sizeof(id), "%" PRI_MEMBER, m->listed.id);
+        (void)buf_printf(b, row, width, id, m->role, has_color ? color : "",
+                         survey_state_name(m->state),
+                         has_color ? "\033[0m" : "", print_lag(s, m, "-", lag),
+                         m->status != NULL ? m->status->version : "-",
+                         choose_safety(m, "yes", "no", "unknown"),
+                         m->listed.url);
+    }
+}
+
+static void put_json(struct buf *b, const struct report *r)
+{
+    (void)buf_printf(b, "{\"ok\":%s,\"summary\":\"%s\",\"members\":[",
+                     r->fault == NULL ? "true" : "false", r->summary.text);
+    for (size_t i = 0; i < r->s.n_members; i++) {
+        const struct survey_member *m = &r->s.members[i];
+        char lag[24];
+
+        (void)buf_printf(b, "%s{\"id\":\"%" PRI_MEMBER "\",\"role\":",
+                         i == 0 ? "" : ",", m->listed.id);
+        (void)json_put_text(b, m->role);
+        (void)buf_printf(
+            b, ",\"state\":\"%s\",\"lag\":%s,\"safe_to_restart\":%s",
+            survey_state_name(m->state), print_lag(&r->s, m, "null", lag),
+            choose_safety(m, "true", "false", "null"));
+        if (m->status != NULL) {
+            (void)buf_append_str(b, ",\"version\":");
+            (void)json_put_text(b, m->status->version);
+            (void)buf_append_str(b, ",\"name\":");
+            (void)json_put_text(b, m->status->name);
+        }
+        (void)buf_append_str(b, ",\"peer_url\":");
+        (void)json_put_text(b, m->listed.url);
+        (void)buf_append_byte(b, '}');
+    }
+    (void)buf_append_str(b, "],\"warnings\":[");
+}
+
+static int print_report(struct report *r, bool is_json, struct errmsg *em)
+{
+    const char *all = buf_cstr(&r->warnings);
+    struct buf b;
+    int rc;
+
+    buf_init(&b, BUF_UNLIMITED);
+    (is_json ? put_json : put_table)(&b, r);
+    for (const char *at = all; *at != '\0'; at = strchr(at, '\n') + 1) {
+        size_t len = strcspn(at, "\n");
+
+        if (is_json) {
+            (void)buf_append_str(&b, at == all ? "" : ",");
+            (void)json_put_bytes(&b, (struct bytes){(const uint8_t *)at, len});
+        } else {
+            (void)buf_printf(&b, "%swarning: %.*s\n", at == all ? "\n" : "",
+                             (int)len, at);
+        }
+    }
+    (void)buf_append_str(&b, is_json ? "]}\n" : "");
+    rc = key_text_print(&b, em);
+    buf_release(&b);
+    return rc;
+}
+
+/* --- the answer for scripts --- */
+
+/* Return 0 if member `id` may be restarted, ERR_PENDING if this may become so,
+ * or ERR_REFUSED. */
+static int check_restart(const struct survey *s, uint64_t id, struct errmsg *em)
+{
+    const struct survey_member *m = survey_find(s, id);
+    size_t n_voters = 0; /* including those that will get their vote */
+
+    if (m == NULL) {
+        return errmsg_text(em, s->leader == NULL ? ERR_PENDING : ERR_REFUSED,
+                           "there is no member %" PRI_MEMBER, id);
+    }
+    if (m->may_restart) {
+        return 0;
+    }
+    for (size_t i = 0; i < s->n_members; i++) {
+        n_voters += !s->members[i].listed.is_copy;
+    }
+    if (s->leader != NULL && m->is_voter && n_voters < 3) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "writes stop while member %" PRI_MEMBER " restarts, "
+                           "because the cluster has fewer than three voters",
+                           id);
+    }
+    if (s->leader != NULL && !m->listed.is_safe && !m->listed.is_unsafe) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "the leader runs an earlier release, which does not "
+                           "report whether a restart is safe");
+    }
+    return errmsg_text(em, ERR_PENDING,
+                       "member %" PRI_MEMBER " may not be restarted now: %s",
+                       id,
+                       s->leader == NULL ? "no leader answers"
+                                         : "too few other voters are up");
+}
+
+/* Return whether --wait tries again after this result. */
+static bool may_change(int rc)
+{
+    return rc == ERR_PENDING || cluster_may_answer_later(rc) ||
+           cluster_was_interrupted(rc);
+}
+
+int status_run(const struct command_line *c, struct errmsg *em)
+{
+    uint64_t begin_ms = uv_hrtime() / 1000000;
+    struct report r = {.fault = NULL};
+    struct errmsg last = {{0}};
+    uint64_t id = 0;
+    int rc;
+
+    if (c->may_restart != NULL &&
+        command_line_id(c->may_restart, &id, em) < 0) {
+        return ERR_USAGE;
+    }
+    if (c->timeout_ms > 0 && !c->wait) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--timeout limits --wait: add --wait");
+    }
+    buf_init(&r.warnings, BUF_UNLIMITED);
+    for (;;) {
+        rc = make_report(c, &r, em);
+        if (rc == 0 && id != 0) {
+            rc = check_restart(&r.s, id, em);
+        } else if (rc == 0 && r.fault != NULL) {
+            rc = errmsg_text(em, ERR_PENDING, "%s", r.fault);
+        }
+        if (!c->wait || !may_change(rc) ||
+            (c->timeout_ms > 0 &&
+             uv_hrtime() / 1000000 - begin_ms >= c->timeout_ms)) {
+            break;
+        }
+        if (strcmp(em->text, last.text) != 0) {
+            last = *em;
+            (void)fprintf(stderr, "waiting: %s\n", last.text);
+        }
+        uv_sleep(PAUSE_MS);
+    }
+    if (r.s.own != NULL && print_report(&r, c->json, &last) < 0 && rc == 0) {
+        rc = errmsg_text(em, ERR_REFUSED, "%s", last.text);
+    } else if (rc == 0 && id != 0 && !c->json) {
+        (void)printf("\nMember %" PRI_MEMBER " may be restarted now.\n", id);
+    }
+    survey_release(&r.s);
+    buf_release(&r.warnings);
+    return rc;
+}

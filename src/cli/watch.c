@@ -1,0 +1,208 @@
+/* `raftexample watch` prints the changes of keys as they happen.
+ *
+ * The member sends Server-sent events (docs/http-api.md). The last event of
+ * each revision has an id, from which any member can continue. Events are held
+ * back until this id has arrived, so that none is printed twice if the
+ * connection breaks in the middle of a revision. */
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include <uv.h>
+
+#include "src/base/text.h"
+#include "src/cli/change_line.h"
+#include "src/cli/changes.h"
+#include "src/cli/commands.h"
+#include "src/cli/key_text.h"
+#include "src/client/key_calls.h"
+#include "src/client/line_splitter.h"
+
+/* Members send a line every 15 s by default, even if no key changes. */
+#define SILENCE_MS 20000
+#define PAUSE_MS   200 /* before each new connection */
+
+struct watch {
+    const struct command_line *c;
+    struct buf prefix;
+    Etcd__MemberListResponse *members;
+    uint64_t revision; /* all changes up to this revision are printed */
+    bool is_connected; /* the current connection has delivered an event */
+    const char *event; /* "put" or "delete" if the current event is a change */
+    uint64_t id;       /* of the current event, or 0 */
+    struct change_line change;
+    struct buf held; /* output that waits for an id */
+};
+
+/* --- events of a watch --- */
+
+static void hold_change(struct watch *w, struct bytes json)
+{
+    struct buf *b = &w->held;
+
+    if (w->c->json) {
+        (void)buf_printf(b, "{\"event\":\"%s\",", w->event);
+        key_text_put_json(b, (struct bytes){json.data + 1, json.len - 1});
+        return;
+    }
+    (void)buf_printf(b, "%" PRIu64 "  %-6s  ", w->change.revision, w->event);
+    key_text_put(b, buf_bytes(&w->change.key));
+    if (w->change.has_value) {
+        (void)buf_append_str(b, "  ");
+        text_put_shown(b, buf_bytes(&w->change.value));
+    }
+    (void)buf_append_byte(b, '\n');
+}
+
+/* Remove `name` from the front of *line, if it is there. */
+static bool take_name(struct bytes *line, const char *name)
+{
+    size_t len = text_starts_with(*line, name) ? strlen(name) : 0;
+
+    *line = (struct bytes){line->data + len, line->len - len};
+    return len > 0;
+}
+
+static int take_event_line(void *ctx, struct bytes line, struct errmsg *em)
+{
+    struct watch *w = ctx;
+
+    if (line.len == 0) { /* the event is complete */
+        w->event = NULL;
+        w->is_connected = true;
+        w->revision = max_u64(w->revision, w->id);
+        return w->id == 0 ? 0 : key_text_print(&w->held, em);
+    }
+    if (text_is(line, "event: reset")) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "the changes after revision %" PRIu64 " are not "
+                           "stored: read the keys again, and start a new watch",
+                           w->revision);
+    }
+    if (take_name(&line, "event: ")) {
+        w->id = 0;
+        w->event = text_is(line, "put")      ? "put"
+                   : text_is(line, "delete") ? "delete"
+                                             : NULL;
+    } else if (take_name(&line, "id: ")) {
+        (void)text_get_u64(line, UINT64_MAX, &w->id);
+    } else if (w->event != NULL && take_name(&line, "data: ")) {
+        if (!change_line_read(&w->change, line)) {
+            return errmsg_text(em, ERR_MALFORMED, "an event has no key");
+        }
+        hold_change(w, line);
+    }
+    return 0;
+}
+
+/* --- connections of a watch --- */
+
+/* Print the changes that the member at `to` sends, until there is an error. */
+static int follow(struct watch *w, const struct endpoint *to, struct errmsg *em)
+{
+    struct line_splitter lines;
+    struct http_answer a;
+    char fields[80];
+    int rc;
+
+    (void)snprintf(fields, sizeof(fields),
+                   "Accept: text/event-stream\r\nLast-Event-ID: %" PRIu64
+                   "\r\n",
+                   w->revision);
+    w->event = NULL;
+    w->id = 0;
+    buf_reset(&w->held);
+    line_splitter_init(&lines, take_event_line, w);
+    rc = key_call_prefix(to, buf_bytes(&w->prefix),
+                         (struct http_call){.method = "GET",
+                                            .fields = fields,
+                                            .silence_ms = SILENCE_MS,
+                                            .on_body = line_splitter_add,
+                                            .ctx = &lines},
+                         &a, em);
+    http_answer_release(&a);
+    line_splitter_release(&lines);
+    return rc < 0 ? rc
+                  : errmsg_text(em, ERR_EOF, "%s has ended the watch", to->url);
+}
+
+/* Set to->url to the `i`th URL to try: those of the command line, and then
+ * those of the other members. Returns false if this one cannot be used. The URL
+ * that a member announces, such as localhost, may lead to another cluster. */
+static bool choose_url(const struct watch *w, size_t i, struct endpoint *to)
+{
+    const Etcd__Member *m;
+    Etcd__StatusResponse *st;
+    bool is_same;
+
+    if (i < w->c->n_urls) {
+        to->url = w->c->urls[i];
+        return true;
+    }
+    m = w->members->members[i - w->c->n_urls];
+    to->url = m->n_clienturls > 0 ? m->clienturls[0] : "";
+    if (strncmp(to->url, w->c->to.url, strlen("https")) != 0 ||
+        cluster_status(to, &st, NULL) < 0) {
+        return false;
+    }
+    is_same = w->members->header != NULL &&
+              st->header->cluster_id == w->members->header->cluster_id;
+    cluster_free(st);
+    return is_same;
+}
+
+/* Return whether another connection may continue after this error. */
+static bool is_lost_connection(int rc)
+{
+    return !ferror(stdout) &&
+           (cluster_may_answer_later(rc) || cluster_was_interrupted(rc));
+}
+
+static int follow_any(struct watch *w, struct errmsg *em)
+{
+    size_t n = w->c->n_urls + w->members->n_members;
+    struct endpoint to = w->c->to;
+    int rc = follow(w, &to, em);
+
+    for (size_t i = 0; is_lost_connection(rc); i++) {
+        if (w->is_connected) {
+            (void)fprintf(stderr,
+                          "%s; continuing after revision %" PRIu64
+                          " as soon as a member answers\n",
+                          em->text, w->revision);
+            w->is_connected = false;
+        }
+        uv_sleep(PAUSE_MS);
+        if (choose_url(w, i % n, &to)) {
+            rc = follow(w, &to, em);
+        }
+    }
+    return rc;
+}
+
+int watch_run(const struct command_line *c, struct errmsg *em)
+{
+    struct watch w = {.c = c};
+    int rc;
+
+    buf_init(&w.prefix, BUF_UNLIMITED);
+    buf_init(&w.held, BUF_UNLIMITED);
+    change_line_init(&w.change);
+    key_text_get(&w.prefix, c->prefix != NULL ? c->prefix : "");
+    rc = history_check_prefix(c, em);
+    rc = rc < 0 ? rc
+                : key_revision(&c->to, buf_bytes(&w.prefix), &w.revision, em);
+    rc = rc < 0 ? rc : cluster_members(&c->to, &w.members, em);
+    if (rc == 0) {
+        (void)fprintf(stderr,
+                      "watching for changes after revision %" PRIu64 "\n",
+                      w.revision);
+        rc = follow_any(&w, em);
+    }
+    cluster_free(w.members);
+    change_line_release(&w.change);
+    buf_release(&w.held);
+    buf_release(&w.prefix);
+    /* It is no error if a pager, or head, has closed the pipe. */
+    return rc == -EPIPE && ferror(stdout) ? 0 : rc;
+}

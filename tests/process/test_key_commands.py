@@ -1,0 +1,343 @@
+"""The commands get, put, del, ls and watch, compared with what the HTTP API and etcd's API
+see."""
+
+import base64
+import hashlib
+import json
+import os
+import pty
+import select
+import socket
+import subprocess
+import threading
+import unittest
+from urllib.parse import quote
+
+from cluster import BINARY, PATIENCE, Cluster, Process, free_port, wait_for
+
+
+def url_of(*nodes):
+    return ",".join("%s://127.0.0.1:%d" % ("https" if n.cluster.tls else "http", n.port)
+                    for n in nodes)
+
+
+def run(*args, status=0, stdin=b"", env=None):
+    """Return the output of a command as bytes, or its error text if `status` is not 0."""
+    r = subprocess.run([BINARY, *(a if isinstance(a, bytes) else str(a) for a in args)],
+                       input=stdin, capture_output=True, timeout=60 * PATIENCE, check=False,
+                       env={**os.environ, **(env or {})})
+    assert r.returncode == status, (args, r)
+    return r.stdout if status == 0 else r.stderr.decode()
+
+
+def at_terminal(*args, answer=None, env=None):
+    """Return the exit status and the output of a command on a terminal. `answer` is called
+    when the command asks, and returns the text to type."""
+    mine, theirs = pty.openpty()
+    variables = {k: v for k, v in os.environ.items() if k != "NO_COLOR"}
+    with subprocess.Popen([BINARY, *args], stdin=theirs, stdout=theirs, stderr=theirs,
+                          env={**variables, "TERM": "xterm", **(env or {})}) as proc:
+        os.close(theirs)
+        said = b""
+        try:
+            while select.select([mine], [], [], 60 * PATIENCE)[0]:
+                said += os.read(mine, 65536)
+                if said.endswith(b"[y/N] "):
+                    os.write(mine, answer())
+            proc.kill()
+        except OSError:
+            pass  # the command has closed the terminal
+        os.close(mine)
+    return proc.returncode, said.replace(b"\r\n", b"\n")
+
+
+def etcd(node, method, **fields):
+    """Call etcd's API, which compares the bytes of keys, as for etcdctl."""
+    r = node.http("POST", "/v3/" + method, json.dumps(
+        {k: base64.b64encode(v).decode() if isinstance(v, bytes) else v
+         for k, v in fields.items()}))
+    assert r.status == 200, r
+    return json.loads(r.body)
+
+
+def stored(node):
+    return {base64.b64decode(kv["key"]): base64.b64decode(kv.get("value", ""))
+            for kv in etcd(node, "kv/range", key=b"\0", range_end=b"\0").get("kvs", [])}
+
+
+def start_watch(test, c, *args, env=None):
+    watch = Process(os.path.join(c.dir, "watch.log")).spawn([BINARY, "watch", *args], env=env)
+    test.addCleanup(watch.kill)
+    watch.wait(lambda: watch.said("watching for changes"), "the watch to begin")
+    return watch
+
+
+class Proxy:
+    """Passes requests on to a node. `edit` gets a request and the response so far. If it
+    returns bytes, they are the whole response, and the connection is closed."""
+
+    def __init__(self, test, node, edit):
+        self.node, self.edit = node, edit
+        self.server = socket.create_server(("127.0.0.1", free_port()))
+        self.url = "http://127.0.0.1:%d" % self.server.getsockname()[1]
+        test.addCleanup(self.server.close)
+        test.addCleanup(self.server.shutdown, socket.SHUT_RDWR)
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def serve(self):
+        try:
+            while True:
+                with self.server.accept()[0] as client, self.node.conn() as conn:
+                    self.relay(client, conn.sock)
+        except OSError:
+            pass  # the test has ended
+
+    def relay(self, client, node):
+        request, response = b"", b""
+        while True:
+            ready = select.select([client, node], [], [])[0][0]
+            data = ready.recv(65536)
+            if not data:
+                return
+            if ready is client:
+                request += data
+                node.sendall(data)
+            elif (cut := self.edit(request, response + data)) is not None:
+                client.sendall(cut[len(response):])
+                return
+            else:
+                response += data
+                client.sendall(data)
+
+
+class OneMember(unittest.TestCase):
+    def setUp(self):
+        self.c = Cluster(1, {"max_value_size": "8MiB"})
+        self.addCleanup(self.c.__exit__, None, None, None)
+        self.node = self.c[1]
+        self.url = url_of(self.node)
+
+    def test_typed_names_are_those_of_etcdctl_and_curl(self):
+        names = ["/a", "/my keys/a b", "/straße", "/a?b=c", "/a#b", "/50%", "/x y#z 5%", "/q?r s",
+                 "/a%2Fb", "/b%20c", "/1", "/health", "/times", "/", "/v1/kv/x?cas=0", "a",
+                 "app/ä b", "/" + "long" * 1000]
+        for name in names:
+            with self.subTest(name[:20]):
+                run("get", self.url, name, status=1)
+                run("put", self.url, name, "one")
+                self.assertEqual(stored(self.node), {name.encode(): b"one"})
+                self.assertEqual(run("get", self.url, name), b"one")
+                self.assertEqual(run("ls", self.url, name), name.encode() + b"\n")
+                if name[0] == "/" and name != "/q?r s":  # no URL has this key
+                    path = quote(name, safe="/?=" if name == "/50%" or "#" in name else "/?=%")
+                    self.assertEqual(self.node.get(path).body, b"one")
+                run("del", self.url, name)
+                self.assertEqual(stored(self.node), {})
+                self.assertIn("there is no key", run("del", self.url, name, status=1))
+
+    def test_keys_that_curl_has_created(self):
+        for path, name in (("/a%23b", "/a#b"), ("/50%25", "/50%"), ("/stra%c3%9fe", "/straße"),
+                           ("/my%20key", "/my%20key"), ("/q%20r?s%20t", "/q r?s t")):
+            with self.subTest(path):
+                self.node.put(path, "curl")
+                self.assertEqual(run("get", self.url, name), b"curl")
+                run("put", self.url, name, "no", "--if-missing", status=1)
+                run("put", self.url, name, "two")
+                self.assertEqual(list(stored(self.node).values()), [b"two"])
+                self.assertEqual(self.node.get(path).body, b"two")
+                run("del", self.url, name)
+                self.assertEqual(stored(self.node), {})
+
+    def test_missing_slash_gets_a_hint(self):
+        self.node.put("/a/b", "1")
+        self.assertIn("use /a/b", run("get", self.url, "a/b", status=1))
+        self.assertIn("use /a/", run("del", self.url, "a/", "--prefix", "--yes", status=1))
+        self.assertIn("add --prefix", run("del", self.url, "/a/", status=1))
+
+    def test_get_accepts_what_ls_prints(self):
+        keys = [b"/a\nb", b"/a%0Ab", b"/\x1b[2J", b"/\xff", b"/nul\0", b"/\xc2\x9b", b"$'x'", b"-n",
+                b"/it's\\x41\t", b"/my keys/a", b"/my%20keys/a", b"http://localhost:1/a", "“a”".encode(),
+                "–a".encode(), b"user:7", b"localhost:1/a"]
+        for i, key in enumerate(keys):
+            etcd(self.node, "kv/put", key=key, value=b"%d" % i)
+        lines = run("ls", self.url).splitlines()
+        self.assertEqual([run("get", line, env={"RAFTEXAMPLE_URL": self.url}) for line in lines],
+                         [b"%d" % keys.index(key) for key in sorted(keys)])
+        self.assertEqual(len([json.loads(l) for l in run("ls", self.url, "--json").splitlines()]),
+                         len(keys))
+
+    def test_values_are_bytes(self):
+        for key in ("/plain", "not plain"):
+            for value in (b"", b"\0", b"line\n", bytes(range(256)) * 20000):
+                run("put", self.url, key, stdin=value)
+                self.assertEqual(run("get", self.url, key), value)
+            run("put", self.url, key, "-", stdin=b"\xff")
+            self.assertEqual(json.loads(run("get", self.url, key, "--json"))["value_base64"], "/w==")
+            run("put", self.url, key, stdin=b"x" * (9 << 20), status=1)
+            self.assertEqual(run("get", self.url, key), b"\xff")
+
+    def test_terminal_gets_no_control_characters(self):
+        odd = "\x1b[2J\x9b\x7f\r"
+        etcd(self.node, "kv/put", key=("/k" + odd).encode(), value=b"v")
+        self.node.put("/v", "a\tb\n" + odd)
+        watch = start_watch(self, self.c, self.url)
+        etcd(self.node, "kv/put", key=("/w" + odd).encode(), value=odd.encode())
+        watch.wait_said("  put  ")
+        outputs = [watch.log().encode()] + [at_terminal(args[0], self.url, *args[1:])[1] for args in (
+            ["get", "/v"], ["get", "/v", "--json"], ["ls"], ["ls", "--json"], ["get", "/x" + odd],
+            ["put", "/x" + odd, "1"], ["del", "/x" + odd])]
+        for said in outputs:
+            self.assertIn(b"[2J", said)
+            self.assertNotRegex(said.decode(), "[\x1b\x9b\x7f\r]")
+        self.assertEqual(outputs[1], b"a\tb\n\\x1b[2J\\u009b\\x7f\\r\n")
+
+    def test_conditions_and_ttl(self):
+        for key in ("/plain", "/not plain"):
+            run("put", self.url, key, "0", "--if-revision", 1, status=1)
+            said = run("put", self.url, key, "1", "--if-missing", "--ttl", "1h")
+            self.assertIn("exists already", run("put", self.url, key, "2", "--if-missing", status=1))
+            revision = json.loads(run("get", self.url, key, "--json"))["revision"]
+            self.assertIn(b"at revision %d\n" % revision, said)
+            listed = self.node.get(quote(key), headers={"Accept": "application/x-ndjson"})
+            self.assertEqual(json.loads(listed.body)["ttl"], 3600)
+            run("put", self.url, key, "3", "--if-revision", revision)
+            for args in (("put", self.url, key, "4"), ("del", self.url, key)):
+                self.assertIn("does not have revision",
+                              run(*args, "--if-revision", revision, status=1))
+            self.assertEqual(run("get", self.url, key), b"3")
+            run("del", self.url, key, "--if-revision", revision + 1)
+        self.assertEqual(stored(self.node), {})
+
+    def test_deletion_of_a_prefix(self):
+        doomed = ["/ö 5%/a".encode(), b"/%C3%B6%205%25/b", "/ö 5%25/c".encode()]
+        for key in doomed + ["/ö 5".encode(), b"other"]:
+            etcd(self.node, "kv/put", key=key, value=b"v")
+        args = ("del", self.url, "--prefix", "/ö 5%")
+        self.assertEqual(len(run("ls", self.url, args[-1]).splitlines()), 3)
+        self.assertIn("add --yes to delete 3 keys", run(*args, stdin=b"y\n", status=2))
+        status, said = at_terminal(*args, answer=lambda: b"n\n")
+        self.assertEqual(status, 1)
+        self.assertIn(b"delete 3 keys that begin with", said)
+
+        def yes_after_a_write():
+            etcd(self.node, "kv/put", key="/ö 5%/new".encode(), value=b"v")
+            return b"y\n"
+        self.assertIn(b"none were deleted", at_terminal(*args, answer=yes_after_a_write)[1])
+        self.assertEqual(len(stored(self.node)), 6)
+        self.assertIn(b"4 keys are deleted", at_terminal(*args, answer=lambda: b"y\n")[1])
+        self.assertIn(b"1 key is deleted", run("del", self.url, "/", "--prefix", "--yes"))
+        self.assertEqual(list(stored(self.node)), [b"other"])
+
+    def test_usage_errors(self):
+        self.node.put("/a", "1")
+        for name, *args in (
+                ["get"], ["get", ""], ["put", "", "v"], ["put", "/a", "v", "--ttl", "soon"],
+                ["put", "/a", "v", "--ttl", "0s"], ["put", "/a", "v", "--if-revision", "x"],
+                ["put", "/a", "v", "--if-revision", "2", "--if-missing"], ["put", "/a", "v", "w"],
+                ["del"], ["del", "", "--prefix", "--yes"],
+                ["del", "/", "--prefix", "--yes", "--if-revision", "2"]):
+            run(name, self.url, *args, status=2)
+        self.assertEqual(at_terminal("put", self.url, "/a")[0], 2)
+        self.assertEqual(stored(self.node), {b"/a": b"1"})
+
+    def test_peer_port(self):
+        for name, *args in (["get", "/a"], ["put", "/a", "1"], ["del", "/a"], ["ls"], ["ls", "/a"],
+                            ["watch"], ["watch", "/status"], ["status"]):
+            self.assertIn("not the peer URL", run(name, self.node.url, *args, status=1))
+
+    def test_write_without_a_response_is_not_repeated(self):
+        proxy = Proxy(self, self.node, lambda request, _: (
+            b"" if request.startswith((b"PUT", b"POST /v3/kv/txn")) else None))
+        for key in ("/plain", "/not plain"):
+            self.assertIn("may have happened",
+                          run("put", proxy.url + "," + self.url, key, "v", status=1))
+            self.assertEqual(json.loads(run("get", self.url, key, "--json"))["version"], 1)
+
+    def test_watch_that_breaks_inside_a_revision(self):
+        """The watch then continues at the URL that the member announces."""
+        for key in ("/a/1", "/a/2", "/a/3"):
+            self.node.put(key, "v")
+        proxy = Proxy(self, self.node, lambda _, response: (
+            response.partition(b'"/a/2"')[0] if b"event: delete" in response else None))
+        watch = start_watch(self, self.c, proxy.url, "/a/")
+        run("del", self.url, "/a/", "--prefix", "--yes")
+        self.node.put("/a/end", "v")
+        watch.wait_said("/a/end")
+        self.assertTrue(watch.said("continuing after revision"))
+        self.assertEqual([line.split()[1:] for line in watch.said("/a/")],
+                         [["delete", "/a/1"], ["delete", "/a/2"], ["delete", "/a/3"],
+                          ["put", "/a/end", "v"]])
+
+    def test_watch_fails_if_changes_are_lost(self):
+        watch = start_watch(self, self.c, self.url, "/a")
+        watch.pause()
+        self.node.stop()
+        self.node.start()
+        for value in "123":
+            revision = self.node.put("/a", value).headers["etag"].strip('"')
+        etcd(self.node, "kv/compaction", revision=revision, physical=True)
+        watch.resume()
+        self.assertEqual(watch.wait_exit(), 1)
+        self.assertTrue(watch.said("are not stored"))
+        self.assertFalse(watch.said("put"))
+
+
+class Clusters(unittest.TestCase):
+    def test_watch_continues_at_other_members_with_tls_and_a_token(self):
+        with Cluster(3, start=False, certs="certs") as c:
+            c.flags["tokens"] = os.path.join(c.dir, "tokens")
+            with open(c.flags["tokens"], "w", encoding="utf-8") as f:
+                f.write("%s read,write\n" % hashlib.sha256(b"secret").hexdigest())
+            c.start()
+            env = {"RAFTEXAMPLE_TOKEN": "secret", "RAFTEXAMPLE_CACERT": c.certs + "/ca.pem"}
+            leader = c.wait_leader()
+            first, second = c.others(leader)
+            watch = start_watch(self, c, url_of(first), "/k/", "--json", env=env)
+            keys = []
+
+            def write(urls):
+                for _ in range(3):
+                    keys.append("/k/%d" % len(keys))
+                    run("put", urls, keys[-1], "v", env=env)
+            write(url_of(leader))
+            first.kill()
+            urls = url_of(first, second, leader)
+            write(urls)
+            watch.wait_said(keys[-1])
+            self.assertEqual([json.loads(line)["key"] for line in watch.said('"event":"put"')], keys)
+            self.assertEqual(run("ls", urls, "/k/", env=env).decode().split(), keys)
+            self.assertEqual(run("get", urls, "/k/0", env=env), b"v")
+            run("del", urls, "/k/0", env=env)
+            self.assertIn(b"5 keys", run("del", urls, "/k/", "--prefix", "--yes", env=env))
+            self.assertIn("does not accept the token",
+                          run("watch", urls, env={**env, "RAFTEXAMPLE_TOKEN": "x"}, status=1))
+
+    def test_user_with_the_right_for_one_folder(self):
+        with Cluster(1) as c:
+            node, url = c[1], url_of(c[1])
+            for user in ("root", "anna"):
+                etcd(node, "auth/user/add", name=user, password="secret")
+                etcd(node, "auth/role/add", name=user)
+                etcd(node, "auth/user/grant", user=user, role=user)
+            etcd(node, "auth/role/grant", name="anna", perm={
+                "permType": "READWRITE", "key": base64.b64encode("/ä b/".encode()).decode(),
+                "range_end": base64.b64encode("/ä b0".encode()).decode()})
+            node.put("/secret", "v")
+            etcd(node, "auth/enable")
+            env = {"RAFTEXAMPLE_USER": "anna:secret"}
+            watch = start_watch(self, c, url, "/ä b/", env=env)
+            run("put", url, "/ä b/1", "v", "--ttl", "1h", env=env)
+            run("put", url, "/ä b/2", "v", env=env)
+            self.assertEqual(run("get", url, "/ä b/1", env=env), b"v")
+            self.assertIn("there is no key", run("get", url, "/ä b/3", env=env, status=1))
+            self.assertEqual(run("ls", url, "/ä b/", env=env).decode(), "/ä b/1\n/ä b/2\n")
+            run("del", url, "/ä b/1", env=env)
+            run("del", url, "/ä b/", "--prefix", "--yes", env=env)
+            wait_for(lambda: len(watch.said("/ä b/")) == 4, "all changes")
+            for name, *args in (["get"], ["put", "x"], ["del"], ["ls"], ["watch"]):
+                self.assertIn("permission denied",
+                              run(name, url, "/secret", *args, env=env, status=1))
+
+
+if __name__ == "__main__":
+    unittest.main()

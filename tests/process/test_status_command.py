@@ -1,0 +1,95 @@
+"""`raftexample status` and `member list` show who is down, and call a restart safe only if
+it is."""
+
+import json
+import os
+import subprocess
+import unittest
+
+from cluster import BINARY, PATIENCE, Cluster, Process, wait_for
+from test_key_commands import at_terminal, etcd, run, url_of
+
+
+def status(*args):
+    """Return the exit status, the report, and its members by id."""
+    r = subprocess.run([BINARY, "status", "--json", *map(str, args)], capture_output=True,
+                       timeout=60 * PATIENCE, check=False)
+    report = json.loads(r.stdout)
+    return r.returncode, report, {int(m["id"]): m for m in report["members"]}
+
+
+class Status(unittest.TestCase):
+    def test_member_that_is_down(self):
+        with Cluster(3) as c:
+            leader = c.wait_leader()
+            follower, victim = c.others(leader)
+            lines = run("status", url_of(follower), "--wait").decode().splitlines()
+            self.assertEqual(lines[0], "All 3 members are up. Writes continue if one fails.")
+            for node, line in zip(c.nodes, lines[3:]):
+                self.assertRegex(line, r"^%d +%s +up +0 +\S+ +yes +%s$" % (
+                    node.id, "leader" if node is leader else "voter", node.url))
+            self.assertEqual(len(lines), 6)
+            self.assertIn(b"\x1b[32mup", at_terminal("status", url_of(leader))[1])
+            self.assertNotIn(b"\x1b", at_terminal("status", url_of(leader), env={"NO_COLOR": "1"})[1])
+
+            victim.kill()
+            for asked in (follower, leader):
+                urls = url_of(victim, asked)
+                self.assertEqual(status(urls, "--may-restart", follower.id)[0], 1)
+                wait_for(lambda u=urls: status(u)[1]["summary"] ==
+                         "Member %d is down. Writes stop if a voter fails." % victim.id, "its notice")
+                code, _, members = status(urls)
+                self.assertEqual(code, 1)
+                self.assertEqual({i: m["safe_to_restart"] for i, m in members.items()},
+                                 {leader.id: False, follower.id: False, victim.id: True})
+                self.assertIsNone(members[victim.id]["lag"])
+                self.assertRegex(run("member", "list", urls).decode(), r"(?m)^%d .* down$" % victim.id)
+            listed = map(json.loads, run("member", "list", urls, "--json").splitlines())
+            self.assertEqual([m["id"] for m in listed if m["state"] == "down"], [str(victim.id)])
+            run("status", urls, "--wait", "--timeout", "1ms", status=1)
+            self.assertIn("no member 9", run("status", urls, "--wait", "--may-restart", 9, status=1))
+
+            # An upgrade script waits, here at the member that is down.
+            waiting = Process(os.path.join(c.dir, "status.log")).spawn(
+                [BINARY, "status", url_of(victim), "--wait", "--may-restart", str(follower.id)])
+            self.addCleanup(waiting.kill)
+            waiting.wait_said("waiting: ")
+            victim.start()
+            self.assertEqual(waiting.wait_exit(60), 0)
+            self.assertTrue(waiting.said("Member %d may be restarted now." % follower.id))
+
+            victim.kill()
+            leader.kill()
+            _, report, members = status(url_of(follower))
+            self.assertIn("No majority", report["summary"])
+            self.assertFalse(any(m["safe_to_restart"] for m in members.values()))
+
+    def test_member_that_has_just_begun_to_hang(self):
+        """It is still connected, and the asked member still has its last status."""
+        with Cluster(3) as c:
+            leader = c.wait_leader()
+            follower, victim = c.others(leader)
+            for asked, hanging in ((follower, victim), (leader, victim), (follower, leader)):
+                run("status", url_of(asked), "--wait")
+                hanging.pause()
+                code, _, members = status(url_of(asked), "--may-restart", follower.id)
+                hanging.resume()
+                self.assertEqual(code, 1)
+                self.assertNotEqual(members[hanging.id]["state"], "up")
+
+    def test_warnings_and_a_restart_that_is_never_safe(self):
+        with Cluster(2) as c:
+            url = url_of(c[1])
+            self.assertIn(b"\nwarning: two voters", run("status", url, "--wait"))
+            self.assertIn("fewer than three voters",
+                          run("status", url, "--wait", "--may-restart", 2, status=1))
+            etcd(c[1], "maintenance/alarm", action="ACTIVATE", memberID=1, alarm="NOSPACE")
+            code, report, _ = status(url)
+            self.assertEqual(code, 1)
+            self.assertIn("NOSPACE", " ".join(report["warnings"]))
+            for args in (["--may-restart", "x"], ["--timeout", "1m"], ["--wait", "--timeout", "x"]):
+                run("status", url, *args, status=2)
+
+
+if __name__ == "__main__":
+    unittest.main()
