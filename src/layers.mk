@@ -24,7 +24,7 @@ USES_net       := base
 USES_transport := base proto net src/os/time_text.h
 USES_host      := $(USES_members) members net transport
 USES_httpapi   := base proto kv net src/node/raftnode.h src/node/startup.h src/members/members.h \
-                  $(patsubst %,src/machine/%.h,machine moment requests times)
+                  $(patsubst %,src/machine/%.h,machine moment requests times) src/os/time_text.h
 USES_server    := $(USES_host) host kv machine httpapi
 
 # The folders of every build.

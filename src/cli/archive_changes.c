@@ -4,19 +4,21 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "httpapi/change_json.h"
 #include "httpapi/pair_json.h"
 #include "src/base/text.h"
-#include "src/kv/kvstore.h"
 #include "src/cli/archive_moment.h"
-#include "src/cli/suggest.h"
-#include "src/cli/commands.h"
 #include "src/cli/changes.h"
+#include "src/cli/commands.h"
+#include "src/cli/key_prefix.h"
+#include "src/cli/suggest.h"
+#include "src/kv/kvstore.h"
 #include "src/os/time_text.h"
 
 #define LIST_KEYS 4096 /* number of keys read from the store at once */
 
 struct printing {
-    struct bytes prefix;
+    struct key_prefix prefix;
     struct history_printer lines;
     struct buf text;
     int rc; /* the first error of stdout */
@@ -25,53 +27,14 @@ struct printing {
 
 /* --- printing archived changes --- */
 
-static void put_member(struct buf *b, const char *name, struct bytes v)
-{
-    (void)buf_append_byte(b, ',');
-    pair_json_put_member(b, name, v);
-}
-
-/* Append a change as JSON, like the HTTP API of a server (docs/http-api.md,
- * "Changes"). */
-static void put_change(struct buf *b, const struct kv_change *c, int64_t second,
-                       struct bytes by)
-{
-    char time[TIME_TEXT_SIZE];
-
-    (void)buf_append_byte(b, '{');
-    if (second != 0) {
-        time_text_print(second, time);
-        (void)buf_printf(b, "\"time\":\"%s\",", time);
-    }
-    (void)buf_printf(b, "\"revision\":%" PRIu64, c->revision);
-    put_member(b, "key", c->pair.key);
-    if (c->has_before) {
-        put_member(b, "before", c->before.value);
-    }
-    if (!c->is_deletion) {
-        put_member(b, "value", c->pair.value);
-    }
-    if (by.len > 0) {
-        put_member(b, "by", by);
-    }
-    (void)buf_append_byte(b, '}');
-}
-
-static bool has_prefix(struct bytes key, struct bytes prefix)
-{
-    return key.len >= prefix.len &&
-           (prefix.len == 0 || memcmp(key.data, prefix.data, prefix.len) == 0);
-}
-
 static void print_change(void *arg, const struct kv_change *c, int64_t second,
                          struct bytes by)
 {
     struct printing *p = arg;
 
-    if (p->rc == 0 && has_prefix(c->pair.key, p->prefix)) {
-        buf_reset(&p->text);
-        put_change(&p->text, c, second, by);
-        p->rc = history_print(&p->lines, buf_bytes(&p->text), p->em);
+    if (p->rc == 0 && key_prefix_covers(&p->prefix, c->pair.key)) {
+        p->rc =
+            history_print_change(&p->lines, c, second, by, CHANGE_MADE, p->em);
     }
 }
 
@@ -81,6 +44,9 @@ static bool print_pair(void *arg, const struct kv_pair *pair)
 {
     struct printing *p = arg;
 
+    if (!key_prefix_covers(&p->prefix, pair->key)) {
+        return true;
+    }
     buf_reset(&p->text);
     pair_json_put(&p->text, pair, true);
     (void)buf_append_byte(&p->text, '\n');
@@ -94,8 +60,8 @@ static void print_keys(struct printing *p, const struct kvstore *store)
 {
     struct bytes after = {0};
 
-    while (kvstore_list(store, p->prefix, &after, kvstore_revision(store),
-                        LIST_KEYS, print_pair, p) &&
+    while (kvstore_list(store, key_prefix_common(&p->prefix), &after,
+                        kvstore_revision(store), LIST_KEYS, print_pair, p) &&
            p->rc == 0) {
     }
 }
@@ -161,9 +127,7 @@ static int print(const struct command_line *c, bool is_export,
     if (rc < 0) {
         return rc;
     }
-    if (c->prefix != NULL && strcmp(c->prefix, "/") != 0) {
-        p.prefix = text_bytes(c->prefix);
-    }
+    key_prefix_init(&p.prefix, history_prefix(c));
     history_printer_init(&p.lines, c->json, UINT64_MAX);
     buf_init(&p.text, BUF_UNLIMITED);
     rc = suggest_read(&typed, &q, &state, em);
@@ -173,6 +137,7 @@ static int print(const struct command_line *c, bool is_export,
     archive_state_release(&state);
     history_printer_release(&p.lines);
     buf_release(&p.text);
+    key_prefix_release(&p.prefix);
     return rc == -EPIPE ? 0 : rc; /* the program that reads stdout has ended */
 }
 

@@ -8,18 +8,17 @@
 
 #include <uv.h>
 
-#include "httpapi/pair_json.h"
 #include "src/base/alloc.h"
 #include "src/base/map.h"
 #include "src/base/text.h"
-#include "src/kv/kvstore.h"
-#include "src/kv/revision_times.h"
 #include "src/cli/archive_moment.h"
-#include "src/client/cluster_calls.h"
 #include "src/cli/commands.h"
 #include "src/cli/import_batch.h"
+#include "src/cli/key_prefix.h"
 #include "src/cli/undo.h"
-#include "src/os/time_text.h"
+#include "src/client/cluster_calls.h"
+#include "src/kv/kvstore.h"
+#include "src/kv/revision_times.h"
 #include "src/os/vfs.h"
 
 /* Wait up to 4.5 seconds for the newest changes. Members archive them within 3
@@ -53,7 +52,7 @@ struct changed_key {
 
 struct archive_undo {
     struct undo undo;
-    struct bytes prefix;
+    struct key_prefix prefix;
     struct map map;
     struct changed_key **keys; /* sorted */
     size_t n;
@@ -133,7 +132,7 @@ static void take_change(void *arg, const struct kv_change *c, int64_t second,
     struct archive_undo *u = arg;
     struct changed_key *k;
 
-    if (!key_begins_with(c->pair.key, u->prefix)) {
+    if (!key_prefix_covers(&u->prefix, c->pair.key)) {
         return;
     }
     u->unknown = lacks_value(c) ? c->revision : u->unknown;
@@ -298,81 +297,33 @@ static enum treatment treatment_of(const struct changed_key *k, bool exists,
     return (v->exists ? v->lease : now->numbers.lease) != 0 ? IGNORE : RESTORE;
 }
 
-static void put_member(struct buf *b, const char *name, struct bytes v)
-{
-    (void)buf_append_byte(b, ',');
-    pair_json_put_member(b, name, v);
-}
-
-/* Append a line in the format of docs/http-api.md, "Undo". */
-static void put_line(struct buf *b, const struct changed_key *k,
-                     const struct kv_pair *now, bool is_kept)
-{
-    const struct version *v = target_of(k);
-    char time[TIME_TEXT_SIZE];
-
-    buf_reset(b);
-    (void)buf_append_byte(b, '{');
-    if (k->second != 0) {
-        time_text_print(k->second, time);
-        (void)buf_printf(b, "\"time\":\"%s\",", time);
-    }
-    (void)buf_printf(b, "\"revision\":%" PRIu64, k->revision);
-    put_member(b, "key", key_of(k));
-    if (now != NULL) {
-        put_member(b, is_kept ? "value" : "before", now->value);
-    }
-    if (v->exists && !is_kept) {
-        put_member(b, "value", (struct bytes){v->value, v->len});
-    }
-    if (k->by_len > 0) {
-        put_member(b, "by", (struct bytes){k->by, k->by_len});
-    }
-    (void)buf_append_str(b, is_kept ? ",\"kept\":true}" : "}");
-}
-
-static int restore_key(struct import_batch *b, const struct changed_key *k,
-                       bool exists, struct errmsg *em)
-{
-    const struct version *v = target_of(k);
-    struct change_line l;
-    int rc;
-
-    change_line_init(&l);
-    (void)buf_append(&l.key, k->key, k->key_len);
-    l.has_value = v->exists;
-    if (v->exists) {
-        (void)buf_append(&l.value, v->value, v->len);
-    }
-    rc = import_batch_restore(b, &l, exists ? k->revision : 0, em);
-    change_line_release(&l);
-    return rc;
-}
-
 /* Print the keys, and restore them if `b` is not NULL. */
 static int each_key(struct archive_undo *u, struct history_printer *p,
                     struct import_batch *b, struct errmsg *em)
 {
-    struct buf line;
     int rc = 0;
 
-    buf_init(&line, BUF_UNLIMITED);
     for (size_t i = 0; rc == 0 && i < u->n; i++) {
         const struct changed_key *k = u->keys[i];
-        struct kv_pair now = {0};
-        bool exists = kvstore_get_pair(u->state.store, key_of(k), &now);
-        enum treatment t = treatment_of(k, exists, &now);
+        const struct version *v = target_of(k);
+        struct kv_change c = {.revision = k->revision,
+                              .has_before = v->exists,
+                              .before.value = {v->value, v->len}};
+        enum treatment t;
 
-        if (t == IGNORE) {
-            continue;
+        c.is_deletion = !kvstore_get_pair(u->state.store, key_of(k), &c.pair);
+        c.pair.key = key_of(k);
+        t = treatment_of(k, !c.is_deletion, &c.pair);
+        if (t != IGNORE) {
+            rc = history_print_change(
+                p, &c, k->second, (struct bytes){k->by, k->by_len},
+                t == KEEP ? CHANGE_KEPT : CHANGE_UNDONE, em);
         }
-        put_line(&line, k, exists ? &now : NULL, t == KEEP);
-        rc = history_print(p, buf_bytes(&line), em);
         if (rc == 0 && b != NULL && t == RESTORE) {
-            rc = restore_key(b, k, exists, em);
+            rc = import_batch_restore(b, &p->line,
+                                      c.is_deletion ? 0 : k->revision, em);
         }
     }
-    buf_release(&line);
     return rc;
 }
 
@@ -413,13 +364,12 @@ int undo_from_archive(const struct command_line *c, struct errmsg *em)
     struct archive_undo u = {.undo = {.c = c, .request = request}};
     int rc;
 
-    if (c->prefix != NULL && strcmp(c->prefix, "/") != 0) {
-        u.prefix = text_bytes(c->prefix);
-    }
+    key_prefix_init(&u.prefix, history_prefix(c));
     map_init(&u.map, key_of, 0);
     rc = undo_execute(&u.undo, em);
     forget(&u);
     map_release(&u.map);
     xfree(u.keys);
+    key_prefix_release(&u.prefix);
     return rc;
 }

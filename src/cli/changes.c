@@ -11,10 +11,11 @@
 
 #include "src/base/json.h"
 #include "src/base/text.h"
-#include "src/cli/change_text.h"
-#include "src/client/cluster_calls.h"
-#include "src/cli/commands.h"
 #include "src/cli/change_line.h"
+#include "src/cli/change_text.h"
+#include "src/cli/commands.h"
+#include "src/cli/key_prefix.h"
+#include "src/client/cluster_calls.h"
 #include "src/client/line_splitter.h"
 #include "src/os/time_text.h"
 
@@ -183,6 +184,22 @@ int history_print(void *printer, struct bytes line, struct errmsg *em)
                : errmsg_set(em, -errno, "stdout");
 }
 
+int history_print_change(struct history_printer *p, const struct kv_change *c,
+                         int64_t second, struct bytes by, enum change_view view,
+                         struct errmsg *em)
+{
+    struct buf line;
+    int rc;
+
+    buf_init(&line, BUF_UNLIMITED);
+    change_json_put(&line, c,
+                    (struct revision_origin){.second = second, .author = by},
+                    view);
+    rc = history_print(p, (struct bytes){line.data, line.len - 1}, em);
+    buf_release(&line);
+    return rc;
+}
+
 void history_print_rest(const struct history_printer *p)
 {
     if (p->n > p->shown_max && p->shown_max > 0) {
@@ -198,27 +215,9 @@ void history_print_rest(const struct history_printer *p)
 
 /* --- requests for the history of changes --- */
 
-static bool is_all(const char *prefix)
+const char *history_prefix(const struct command_line *c)
 {
-    return prefix == NULL || strcmp(prefix, "/") == 0;
-}
-
-/* Return whether the prefix can be sent as the path of an HTTP request. */
-static bool is_path(const char *prefix)
-{
-    return !is_all(prefix) && prefix[0] == '/';
-}
-
-/* Write a prefix to `b` as the path of a request, which cannot contain spaces
- * and control characters. */
-static const char *print_path(struct buf *b, const char *prefix)
-{
-    for (const char *p = prefix; *p != '\0'; p++) {
-        unsigned char c = (unsigned char)*p;
-
-        (void)buf_printf(b, c <= ' ' || c == 0x7f ? "%%%02X" : "%c", c);
-    }
-    return buf_cstr(b);
+    return c->prefix == NULL || strcmp(c->prefix, "/") == 0 ? "" : c->prefix;
 }
 
 /* Refuse a response that is not a list of JSON objects, such as that of a peer
@@ -251,6 +250,7 @@ int history_call(const struct command_line *c, const struct http_call *call,
 {
     struct list_body body = {.call = call, .url = c->to.url};
     struct http_call with = *call;
+    const char *prefix = history_prefix(c);
     struct buf fields;
     int rc;
 
@@ -258,18 +258,18 @@ int history_call(const struct command_line *c, const struct http_call *call,
     with.ctx = &body;
     with.target = "/";
     buf_init(&fields, BUF_UNLIMITED);
-    if (is_path(c->prefix)) {
-        with.target = print_path(&fields, c->prefix);
+    if (prefix[0] == '/') {
+        with.target = key_put_path(&fields, text_bytes(prefix));
         rc = cluster_call(&c->to, &with, a, em);
         buf_release(&fields);
         return rc;
     }
     (void)buf_printf(&fields, "%sX-Prefix: {\"key_base64\":\"", call->fields);
-    text_put_base64(&fields, text_bytes(is_all(c->prefix) ? "" : c->prefix));
+    text_put_base64(&fields, text_bytes(prefix));
     (void)buf_append_str(&fields, "\"}\r\n");
     with.fields = buf_cstr(&fields);
     rc = cluster_call(&c->to, &with, a, em);
-    if (a->status == 403 && is_all(c->prefix)) {
+    if (a->status == 403 && prefix[0] == '\0') {
         /* Omit X-Prefix, to request only keys that begin with a slash. */
         http_answer_release(a);
         with.fields = call->fields;
@@ -288,10 +288,11 @@ int history_check_prefix(const struct command_line *c, struct errmsg *em)
                   "X-Prefix: ?\r\n",
     };
     struct http_answer a;
+    const char *prefix = history_prefix(c);
     bool is_ignored;
     int rc;
 
-    if (is_path(c->prefix)) {
+    if (prefix[0] == '/') {
         return 0;
     }
     is_ignored = cluster_call(&c->to, &wrong, &a, em) == 0;
@@ -300,7 +301,7 @@ int history_check_prefix(const struct command_line *c, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    if (is_ignored && !is_all(c->prefix)) {
+    if (is_ignored && prefix[0] != '\0') {
         return errmsg_text(em, ERR_REFUSED,
                            "%s runs an earlier release, which lists only keys "
                            "that begin with a "

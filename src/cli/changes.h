@@ -4,6 +4,7 @@
 #ifndef SRC_CLI_CHANGES_H
 #define SRC_CLI_CHANGES_H
 
+#include "httpapi/change_json.h"
 #include "src/base/err.h"
 #include "src/cli/change_line.h"
 
@@ -20,6 +21,10 @@ struct http_call;
 MUST_CHECK int history_moment(const struct endpoint *to, const char *flag,
                               const char *text, char out[HISTORY_MOMENT_SIZE],
                               struct errmsg *em);
+
+/* Return the beginning of the keys that the command selects: "" for all keys.
+ */
+const char *history_prefix(const struct command_line *c);
 
 /* Return ERR_REFUSED if the member cannot list the keys with c->prefix. Earlier
  * releases list only keys that begin with a slash. If all keys are requested,
@@ -55,6 +60,12 @@ void history_printer_release(struct history_printer *p);
  * history_printer. */
 MUST_CHECK int history_print(void *printer, struct bytes line,
                              struct errmsg *em);
+
+/* Print a change from an archive as if a member had sent it. */
+MUST_CHECK int history_print_change(struct history_printer *p,
+                                    const struct kv_change *c, int64_t second,
+                                    struct bytes by, enum change_view view,
+                                    struct errmsg *em);
 
 /* Without --json, `raftexample undo` prints at most this many keys. */
 #define HISTORY_SHOWN_MAX 50

@@ -2,13 +2,13 @@
 
 #include <inttypes.h>
 
+#include "httpapi/change_json.h"
 #include "httpapi/httpapi.h"
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
 #include "src/kv/key_versions.h"
 #include "src/machine/machine.h"
 #include "src/machine/times.h"
-#include "src/modules/changes/change_json.h"
 #include "src/modules/changes/requests.h"
 
 struct versions {

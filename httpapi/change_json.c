@@ -1,0 +1,59 @@
+/* The JSON object of a change. See change_json.h. */
+
+#include "httpapi/change_json.h"
+
+#include <inttypes.h>
+
+#include "httpapi/pair_json.h"
+#include "src/base/buf.h"
+#include "src/os/time_text.h"
+
+static void put_bytes(struct buf *b, const char *name, struct bytes v)
+{
+    (void)buf_append_byte(b, ',');
+    pair_json_put_member(b, name, v);
+}
+
+void change_json_put_time(struct buf *b, const struct revision_origin *o)
+{
+    char time[TIME_TEXT_SIZE];
+
+    if (o->second != 0) {
+        time_text_print(o->second, time);
+        (void)buf_printf(b, "\"time\":\"%s\",", time);
+    }
+}
+
+void change_json_put_author(struct buf *b, const struct revision_origin *o)
+{
+    if (o->author.len > 0) {
+        put_bytes(b, "by", o->author);
+    }
+}
+
+void change_json_put(struct buf *b, const struct kv_change *c,
+                     struct revision_origin origin, enum change_view view)
+{
+    const struct kv_pair *older = c->has_before ? &c->before : NULL;
+    const struct kv_pair *newer = c->is_deletion ? NULL : &c->pair;
+    const struct kv_pair *before = view == CHANGE_UNDONE ? newer : older;
+    const struct kv_pair *after = view == CHANGE_UNDONE ? older : newer;
+
+    (void)buf_append_byte(b, '{');
+    change_json_put_time(b, &origin);
+    (void)buf_printf(b, "\"revision\":%" PRIu64, c->revision);
+    put_bytes(b, "key", c->pair.key);
+    if (before != NULL && view != CHANGE_KEPT) {
+        put_bytes(b, "before", before->value);
+    }
+    if (after != NULL) {
+        put_bytes(b, "value", after->value);
+        if (after->ttl > 0) {
+            (void)buf_printf(b, ",\"ttl\":%" PRIu64, after->ttl);
+        }
+    } else if (origin.ends_lease) {
+        (void)buf_append_str(b, ",\"expired\":true");
+    }
+    change_json_put_author(b, &origin);
+    (void)buf_append_str(b, view == CHANGE_KEPT ? ",\"kept\":true}\n" : "}\n");
+}
