@@ -19,7 +19,10 @@
 
 struct printing {
     struct key_prefix prefix;
+    struct change_filter filter;
     struct history_printer lines;
+    bool is_export;
+    bool has_keys;
     struct buf text;
     int rc; /* the first error of stdout */
     struct errmsg *em;
@@ -40,18 +43,22 @@ static void print_change(void *arg, const struct kv_change *c, int64_t second,
 
 /* --- exporting keys from an archive --- */
 
+/* Print a key, or only note that there is one if the command lists changes. */
 static bool print_pair(void *arg, const struct kv_pair *pair)
 {
     struct printing *p = arg;
 
-    if (!key_prefix_covers(&p->prefix, pair->key)) {
-        return true;
-    }
-    buf_reset(&p->text);
-    pair_json_put(&p->text, pair, true);
-    (void)buf_append_byte(&p->text, '\n');
-    if (fwrite(p->text.data, 1, p->text.len, stdout) < p->text.len) {
-        p->rc = errmsg_set(p->em, -errno, "stdout");
+    if (key_prefix_covers(&p->prefix, pair->key)) {
+        p->has_keys = true;
+        if (!p->is_export) {
+            return false;
+        }
+        buf_reset(&p->text);
+        pair_json_put(&p->text, pair, true);
+        (void)buf_append_byte(&p->text, '\n');
+        if (fwrite(p->text.data, 1, p->text.len, stdout) < p->text.len) {
+            p->rc = errmsg_set(p->em, -errno, "stdout");
+        }
     }
     return p->rc == 0;
 }
@@ -62,7 +69,7 @@ static void print_keys(struct printing *p, const struct kvstore *store)
 
     while (kvstore_list(store, key_prefix_common(&p->prefix), &after,
                         kvstore_revision(store), LIST_KEYS, print_pair, p) &&
-           p->rc == 0) {
+           p->rc == 0 && (p->is_export || !p->has_keys)) {
     }
 }
 
@@ -84,13 +91,13 @@ static void report(const char *command, const struct archive_state *s)
                   s->name == NULL ? "" : s->name);
 }
 
-static int print_state(struct printing *p, const struct archive_query *q,
+static int print_state(struct printing *p, const char *prefix,
                        const char *command, const struct archive_state *s)
 {
-    if (q->cb == NULL) {
+    if (p->lines.n == 0) {
         print_keys(p, s->store);
-    } else if (p->lines.n == 0) {
-        (void)fprintf(stderr, "no changes since then\n");
+        history_explain_empty(p->is_export ? NULL : &p->filter, prefix,
+                              p->has_keys || s->is_partial);
     }
     if (p->rc == 0 && fflush(stdout) != 0) {
         p->rc = errmsg_set(p->em, -errno, "stdout");
@@ -118,7 +125,7 @@ static int print(const struct command_line *c, bool is_export,
                  struct errmsg *em)
 {
     const struct suggest typed = {c, is_export ? "at" : "since"};
-    struct printing p = {.em = em};
+    struct printing p = {.filter.by = c->by, .is_export = is_export, .em = em};
     struct archive_query q = {
         .dir = c->words[0], .cb = is_export ? NULL : print_change, .arg = &p};
     struct archive_state state;
@@ -129,10 +136,11 @@ static int print(const struct command_line *c, bool is_export,
     }
     key_prefix_init(&p.prefix, history_prefix(c));
     history_printer_init(&p.lines, c->json, UINT64_MAX);
+    p.lines.filter = &p.filter;
     buf_init(&p.text, BUF_UNLIMITED);
     rc = suggest_read(&typed, &q, &state, em);
     if (rc == 0) {
-        rc = print_state(&p, &q, c->command->name, &state);
+        rc = print_state(&p, history_prefix(c), c->command->name, &state);
     }
     archive_state_release(&state);
     history_printer_release(&p.lines);

@@ -36,10 +36,10 @@ struct version {
 
 struct changed_key {
     struct version then;  /* version at the time of --to */
-    struct version other; /* newest version whose author is not --by */
+    struct version other; /* newest version that is not to be undone */
     bool has_other;
-    bool has_author;       /* the author in --by has changed the key */
-    bool ends_with_author; /* the last change is by the author in --by */
+    bool has_selected;  /* a change of the key is to be undone */
+    bool ends_selected; /* its last change is to be undone */
 
     uint64_t revision; /* of the last change */
     int64_t second;
@@ -110,20 +110,16 @@ static struct changed_key *find_key(struct archive_undo *u,
 
 /* Return whether the change is to be undone. A deletion by an expired lease
  * counts as one by the key's last author. */
-static bool is_by_author(const struct archive_undo *u,
-                         const struct changed_key *k, const struct kv_change *c,
-                         struct bytes by)
+static bool is_selected(struct change_filter *f, const struct changed_key *k,
+                        const struct kv_change *c, int64_t second,
+                        struct bytes by)
 {
-    const char *author = u->undo.c->by;
-
-    if (author == NULL) {
-        return true;
-    }
-    if (c->is_deletion && by.len == 0 && c->has_before &&
+    if (f->by != NULL && c->is_deletion && by.len == 0 && c->has_before &&
         c->before.numbers.lease != 0) {
-        return k->ends_with_author;
+        return k->ends_selected &&
+               change_filter_is_in_period(f, c->revision, second);
     }
-    return text_is(by, strcmp(author, "-") == 0 ? "" : author);
+    return change_filter_take(f, c->revision, second, by);
 }
 
 static void take_change(void *arg, const struct kv_change *c, int64_t second,
@@ -137,9 +133,9 @@ static void take_change(void *arg, const struct kv_change *c, int64_t second,
     }
     u->unknown = lacks_value(c) ? c->revision : u->unknown;
     k = find_key(u, c);
-    k->ends_with_author = is_by_author(u, k, c, by);
-    k->has_author |= k->ends_with_author;
-    if (!k->ends_with_author) {
+    k->ends_selected = is_selected(&u->undo.filter, k, c, second, by);
+    k->has_selected |= k->ends_selected;
+    if (!k->ends_selected) {
         set_version(&k->other, c->is_deletion ? NULL : &c->pair);
         k->has_other = true;
     }
@@ -273,7 +269,7 @@ enum treatment {
 
 static const struct version *target_of(const struct changed_key *k)
 {
-    return k->ends_with_author && k->has_other ? &k->other : &k->then;
+    return k->ends_selected && k->has_other ? &k->other : &k->then;
 }
 
 /* Decide whether to ignore, only list, or restore a key. Values with a lease
@@ -288,10 +284,10 @@ static enum treatment treatment_of(const struct changed_key *k, bool exists,
          (now->numbers.lease == v->lease &&
           key_compare(now->value, (struct bytes){v->value, v->len}) == 0));
 
-    if (is_same || !k->has_author) {
+    if (is_same || !k->has_selected) {
         return IGNORE;
     }
-    if (!k->ends_with_author) {
+    if (!k->ends_selected) {
         return KEEP;
     }
     return (v->exists ? v->lease : now->numbers.lease) != 0 ? IGNORE : RESTORE;
@@ -328,32 +324,24 @@ static int each_key(struct archive_undo *u, struct history_printer *p,
 }
 
 /* Implements undo.request. */
-static int request(struct undo *undo, bool is_dry, uint64_t unless_after,
-                   uint64_t shown_max, struct errmsg *em)
+static int request(struct undo *undo, bool is_dry, struct history_printer *p,
+                   struct errmsg *em)
 {
     struct archive_undo *u = container_of(undo, struct archive_undo, undo);
-    struct history_printer p;
     struct import_batch b;
     int rc = u->is_read ? 0 : read_archive(u, em);
 
     if (rc < 0) {
         return rc;
     }
-    history_printer_init(&p, undo->c->json, shown_max);
-    p.heading = "last changed         by      what the undo writes";
-    p.kept_after = unless_after;
     import_batch_init(&b, undo->c, NULL, NULL);
-    rc = each_key(u, &p, is_dry ? NULL : &b, em);
+    rc = each_key(u, p, is_dry ? NULL : &b, em);
     rc = rc < 0 ? rc : import_batch_end(&b, em);
-    history_print_rest(&p);
-    undo->n = is_dry ? p.n : b.n_set;
-    undo->n_kept = p.n_kept;
     undo->revision = is_dry ? u->state.revision : b.revision;
     if (rc < 0 && b.n_set > 0) {
         (void)errmsg_prefix(em, rc, "%" PRIu64 " keys were restored", b.n_set);
     }
     import_batch_release(&b);
-    history_printer_release(&p);
     return rc;
 }
 

@@ -146,6 +146,15 @@ static void collect_kept(struct history_printer *p)
     }
 }
 
+static bool is_selected(const struct history_printer *p)
+{
+    int64_t second = 0;
+
+    (void)time_text_parse(buf_bytes(&p->line.time), 0, &second);
+    return change_filter_take(p->filter, p->line.revision, second,
+                              buf_bytes(&p->line.by));
+}
+
 int history_print(void *printer, struct bytes line, struct errmsg *em)
 {
     struct history_printer *p = printer;
@@ -165,7 +174,14 @@ int history_print(void *printer, struct bytes line, struct errmsg *em)
         collect_kept(p);
         return 0;
     }
-    p->n += !p->line.is_kept;
+    if (p->filter != NULL && !is_selected(p)) {
+        return 0;
+    }
+    if (!p->line.is_kept) {
+        p->n++;
+        p->n_created += p->line.has_value && !p->line.has_before;
+        p->n_deleted += !p->line.has_value;
+    }
     if (p->n > p->shown_max || p->shown_max == 0) {
         return 0;
     }
@@ -317,15 +333,41 @@ int history_check_prefix(const struct command_line *c, struct errmsg *em)
     return 0;
 }
 
-/* Print a note about a prefix that does not begin with a slash. Users of curl
- * may expect config/ to mean /config/. */
-static void note_slash(const char *prefix)
+static int note_body(void *has_body, struct bytes piece, struct errmsg *em)
 {
-    if (prefix != NULL && prefix[0] != '/') {
-        (void)fprintf(stderr,
-                      "no changes of keys that begin with %s: if the keys "
-                      "begin with a slash, use /%s\n",
-                      prefix, prefix);
+    (void)em;
+    *(bool *)has_body |= piece.len > 0;
+    return 0;
+}
+
+bool history_has_keys(const struct command_line *c)
+{
+    bool has_keys = false;
+    const struct http_call call = {
+        .method = "GET",
+        .fields = "Accept: application/x-ndjson\r\nX-Limit: 1\r\n",
+        .on_body = note_body,
+        .ctx = &has_keys,
+    };
+    struct http_answer a = {0};
+    struct errmsg em;
+    bool is_known =
+        history_prefix(c)[0] != '\0' && history_call(c, &call, &a, &em) == 0;
+
+    http_answer_release(&a);
+    return has_keys || !is_known;
+}
+
+void history_explain_empty(const struct change_filter *f, const char *prefix,
+                           bool has_keys)
+{
+    const struct change_filter all = {0};
+    struct errmsg em;
+
+    if (change_filter_check(f == NULL ? &all : f, prefix, has_keys, &em) < 0) {
+        (void)fprintf(stderr, "%s\n", em.text);
+    } else if (f != NULL) {
+        (void)fputs("no changes in this period\n", stderr);
     }
 }
 
@@ -348,9 +390,6 @@ int history_call_and_print(const struct command_line *c, const char *method,
     rc = history_call(c, &call, &a, em);
     if (rc == 0) {
         rc = line_splitter_end(&lines, em);
-        if (p->n == 0) {
-            note_slash(c->prefix);
-        }
         (void)text_get_u64(buf_bytes(&a.field), UINT64_MAX, revision);
     } else if (a.status == 400 && (strstr(em->text, "adds a member") != NULL ||
                                    strstr(em->text, "peer URL") != NULL)) {
@@ -365,10 +404,21 @@ int history_call_and_print(const struct command_line *c, const char *method,
     return rc;
 }
 
+int history_list(const struct command_line *c, const char *since,
+                 struct history_printer *p, uint64_t *revision,
+                 struct errmsg *em)
+{
+    char fields[200];
+
+    (void)snprintf(fields, sizeof(fields),
+                   "Accept: application/x-ndjson\r\nX-Since: %s\r\n", since);
+    return history_call_and_print(c, "GET", fields, p, revision, em);
+}
+
 int changes_run(const struct command_line *c, struct errmsg *em)
 {
     char since[HISTORY_MOMENT_SIZE];
-    char fields[200];
+    struct change_filter filter = {.by = c->by};
     struct history_printer p;
     uint64_t revision;
     int rc = history_moment(&c->to, "--since",
@@ -377,10 +427,12 @@ int changes_run(const struct command_line *c, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    (void)snprintf(fields, sizeof(fields),
-                   "Accept: application/x-ndjson\r\nX-Since: %s\r\n", since);
     history_printer_init(&p, c->json, UINT64_MAX);
-    rc = history_call_and_print(c, "GET", fields, &p, &revision, em);
+    p.filter = &filter;
+    rc = history_list(c, since, &p, &revision, em);
+    if (rc == 0 && p.n == 0) {
+        history_explain_empty(&filter, history_prefix(c), history_has_keys(c));
+    }
     history_printer_release(&p);
     return rc == -EPIPE ? 0 : rc; /* a pager, or head, has closed the pipe */
 }

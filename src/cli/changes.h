@@ -6,6 +6,7 @@
 
 #include "httpapi/change_json.h"
 #include "src/base/err.h"
+#include "src/cli/change_filter.h"
 #include "src/cli/change_line.h"
 
 struct command_line;
@@ -38,11 +39,22 @@ MUST_CHECK int history_call(const struct command_line *c,
                             const struct http_call *call, struct http_answer *a,
                             struct errmsg *em);
 
+/* Return false if it is certain that no key begins with c->prefix. */
+bool history_has_keys(const struct command_line *c);
+
+/* Print to stderr why a command lists nothing. The arguments are those of
+ * change_filter_check. `f` is NULL for a list of keys. */
+void history_explain_empty(const struct change_filter *f, const char *prefix,
+                           bool has_keys);
+
 struct history_printer {
-    const char *heading; /* title of the text, or NULL */
+    const char *heading;          /* title of the text, or NULL */
+    struct change_filter *filter; /* NULL selects all lines */
     struct change_line line;
     struct buf out;
-    uint64_t n; /* lines received */
+    uint64_t n;         /* lines selected */
+    uint64_t n_created; /* lines without an old value */
+    uint64_t n_deleted; /* lines without a new value */
     uint64_t shown_max;
     /* Keys that an undo does not change, because another author wrote them
      * last. Keys written up to revision `kept_after` are ignored. */
@@ -56,8 +68,8 @@ void history_printer_init(struct history_printer *p, bool is_json,
                           uint64_t shown_max);
 void history_printer_release(struct history_printer *p);
 
-/* Print a line (change_line.h). Implements lines.take; `printer` is a struct
- * history_printer. */
+/* Print a line (change_line.h). Implements line_splitter.take; `printer` is a
+ * struct history_printer. */
 MUST_CHECK int history_print(void *printer, struct bytes line,
                              struct errmsg *em);
 
@@ -79,5 +91,10 @@ MUST_CHECK int history_call_and_print(const struct command_line *c,
                                       const char *method, const char *fields,
                                       struct history_printer *p,
                                       uint64_t *revision, struct errmsg *em);
+
+/* Print the changes after the moment `since`, like history_call_and_print. */
+MUST_CHECK int history_list(const struct command_line *c, const char *since,
+                            struct history_printer *p, uint64_t *revision,
+                            struct errmsg *em);
 
 #endif /* SRC_CLI_CHANGES_H */

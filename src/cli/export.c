@@ -6,9 +6,10 @@
 #include "src/cli/commands.h"
 #include "src/cli/changes.h"
 
-static int write_to_stdout(void *ctx, struct bytes piece, struct errmsg *em)
+static int write_to_stdout(void *has_keys, struct bytes piece,
+                           struct errmsg *em)
 {
-    (void)ctx;
+    *(bool *)has_keys |= piece.len > 0;
     return fwrite(piece.data, 1, piece.len, stdout) == piece.len
                ? 0
                : errmsg_set(em, -errno, "stdout");
@@ -18,10 +19,12 @@ int export_run(const struct command_line *c, struct errmsg *em)
 {
     char at[HISTORY_MOMENT_SIZE];
     char fields[200];
+    bool has_keys = false;
     struct http_call call = {
         .method = "GET",
         .fields = fields,
         .on_body = write_to_stdout,
+        .ctx = &has_keys,
     };
     struct http_answer a;
     int n =
@@ -43,6 +46,9 @@ int export_run(const struct command_line *c, struct errmsg *em)
     http_answer_release(&a);
     if (rc == 0 && fflush(stdout) != 0) {
         rc = errmsg_set(em, -errno, "stdout");
+    }
+    if (rc == 0) {
+        history_explain_empty(NULL, history_prefix(c), has_keys);
     }
     return rc;
 }

@@ -9,6 +9,7 @@
 #include "src/base/text.h"
 #include "src/cli/change_text.h"
 #include "src/cli/commands.h"
+#include "src/cli/confirm.h"
 #include "src/os/time_text.h"
 
 /* Append the header fields that select the changes to undo. With X-Undo-To,
@@ -24,129 +25,172 @@ static void put_scope(struct buf *b, const struct undo *u)
     (void)buf_append_str(b, "\"}\r\n");
 }
 
-/* Send the undo to a member of the cluster. Implements undo.request. */
-static int request_undo(struct undo *u, bool is_dry, uint64_t unless_after,
-                        uint64_t shown_max, struct errmsg *em)
+/* Pass the changes since u->to to u->filter. */
+static int count_changes(struct undo *u, struct errmsg *em)
 {
     struct history_printer p;
+    uint64_t revision;
+    int rc;
+
+    history_printer_init(&p, false, 0);
+    p.filter = &u->filter;
+    rc = history_list(u->c, u->to, &p, &revision, em);
+    history_printer_release(&p);
+    return rc;
+}
+
+/* Send the undo to a member of the cluster. Implements undo.request. */
+static int request_undo(struct undo *u, bool is_dry, struct history_printer *p,
+                        struct errmsg *em)
+{
+    const struct command_line *c = u->c;
     struct buf fields;
     int rc;
 
     buf_init(&fields, BUF_UNLIMITED);
     put_scope(&fields, u);
     (void)buf_append_str(&fields, is_dry ? "X-Dry-Run: true\r\n" : "");
-    if (unless_after > 0) {
-        (void)buf_printf(&fields, "X-Revision: %" PRIu64 "\r\n", unless_after);
+    if (p->kept_after > 0) {
+        (void)buf_printf(&fields, "X-Revision: %" PRIu64 "\r\n", p->kept_after);
     }
-    history_printer_init(&p, u->c->json, shown_max);
-    p.kept_after = unless_after;
-    p.heading = "last changed         by      what the undo writes";
-    rc = history_call_and_print(u->c, "POST", buf_cstr(&fields), &p,
-                                &u->revision, em);
+    rc = history_call_and_print(c, "POST", buf_cstr(&fields), p, &u->revision,
+                                em);
     buf_release(&fields);
-    u->n = p.n;
-    u->n_kept = p.n_kept;
-    history_print_rest(&p);
-    if (rc < 0 && !is_dry && u->n > 0) {
-        (void)errmsg_prefix(em, rc,
-                            "at least %" PRIu64
-                            " keys were restored before this error; repeat the "
-                            "command for the others",
-                            u->n);
+    if (rc < 0 && !is_dry && p->n > 0) {
+        return errmsg_prefix(
+            em, rc,
+            "at least %" PRIu64
+            " keys were restored before this error; repeat the "
+            "command for the others",
+            p->n);
     }
-    history_printer_release(&p);
-    return rc;
+    return rc == 0 && p->n == 0 &&
+                   (c->by != NULL || history_prefix(c)[0] != '\0')
+               ? count_changes(u, em)
+               : rc;
 }
 
-static uint64_t lines_shown(const struct command_line *c)
+/* --- what an undo prints --- */
+
+static const char *keys_word(uint64_t n)
 {
-    return c->json ? UINT64_MAX : HISTORY_SHOWN_MAX;
+    return n == 1 ? "key" : "keys";
 }
 
-/* Print "at revision 8", or "at" and a time in the time zone of this
+/* Append a text such as "3 keys were changed, 0 created and 2 deleted". */
+static void put_counts(struct buf *b, const struct history_printer *p,
+                       const char *one, const char *many)
+{
+    uint64_t n = p->n - p->n_created - p->n_deleted;
+
+    (void)buf_printf(b,
+                     "%" PRIu64 " %s %s changed, %" PRIu64
+                     " created and %" PRIu64 " deleted",
+                     n, keys_word(n), n == 1 ? one : many, p->n_created,
+                     p->n_deleted);
+}
+
+/* Append "as they were at revision 8", or at a time in the time zone of this
  * machine. */
-static void print_moment(const char *to)
+static void put_state(struct buf *b, const struct undo *u, uint64_t n)
 {
     int64_t second;
-    struct buf b;
 
-    buf_init(&b, BUF_UNLIMITED);
-    if (strchr(to, ':') != NULL &&
-        time_text_parse(text_bytes(to), 0, &second)) {
-        change_text_put_time(&b, second);
+    (void)buf_printf(b, "as %s at ", n == 1 ? "it was" : "they were");
+    if (strchr(u->to, ':') != NULL &&
+        time_text_parse(text_bytes(u->to), 0, &second)) {
+        change_text_put_time(b, second);
     } else {
-        (void)buf_printf(&b, "revision %s", to);
+        (void)buf_printf(b, "revision %s", u->to);
     }
-    (void)printf("at %s", buf_cstr(&b));
-    buf_release(&b);
 }
 
-/* Ask for confirmation at the terminal. */
-static bool is_confirmed(const struct undo *u)
+/* Append the changes of an author: "the changes of anna in 3 keys". */
+static void put_selection(struct buf *b, const struct undo *u, uint64_t n)
 {
-    char answer[8];
+    (void)buf_append_str(b, "the changes of ");
+    text_put_shown(b, text_bytes(u->c->by));
+    (void)buf_printf(b, " in %" PRIu64 " %s", n, keys_word(n));
+}
 
+static void put_question(struct buf *b, const struct undo *u,
+                         const struct history_printer *p)
+{
+    put_counts(b, p, "will be", "will be");
     if (u->c->by != NULL) {
-        (void)printf("undo the changes of %s in %" PRIu64 " %s? [y/N] ",
-                     u->c->by, u->n, u->n == 1 ? "key" : "keys");
+        (void)buf_append_str(b, ": undo ");
+        put_selection(b, u, p->n);
     } else {
-        (void)printf("restore %" PRIu64 " %s as %s ", u->n,
-                     u->n == 1 ? "key" : "keys",
-                     u->n == 1 ? "it was" : "they were");
-        print_moment(u->to);
-        (void)printf("? [y/N] ");
-    }
-    (void)fflush(stdout);
-    return fgets(answer, sizeof(answer), stdin) != NULL &&
-           (answer[0] == 'y' || answer[0] == 'Y');
-}
-
-static void print_undone(const struct undo *u)
-{
-    if (u->c->json) {
-        return;
-    }
-    if (u->n == 0) {
-        (void)printf("there is nothing to undo%s\n",
-                     u->c->by == NULL || u->n_kept > 0
-                         ? ""
-                         : ": `raftexample changes` shows the authors");
-    } else if (u->c->by != NULL) {
-        (void)printf("the changes of %s in %" PRIu64
-                     " %s are undone; to revert this, run raftexample undo "
-                     "with --to %" PRIu64 "\n",
-                     u->c->by, u->n, u->n == 1 ? "key" : "keys",
-                     u->revision - 1);
-    } else {
-        (void)printf("%" PRIu64 " %s ", u->n,
-                     u->n == 1 ? "key is as it was" : "keys are as they were");
-        print_moment(u->to);
-        (void)printf("; to revert this, run raftexample undo with --to %" PRIu64
-                     "\n",
-                     u->revision - 1);
+        (void)buf_printf(b, ": restore %" PRIu64 " %s ", p->n, keys_word(p->n));
+        put_state(b, u, p->n);
     }
 }
 
-/* Show what the undo changes, ask for confirmation, and do it unless somebody
- * has changed the keys since. */
-static int undo_shown(struct undo *u, struct errmsg *em)
+static void put_result(struct buf *b, const struct undo *u,
+                       const struct history_printer *p)
 {
-    int rc = u->request(u, true, 0, lines_shown(u->c), em);
+    put_counts(b, p, "was", "were");
+    (void)buf_append_byte(b, '\n');
+    if (u->c->by != NULL) {
+        put_selection(b, u, p->n);
+        (void)buf_append_str(b, " are undone");
+    } else {
+        (void)buf_printf(b, "%" PRIu64 " %s ", p->n,
+                         p->n == 1 ? "key is" : "keys are");
+        put_state(b, u, p->n);
+    }
+    (void)buf_printf(
+        b, "; to revert this, run raftexample undo with --to %" PRIu64,
+        u->revision - 1);
+}
 
-    if (rc < 0 || u->c->dry_run || u->n == 0) {
-        if (rc == 0 && u->n == 0) {
-            print_undone(u);
-        }
-        return rc;
+/* --- the steps of an undo --- */
+
+enum step {
+    DRY_RUN,
+    ASK,       /* a dry run that ends with a question */
+    WRITE,     /* without a question */
+    CONFIRMED, /* write the keys that were shown, unless they have changed */
+};
+
+/* Run a step, and print its keys and its result. Returns 1 if the user has
+ * confirmed the undo, otherwise 0 or an error. */
+static int run_step(struct undo *u, enum step step, struct errmsg *em)
+{
+    const struct command_line *c = u->c;
+    struct history_printer p;
+    struct buf text;
+    int rc;
+
+    history_printer_init(&p, c->json,
+                         step == CONFIRMED ? 0
+                         : c->json         ? UINT64_MAX
+                                           : HISTORY_SHOWN_MAX);
+    p.heading = "last changed         by      what the undo writes";
+    p.kept_after = step == CONFIRMED ? u->revision : 0;
+    rc = u->request(u, step == DRY_RUN || step == ASK, &p, em);
+    history_print_rest(&p);
+    buf_init(&text, BUF_UNLIMITED);
+    if (rc == 0 && p.n == 0) {
+        rc = change_filter_check(&u->filter, history_prefix(c),
+                                 history_has_keys(c), em);
+        (void)buf_append_str(&text, "there is nothing to undo");
+    } else if (rc == 0 && step == ASK) {
+        put_question(&text, u, &p);
+        rc = confirm(buf_cstr(&text))
+                 ? 1
+                 : errmsg_text(em, ERR_REFUSED,
+                               "undo cancelled: no keys were changed");
+    } else if (step == DRY_RUN) {
+        put_counts(&text, &p, "would be", "would be");
+    } else {
+        put_result(&text, u, &p);
     }
-    if (!is_confirmed(u)) {
-        return errmsg_text(em, ERR_REFUSED,
-                           "undo cancelled: no keys were changed");
-    }
-    rc = u->request(u, false, u->revision, 0, em);
     if (rc == 0) {
-        print_undone(u);
+        (void)fprintf(c->json ? stderr : stdout, "%s\n", buf_cstr(&text));
     }
+    buf_release(&text);
+    history_printer_release(&p);
     return rc;
 }
 
@@ -167,20 +211,18 @@ int undo_execute(struct undo *u, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    if (c->yes && !c->dry_run) {
-        rc = u->request(u, false, 0, lines_shown(c), em);
-        if (rc == 0) {
-            print_undone(u);
-        }
-        return rc;
+    u->filter = (struct change_filter){.by = c->by};
+    if (c->dry_run || c->yes) {
+        return run_step(u, c->dry_run ? DRY_RUN : WRITE, em);
     }
-    if (!c->dry_run && uv_guess_handle(0) != UV_TTY) {
+    if (uv_guess_handle(0) != UV_TTY) {
         return errmsg_text(
             em, ERR_INVALID,
             "undo asks for confirmation, but there is no terminal: add "
             "--dry-run to see the changes, or --yes to write them");
     }
-    return undo_shown(u, em);
+    rc = run_step(u, ASK, em);
+    return rc > 0 ? run_step(u, CONFIRMED, em) : rc;
 }
 
 int undo_run(const struct command_line *c, struct errmsg *em)

@@ -8,8 +8,9 @@ import os
 import subprocess
 import unittest
 
-from cluster import BINARY, PATIENCE, Cluster, wait_for
+from cluster import BINARY, PATIENCE, Cluster, free_port, wait_for
 from test_commands import client_url
+from test_history import answer
 
 
 def run(*args, **kw):
@@ -97,6 +98,89 @@ class Prefixes(WithArchive):
                               *s).stdout for s in self.undo_sources]
         self.assertEqual(undos[0].count("\n"), 4)
         self.assertEqual(*undos)
+
+
+class Undo(WithArchive):
+    def test_counts(self):
+        """The dry run, the question and the result state how many keys are changed, created
+        and deleted, also for keys that are not among the 50 shown."""
+        for source in self.undo_sources:
+            for by in ((), ("--by", "anna")):
+                with self.subTest(source=source, by=by):
+                    self.check_counts("/%d-%d/" % (len(source), len(by)), *source, *by)
+
+    def check_counts(self, prefix, *flags):
+        changed, created = ["%sa%d" % (prefix, i) for i in range(51)], [prefix + "y1", prefix + "y2"]
+        for key in changed + created:
+            old = self.put(key, "old")
+        for key in changed + [prefix + "z%d" % i for i in range(3)]:
+            self.put(key, "new")
+        for key in created:
+            self.put(key, None)
+        self.wait_archived()
+        args = ("undo", self.url, prefix, "--to", str(old), "--token", "ben", *flags)
+        counts = "51 keys %s changed, 2 created and 3 deleted"
+        self.assertIn(counts % "would be", run(*args, "--dry-run").stdout)
+        as_json = run(*args, "--dry-run", "--json")
+        self.assertEqual(len(keys_in(as_json)), 56)
+        self.assertIn(counts % "would be", as_json.stderr)
+        out = answer("y\n", None, *args)
+        self.assertRegex(out, counts % "will be" + r": .* 56 keys.*\? \[y/N\]")
+        self.assertIn(counts % "were", out)
+        self.assertEqual(keys_in(self.command("export", self.url, prefix)), sorted(changed + created))
+
+    def test_list_of_urls(self):
+        old = self.put("/a", "old")
+        urls = "http://127.0.0.1:%d,%s" % (free_port(), self.url)
+        for source in self.undo_sources:
+            self.put("/a", "new")
+            self.wait_archived()
+            r = self.command("undo", urls, "/a", "--to", old, "--yes", *source)
+            self.assertIn("1 key was changed, 0 created and 0 deleted", r.stdout, r.stderr)
+
+
+class Typos(WithArchive):
+    def setUp(self):
+        super().setUp()
+        self.old = self.put("/config/a", "1")
+        self.put("/config/a", "2")
+        self.put("/config/b", "2", "ben")
+        self.put("/gone/a", "1")
+        self.put("/gone/a", None)
+        self.wait_archived()
+
+    def test_undo(self):
+        """An undo that selects nothing fails, unless its prefix and its author exist."""
+        for source in self.undo_sources:
+            for words, status, text in (
+                    (["/confg/"], 1, "no key begins with /confg/"),
+                    (["config/"], 1, "use /config/"),
+                    (["/confg/", "--by", "anna"], 1, "no key begins with /confg/"),
+                    (["/config/", "--by", "ana"], 1, 'their authors are "anna", "ben"\n'),
+                    (["/", "--by", "-"], 1, '"-" has not changed these keys'),
+                    (["/first", "--by", "anna"], 1, "nor has anybody else"),
+                    (["/first"], 0, "there is nothing to undo"),
+                    (["/gone/"], 0, "there is nothing to undo"),
+                    (["/gone/", "--by", "anna"], 0, "there is nothing to undo")):
+                for mode in (["--dry-run"], ["--yes"], ["--yes", "--json"]):
+                    with self.subTest(words, source=source, mode=mode):
+                        r = self.command("undo", self.url, *words, "--to", self.old, *source, *mode)
+                        self.assertEqual(r.returncode, status, r)
+                        self.assertIn(text, r.stdout + r.stderr)
+
+    def test_lists(self):
+        """An empty list is explained on stderr. The status stays 0 for scripts."""
+        for source in self.sources:
+            for words, text in (
+                    (["export", "/confg/"], "no key begins with /confg/"),
+                    (["export", "config/"], "use /config/"),
+                    (["changes", "/confg/", "--since", self.old], "no key begins with /confg/"),
+                    (["changes", "/first", "--since", self.old], "no changes in this period")):
+                with self.subTest(words, source=source):
+                    r = self.command(words[0], source, *words[1:])
+                    self.assertEqual((r.returncode, r.stdout), (0, ""))
+                    self.assertIn(text, r.stderr)
+            self.assertNotIn("no key", self.command("export", source, "/config/").stderr)
 
 
 if __name__ == "__main__":

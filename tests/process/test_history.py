@@ -33,6 +33,28 @@ def write_lines(path, pairs):
             f.write(json.dumps({"key": key, "value": value}) + "\n")
 
 
+def answer(text, meanwhile, *args):
+    """Run a command in a terminal, give an answer, and return the output."""
+    mine, theirs = pty.openpty()
+    try:
+        p = subprocess.Popen([BINARY, *args], stdin=theirs, stdout=subprocess.PIPE,
+                             stderr=subprocess.STDOUT)
+        out = b""
+        while not out.endswith(b"[y/N] "):
+            piece = os.read(p.stdout.fileno(), 4096)
+            if not piece:
+                break
+            out += piece
+        if meanwhile:
+            meanwhile()
+        os.write(mine, text.encode())
+        out += p.communicate(timeout=30)[0]
+        return out.decode()
+    finally:
+        os.close(mine)
+        os.close(theirs)
+
+
 class Undo(unittest.TestCase):
     def test_among_other_writes(self):
         """Restore a deleted prefix while other clients write. No other write may be
@@ -92,39 +114,16 @@ class Undo(unittest.TestCase):
             c[1].put("/a/1", b"new")
             self.assertIn("no terminal", command("undo", url, "/a/", "--to", revision,
                                                  status=1))
-            for answer, meanwhile, text, after in (
+            for typed, meanwhile, text, after in (
                     ("\n", None, "no keys were changed", b"new"),
                     ("y\n", b"theirs", "review the changes", b"theirs"),
                     ("y\n", None, "1 key is as it was at revision ", b"old")):
-                with self.subTest(answer, meanwhile=meanwhile):
-                    out = self.answer(answer, meanwhile and
-                                      (lambda v=meanwhile: c[1].put("/a/1", v)),
-                                      "undo", url, "/a/", "--to", revision)
+                with self.subTest(typed, meanwhile=meanwhile):
+                    out = answer(typed, meanwhile and (lambda v=meanwhile: c[1].put("/a/1", v)),
+                                 "undo", url, "/a/", "--to", revision)
                     self.assertIn("restore 1 key as it was at revision %s? [y/N]" % revision, out)
                     self.assertIn(text, out)
                     self.assertEqual(c[1].get("/a/1").body, after)
-
-    @staticmethod
-    def answer(text, meanwhile, *args):
-        """Run a command in a terminal, give an answer, and return the output."""
-        mine, theirs = pty.openpty()
-        try:
-            p = subprocess.Popen([BINARY, *args], stdin=theirs, stdout=subprocess.PIPE,
-                                 stderr=subprocess.STDOUT)
-            out = b""
-            while not out.endswith(b"[y/N] "):
-                piece = os.read(p.stdout.fileno(), 4096)
-                if not piece:
-                    break
-                out += piece
-            if meanwhile:
-                meanwhile()
-            os.write(mine, text.encode())
-            out += p.communicate(timeout=30)[0]
-            return out.decode()
-        finally:
-            os.close(mine)
-            os.close(theirs)
 
 
 class EarlierRelease(BaseHTTPRequestHandler):
@@ -283,10 +282,10 @@ class Authors(unittest.TestCase):
         self.put("deploy", "/a/006", "nonsense")
         self.put("ben", "/a/new", "good")
         args = ("undo", self.url, "/a/", "--to", revision)
-        self.assertIn("nothing to undo: `raftexample changes` shows the authors",
-                      self.run_as_ben(*args, "--by", "deplo", "--yes"))
+        self.assertIn('their authors are "deploy", "ben"',
+                      self.run_as_ben(*args, "--by", "deplo", "--yes", status=1))
         out = self.run_as_ben(*args, "--by", "deploy", "--dry-run")
-        self.assertRegex(out, r"\nkept: /a/005 was written by ben at 2\S* \S*\n$")
+        self.assertRegex(out, r"\nkept: /a/005 was written by ben at 2\S* \S*\n299 keys would be")
         out = self.run_as_ben(*args, "--by=deploy", "--yes")
         self.assertIn("kept: /a/005 was written by ben at ", out)
         self.assertIn("the changes of deploy in 309 keys are undone", out)
@@ -344,9 +343,9 @@ class Transfer(unittest.TestCase):
                 "2 keys would be set: 1 new, 1 with another value, 0 unchanged\n"
                 "1 of them were written after the export\n")
             self.assertEqual(keys_of(c[1]), now)
-            self.assertIn("no keys were set", Undo.answer("n\n", None, "import", url, path))
+            self.assertIn("no keys were set", answer("n\n", None, "import", url, path))
             self.assertEqual(keys_of(c[1]), now)
-            out = Undo.answer("y\n", lambda: c[1].put("/a", b"3"), "import", url, path)
+            out = answer("y\n", lambda: c[1].put("/a", b"3"), "import", url, path)
             self.assertIn("1 keys were changed by others during this command", out)
             self.assertEqual(keys_of(c[1]), {"/a": "3", "/b": "1"})
             c[1].http("DELETE", "/b")
