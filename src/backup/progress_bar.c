@@ -28,7 +28,8 @@ void progress_bar_begin(struct progress_bar *p, const char *what)
     };
 }
 
-void progress_bar_show(struct progress_bar *p, uint64_t done, uint64_t total)
+void progress_bar_count(struct progress_bar *p, uint64_t done, uint64_t total,
+                        const char *unit)
 {
     if (p->next_ms == UINT64_MAX || now_ms() < p->next_ms) {
         return;
@@ -36,12 +37,17 @@ void progress_bar_show(struct progress_bar *p, uint64_t done, uint64_t total)
     p->next_ms = now_ms() + EVERY_MS;
     p->is_shown = true;
     if (total == 0) {
-        (void)fprintf(stderr, CLEAR_LINE "%s: %" PRIu64 " MiB", p->what,
-                      done / MiB);
+        (void)fprintf(stderr, CLEAR_LINE "%s: %" PRIu64 " %s", p->what, done,
+                      unit);
     } else {
-        (void)fprintf(stderr, CLEAR_LINE "%s: %" PRIu64 " of %" PRIu64 " MiB",
-                      p->what, done / MiB, total / MiB);
+        (void)fprintf(stderr, CLEAR_LINE "%s: %" PRIu64 " of %" PRIu64 " %s",
+                      p->what, done, total, unit);
     }
+}
+
+void progress_bar_show(struct progress_bar *p, uint64_t done, uint64_t total)
+{
+    progress_bar_count(p, done / MiB, total / MiB, "MiB");
 }
 
 void progress_bar_end(struct progress_bar *p)

@@ -14,7 +14,11 @@ struct progress_bar {
 
 void progress_bar_begin(struct progress_bar *p, const char *what);
 
-/* `done` and `total` are in bytes. `total` is 0 if it is unknown. */
+/* Show numbers of `unit`, such as "keys". `total` is 0 if it is unknown. */
+void progress_bar_count(struct progress_bar *p, uint64_t done, uint64_t total,
+                        const char *unit);
+
+/* Show numbers of bytes, in MiB. */
 void progress_bar_show(struct progress_bar *p, uint64_t done, uint64_t total);
 
 /* Remove the progress line from the terminal. */

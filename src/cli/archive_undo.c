@@ -316,8 +316,10 @@ static int each_key(struct archive_undo *u, struct history_printer *p,
                 t == KEEP ? CHANGE_KEPT : CHANGE_UNDONE, em);
         }
         if (rc == 0 && b != NULL && t == RESTORE) {
-            rc = import_batch_restore(b, &p->line,
-                                      c.is_deletion ? 0 : k->revision, em);
+            struct import_condition when = {IMPORT_IF_EQUAL,
+                                            c.is_deletion ? 0 : k->revision};
+
+            rc = import_batch_add(b, &p->line, when, em);
         }
     }
     return rc;
@@ -331,14 +333,16 @@ static int request(struct undo *undo, bool is_dry, struct history_printer *p,
     struct import_batch b;
     int rc = u->is_read ? 0 : read_archive(u, em);
 
-    if (rc < 0) {
-        return rc;
+    if (rc < 0 || is_dry) {
+        undo->revision = u->state.revision;
+        return rc < 0 ? rc : each_key(u, p, NULL, em);
     }
-    import_batch_init(&b, undo->c, NULL, NULL);
-    rc = each_key(u, p, is_dry ? NULL : &b, em);
-    rc = rc < 0 ? rc : import_batch_end(&b, em);
-    undo->revision = is_dry ? u->state.revision : b.revision;
-    if (rc < 0 && b.n_set > 0) {
+    import_batch_init(&b, &undo->c->to, NULL, NULL);
+    rc = each_key(u, p, &b, em);
+    rc = rc < 0 ? rc : import_batch_send(&b, em);
+    rc = rc < 0 ? rc : import_batch_check(&b, em);
+    undo->revision = b.revision;
+    if (rc < 0 && (b.n_set > 0 || rc == ERR_STOPPED)) {
         (void)errmsg_prefix(em, rc, "%" PRIu64 " keys were restored", b.n_set);
     }
     import_batch_release(&b);

@@ -6,16 +6,17 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "httpapi/aliases.h"
 #include "src/base/alloc.h"
-#include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/cli/change_text.h"
-#include "src/client/cluster_calls.h"
-#include "src/cli/commands.h"
 #include "src/cli/changes.h"
+#include "src/cli/commands.h"
+#include "src/cli/key_prefix.h"
 #include "src/cli/line_blame.h"
-#include "src/client/line_splitter.h"
 #include "src/cli/spread_json.h"
+#include "src/client/cluster_calls.h"
+#include "src/client/line_splitter.h"
 #include "src/os/time_text.h"
 
 #define VERSIONS "10000"
@@ -29,6 +30,8 @@ struct version {
 
 struct blame {
     const struct command_line *c;
+    struct bytes key; /* c->prefix, or another spelling of it */
+    struct change_line line;
     struct version *versions; /* newest first */
     size_t n;
     size_t cap;
@@ -37,63 +40,39 @@ struct blame {
 
 /* --- list of the versions --- */
 
-struct member_ctx {
-    struct version v;
-    struct buf by;
-    bool has_key;
-};
-
-static void take_member(void *ctx, const struct json_member *m)
-{
-    struct member_ctx *r = ctx;
-
-    if (text_is(m->name, "revision")) {
-        (void)text_get_u64(m->value, UINT64_MAX, &r->v.revision);
-    } else if (text_is(m->name, "version")) {
-        (void)text_get_u64(m->value, UINT64_MAX, &r->v.version);
-    } else if (text_is(m->name, "time")) {
-        (void)time_text_parse(m->value, 0, &r->v.second);
-    } else if (text_is(m->name, "by")) {
-        (void)buf_append(&r->by, m->value.data, m->value.len);
-    } else if (text_is(m->name, "by_base64")) {
-        (void)text_get_base64(&r->by, m->value);
-    }
-    r->has_key |= text_is(m->name, "key") || text_is(m->name, "key_base64");
-}
-
 static int take_version(void *ctx, struct bytes line, struct errmsg *em)
 {
     struct blame *b = ctx;
-    struct member_ctx r = {.has_key = false};
+    struct change_line *l = &b->line;
+    struct version v;
     struct buf shown;
-    int rc;
 
-    buf_init(&r.by, BUF_UNLIMITED);
-    buf_init(&shown, BUF_UNLIMITED);
-    rc = json_read_members(line, take_member, &r);
-    if (rc == 0 && !r.has_key && r.v.revision > 0) {
-        text_put_shown(&shown, buf_bytes(&r.by));
-        r.v.by = shown.len == 0 ? NULL : xstrdup(buf_cstr(&shown));
-        b->versions =
-            xgrow(b->versions, &b->cap, b->n + 1, sizeof(*b->versions));
-        b->versions[b->n++] = r.v;
-    } else {
-        rc = errmsg_text(em, ERR_REFUSED,
-                         "%s runs an earlier release, which cannot list the "
-                         "versions of a key: use another member, or upgrade "
-                         "this one",
-                         b->c->to.url);
+    if (!change_line_parse(l, line, NULL, NULL) || l->has_key ||
+        l->revision == 0) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "%s runs an earlier release, which cannot list the "
+                           "versions of a key: use another member, or upgrade "
+                           "this one",
+                           b->c->to.url);
     }
-    buf_release(&r.by);
+    buf_init(&shown, BUF_UNLIMITED);
+    text_put_shown(&shown, buf_bytes(&l->by));
+    v = (struct version){.revision = l->revision,
+                         .version = l->version,
+                         .by =
+                             shown.len == 0 ? NULL : xstrdup(buf_cstr(&shown))};
+    (void)time_text_parse(buf_bytes(&l->time), 0, &v.second);
+    b->versions = xgrow(b->versions, &b->cap, b->n + 1, sizeof(*b->versions));
+    b->versions[b->n++] = v;
     buf_release(&shown);
-    return rc;
+    return 0;
 }
 
 /* Append `name` and the key in Base64. */
-static void put_key(struct buf *b, const char *name, const char *key)
+static void put_key(struct buf *b, const char *name, struct bytes key)
 {
     (void)buf_append_str(b, name);
-    text_put_base64(b, text_bytes(key));
+    text_put_base64(b, key);
     (void)buf_append_byte(b, '"');
 }
 
@@ -115,7 +94,7 @@ static int read_versions(struct blame *b, const char *at, struct errmsg *em)
     if (at != NULL) {
         (void)buf_printf(&fields, "X-Revision: %s\r\n", at);
     }
-    put_key(&fields, "X-Prefix: {\"key_base64\":\"", b->c->prefix);
+    put_key(&fields, "X-Prefix: {\"key_base64\":\"", b->key);
     (void)buf_append_str(&fields, "}\r\n");
     call.fields = buf_cstr(&fields);
     line_splitter_init(&lines, take_version, b);
@@ -136,6 +115,32 @@ static int read_versions(struct blame *b, const char *at, struct errmsg *em)
     return rc;
 }
 
+static void forget_versions(struct blame *b)
+{
+    while (b->n > 0) {
+        xfree(b->versions[--b->n].by);
+    }
+}
+
+/* Read the versions of the typed key or, if it does not exist, of its first
+ * spelling that does. */
+static int find_versions(struct blame *b, const struct key_prefix *typed,
+                         const char *at, struct errmsg *em)
+{
+    size_t n = typed->aliases == NULL ? 0 : typed->aliases->all.n;
+    struct errmsg ignored;
+    int rc;
+
+    b->key = typed->text;
+    rc = read_versions(b, at, em);
+    for (size_t i = 0; rc == ERR_NOT_FOUND && i < n; i++) {
+        forget_versions(b);
+        b->key = typed->aliases->all.items[i];
+        rc = read_versions(b, at, &ignored) == 0 ? 0 : rc;
+    }
+    return rc;
+}
+
 /* --- values --- */
 
 /* Append the value of version `i`, where JSON has a line for each member.
@@ -153,7 +158,7 @@ static int read_value(const struct blame *b, size_t i, struct buf *out,
     int rc;
 
     buf_init(&body, BUF_UNLIMITED);
-    put_key(&body, "{\"key\":\"", b->c->prefix);
+    put_key(&body, "{\"key\":\"", b->key);
     (void)buf_printf(&body, ",\"revision\":\"%" PRIu64 "\"}", revision);
     call.body = buf_cstr(&body);
     rc = cluster_call(&b->c->to, &call, &a, em);
@@ -285,16 +290,13 @@ static int print_lines(const struct blame *b, const struct line_blame *lines,
     return rc;
 }
 
-static int blame_value(struct blame *b, const char *at, struct errmsg *em)
+static int blame_value(struct blame *b, struct errmsg *em)
 {
     struct line_blame lines;
     struct buf text;
     size_t last;
-    int rc = read_versions(b, at, em);
+    int rc;
 
-    if (rc < 0) {
-        return rc;
-    }
     buf_init(&text, BUF_UNLIMITED);
     rc = read_value(b, 0, &text, em);
     if (rc == ERR_NOT_FOUND) {
@@ -321,18 +323,23 @@ int blame_run(const struct command_line *c, struct errmsg *em)
 {
     char at[HISTORY_MOMENT_SIZE];
     struct blame b = {.c = c};
+    struct key_prefix typed;
     int rc = c->at == NULL ? 0 : history_moment(&c->to, "--at", c->at, at, em);
 
-    if (rc == 0 && c->prefix == NULL) {
-        rc = errmsg_text(em, ERR_INVALID,
-                         "the name of a key is missing, such as /config/a");
+    if (rc < 0) {
+        return rc;
     }
-    if (rc == 0) {
-        rc = blame_value(&b, c->at == NULL ? NULL : at, em);
+    if (c->prefix == NULL) {
+        return errmsg_text(em, ERR_INVALID,
+                           "the name of a key is missing, such as /config/a");
     }
-    for (size_t i = 0; i < b.n; i++) {
-        xfree(b.versions[i].by);
-    }
+    key_prefix_init(&typed, c->prefix);
+    change_line_init(&b.line);
+    rc = find_versions(&b, &typed, c->at == NULL ? NULL : at, em);
+    rc = rc < 0 ? rc : blame_value(&b, em);
+    forget_versions(&b);
     xfree(b.versions);
+    change_line_release(&b.line);
+    key_prefix_release(&typed);
     return rc;
 }

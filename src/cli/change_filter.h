@@ -12,7 +12,7 @@ struct change_filter {
 
     uint64_t n_seen; /* changes in the period */
     uint64_t n_selected;
-    char authors[256]; /* the first of the other authors, each after ", " */
+    char authors[256]; /* names of the first of the other authors */
 };
 
 /* Return whether a change is in the period. `second` is 0 if it is unknown. */

@@ -2,7 +2,7 @@
 
 #include "src/cli/change_line.h"
 
-#include "src/base/json.h"
+#include "src/base/bounds.h"
 #include "src/base/text.h"
 
 void change_line_init(struct change_line *l)
@@ -28,50 +28,49 @@ void change_line_release(struct change_line *l)
 
 struct reading {
     struct change_line *l;
-    unsigned n_keys;
-    bool ok;
+    json_member_cb *other;
+    void *ctx;
 };
 
-/* Read the JSON field `name`, such as "key", or its base64 form, "key_base64".
- * Returns false if `m` is another field. */
-static bool take_bytes(struct reading *r, const struct json_member *m,
-                       const char *name, struct buf *out)
+static void refuse(struct change_line *l, const struct json_member *m,
+                   const char *why)
+{
+    (void)snprintf(l->problem, sizeof(l->problem), "\"%.*s\" %s",
+                   (int)m->name.len, (const char *)m->name.data, why);
+}
+
+/* Read the JSON field `name`, such as "key", or its base64 form, "key_base64",
+ * and set *has. Returns false if `m` is another field. */
+static bool take_bytes(struct change_line *l, const struct json_member *m,
+                       const char *name, struct buf *out, bool *has)
 {
     size_t len = strlen(name);
-    struct bytes rest;
+    bool is_base64 =
+        text_starts_with(m->name, name) &&
+        text_is((struct bytes){m->name.data + len, m->name.len - len},
+                "_base64");
 
-    if (!text_starts_with(m->name, name)) {
+    if (!is_base64 && !text_is(m->name, name)) {
         return false;
     }
-    rest = (struct bytes){m->name.data + len, m->name.len - len};
-    if (rest.len > 0 && !text_is(rest, "_base64")) {
-        return false;
-    }
-    buf_reset(out);
-    r->ok &= m->is_string;
-    if (rest.len == 0) {
+    if (!m->is_string || *has) {
+        refuse(l, m,
+               *has ? "repeats an earlier field" : "is not a string in quotes");
+    } else if (!is_base64) {
         (void)buf_append(out, m->value.data, m->value.len);
-    } else {
-        r->ok &= text_get_base64(out, m->value);
+    } else if (!text_get_base64(out, m->value)) {
+        refuse(l, m, "is not base64");
     }
+    l->has_base64 |= is_base64;
+    *has = true;
     return true;
 }
 
-static void take_number(struct reading *r, const struct json_member *m)
+static void take_number(struct change_line *l, const struct json_member *m,
+                        uint64_t max, uint64_t *out)
 {
-    struct change_line *l = r->l;
-
-    if (text_is(m->name, "revision")) {
-        r->ok &= text_get_u64(m->value, UINT64_MAX, &l->revision);
-    } else if (text_is(m->name, "ttl")) {
-        r->ok &= text_get_u64(m->value, UINT64_MAX, &l->ttl);
-        l->has_expired = l->ttl == 0;
-    } else if (text_is(m->name, "created")) {
-        l->is_pair = true;
-    } else if (text_is(m->name, "expired")) {
-        l->is_expiry = text_is(m->value, "true");
-    } else if (text_is(m->name, "kept")) {
-        l->is_kept = text_is(m->value, "true");
+    if (!text_get_u64(m->value, max, out)) {
+        refuse(l, m, "is not a whole number, or is out of range");
     }
 }
 
@@ -80,27 +79,49 @@ static void take_member(void *ctx, const struct json_member *m)
     struct reading *r = ctx;
     struct change_line *l = r->l;
 
-    if (take_bytes(r, m, "key", &l->key)) {
-        r->n_keys++;
-    } else if (take_bytes(r, m, "value", &l->value)) {
-        l->has_value = true;
-    } else if (take_bytes(r, m, "before", &l->before)) {
-        l->has_before = true;
-    } else if (!take_bytes(r, m, "time", &l->time) &&
-               !take_bytes(r, m, "by", &l->by)) {
-        take_number(r, m);
+    if (take_bytes(l, m, "key", &l->key, &l->has_key) ||
+        take_bytes(l, m, "value", &l->value, &l->has_value) ||
+        take_bytes(l, m, "before", &l->before, &l->has_before) ||
+        take_bytes(l, m, "time", &l->time, &(bool){l->time.len > 0}) ||
+        take_bytes(l, m, "by", &l->by, &(bool){l->by.len > 0})) {
+        return;
+    }
+    if (text_is(m->name, "revision")) {
+        take_number(l, m, UINT64_MAX, &l->revision);
+    } else if (text_is(m->name, "version")) {
+        (void)text_get_u64(m->value, UINT64_MAX, &l->version);
+    } else if (text_is(m->name, "ttl")) {
+        take_number(l, m, (uint64_t)TTL_SECONDS_MAX, &l->ttl);
+        l->has_expired = l->ttl == 0;
+    } else if (text_is(m->name, "created")) {
+        l->is_pair = true;
+    } else if (text_is(m->name, "expired")) {
+        l->is_expiry = text_is(m->value, "true");
+    } else if (text_is(m->name, "kept")) {
+        l->is_kept = text_is(m->value, "true");
+    } else if (r->other != NULL) {
+        r->other(r->ctx, m);
     }
 }
 
-bool change_line_read(struct change_line *l, struct bytes text)
+bool change_line_parse(struct change_line *l, struct bytes text,
+                       json_member_cb *other, void *ctx)
 {
-    struct reading r = {.l = l, .ok = true};
+    struct buf *texts[] = {&l->key, &l->value, &l->before, &l->time, &l->by};
+    struct reading r = {l, other, ctx};
 
-    buf_reset(&l->time);
-    buf_reset(&l->by);
-    l->has_value = l->has_before = l->is_pair = false;
-    l->has_expired = l->is_expiry = l->is_kept = false;
-    l->revision = l->ttl = 0;
-    return json_read_members(text, take_member, &r) == 0 && r.ok &&
-           r.n_keys == 1;
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+        buf_reset(texts[i]);
+    }
+    *l = (struct change_line){.key = l->key,
+                              .value = l->value,
+                              .before = l->before,
+                              .time = l->time,
+                              .by = l->by};
+    if (json_read_members(text, take_member, &r) < 0) {
+        (void)snprintf(
+            l->problem, sizeof(l->problem),
+            "an object such as {\"key\":\"/a\",\"value\":\"b\"} is expected");
+    }
+    return l->problem[0] == '\0';
 }

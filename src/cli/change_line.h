@@ -1,10 +1,10 @@
-/* Parses the lines of JSON that a node sends for lists of keys, changes and
- * undos (docs/http-api.md). Each line is about one key. */
+/* Parses the lines of JSON that a node sends for lists of keys, versions,
+ * changes and undos (docs/http-api.md). Each line is about one key. */
 
 #ifndef SRC_CLI_CHANGE_LINE_H
 #define SRC_CLI_CHANGE_LINE_H
 
-#include "src/base/buf.h"
+#include "src/base/json.h"
 
 struct change_line {
     struct buf key;
@@ -12,21 +12,33 @@ struct change_line {
     struct buf before;
     struct buf time; /* 2026-12-22T14:02:30Z */
     struct buf by;
+    bool has_key;
     bool has_value;
     bool has_before;
-    bool is_pair;   /* the line shows a current key, not a change */
-    bool is_expiry; /* the key was deleted with its lease */
-    bool is_kept;   /* the undo does not change the key */
+    bool has_base64; /* the name of a field ends in _base64 */
+    bool is_pair;    /* the line shows a current key, not a change */
+    bool is_expiry;  /* the key was deleted with its lease */
+    bool is_kept;    /* the undo does not change the key */
     uint64_t revision;
+    uint64_t version;
     uint64_t ttl;     /* seconds; 0: none */
     bool has_expired; /* the key's lease has ended */
+    char problem[80]; /* what is wrong with the line, or "" */
 };
 
 void change_line_init(struct change_line *l);
 void change_line_release(struct change_line *l);
 
+/* Read a line, and pass its unknown fields to `other`, which may be NULL.
+ * Returns false if l->problem is set. */
+bool change_line_parse(struct change_line *l, struct bytes text,
+                       json_member_cb *other, void *ctx);
+
 /* Read a line, ignoring unknown fields. Returns false if it is not a JSON
  * object with a key. */
-bool change_line_read(struct change_line *l, struct bytes text);
+static inline bool change_line_read(struct change_line *l, struct bytes text)
+{
+    return change_line_parse(l, text, NULL, NULL) && l->has_key;
+}
 
 #endif /* SRC_CLI_CHANGE_LINE_H */

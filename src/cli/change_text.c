@@ -53,6 +53,20 @@ static void put_author(struct buf *b, const struct change_line *l)
     }
 }
 
+void change_text_add_name(char *list, size_t size, struct bytes name)
+{
+    size_t len = strlen(list);
+    struct buf b;
+
+    buf_init(&b, BUF_UNLIMITED);
+    text_put_quoted(&b, name);
+    if (len + 2 + b.len < size && strstr(list, buf_cstr(&b)) == NULL) {
+        (void)snprintf(list + len, size - len, "%s%s", len > 0 ? ", " : "",
+                       buf_cstr(&b));
+    }
+    buf_release(&b);
+}
+
 /* --- values before and after a change --- */
 
 static bool is_one_line(struct bytes v)

@@ -34,4 +34,8 @@ void change_text_put_kept(struct buf *b, const struct change_line *l);
  * "2026-12-22 14:02:07". */
 void change_text_put_time(struct buf *b, int64_t second);
 
+/* Add a name in quotes to a list such as `"a", "b"`, which has room for `size`
+ * bytes. Does nothing if the list has this name, or is full. */
+void change_text_add_name(char *list, size_t size, struct bytes name);
+
 #endif /* SRC_CLI_CHANGE_TEXT_H */

@@ -1,36 +1,51 @@
-/* `raftexample import` sets keys from the output of `raftexample export`.
+/* `raftexample import` sets the keys in an export (import_file.h).
  *
- * The input is read twice. The first pass checks all lines, and finds keys that
- * were written after the export. The operator must confirm that they are
- * overwritten. The second pass sets the keys (import_batch.h). */
+ * The input is read up to three times. The first pass checks all lines. The
+ * second one finds keys that were written after the export. At a terminal, the
+ * operator must confirm that they are overwritten. The last pass sets the keys
+ * (import_batch.h). */
 
 #include <errno.h>
 #include <inttypes.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 
 #include <uv.h>
 
-#include "src/base/alloc.h"
+#include "src/backup/progress_bar.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
-#include "src/kv/kvstore.h"
 #include "src/cli/change_text.h"
 #include "src/cli/commands.h"
-#include "src/cli/change_line.h"
+#include "src/cli/confirm.h"
 #include "src/cli/import_batch.h"
-#include "src/client/line_splitter.h"
+#include "src/cli/import_file.h"
+#include "src/cli/key_prefix.h"
 
-#define SHOWN_MAX 50 /* maximum number of keys that are printed */
+#define SHOWN_MAX 50 /* maximum number of changes that are printed */
+
+enum pass {
+    CHECKING,
+    COMPARING,
+    WRITING,
+};
 
 struct import {
     const struct command_line *c;
-    bool is_check; /* check the lines, set no keys */
-    struct change_line line;
-    struct line_splitter lines; /* valid during read_lines */
+    struct bytes input;
+    struct key_prefix from;
+    bool asks; /* newer values are only overwritten after a confirmation */
+
+    enum pass pass;
+    struct progress_bar bar;
     struct import_batch batch;
-    struct buf input; /* data from a pipe, which can be read only once */
+    struct import_notes notes;
+    uint64_t n_read; /* in this pass */
+    uint64_t n_keys;
     uint64_t n_expired;
 
     /* Keys of the input, compared with the cluster. */
+    uint64_t compared_at; /* revision of the first comparison, or 0 */
     uint64_t n_new;
     uint64_t n_same;
     uint64_t n_older; /* another value, not newer than the input */
@@ -43,7 +58,13 @@ struct import {
 
 static void show(struct import *im, const struct change_line *l, bool is_newer)
 {
-    if (im->n_shown++ < SHOWN_MAX) {
+    if (!im->asks && !im->c->dry_run) {
+        /* The log of a script gets all names, but no values, which may be
+         * secret. */
+        (void)buf_append_str(&im->shown, "newer: ");
+        text_put_shown(&im->shown, buf_bytes(&l->key));
+        (void)buf_append_byte(&im->shown, '\n');
+    } else if (im->n_shown++ < SHOWN_MAX) {
         (void)buf_append_str(&im->shown, is_newer ? "newer: " : "");
         change_text_put_key(&im->shown, l);
     }
@@ -55,12 +76,11 @@ static void on_compared(void *import, const struct change_line *l,
                         uint64_t revision)
 {
     struct import *im = import;
-    bool is_all = im->c->dry_run;
 
     if (!l->has_before) {
         im->n_new++;
     } else if (im->c->missing ||
-               key_compare(buf_bytes(&l->before), buf_bytes(&l->value)) == 0) {
+               bytes_equal(buf_bytes(&l->before), buf_bytes(&l->value))) {
         im->n_same++;
         return;
     } else if (l->revision > 0 && revision > l->revision) {
@@ -70,107 +90,111 @@ static void on_compared(void *import, const struct change_line *l,
     } else {
         im->n_older++;
     }
-    if (is_all) {
+    if (im->c->dry_run) {
         show(im, l, false);
     }
 }
 
-/* Return whether to compare the current line with the cluster. Lines written by
- * hand have no revision. */
-static bool is_compared(const struct import *im)
-{
-    return im->c->dry_run ||
-           (!im->c->yes && !im->c->missing && im->line.revision > 0);
-}
-
-/* --- reading the lines of an import --- */
+/* --- the passes over the input --- */
 
 /* Replace --from at the beginning of a key by --to. Returns false if the key
  * does not begin with --from. */
-static bool rename_key(const struct command_line *c, struct buf *key)
+static bool rename_key(const struct import *im, struct buf *key)
 {
-    struct bytes from = text_bytes(c->from == NULL ? "" : c->from);
+    struct bytes from = key_prefix_of(&im->from, buf_bytes(key));
     struct buf name;
 
-    if (key->len < from.len || memcmp(key->data, from.data, from.len) != 0) {
+    if (from.data == NULL) {
         return false;
     }
     buf_init(&name, BUF_UNLIMITED);
-    (void)buf_append_str(&name, c->until == NULL ? "" : c->until);
+    (void)buf_append_str(&name, im->c->until);
     (void)buf_append(&name, key->data + from.len, key->len - from.len);
     buf_release(key);
     *key = name;
     return true;
 }
 
-static int import_line(void *ctx, struct bytes text, struct errmsg *em)
+/* Implements import_key_cb. */
+static int take_key(void *import, struct change_line *l, struct errmsg *em)
 {
-    struct import *im = ctx;
-    struct change_line *l = &im->line;
+    struct import *im = import;
+    struct import_condition when = {IMPORT_ALWAYS, 0};
 
-    if (text.len > 0 && text.data[text.len - 1] == '\r') {
-        text.len--; /* Windows ends lines with \r\n */
-    }
-    if (text_trim(text).len == 0) {
+    if (im->c->from != NULL && !rename_key(im, &l->key)) {
+        (void)snprintf(l->problem, sizeof(l->problem),
+                       "its key does not begin with %s", im->c->from);
         return 0;
-    }
-    if (!change_line_read(l, text) || !l->has_value || l->key.len == 0) {
-        return errmsg_text(em, ERR_MALFORMED,
-                           "line %" PRIu64
-                           " is not a JSON object with a key and a value, as "
-                           "raftexample export writes them",
-                           im->lines.n);
-    }
-    if (!rename_key(im->c, &l->key)) {
-        return errmsg_text(em, ERR_INVALID,
-                           "line %" PRIu64 ": its key does not begin with %s",
-                           im->lines.n, im->c->from);
     }
     if (l->has_expired) { /* skip a key whose lease has expired */
-        im->n_expired += im->is_check;
+        im->n_expired += im->pass == CHECKING;
         return 0;
     }
-    if (im->is_check) {
-        return is_compared(im) ? import_batch_compare(&im->batch, l, em) : 0;
+    progress_bar_count(&im->bar, im->n_read++, im->n_keys, "keys");
+    /* Without a revision, as in lines written by hand, no value is newer. */
+    if (im->pass == CHECKING ||
+        (im->pass == COMPARING && !im->c->dry_run && l->revision == 0)) {
+        return 0;
     }
-    return import_batch_set(&im->batch, l, em);
+    if (im->c->missing) {
+        when = (struct import_condition){IMPORT_IF_EQUAL, 0};
+    } else if (im->asks && l->revision > 0 && im->compared_at > 0) {
+        when = (struct import_condition){IMPORT_IF_UP_TO, im->compared_at};
+    }
+    return import_batch_add(&im->batch, l, when, em);
 }
 
-static int read_file(FILE *f, struct line_splitter *lines, struct errmsg *em)
+static int run_pass(struct import *im, enum pass pass, struct errmsg *em)
 {
-    static uint8_t piece[64 * KiB];
-    size_t n;
-    int rc = 0;
+    static const char *const names[] = {"reading", "comparing", "importing"};
+    int rc;
 
-    while (rc == 0 && (n = fread(piece, 1, sizeof(piece), f)) > 0) {
-        rc = line_splitter_add(lines, (struct bytes){piece, n}, em);
-    }
+    im->pass = pass;
+    im->n_read = 0;
+    import_batch_init(&im->batch, &im->c->to,
+                      pass == COMPARING ? on_compared : NULL, im);
+    progress_bar_begin(&im->bar, names[pass]);
+    rc = import_file_read(im->input, take_key, im, &im->notes, em);
+    rc = rc < 0 ? rc : import_batch_send(&im->batch, em);
+    progress_bar_end(&im->bar);
+    import_batch_release(&im->batch);
     return rc;
 }
 
-static int read_lines(struct import *im, FILE *f, struct errmsg *em)
+/* --- what an import prints --- */
+
+static void print_notes(const struct import_notes *n)
 {
-    int rc;
-
-    line_splitter_init(&im->lines, import_line, im);
-    rc = im->input.len > 0
-             ? line_splitter_add(&im->lines, buf_bytes(&im->input), em)
-             : read_file(f, &im->lines, em);
-    if (rc == 0 && ferror(f)) {
-        rc = errmsg_set(em, -errno, "%s", im->c->words[1]);
+    if (n->unknown[0] != '\0') {
+        (void)fprintf(stderr, "warning: unknown fields are ignored: %s\n",
+                      n->unknown);
     }
-    if (rc == 0) {
-        rc = line_splitter_end(&im->lines, em);
+    if (n->n_flags > 0) {
+        (void)fprintf(stderr,
+                      "warning: %" PRIu64
+                      " keys have flags of Consul, which are not stored\n",
+                      n->n_flags);
     }
-    line_splitter_release(&im->lines);
-    return rc < 0 ? rc : import_batch_end(&im->batch, em);
+    if (n->n_leases > 0) {
+        (void)fprintf(stderr,
+                      "warning: %" PRIu64
+                      " keys had a lease, but will not expire, because the "
+                      "file lacks its TTL\n",
+                      n->n_leases);
+    }
+    if (n->is_partial) {
+        (void)fputs("warning: the file lacks some keys, because etcdctl had a "
+                    "--limit\n",
+                    stderr);
+    }
 }
-
-/* --- plan and confirmation of an import --- */
 
 static void print_shown(const struct import *im)
 {
-    (void)fwrite(im->shown.data, 1, im->shown.len, stdout);
+    if (im->shown.len > 0) {
+        (void)fwrite(im->shown.data, 1, im->shown.len,
+                     im->asks || im->c->dry_run ? stdout : stderr);
+    }
     if (im->n_shown > SHOWN_MAX) {
         (void)printf("and %" PRIu64 " more keys\n", im->n_shown - SHOWN_MAX);
     }
@@ -195,49 +219,6 @@ static void print_plan(const struct import *im)
     }
 }
 
-static bool reads_stdin(const struct command_line *c)
-{
-    return strcmp(c->words[1], "-") == 0;
-}
-
-/* Return whether somebody can answer a question. */
-static bool has_terminal(const struct command_line *c)
-{
-    return uv_guess_handle(reads_stdin(c) ? 2 : 0) == UV_TTY;
-}
-
-/* Ask for confirmation if the import overwrites newer values. */
-static int confirm(const struct import *im, struct errmsg *em)
-{
-    char answer[8];
-    bool is_yes;
-    FILE *f;
-
-    if (im->n_newer == 0) {
-        return 0;
-    }
-    print_shown(im);
-    (void)fflush(stdout);
-    f = reads_stdin(im->c) ? fopen("/dev/tty", "re") : stdin;
-    if (f == NULL) {
-        return errmsg_set(em, -errno, "/dev/tty");
-    }
-    (void)fprintf(stderr,
-                  "overwrite %" PRIu64
-                  " keys that were written after the export? [y/N] ",
-                  im->n_newer);
-    is_yes = fgets(answer, sizeof(answer), f) != NULL &&
-             (answer[0] == 'y' || answer[0] == 'Y');
-    if (f != stdin) {
-        (void)fclose(f);
-    }
-    return is_yes ? 0
-                  : errmsg_text(em, ERR_REFUSED,
-                                "import cancelled: no keys were set");
-}
-
-/* --- the command "import" --- */
-
 static void print_result(const struct import *im)
 {
     (void)printf("%" PRIu64 " keys are set\n", im->batch.n_set);
@@ -251,72 +232,140 @@ static void print_result(const struct import *im)
     }
 }
 
-/* Read a pipe into memory, because the input is read twice. */
-static int read_pipe(struct import *im, FILE *f, struct errmsg *em)
-{
-    static uint8_t piece[64 * KiB];
-    size_t n;
+/* --- the command "import" --- */
 
-    while ((n = fread(piece, 1, sizeof(piece), f)) > 0) {
-        (void)buf_append(&im->input, piece, n);
+/* List the keys with newer values. Ask whether to overwrite them if there is a
+ * terminal. Otherwise overwrite them as release 0.4 did, for scripts. */
+static int review_newer(struct import *im, struct errmsg *em)
+{
+    char question[80];
+    int rc = run_pass(im, COMPARING, em);
+
+    if (rc < 0 && rc != ERR_STOPPED && !im->asks) {
+        /* The script may have the right to write, but not to read. */
+        (void)fprintf(stderr, "warning: newer values cannot be listed: %s\n",
+                      em->text);
+        return 0;
     }
-    return ferror(f) ? errmsg_set(em, -errno, "%s", im->c->words[1]) : 0;
+    if (rc < 0) {
+        return rc == ERR_STOPPED
+                   ? rc
+                   : errmsg_prefix(
+                         em, rc,
+                         "the current values could not be read (to "
+                         "overwrite them without a comparison, add --yes)");
+    }
+    im->compared_at = im->batch.revision;
+    print_shown(im);
+    if (im->n_newer > 0 && !im->asks) {
+        (void)fprintf(stderr,
+                      "warning: overwriting these %" PRIu64
+                      " keys, which were written after the export; raftexample "
+                      "export with --at %" PRIu64
+                      " shows their previous values\n",
+                      im->n_newer, im->compared_at);
+    }
+    (void)snprintf(question, sizeof(question),
+                   "overwrite %" PRIu64
+                   " keys that were written after the export",
+                   im->n_newer);
+    return im->n_newer == 0 || !im->asks || confirm(question)
+               ? 0
+               : errmsg_text(em, ERR_REFUSED,
+                             "import cancelled: no keys were set");
 }
 
-static int check_and_set(struct import *im, FILE *f, struct errmsg *em)
+static int check_and_set(struct import *im, struct errmsg *em)
 {
-    off_t start = ftello(f);
-    int rc = start < 0 ? read_pipe(im, f, em) : 0;
+    const struct command_line *c = im->c;
+    int rc = run_pass(im, CHECKING, em);
 
-    im->is_check = true;
-    rc = rc < 0 ? rc : read_lines(im, f, em);
-    im->is_check = false;
     if (rc < 0) {
         return rc;
     }
-    if (im->c->dry_run) {
-        print_plan(im);
-        return 0;
+    if (im->notes.lacks_values && !c->yes) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "the file has no values: export the keys without "
+                           "--keys-only, or add --yes if all values are empty");
     }
-    rc = confirm(im, em);
-    if (rc == 0 && start >= 0 && fseeko(f, start, SEEK_SET) < 0) {
-        rc = errmsg_set(em, -errno, "%s", im->c->words[1]);
+    print_notes(&im->notes);
+    im->n_keys = im->n_read;
+    if (c->dry_run) {
+        rc = run_pass(im, COMPARING, em);
+    } else {
+        rc = c->yes || c->missing ? 0 : review_newer(im, em);
+        rc = rc < 0 ? rc : run_pass(im, WRITING, em);
+        rc = rc < 0 || c->missing ? rc : import_batch_check(&im->batch, em);
     }
-    rc = rc < 0 ? rc : read_lines(im, f, em);
     if (rc == 0) {
-        print_result(im);
+        (c->dry_run ? print_plan : print_result)(im);
     }
     return rc;
 }
 
-static int run_import(const struct command_line *c, FILE *f, struct errmsg *em)
+static int run_import(struct import *im, struct errmsg *em)
 {
-    struct import im = {.c = c};
     int rc;
 
-    change_line_init(&im.line);
-    buf_init(&im.input, BUF_UNLIMITED);
-    buf_init(&im.shown, BUF_UNLIMITED);
-    import_batch_init(&im.batch, c, on_compared, &im);
-    rc = check_and_set(&im, f, em);
-    if (rc < 0 && im.batch.n_set > 0) {
+    buf_init(&im->shown, BUF_UNLIMITED);
+    key_prefix_init(&im->from, im->c->from == NULL ? "" : im->c->from);
+    rc = check_and_set(im, em);
+    if (rc == ERR_STOPPED && im->pass != WRITING) {
+        (void)errmsg_text(em, rc, "interrupted: 0 keys were set");
+    } else if (rc == ERR_STOPPED) {
+        (void)errmsg_text(em, rc,
+                          "interrupted: %" PRIu64 " of %" PRIu64
+                          " keys were set; the import can be repeated",
+                          im->batch.n_set, im->n_keys);
+    } else if (rc < 0 && im->batch.n_set > 0) {
         (void)errmsg_prefix(
             em, rc,
             "%" PRIu64
             " keys were set before this error; the import can be repeated",
-            im.batch.n_set);
+            im->batch.n_set);
     }
-    import_batch_release(&im.batch);
-    buf_release(&im.shown);
-    buf_release(&im.input);
-    change_line_release(&im.line);
+    key_prefix_release(&im->from);
+    buf_release(&im->shown);
+    return rc;
+}
+
+/* Run the import on a mapping of the file, which may be larger than the memory,
+ * or on a copy of the data in a pipe. */
+static int import_from(struct import *im, FILE *f, struct errmsg *em)
+{
+    void *map = MAP_FAILED;
+    struct buf copy;
+    struct stat st;
+    size_t n;
+    int rc;
+
+    if (fstat(fileno(f), &st) == 0 && ftello(f) == 0 &&
+        (uint64_t)st.st_size < SIZE_MAX) {
+        map = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fileno(f),
+                   0);
+    }
+    if (map != MAP_FAILED) {
+        im->input = (struct bytes){map, (size_t)st.st_size};
+        rc = run_import(im, em);
+        (void)munmap(map, im->input.len);
+        return rc;
+    }
+    buf_init(&copy, BUF_UNLIMITED);
+    while ((n = fread(buf_reserve(&copy, 64 * KiB), 1, 64 * KiB, f)) > 0) {
+        buf_commit(&copy, n);
+    }
+    im->input = buf_bytes(&copy);
+    rc = ferror(f) ? errmsg_set(em, -errno, "%s", im->c->words[1])
+                   : run_import(im, em);
+    buf_release(&copy);
     return rc;
 }
 
 int import_run(const struct command_line *c, struct errmsg *em)
 {
-    struct command_line line = *c;
-    bool is_stdin = reads_stdin(c);
+    bool is_stdin = strcmp(c->words[1], "-") == 0;
+    struct import im = {
+        .c = c, .asks = !c->yes && uv_guess_handle(is_stdin ? 2 : 0) == UV_TTY};
     FILE *f;
     int rc;
 
@@ -328,10 +377,7 @@ int import_run(const struct command_line *c, struct errmsg *em)
     if (f == NULL) {
         return errmsg_set(em, -errno, "%s", c->words[1]);
     }
-    /* Without a terminal, overwrite newer values as release 0.4 did. Otherwise
-     * existing scripts would fail. */
-    line.yes |= !has_terminal(c);
-    rc = run_import(&line, f, em);
+    rc = import_from(&im, f, em);
     if (!is_stdin) {
         (void)fclose(f);
     }

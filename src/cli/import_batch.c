@@ -3,75 +3,231 @@
 #include "src/cli/import_batch.h"
 
 #include <inttypes.h>
+#include <signal.h>
 
+#include "httpapi/aliases.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/base/json.h"
 #include "src/base/text.h"
+#include "src/cli/key_prefix.h"
 #include "src/client/cluster_calls.h"
-#include "src/cli/command_line.h"
-#include "src/cli/change_line.h"
 
-/* Size at which a transaction is sent. Nodes accept 1.5 MiB. */
-#define BATCH_BYTES (512 * KiB)
+/* Limits of a transaction. By default, members accept 128 operations and
+ * 1.5 MiB. */
+#define BATCH_KEYS  100
+#define BATCH_BYTES (384 * KiB)
 
-void import_batch_init(struct import_batch *b, const struct command_line *c,
+struct import_op {
+    struct change_line line;
+    struct import_condition when;
+    int64_t lease; /* for line.ttl, or 0 */
+};
+
+/* --- signals that stop a batch --- */
+
+static volatile sig_atomic_t caught_signal;
+
+static void on_signal(int number)
+{
+    caught_signal = number;
+}
+
+/* Set the handler of SIGINT and SIGTERM, unless they are ignored. */
+static void handle_signals(void (*handler)(int))
+{
+    static const int numbers[] = {SIGINT, SIGTERM};
+    struct sigaction next = {.sa_handler = handler,
+                             .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
+    struct sigaction now;
+
+    for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
+        if (sigaction(numbers[i], NULL, &now) == 0 &&
+            now.sa_handler != SIG_IGN) {
+            (void)sigaction(numbers[i], &next, NULL);
+        }
+    }
+}
+
+/* A shell only ends a loop or a script if the signal has ended the command. */
+static void end_by_signal(void)
+{
+    (void)fflush(stdout);
+    (void)raise(caught_signal);
+}
+
+void import_batch_init(struct import_batch *b, const struct endpoint *to,
                        import_compared_cb *cb, void *arg)
 {
-    *b = (struct import_batch){.c = c, .cb = cb, .arg = arg};
-    buf_init(&b->txn, BUF_UNLIMITED);
-    b->lines = xcalloc(IMPORT_BATCH_KEYS, sizeof(*b->lines));
-    for (size_t i = 0; i < IMPORT_BATCH_KEYS; i++) {
-        change_line_init(&b->lines[i]);
+    *b = (struct import_batch){.to = to, .cb = cb, .arg = arg};
+    b->ops = xcalloc(BATCH_KEYS, sizeof(*b->ops));
+    for (size_t i = 0; i < BATCH_KEYS; i++) {
+        change_line_init(&b->ops[i].line);
     }
+    handle_signals(on_signal);
 }
 
 void import_batch_release(struct import_batch *b)
 {
-    for (size_t i = 0; i < IMPORT_BATCH_KEYS; i++) {
-        change_line_release(&b->lines[i]);
+    handle_signals(SIG_DFL);
+    if (caught_signal != 0) {
+        (void)atexit(end_by_signal);
     }
-    xfree(b->lines);
-    buf_release(&b->txn);
+    for (size_t i = 0; i < BATCH_KEYS; i++) {
+        change_line_release(&b->ops[i].line);
+    }
+    xfree(b->ops);
 }
 
-static int call_api(const struct import_batch *b, const char *target,
-                    const char *body, struct http_answer *a, struct errmsg *em)
+/* --- requests of an import in JSON --- */
+
+static void put_key(struct buf *b, const char *before,
+                    const struct import_op *op)
+{
+    (void)buf_printf(b, "%s{\"key\":\"", before);
+    text_put_base64(b, buf_bytes(&op->line.key));
+    (void)buf_append_byte(b, '"');
+}
+
+/* Append `before`, and the request that writes or deletes a key. */
+static void put_write(struct buf *b, const char *before,
+                      const struct import_op *op)
+{
+    put_key(b, before, op);
+    if (op->line.has_value) {
+        (void)buf_append_str(b, ",\"value\":\"");
+        text_put_base64(b, buf_bytes(&op->line.value));
+        (void)buf_append_byte(b, '"');
+    }
+    if (op->lease != 0) {
+        (void)buf_printf(b, ",\"lease\":\"%" PRId64 "\"", op->lease);
+    }
+    (void)buf_append_byte(b, '}');
+}
+
+static void put_operation(struct buf *b, const struct import_op *op)
+{
+    put_write(
+        b, op->line.has_value ? "{\"requestPut\":" : "{\"requestDeleteRange\":",
+        op);
+    (void)buf_append_byte(b, '}');
+}
+
+/* Append `before`, and a transaction that writes a key under its condition. */
+static void put_conditional(struct buf *b, const char *before,
+                            const struct import_op *op)
+{
+    bool is_equal = op->when.kind == IMPORT_IF_EQUAL;
+
+    (void)buf_append_str(b, before);
+    put_key(b, "{\"compare\":[", op);
+    (void)buf_printf(
+        b,
+        ",\"target\":\"MOD\",\"result\":\"%s\",\"mod_revision\":\"%" PRIu64
+        "\"}],\"success\":[",
+        is_equal ? "EQUAL" : "LESS", op->when.revision + !is_equal);
+    put_operation(b, op);
+    (void)buf_append_str(b, "]}");
+}
+
+/* Append a transaction for `n` keys. That for one key is not nested, because
+ * a nested one needs a --max-txn-ops of 2 or more. */
+static void put_txn(struct buf *b, bool is_read, const struct import_op *ops,
+                    size_t n)
+{
+    if (n == 1 && !is_read && ops->when.kind != IMPORT_ALWAYS) {
+        put_conditional(b, "", ops);
+        return;
+    }
+    for (size_t i = 0; i < n; i++) {
+        (void)buf_append_str(b, i == 0 ? "{\"success\":[" : ",");
+        if (is_read) {
+            put_key(b, "{\"requestRange\":", &ops[i]);
+            (void)buf_append_str(b, "}}");
+        } else if (ops[i].when.kind == IMPORT_ALWAYS) {
+            put_operation(b, &ops[i]);
+        } else {
+            put_conditional(b, "{\"requestTxn\":", &ops[i]);
+            (void)buf_append_byte(b, '}');
+        }
+    }
+    (void)buf_append_str(b, "]}");
+}
+
+/* Call a method of etcd's API, and release `body`. Returns ERR_TOO_LARGE if
+ * the request or the response exceeds a limit. */
+static int post(const struct import_batch *b, const char *target,
+                struct buf *body, const ProtobufCMessageDescriptor *d,
+                void *out, struct errmsg *em)
 {
     const struct http_call call = {
-        .method = "POST",
-        .target = target,
-        .body = body,
-        .fields = "Content-Type: application/json\r\n",
-    };
+        .method = "POST", .target = target, .body = buf_cstr(body)};
+    struct http_answer a;
+    int rc = cluster_call(b->to, &call, &a, em);
 
-    return cluster_call(&b->c->to, &call, a, em);
-}
-
-/* --- responses to the transactions of an import --- */
-
-static void take_comparison(struct import_batch *b, size_t i,
-                            const Etcd__ResponseOp *op)
-{
-    struct change_line *l = &b->lines[i];
-    const Etcd__KeyValue *kv = NULL;
-
-    if (op->response_case == ETCD__RESPONSE_OP__RESPONSE_RESPONSE_RANGE &&
-        op->response_range->n_kvs > 0) {
-        kv = op->response_range->kvs[0];
-        (void)buf_append(&l->before, kv->value.data, kv->value.len);
+    if (rc == 0) {
+        rc = cluster_read_answer(b->to, buf_bytes(&a.body), d, out, em);
+    } else if (a.status == 413 ||
+               strstr(em->text, "request is too large") != NULL ||
+               strstr(em->text, err_str(ERR_TXN_TOO_LONG)) != NULL) {
+        rc = ERR_TOO_LARGE;
     }
-    l->has_before = kv != NULL;
-    b->cb(b->arg, l, kv == NULL ? 0 : (uint64_t)kv->mod_revision);
+    http_answer_release(&a);
+    buf_release(body);
+    return rc;
 }
 
-static void take_results(struct import_batch *b, const Etcd__TxnResponse *r)
+/* --- results of the requests --- */
+
+static void note_revision(struct import_batch *b, const Etcd__ResponseHeader *h)
 {
-    for (size_t i = 0; i < b->n; i++) {
+    if (b->revision == 0 && h != NULL) {
+        b->revision = (uint64_t)h->revision;
+    }
+}
+
+static uint64_t revision_of(const Etcd__RangeResponse *r)
+{
+    return r->n_kvs == 0 ? 0 : (uint64_t)r->kvs[0]->mod_revision;
+}
+
+static void take_comparison(struct import_batch *b, struct change_line *l,
+                            const Etcd__RangeResponse *r)
+{
+    buf_reset(&l->before);
+    l->has_before = r->n_kvs > 0;
+    if (l->has_before) {
+        (void)buf_append(&l->before, r->kvs[0]->value.data,
+                         r->kvs[0]->value.len);
+    }
+    b->cb(b->arg, l, revision_of(r));
+}
+
+static int send_txn(struct import_batch *b, struct import_op *ops, size_t n,
+                    struct errmsg *em)
+{
+    Etcd__TxnResponse *r = NULL;
+    struct buf body;
+    int rc;
+
+    buf_init(&body, BUF_UNLIMITED);
+    put_txn(&body, b->cb != NULL, ops, n);
+    rc = post(b, "/v3/kv/txn", &body, &etcd__txn_response__descriptor, &r, em);
+    if (rc < 0) {
+        return rc;
+    }
+    note_revision(b, r->header);
+    if (!r->succeeded && n == 1 && b->cb == NULL) {
+        b->n_refused++;
+    } else if (r->n_responses != n) {
+        rc = errmsg_text(em, ERR_MALFORMED,
+                         "%s: the response does not have all keys", b->to->url);
+    }
+    for (size_t i = 0; i < n && r->n_responses == n; i++) {
         const Etcd__ResponseOp *op = r->responses[i];
 
-        if (b->is_comparison) {
-            take_comparison(b, i, op);
+        if (op->response_case == ETCD__RESPONSE_OP__RESPONSE_RESPONSE_RANGE &&
+            b->cb != NULL) {
+            take_comparison(b, &ops[i].line, op->response_range);
         } else if (op->response_case ==
                        ETCD__RESPONSE_OP__RESPONSE_RESPONSE_TXN &&
                    !op->response_txn->succeeded) {
@@ -80,246 +236,247 @@ static void take_results(struct import_batch *b, const Etcd__TxnResponse *r)
             b->n_set++;
         }
     }
-    if (b->is_comparison && b->compared_at == 0) {
-        b->compared_at = (uint64_t)r->header->revision;
-    } else if (!b->is_comparison && b->revision == 0) {
-        b->revision = (uint64_t)r->header->revision;
-    }
-}
-
-static int send_txn(struct import_batch *b, struct errmsg *em)
-{
-    Etcd__TxnResponse *r = NULL;
-    struct http_answer a;
-    int rc;
-
-    if (b->n == 0) {
-        return 0;
-    }
-    (void)buf_append_str(&b->txn, "]}");
-    rc = call_api(b, "/v3/kv/txn", buf_cstr(&b->txn), &a, em);
-    if (rc < 0 && b->is_comparison && !b->c->dry_run) {
-        (void)errmsg_prefix(em, rc,
-                            "the current values could not be read (to "
-                            "overwrite them without a comparison, add --yes)");
-    }
-    if (rc == 0) {
-        rc = cluster_read_answer(&b->c->to, buf_bytes(&a.body),
-                                 &etcd__txn_response__descriptor, &r, em);
-    }
-    http_answer_release(&a);
-    if (rc == 0 && (r->header == NULL || r->n_responses != b->n)) {
-        rc = errmsg_text(em, ERR_MALFORMED,
-                         "%s: the response does not have all keys",
-                         b->c->to.url);
-    }
-    if (rc == 0) {
-        take_results(b, r);
-    }
     cluster_free(r);
-    b->n = b->n_leases = 0;
     return rc;
 }
 
-/* --- transactions of an import --- */
+/* --- a key that is too large for a transaction ---
+ *
+ * --max-value-size limits a whole request of etcd's API, but only the value of
+ * a PUT. So a member can store values that fit into no transaction. */
+
+static int read_alone(const struct import_batch *b, const struct import_op *op,
+                      Etcd__RangeResponse **out, struct errmsg *em)
+{
+    struct buf body;
+
+    buf_init(&body, BUF_UNLIMITED);
+    put_key(&body, "", op);
+    (void)buf_append_byte(&body, '}');
+    return post(b, "/v3/kv/range", &body, &etcd__range_response__descriptor,
+                out, em);
+}
+
+/* Return whether a PUT to `path` writes `key`. */
+static bool is_path_of(const char *path, struct bytes key)
+{
+    struct aliases *a = aliases_new(text_bytes(path));
+    bool is = path[0] == '/' &&
+              (text_is(key, path) ||
+               (a != NULL && bytes_equal(key, a->all.items[a->all.plain])));
+
+    aliases_free(a);
+    return is;
+}
+
+/* Write a key with PUT. If it has a condition, `last` is its revision. */
+static int put_to_path(struct import_batch *b, const struct import_op *op,
+                       const char *path, uint64_t last, struct errmsg *em)
+{
+    struct bytes value = buf_bytes(&op->line.value);
+    struct http_call call = {.method = "PUT",
+                             .target = path,
+                             .body =
+                                 value.len > 0 ? (const char *)value.data : "",
+                             .body_len = value.len,
+                             .field = "ETag"};
+    struct http_answer a;
+    struct buf fields;
+    int rc;
+
+    buf_init(&fields, BUF_UNLIMITED);
+    if (op->line.ttl > 0) {
+        (void)buf_printf(&fields, "X-TTL: %" PRIu64 "s\r\n", op->line.ttl);
+    }
+    if (last > 0) {
+        (void)buf_printf(&fields, "If-Match: \"%" PRIu64 "\"\r\n", last);
+    } else if (op->when.kind != IMPORT_ALWAYS) {
+        (void)buf_append_str(&fields, "If-None-Match: *\r\n");
+    }
+    call.fields = buf_cstr(&fields);
+    rc = cluster_call(b->to, &call, &a, em);
+    b->n_set += rc == 0;
+    b->n_refused += a.status == 412;
+    if (rc == 0 && b->revision == 0 && a.field.len > 2) {
+        (void)text_get_u64((struct bytes){a.field.data + 1, a.field.len - 2},
+                           INT64_MAX, &b->revision);
+    }
+    rc = a.status == 412 ? 0 : a.status == 413 ? ERR_TOO_LARGE : rc;
+    http_answer_release(&a);
+    buf_release(&fields);
+    return rc;
+}
+
+/* Write a key with the call Put, which has no conditions. */
+static int put_with_api(struct import_batch *b, const struct import_op *op,
+                        struct errmsg *em)
+{
+    Etcd__PutResponse *r = NULL;
+    struct buf body;
+    int rc;
+
+    buf_init(&body, BUF_UNLIMITED);
+    put_write(&body, "", op);
+    rc = post(b, "/v3/kv/put", &body, &etcd__put_response__descriptor, &r, em);
+    if (rc == 0) {
+        note_revision(b, r->header);
+        b->n_set++;
+    }
+    cluster_free(r);
+    return rc;
+}
+
+/* Write a key, whose revision is `last` if it has a condition. */
+static int write_alone(struct import_batch *b, const struct import_op *op,
+                       uint64_t last, struct errmsg *em)
+{
+    struct bytes key = buf_bytes(&op->line.key);
+    struct buf path;
+    int rc = 0;
+
+    buf_init(&path, BUF_UNLIMITED);
+    if (op->when.kind == IMPORT_IF_EQUAL ? last != op->when.revision
+                                         : last > op->when.revision) {
+        b->n_refused++;
+    } else if (op->line.has_value &&
+               is_path_of(key_put_path(&path, key), key)) {
+        rc = put_to_path(b, op, buf_cstr(&path), last, em);
+    } else if (op->when.kind == IMPORT_ALWAYS) {
+        rc = put_with_api(b, op, em);
+    } else {
+        rc = errmsg_text(em, ERR_TOO_LARGE,
+                         "the request with its condition is too large");
+    }
+    buf_release(&path);
+    return rc;
+}
+
+static int send_alone(struct import_batch *b, struct import_op *op,
+                      struct errmsg *em)
+{
+    Etcd__RangeResponse *r = NULL;
+    struct buf key;
+    int rc = b->cb != NULL || op->when.kind != IMPORT_ALWAYS
+                 ? read_alone(b, op, &r, em)
+                 : 0;
+
+    if (r != NULL && b->cb != NULL) {
+        note_revision(b, r->header);
+        take_comparison(b, &op->line, r);
+    } else if (rc == 0) {
+        rc = write_alone(b, op, r == NULL ? 0 : revision_of(r), em);
+    }
+    cluster_free(r);
+    if (rc != ERR_TOO_LARGE) {
+        return rc;
+    }
+    buf_init(&key, BUF_UNLIMITED);
+    text_put_shown(&key, buf_bytes(&op->line.key));
+    (void)errmsg_prefix(
+        em, rc,
+        "%.200s, with a value of %zu bytes, needs a larger --max-value-size",
+        buf_cstr(&key), op->line.value.len);
+    buf_release(&key);
+    return rc;
+}
+
+/* --- collecting and sending the keys --- */
+
+static int send_ops(struct import_batch *b, struct import_op *ops, size_t n,
+                    struct errmsg *em)
+{
+    int rc = caught_signal != 0 ? errmsg_text(em, ERR_STOPPED, "interrupted")
+             : n > 0            ? send_txn(b, ops, n, em)
+                                : 0;
+
+    if (rc != ERR_TOO_LARGE) {
+        return rc;
+    }
+    if (n == 1) {
+        return send_alone(b, ops, em);
+    }
+    rc = send_ops(b, ops, n / 2, em);
+    return rc < 0 ? rc : send_ops(b, ops + n / 2, n - n / 2, em);
+}
+
+int import_batch_send(struct import_batch *b, struct errmsg *em)
+{
+    size_t n = b->n;
+
+    b->n = b->bytes = 0;
+    return send_ops(b, b->ops, n, em);
+}
 
 /* Return whether the transaction has this key. It cannot set a key twice. */
 static bool has_key(const struct import_batch *b, struct bytes key)
 {
     for (size_t i = 0; i < b->n; i++) {
-        struct bytes other = buf_bytes(&b->lines[i].key);
-
-        if (other.len == key.len &&
-            memcmp(other.data, key.data, key.len) == 0) {
+        if (bytes_equal(buf_bytes(&b->ops[i].line.key), key)) {
             return true;
         }
     }
     return false;
 }
 
-/* Begin the next operation, in a new transaction if the last one is full. */
-static int begin_line(struct import_batch *b, const struct change_line *l,
+/* Find or create the lease for a key. Keys with the same TTL in one transaction
+ * share a lease. */
+static int find_lease(struct import_batch *b, struct import_op *op,
                       struct errmsg *em)
 {
-    struct change_line *own;
-    int rc = 0;
-
-    if (b->n == IMPORT_BATCH_KEYS ||
-        b->txn.len + (l->key.len + l->value.len) * 4 / 3 > BATCH_BYTES ||
-        has_key(b, buf_bytes(&l->key))) {
-        rc = send_txn(b, em);
-    }
-    if (rc < 0) {
-        return rc;
-    }
-    own = &b->lines[b->n];
-    buf_reset(&own->key);
-    buf_reset(&own->value);
-    buf_reset(&own->before);
-    (void)buf_append(&own->key, l->key.data, l->key.len);
-    own->revision = l->revision;
-    return 0;
-}
-
-static void begin_operation(struct import_batch *b)
-{
-    if (b->n == 0) {
-        buf_reset(&b->txn);
-    }
-    (void)buf_append_str(&b->txn, b->n++ == 0 ? "{\"success\":[" : ",");
-}
-
-static void put_key(struct import_batch *b, const struct change_line *l)
-{
-    (void)buf_append_str(&b->txn, "\"key\":\"");
-    text_put_base64(&b->txn, buf_bytes(&l->key));
-    (void)buf_append_byte(&b->txn, '"');
-}
-
-int import_batch_compare(struct import_batch *b, const struct change_line *l,
-                         struct errmsg *em)
-{
-    struct change_line *own;
-    int rc = begin_line(b, l, em);
-
-    if (rc < 0) {
-        return rc;
-    }
-    own = &b->lines[b->n];
-    (void)buf_append(&own->value, l->value.data, l->value.len);
-    own->has_value = true;
-    b->is_comparison = true;
-    begin_operation(b);
-    (void)buf_append_str(&b->txn, "{\"requestRange\":{");
-    put_key(b, l);
-    (void)buf_append_str(&b->txn, "}}");
-    return 0;
-}
-
-static void take_id(void *ctx, const struct json_member *m)
-{
-    struct import_lease *l = ctx;
-
-    if (text_is(m->name, "ID") && m->value.len < sizeof(l->id)) {
-        memcpy(l->id, m->value.data, m->value.len);
-        l->id[m->value.len] = '\0';
-    }
-}
-
-/* Find or create the lease for a TTL. Keys with the same TTL in one transaction
- * share a lease. */
-static int find_lease(struct import_batch *b, uint64_t ttl,
-                      const struct import_lease **out, struct errmsg *em)
-{
-    struct import_lease *l = b->leases;
-    struct http_answer a;
-    char body[40];
+    Etcd__LeaseGrantResponse *r = NULL;
+    struct buf body;
     int rc;
 
-    for (; l < b->leases + b->n_leases; l++) {
-        if (l->ttl == ttl) {
-            *out = l;
+    for (const struct import_op *other = b->ops; other < op; other++) {
+        if (other->line.ttl == op->line.ttl) {
+            op->lease = other->lease;
             return 0;
         }
     }
-    *l = (struct import_lease){.ttl = ttl};
-    (void)snprintf(body, sizeof(body), "{\"TTL\":\"%" PRIu64 "\"}", ttl);
-    rc = call_api(b, "/v3/lease/grant", body, &a, em);
-    if (rc == 0 &&
-        (json_read_members(buf_bytes(&a.body), take_id, l) < 0 || !l->id[0])) {
-        rc = errmsg_text(em, ERR_MALFORMED, "%s: the response has no lease",
-                         b->c->to.url);
-    }
-    http_answer_release(&a);
-    b->n_leases += rc == 0;
-    *out = l;
-    return rc;
+    buf_init(&body, BUF_UNLIMITED);
+    (void)buf_printf(&body, "{\"TTL\":\"%" PRIu64 "\"}", op->line.ttl);
+    rc = post(b, "/v3/lease/grant", &body,
+              &etcd__lease_grant_response__descriptor, &r, em);
+    op->lease = rc == 0 ? r->id : 0;
+    cluster_free(r);
+    return rc == 0 && op->lease == 0
+               ? errmsg_text(em, ERR_MALFORMED, "%s: the response has no lease",
+                             b->to->url)
+               : rc;
 }
 
-/* Begin a nested transaction that sets a key under a condition. Returns false
- * if there is no condition. */
-static bool put_condition(struct import_batch *b, const struct change_line *l)
+int import_batch_add(struct import_batch *b, const struct change_line *l,
+                     struct import_condition when, struct errmsg *em)
 {
-    bool is_compared = !b->c->yes && l->revision > 0 && b->compared_at > 0;
+    size_t bytes = l->key.len + l->value.len;
+    struct import_op *op;
+    int rc = 0;
 
-    if (!b->c->missing && !is_compared) {
-        return false;
-    }
-    (void)buf_append_str(&b->txn, "{\"requestTxn\":{\"compare\":[{");
-    put_key(b, l);
-    if (b->c->missing) {
-        (void)buf_append_str(&b->txn, ",\"target\":\"VERSION\","
-                                      "\"result\":\"EQUAL\",\"version\":\"0\"");
-    } else {
-        (void)buf_printf(&b->txn,
-                         ",\"target\":\"MOD\",\"result\":\"LESS\","
-                         "\"mod_revision\":\"%" PRIu64 "\"",
-                         b->compared_at + 1);
-    }
-    (void)buf_append_str(&b->txn, "}],\"success\":[");
-    return true;
-}
-
-int import_batch_set(struct import_batch *b, const struct change_line *l,
-                     struct errmsg *em)
-{
-    const struct import_lease *lease = NULL;
-    bool has_condition;
-    int rc = begin_line(b, l, em);
-
-    if (rc == 0 && l->ttl > 0) {
-        rc = find_lease(b, l->ttl, &lease, em);
+    if (b->n == BATCH_KEYS || b->bytes + bytes > BATCH_BYTES ||
+        has_key(b, buf_bytes(&l->key))) {
+        rc = import_batch_send(b, em);
     }
     if (rc < 0) {
         return rc;
     }
-    b->is_comparison = false;
-    begin_operation(b);
-    has_condition = put_condition(b, l);
-    (void)buf_append_str(&b->txn, "{\"requestPut\":{");
-    put_key(b, l);
-    (void)buf_append_str(&b->txn, ",\"value\":\"");
-    text_put_base64(&b->txn, buf_bytes(&l->value));
-    (void)buf_printf(&b->txn, "\",\"lease\":\"%s\"}}%s",
-                     lease == NULL ? "0" : lease->id,
-                     has_condition ? "]}}" : "");
-    return 0;
+    op = &b->ops[b->n++];
+    b->bytes += bytes;
+    buf_reset(&op->line.key);
+    buf_reset(&op->line.value);
+    (void)buf_append(&op->line.key, l->key.data, l->key.len);
+    (void)buf_append(&op->line.value, l->value.data, l->value.len);
+    op->line.has_value = l->has_value;
+    op->line.revision = l->revision;
+    op->line.ttl = l->ttl;
+    op->when = when;
+    op->lease = 0;
+    return l->ttl > 0 && b->cb == NULL ? find_lease(b, op, em) : 0;
 }
 
-int import_batch_restore(struct import_batch *b, const struct change_line *l,
-                         uint64_t last, struct errmsg *em)
+int import_batch_check(const struct import_batch *b, struct errmsg *em)
 {
-    int rc = begin_line(b, l, em);
-
-    if (rc < 0) {
-        return rc;
-    }
-    b->is_comparison = false;
-    begin_operation(b);
-    (void)buf_append_str(&b->txn, "{\"requestTxn\":{\"compare\":[{");
-    put_key(b, l);
-    (void)buf_printf(&b->txn,
-                     ",\"target\":\"MOD\",\"result\":\"EQUAL\","
-                     "\"mod_revision\":\"%" PRIu64 "\"}],\"success\":[{",
-                     last);
-    (void)buf_append_str(&b->txn, l->has_value ? "\"requestPut\":{"
-                                               : "\"requestDeleteRange\":{");
-    put_key(b, l);
-    if (l->has_value) {
-        (void)buf_append_str(&b->txn, ",\"value\":\"");
-        text_put_base64(&b->txn, buf_bytes(&l->value));
-        (void)buf_append_byte(&b->txn, '"');
-    }
-    (void)buf_append_str(&b->txn, "}}]}}");
-    return 0;
-}
-
-int import_batch_end(struct import_batch *b, struct errmsg *em)
-{
-    int rc = send_txn(b, em);
-
-    return rc < 0 || b->c->missing || b->n_refused == 0
-               ? rc
+    return b->n_refused == 0
+               ? 0
                : errmsg_text(em, ERR_CHANGED,
                              "%" PRIu64
                              " keys were changed by others during this "

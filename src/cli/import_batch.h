@@ -1,20 +1,29 @@
-/* Compares or sets the keys of an import in transactions of etcd's API. */
+/* Compares or writes many keys, in transactions of etcd's API.
+ *
+ * A client cannot read the limits of a member. Therefore, a transaction that
+ * exceeds --max-txn-ops or --max-value-size is sent again in two halves.
+ *
+ * While a batch exists, SIGINT and SIGTERM only stop it after the current
+ * transaction, so that the number of written keys is known. Its functions then
+ * return ERR_STOPPED, and the process ends by this signal when it exits. A
+ * second signal ends the process at once. */
 
 #ifndef SRC_CLI_IMPORT_BATCH_H
 #define SRC_CLI_IMPORT_BATCH_H
 
-#include "src/base/buf.h"
-#include "src/base/err.h"
+#include "src/cli/change_line.h"
 
-struct command_line;
-struct change_line;
+struct endpoint;
 
-/* Maximum number of keys in a transaction. Nodes accept 128 operations. */
-#define IMPORT_BATCH_KEYS 100
-
-struct import_lease {
-    uint64_t ttl;
-    char id[24];
+/* Condition for the revision of the last write of a key, which is 0 if the key
+ * does not exist. */
+struct import_condition {
+    enum {
+        IMPORT_ALWAYS,
+        IMPORT_IF_UP_TO,
+        IMPORT_IF_EQUAL
+    } kind;
+    uint64_t revision;
 };
 
 /* Receives a line of the import. l->before is the key's value in the cluster.
@@ -23,45 +32,36 @@ typedef void import_compared_cb(void *arg, const struct change_line *l,
                                 uint64_t revision);
 
 struct import_batch {
-    const struct command_line *c;
-    import_compared_cb *cb;
+    const struct endpoint *to;
+    import_compared_cb *cb; /* NULL if the keys are written */
     void *arg;
-    bool is_comparison;
-    /* Revision of the first comparison, or 0. Keys that were written later are
-     * not overwritten, unless --yes is given. */
-    uint64_t compared_at;
-    uint64_t revision; /* of the first transaction that sets keys */
+    uint64_t revision; /* of the first response, or 0 */
     uint64_t n_set;
-    uint64_t n_refused; /* keys left unchanged */
+    uint64_t n_refused; /* keys whose condition was false */
 
-    /* The current transaction as JSON, and the input lines that are in it. */
-    struct buf txn;
+    struct import_op *ops; /* keys that are not sent yet */
     size_t n;
-    struct change_line *lines; /* IMPORT_BATCH_KEYS */
-    struct import_lease leases[IMPORT_BATCH_KEYS];
-    size_t n_leases;
+    size_t bytes;
 };
 
-void import_batch_init(struct import_batch *b, const struct command_line *c,
+/* Begin to compare keys with those in the cluster or, if `cb` is NULL, to write
+ * them. Only one batch can exist at a time. */
+void import_batch_init(struct import_batch *b, const struct endpoint *to,
                        import_compared_cb *cb, void *arg);
 void import_batch_release(struct import_batch *b);
 
-/* Add a key to the current transaction. A full transaction is sent first. */
-MUST_CHECK int import_batch_compare(struct import_batch *b,
-                                    const struct change_line *l,
-                                    struct errmsg *em);
-MUST_CHECK int import_batch_set(struct import_batch *b,
-                                const struct change_line *l, struct errmsg *em);
+/* Add a key to the current transaction. A full transaction is sent first. A
+ * line without a value deletes its key. A comparison ignores the condition. */
+MUST_CHECK int import_batch_add(struct import_batch *b,
+                                const struct change_line *l,
+                                struct import_condition when,
+                                struct errmsg *em);
 
-/* Set the key to l->value, or delete it if the line has no value. Leaves the
- * key unchanged if its last revision is not `last`. 0 stands for a missing
- * key. */
-MUST_CHECK int import_batch_restore(struct import_batch *b,
-                                    const struct change_line *l, uint64_t last,
-                                    struct errmsg *em);
+/* Send the current transaction. */
+MUST_CHECK int import_batch_send(struct import_batch *b, struct errmsg *em);
 
-/* Send the last transaction. Returns ERR_CHANGED if keys were not set, because
- * somebody has written them since the comparison. */
-MUST_CHECK int import_batch_end(struct import_batch *b, struct errmsg *em);
+/* Return ERR_CHANGED if a condition was false. */
+MUST_CHECK int import_batch_check(const struct import_batch *b,
+                                  struct errmsg *em);
 
 #endif /* SRC_CLI_IMPORT_BATCH_H */

@@ -84,6 +84,15 @@ class Prefixes(WithArchive):
                     self.assertEqual(keys_in(self.command("undo", self.url, prefix, "--to", old, *source,
                                                           "--dry-run", "--json")), expected)
 
+    def test_single_keys(self):
+        """blame and import --from also accept each spelling."""
+        self.put("/my keys/a", "text")
+        self.assertRegex(self.command("blame", self.url, "/my%20keys/a").stdout, "anna  1  text\n")
+        self.assertIn("no such key", self.command("blame", self.url, "/my%20keys/b").stderr)
+        run("import", self.url, "-", "--from", "/my%20keys/", "--to", "/copy/", env=self.env,
+            input=self.command("export", self.url, "/my%20keys/").stdout)
+        self.assertEqual(keys_in(self.command("export", self.url, "/copy/")), ["/copy/a"])
+
     def test_same_lines(self):
         self.put("/a", "1")
         old = self.put("/b", "1")

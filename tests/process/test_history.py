@@ -400,16 +400,3 @@ class Transfer(unittest.TestCase):
             self.assertEqual(command("import", url, path),
                              "1 keys are set\nskipped, because they have expired: 1\n")
             self.assertEqual(keys_of(c[1]), {"/a/data": "1"})
-
-    def test_wrong_lines(self):
-        """Wrong lines are reported, and then nothing of the file is written."""
-        with Cluster(1) as c:
-            url = client_url(c[1])
-            path = os.path.join(c.dir, "pairs")
-            with open(path, "w", encoding="utf-8") as f:
-                f.write('{"key":"/a","value":"1"}\r\n\r\n{"key":"/b"}\r\n')
-            self.assertIn("line 3 is not a JSON object", command("import", url, path, status=1))
-            self.assertEqual(keys_of(c[1]), {})
-            self.assertIn("line 1: its key does not begin with /x/", command(
-                "import", url, path, "--from", "/x/", "--to", "/y/", status=1))
-            self.assertIn("No such file", command("import", url, "/none", status=1))

@@ -1,0 +1,203 @@
+/* The formats of an import. See import_file.h. */
+
+#include "src/cli/import_file.h"
+
+#include <inttypes.h>
+
+#include "src/base/text.h"
+#include "src/cli/change_text.h"
+
+#define BYTE_ORDER_MARK "\xef\xbb\xbf" /* written by programs on Windows */
+
+struct reading {
+    struct bytes text;
+    import_key_cb *cb;
+    void *ctx;
+    struct import_notes *notes;
+    struct errmsg *em;
+    struct change_line line;
+    uint64_t n_items;     /* objects in the current array so far */
+    uint64_t n_pairs;     /* of etcd */
+    bool has_pair_values; /* a pair of etcd has a value */
+};
+
+/* The fields of an object that only other programs write. */
+struct foreign {
+    struct reading *reading;
+    bool is_consul;
+    bool is_pair;     /* an element of etcd's "kvs" */
+    bool is_response; /* the object around etcd's "kvs" */
+    struct bytes kvs;
+};
+
+/* Return an error about the input at `at`. etcdctl writes all keys in one line,
+ * so the message also has the position in an array. */
+static int refuse(const struct reading *g, const uint8_t *at, const char *what,
+                  const char *why)
+{
+    uint64_t line = 1;
+    char item[32] = "";
+
+    for (const uint8_t *p = g->text.data; p < at; p++) {
+        line += *p == '\n';
+    }
+    if (g->n_items > 0) {
+        (void)snprintf(item, sizeof(item), ", item %" PRIu64, g->n_items);
+    }
+    return errmsg_text(g->em, ERR_MALFORMED, "line %" PRIu64 "%s: %s%s", line,
+                       item, what, why);
+}
+
+/* --- one object of an import --- */
+
+static void take_foreign(void *ctx, const struct json_member *m)
+{
+    struct foreign *f = ctx;
+    struct import_notes *notes = f->reading->notes;
+
+    if (text_is(m->name, "flags")) {
+        f->is_consul = true;
+        notes->n_flags += !text_is(m->value, "0");
+    } else if (text_is(m->name, "mod_revision")) {
+        f->is_pair = true;
+        (void)text_get_u64(m->value, INT64_MAX, &f->reading->line.revision);
+    } else if (text_is(m->name, "create_revision")) {
+        f->is_pair = true;
+    } else if (text_is(m->name, "lease")) {
+        notes->n_leases += !text_is(m->value, "0");
+    } else if (text_is(m->name, "kvs") && !m->is_string) {
+        f->is_response = true;
+        f->kvs = m->value;
+    } else if (text_is(m->name, "header")) {
+        f->is_response = true;
+    } else if (text_is(m->name, "more")) {
+        notes->is_partial |= text_is(m->value, "true");
+    } else if (!f->is_response || !text_is(m->name, "count")) {
+        change_text_add_name(notes->unknown, sizeof(notes->unknown), m->name);
+    }
+}
+
+/* Replace base64 by the bytes that it encodes. */
+static bool decode(struct buf *b)
+{
+    struct buf text = *b;
+    bool ok;
+
+    buf_init(b, BUF_UNLIMITED);
+    ok = text_get_base64(b, buf_bytes(&text));
+    buf_release(&text);
+    return ok;
+}
+
+/* Decode the key and the value of a line. Returns what is wrong, or NULL. */
+static const char *decode_line(struct reading *g, const struct foreign *f)
+{
+    struct change_line *l = &g->line;
+
+    if (!l->has_key) {
+        return "\"key\" is missing";
+    }
+    if (f->is_pair) { /* etcd leaves out an empty value */
+        g->n_pairs++;
+        g->has_pair_values |= l->has_value;
+        l->has_value = true;
+    }
+    if (!l->has_value) {
+        return "\"value\" is missing";
+    }
+    if (f->is_pair && !l->has_base64 &&
+        !(decode(&l->key) && decode(&l->value))) {
+        return "\"key\" or \"value\" is not base64, although the other fields "
+               "are those of etcdctl";
+    }
+    if (f->is_consul && !f->is_pair && !l->has_base64 && !decode(&l->value)) {
+        return "\"value\" is not base64, although \"flags\" marks an export of "
+               "Consul";
+    }
+    return l->key.len == 0 ? "the key is empty" : NULL;
+}
+
+static int read_values(struct reading *g, struct bytes text);
+
+static int take_object(struct reading *g, struct bytes text)
+{
+    struct change_line *l = &g->line;
+    struct foreign f = {.reading = g};
+    const char *why;
+    int rc;
+
+    if (!change_line_parse(l, text, take_foreign, &f)) {
+        return refuse(g, text.data, "", l->problem);
+    }
+    if (f.is_response && !l->has_key && !l->has_value && g->n_items == 0) {
+        return f.kvs.len == 0 ? 0 : read_values(g, f.kvs);
+    }
+    why = decode_line(g, &f);
+    if (why != NULL) {
+        return refuse(g, text.data, "", why);
+    }
+    rc = g->cb(g->ctx, l, g->em);
+    return l->problem[0] != '\0' ? refuse(g, text.data, "", l->problem) : rc;
+}
+
+/* --- sequences and arrays of objects --- */
+
+#define NOT_JSON "invalid JSON: "
+
+/* Take the next value, which must be an object. This is a json_item_fn. */
+static int take_value(struct json_reader *r, void *reading)
+{
+    struct reading *g = reading;
+    const uint8_t *at;
+
+    json_skip_space(r);
+    at = r->p;
+    g->n_items += r->depth > 0;
+    if (json_skip_value(r, NULL) < 0) {
+        const char *why = r->what;
+
+        r->what = NULL;
+        return refuse(g, at, NOT_JSON, why);
+    }
+    return take_object(g, (struct bytes){at, (size_t)(r->p - at)});
+}
+
+static int read_values(struct reading *g, struct bytes text)
+{
+    struct json_reader r;
+    int rc = 0;
+
+    json_init(&r, text, NULL);
+    r.is_strict = true;
+    for (json_skip_space(&r); rc == 0 && r.p < r.end; json_skip_space(&r)) {
+        rc = *r.p == '[' ? json_take_items(&r, "[]", take_value, g)
+                         : take_value(&r, g);
+        g->n_items = 0;
+    }
+    if (rc < 0 && r.what != NULL) {
+        rc = refuse(g, r.p, NOT_JSON, r.what);
+    }
+    json_release(&r);
+    return rc;
+}
+
+int import_file_read(struct bytes text, import_key_cb *cb, void *ctx,
+                     struct import_notes *notes, struct errmsg *em)
+{
+    struct reading g = {
+        .text = text, .cb = cb, .ctx = ctx, .notes = notes, .em = em};
+    int rc;
+
+    *notes = (struct import_notes){0};
+    if (text.len == 0) {
+        return 0;
+    }
+    if (text_starts_with(text, BYTE_ORDER_MARK)) {
+        text = (struct bytes){text.data + 3, text.len - 3};
+    }
+    change_line_init(&g.line);
+    rc = read_values(&g, text);
+    change_line_release(&g.line);
+    notes->lacks_values = g.n_pairs > 0 && !g.has_pair_values;
+    return rc;
+}

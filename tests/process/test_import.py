@@ -1,0 +1,265 @@
+"""raftexample import: the exports of other programs, the limits of members, newer values,
+and interruptions."""
+
+import base64
+import hashlib
+import json
+import os
+import pty
+import re
+import shutil
+import signal
+import subprocess
+import unittest
+
+import etcd
+from cluster import BINARY, PATIENCE, ROOT, Cluster, wait_for
+from test_changes import run
+from test_commands import client_url
+from test_history import answer
+
+CONSUL = os.path.join(ROOT, "tests", "lib", "samples", "exports", "consul-1.7.3.json")
+
+
+def b64(data):
+    return base64.b64encode(data).decode()
+
+
+def stored(node):
+    """Return all keys with their values, as bytes."""
+    r = node.http("POST", "/v3/kv/range", b'{"key":"AA==","range_end":"AA=="}')
+    return {base64.b64decode(kv["key"]): base64.b64decode(kv.get("value", ""))
+            for kv in json.loads(r.body).get("kvs", [])}
+
+
+def delete_all(node):
+    assert node.http("POST", "/v3/kv/deleterange", b'{"key":"AA==","range_end":"AA=="}').status == 200
+
+
+def as_lines(objects):
+    return "".join(json.dumps(o) + "\n" for o in objects)
+
+
+class WithNode(unittest.TestCase):
+    def start(self, **flags):
+        c = Cluster(1, flags={name.replace("_", "-"): v for name, v in flags.items()})
+        self.addCleanup(c.__exit__, None, None, None)
+        self.node, self.url, self.dir = c[1], client_url(c[1]), c.dir
+        self.path = os.path.join(c.dir, "pairs")
+
+    def save(self, text):
+        with open(self.path, "w", encoding="utf-8") as f:
+            f.write(text)
+
+    def load(self, text, *flags, status=0):
+        """Import a text from a file."""
+        self.save(text)
+        r = run("import", self.url, self.path, *flags)
+        self.assertEqual(r.returncode, status, r.stderr)
+        return r
+
+
+class Formats(WithNode):
+    def setUp(self):
+        self.start()
+
+    def check(self, text, expected, *warnings):
+        """Import a text from a file and from a pipe."""
+        for load in (self.load, lambda t: run("import", self.url, "-", input=t)):
+            delete_all(self.node)
+            r = load(text)
+            self.assertEqual(r.stdout, "%d keys are set\n" % len(expected), r.stderr)
+            self.assertEqual(stored(self.node), expected)
+            self.assertEqual(r.stderr.count("\n"), len(warnings), r.stderr)
+            for warning in warnings:
+                self.assertIn(warning, r.stderr)
+
+    def test_consul(self):
+        with open(CONSUL, encoding="utf-8") as f:
+            text = f.read()
+        expected = {b"app/bytes": b"\xff\0\1", b"app/empty": b"", b"app/folder/": b"",
+                    b"app/greeting": b"hello", "app/straße <1>".encode(): b"two\nlines"}
+        for form in (text, as_lines(json.loads(text))):
+            self.check(form, expected, "1 keys have flags of Consul")
+
+    @unittest.skipUnless(shutil.which("etcd") and shutil.which("etcdctl"), "no etcd")
+    def test_etcdctl(self):
+        with etcd.Server(etcd.Release("3.4", "etcd", "etcdctl", "etcdctl"), self.dir) as server:
+            def ctl(*args):
+                return etcd.run("etcdctl", "--endpoints=127.0.0.1:%d" % server.port, *args)
+
+            def export(*flags):
+                return ctl("get", "--prefix", "", "-w", "json", *flags)
+
+            self.check(export(), {})
+            expected = {b"/a": b"hello", b"/empty": b"", b"abcd": b"abcd", b"bytes\xff": b"\xfe\n"}
+            for key, value in expected.items():
+                ctl("put", os.fsdecode(key), os.fsdecode(value))
+            text = export()
+            document = json.loads(text)
+            for form in (text, json.dumps(document, indent=2), json.dumps(document["kvs"]),
+                         as_lines(document["kvs"])):
+                self.check(form, expected)
+            self.check(export("--limit", 1), {b"/a": b"hello"}, "lacks some keys")
+            self.assertIn("--keys-only", self.load(export("--keys-only"), status=1).stderr)
+            self.assertEqual(stored(self.node), {b"/a": b"hello"})
+            ctl("put", "--lease", ctl("lease", "grant", 500).split()[1], "/lock", "me")
+            self.check(export(), {**expected, b"/lock": b"me"}, "1 keys had a lease")
+
+    def test_own_lines(self):
+        """Values are text, even if they look like base64."""
+        objects = [{"key": "/a", "value": "abcd"}, {"key_base64": "/w==", "value_base64": "AA=="}]
+        lines = as_lines(objects)
+        for form in (lines, lines.replace("\n", "\r\n\r\n"), "\ufeff" + lines, json.dumps(objects),
+                     json.dumps(objects, indent=2), "[%s]\n[]\n%s" % tuple(lines.splitlines())):
+            with self.subTest(form):
+                self.check(form, {b"/a": b"abcd", b"\xff": b"\0"})
+        self.check("", {})
+
+    def test_unknown_fields(self):
+        self.check(as_lines({"key": k, "value": "1", "TTL": 5, "note\033": []} for k in ("/a", "/b")),
+                   {b"/a": b"1", b"/b": b"1"}, r'unknown fields are ignored: "TTL", "note\x1b"' + "\n")
+
+    def test_refusals(self):
+        """The message has the line and the reason, and nothing of the file is written."""
+        good = '{"key":"/a","value":"1"}'
+        for bad, reason in (
+                ('{"key":"/b"}', '"value" is missing'),
+                ('{"Key":"/b","value":"1"}', '"key" is missing'),
+                ('{"key":"","value":"1"}', "the key is empty"),
+                ('{"key":"/b","value":5}', '"value" is not a string'),
+                ('{"key":"/b","value_base64":"?"}', '"value_base64" is not base64'),
+                ('{"key":"/b","value":"","value_base64":""}', '"value_base64" repeats'),
+                ('{"key":"/b","value":"1","ttl":"5m"}', '"ttl" is not a whole number'),
+                ('{"key":"/b","value":"1","ttl":99999999999}', '"ttl" is not a whole number, or is out'),
+                ('{"key":"b","flags":0,"value":"a text"}', '"value" is not base64'),
+                ('{"key":"/b.c","mod_revision":2}', '"key" or "value" is not base64'),
+                ('{"key":"/b","value":"\\udcff"}', "invalid JSON: an invalid escape"),
+                ('{"key":"/b","value":"1"', "invalid JSON: } or , is expected"),
+                ("/b=1", "invalid JSON: a value is expected"),
+                ('"/b"', "an object such as")):
+            with self.subTest(bad):
+                self.assertIn("line 3: " + reason,
+                              self.load("%s\n\n%s\n%s\n" % (good, bad, good), status=1).stderr)
+        self.assertIn('line 2, item 2: "value" is missing',
+                      self.load('[%s,\n{"key":"/b"}]' % good, status=1).stderr)
+        self.assertIn("line 2: invalid JSON: ] or , is expected",
+                      self.load("[%s\n" % good, status=1).stderr)
+        self.assertIn("line 1: its key does not begin with /x/",
+                      self.load(good, "--from", "/x/", "--to", "/y/", status=1).stderr)
+        self.assertIn("No such file", run("import", self.url, self.path + "-none").stderr)
+        self.assertEqual(stored(self.node), {})
+
+
+class Limits(WithNode):
+    def check_round_trip(self):
+        """Each way to import writes back what export has written."""
+        before = stored(self.node)
+        text = run("export", self.url).stdout
+        self.assertIn("%d unchanged" % len(before), self.load(text, "--dry-run").stdout)
+        self.assertIn("already exist: %d" % len(before), self.load(text, "--missing").stdout)
+        for flags in ([], ["--yes"], ["--missing"]):
+            delete_all(self.node)
+            self.assertIn("%d keys are set" % len(before), self.load(text, *flags).stdout)
+            self.assertEqual(stored(self.node), before)
+        self.node.put("/k/1", b"newer")
+        self.assertIn("%d keys are set" % len(before), answer("y\n", None, "import", self.url, self.path))
+        self.assertEqual(stored(self.node), before)
+
+    def test_small_limits(self):
+        for flags, size in (({"max_value_size": "64KiB"}, 1000), ({"max_value_size": "64"}, 64),
+                            ({"max_txn_ops": 64}, 1), ({"max_txn_ops": 1}, 1)):
+            with self.subTest(flags):
+                self.start(**flags)
+                for i in range(110):
+                    self.assertEqual(self.node.put("/k/%d" % i, bytes([i]) * size).status, 204)
+                self.check_round_trip()
+
+    def test_largest_values(self):
+        self.start(max_value_size="1MiB")
+        value = b"\0".ljust(1 << 20, b"x")
+        for key in ("/k/1", "/k/stra%C3%9Fe%201"):
+            self.assertEqual(self.node.put(key, value, headers={"X-TTL": "1h"}).status, 204)
+        self.check_round_trip()
+        self.assertEqual(run("export", self.url).stdout.count('"ttl":3600'), 2)
+
+    def test_key_without_a_path(self):
+        """A Put of etcd's API can have a few bytes more than a transaction."""
+        self.start(max_value_size="1KiB")
+        size = next(n for n in range(1024, 0, -1) if self.node.http(
+            "POST", "/v3/kv/put", json.dumps({"key": b64(b"k"), "value": b64(b"x" * n)}).encode()).status == 200)
+        text = run("export", self.url).stdout
+        delete_all(self.node)
+        self.load(text)
+        self.assertEqual(stored(self.node), {b"k": b"x" * size})
+
+    def test_too_large(self):
+        self.start(max_value_size="1KiB")
+        for key in ("/big", "big"):
+            for size in (1025, 3000000):
+                self.assertIn("%s, with a value of %d bytes, needs a larger --max-value-size" % (key, size),
+                              self.load(as_lines([{"key": key, "value": "x" * size}]), status=1).stderr)
+
+    def test_large_current_values(self):
+        self.start(max_value_size="4MiB")
+        keys = ["/d/1", "/d/2"]
+        for key in keys:
+            self.node.put(key, b"x" * (4 << 20))
+        self.assertIn("2 with another value",
+                      self.load(as_lines({"key": k, "value": "x"} for k in keys), "--dry-run").stdout)
+
+
+class Scripts(WithNode):
+    def test_newer_values(self):
+        """Without a terminal, all newer keys are listed, without their values, and overwritten."""
+        self.start()
+        keys = ["/k/%02d" % i for i in range(60)]
+        self.load(as_lines({"key": k, "value": "old"} for k in keys + ["/same"]))
+        text = run("export", self.url).stdout
+        self.load(as_lines({"key": k, "value": "secret"} for k in keys))
+        r = self.load(text)
+        self.assertEqual(r.stdout, "61 keys are set\n")
+        self.assertEqual(re.findall("^newer: (.*)", r.stderr, re.M), keys)
+        self.assertEqual(set(stored(self.node).values()), {b"old"})
+        at = re.search(r"--at (\d+)", r.stderr)[1]
+        self.assertEqual(run("export", self.url, "--at", at).stdout.count("secret"), 60)
+
+    def test_without_the_right_to_read(self):
+        with Cluster(1, start=False) as c:
+            tokens = os.path.join(c.dir, "tokens")
+            with open(tokens, "w", encoding="utf-8") as f:
+                f.write(hashlib.sha256(b"writer").hexdigest() + " write\n")
+            c.nodes[0].start(tokens=tokens)
+            c.wait_ready()
+            r = run("import", client_url(c[1]), "-", "--token", "writer",
+                    input='{"key":"/a","value":"1","revision":2}')
+            self.assertEqual(r.stdout, "1 keys are set\n", r.stderr)
+            self.assertIn("newer values cannot be listed", r.stderr)
+
+    def test_progress_and_interruption(self):
+        """A terminal shows the progress. After a signal, the exact number of keys is reported."""
+        self.start(max_txn_ops=1)  # makes the import slow
+        self.save(as_lines({"key": "/k/%d" % i, "value": "1"} for i in range(200000)))
+        for number in (signal.SIGINT, signal.SIGTERM):
+            delete_all(self.node)
+            mine, theirs = pty.openpty()
+            self.addCleanup(os.close, mine)
+            with subprocess.Popen([BINARY, "import", self.url, self.path, "--yes"], stderr=theirs,
+                                  preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as p:
+                self.addCleanup(p.kill)
+                os.close(theirs)
+                seen = bytearray()
+
+                def shows(pattern):
+                    seen.extend(os.read(mine, 65536))
+                    return re.search(pattern, seen)
+
+                wait_for(lambda: shows(rb"importing: [1-9]\d* of 200000 keys"), "the progress")
+                p.send_signal(number)
+                count = wait_for(lambda: shows(rb"interrupted: (\d+) of 200000 keys were set"), "the report")
+                self.assertEqual(p.wait(60 * PATIENCE), -number)
+            self.assertEqual(len(stored(self.node)), int(count[1]))
+
+
+if __name__ == "__main__":
+    unittest.main()
