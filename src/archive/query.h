@@ -63,6 +63,7 @@ struct archive_state {
     /* After ERR_NOT_FOUND: requests that the user can make instead. */
     struct archive_choice *choices;
     size_t n_choices;
+    bool is_uncertain; /* the cause is a change with an uncertain time */
 };
 
 /* Return whether `dir` has an archive. Also returns true without permission to

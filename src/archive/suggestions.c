@@ -141,6 +141,7 @@ int reading_refuse_doubt(const struct reading *r, const struct doubt *d,
                          i == 0 ? "before" : "after", at.revision);
         add_choice(r->out, reading_history(r), &at, &text);
     }
+    r->out->is_uncertain = true;
     explain_doubt(d, &why);
     return errmsg_text(em, ERR_NOT_FOUND,
                        "%s: give a revision instead of a time. %" PRIu64

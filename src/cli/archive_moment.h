@@ -5,10 +5,13 @@
 
 #include "src/archive/query.h"
 
-/* Parse a revision or a time. If `text` is NULL, *out is the last state.
- * Returns 0 or ERR_INVALID. */
-MUST_CHECK int archive_moment_parse(const char *flag, const char *text,
-                                    struct archive_moment *out,
+/* Return the moment in `text`, which the parser of flags has checked. NULL and
+ * "" stand for the last state. */
+struct archive_moment archive_moment_of(const char *text);
+
+/* Return ERR_NOT_FOUND if it is uncertain which changes in the archive `dir`
+ * were made before `at`, because a clock was wrong. */
+MUST_CHECK int archive_moment_check(const char *dir, struct archive_moment at,
                                     struct errmsg *em);
 
 #endif /* SRC_CLI_ARCHIVE_MOMENT_H */

@@ -133,7 +133,7 @@ static void take_change(void *arg, const struct kv_change *c, int64_t second,
     }
     u->unknown = lacks_value(c) ? c->revision : u->unknown;
     k = find_key(u, c);
-    k->ends_selected = is_selected(&u->undo.filter, k, c, second, by);
+    k->ends_selected = is_selected(&u->undo.period.filter, k, c, second, by);
     k->has_selected |= k->ends_selected;
     if (!k->ends_selected) {
         set_version(&k->other, c->is_deletion ? NULL : &c->pair);
@@ -149,12 +149,15 @@ static void take_change(void *arg, const struct kv_change *c, int64_t second,
 
 static void forget(struct archive_undo *u)
 {
+    struct change_filter *f = &u->undo.period.filter;
+
     for (size_t i = 0; i < u->n; i++) {
         xfree(u->keys[i]->then.value);
         xfree(u->keys[i]->other.value);
         xfree(u->keys[i]);
     }
     u->n = 0;
+    *f = (struct change_filter){.by = f->by, .until = f->until};
     u->unknown = 0;
     map_release(&u->map);
     map_init(&u->map, key_of, 0);
@@ -197,10 +200,11 @@ static int read_changes(struct archive_undo *u, const char *dir,
 {
     struct archive_query q = {.fs = vfs_posix(),
                               .dir = dir,
+                              .since = archive_moment_of(u->undo.period.since),
                               .cb = take_change,
                               .arg = u,
                               .skips_lost = true};
-    int rc = archive_moment_parse("--to", u->undo.to, &q.since, em);
+    int rc = archive_moment_check(dir, u->undo.period.filter.until, em);
 
     for (int i = 0; rc == 0 && i < TRIES; i++) {
         if (i > 0) {
@@ -246,7 +250,10 @@ static int read_archive(struct archive_undo *u, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    rc = find_cluster(u->undo.c->from, st->header->cluster_id, &dir, em);
+    rc = u->undo.period.filter.until.revision > (uint64_t)st->header->revision
+             ? errmsg_text(em, ERR_NOT_FOUND,
+                           "--until: this revision is still to come")
+             : find_cluster(u->undo.c->from, st->header->cluster_id, &dir, em);
     if (rc == 0) {
         rc = read_changes(u, dir, (uint64_t)st->header->revision, em);
     }

@@ -7,6 +7,8 @@
 #include <inttypes.h>
 
 #include "httpapi/aliases.h"
+#include "httpapi/change_json.h"
+#include "httpapi/pair_json.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/change_text.h"
@@ -25,7 +27,7 @@ struct version {
     uint64_t revision;
     uint64_t version; /* 1 if it created the key, 0 for a deletion */
     int64_t second;   /* 0: unknown */
-    char *by;         /* owned; NULL: unknown */
+    struct buf by;    /* as it is printed; empty if unknown */
 };
 
 struct blame {
@@ -44,8 +46,7 @@ static int take_version(void *ctx, struct bytes line, struct errmsg *em)
 {
     struct blame *b = ctx;
     struct change_line *l = &b->line;
-    struct version v;
-    struct buf shown;
+    struct version *v;
 
     if (!change_line_parse(l, line, NULL, NULL) || l->has_key ||
         l->revision == 0) {
@@ -55,16 +56,16 @@ static int take_version(void *ctx, struct bytes line, struct errmsg *em)
                            "this one",
                            b->c->to.url);
     }
-    buf_init(&shown, BUF_UNLIMITED);
-    text_put_shown(&shown, buf_bytes(&l->by));
-    v = (struct version){.revision = l->revision,
-                         .version = l->version,
-                         .by =
-                             shown.len == 0 ? NULL : xstrdup(buf_cstr(&shown))};
-    (void)time_text_parse(buf_bytes(&l->time), 0, &v.second);
     b->versions = xgrow(b->versions, &b->cap, b->n + 1, sizeof(*b->versions));
-    b->versions[b->n++] = v;
-    buf_release(&shown);
+    v = &b->versions[b->n++];
+    *v = (struct version){.revision = l->revision, .version = l->version};
+    (void)time_text_parse(buf_bytes(&l->time), 0, &v->second);
+    buf_init(&v->by, BUF_UNLIMITED);
+    if (b->c->json) {
+        (void)buf_append(&v->by, l->by.data, l->by.len);
+    } else {
+        text_put_shown(&v->by, buf_bytes(&l->by));
+    }
     return 0;
 }
 
@@ -118,7 +119,7 @@ static int read_versions(struct blame *b, const char *at, struct errmsg *em)
 static void forget_versions(struct blame *b)
 {
     while (b->n > 0) {
-        xfree(b->versions[--b->n].by);
+        buf_release(&b->versions[--b->n].by);
     }
 }
 
@@ -227,6 +228,9 @@ struct widths {
 static void put_writer(struct buf *b, const struct version *writer,
                        const struct version *oldest, const struct widths *w)
 {
+    struct bytes by = writer == NULL || writer->by.len == 0
+                          ? text_bytes("-")
+                          : buf_bytes(&writer->by);
     struct buf time;
 
     buf_init(&time, BUF_UNLIMITED);
@@ -234,9 +238,29 @@ static void put_writer(struct buf *b, const struct version *writer,
         (void)buf_append_str(&time, "before ");
     }
     put_time(&time, writer == NULL ? oldest : writer, writer == NULL);
-    (void)buf_printf(b, "%-*s  %-*s  ", w->time, buf_cstr(&time), w->by,
-                     writer == NULL || writer->by == NULL ? "-" : writer->by);
+    (void)buf_printf(b, "%-*s  %-*.*s  ", w->time, buf_cstr(&time), w->by,
+                     (int)by.len, (const char *)by.data);
     buf_release(&time);
+}
+
+/* Append a line as JSON. It has no time, revision and author if `writer` is
+ * NULL. */
+static void put_json(struct buf *b, const struct version *writer, size_t number,
+                     struct bytes text)
+{
+    (void)buf_append_byte(b, '{');
+    if (writer != NULL) {
+        const struct revision_origin o = {.second = writer->second,
+                                          .author = buf_bytes(&writer->by)};
+
+        change_json_put_time(b, &o);
+        (void)buf_printf(b, "\"revision\":%" PRIu64, writer->revision);
+        change_json_put_author(b, &o);
+        (void)buf_append_byte(b, ',');
+    }
+    (void)buf_printf(b, "\"line\":%zu,", number);
+    pair_json_put_member(b, "text", text);
+    (void)buf_append_byte(b, '}');
 }
 
 static struct widths measure(const struct blame *b,
@@ -249,8 +273,7 @@ static struct widths measure(const struct blame *b,
                        .number = snprintf(NULL, 0, "%zu", lines->n)};
 
     for (size_t i = 0; i < b->n; i++) {
-        const char *by = b->versions[i].by;
-        int len = by == NULL ? 0 : (int)strlen(by);
+        int len = (int)b->versions[i].by.len;
 
         w.by = len > w.by ? len : w.by;
     }
@@ -269,15 +292,18 @@ static int print_lines(const struct blame *b, const struct line_blame *lines,
     for (size_t i = 0; i < lines->n; i++) {
         const uint8_t *end = text_find(text, '\n');
         size_t len = end == NULL ? text.len : (size_t)(end - text.data);
-        size_t writer = lines->writers[i];
+        size_t index = lines->writers[i];
+        const struct version *writer = index > 0 ? &b->versions[index - 1]
+                                       : oldest->version == 1 ? oldest
+                                                              : NULL;
 
-        put_writer(&out,
-                   writer > 0             ? &b->versions[writer - 1]
-                   : oldest->version == 1 ? oldest
-                                          : NULL,
-                   oldest, &w);
-        (void)buf_printf(&out, "%*zu  ", w.number, i + 1);
-        text_put_shown(&out, (struct bytes){text.data, len});
+        if (b->c->json) {
+            put_json(&out, writer, i + 1, (struct bytes){text.data, len});
+        } else {
+            put_writer(&out, writer, oldest, &w);
+            (void)buf_printf(&out, "%*zu  ", w.number, i + 1);
+            text_put_shown(&out, (struct bytes){text.data, len});
+        }
         (void)buf_append_byte(&out, '\n');
         len += end != NULL;
         text = (struct bytes){text.data + len, text.len - len};
@@ -324,13 +350,13 @@ int blame_run(const struct command_line *c, struct errmsg *em)
     char at[HISTORY_MOMENT_SIZE];
     struct blame b = {.c = c};
     struct key_prefix typed;
-    int rc = c->at == NULL ? 0 : history_moment(&c->to, "--at", c->at, at, em);
+    int rc = history_moment(&c->to, "--at", c->at, at, em);
 
     if (rc < 0) {
         return rc;
     }
     if (c->prefix == NULL) {
-        return errmsg_text(em, ERR_INVALID,
+        return errmsg_text(em, ERR_USAGE,
                            "the name of a key is missing, such as /config/a");
     }
     key_prefix_init(&typed, c->prefix);

@@ -15,6 +15,10 @@
 #define DIFF_LINES  60 /* maximum number of lines per change */
 #define CONTEXT     2
 
+#define RED   "\033[31m"
+#define GREEN "\033[32m"
+#define PLAIN "\033[m"
+
 /* --- time and author of a change --- */
 
 void change_text_put_time(struct buf *b, int64_t second)
@@ -247,4 +251,26 @@ void change_text_put(struct buf *b, const struct change_line *l)
     put_author(b, l);
     (void)buf_append_str(b, "  ");
     change_text_put_key(b, l);
+}
+
+void change_text_put_colored(struct buf *b, const struct change_line *l)
+{
+    const char *color = !l->has_value ? RED : !l->has_before ? GREEN : "";
+    const uint8_t *end;
+    struct bytes rest;
+    struct buf plain;
+
+    buf_init(&plain, BUF_UNLIMITED);
+    change_text_put(&plain, l);
+    for (rest = buf_bytes(&plain); (end = text_find(rest, '\n')) != NULL;) {
+        size_t len = (size_t)(end - rest.data);
+
+        (void)buf_printf(b, "%s%.*s%s\n", color, (int)len,
+                         (const char *)rest.data, *color == '\0' ? "" : PLAIN);
+        rest = (struct bytes){end + 1, rest.len - len - 1};
+        color = text_starts_with(rest, "    - ")   ? RED
+                : text_starts_with(rest, "    + ") ? GREEN
+                                                   : "";
+    }
+    buf_release(&plain);
 }

@@ -22,6 +22,10 @@ struct change_line;
  * of the process. */
 void change_text_put(struct buf *b, const struct change_line *l);
 
+/* Append the same for a terminal. Deleted keys and lines are red, and new ones
+ * are green. */
+void change_text_put_colored(struct buf *b, const struct change_line *l);
+
 /* Append the key and the values of a change, without its time and author. */
 void change_text_put_key(struct buf *b, const struct change_line *l);
 

@@ -9,17 +9,22 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include <uv.h>
+
 #include "src/base/json.h"
 #include "src/base/text.h"
+#include "src/cli/archive_moment.h"
 #include "src/cli/change_line.h"
 #include "src/cli/change_text.h"
 #include "src/cli/commands.h"
 #include "src/cli/key_prefix.h"
+#include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/line_splitter.h"
 #include "src/os/time_text.h"
 
-#define DAY 86400 /* seconds */
+#define DAY       86400 /* seconds */
+#define FOLLOW_MS 250   /* pause between the requests of --follow */
 
 /* --- moments in the arguments of commands --- */
 
@@ -75,7 +80,7 @@ static int relative_moment(const struct endpoint *to, const char *flag,
     struct cluster_time t;
     int64_t latest;
 
-    if (!read_time(to, &t) ||
+    if (to->url == NULL || !read_time(to, &t) ||
         (t.earliest == 0 && strcmp(flag, "--since") == 0)) {
         return 0; /* leave the time by the clock of this machine */
     }
@@ -96,28 +101,53 @@ int history_moment(const struct endpoint *to, const char *flag,
                    const char *text, char out[HISTORY_MOMENT_SIZE],
                    struct errmsg *em)
 {
-    struct bytes v = text_bytes(text);
+    struct bytes v = text_bytes(text == NULL ? "" : text);
     int64_t now = (int64_t)time(NULL);
     uint64_t revision;
     int64_t second;
     int64_t later;
+    int rc = 0;
 
+    out[0] = '\0';
     if (text_get_u64(v, UINT64_MAX, &revision)) {
         (void)snprintf(out, HISTORY_MOMENT_SIZE, "%" PRIu64, revision);
-        return 0;
-    }
-    if (time_text_parse(v, now, &second)) {
-        bool is_relative =
-            time_text_parse(v, now + DAY, &later) && later != second;
-        int rc = is_relative ? relative_moment(to, flag, text, &second, em) : 0;
-
+    } else if (time_text_parse(v, now, &second)) {
+        if (time_text_parse(v, now + DAY, &later) && later != second) {
+            rc = relative_moment(to, flag, text, &second, em);
+        }
         time_text_print(second, out);
+    }
+    return rc;
+}
+
+int history_period(const struct command_line *c, struct history_period *out,
+                   struct errmsg *em)
+{
+    const char *flag = c->target != NULL ? "--to" : "--since";
+    const char *text = c->target != NULL  ? c->target
+                       : c->since != NULL ? c->since
+                                          : "10m";
+    struct archive_moment since;
+    struct archive_moment until;
+    int rc = history_moment(&c->to, flag, text, out->since, em);
+
+    rc = rc < 0 ? rc
+                : history_moment(&c->to, "--until", c->until, out->until, em);
+    if (rc < 0) {
         return rc;
     }
-    return errmsg_text(em, ERR_INVALID,
-                       "%s: \"%s\" is neither a time nor a revision: use a "
-                       "value such as 14:02, \"2026-12-21 14:02\", 10m or 1734",
-                       flag, text);
+    since = archive_moment_of(out->since);
+    until = archive_moment_of(out->until);
+    out->filter = (struct change_filter){.by = c->by, .until = until};
+    if (c->until != NULL &&
+        (until.second != 0 ? until.second < since.second
+                           : until.revision < max_u64(since.revision, 1))) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--until %s is before %s %s: set %s to an earlier "
+                           "moment than --until",
+                           c->until, flag, text, flag);
+    }
+    return 0;
 }
 
 /* --- printing the history of changes --- */
@@ -125,7 +155,9 @@ int history_moment(const struct endpoint *to, const char *flag,
 void history_printer_init(struct history_printer *p, bool is_json,
                           uint64_t shown_max)
 {
-    *p = (struct history_printer){.is_json = is_json, .shown_max = shown_max};
+    *p = (struct history_printer){.is_json = is_json,
+                                  .shown_max = shown_max,
+                                  .has_color = terminal_has_color()};
     change_line_init(&p->line);
     buf_init(&p->out, BUF_UNLIMITED);
     buf_init(&p->kept, BUF_UNLIMITED);
@@ -174,7 +206,8 @@ int history_print(void *printer, struct bytes line, struct errmsg *em)
         collect_kept(p);
         return 0;
     }
-    if (p->filter != NULL && !is_selected(p)) {
+    if (++p->n_received <= p->n_repeated ||
+        (p->filter != NULL && !is_selected(p))) {
         return 0;
     }
     if (!p->line.is_kept) {
@@ -193,7 +226,8 @@ int history_print(void *printer, struct bytes line, struct errmsg *em)
         (void)buf_append(&p->out, line.data, line.len);
         (void)buf_append_byte(&p->out, '\n');
     } else {
-        change_text_put(&p->out, &p->line);
+        (p->has_color ? change_text_put_colored : change_text_put)(&p->out,
+                                                                   &p->line);
     }
     return fwrite(p->out.data, 1, p->out.len, stdout) == p->out.len
                ? 0
@@ -227,6 +261,7 @@ void history_print_rest(const struct history_printer *p)
         (void)printf("and %" PRIu64 " more keys are kept; --json lists all\n",
                      p->n_kept - HISTORY_SHOWN_MAX);
     }
+    (void)fflush(stdout);
 }
 
 /* --- requests for the history of changes --- */
@@ -396,42 +431,98 @@ int history_call_and_print(const struct command_line *c, const char *method,
         (void)errmsg_text(em, rc,
                           "%s runs an earlier release, which has no undo%s: "
                           "use a member with the current release",
-                          c->to.url, c->by == NULL ? "" : " of one author");
+                          c->to.url,
+                          c->by != NULL      ? " of one author"
+                          : c->until != NULL ? " with --until"
+                                             : "");
     }
-    (void)fflush(stdout);
     http_answer_release(&a);
     line_splitter_release(&lines);
     return rc;
 }
 
-int history_list(const struct command_line *c, const char *since,
+int history_list(const struct command_line *c, struct history_period *period,
                  struct history_printer *p, uint64_t *revision,
                  struct errmsg *em)
 {
     char fields[200];
+    int rc;
 
+    /* Release 0.4 ignores X-Until, so the filter checks the end as well. */
     (void)snprintf(fields, sizeof(fields),
-                   "Accept: application/x-ndjson\r\nX-Since: %s\r\n", since);
-    return history_call_and_print(c, "GET", fields, p, revision, em);
+                   "Accept: application/x-ndjson\r\nX-Since: %s\r\n%s%s%s",
+                   period->since,
+                   c->until == NULL ? "" : "X-Until: ", period->until,
+                   c->until == NULL ? "" : "\r\n");
+    p->filter = &period->filter;
+    p->n_received = 0;
+    rc = history_call_and_print(c, "GET", fields, p, revision, em);
+    return fflush(stdout) != 0 && rc == 0 ? errmsg_set(em, -errno, "stdout")
+                                          : rc;
+}
+
+/* --- the command "changes" --- */
+
+/* Return whether a request that has failed may succeed later, or at another
+ * member. */
+static bool is_temporary(int rc)
+{
+    return !ferror(stdout) && rc != ERR_REFUSED && rc != ERR_NOT_FOUND &&
+           rc != ERR_PERMISSION_DENIED;
+}
+
+/* Print the changes after `revision`, each once, until a member refuses. This
+ * polls, because the events of a watch have no authors and no old values. */
+static int follow(const struct command_line *c, struct history_period *period,
+                  struct history_printer *p, uint64_t revision,
+                  struct errmsg *em)
+{
+    struct command_line at = *c;
+    size_t n_failed = 0;
+    int rc = 0;
+
+    while (rc == 0 || is_temporary(rc)) {
+        if (rc == 0) {
+            n_failed = p->n_repeated = 0;
+        } else {
+            if (n_failed == 0) {
+                (void)fprintf(stderr,
+                              "%s; continuing as soon as a member answers\n",
+                              em->text);
+            }
+            at.to.url = c->urls[n_failed++ % c->n_urls];
+            p->n_repeated = max_u64(p->n_repeated, p->n_received);
+        }
+        uv_sleep(FOLLOW_MS);
+        (void)snprintf(period->since, sizeof(period->since), "%" PRIu64,
+                       revision);
+        rc = history_list(&at, period, p, &revision, em);
+    }
+    return rc;
 }
 
 int changes_run(const struct command_line *c, struct errmsg *em)
 {
-    char since[HISTORY_MOMENT_SIZE];
-    struct change_filter filter = {.by = c->by};
+    struct history_period period;
     struct history_printer p;
-    uint64_t revision;
-    int rc = history_moment(&c->to, "--since",
-                            c->since == NULL ? "10m" : c->since, since, em);
+    uint64_t revision = 0;
+    int rc =
+        c->follow && c->until != NULL
+            ? errmsg_text(em, ERR_USAGE,
+                          "--follow has no end: leave out --follow or --until")
+            : history_period(c, &period, em);
 
     if (rc < 0) {
         return rc;
     }
     history_printer_init(&p, c->json, UINT64_MAX);
-    p.filter = &filter;
-    rc = history_list(c, since, &p, &revision, em);
+    rc = history_list(c, &period, &p, &revision, em);
     if (rc == 0 && p.n == 0) {
-        history_explain_empty(&filter, history_prefix(c), history_has_keys(c));
+        history_explain_empty(&period.filter, history_prefix(c),
+                              history_has_keys(c));
+    }
+    if (rc == 0 && c->follow) {
+        rc = follow(c, &period, &p, revision, em);
     }
     history_printer_release(&p);
     return rc == -EPIPE ? 0 : rc; /* a pager, or head, has closed the pipe */

@@ -14,14 +14,25 @@ struct endpoint;
 struct http_answer;
 struct http_call;
 
-/* Convert a time such as 14:02 or 10m to UTC, or copy a revision. The node at
- * `to` returns the current time. If the members' clocks differ, --since begins
- * at the earliest possible time, and other flags are refused. Returns 0 or
- * ERR_INVALID. */
+/* Convert a time such as 14:02 or 10m to UTC, or copy a revision. NULL becomes
+ * "". The node at `to` returns the current time; without a URL, this machine
+ * does. If the members' clocks differ, --since begins at the earliest possible
+ * time, and other flags are refused with ERR_INVALID. */
 #define HISTORY_MOMENT_SIZE 24
 MUST_CHECK int history_moment(const struct endpoint *to, const char *flag,
                               const char *text, char out[HISTORY_MOMENT_SIZE],
                               struct errmsg *em);
+
+/* The changes that a command concerns, with moments from history_moment. */
+struct history_period {
+    char since[HISTORY_MOMENT_SIZE];
+    char until[HISTORY_MOMENT_SIZE]; /* "" without --until */
+    struct change_filter filter;     /* for --until and --by */
+};
+
+/* Read the period from c->target or c->since, and from c->until. */
+MUST_CHECK int history_period(const struct command_line *c,
+                              struct history_period *out, struct errmsg *em);
 
 /* Return the beginning of the keys that the command selects: "" for all keys.
  */
@@ -56,12 +67,17 @@ struct history_printer {
     uint64_t n_created; /* lines without an old value */
     uint64_t n_deleted; /* lines without a new value */
     uint64_t shown_max;
+    /* Lines of the current response so far, and how many of them an earlier,
+     * interrupted response has already delivered. */
+    uint64_t n_received;
+    uint64_t n_repeated;
     /* Keys that an undo does not change, because another author wrote them
      * last. Keys written up to revision `kept_after` are ignored. */
     uint64_t n_kept;
     uint64_t kept_after;
     struct buf kept;
     bool is_json;
+    bool has_color;
 };
 
 void history_printer_init(struct history_printer *p, bool is_json,
@@ -92,8 +108,9 @@ MUST_CHECK int history_call_and_print(const struct command_line *c,
                                       struct history_printer *p,
                                       uint64_t *revision, struct errmsg *em);
 
-/* Print the changes after the moment `since`, like history_call_and_print. */
-MUST_CHECK int history_list(const struct command_line *c, const char *since,
+/* Print the changes in a period, like history_call_and_print. */
+MUST_CHECK int history_list(const struct command_line *c,
+                            struct history_period *period,
                             struct history_printer *p, uint64_t *revision,
                             struct errmsg *em);
 

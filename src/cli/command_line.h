@@ -41,7 +41,8 @@ struct command_line {
     const char *since;
     const char *at;
     const char *from;
-    const char *until; /* --to */
+    const char *until;
+    const char *target; /* --to */
     const char *by;
     const char *host;
     const char *port;
@@ -53,6 +54,7 @@ struct command_line {
     bool is_prefix; /* --prefix */
     bool wait;
     bool json;
+    bool follow;
     bool dry_run;
     bool yes;
     bool missing;

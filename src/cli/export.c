@@ -29,7 +29,7 @@ int export_run(const struct command_line *c, struct errmsg *em)
     struct http_answer a;
     int n =
         snprintf(fields, sizeof(fields), "Accept: application/x-ndjson\r\n");
-    int rc = c->at == NULL ? 0 : history_moment(&c->to, "--at", c->at, at, em);
+    int rc = history_moment(&c->to, "--at", c->at, at, em);
 
     if (rc < 0) {
         return rc;

@@ -17,10 +17,10 @@
 #include "src/base/text.h"
 #include "src/cli/change_text.h"
 #include "src/cli/commands.h"
-#include "src/cli/confirm.h"
 #include "src/cli/import_batch.h"
 #include "src/cli/import_file.h"
 #include "src/cli/key_prefix.h"
+#include "src/cli/terminal.h"
 
 #define SHOWN_MAX 50 /* maximum number of changes that are printed */
 
@@ -108,7 +108,7 @@ static bool rename_key(const struct import *im, struct buf *key)
         return false;
     }
     buf_init(&name, BUF_UNLIMITED);
-    (void)buf_append_str(&name, im->c->until);
+    (void)buf_append_str(&name, im->c->target);
     (void)buf_append(&name, key->data + from.len, key->len - from.len);
     buf_release(key);
     *key = name;
@@ -269,7 +269,7 @@ static int review_newer(struct import *im, struct errmsg *em)
                    "overwrite %" PRIu64
                    " keys that were written after the export",
                    im->n_newer);
-    return im->n_newer == 0 || !im->asks || confirm(question)
+    return im->n_newer == 0 || !im->asks || terminal_confirm(question)
                ? 0
                : errmsg_text(em, ERR_REFUSED,
                              "import cancelled: no keys were set");
@@ -369,7 +369,7 @@ int import_run(const struct command_line *c, struct errmsg *em)
     FILE *f;
     int rc;
 
-    if ((c->from == NULL) != (c->until == NULL)) {
+    if ((c->from == NULL) != (c->target == NULL)) {
         return errmsg_text(em, ERR_USAGE,
                            "--from and --to must be set together");
     }

@@ -137,11 +137,11 @@ static int restore_archive(const struct command_line *c,
     const struct suggest typed = {c, "at"};
     struct archive_query q = {
         .dir = c->words[0],
+        .at = archive_moment_of(c->at),
     };
     struct archive_state state = {0};
-    int rc = archive_moment_parse("--at", c->at, &q.at, em);
+    int rc = new_cluster_check(o, em);
 
-    rc = rc < 0 ? rc : new_cluster_check(o, em);
     if (rc == 0) {
         rc = is_compressed(q.dir) ? read_base(q.dir, &state, em)
                                   : suggest_read(&typed, &q, &state, em);

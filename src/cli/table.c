@@ -92,6 +92,9 @@ const struct cli_command cli_commands[] = {
         .other_names = "log, history, diff",
         .flags = FLAGS(
             MOMENT("since", since, "show the changes after this moment (10m)"),
+            MOMENT("until", until, "show only the changes before this moment"),
+            WORD("by", "AUTHOR", by, "show only the changes of this author; - for none"),
+            SWITCH("follow", follow, "keep running, and show new changes as they happen"),
             JSON),
         .with_url = changes_run,
         .without_url = changes_of_archive,
@@ -101,7 +104,7 @@ const struct cli_command cli_commands[] = {
         .arguments = "URL /KEY",
         .summary = "show who wrote each line of a value, and when",
         .example = "localhost:12380 /config/colour",
-        .flags = FLAGS(MOMENT("at", at, "show the value at this moment")),
+        .flags = FLAGS(MOMENT("at", at, "show the value at this moment"), JSON),
         .with_url = blame_run,
     },
     {
@@ -109,10 +112,13 @@ const struct cli_command cli_commands[] = {
         .arguments = "URL /PREFIX --to MOMENT",
         .summary = "put keys back as they were at an earlier moment",
         .example = "localhost:12380 /config/ --to 10m --dry-run",
-        .details = "The prefix / means all keys. " ABOUT_ARCHIVE,
+        .details = "Keys that were created after the moment are deleted. With --by or --until, keys\n"
+                   "that were written again later are kept.\n"
+                   "The prefix / means all keys. " ABOUT_ARCHIVE,
         .other_names = "revert, rollback",
         .flags = FLAGS(
-            MOMENT("to", until, "restore the state at this moment"),
+            MOMENT("to", target, "restore the state at this moment"),
+            MOMENT("until", until, "undo only the changes before this moment"),
             WORD("by", "AUTHOR", by, "undo only the changes of this author; - for none"),
             WORD("from", "ARCHIVE", from, "read old values that the members have forgotten"),
             DRY_RUN,
@@ -136,12 +142,14 @@ const struct cli_command cli_commands[] = {
     {
         .name = "import",
         .arguments = "URL FILE|-",
-        .summary = "set the keys in a file that export has written",
+        .summary = "set the keys in an export of raftexample, Consul or etcd",
         .example = "localhost:12380 keys.jsonl --from /config/ --to /test/",
+        .details = "FILE is the output of raftexample export, consul kv export or etcdctl get\n"
+                   "-w json. Without a terminal, newer values are listed and overwritten.",
         .other_names = "load",
         .flags = FLAGS(
             WORD("from", "/A/", from, "replace /A/ at the beginning of the keys"),
-            WORD("to", "/B/", until, "by /B/"),
+            WORD("to", "/B/", target, "by /B/"),
             SWITCH("missing", missing, "set only keys that do not exist"),
             DRY_RUN,
             SWITCH("yes", yes, "overwrite newer values without asking")),

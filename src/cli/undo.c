@@ -9,23 +9,34 @@
 #include "src/base/text.h"
 #include "src/cli/change_text.h"
 #include "src/cli/commands.h"
-#include "src/cli/confirm.h"
+#include "src/cli/terminal.h"
 #include "src/os/time_text.h"
 
-/* Append the header fields that select the changes to undo. With X-Undo-To,
- * release 0.4 would ignore X-Undo-By. */
-static void put_scope(struct buf *b, const struct undo *u)
+/* Return whether only some of the changes since --to are undone. */
+static bool is_partial(const struct undo *u)
 {
-    if (u->c->by == NULL) {
-        (void)buf_printf(b, "X-Undo-To: %s\r\n", u->to);
-        return;
-    }
-    (void)buf_printf(b, "X-Since: %s\r\nX-Undo-By: {\"by_base64\":\"", u->to);
-    text_put_base64(b, text_bytes(strcmp(u->c->by, "-") == 0 ? "" : u->c->by));
-    (void)buf_append_str(b, "\"}\r\n");
+    return u->c->by != NULL || u->c->until != NULL;
 }
 
-/* Pass the changes since u->to to u->filter. */
+/* Append the header fields that select the changes to undo. With X-Undo-To,
+ * release 0.4 would ignore X-Undo-By and X-Until. */
+static void put_scope(struct buf *b, const struct undo *u)
+{
+    const char *by = u->c->by;
+
+    (void)buf_printf(b, "%s: %s\r\n", is_partial(u) ? "X-Since" : "X-Undo-To",
+                     u->period.since);
+    if (u->c->until != NULL) {
+        (void)buf_printf(b, "X-Until: %s\r\n", u->period.until);
+    }
+    if (by != NULL) {
+        (void)buf_append_str(b, "X-Undo-By: {\"by_base64\":\"");
+        text_put_base64(b, text_bytes(strcmp(by, "-") == 0 ? "" : by));
+        (void)buf_append_str(b, "\"}\r\n");
+    }
+}
+
+/* Pass the changes of the period to its filter. */
 static int count_changes(struct undo *u, struct errmsg *em)
 {
     struct history_printer p;
@@ -33,8 +44,7 @@ static int count_changes(struct undo *u, struct errmsg *em)
     int rc;
 
     history_printer_init(&p, false, 0);
-    p.filter = &u->filter;
-    rc = history_list(u->c, u->to, &p, &revision, em);
+    rc = history_list(u->c, &u->period, &p, &revision, em);
     history_printer_release(&p);
     return rc;
 }
@@ -97,19 +107,19 @@ static void put_state(struct buf *b, const struct undo *u, uint64_t n)
     int64_t second;
 
     (void)buf_printf(b, "as %s at ", n == 1 ? "it was" : "they were");
-    if (strchr(u->to, ':') != NULL &&
-        time_text_parse(text_bytes(u->to), 0, &second)) {
+    if (strchr(u->period.since, ':') != NULL &&
+        time_text_parse(text_bytes(u->period.since), 0, &second)) {
         change_text_put_time(b, second);
     } else {
-        (void)buf_printf(b, "revision %s", u->to);
+        (void)buf_printf(b, "revision %s", u->period.since);
     }
 }
 
-/* Append the changes of an author: "the changes of anna in 3 keys". */
+/* Append a text such as "the changes of anna in 3 keys". */
 static void put_selection(struct buf *b, const struct undo *u, uint64_t n)
 {
     (void)buf_append_str(b, "the changes of ");
-    text_put_shown(b, text_bytes(u->c->by));
+    text_put_shown(b, text_bytes(u->c->by != NULL ? u->c->by : "this period"));
     (void)buf_printf(b, " in %" PRIu64 " %s", n, keys_word(n));
 }
 
@@ -117,7 +127,7 @@ static void put_question(struct buf *b, const struct undo *u,
                          const struct history_printer *p)
 {
     put_counts(b, p, "will be", "will be");
-    if (u->c->by != NULL) {
+    if (is_partial(u)) {
         (void)buf_append_str(b, ": undo ");
         put_selection(b, u, p->n);
     } else {
@@ -131,7 +141,7 @@ static void put_result(struct buf *b, const struct undo *u,
 {
     put_counts(b, p, "was", "were");
     (void)buf_append_byte(b, '\n');
-    if (u->c->by != NULL) {
+    if (is_partial(u)) {
         put_selection(b, u, p->n);
         (void)buf_append_str(b, " are undone");
     } else {
@@ -172,12 +182,12 @@ static int run_step(struct undo *u, enum step step, struct errmsg *em)
     history_print_rest(&p);
     buf_init(&text, BUF_UNLIMITED);
     if (rc == 0 && p.n == 0) {
-        rc = change_filter_check(&u->filter, history_prefix(c),
+        rc = change_filter_check(&u->period.filter, history_prefix(c),
                                  history_has_keys(c), em);
         (void)buf_append_str(&text, "there is nothing to undo");
     } else if (rc == 0 && step == ASK) {
         put_question(&text, u, &p);
-        rc = confirm(buf_cstr(&text))
+        rc = terminal_confirm(buf_cstr(&text))
                  ? 1
                  : errmsg_text(em, ERR_REFUSED,
                                "undo cancelled: no keys were changed");
@@ -199,19 +209,18 @@ int undo_execute(struct undo *u, struct errmsg *em)
     const struct command_line *c = u->c;
     int rc;
 
-    if (c->until == NULL || c->prefix == NULL) {
+    if (c->target == NULL || c->prefix == NULL) {
         return errmsg_text(
             em, ERR_USAGE,
-            c->until == NULL
+            c->target == NULL
                 ? "--to is missing: set it to the time or revision to restore"
                 : "the prefix of the keys is missing: add one such as "
                   "/config/, or / for all keys");
     }
-    rc = history_moment(&c->to, "--to", c->until, u->to, em);
+    rc = history_period(c, &u->period, em);
     if (rc < 0) {
         return rc;
     }
-    u->filter = (struct change_filter){.by = c->by};
     if (c->dry_run || c->yes) {
         return run_step(u, c->dry_run ? DRY_RUN : WRITE, em);
     }

@@ -9,11 +9,10 @@
 
 struct undo {
     const struct command_line *c;
-    char to[HISTORY_MOMENT_SIZE];
 
-    /* Counts the changes that the undo concerns. If there is nothing to undo,
-     * `request` must have passed all changes since `to` to it. */
-    struct change_filter filter;
+    /* If there is nothing to undo, `request` must have passed all changes of
+     * the period to its filter. */
+    struct history_period period;
 
     /* After a dry run, the revision at which the keys were listed. Otherwise
      * the revision of the first write. */

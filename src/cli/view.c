@@ -200,10 +200,10 @@ int view_run(const struct command_line *c, struct errmsg *em)
     int rc = ERR_USAGE;
 
     v.dir = c->words[0];
+    v.moment = archive_moment_of(c->at);
     if (server_fixed_options(c->host == NULL ? "127.0.0.1" : c->host,
                              c->port == NULL ? "12390" : c->port, &o,
-                             em) == 0 &&
-        archive_moment_parse("--at", c->at, &v.moment, em) == 0) {
+                             em) == 0) {
         server_fixed_prepare();
         v.node.on_open = on_open;
         rc = read_data(&v, c, em);

@@ -2,15 +2,20 @@
 archive alike."""
 
 import base64
+import glob
 import hashlib
 import json
 import os
+import pty
+import shutil
 import subprocess
+import threading
 import unittest
+from http.server import HTTPServer
 
 from cluster import BINARY, PATIENCE, Cluster, free_port, wait_for
 from test_commands import client_url
-from test_history import answer
+from test_history import EarlierRelease, answer
 
 
 def run(*args, **kw):
@@ -184,12 +189,183 @@ class Typos(WithArchive):
                     (["export", "/confg/"], "no key begins with /confg/"),
                     (["export", "config/"], "use /config/"),
                     (["changes", "/confg/", "--since", self.old], "no key begins with /confg/"),
-                    (["changes", "/first", "--since", self.old], "no changes in this period")):
+                    (["changes", "/first", "--since", self.old], "no changes in this period"),
+                    (["changes", "--by", "ana", "--since", self.old], 'their authors are "anna", "ben"')):
                 with self.subTest(words, source=source):
                     r = self.command(words[0], source, *words[1:])
                     self.assertEqual((r.returncode, r.stdout), (0, ""))
                     self.assertIn(text, r.stderr)
             self.assertNotIn("no key", self.command("export", source, "/config/").stderr)
+
+
+class Periods(WithArchive):
+    def setUp(self):
+        super().setUp()
+        self.put("/p/a", "1")
+        self.since = self.put("/p/b", "1")
+        self.put("/p/a", "2")
+        self.put("/p/b", "2")
+        self.last = self.put("/p/c", "2", "ben")
+        self.time = self.time_of_change()
+
+        def is_next_second():
+            self.put("/tick", "")
+            return self.time_of_change() != self.time
+
+        wait_for(is_next_second, "the next second")
+        self.time = self.time_of_change()
+        self.put("/p/b", "3")
+        self.put("/p/d", "3", "ben")
+        self.wait_archived()
+
+    def time_of_change(self):
+        return json.loads(self.command("changes", self.url, "--since", self.revision - 1, "--json").stdout)["time"]
+
+    def test_until_and_by(self):
+        """A revision in --until is the last one of the period, and a time is after it."""
+        for source in self.sources:
+            for flags, expected in ((["--until", self.last], "abc"), (["--until", self.time], "abc"),
+                                    (["--by", "ben"], "cd"), (["--by", "anna", "--until", self.time], "ab")):
+                with self.subTest(flags, source=source):
+                    r = self.command("changes", source, "/p/", "--since", self.since, "--json", *flags)
+                    self.assertEqual(keys_in(r), ["/p/" + name for name in expected])
+
+    def test_undo_until(self):
+        args = ("undo", self.url, "/p/", "--to", self.since)
+        for source in self.undo_sources:
+            for until in (self.last, self.time):
+                for flags, deleted in (([], 1), (["--by", "anna"], 0)):
+                    with self.subTest(flags, source=source, until=until):
+                        out = self.command(*args, "--until", until, "--dry-run", *source, *flags).stdout
+                        self.assertIn("kept: /p/b was written by anna", out)
+                        self.assertIn("1 key would be changed, 0 created and %d deleted" % deleted, out)
+            self.assertIn("still to come", self.command(*args, "--until", 9999, "--yes", *source).stderr)
+        r = self.command(*args, "--until", self.time, "--yes", "--from", self.archive)
+        self.assertIn("the changes of this period in 2 keys are undone", r.stdout)
+        pairs = map(json.loads, self.command("export", self.url, "/p/").stdout.splitlines())
+        self.assertEqual({p["key"]: p["value"] for p in pairs}, {"/p/a": "1", "/p/b": "3", "/p/d": "3"})
+
+    def test_until_an_uncertain_time(self):
+        """The copy of the archive records that the clock was wrong for all changes."""
+        copy = shutil.copytree(self.archive, self.archive + "-copy")
+        folder, = glob.glob(copy + "/*/1")
+        with open(os.path.join(folder, "times.json"), "w", encoding="utf-8") as f:
+            f.write('{"revision":%d,"after":"2001-01-01T00:00:00Z","until":"2099-01-01T00:00:00Z"}\n'
+                    % self.revision)
+        for words in (["changes", copy, "--since"], ["undo", self.url, "/p/", "--yes", "--from", copy, "--to"]):
+            r = self.command(*words, self.since, "--until", self.time)
+            self.assertEqual((r.returncode, r.stdout), (1, ""))
+            self.assertIn("give a revision instead of a time", r.stderr)
+
+    def test_usage_errors(self):
+        for words, text in (
+                (["changes", self.archive, "--follow"], "needs the URL of a running cluster"),
+                (["changes", self.url, "--follow", "--until", "1m"], "--follow has no end"),
+                (["changes", self.url, "--until", "1h"], "--until 1h is before --since 10m"),
+                (["changes", self.archive, "--since", 5, "--until", 4], "--until 4 is before --since 5"),
+                (["changes", self.url, "--until", "10m\r\nX: y"], "--until"),
+                (["changes", self.url, "--since", "yesterday"], "--since"),
+                (["undo", self.url, "/", "--to", "1m", "--until", "2m", "--yes"], "is before --to 1m")):
+            with self.subTest(words):
+                r = self.command(*words)
+                self.assertEqual((r.returncode, r.stdout), (2, ""))
+                self.assertIn(text, r.stderr)
+
+
+class Output(WithArchive):
+    def in_terminal(self, *args, **env):
+        mine, theirs = pty.openpty()
+        self.addCleanup(os.close, mine)
+        self.addCleanup(os.close, theirs)
+        subprocess.run([BINARY, *map(str, args)], stdout=theirs, stderr=subprocess.DEVNULL, check=True,
+                       env={**self.env, "TERM": "xterm", "NO_COLOR": "", **env}, timeout=60 * PATIENCE)
+        os.write(theirs, b"END")
+        out = b""
+        while not out.endswith(b"END"):
+            out += os.read(mine, 65536)
+        return out.decode()
+
+    def test_colour(self):
+        old = self.put("/a", "x\ny\n")
+        self.put("/a", "x\nz\n")
+        self.put("/first", None)
+        self.wait_archived()
+        for source in self.sources:
+            args = ("changes", source, "--since", old)
+            out = self.in_terminal(*args)
+            self.assertIn("      x\r\n\033[31m    - y\033[m\r\n\033[32m    + z\033[m\r\n\033[31m2", out)
+            for plain in (self.in_terminal(*args, NO_COLOR="1"), self.in_terminal(*args, TERM="dumb"),
+                          self.in_terminal(*args, "--json"), self.command(*args).stdout):
+                self.assertIn("/first", plain)
+                self.assertNotIn("\033", plain)
+
+    def test_blame_as_json(self):
+        first = self.put("/a", "x\ny\n")
+        second = self.put("/a", 'x\n"z"\n', "ben")
+        lines = map(json.loads, self.command("blame", self.url, "/a", "--json").stdout.splitlines())
+        self.assertEqual([(l["line"], l["text"], l["by"], l["revision"], "time" in l) for l in lines],
+                         [(1, "x", "anna", first, True), (2, '"z"', "ben", second, True)])
+
+
+class Script(EarlierRelease):
+    """A member that sends prepared responses: a revision, the revisions of its changes, and
+    whether the response breaks off. It ignores X-Until, like release 0.4."""
+
+    responses = []
+
+    def do_GET(self):
+        if not self.responses:
+            self.answer(410, "the history does not go back to this moment\n")
+            return
+        revision, changes, breaks_off = self.responses.pop(0)
+        body = "".join('{"revision":%d,"key":"/%s","value":""}\n' % change for change in changes)
+        self.send_response(200)
+        self.send_header("X-Revision", str(revision))
+        self.send_header("Content-Length", str(len(body) + breaks_off))
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+
+class Follow(unittest.TestCase):
+    def with_script(self, responses, *flags):
+        Script.responses = responses
+        server = HTTPServer(("127.0.0.1", free_port()), Script)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        r = run("changes", "http://127.0.0.1:%d" % server.server_port, "--since", 1, "--json", *flags)
+        return r, "".join(json.loads(line)["key"] for line in r.stdout.splitlines())
+
+    def test_response_breaks_off(self):
+        """Each change is printed once. Changes that are no longer stored end the command."""
+        changes = [(3, "b"), (3, "c"), (4, "d")]
+        r, keys = self.with_script([(2, [(2, "a")], False), (4, changes[:2], True), (4, changes[:1], True),
+                                    (4, changes, False), (5, [(5, "e")], False)], "--follow")
+        self.assertEqual((keys, r.returncode), ("/a/b/c/d/e", 1))
+        self.assertIn("does not go back", r.stderr)
+
+    def test_member_ignores_until(self):
+        self.assertEqual(self.with_script([(3, [(2, "a"), (3, "b")], False)], "--until", 2)[1], "/a")
+
+    def test_member_fails(self):
+        """The command continues at the next URL, and ends when its reader does."""
+        with Cluster(3) as c:
+            first, second = c.followers()
+            second.put("/k/0", b"")
+            with subprocess.Popen([BINARY, "changes", client_url(first) + "," + client_url(second), "/k/",
+                                   "--follow", "--json"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as p:
+                limit = threading.Timer(60 * PATIENCE, p.kill)
+                limit.start()
+                self.addCleanup(limit.cancel)
+                for i in range(4):
+                    self.assertEqual(json.loads(p.stdout.readline())["key"], "/k/%d" % i)
+                    if i == 1:
+                        first.kill()
+                    if i == 3:
+                        p.stdout.close()
+                    second.put("/other", b"")
+                    second.put("/k/%d" % (i + 1), b"")
+                self.assertEqual(p.wait(), 0)
 
 
 if __name__ == "__main__":

@@ -12,20 +12,16 @@ TEST(test_moments)
         struct archive_moment want;
     } cases[] = {
         {NULL, {0, 0}},
+        {"", {0, 0}},
         {"17", {0, 17}},
         {"2026-12-22T14:00:00Z", {1797948000, 0}},
         {"2026-12-22 14:00:00Z", {1797948000, 0}},
     };
-    struct archive_moment got;
-    struct errmsg em;
 
     for_each_row (i, cases) {
-        assert_int_equal(archive_moment_parse("--at", cases[i].text, &got, &em),
-                         0);
+        struct archive_moment got = archive_moment_of(cases[i].text);
+
         assert_int_equal(got.second, cases[i].want.second);
         assert_int_equal(got.revision, cases[i].want.revision);
     }
-    assert_int_equal(archive_moment_parse("--at", "soon", &got, &em),
-                     ERR_INVALID);
-    assert_non_null(strstr(em.text, "--at: \"soon\" is no moment"));
 }
