@@ -10,7 +10,7 @@
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/cli/key_prefix.h"
-#include "src/client/cluster_calls.h"
+#include "src/client/key_calls.h"
 
 /* Limits of a transaction. By default, members accept 128 operations and
  * 1.5 MiB. */
@@ -159,21 +159,13 @@ static int post(const struct import_batch *b, const char *target,
                 struct buf *body, const ProtobufCMessageDescriptor *d,
                 void *out, struct errmsg *em)
 {
-    const struct http_call call = {
-        .method = "POST", .target = target, .body = buf_cstr(body)};
-    struct http_answer a;
-    int rc = cluster_call(b->to, &call, &a, em);
+    int rc = cluster_post(b->to, target, buf_cstr(body), d, out, em);
 
-    if (rc == 0) {
-        rc = cluster_read_answer(b->to, buf_bytes(&a.body), d, out, em);
-    } else if (a.status == 413 ||
-               strstr(em->text, "request is too large") != NULL ||
-               strstr(em->text, err_str(ERR_TXN_TOO_LONG)) != NULL) {
-        rc = ERR_TOO_LARGE;
-    }
-    http_answer_release(&a);
     buf_release(body);
-    return rc;
+    return rc < 0 && (strstr(em->text, "request is too large") != NULL ||
+                      strstr(em->text, err_str(ERR_TXN_TOO_LONG)) != NULL)
+               ? ERR_TOO_LARGE
+               : rc;
 }
 
 /* --- results of the requests --- */
@@ -273,38 +265,20 @@ static bool is_path_of(const char *path, struct bytes key)
 static int put_to_path(struct import_batch *b, const struct import_op *op,
                        const char *path, uint64_t last, struct errmsg *em)
 {
-    struct bytes value = buf_bytes(&op->line.value);
-    struct http_call call = {.method = "PUT",
-                             .target = path,
-                             .body =
-                                 value.len > 0 ? (const char *)value.data : "",
-                             .body_len = value.len,
-                             .field = "ETag"};
-    struct http_answer a;
-    struct buf fields;
-    int rc;
+    const struct key_write w = {.key = text_bytes(path),
+                                .value = buf_bytes(&op->line.value),
+                                .ttl_s = op->line.ttl,
+                                .has_condition = op->when.kind != IMPORT_ALWAYS,
+                                .if_revision = last};
+    struct key_change change;
+    int rc = key_write_to_path(b->to, &w, &change, em);
 
-    buf_init(&fields, BUF_UNLIMITED);
-    if (op->line.ttl > 0) {
-        (void)buf_printf(&fields, "X-TTL: %" PRIu64 "s\r\n", op->line.ttl);
-    }
-    if (last > 0) {
-        (void)buf_printf(&fields, "If-Match: \"%" PRIu64 "\"\r\n", last);
-    } else if (op->when.kind != IMPORT_ALWAYS) {
-        (void)buf_append_str(&fields, "If-None-Match: *\r\n");
-    }
-    call.fields = buf_cstr(&fields);
-    rc = cluster_call(b->to, &call, &a, em);
     b->n_set += rc == 0;
-    b->n_refused += a.status == 412;
-    if (rc == 0 && b->revision == 0 && a.field.len > 2) {
-        (void)text_get_u64((struct bytes){a.field.data + 1, a.field.len - 2},
-                           INT64_MAX, &b->revision);
+    b->n_refused += rc == ERR_CHANGED;
+    if (rc == 0 && b->revision == 0) {
+        b->revision = change.revision;
     }
-    rc = a.status == 412 ? 0 : a.status == 413 ? ERR_TOO_LARGE : rc;
-    http_answer_release(&a);
-    buf_release(&fields);
-    return rc;
+    return rc == ERR_CHANGED ? 0 : rc;
 }
 
 /* Write a key with the call Put, which has no conditions. */
@@ -423,26 +397,13 @@ static bool has_key(const struct import_batch *b, struct bytes key)
 static int find_lease(struct import_batch *b, struct import_op *op,
                       struct errmsg *em)
 {
-    Etcd__LeaseGrantResponse *r = NULL;
-    struct buf body;
-    int rc;
-
     for (const struct import_op *other = b->ops; other < op; other++) {
         if (other->line.ttl == op->line.ttl) {
             op->lease = other->lease;
             return 0;
         }
     }
-    buf_init(&body, BUF_UNLIMITED);
-    (void)buf_printf(&body, "{\"TTL\":\"%" PRIu64 "\"}", op->line.ttl);
-    rc = post(b, "/v3/lease/grant", &body,
-              &etcd__lease_grant_response__descriptor, &r, em);
-    op->lease = rc == 0 ? r->id : 0;
-    cluster_free(r);
-    return rc == 0 && op->lease == 0
-               ? errmsg_text(em, ERR_MALFORMED, "%s: the response has no lease",
-                             b->to->url)
-               : rc;
+    return key_grant_lease(b->to, op->line.ttl, &op->lease, em);
 }
 
 int import_batch_add(struct import_batch *b, const struct change_line *l,

@@ -13,6 +13,7 @@
 #include "src/cli/changes.h"
 #include "src/cli/commands.h"
 #include "src/cli/key_text.h"
+#include "src/cli/terminal.h"
 #include "src/client/key_calls.h"
 #include "src/client/line_splitter.h"
 
@@ -305,7 +306,7 @@ static int delete_key(struct job *j, struct errmsg *em)
 static int confirm_deletion(const struct job *j, uint64_t n, struct errmsg *em)
 {
     const char *keys = n == 1 ? "key that begins" : "keys that begin";
-    char answer[8];
+    struct errmsg question;
 
     if (uv_guess_handle(0) != UV_TTY) {
         return errmsg_text(em, ERR_USAGE,
@@ -313,10 +314,9 @@ static int confirm_deletion(const struct job *j, uint64_t n, struct errmsg *em)
                            "--yes to delete %" PRIu64 " %s with %s",
                            n, keys, j->shown);
     }
-    (void)fprintf(stderr, "delete %" PRIu64 " %s with %s? [y/N] ", n, keys,
-                  j->shown);
-    return fgets(answer, sizeof(answer), stdin) != NULL &&
-                   (answer[0] == 'y' || answer[0] == 'Y')
+    (void)errmsg_text(&question, 0, "delete %" PRIu64 " %s with %s", n, keys,
+                      j->shown);
+    return terminal_confirm(question.text)
                ? 0
                : errmsg_text(em, ERR_REFUSED,
                              "cancelled: no keys were deleted");

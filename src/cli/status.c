@@ -9,6 +9,7 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/key_text.h"
+#include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/survey.h"
 
@@ -211,11 +212,7 @@ static const char *choose_safety(const struct survey_member *m, const char *yes,
 static void put_table(struct buf *b, const struct report *r)
 {
     static const char row[] = "%-*s  %-7s  %s%-11s%s  %-7s  %-8s  %-15s  %s\n";
-    const char *no_color = getenv("NO_COLOR");
-    const char *term = getenv("TERM");
-    bool has_color = uv_guess_handle(1) == UV_TTY &&
-                     (no_color == NULL || *no_color == '\0') &&
-                     (term == NULL || strcmp(term, "dumb") != 0);
+    bool has_color = terminal_has_color();
     const struct survey *s = &r->s;
     int width = 2;
     char id[24];

@@ -39,6 +39,8 @@ static int code_of(int status)
         return ERR_NOT_FOUND;
     case 412:
         return ERR_CHANGED;
+    case 413:
+        return ERR_TOO_LARGE;
     case 503:
         return ERR_NO_LEADER;
     case 500:

@@ -187,9 +187,8 @@ static bool is_own_path(struct bytes key)
     return is;
 }
 
-/* Write with PUT, which needs no separate request for the lease of a TTL. */
-static int put_to_path(const struct endpoint *to, const struct key_write *w,
-                       struct key_change *out, struct errmsg *em)
+int key_write_to_path(const struct endpoint *to, const struct key_write *w,
+                      struct key_change *out, struct errmsg *em)
 {
     struct http_call call = {
         .method = "PUT",
@@ -250,8 +249,8 @@ static int send_change(const struct endpoint *to, struct buf *txn,
     return rc;
 }
 
-static int grant_lease(const struct endpoint *to, uint64_t ttl_s, int64_t *id,
-                       struct errmsg *em)
+int key_grant_lease(const struct endpoint *to, uint64_t ttl_s, int64_t *id,
+                    struct errmsg *em)
 {
     Etcd__LeaseGrantResponse *r;
     char body[40];
@@ -262,7 +261,10 @@ static int grant_lease(const struct endpoint *to, uint64_t ttl_s, int64_t *id,
                       &etcd__lease_grant_response__descriptor, &r, em);
     *id = rc == 0 ? r->id : 0;
     cluster_free(r);
-    return rc;
+    return rc == 0 && *id == 0
+               ? errmsg_text(em, ERR_MALFORMED, "%s: the response has no lease",
+                             to->url)
+               : rc;
 }
 
 /* Write or delete the key with exactly the name `key`. */
@@ -272,7 +274,7 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
 {
     int64_t lease = 0;
     struct buf b;
-    int rc = w->ttl_s > 0 ? grant_lease(to, w->ttl_s, &lease, em) : 0;
+    int rc = w->ttl_s > 0 ? key_grant_lease(to, w->ttl_s, &lease, em) : 0;
 
     if (rc < 0) {
         return rc;
@@ -308,7 +310,8 @@ int key_write(const struct endpoint *to, const struct key_write *w,
 
     *out = (struct key_change){0};
     if (!w->is_deletion && is_own_path(key)) {
-        return put_to_path(to, w, out, em);
+        /* A PUT needs no separate request for the lease of a TTL. */
+        return key_write_to_path(to, w, out, em);
     }
     rc = key_get(to, key, &found, em);
     if (found != NULL) {

@@ -41,6 +41,14 @@ struct key_change {
 MUST_CHECK int key_write(const struct endpoint *to, const struct key_write *w,
                          struct key_change *out, struct errmsg *em);
 
+/* Write a value like key_write, but with a PUT to the path w->key. */
+MUST_CHECK int key_write_to_path(const struct endpoint *to,
+                                 const struct key_write *w,
+                                 struct key_change *out, struct errmsg *em);
+
+MUST_CHECK int key_grant_lease(const struct endpoint *to, uint64_t ttl_s,
+                               int64_t *id, struct errmsg *em);
+
 struct key_count {
     uint64_t n_keys;
     uint64_t revision;  /* at which the keys were counted */
