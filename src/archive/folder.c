@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "proto/hello.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
@@ -19,6 +20,22 @@
 #define PART_MAX (8 * VALUE_SIZE_LIMIT)
 
 /* --- names of archive files --- */
+
+bool folder_is_cluster(const char *name)
+{
+    size_t n = strspn(name, "0123456789abcdef");
+
+    return n == CLUSTER_ID_TEXT_SIZE - 1 && name[n] == '\0';
+}
+
+bool folder_parse_name(const char *name, uint64_t *id, uint64_t *n)
+{
+    struct bytes text = text_bytes(name);
+
+    *n = 1;
+    return text_get_u64(text_cut(&text, '-'), UINT64_MAX, id) &&
+           (strchr(name, '-') == NULL || text_get_u64(text, UINT64_MAX, n));
+}
 
 /* Replace the colons in a time by dashes, or back. Not every file system allows
  * colons in names. */
@@ -142,6 +159,16 @@ void folder_release(struct folder *f)
     release_files(&f->changes);
 }
 
+int folder_has_files(struct vfs *fs, const char *dir)
+{
+    struct folder f;
+    int rc = folder_open(fs, dir, &f);
+
+    rc = rc < 0 ? rc : f.bases.n + f.changes.n > 0;
+    folder_release(&f);
+    return rc;
+}
+
 size_t folder_find(const struct folder_files *f, uint64_t revision)
 {
     size_t i = f->n;
@@ -163,6 +190,23 @@ int64_t folder_file_size(struct vfs *fs, const char *path)
         (void)vfs_close(file);
     }
     return size;
+}
+
+static uint64_t size_of(struct vfs *fs, const struct folder_files *files)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < files->n; i++) {
+        int64_t size = folder_file_size(fs, files->items[i].path);
+
+        sum += size > 0 ? (uint64_t)size : 0;
+    }
+    return sum;
+}
+
+uint64_t folder_size(const struct folder *f)
+{
+    return size_of(f->fs, &f->bases) + size_of(f->fs, &f->changes);
 }
 
 int folder_sync_error(int rc)
@@ -242,11 +286,6 @@ static int read_part(struct record_reader *l)
     return rc;
 }
 
-static bool is_change(const struct line *line)
-{
-    return line->kind == LINE_PUT || line->kind == LINE_DELETION;
-}
-
 static bool is_first(const struct record_reader *l, const struct line *line)
 {
     return (line->kind == LINE_BEGIN || line->kind == LINE_MARK) &&
@@ -258,7 +297,7 @@ static bool is_first(const struct record_reader *l, const struct line *line)
 static bool follows(const struct record_reader *l, const struct line *line)
 {
     return l->revision == 0 ? is_first(l, line)
-           : is_change(line)
+           : line_is_change(line)
                ? line->revision > l->revision && line->revision >= l->begun
                : line->kind != LINE_BEGIN && line->revision <= l->revision;
 }
@@ -307,14 +346,16 @@ int record_reader_next(struct record_reader *l, struct line *out)
     return 1;
 }
 
-bool folder_begins(const struct folder *f, size_t i)
+struct line folder_first_line(const struct folder *f, size_t i)
 {
+    struct line first = {.kind = LINE_MARK};
     struct record_reader lines;
     struct line l;
-    bool is_new;
 
     record_reader_open(&lines, f, i);
-    is_new = record_reader_next(&lines, &l) > 0 && l.kind == LINE_BEGIN;
+    if (record_reader_next(&lines, &l) > 0) {
+        first = (struct line){.kind = l.kind, .second = l.second};
+    }
     record_reader_close(&lines);
-    return is_new;
+    return first;
 }

@@ -42,8 +42,17 @@ struct folder {
 MUST_CHECK int folder_open(struct vfs *fs, const char *dir, struct folder *out);
 void folder_release(struct folder *f);
 
+/* Return whether `dir` has bases or changes: 0, 1 or -errno. */
+int folder_has_files(struct vfs *fs, const char *dir);
+
 /* Replace the corrections of wrong times (times_file.h). */
 void folder_correct(struct folder *f, const struct corrections *times);
+
+/* Return whether `name` is that of a cluster's directory, which is its id. */
+bool folder_is_cluster(const char *name);
+
+/* Parse the name of a member's folder: ID-N, or ID if N is 1. */
+bool folder_parse_name(const char *name, uint64_t *id, uint64_t *n);
 
 /* Return a path, owned by the caller. */
 char *folder_base_path(const char *dir, uint64_t revision, int64_t second);
@@ -55,6 +64,9 @@ size_t folder_find(const struct folder_files *f, uint64_t revision);
 
 /* Return the size of a file, or -errno. */
 int64_t folder_file_size(struct vfs *fs, const char *path);
+
+/* Return the total size of the bases and changes that can be opened. */
+uint64_t folder_size(const struct folder *f);
 
 /* Return the error of a sync, or 0 if it only means that this file system does
  * not support syncs. */
@@ -89,8 +101,9 @@ void record_reader_close(struct record_reader *l);
  * -errno. Returns 0 at the end, or where lines are missing. */
 MUST_CHECK int record_reader_next(struct record_reader *l, struct line *out);
 
-/* Return whether changes are missing before the i-th file of changes. Such a
- * file begins with LINE_BEGIN. */
-bool folder_begins(const struct folder *f, size_t i);
+/* Return the kind and the time of the first line from the i-th file of changes
+ * on, or a LINE_MARK without a time if none can be read. LINE_BEGIN shows that
+ * changes are missing before the file. */
+struct line folder_first_line(const struct folder *f, size_t i);
 
 #endif /* SRC_ARCHIVE_FOLDER_H */

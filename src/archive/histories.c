@@ -44,34 +44,24 @@ static void find_end(struct history_folder *f)
     }
 }
 
+/* Return the earlier of two times. 0 stands for an unknown time. */
+static int64_t earlier(int64_t a, int64_t b)
+{
+    return a == 0 || (b != 0 && b < a) ? b : a;
+}
+
 /* Find the earliest and the latest time in the files of the folder. */
 static void find_times(struct history_folder *f)
 {
-    struct record_reader lines;
-    struct line l;
+    const struct folder_files *bases = &f->files.bases;
 
-    f->began = f->files.bases.n > 0 ? f->files.bases.items[0].named : 0;
-    f->seen = f->files.bases.n > 0
-                  ? f->files.bases.items[f->files.bases.n - 1].named
-                  : 0;
+    f->began = bases->n > 0 ? bases->items[0].named : 0;
+    f->began = earlier(f->began, folder_first_line(&f->files, 0).second);
+    f->seen = bases->n > 0 ? bases->items[bases->n - 1].named : 0;
     f->seen = f->second > f->seen ? f->second : f->seen;
-    if (f->files.changes.n > 0) {
-        record_reader_open(&lines, &f->files, 0);
-        if (record_reader_next(&lines, &l) > 0 && l.second != 0 &&
-            (f->began == 0 || l.second < f->began)) {
-            f->began = l.second;
-        }
-        record_reader_close(&lines);
-    }
 }
 
 /* --- finding the folders of an archive --- */
-
-static bool is_cluster_id(const char *name)
-{
-    return strlen(name) == CLUSTER_ID_TEXT_SIZE - 1 &&
-           strspn(name, "0123456789abcdef") == CLUSTER_ID_TEXT_SIZE - 1;
-}
 
 static void read_about(struct histories *all, struct history_folder *f)
 {
@@ -90,7 +80,7 @@ static void read_about(struct histories *all, struct history_folder *f)
         }
     }
     if (f->about.cluster[0] == '\0' &&
-        is_cluster_id(history_folder_name(home))) {
+        folder_is_cluster(history_folder_name(home))) {
         memcpy(f->about.cluster, history_folder_name(home),
                CLUSTER_ID_TEXT_SIZE);
     }
@@ -277,11 +267,6 @@ static void correct_times(struct histories *all)
 
 /* --- description of an archived history --- */
 
-static int64_t earlier(int64_t a, int64_t b)
-{
-    return a == 0 || (b != 0 && b < a) ? b : a;
-}
-
 /* Return the start time of the folder. If it continues another folder, the time
  * of its first line may be too early. */
 static int64_t begin_of(const struct history_folder *f)
@@ -408,7 +393,7 @@ static char *select_by(const struct histories *all, size_t history)
     const struct history_folder *own =
         &all->folders[all->items[history].folder];
     char *home = vfs_parent(own->dir);
-    bool is_alone = is_cluster_id(history_folder_name(home));
+    bool is_alone = folder_is_cluster(history_folder_name(home));
 
     for (size_t i = 0; is_alone && i < all->n_folders; i++) {
         const struct history_folder *f = &all->folders[i];
@@ -451,24 +436,15 @@ static void complete(struct histories *all)
 
 /* --- opening the histories of an archive --- */
 
-static bool has_files(struct vfs *fs, const char *dir)
-{
-    struct folder f;
-    bool has = folder_open(fs, dir, &f) == 0 && f.bases.n + f.changes.n > 0;
-
-    folder_release(&f);
-    return has;
-}
-
 /* Find the archive folders in `dir`. If `dir` is the folder of one member,
  * include the other members. If `dir` has only one cluster, include the older
  * clusters from which it was restored. */
 static int find_folders(struct histories *all, const char *dir)
 {
     char *home = vfs_parent(dir);
-    bool is_member =
-        is_cluster_id(history_folder_name(home)) && has_files(all->fs, dir);
-    bool is_cluster = !is_member && is_cluster_id(history_folder_name(dir));
+    bool is_member = folder_is_cluster(history_folder_name(home)) &&
+                     folder_has_files(all->fs, dir) > 0;
+    bool is_cluster = !is_member && folder_is_cluster(history_folder_name(dir));
     int rc = collect(all, is_member ? home : dir,
                      is_member || is_cluster ? DEPTH - 1 : DEPTH);
 
@@ -573,14 +549,12 @@ static void print_last(const struct history_folder *f, struct buf *b)
 
         is_tail = tail_open(&lines, &f->files, changes->n - 1, back);
         while (record_reader_next(&lines, &l) > 0) {
-            if (l.kind == LINE_PUT || l.kind == LINE_DELETION) {
+            if (line_is_change(&l)) {
                 b->len = start;
                 (void)buf_append_str(b, ", last change: ");
                 text_put_quoted(b, l.pair.key);
                 (void)buf_append_byte(b, ' ');
-                l.pair.value.len = l.pair.value.len > SHOWN_BYTES
-                                       ? SHOWN_BYTES
-                                       : l.pair.value.len;
+                l.pair.value.len = min_size(l.pair.value.len, SHOWN_BYTES);
                 text_put_quoted(b, l.pair.value);
             }
         }
@@ -625,10 +599,11 @@ void histories_print(const struct histories *all, size_t history, struct buf *b)
 static bool may_have(const struct archive_history *h,
                      const struct archive_moment *at)
 {
-    return at->second != 0 ? h->began == 0 || h->began < at->second
-           : at->revision == 0
-               ? true
-               : h->first < at->revision && at->revision <= h->revision;
+    if (at->second != 0) {
+        return h->began == 0 || h->began < at->second;
+    }
+    return at->revision == 0 ||
+           (h->first < at->revision && at->revision <= h->revision);
 }
 
 /* Return the time at which the machine or cluster that writes `next` parted

@@ -111,8 +111,7 @@ static bool has_new_users(const struct merged *m, const struct line *l)
 /* Return whether this line is new, not a repetition from another folder. */
 static bool is_new(const struct merged *m, const struct line *l)
 {
-    return l->kind == LINE_PUT || l->kind == LINE_DELETION
-               ? l->revision > m->revision
+    return line_is_change(l)       ? l->revision > m->revision
            : l->kind == LINE_USERS ? has_new_users(m, l)
                                    : l->revision >= m->begin;
 }

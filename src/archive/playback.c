@@ -137,7 +137,7 @@ bool playback_line(struct playback *r, const struct line *l)
 
     if (l->kind == LINE_USERS) {
         ok = kvstore_load_users(r->store, l->users);
-    } else if (l->kind == LINE_PUT || l->kind == LINE_DELETION) {
+    } else if (line_is_change(l)) {
         if (!l->is_followed && r->pending.len == 0) {
             ok = apply_change(r, l);
         } else {

@@ -178,11 +178,8 @@ void archive_state_release(struct archive_state *s)
 static int look(struct vfs *fs, const char *dir, unsigned depth)
 {
     struct vfs_names names = {0};
-    struct folder files;
-    int rc = folder_open(fs, dir, &files);
+    int rc = folder_has_files(fs, dir);
 
-    rc = rc < 0 ? rc : files.bases.n + files.changes.n > 0;
-    folder_release(&files);
     if (rc != 0 || depth == 0) {
         return rc;
     }

@@ -63,7 +63,7 @@ void line_print(struct buf *b, const struct line *l)
         (void)buf_printf(b, "\"time\":\"%s\",", time);
     }
     (void)buf_printf(b, "\"revision\":%" PRIu64, l->revision);
-    if (l->kind == LINE_PUT || l->kind == LINE_DELETION) {
+    if (line_is_change(l)) {
         put_bytes(b, "key", l->pair.key);
     }
     if (l->kind == LINE_PUT) {
@@ -421,8 +421,7 @@ bool line_parse(struct bytes text, struct buf *b, struct line *out)
     if (out->kind != LINE_MARK && out->latest < out->second) {
         out->latest = out->second;
     }
-    return (out->kind != LINE_PUT && out->kind != LINE_DELETION) ||
-           is_possible(out);
+    return !line_is_change(out) || is_possible(out);
 }
 
 /* --- archive line as bytes: the struct, then what it refers to --- */

@@ -30,6 +30,11 @@ struct line {
     struct bytes users;  /* from kvstore_save_users */
 };
 
+static inline bool line_is_change(const struct line *l)
+{
+    return l->kind == LINE_PUT || l->kind == LINE_DELETION;
+}
+
 /* Append the line as JSON, with a newline. */
 void line_print(struct buf *b, const struct line *l);
 

@@ -55,11 +55,6 @@ static void add_doubt(struct doubt *d, const struct line *l)
     d->until = l->latest > d->until ? l->latest : d->until;
 }
 
-static bool is_change(const struct line *l)
-{
-    return l->kind == LINE_PUT || l->kind == LINE_DELETION;
-}
-
 /* --- passing on archived changes --- */
 
 static void pass(struct reading *r, const struct kv_change *c, int64_t second,
@@ -206,22 +201,19 @@ bool reading_restore(const struct reading *r, size_t history,
  * restored cluster has archived all its changes. */
 static bool begins_without_time(const struct reading *r, uint64_t first)
 {
-    bool is_found = false;
-
-    for (size_t i = 0; i < r->all->n_folders && !is_found; i++) {
+    for (size_t i = 0; i < r->all->n_folders; i++) {
         const struct history_folder *f = &r->all->folders[i];
-        struct record_reader lines;
-        struct line l;
 
         if (f->history == r->history && f->files.changes.n > 0 &&
             f->files.changes.items[0].revision == first) {
-            record_reader_open(&lines, &f->files, 0);
-            is_found = record_reader_next(&lines, &l) > 0 &&
-                       l.kind == LINE_BEGIN && l.second == 0;
-            record_reader_close(&lines);
+            struct line l = folder_first_line(&f->files, 0);
+
+            if (l.kind == LINE_BEGIN && l.second == 0) {
+                return true;
+            }
         }
     }
-    return is_found;
+    return false;
 }
 
 struct comparison {
@@ -381,21 +373,21 @@ static void apply_lines(struct reading *r, uint64_t limit)
     struct line l;
 
     while (merged_next(&r->lines, &l)) {
-        if (is_change(&l) && order_of(&l, &r->at) == AFTER) {
+        if (line_is_change(&l) && order_of(&l, &r->at) == AFTER) {
             r->is_reached = true;
             return;
         }
-        if (is_change(&l) && l.revision > limit) {
+        if (line_is_change(&l) && l.revision > limit) {
             return;
         }
-        if (is_change(&l)) {
+        if (line_is_change(&l)) {
             apply_late_users(r);
         }
         if (l.kind == LINE_USERS ? !apply_users(r, &l)
                                  : !playback_line(&r->playback, &l)) {
             r->is_wrong = true;
             merged_reject(&r->lines);
-        } else if (is_change(&l)) {
+        } else if (line_is_change(&l)) {
             note_change(r, &l);
         } else if (l.kind == LINE_MARK && l.latest != 0 &&
                    l.latest < r->at.second) {

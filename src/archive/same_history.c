@@ -59,8 +59,7 @@ static void find_trace(const struct folder *f, uint64_t revision,
     open_before(&lines, f, from, revision);
     while (!out->is_there && record_reader_next(&lines, &l) > 0 &&
            l.revision <= revision) {
-        if (l.revision <= from ||
-            (l.kind != LINE_PUT && l.kind != LINE_DELETION)) {
+        if (l.revision <= from || !line_is_change(&l)) {
             continue;
         }
         revision_sum_add(&sum, l.revision, l.kind == LINE_DELETION, &l.pair);

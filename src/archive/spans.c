@@ -14,24 +14,14 @@ void spans_release(struct spans *s)
     *s = (struct spans){0};
 }
 
-static void add(struct spans *s, const struct span *span)
-{
-    s->items = xgrow(s->items, &s->cap, s->n + 1, sizeof(*s->items));
-    s->items[s->n++] = *span;
-}
-
 /* Add the time span of the files [first, end). No changes are missing from one
  * file to the next. */
 static void add_run(struct spans *s, const struct folder *f, size_t first,
                     size_t end)
 {
-    struct span span = {.first = f->changes.items[first].revision};
-    struct record_reader lines;
-    struct line l;
+    struct span span = {.first = f->changes.items[first].revision,
+                        .from = folder_first_line(f, first).second};
 
-    record_reader_open(&lines, f, first);
-    span.from = record_reader_next(&lines, &l) > 0 ? l.second : 0;
-    record_reader_close(&lines);
     for (size_t i = end; span.last == 0 && i-- > first;) {
         struct tail tail;
 
@@ -40,7 +30,8 @@ static void add_run(struct spans *s, const struct folder *f, size_t first,
         span.to = tail.second;
     }
     if (span.last > 0) {
-        add(s, &span);
+        s->items = xgrow(s->items, &s->cap, s->n + 1, sizeof(*s->items));
+        s->items[s->n++] = span;
     }
 }
 
@@ -49,7 +40,7 @@ static void add_folder(struct spans *s, const struct folder *f)
     size_t first = 0;
 
     for (size_t i = 1; i <= f->changes.n; i++) {
-        if (i == f->changes.n || folder_begins(f, i)) {
+        if (i == f->changes.n || folder_first_line(f, i).kind == LINE_BEGIN) {
             add_run(s, f, first, i);
             first = i;
         }

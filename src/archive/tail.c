@@ -55,9 +55,7 @@ static bool look(struct vfs_file *file, uint64_t at, uint64_t *revision)
                     &l) &&
          l.revision > 0;
     if (ok) {
-        bool is_change = l.kind == LINE_PUT || l.kind == LINE_DELETION;
-
-        *revision = l.revision - is_change;
+        *revision = l.revision - line_is_change(&l);
     }
     gzip_reader_release(&r);
     buf_release(&part);
@@ -94,23 +92,11 @@ bool tail_open(struct record_reader *l, const struct folder *f, size_t i,
     return true;
 }
 
-uint64_t tail_file_size(struct vfs *fs, const char *path)
-{
-    struct vfs_file *file;
-    int64_t size = 0;
-
-    if (vfs_open(fs, path, VFS_READ, &file) == 0) {
-        size = vfs_size(file);
-        (void)vfs_close(file);
-    }
-    return size < 0 ? 0 : (uint64_t)size;
-}
-
 /* Read more and more of the file's end, until a line has a time. The file may
  * grow meanwhile, so its size is determined before reading. */
 void tail_read(const struct folder *f, size_t i, struct tail *out)
 {
-    uint64_t size = tail_file_size(f->fs, f->changes.items[i].path);
+    int64_t size = folder_file_size(f->fs, f->changes.items[i].path);
     bool is_tail = true;
 
     *out = (struct tail){0};
@@ -125,7 +111,8 @@ void tail_read(const struct folder *f, size_t i, struct tail *out)
         }
         out->revision = lines.revision;
         out->second = lines.second;
-        out->has_rest = rc < 0 || lines.is_damaged || lines.whole < size;
+        out->has_rest =
+            rc < 0 || lines.is_damaged || (int64_t)lines.whole < size;
         record_reader_close(&lines);
     }
 }

@@ -15,9 +15,6 @@ struct tail {
 /* Read the end of the i-th file. */
 void tail_read(const struct folder *f, size_t i, struct tail *out);
 
-/* Return the size of a file, or 0 if it cannot be opened. */
-uint64_t tail_file_size(struct vfs *fs, const char *path);
-
 /* Open the i-th file of changes, to read at least its last `back` bytes.
  * Returns false if it is read from its beginning. */
 bool tail_open(struct record_reader *l, const struct folder *f, size_t i,

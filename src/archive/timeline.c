@@ -96,7 +96,7 @@ static void load_lines(struct loading *l, uint64_t last)
     struct line line;
 
     while (has_room(l) && merged_next(&l->lines, &line)) {
-        bool is_change = line.kind == LINE_PUT || line.kind == LINE_DELETION;
+        bool is_change = line_is_change(&line);
 
         if (is_change && line.revision > last) {
             return;
@@ -436,18 +436,6 @@ void timeline_read(const struct timeline_query *q, struct timeline *out)
     histories_release(&l.all);
 }
 
-static uint64_t size_of(struct vfs *fs, const struct folder_files *files)
-{
-    uint64_t sum = 0;
-
-    for (size_t i = 0; i < files->n; i++) {
-        int64_t size = folder_file_size(fs, files->items[i].path);
-
-        sum += size > 0 ? (uint64_t)size : 0;
-    }
-    return sum;
-}
-
 uint64_t timeline_size(struct vfs *fs, const char *dir)
 {
     struct histories all;
@@ -455,8 +443,7 @@ uint64_t timeline_size(struct vfs *fs, const char *dir)
 
     if (histories_open(fs, dir, &all) == 0) {
         for (size_t i = 0; i < all.n_folders; i++) {
-            sum += size_of(fs, &all.folders[i].files.bases) +
-                   size_of(fs, &all.folders[i].files.changes);
+            sum += folder_size(&all.folders[i].files);
         }
     }
     histories_release(&all);

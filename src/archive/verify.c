@@ -26,7 +26,7 @@ static void verify_changes(const struct folder *f, size_t i,
                            struct buf *problems)
 {
     const char *path = f->changes.items[i].path;
-    uint64_t size = tail_file_size(f->fs, path);
+    int64_t size = folder_file_size(f->fs, path);
     struct record_reader lines;
     struct line l;
     int rc;
@@ -37,7 +37,7 @@ static void verify_changes(const struct folder *f, size_t i,
     }
     if (rc < 0) {
         (void)buf_printf(problems, "%s: %s\n", path, err_str(rc));
-    } else if (lines.is_damaged || lines.whole < size) {
+    } else if (lines.is_damaged || (int64_t)lines.whole < size) {
         (void)buf_printf(problems,
                          "%s: damaged or incomplete after revision %" PRIu64
                          ", at byte %" PRIu64 "\n",

@@ -69,7 +69,7 @@ static void add_point(struct writer *w, struct revision_sum *sum,
     struct writer_point *last =
         w->n_points == 0 ? NULL : &w->points[w->n_points - 1];
 
-    if (l->kind != LINE_PUT && l->kind != LINE_DELETION) {
+    if (!line_is_change(l)) {
         return;
     }
     revision_sum_add(sum, l->revision, l->kind == LINE_DELETION, &l->pair);
@@ -142,7 +142,7 @@ static int measure(struct writer *w, const struct folder *f)
             break;
         }
         w->lacks_base |= f->changes.items[i].revision > base->revision &&
-                         folder_begins(f, i);
+                         folder_first_line(f, i).kind == LINE_BEGIN;
         size = folder_file_size(w->fs, f->changes.items[i].path);
         w->changes_bytes += size < 0 ? 0 : (uint64_t)size;
     }
@@ -432,7 +432,7 @@ static size_t put_line(struct writer *w, struct gzip_writer *gzip,
     if (l->kind != LINE_USERS) {
         w->revision = l->is_followed ? w->revision : l->revision;
     }
-    if (l->second != 0 && (l->kind == LINE_PUT || l->kind == LINE_DELETION)) {
+    if (l->second != 0 && line_is_change(l)) {
         w->second = l->second; /* lower than before if a clock was wrong */
     } else if (l->kind != LINE_USERS) { /* older changes may follow users */
         w->second = l->second > w->second ? l->second : w->second;

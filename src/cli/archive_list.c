@@ -10,7 +10,6 @@
 #include "src/archive/query.h"
 #include "src/cli/commands.h"
 #include "src/archive/spans.h"
-#include "src/archive/tail.h"
 #include "src/archive/verify.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
@@ -36,16 +35,6 @@ struct entry {
 
 /* --- collecting the sizes of archive files --- */
 
-static uint64_t size_of_files(struct vfs *fs, const struct folder_files *f)
-{
-    uint64_t bytes = 0;
-
-    for (size_t i = 0; i < f->n; i++) {
-        bytes += tail_file_size(fs, f->items[i].path);
-    }
-    return bytes;
-}
-
 static void look(struct listing *l, size_t index, struct entry *e)
 {
     struct archive_query q = {.fs = l->all.fs, .dir = l->all.items[index].dir};
@@ -58,8 +47,7 @@ static void look(struct listing *l, size_t index, struct entry *e)
         const struct history_folder *f = &l->all.folders[i];
 
         if (f->history == index) {
-            e->bytes += size_of_files(l->all.fs, &f->files.bases) +
-                        size_of_files(l->all.fs, &f->files.changes);
+            e->bytes += folder_size(&f->files);
         }
     }
     e->has_last = archive_read(&q, &e->last, &em) == 0;

@@ -24,7 +24,7 @@ bool archive_is_full(const struct archive *a)
 
 void archive_add_line(struct archive *a, const struct line *l)
 {
-    if (l->kind == LINE_PUT || l->kind == LINE_DELETION) {
+    if (line_is_change(l)) {
         archive_put_users(a, l->revision);
     }
     line_pack(&a->lines, l);

@@ -108,17 +108,6 @@ bool own_folder_forgets_lost(struct own_folder *p)
 
 /* --- finding the archive folder of this member --- */
 
-/* Return whether the directory has files of an archive: 0, 1 or -errno. */
-static int has_files(struct vfs *fs, const char *dir)
-{
-    struct folder f;
-    int rc = folder_open(fs, dir, &f);
-
-    rc = rc < 0 ? rc : f.bases.n + f.changes.n > 0;
-    folder_release(&f);
-    return rc == -ENOENT ? 0 : rc;
-}
-
 /* Determine from about.json to whom the folder `path` belongs. The file may be
  * missing: earlier releases did not write it. */
 static int look(const struct own_folder *p, const char *path,
@@ -138,9 +127,9 @@ static int look(const struct own_folder *p, const char *path,
         *kind = PLACE_OTHER;
         rc = 0;
     } else if (rc == -ENOENT) {
-        rc = has_files(p->fs, path);
+        rc = folder_has_files(p->fs, path);
         *kind = rc > 0 ? PLACE_UNMARKED : PLACE_NEW;
-        rc = rc < 0 ? errmsg_set(em, rc, "%s", path) : 0;
+        rc = rc < 0 && rc != -ENOENT ? errmsg_set(em, rc, "%s", path) : 0;
     }
     folder_info_release(&about);
     xfree(name);
@@ -163,21 +152,11 @@ static char *path_of(const struct own_folder *p, unsigned i)
 /* Return i if `name` is that of the i-th folder of this member, otherwise 0. */
 static unsigned number_of(const struct own_folder *p, const char *name)
 {
-    struct bytes text = text_bytes(name);
     uint64_t id;
-    uint64_t i = 0;
+    uint64_t i;
+    bool is_own = folder_parse_name(name, &id, &i) && id == p->own.member;
 
-    if (!text_take_u64(&text, UINT64_MAX, &id) || id != p->own.member) {
-        return 0;
-    }
-    if (text.len == 0) {
-        return 1;
-    }
-    return text.data[0] == '-' &&
-                   text_get_u64((struct bytes){text.data + 1, text.len - 1},
-                                NUMBER_MAX, &i)
-               ? (unsigned)i
-               : 0;
+    return is_own && i <= NUMBER_MAX ? (unsigned)i : 0;
 }
 
 /* Find the number of the last folder of this member that has files. *out is 0

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 
-#include "proto/hello.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/archive/folder_info.h"
@@ -16,25 +15,12 @@
 /* Returns 0, or an error that ends `each`. */
 typedef int folder_cb(void *arg, const char *path);
 
-/* Return whether this is the name of a cluster's directory. */
-static bool is_cluster(const char *name)
-{
-    size_t n = strspn(name, "0123456789abcdef");
-
-    return n == CLUSTER_ID_TEXT_SIZE - 1 && name[n] == '\0';
-}
-
-/* Return whether this is the name of a member's folder: ID or ID-N. */
 static bool is_member(const char *name)
 {
-    struct bytes text = text_bytes(name);
+    uint64_t id;
     uint64_t n;
 
-    return text_take_u64(&text, UINT64_MAX, &n) &&
-           (text.len == 0 ||
-            (text.data[0] == '-' &&
-             text_get_u64((struct bytes){text.data + 1, text.len - 1},
-                          UINT64_MAX, &n)));
+    return folder_parse_name(name, &id, &n);
 }
 
 /* Call `cb` for each path in `dir` whose name is wanted. Skips directories that
@@ -113,7 +99,7 @@ int former_last(struct vfs *fs, const char *dir, int64_t *second,
                 struct errmsg *em)
 {
     struct search s = {.fs = fs};
-    int rc = each(fs, dir, is_cluster, note_last_of_all, &s);
+    int rc = each(fs, dir, folder_is_cluster, note_last_of_all, &s);
 
     *second = s.second;
     return rc < 0 ? errmsg_set(em, rc, "read %s", dir) : 0;
@@ -201,7 +187,7 @@ int former_prune(struct vfs *fs, const char *dir,
                  struct buf *notes, struct errmsg *em)
 {
     struct search s = {fs, second, kept, notes};
-    int rc = each(fs, dir, is_cluster, delete_old_of, &s);
+    int rc = each(fs, dir, folder_is_cluster, delete_old_of, &s);
 
     return rc < 0 ? errmsg_set(em, rc, "delete old folders in %s", dir) : 0;
 }
