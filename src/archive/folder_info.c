@@ -156,18 +156,13 @@ int folder_info_write(struct vfs *fs, const char *path,
 
 /* --- reading about.json and archive.json --- */
 
-static char *take_text(const struct json_reader *r)
-{
-    return xasprintf("%.*s", (int)r->text.len, (const char *)r->text.data);
-}
-
 static int read_text(struct json_reader *r, char **out)
 {
     int rc = json_take_string(r);
 
     if (rc == 0) {
         xfree(*out);
-        *out = take_text(r);
+        *out = xstrdup(buf_cstr(&r->text));
     }
     return rc;
 }

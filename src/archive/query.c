@@ -48,16 +48,6 @@ static int read_parents(struct reading *r, struct errmsg *em)
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static void describe(struct reading *r)
-{
-    struct archive_state *out = r->out;
-    const struct archive_history *h = reading_history(r);
-
-    out->dir = xstrdup(h->dir);
-    out->name = h->name == NULL ? NULL : xstrdup(h->name);
-    memcpy(out->cluster, h->cluster, sizeof(out->cluster));
-}
-
 /* Return the history that continues r->history, and that the user has named, or
  * that a named one continues. Returns NO_HISTORY if r->history is named. */
 static size_t find_next(const struct reading *r)
@@ -113,6 +103,8 @@ static int read_moment(struct reading *r, struct errmsg *em)
     } else if (n > 1) {
         rc = reading_refuse_choice(r, may, n, em);
     } else {
+        const struct archive_history *h = reading_history(r);
+
         rc = read_parents(r, em);
         r->at = r->q->at;
         rc = rc < 0 ? rc : reading_run(r, em);
@@ -121,7 +113,9 @@ static int read_moment(struct reading *r, struct errmsg *em)
         if (rc == 0 && r->since_doubt.first != 0) {
             rc = reading_refuse_doubt(r, &r->since_doubt, em);
         }
-        describe(r);
+        r->out->dir = xstrdup(h->dir);
+        r->out->name = xstrdup(h->name);
+        memcpy(r->out->cluster, h->cluster, sizeof(h->cluster));
     }
     if (r->since_doubt.first == 0) {
         reading_pass_held(r);

@@ -69,11 +69,10 @@ static void pass(struct reading *r, const struct kv_change *c, int64_t second,
 static void hold(struct reading *r, const struct kv_change *c,
                  const struct line *l)
 {
-    struct line before = {.kind = c->has_before ? LINE_PUT : LINE_MARK,
-                          .pair = c->before};
+    struct line before = {.kind = LINE_MARK};
 
-    if (!c->has_before) {
-        before.pair = (struct kv_pair){0};
+    if (c->has_before) {
+        before = (struct line){.kind = LINE_PUT, .pair = c->before};
     }
     line_pack(&r->held, l);
     line_pack(&r->held, &before);

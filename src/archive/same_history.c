@@ -78,7 +78,7 @@ static void find_trace(const struct folder *f, uint64_t revision,
  * changes. */
 static bool is_same_text(const struct trace *a, const struct trace *b)
 {
-    size_t n = a->text.len < b->text.len ? a->text.len : b->text.len;
+    size_t n = min_size(a->text.len, b->text.len);
 
     return memcmp(a->text.data + a->text.len - n,
                   b->text.data + b->text.len - n, n) == 0;

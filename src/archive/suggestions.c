@@ -10,15 +10,29 @@
 #include "src/archive/spans.h"
 #include "src/os/time_text.h"
 
-static void add_choice(struct archive_state *out,
-                       const struct archive_history *h,
-                       const struct archive_moment *at, struct buf *text)
+/* Add a choice to r->out, which then owns `text`. */
+static void add_choice(const struct reading *r, const struct archive_history *h,
+                       struct archive_moment at, char *text)
 {
+    struct archive_state *out = r->out;
+
     out->choices =
         xrealloc_array(out->choices, out->n_choices + 1, sizeof(*out->choices));
-    out->choices[out->n_choices++] = (struct archive_choice){
-        .dir = xstrdup(h->dir), .at = *at, .text = xstrdup(buf_cstr(text))};
-    buf_release(text);
+    out->choices[out->n_choices++] =
+        (struct archive_choice){.dir = xstrdup(h->dir), .at = at, .text = text};
+}
+
+/* Add a whole history as a choice. `more` follows its description. */
+static void add_history(const struct reading *r, size_t history,
+                        struct archive_moment at, const char *more)
+{
+    struct buf text;
+
+    buf_init(&text, BUF_UNLIMITED);
+    histories_print(r->all, history, &text);
+    add_choice(r, &r->all->items[history], at,
+               xasprintf("%s%s", buf_cstr(&text), more));
+    buf_release(&text);
 }
 
 /* Suggest another state to the user, because the requested one is missing: the
@@ -30,27 +44,23 @@ static void propose(const struct reading *r, const struct spans *spans)
     struct archive_moment at = {.revision = r->out->revision};
     bool is_after = at.revision != 0 || r->q->at.revision > h->revision ||
                     r->q->at.second > h->seen;
-    struct buf text;
 
     if (at.revision == 0 && spans->n > 0) {
         at.revision =
             is_after ? spans->items[spans->n - 1].last : spans->items[0].first;
     }
     if (at.revision != 0) {
-        buf_init(&text, BUF_UNLIMITED);
-        (void)buf_printf(&text, "%s, revision %" PRIu64,
-                         is_after ? "the last state before it"
-                                  : "the first state",
-                         at.revision);
-        add_choice(r->out, h, &at, &text);
+        add_choice(
+            r, h, at,
+            xasprintf("%s, revision %" PRIu64,
+                      is_after ? "the last state before it" : "the first state",
+                      at.revision));
     } else if (h->parent != NO_HISTORY && h->shared != 0) {
         at.revision = h->shared;
-        buf_init(&text, BUF_UNLIMITED);
-        (void)buf_printf(&text,
-                         "the state from which this cluster was made, revision "
-                         "%" PRIu64,
-                         at.revision);
-        add_choice(r->out, &r->all->items[h->parent], &at, &text);
+        add_choice(r, &r->all->items[h->parent], at,
+                   xasprintf("the state from which this cluster was made, "
+                             "revision %" PRIu64,
+                             at.revision));
     }
 }
 
@@ -90,12 +100,9 @@ int reading_refuse_all(struct reading *r, struct errmsg *em)
     for (size_t i = 0; i < r->all->n; i++) {
         const struct archive_history *h = &r->all->items[i];
         struct archive_moment at = {.revision = h->revision};
-        struct buf text;
 
         if (h->is_named) {
-            buf_init(&text, BUF_UNLIMITED);
-            histories_print(r->all, i, &text);
-            add_choice(r->out, h, &at, &text);
+            add_history(r, i, at, "");
         }
     }
     return errmsg_text(em, ERR_NOT_FOUND,
@@ -134,12 +141,10 @@ int reading_refuse_doubt(const struct reading *r, const struct doubt *d,
 
     for (size_t i = 0; i < ARRAY_LEN(revisions); i++) {
         struct archive_moment at = {.revision = revisions[i]};
-        struct buf text;
 
-        buf_init(&text, BUF_UNLIMITED);
-        (void)buf_printf(&text, "the state %s these changes, revision %" PRIu64,
-                         i == 0 ? "before" : "after", at.revision);
-        add_choice(r->out, reading_history(r), &at, &text);
+        add_choice(r, reading_history(r), at,
+                   xasprintf("the state %s these changes, revision %" PRIu64,
+                             i == 0 ? "before" : "after", at.revision));
     }
     r->out->is_uncertain = true;
     explain_doubt(d, &why);
@@ -150,46 +155,34 @@ int reading_refuse_doubt(const struct reading *r, const struct doubt *d,
                        why.text, revisions[0], revisions[1]);
 }
 
-/* Return how many keys `history` had at the requested time or revision. Returns
- * -1 if the archive cannot restore that state. */
-static int64_t count_keys(const struct reading *r, size_t history)
+/* Add a history as a choice, with its number of keys at the requested time or
+ * revision. */
+static void add_with_keys(const struct reading *r, size_t history)
 {
+    char more[48] = ", without this moment";
     struct archive_state state;
-    int64_t n = -1;
 
     if (reading_restore(r, history, &r->q->at, &state)) {
-        n = (int64_t)kvstore_len(state.store);
+        (void)snprintf(more, sizeof(more), ", %zu keys",
+                       kvstore_len(state.store));
     }
     archive_state_release(&state);
-    return n;
+    add_history(r, history, r->q->at, more);
 }
 
 int reading_refuse_choice(const struct reading *r, const bool *may, size_t n,
                           struct errmsg *em)
 {
-    const struct archive_query *q = r->q;
-
     for (size_t i = 0; i < r->all->n; i++) {
-        const struct archive_history *h = &r->all->items[i];
-        struct buf text;
-        int64_t keys;
-
-        if (!may[i]) {
-            continue;
+        if (may[i] && r->q->cb == NULL) {
+            add_with_keys(r, i);
+        } else if (may[i]) {
+            add_history(r, i, r->q->since, "");
         }
-        buf_init(&text, BUF_UNLIMITED);
-        histories_print(r->all, i, &text);
-        keys = q->cb == NULL ? count_keys(r, i) : -1;
-        if (keys >= 0) {
-            (void)buf_printf(&text, ", %" PRIi64 " keys", keys);
-        } else if (q->cb == NULL) {
-            (void)buf_printf(&text, ", without this moment");
-        }
-        add_choice(r->out, h, q->cb == NULL ? &q->at : &q->since, &text);
     }
     return errmsg_text(em, ERR_NOT_FOUND,
                        "%s has %zu clusters or histories that may be meant",
-                       q->dir, n);
+                       r->q->dir, n);
 }
 
 int reading_refuse_past(const struct reading *r, size_t next, struct errmsg *em)
@@ -197,19 +190,16 @@ int reading_refuse_past(const struct reading *r, size_t next, struct errmsg *em)
     const struct archive_history *h = reading_history(r);
     const struct archive_history *own = &r->all->items[next];
     struct archive_moment common = {.revision = own->shared};
-    struct buf text;
 
     if (own->shared != 0) {
-        buf_init(&text, BUF_UNLIMITED);
-        (void)buf_printf(&text,
-                         "the state without these changes, revision %" PRIu64,
-                         own->shared);
-        add_choice(r->out, own, &common, &text);
+        add_choice(
+            r, own, common,
+            xasprintf("the state without these changes, revision %" PRIu64,
+                      own->shared));
     }
-    buf_init(&text, BUF_UNLIMITED);
-    (void)buf_printf(&text, "the state with these changes, revision %" PRIu64,
-                     r->out->revision);
-    add_choice(r->out, h, &r->q->at, &text);
+    add_choice(r, h, r->q->at,
+               xasprintf("the state with these changes, revision %" PRIu64,
+                         r->out->revision));
     return errmsg_text(
         em, ERR_NOT_FOUND,
         "%s begins later, after revision %" PRIu64
@@ -221,12 +211,7 @@ int reading_refuse_past(const struct reading *r, size_t next, struct errmsg *em)
 int reading_refuse_unread(const struct reading *r, struct errmsg *em)
 {
     for (size_t i = 0; i < r->all->n; i++) {
-        struct buf text;
-
-        buf_init(&text, BUF_UNLIMITED);
-        histories_print(r->all, i, &text);
-        add_choice(r->out, &r->all->items[i],
-                   r->q->cb == NULL ? &r->q->at : &r->q->since, &text);
+        add_history(r, i, r->q->cb == NULL ? r->q->at : r->q->since, "");
     }
     return errmsg_text(em, ERR_NOT_FOUND,
                        "%s may be meant, and cannot be read: repeat this as a "

@@ -55,19 +55,12 @@ static bool take_line(struct bytes line, struct corrections *out)
 
 static bool take_lines(struct bytes text, struct corrections *out)
 {
-    const uint8_t *end;
-
-    while (text.len > 0) {
-        end = text_find(text, '\n');
-        if (end == NULL ||
-            !take_line((struct bytes){text.data, (size_t)(end - text.data)},
-                       out)) {
+    while (text_find(text, '\n') != NULL) {
+        if (!take_line(text_cut(&text, '\n'), out)) {
             return false;
         }
-        text.len -= (size_t)(end + 1 - text.data);
-        text.data = end + 1;
     }
-    return true;
+    return text.len == 0;
 }
 
 bool times_file_read(struct vfs *fs, const char *dir, struct corrections *out)

@@ -440,16 +440,6 @@ static size_t put_line(struct writer *w, struct gzip_writer *gzip,
     return text->len;
 }
 
-/* Write the last archived revision as the first line of a file. */
-static size_t put_first(struct writer *w, struct gzip_writer *gzip,
-                        struct buf *text)
-{
-    struct line l = {
-        .kind = LINE_MARK, .revision = w->revision, .second = w->second};
-
-    return put_line(w, gzip, &l, text);
-}
-
 /* Write a gzip stream with *l and the lines after it. Afterwards, *l is the
  * next line to write, or *more is false. */
 static int put_part(struct writer *w, struct bytes *lines, struct line *l,
@@ -463,7 +453,11 @@ static int put_part(struct writer *w, struct bytes *lines, struct line *l,
     buf_init(&text, BUF_UNLIMITED);
     gzip_begin(&gzip, w->file, w->at, w->effort);
     if (w->at == 0 && l->kind != LINE_BEGIN) {
-        done += put_first(w, &gzip, &text);
+        /* A file begins with the last archived revision. */
+        struct line first = {
+            .kind = LINE_MARK, .revision = w->revision, .second = w->second};
+
+        done += put_line(w, &gzip, &first, &text);
     }
     do {
         done += put_line(w, &gzip, l, &text);
@@ -533,7 +527,7 @@ int writer_append(struct writer *w, struct bytes lines, struct errmsg *em)
 /* --- deleting old files of an archive --- */
 
 /* Delete a file. It is no error if the file is missing. */
-static int delete (struct vfs *fs, const struct folder_file *file)
+static int delete_file(struct vfs *fs, const struct folder_file *file)
 {
     int rc = vfs_unlink(fs, file->path);
 
@@ -551,13 +545,13 @@ int writer_prune(struct vfs *fs, const char *dir, int64_t second,
     while (first > 0 && f.bases.items[--first].second >= second) {
     }
     for (size_t i = 0; rc == 0 && i < first; i++) {
-        rc = delete (fs, &f.bases.items[i]);
+        rc = delete_file(fs, &f.bases.items[i]);
     }
     for (size_t i = 0;
          rc == 0 && first < f.bases.n && i + 1 < f.changes.n &&
          f.changes.items[i + 1].revision <= f.bases.items[first].revision;
          i++) {
-        rc = delete (fs, &f.changes.items[i]);
+        rc = delete_file(fs, &f.changes.items[i]);
     }
     folder_release(&f);
     return rc < 0 ? errmsg_set(em, rc, "delete old files in %s", dir) : 0;

@@ -7,10 +7,10 @@
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
+#include "src/archive/base.h"
 #include "src/archive/query.h"
 #include "src/cli/commands.h"
 #include "src/archive/spans.h"
-#include "src/archive/verify.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
 
@@ -33,7 +33,48 @@ struct entry {
     struct buf problems; /* texts with newlines */
 };
 
-/* --- collecting the sizes of archive files --- */
+/* --- collecting the sizes and the problems of archive files --- */
+
+static void verify_changes(const struct folder *f, size_t i,
+                           struct buf *problems)
+{
+    const char *path = f->changes.items[i].path;
+    int64_t size = folder_file_size(f->fs, path);
+    struct record_reader lines;
+    struct line l;
+    int rc;
+
+    record_reader_open(&lines, f, i);
+    lines.end = i + 1;
+    while ((rc = record_reader_next(&lines, &l)) > 0) {
+    }
+    if (rc < 0) {
+        (void)buf_printf(problems, "%s: %s\n", path, err_str(rc));
+    } else if (lines.is_damaged || (int64_t)lines.whole < size) {
+        (void)buf_printf(problems,
+                         "%s: damaged or incomplete after revision %" PRIu64
+                         ", at byte %" PRIu64 "\n",
+                         path, lines.revision, lines.whole);
+    }
+    record_reader_close(&lines);
+}
+
+/* Append a line to `problems` for each file that cannot be read completely. */
+static void verify_folder(const struct folder *f, struct buf *problems)
+{
+    for (size_t i = 0; i < f->bases.n; i++) {
+        struct kvstore *store = kvstore_new(0);
+        struct errmsg em;
+
+        if (base_read(f->fs, f->bases.items[i].path, store, &em) < 0) {
+            (void)buf_printf(problems, "%s\n", em.text);
+        }
+        kvstore_free(store);
+    }
+    for (size_t i = 0; i < f->changes.n; i++) {
+        verify_changes(f, i, problems);
+    }
+}
 
 static void look(struct listing *l, size_t index, struct entry *e)
 {
@@ -43,20 +84,22 @@ static void look(struct listing *l, size_t index, struct entry *e)
     *e = (struct entry){.h = &l->all.items[index], .index = index};
     buf_init(&e->problems, BUF_UNLIMITED);
     spans_find(&l->all, index, &e->spans);
-    for (size_t i = 0; i < l->all.n_folders; i++) {
-        const struct history_folder *f = &l->all.folders[i];
-
-        if (f->history == index) {
-            e->bytes += folder_size(&f->files);
-        }
-    }
     e->has_last = archive_read(&q, &e->last, &em) == 0;
     if (!e->has_last) {
         (void)buf_printf(&e->problems, "%s\n", em.text);
     }
-    if (l->verifies) {
-        verify_history(&l->all, index, &e->problems);
-    } else {
+    for (size_t i = 0; i < l->all.n_folders; i++) {
+        const struct history_folder *f = &l->all.folders[i];
+
+        if (f->history != index) {
+            continue;
+        }
+        e->bytes += folder_size(&f->files);
+        if (l->verifies) {
+            verify_folder(&f->files, &e->problems);
+        }
+    }
+    if (!l->verifies) {
         (void)buf_append(&e->problems, e->last.notes.data, e->last.notes.len);
     }
     l->is_damaged |= e->problems.len > 0;
@@ -75,32 +118,6 @@ static const char *print_time(int64_t second, char out[TIME_TEXT_SIZE])
 {
     time_text_print(second, out);
     return second == 0 ? "an unknown time" : out;
-}
-
-static void put_lines(struct buf *b, const char *prefix, const struct buf *text)
-{
-    struct bytes rest = buf_bytes(text);
-    const uint8_t *end;
-
-    while ((end = text_find(rest, '\n')) != NULL) {
-        size_t len = (size_t)(end + 1 - rest.data);
-
-        (void)buf_append_str(b, prefix);
-        (void)buf_append(b, rest.data, len);
-        rest = (struct bytes){end + 1, rest.len - len};
-    }
-}
-
-static void put_origin(struct buf *b, const struct listing *l,
-                       const struct archive_history *h)
-{
-    char time[TIME_TEXT_SIZE];
-
-    if (h->parent != NO_HISTORY) {
-        (void)buf_printf(b, "  made from %s, began at %s\n",
-                         l->all.items[h->parent].dir,
-                         print_time(h->began, time));
-    }
 }
 
 static void put_moments(struct buf *b, const struct entry *e)
@@ -125,7 +142,11 @@ static void put_text(struct buf *b, const struct listing *l,
                      h->cluster[0] == '\0' ? "" : " ", h->cluster);
     histories_print_members(&l->all, e->index, b);
     (void)buf_append_byte(b, '\n');
-    put_origin(b, l, h);
+    if (h->parent != NO_HISTORY) {
+        (void)buf_printf(b, "  made from %s, began at %s\n",
+                         l->all.items[h->parent].dir,
+                         print_time(h->began, time));
+    }
     put_moments(b, e);
     if (e->has_last) {
         (void)buf_printf(
@@ -134,7 +155,12 @@ static void put_text(struct buf *b, const struct listing *l,
             kvstore_len(e->last.store));
     }
     (void)buf_printf(b, "  %.1f MB\n", (double)e->bytes / 1e6);
-    put_lines(b, "  problem: ", &e->problems);
+    for (struct bytes rest = buf_bytes(&e->problems); rest.len > 0;) {
+        struct bytes line = text_cut(&rest, '\n');
+
+        (void)buf_printf(b, "  problem: %.*s\n", (int)line.len,
+                         (const char *)line.data);
+    }
     if (e->has_last) {
         (void)buf_append_str(b, "  raftexample restore");
         text_put_shell_word(b, h->dir);
@@ -196,17 +222,11 @@ static void put_spans(struct buf *b, const struct spans *spans)
 static void put_problems(struct buf *b, const struct buf *problems)
 {
     struct bytes rest = buf_bytes(problems);
-    const char *comma = "";
-    const uint8_t *end;
 
     (void)buf_append_str(b, ",\"problems\":[");
-    while ((end = text_find(rest, '\n')) != NULL) {
-        size_t len = (size_t)(end - rest.data);
-
+    for (const char *comma = ""; rest.len > 0; comma = ",") {
         (void)buf_append_str(b, comma);
-        (void)json_put_bytes(b, (struct bytes){rest.data, len});
-        rest = (struct bytes){end + 1, rest.len - len - 1};
-        comma = ",";
+        (void)json_put_bytes(b, text_cut(&rest, '\n'));
     }
     (void)buf_append_byte(b, ']');
 }
