@@ -87,8 +87,8 @@ static void maybe_begin_base(struct archive *a)
         a->base_owner = a->writer.owner;
         xfree(a->base_dir);
         a->base_dir = xstrdup(a->writer.dir);
-        archive_begin_job(a, &a->bases, &a->o.bases_worker, write_base,
-                          on_base);
+        a->bases.is_busy = true;
+        raftnode_work(&a->o.bases_worker, false, write_base, on_base, a);
     }
 }
 

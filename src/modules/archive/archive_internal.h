@@ -27,9 +27,9 @@ static inline const struct kvstore *archive_store(const struct archive *a)
 void archive_report(struct archive *a, enum archive_trouble which,
                     const struct errmsg *em);
 
-void archive_begin_job(struct archive *a, struct archive_job *job,
-                       const struct raftnode_worker *worker,
-                       void (*work)(void *arg), void (*done)(void *arg));
+/* Begin the job a->changes. Both functions receive `a`. */
+void archive_begin_job(struct archive *a, void (*work)(void *arg),
+                       void (*done)(void *arg));
 
 /* Handle the result of the job a->changes. Returns false if it has failed, or
  * if a->state is no longer `state`. */
@@ -56,10 +56,6 @@ void archive_begin_with_users(struct archive *a, uint64_t since,
                               uint64_t revision);
 
 /* --- functions in archive_lines.c --- */
-
-/* Return whether the memory for lines is full. Further changes then stay in the
- * store. */
-bool archive_is_full(const struct archive *a);
 
 void archive_add_line(struct archive *a, const struct line *l);
 

@@ -17,7 +17,7 @@
 /* A cluster is new if its history is complete, and not older than this. */
 #define NEW_CLUSTER_S 60
 
-bool archive_is_full(const struct archive *a)
+static bool is_full(const struct archive *a)
 {
     return a->lines.len + a->written.len >= LINES_MAX;
 }
@@ -28,9 +28,6 @@ void archive_add_line(struct archive *a, const struct line *l)
         archive_put_users(a, l->revision);
     }
     line_pack(&a->lines, l);
-    if (l->kind != LINE_USERS) {
-        a->second = l->second > a->second ? l->second : a->second;
-    }
     a->is_inside = l->is_followed;
     if (!l->is_followed) {
         a->revision = l->revision;
@@ -78,7 +75,7 @@ static bool on_event(void *arg, const struct watch_event *e)
     l.latest = origin.latest;
     l.by = origin.author;
     archive_add_line(a, &l);
-    return !archive_is_full(a);
+    return !is_full(a);
 }
 
 static void take_history(struct watcher *w);
@@ -160,7 +157,7 @@ static void take_history(struct watcher *w)
 {
     struct archive *a = container_of(w, struct archive, watcher);
 
-    if (archive_is_full(a)) {
+    if (is_full(a)) {
         watcher_pause(w);
     } else if (watcher_is_lost(w)) {
         begin_anew(a);
@@ -227,11 +224,9 @@ void archive_begin_lines(struct archive *a)
         return;
     }
     buf_reset(&a->lines);
-    a->second = a->writer.second;
     if (last != 0) {
         watch(a, last);
     } else if (a->common != 0) {
-        a->second = a->common_second;
         begin_at(a, a->common, a->common_second);
     } else {
         begin_anew(a);

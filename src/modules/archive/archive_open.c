@@ -68,12 +68,8 @@ static void use_folder(struct archive *a)
     struct writer *w = &a->writer;
 
     if (w->dir == NULL || strcmp(w->dir, a->place.folder) != 0) {
-        struct buf notes = w->notes;
-
-        w->notes = (struct buf){0};
         writer_release(w);
         writer_init(w, a->o.fs, a->place.folder);
-        w->notes = notes;
     }
     w->owner = a->place.memory.owner;
 }
@@ -212,12 +208,13 @@ static void on_taken(void *arg)
     note_copy(a);
 }
 
+/* Begin to take the folder, which needs no further comparison. */
 static void begin_take(struct archive *a)
 {
+    a->is_compared = true;
     a->state = ARCHIVE_OPENING;
     begin_prune(a);
-    archive_begin_job(a, &a->changes, &a->o.changes_worker, take_folder,
-                      on_taken);
+    archive_begin_job(a, take_folder, on_taken);
 }
 
 /* --- comparing the folder of the archive with the store --- */
@@ -309,7 +306,6 @@ static void branch_off(struct archive *a, uint64_t common, int64_t second)
 {
     a->common = a->place.revision = common;
     a->common_second = a->place.second = second;
-    a->is_compared = true;
     begin_take(a);
 }
 
@@ -382,8 +378,7 @@ static void find_common(struct archive *a)
                        : 0,
                    0);
     } else {
-        archive_begin_job(a, &a->changes, &a->o.changes_worker, scan_earlier,
-                          on_earlier);
+        archive_begin_job(a, scan_earlier, on_earlier);
     }
 }
 
@@ -406,7 +401,6 @@ static void on_store_read(struct request *req, int rc)
     (void)count_equal(a, &is_same);
     if (is_same && !a->is_foreign &&
         a->writer.revision <= kvstore_revision(archive_store(a))) {
-        a->is_compared = true;
         begin_take(a);
     } else {
         a->place.kind = PLACE_OTHER;
@@ -437,7 +431,6 @@ static void on_found(void *arg)
     a->passed =
         a->found_passed != 0 && a->found_passed < now ? a->found_passed : now;
     if (a->place.kind == PLACE_NEW) {
-        a->is_compared = true;
         begin_take(a);
     } else {
         a->is_found = true;
@@ -449,12 +442,11 @@ static void on_found(void *arg)
 static void set_about(struct archive *a)
 {
     struct folder_info *own = &a->place.own;
-    const char *url = members_own_url(a->o.node);
 
     cluster_id_print(members_identity(a->o.node), own->cluster);
     own->member = a->o.id;
     xfree(own->urls);
-    own->urls = url == NULL ? NULL : xstrdup(url);
+    own->urls = xstrdup(members_own_url(a->o.node));
 }
 
 void archive_begin_open(struct archive *a)
@@ -467,8 +459,7 @@ void archive_begin_open(struct archive *a)
         begin_compare(a);
     } else {
         a->state = ARCHIVE_OPENING;
-        archive_begin_job(a, &a->changes, &a->o.changes_worker, find_folder,
-                          on_found);
+        archive_begin_job(a, find_folder, on_found);
     }
 }
 
@@ -533,6 +524,5 @@ void archive_maybe_check(struct archive *a)
         begin_prune(a);
     }
     a->had_base = !a->lacks_base;
-    archive_begin_job(a, &a->changes, &a->o.changes_worker, check_folder,
-                      on_checked);
+    archive_begin_job(a, check_folder, on_checked);
 }

@@ -198,11 +198,6 @@ static bool is_of_cluster(const struct own_folder *p, const char *folder)
     return is;
 }
 
-static bool is_remembered(const struct own_folder *p)
-{
-    return is_of_cluster(p, p->memory.folder);
-}
-
 /* Set p->folder to the folder that this member wrote last. If the member has no
  * memory of it, for example because it has lost its disk, choose its last
  * folder in the archive. Later calls must choose the same one, because it is
@@ -212,7 +207,7 @@ static int choose_folder(struct own_folder *p, struct errmsg *em)
     unsigned last;
     int rc = 0;
 
-    if (is_remembered(p)) {
+    if (is_of_cluster(p, p->memory.folder)) {
         xfree(p->folder);
         p->folder = xstrdup(p->memory.folder);
     } else if (!is_of_cluster(p, p->folder)) {
@@ -233,9 +228,7 @@ static void lose(struct own_folder *p)
                                .parent = p->memory.parent,
                                .passed = p->memory.passed};
 
-    if (p->memory.parent.folder != NULL) {
-        rest.parent.folder = xstrdup(p->memory.parent.folder);
-    }
+    rest.parent.folder = xstrdup(p->memory.parent.folder);
     if (p->lost.folder == NULL) {
         p->lost = p->memory;
         (void)write_memory(p, ABOUT_LOST, &p->lost);
@@ -279,7 +272,7 @@ int own_folder_find(struct own_folder *p, struct errmsg *em)
         return rc;
     }
     rc = look(p, p->folder, &p->memory, &kind, em);
-    if (rc == 0 && kind == PLACE_NEW && is_remembered(p) &&
+    if (rc == 0 && kind == PLACE_NEW && is_of_cluster(p, p->memory.folder) &&
         p->memory.owner != 0) {
         lose(p);
     }
