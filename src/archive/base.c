@@ -153,18 +153,13 @@ static int load_backup(struct vfs_file *file, const char *path,
                        struct kvstore *store, struct errmsg *em)
 {
     struct backup_file b;
-    struct raft_file *content;
     struct entry_id at;
     int rc = backup_file_check(file, path, &b, em);
 
     if (rc < 0) {
         return rc;
     }
-    content = backup_file_content(file, b.off + b.len);
-    rc = backup_file_load(&content, &b, store, &at, em);
-    if (content != NULL) {
-        content->ops->close(content);
-    }
+    rc = backup_file_load(file, &b, store, &at, em);
     return rc < 0 ? errmsg_prefix(em, rc, "%s", path) : 0;
 }
 

@@ -43,27 +43,25 @@ static int find_content(const uint8_t head[BACKUP_BLOCK], uint64_t size,
                         const char *path, struct backup_file *out,
                         struct errmsg *em)
 {
-    *out = (struct backup_file){.off = BACKUP_BLOCK};
+    bool is_complete;
+
+    *out = (struct backup_file){0};
     if (backup_read_head(head, &out->len)) {
-        return out->len <= size && backup_size(out->len) == size
-                   ? 0
-                   : errmsg_text(
-                         em, ERR_DAMAGED,
-                         "%s is incomplete: copy or create the backup again",
-                         path);
-    }
-    if (!etcd_database_begins(head)) {
+        out->off = BACKUP_BLOCK;
+        is_complete = out->len <= size && backup_size(out->len) == size;
+    } else if (etcd_database_begins(head)) {
+        out->is_database = true;
+        out->is_unhashed = size % BACKUP_BLOCK == 0;
+        out->len = size - (out->is_unhashed ? 0 : BACKUP_HASH);
+        is_complete = out->len % BACKUP_BLOCK == 0;
+    } else {
         return errmsg_text(
             em, ERR_DAMAGED,
             "%s is not a backup of raftexample or etcd: create one with "
             "raftexample backup, or etcdctl snapshot save",
             path);
     }
-    out->off = 0;
-    out->is_database = true;
-    out->is_unhashed = size % BACKUP_BLOCK == 0;
-    out->len = size - (out->is_unhashed ? 0 : BACKUP_HASH);
-    return out->len % BACKUP_BLOCK == 0
+    return is_complete
                ? 0
                : errmsg_text(
                      em, ERR_DAMAGED,
@@ -146,12 +144,25 @@ struct raft_file *backup_file_content(struct vfs_file *file, uint64_t end)
     return &s->base;
 }
 
-int backup_file_load(struct raft_file **content, const struct backup_file *b,
+/* Decode the snapshot in a backup of this program. Its data stays in `file`. */
+static int open_snapshot(struct vfs_file *file, const struct backup_file *b,
+                         struct raft_snapshot **out, struct errmsg *em)
+{
+    struct raft_file *content = backup_file_content(file, b->off + b->len);
+    int rc = raft_snapshot_decode_file(&content, b->off, b->len, out, em);
+
+    if (content != NULL) { /* otherwise the snapshot owns it */
+        close_file(content);
+    }
+    return rc;
+}
+
+int backup_file_load(struct vfs_file *file, const struct backup_file *b,
                      struct kvstore *store, struct entry_id *at,
                      struct errmsg *em)
 {
     struct raft_snapshot *snap = NULL;
-    int rc = raft_snapshot_decode_file(content, b->off, b->len, &snap, em);
+    int rc = open_snapshot(file, b, &snap, em);
 
     if (rc == 0) {
         *at = (struct entry_id){.term = snap->term, .index = snap->index};
@@ -173,34 +184,32 @@ static int skip_entry(void *arg, struct bytes key, struct bytes value)
     return 0;
 }
 
-static int read_database(struct raft_file *content, uint64_t len,
-                         struct errmsg *em)
+static int read_database(struct vfs_file *file, uint64_t len, struct errmsg *em)
 {
     static const char *const buckets[] = {"key",  "lease",     "meta",
                                           "auth", "authRoles", "authUsers"};
+    struct raft_file *content = backup_file_content(file, len);
     struct bolt_reader r;
     int rc = bolt_reader_open(&r, content, len, em);
 
-    if (rc < 0) {
-        return rc;
-    }
     for (size_t i = 0; i < ARRAY_LEN(buckets) && rc == 0; i++) {
         rc = bolt_reader_each(&r, buckets[i], skip_entry, NULL);
         rc = rc == ERR_NOT_FOUND && i > 0 ? 0 : rc;
     }
     bolt_reader_release(&r);
+    close_file(content);
     return rc == ERR_NOT_FOUND
                ? errmsg_text(em, ERR_DAMAGED, "the database has no keys")
                : rc;
 }
 
-static int read_snapshot(struct raft_file **content,
-                         const struct backup_file *b, struct errmsg *em)
+static int read_snapshot(struct vfs_file *file, const struct backup_file *b,
+                         struct errmsg *em)
 {
     struct raft_snapshot *snap = NULL;
     struct kvstore *store = kvstore_new(0);
     struct kv_content *c = kv_content_new(store);
-    int rc = raft_snapshot_decode_file(content, b->off, b->len, &snap, em);
+    int rc = open_snapshot(file, b, &snap, em);
 
     if (rc == 0) {
         rc = kv_content_check(c, raft_snapshot_read,
@@ -215,13 +224,9 @@ static int read_snapshot(struct raft_file **content,
 int backup_file_read(struct vfs_file *file, const char *path,
                      const struct backup_file *b, struct errmsg *em)
 {
-    struct raft_file *content = backup_file_content(file, b->off + b->len);
-    int rc = b->is_database ? read_database(content, b->len, em)
-                            : read_snapshot(&content, b, em);
+    int rc = b->is_database ? read_database(file, b->len, em)
+                            : read_snapshot(file, b, em);
 
-    if (content != NULL) {
-        content->ops->close(content);
-    }
     return rc < 0 ? errmsg_prefix(em, rc, "%s cannot be restored", path) : 0;
 }
 
@@ -231,7 +236,6 @@ int backup_file_origin(struct vfs_file *file, const char *path,
                        struct backup_origin *out, struct errmsg *em)
 {
     struct raft_snapshot *snap = NULL;
-    struct raft_file *content;
     struct backup_file b;
     int rc = check_head_and_length(file, path, &b, em);
 
@@ -239,8 +243,7 @@ int backup_file_origin(struct vfs_file *file, const char *path,
     if (rc < 0 || b.is_database) {
         return rc;
     }
-    content = backup_file_content(file, b.off + b.len);
-    rc = raft_snapshot_decode_file(&content, b.off, b.len, &snap, em);
+    rc = open_snapshot(file, &b, &snap, em);
     if (rc == 0) {
         out->cluster = snap->identity;
         out->index = snap->index;
@@ -249,8 +252,5 @@ int backup_file_origin(struct vfs_file *file, const char *path,
                                  &out->revision, em);
     }
     raft_snapshot_unref(snap);
-    if (content != NULL) {
-        content->ops->close(content);
-    }
     return rc < 0 ? errmsg_prefix(em, rc, "%s", path) : 0;
 }

@@ -35,8 +35,8 @@ MUST_CHECK int backup_file_read(struct vfs_file *file, const char *path,
 struct raft_file *backup_file_content(struct vfs_file *file, uint64_t end);
 
 /* Load a backup of this program into the store. *at receives its last log
- * entry. If *content is not NULL afterwards, the caller must close it. */
-MUST_CHECK int backup_file_load(struct raft_file **content,
+ * entry. */
+MUST_CHECK int backup_file_load(struct vfs_file *file,
                                 const struct backup_file *b,
                                 struct kvstore *store, struct entry_id *at,
                                 struct errmsg *em);

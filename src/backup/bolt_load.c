@@ -6,7 +6,7 @@
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
-#include "src/backup/bolt_auth.h"
+#include "src/kv/users.h"
 #include "src/backup/etcd_database.h"
 #include "src/backup/bolt_format.h"
 #include "src/backup/bolt_reader.h"
@@ -109,6 +109,93 @@ static int take_version(void *arg, struct bytes key, struct bytes value)
     return 0;
 }
 
+/* --- loading users and roles in etcd's format --- */
+
+static bool add_permission(struct kvstore *store, struct bytes role,
+                           struct bytes in)
+{
+    struct auth_change c = {.kind = AUTH_ROLE_GRANT, .name = role};
+    struct pb_reader r = pb_reader_of(in);
+    struct pb_field f;
+    int rc;
+
+    while ((rc = pb_next(&r, &f)) > 0) {
+        c.right = f.number == 1 ? f.value : c.right;
+        c.key = f.number == 2 && f.wire == PB_BYTES ? f.bytes : c.key;
+        c.range_end =
+            f.number == 3 && f.wire == PB_BYTES ? f.bytes : c.range_end;
+    }
+    if (rc == 0) {
+        rc = kvstore_change_users(store, &c);
+    }
+    /* Ignore ranges without a key. Earlier releases of etcd store them, and
+     * they permit nothing. */
+    return rc == 0 || rc == ERR_AUTH_MANAGEMENT;
+}
+
+/* Return the name in the protobuf message of a role or a user. */
+static struct bytes name_in(struct bytes value)
+{
+    struct pb_reader r = pb_reader_of(value);
+    struct pb_field f;
+
+    return pb_next(&r, &f) > 0 && f.number == 1 && f.wire == PB_BYTES
+               ? f.bytes
+               : (struct bytes){0};
+}
+
+/* Add a role to the store. Returns false if `value` is damaged. */
+static bool load_role(struct kvstore *store, struct bytes value)
+{
+    struct auth_change c = {.kind = AUTH_ROLE_ADD, .name = name_in(value)};
+    struct pb_reader r = pb_reader_of(value);
+    struct pb_field f;
+    int rc = kvstore_change_users(store, &c);
+
+    while (rc == 0 && (rc = pb_next(&r, &f)) > 0) {
+        rc = f.number != 2 || (f.wire == PB_BYTES &&
+                               add_permission(store, c.name, f.bytes))
+                 ? 0
+                 : ERR_DAMAGED;
+    }
+    return rc == 0;
+}
+
+static bool has_no_password(struct bytes options)
+{
+    struct pb_reader r = pb_reader_of(options);
+    struct pb_field f;
+
+    return pb_next(&r, &f) > 0 && f.number == 1 && f.value == 1;
+}
+
+/* Add a user to the store, which must have all roles already. Returns false if
+ * `value` is damaged. */
+static bool load_user(struct kvstore *store, struct bytes value)
+{
+    struct auth_change c = {.kind = AUTH_USER_ADD, .name = name_in(value)};
+    struct pb_reader r = pb_reader_of(value);
+    struct pb_field f;
+    int rc;
+
+    while ((rc = pb_next(&r, &f)) > 0) {
+        if (f.number == 2 && f.wire == PB_BYTES) {
+            c.secret = f.bytes;
+        } else if (f.number == 4 && f.wire == PB_BYTES) {
+            c.no_password = has_no_password(f.bytes);
+        }
+    }
+    rc = rc < 0 ? rc : kvstore_change_users(store, &c);
+    c.kind = AUTH_USER_GRANT;
+    r = pb_reader_of(value);
+    while (rc == 0 && (rc = pb_next(&r, &f)) > 0) {
+        c.role =
+            f.number == 3 && f.wire == PB_BYTES ? f.bytes : (struct bytes){0};
+        rc = c.role.len > 0 ? kvstore_change_users(store, &c) : 0;
+    }
+    return rc == 0;
+}
+
 /* --- loading other buckets of etcd's database --- */
 
 static int take_metadata(void *arg, struct bytes key, struct bytes value)
@@ -143,7 +230,7 @@ static int take_role(void *arg, struct bytes key, struct bytes value)
 
     (void)key;
     l->db->n_roles++;
-    return l->db->skips_users || auth_load_role(l->store, value)
+    return l->db->skips_users || load_role(l->store, value)
                ? 0
                : bad_entry(l, "role", l->db->n_roles);
 }
@@ -154,7 +241,7 @@ static int take_user(void *arg, struct bytes key, struct bytes value)
 
     (void)key;
     l->db->n_users++;
-    return l->db->skips_users || auth_load_user(l->store, value)
+    return l->db->skips_users || load_user(l->store, value)
                ? 0
                : bad_entry(l, "user", l->db->n_users);
 }

@@ -12,6 +12,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
+#include "src/kv/kvstore.h"
 #include "src/backup/bolt_format.h"
 
 /* Maximum height of a tree. Even with only two children in each branch, no file
@@ -111,18 +112,21 @@ void bolt_reader_release(struct bolt_reader *r)
 
 /* --- reading the trees of a bbolt file --- */
 
-/* A node of a tree. element_cb receives only elements of leaves. */
 struct node {
     uint64_t page;
     struct bytes bytes; /* content, including the head of the page */
     unsigned depth;
 };
 
-typedef int element_cb(void *arg, unsigned flags, struct bytes key,
-                       struct bytes value);
+/* Receives either the buckets or the other entries in the leaves of a tree. */
+struct visitor {
+    bool takes_buckets;
+    bolt_entry_cb *cb;
+    void *arg;
+};
 
-static int walk(struct bolt_reader *r, const struct node *n, element_cb *cb,
-                void *arg);
+static int walk(struct bolt_reader *r, const struct node *n,
+                const struct visitor *v);
 
 /* Read the pages of a node into *out, which is owned by the caller. */
 static int read_node(struct bolt_reader *r, uint64_t page, struct bytes *out)
@@ -158,7 +162,7 @@ static int read_node(struct bolt_reader *r, uint64_t page, struct bytes *out)
 }
 
 static int walk_page(struct bolt_reader *r, uint64_t page, unsigned depth,
-                     element_cb *cb, void *arg)
+                     const struct visitor *v)
 {
     struct node n = {.page = page, .depth = depth};
     int rc;
@@ -169,7 +173,7 @@ static int walk_page(struct bolt_reader *r, uint64_t page, unsigned depth,
     rc = read_node(r, page, &n.bytes);
     if (rc == 0) {
         r->held += n.bytes.len;
-        rc = walk(r, &n, cb, arg);
+        rc = walk(r, &n, v);
         r->held -= n.bytes.len;
         xfree((void *)(uintptr_t)n.bytes.data);
     }
@@ -192,23 +196,19 @@ static bool find_data(const struct node *n, const uint8_t *element,
 
 static bool is_after_last(struct bolt_reader *r, struct bytes key)
 {
-    struct bytes last = buf_bytes(&r->last_key);
-    size_t common = min_size(last.len, key.len);
-    int order = common == 0 ? 0 : memcmp(last.data, key.data, common);
     bool is_after =
-        !r->has_key || order < 0 || (order == 0 && last.len < key.len);
+        !r->has_key || key_compare(buf_bytes(&r->last_key), key) < 0;
 
     r->has_key = true;
     buf_reset(&r->last_key);
-    if (key.len > 0) {
-        (void)buf_append(&r->last_key, key.data, key.len);
-    }
+    (void)buf_append(&r->last_key, key.data, key.len);
     return is_after;
 }
 
 static int take_leaf_element(struct bolt_reader *r, const struct node *n,
-                             const uint8_t *e, element_cb *cb, void *arg)
+                             const uint8_t *e, const struct visitor *v)
 {
+    bool is_bucket = (get_le(e, 4) & ELEMENT_IS_BUCKET) != 0;
     uint64_t key_len = get_le(e + 8, 4);
     struct bytes both;
     struct bytes key;
@@ -221,12 +221,16 @@ static int take_leaf_element(struct bolt_reader *r, const struct node *n,
     if (!is_after_last(r, key)) {
         return damaged(r, n->page, "the keys are not in order");
     }
-    return cb(arg, (unsigned)get_le(e, 4), key,
-              (struct bytes){both.data + key_len, both.len - (size_t)key_len});
+    if (is_bucket != v->takes_buckets) {
+        return 0;
+    }
+    return v->cb(
+        v->arg, key,
+        (struct bytes){both.data + key_len, both.len - (size_t)key_len});
 }
 
-static int walk(struct bolt_reader *r, const struct node *n, element_cb *cb,
-                void *arg)
+static int walk(struct bolt_reader *r, const struct node *n,
+                const struct visitor *v)
 {
     uint64_t kind = get_le(n->bytes.data + 8, 2);
     size_t n_elements = (size_t)get_le(n->bytes.data + 10, 2);
@@ -240,16 +244,16 @@ static int walk(struct bolt_reader *r, const struct node *n, element_cb *cb,
         const uint8_t *e = n->bytes.data + PAGE_HEAD + i * ELEMENT_SIZE;
 
         rc = kind == PAGE_LEAF
-                 ? take_leaf_element(r, n, e, cb, arg)
-                 : walk_page(r, get_le(e + 8, 8), n->depth + 1, cb, arg);
+                 ? take_leaf_element(r, n, e, v)
+                 : walk_page(r, get_le(e + 8, 8), n->depth + 1, v);
     }
     return rc;
 }
 
-/* Call `cb` for each element of a bucket. `bucket` has the format that
+/* Visit the elements of a bucket. `bucket` has the format that
  * bolt_format.h describes. */
 static int walk_bucket(struct bolt_reader *r, struct bytes bucket,
-                       element_cb *cb, void *arg)
+                       const struct visitor *v)
 {
     uint64_t page;
 
@@ -260,7 +264,7 @@ static int walk_bucket(struct bolt_reader *r, struct bytes bucket,
     }
     page = get_le(bucket.data, 8);
     if (page != 0) {
-        return walk_page(r, page, 0, cb, arg);
+        return walk_page(r, page, 0, v);
     }
     if (bucket.len < BUCKET_SIZE + PAGE_HEAD ||
         get_le(bucket.data + BUCKET_SIZE + 8, 2) != PAGE_LEAF) {
@@ -269,7 +273,7 @@ static int walk_bucket(struct bolt_reader *r, struct bytes bucket,
     return walk(r,
                 &(struct node){.bytes = {bucket.data + BUCKET_SIZE,
                                          bucket.len - BUCKET_SIZE}},
-                cb, arg);
+                v);
 }
 
 /* --- reading the buckets of a bbolt file --- */
@@ -279,46 +283,30 @@ struct search {
     struct buf bucket; /* value of the bucket with this name */
 };
 
-static int look_at_bucket(void *arg, unsigned flags, struct bytes key,
-                          struct bytes value)
+static int look_at_bucket(void *arg, struct bytes key, struct bytes value)
 {
     struct search *s = arg;
 
-    if ((flags & ELEMENT_IS_BUCKET) != 0 && text_is(key, s->name)) {
+    if (text_is(key, s->name)) {
         (void)buf_append(&s->bucket, value.data, value.len);
     }
     return 0;
-}
-
-struct entries {
-    bolt_entry_cb *cb;
-    void *arg;
-};
-
-/* Pass an entry to the callback. Buckets inside a bucket are ignored, because
- * etcd has none. */
-static int take_entry(void *arg, unsigned flags, struct bytes key,
-                      struct bytes value)
-{
-    const struct entries *e = arg;
-
-    return (flags & ELEMENT_IS_BUCKET) != 0 ? 0 : e->cb(e->arg, key, value);
 }
 
 int bolt_reader_each(struct bolt_reader *r, const char *bucket,
                      bolt_entry_cb *cb, void *arg)
 {
     struct search s = {.name = bucket};
-    struct entries e = {cb, arg};
+    const struct visitor buckets = {true, look_at_bucket, &s};
+    /* Buckets inside a bucket are ignored, because etcd has none. */
+    const struct visitor entries = {false, cb, arg};
     int rc;
 
     buf_init(&s.bucket, BUF_UNLIMITED);
-    rc = walk_bucket(r, (struct bytes){r->root, sizeof(r->root)},
-                     look_at_bucket, &s);
+    rc = walk_bucket(r, (struct bytes){r->root, sizeof(r->root)}, &buckets);
     if (rc == 0) {
-        rc = s.bucket.len == 0
-                 ? ERR_NOT_FOUND
-                 : walk_bucket(r, buf_bytes(&s.bucket), take_entry, &e);
+        rc = s.bucket.len == 0 ? ERR_NOT_FOUND
+                               : walk_bucket(r, buf_bytes(&s.bucket), &entries);
     }
     buf_release(&s.bucket);
     return rc;

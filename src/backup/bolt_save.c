@@ -4,7 +4,6 @@
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
-#include "src/backup/bolt_auth.h"
 #include "src/backup/etcd_database.h"
 #include "src/backup/revision_key.h"
 #include "src/backup/bolt_writer.h"
@@ -81,10 +80,61 @@ static int put_leases(struct saving *s, const struct kv_view *view)
     return rc < 0 ? rc : kv_view_each_lease(view, put_lease, s);
 }
 
+/* --- saving users and roles in etcd's format --- */
+
+static void encode_role(struct buf *b, const struct role *role)
+{
+    pb_append_bytes(b, 1, role->base.name);
+    for (size_t i = 0; i < role->n; i++) {
+        const struct permission *p = &role->permissions[i];
+        size_t at = pb_begin_message(b, 2);
+
+        pb_append_u64(b, 1, p->right);
+        pb_append_bytes(b, 2, p->key);
+        pb_append_bytes(b, 3, p->end);
+        pb_end_message(b, at);
+    }
+}
+
+static void encode_user(struct buf *b, const struct user *user)
+{
+    size_t at;
+
+    pb_append_bytes(b, 1, user->base.name);
+    pb_append_bytes(b, 2, user->password);
+    for (size_t i = 0; i < user->roles.n; i++) {
+        pb_append_bytes(b, 3, user->roles.items[i]->name);
+    }
+    at = pb_begin_message(b, 4);
+    pb_append_u64(b, 1, user->no_password);
+    pb_end_message(b, at);
+}
+
+/* Returns ERR_TOO_LARGE for more than 65535 users or roles. */
+static int put_names(struct saving *s, const struct names *names,
+                     bool are_users)
+{
+    int rc = 0;
+
+    bolt_writer_use_one_leaf(&s->w);
+    for (size_t i = 0; i < names->n && rc == 0; i++) {
+        struct named *item = names->items[i];
+
+        buf_reset(&s->value);
+        if (are_users) {
+            encode_user(&s->value, container_of(item, struct user, base));
+        } else {
+            encode_role(&s->value, container_of(item, struct role, base));
+        }
+        rc = bolt_writer_put(&s->w, item->name, buf_bytes(&s->value));
+    }
+    return rc;
+}
+
 /* --- saving other buckets of etcd's database --- */
 
-static int put_meta_entry(struct saving *s, const char *name,
-                          const uint8_t *value, size_t len)
+static int put_entry(struct saving *s, const char *name, const uint8_t *value,
+                     size_t len)
 {
     return bolt_writer_put(&s->w, text_bytes(name), (struct bytes){value, len});
 }
@@ -94,7 +144,7 @@ static int put_number(struct saving *s, const char *name, uint64_t v)
     uint8_t value[8];
 
     put_be(value, v, 8);
-    return put_meta_entry(s, name, value, sizeof(value));
+    return put_entry(s, name, value, sizeof(value));
 }
 
 static int put_metadata(struct saving *s, uint64_t compacted,
@@ -105,14 +155,20 @@ static int put_metadata(struct saving *s, uint64_t compacted,
 
     put_revision(revision, compacted, 0);
     if (rc == 0 && compacted > 0) {
-        rc =
-            put_meta_entry(s, "finishedCompactRev", revision, sizeof(revision));
+        rc = put_entry(s, "finishedCompactRev", revision, sizeof(revision));
     }
     if (rc == 0 && compacted > 0) {
-        rc = put_meta_entry(s, "scheduledCompactRev", revision,
-                            sizeof(revision));
+        rc = put_entry(s, "scheduledCompactRev", revision, sizeof(revision));
     }
     return rc < 0 ? rc : put_number(s, "term", db->term);
+}
+
+static int put_auth(struct saving *s, const struct users *users)
+{
+    uint8_t is_on = users->are_on;
+    int rc = put_entry(s, "authEnabled", &is_on, 1);
+
+    return rc < 0 ? rc : put_number(s, "authRevision", users->revision);
 }
 
 /* Write the content of a bucket. Buckets that are not listed here stay
@@ -120,6 +176,8 @@ static int put_metadata(struct saving *s, uint64_t compacted,
 static int fill(struct saving *s, const char *bucket,
                 const struct kv_view *view, const struct etcd_database *db)
 {
+    const struct users *users = kv_view_users(view);
+
     if (strcmp(bucket, "key") == 0) {
         return kv_view_each_version(view, put_version, s);
     }
@@ -129,7 +187,16 @@ static int fill(struct saving *s, const char *bucket,
     if (strcmp(bucket, "meta") == 0) {
         return put_metadata(s, kv_view_compacted(view), db);
     }
-    return auth_save(&s->w, bucket, kv_view_users(view));
+    if (users != NULL && strcmp(bucket, "auth") == 0) {
+        return put_auth(s, users);
+    }
+    if (users != NULL && strcmp(bucket, "authRoles") == 0) {
+        return put_names(s, &users->roles, false);
+    }
+    if (users != NULL && strcmp(bucket, "authUsers") == 0) {
+        return put_names(s, &users->users, true);
+    }
+    return 0;
 }
 
 int etcd_database_save(const struct kv_view *view,

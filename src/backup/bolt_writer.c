@@ -106,19 +106,14 @@ static void add_leaf_element(struct bolt_writer *w, unsigned flags,
     put_le(e + 12, value.len, 4);
     (void)buf_append(&w->elements, e, sizeof(e));
     (void)buf_append(&w->data, key.data, key.len);
-    if (value.len > 0) {
-        (void)buf_append(&w->data, value.data, value.len);
-    }
+    (void)buf_append(&w->data, value.data, value.len);
     w->n_elements++;
 }
 
 static struct bolt_child *add_child(struct bolt_writer *w)
 {
-    if (w->n_children == w->children_cap) {
-        w->children_cap = w->children_cap == 0 ? 64 : 2 * w->children_cap;
-        w->children =
-            xrealloc_array(w->children, w->children_cap, sizeof(*w->children));
-    }
+    w->children = xgrow(w->children, &w->children_cap, w->n_children + 1,
+                        sizeof(*w->children));
     return &w->children[w->n_children++];
 }
 

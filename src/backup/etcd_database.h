@@ -15,13 +15,18 @@
  *              scheduledCompactRev      change
  *   auth       authEnabled              one byte, 1: clients need a password
  *              authRevision             8 bytes
- *   authRoles, authUsers                one entry each, by name (bolt_auth.c)
+ *   authRoles  name                     Role: name (1), Permissions (2)
+ *   authUsers  name                     User: name (1), bcrypt hash of the
+ *                                       password (2), roles (3), Options (4)
  *   alarm, cluster, members, members_removed
  *                                       not used
  *
  * A change has the form: revision (8 bytes), '_', number within the revision,
  * from 0 (8 bytes), and 't' if a key was deleted. The KeyValue of a deletion
  * has only the field `key`.
+ *
+ * A Permission has the fields right (1), key (2) and range_end (3). Options has
+ * no_password (1).
  *
  * Numbers are big-endian. Fields that only 3.6 and later have are left out, so
  * that each release accepts the file.

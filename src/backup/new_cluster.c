@@ -244,13 +244,6 @@ static int write_state(const struct new_cluster *c, const struct options *o,
     return rc;
 }
 
-static int note_restored(struct persist *disk, struct errmsg *em)
-{
-    struct raftnode_storage seam = persist_seam(disk);
-
-    return seam.set_note(seam.ctx, NOTE_RESTORED, clock_us(), em);
-}
-
 /* Write the text to a new file, durably. */
 static int write_text(const char *path, struct bytes text)
 {
@@ -322,6 +315,7 @@ int new_cluster_open(const struct options *o, const struct logger *lg,
 int new_cluster_replace(const struct new_cluster *c, const struct options *o,
                         const struct logger *lg, struct errmsg *em)
 {
+    struct raftnode_storage seam;
     struct persist *disk;
     int rc = new_cluster_open(o, lg, &disk, em);
     int closed;
@@ -334,7 +328,8 @@ int new_cluster_replace(const struct new_cluster *c, const struct options *o,
         kvstore_begin_revisions(c->store);
     }
     kvstore_go_on_at(c->store, kvstore_revision(c->store) + REVISIONS_SKIPPED);
-    rc = rc < 0 ? rc : note_restored(disk, em);
+    seam = persist_seam(disk);
+    rc = rc < 0 ? rc : seam.set_note(seam.ctx, NOTE_RESTORED, clock_us(), em);
     rc = rc < 0 ? rc : write_state(c, o, disk, em);
     closed = persist_close(disk, rc == 0 ? em : NULL);
     return rc < 0 ? rc : closed;

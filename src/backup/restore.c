@@ -97,7 +97,6 @@ static int load(struct vfs_file *file, const struct restore *r,
                 const struct logger *lg, struct new_cluster *out,
                 struct errmsg *em)
 {
-    struct raft_file *content;
     struct entry_id at = {0};
     struct backup_file b;
     int rc = backup_file_check(file, r->from, &b, em);
@@ -105,16 +104,15 @@ static int load(struct vfs_file *file, const struct restore *r,
     if (rc < 0) {
         return rc;
     }
-    content = backup_file_content(file, b.off + b.len);
     if (b.is_database) {
+        struct raft_file *content = backup_file_content(file, b.len);
+
         rc = load_database(content, &b, r, lg, out, em);
+        content->ops->close(content);
     } else {
-        rc = backup_file_load(&content, &b, out->store, &at, em);
+        rc = backup_file_load(file, &b, out->store, &at, em);
         out->index = at.index;
         out->term = at.term;
-    }
-    if (content != NULL) {
-        content->ops->close(content);
     }
     return rc < 0 ? errmsg_prefix(em, rc, "%s", r->from) : 0;
 }
