@@ -69,7 +69,7 @@ int64_t folder_file_size(struct vfs *fs, const char *path);
 uint64_t folder_size(const struct folder *f);
 
 /* Return the error of a sync, or 0 if it only means that this file system does
- * not support syncs. */
+ * not support syncs, as some network shares. */
 int folder_sync_error(int rc);
 
 /* --- reading lines from archive files --- */

@@ -88,7 +88,7 @@ static int process_result(struct backup *b, struct bytes line,
     char why[256];
     int rc;
 
-    if (line.len < n || memcmp(line.data, begin, n) != 0) {
+    if (!text_starts_with(line, begin)) {
         cluster_error_text(line, why, sizeof(why));
         return errmsg_text(em, ERR_REFUSED, "%s: %s", b->from.url, why);
     }

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <uv.h>
 
+#include "src/archive/folder.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/cli/backup_keep.h"
@@ -141,20 +142,12 @@ int backup_target_pipe(struct bytes piece, struct errmsg *em)
                : 0;
 }
 
-/* Return whether a sync that returned `rc` may have lost data. Network shares
- * that cannot sync return other errors, which are ignored. */
-static bool is_failure(int rc)
-{
-    return rc == -EIO || rc == -ENOSPC || rc == -EDQUOT;
-}
-
 /* Give the file its final name. An existing file is an error, unless it is a
  * backup of the same state. */
 static int take_name(struct backup_target *t, struct errmsg *em)
 {
     struct vfs *fs = vfs_posix();
     struct vfs_file *place;
-    char *parent;
     int rc;
 
     if (t->dir == NULL) {
@@ -176,10 +169,7 @@ static int take_name(struct backup_target *t, struct errmsg *em)
     xfree(t->part);
     t->part = NULL;
     t->is_named = true;
-    parent = vfs_parent(t->path);
-    rc = vfs_sync_names(fs, parent, em);
-    xfree(parent);
-    return is_failure(rc) ? rc : 0;
+    return folder_sync_error(vfs_sync_parent(fs, t->path, em));
 }
 
 int backup_target_finish(struct backup_target *t, uint64_t len,
@@ -191,8 +181,8 @@ int backup_target_finish(struct backup_target *t, uint64_t len,
     if (t->path == NULL && t->dir == NULL) {
         return copy_to_pipe(t->file, len, em);
     }
-    rc = vfs_datasync(t->file);
-    if (is_failure(rc)) {
+    rc = folder_sync_error(vfs_datasync(t->file));
+    if (rc < 0) {
         return backup_target_fail(t, rc, em);
     }
     if (t->dir != NULL) {
