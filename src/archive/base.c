@@ -2,8 +2,6 @@
 
 #include "src/archive/base.h"
 
-#include <errno.h>
-
 #include "proto/raftpb.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"

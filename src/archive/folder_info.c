@@ -2,7 +2,6 @@
 
 #include "src/archive/folder_info.h"
 
-#include <errno.h>
 #include <inttypes.h>
 
 #include "src/base/alloc.h"

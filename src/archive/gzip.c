@@ -2,8 +2,6 @@
 
 #include "src/archive/gzip.h"
 
-#include <errno.h>
-
 #include "src/base/alloc.h"
 #include "src/os/vfs.h"
 

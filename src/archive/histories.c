@@ -8,7 +8,6 @@
 #include <stdlib.h>
 
 #include "src/base/alloc.h"
-#include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/archive/same_history.h"
 #include "src/archive/tail.h"

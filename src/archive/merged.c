@@ -3,7 +3,6 @@
 #include "src/archive/merged.h"
 
 #include "src/base/alloc.h"
-#include "src/base/bounds.h"
 #include "src/archive/same_history.h"
 
 void merged_open(struct merged *m, const struct histories *all, size_t history,

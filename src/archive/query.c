@@ -3,7 +3,6 @@
 #include "src/archive/query.h"
 
 #include <errno.h>
-#include <inttypes.h>
 
 #include "src/base/alloc.h"
 #include "src/kv/kvstore.h"

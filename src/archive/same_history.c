@@ -5,8 +5,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "src/base/alloc.h"
-#include "src/base/bounds.h"
 #include "src/archive/revision_sum.h"
 #include "src/archive/tail.h"
 

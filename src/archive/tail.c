@@ -3,7 +3,6 @@
 #include "src/archive/tail.h"
 
 #include "src/base/alloc.h"
-#include "src/base/bounds.h"
 #include "src/os/vfs.h"
 
 #define CHUNK_BYTES ((size_t)65536)

@@ -4,11 +4,9 @@
 
 #include <inttypes.h>
 
-#include "src/base/alloc.h"
 #include "src/archive/base.h"
 #include "src/archive/merged.h"
 #include "src/archive/playback.h"
-#include "src/os/time_text.h"
 
 /* Compare the size of the store with its limit after this number of lines. */
 #define LINES_PER_CHECK 1024

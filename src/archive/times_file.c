@@ -6,7 +6,6 @@
 #include <inttypes.h>
 
 #include "src/base/alloc.h"
-#include "src/base/bounds.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/archive/folder_info.h"

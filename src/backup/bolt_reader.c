@@ -250,8 +250,7 @@ static int walk(struct bolt_reader *r, const struct node *n,
     return rc;
 }
 
-/* Visit the elements of a bucket. `bucket` has the format that
- * bolt_format.h describes. */
+/* Visit the elements of `bucket`, whose format bolt_format.h describes. */
 static int walk_bucket(struct bolt_reader *r, struct bytes bucket,
                        const struct visitor *v)
 {

@@ -7,7 +7,6 @@
 #include <uv.h>
 
 #include "src/base/alloc.h"
-#include "src/base/text.h"
 #include "src/os/vfs.h"
 
 #define NAME_BEGIN "raftexample-"

@@ -9,7 +9,6 @@
 #include <inttypes.h>
 #include <uv.h>
 
-#include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/json.h"
 #include "src/base/text.h"

@@ -3,7 +3,6 @@
 
 #include "src/modules/archive/archive_internal.h"
 
-#include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/log.h"
 #include "src/machine/times.h"

@@ -9,7 +9,6 @@
 #include "src/machine/times.h"
 #include "src/members/members.h"
 #include "src/archive/revision_sum.h"
-#include "src/os/vfs.h"
 
 #define PRUNE_MS 600000 /* interval of looking for old files */
 

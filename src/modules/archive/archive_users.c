@@ -15,7 +15,6 @@
 
 #include "src/kv/users.h"
 
-#include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/modules/archive/archive_internal.h"
 

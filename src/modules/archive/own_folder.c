@@ -7,7 +7,6 @@
 #include <inttypes.h>
 
 #include "src/base/alloc.h"
-#include "src/base/text.h"
 #include "src/archive/folder.h"
 #include "src/os/vfs.h"
 
@@ -198,6 +197,11 @@ static bool is_of_cluster(const struct own_folder *p, const char *folder)
     return is;
 }
 
+static bool is_remembered(const struct own_folder *p)
+{
+    return is_of_cluster(p, p->memory.folder);
+}
+
 /* Set p->folder to the folder that this member wrote last. If the member has no
  * memory of it, for example because it has lost its disk, choose its last
  * folder in the archive. Later calls must choose the same one, because it is
@@ -207,7 +211,7 @@ static int choose_folder(struct own_folder *p, struct errmsg *em)
     unsigned last;
     int rc = 0;
 
-    if (is_of_cluster(p, p->memory.folder)) {
+    if (is_remembered(p)) {
         xfree(p->folder);
         p->folder = xstrdup(p->memory.folder);
     } else if (!is_of_cluster(p, p->folder)) {
@@ -272,7 +276,7 @@ int own_folder_find(struct own_folder *p, struct errmsg *em)
         return rc;
     }
     rc = look(p, p->folder, &p->memory, &kind, em);
-    if (rc == 0 && kind == PLACE_NEW && is_of_cluster(p, p->memory.folder) &&
+    if (rc == 0 && kind == PLACE_NEW && is_remembered(p) &&
         p->memory.owner != 0) {
         lose(p);
     }

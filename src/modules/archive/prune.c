@@ -5,7 +5,6 @@
 #include <errno.h>
 
 #include "src/base/alloc.h"
-#include "src/base/text.h"
 #include "src/archive/folder_info.h"
 #include "src/archive/folder.h"
 #include "src/archive/times_file.h"
