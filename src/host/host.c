@@ -19,16 +19,16 @@ uint64_t host_random(void)
 void host_init(struct host *h)
 {
     (void)uv_timer_init(h->loop, &h->tick_timer);
-    (void)uv_timer_init(h->loop, &h->node_timer);
-    (void)uv_timer_init(h->loop, &h->sync_timer);
-    (void)uv_timer_init(h->loop, &h->commit_timer);
+    (void)uv_timer_init(h->loop, &h->node_timer.handle);
+    (void)uv_timer_init(h->loop, &h->sync_timer.handle);
+    (void)uv_timer_init(h->loop, &h->commit_timer.handle);
     (void)uv_prepare_init(h->loop, &h->prepare);
     (void)uv_check_init(h->loop, &h->check);
     (void)uv_idle_init(h->loop, &h->idle);
     h->tick_timer.data = h;
-    h->node_timer.data = h;
-    h->sync_timer.data = h;
-    h->commit_timer.data = h;
+    h->node_timer.handle.data = h;
+    h->sync_timer.handle.data = h;
+    h->commit_timer.handle.data = h;
     h->prepare.data = h;
     h->check.data = h;
     h->idle.data = h;
@@ -149,9 +149,10 @@ int host_open_node(struct host *h, struct raftnode_config *cfg,
         cfg->persist_seam = persist_seam(h->persist);
     }
     cfg->worker = host_new_worker(h, false);
-    cfg->timer = host_node_timer(h);
-    cfg->sync_timer = host_sync_timer(h);
-    cfg->commit_timer = host_commit_timer(h);
+    cfg->timer = host_timer_seam(&h->node_timer, raftnode_on_timer);
+    cfg->sync_timer = host_timer_seam(&h->sync_timer, raftnode_on_sync_timer);
+    cfg->commit_timer =
+        host_timer_seam(&h->commit_timer, raftnode_on_commit_timer);
     cfg->id_base = first_request_id();
     cfg->id_gap = host_random() >> 32;
     cfg->seed = host_random();
@@ -203,9 +204,9 @@ void host_stop(struct host *h)
 {
     h->is_stopped = true;
     (void)uv_timer_stop(&h->tick_timer);
-    (void)uv_timer_stop(&h->node_timer);
-    (void)uv_timer_stop(&h->sync_timer);
-    (void)uv_timer_stop(&h->commit_timer);
+    (void)uv_timer_stop(&h->node_timer.handle);
+    (void)uv_timer_stop(&h->sync_timer.handle);
+    (void)uv_timer_stop(&h->commit_timer.handle);
     if (h->node != NULL) {
         (void)host_guard(h, stop_node, h);
     }
@@ -224,9 +225,12 @@ static void on_handle_closed(uv_handle_t *handle)
 void host_close_when_idle(struct host *h)
 {
     uv_handle_t *own[] = {
-        (uv_handle_t *)&h->tick_timer, (uv_handle_t *)&h->node_timer,
-        (uv_handle_t *)&h->sync_timer, (uv_handle_t *)&h->commit_timer,
-        (uv_handle_t *)&h->prepare,    (uv_handle_t *)&h->check,
+        (uv_handle_t *)&h->tick_timer,
+        (uv_handle_t *)&h->node_timer.handle,
+        (uv_handle_t *)&h->sync_timer.handle,
+        (uv_handle_t *)&h->commit_timer.handle,
+        (uv_handle_t *)&h->prepare,
+        (uv_handle_t *)&h->check,
         (uv_handle_t *)&h->idle,
     };
 

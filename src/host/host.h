@@ -65,6 +65,12 @@ struct host_user {
     void (*broken)(struct host *h, const char *why);
 };
 
+/* A timer that the node starts. */
+struct host_timer {
+    uv_timer_t handle; /* its `data` is the host */
+    void (*pass)(struct raftnode *rn);
+};
+
 struct host {
     /* --- set before host_init --- */
 
@@ -91,9 +97,9 @@ struct host {
     /* --- private to src/host --- */
 
     uv_timer_t tick_timer;
-    uv_timer_t node_timer;   /* speeds up elections (failover.c) */
-    uv_timer_t sync_timer;   /* delays writes (raftnode_config.sync_delay_ms) */
-    uv_timer_t commit_timer; /* delays commit indexes (commit_delay.h) */
+    struct host_timer node_timer;   /* speeds up elections (failover.c) */
+    struct host_timer sync_timer;   /* delays writes (sync_delay_ms) */
+    struct host_timer commit_timer; /* delays commit indexes (commit_delay.h) */
     uv_prepare_t prepare;
     uv_check_t check;
     uv_idle_t idle; /* active while the loop must not wait for input */
@@ -215,10 +221,9 @@ void host_wake(struct host *h);
  * is slow (standby.h). */
 void host_run(struct host *h);
 
-/* Timers for raftnode_config. */
-struct raftnode_timer host_node_timer(struct host *h);
-struct raftnode_timer host_sync_timer(struct host *h);
-struct raftnode_timer host_commit_timer(struct host *h);
+/* Return a timer for raftnode_config that calls `pass` when it expires. */
+struct raftnode_timer host_timer_seam(struct host_timer *t,
+                                      void (*pass)(struct raftnode *rn));
 
 /* --- stopping without errors for clients, in drain.c --- */
 

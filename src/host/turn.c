@@ -212,78 +212,35 @@ static void on_check(uv_check_t *t)
 
 /* --- timers of the node --- */
 
-static void start_timer(const struct host *h, uv_timer_t *t, uv_timer_cb cb,
-                        uint64_t ms)
+static void pass_timer(void *arg)
 {
-    if (!h->is_stopped) {
-        (void)uv_timer_start(t, cb, ms, 0);
-    }
-}
+    const struct host_timer *t = arg;
+    const struct host *h = t->handle.data;
 
-static void pass_node_timer(void *arg)
-{
-    raftnode_on_timer(((struct host *)arg)->node);
+    t->pass(h->node);
 }
 
 static void on_node_timer(uv_timer_t *t)
 {
-    (void)host_guard(t->data, pass_node_timer, t->data);
+    (void)host_guard(t->data, pass_timer,
+                     container_of(t, struct host_timer, handle));
 }
 
-static void start_node_timer(void *ctx, uint64_t ms)
+static void start_timer(void *ctx, uint64_t ms)
 {
-    struct host *h = ctx;
+    struct host_timer *t = ctx;
+    const struct host *h = t->handle.data;
 
-    start_timer(h, &h->node_timer, on_node_timer, ms);
+    if (!h->is_stopped) {
+        (void)uv_timer_start(&t->handle, on_node_timer, ms, 0);
+    }
 }
 
-struct raftnode_timer host_node_timer(struct host *h)
+struct raftnode_timer host_timer_seam(struct host_timer *t,
+                                      void (*pass)(struct raftnode *rn))
 {
-    return (struct raftnode_timer){h, start_node_timer};
-}
-
-static void pass_sync_timer(void *arg)
-{
-    raftnode_on_sync_timer(((struct host *)arg)->node);
-}
-
-static void on_sync_timer(uv_timer_t *t)
-{
-    (void)host_guard(t->data, pass_sync_timer, t->data);
-}
-
-static void start_sync_timer(void *ctx, uint64_t ms)
-{
-    struct host *h = ctx;
-
-    start_timer(h, &h->sync_timer, on_sync_timer, ms);
-}
-
-struct raftnode_timer host_sync_timer(struct host *h)
-{
-    return (struct raftnode_timer){h, start_sync_timer};
-}
-
-static void pass_commit_timer(void *arg)
-{
-    raftnode_on_commit_timer(((struct host *)arg)->node);
-}
-
-static void on_commit_timer(uv_timer_t *t)
-{
-    (void)host_guard(t->data, pass_commit_timer, t->data);
-}
-
-static void start_commit_timer(void *ctx, uint64_t ms)
-{
-    struct host *h = ctx;
-
-    start_timer(h, &h->commit_timer, on_commit_timer, ms);
-}
-
-struct raftnode_timer host_commit_timer(struct host *h)
-{
-    return (struct raftnode_timer){h, start_commit_timer};
+    t->pass = pass;
+    return (struct raftnode_timer){t, start_timer};
 }
 
 /* --- the loop --- */

@@ -15,8 +15,10 @@ void worker_init(struct worker *w, uv_loop_t *loop)
 }
 
 /* Clear w->work first, because w->done may start another job. */
-static void finish_worker_job(struct worker *w)
+static void finish_worker_job(void *arg)
 {
+    struct worker *w = arg;
+
     w->work = NULL;
     w->done(w->arg);
 }
@@ -62,11 +64,6 @@ static void run_own_job(void *arg)
     w->has_failed = !fence_run(w->work, w->arg, &w->why);
 }
 
-static void end_own_job(void *arg)
-{
-    finish_worker_job(arg);
-}
-
 /* After a fatal error in the job, w->done must not report success. */
 static void on_own_job_done(void *arg)
 {
@@ -76,7 +73,7 @@ static void on_own_job_done(void *arg)
         w->work = NULL;
         host_break(w->host, w->why.text);
     } else {
-        host_end_job(w->host, end_own_job, w);
+        host_end_job(w->host, finish_worker_job, w);
     }
 }
 
