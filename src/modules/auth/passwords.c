@@ -233,10 +233,7 @@ int logins_hash(struct logins *l, struct password_job *job,
  * etcd accept these passwords at a login. */
 static bool is_hash_of_etcd(struct bytes hash)
 {
-    static const char prefix[] = "$2a$";
-
-    return hash.len >= strlen(prefix) &&
-           memcmp(hash.data, prefix, strlen(prefix)) == 0;
+    return text_starts_with(hash, "$2a$");
 }
 
 int logins_check(struct logins *l, struct password_job *job,
