@@ -3,13 +3,13 @@
 #include "src/archive/base.h"
 
 #include "proto/raftpb.h"
+#include "src/archive/folder.h"
+#include "src/archive/folder_info.h"
+#include "src/backup/backup.h"
+#include "src/backup/backup_file.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/kv/kvstore.h"
-#include "src/archive/folder_info.h"
-#include "src/archive/folder.h"
-#include "src/backup/backup.h"
-#include "src/backup/backup_file.h"
 #include "src/os/vfs.h"
 
 #define CHUNK_BYTES (256 * KiB)

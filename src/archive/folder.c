@@ -6,10 +6,10 @@
 #include <inttypes.h>
 
 #include "proto/hello.h"
+#include "src/archive/times_file.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
-#include "src/archive/times_file.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
 

@@ -11,9 +11,9 @@
 #ifndef SRC_ARCHIVE_FOLDER_H
 #define SRC_ARCHIVE_FOLDER_H
 
-#include "src/kv/corrections.h"
 #include "src/archive/gzip.h"
 #include "src/archive/record.h"
+#include "src/kv/corrections.h"
 
 struct vfs;
 

@@ -4,10 +4,10 @@
 
 #include <inttypes.h>
 
+#include "src/archive/folder.h"
 #include "src/base/alloc.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
-#include "src/archive/folder.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
 

@@ -7,10 +7,10 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "src/base/alloc.h"
-#include "src/base/text.h"
 #include "src/archive/same_history.h"
 #include "src/archive/tail.h"
+#include "src/base/alloc.h"
+#include "src/base/text.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
 

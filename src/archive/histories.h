@@ -10,8 +10,8 @@
 #ifndef SRC_ARCHIVE_HISTORIES_H
 #define SRC_ARCHIVE_HISTORIES_H
 
-#include "src/archive/folder_info.h"
 #include "src/archive/folder.h"
+#include "src/archive/folder_info.h"
 
 #define NO_HISTORY SIZE_MAX
 

@@ -2,8 +2,8 @@
 
 #include "src/archive/merged.h"
 
-#include "src/base/alloc.h"
 #include "src/archive/same_history.h"
+#include "src/base/alloc.h"
 
 void merged_open(struct merged *m, const struct histories *all, size_t history,
                  uint64_t revision)

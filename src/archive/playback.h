@@ -3,8 +3,8 @@
 #ifndef SRC_ARCHIVE_PLAYBACK_H
 #define SRC_ARCHIVE_PLAYBACK_H
 
-#include "src/base/buf.h"
 #include "src/archive/record.h"
+#include "src/base/buf.h"
 
 /* Receives a change before it is applied. `c` and `l` are borrowed. */
 typedef void playback_cb(void *arg, const struct kv_change *c,

@@ -4,9 +4,9 @@
 
 #include <errno.h>
 
+#include "src/archive/replay.h"
 #include "src/base/alloc.h"
 #include "src/kv/kvstore.h"
-#include "src/archive/replay.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
 

@@ -11,9 +11,9 @@
 
 #include <inttypes.h>
 
+#include "src/archive/base.h"
 #include "src/base/alloc.h"
 #include "src/kv/kvstore.h"
-#include "src/archive/base.h"
 #include "src/os/time_text.h"
 
 /* A running member writes each change within DELAY_S. If there are no changes,

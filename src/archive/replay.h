@@ -7,9 +7,9 @@
 #ifndef SRC_ARCHIVE_REPLAY_H
 #define SRC_ARCHIVE_REPLAY_H
 
-#include "src/archive/query.h"
 #include "src/archive/merged.h"
 #include "src/archive/playback.h"
+#include "src/archive/query.h"
 
 /* A base file, in the folder of a member. */
 struct base {

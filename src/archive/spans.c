@@ -4,8 +4,8 @@
 
 #include <stdlib.h>
 
-#include "src/base/alloc.h"
 #include "src/archive/tail.h"
+#include "src/base/alloc.h"
 #include "src/os/time_text.h"
 
 void spans_release(struct spans *s)

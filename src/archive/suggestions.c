@@ -5,9 +5,9 @@
 
 #include <inttypes.h>
 
+#include "src/archive/spans.h"
 #include "src/base/alloc.h"
 #include "src/kv/kvstore.h"
-#include "src/archive/spans.h"
 #include "src/os/time_text.h"
 
 /* Add a choice to r->out, which then owns `text`. */

@@ -5,10 +5,10 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "src/archive/folder_info.h"
 #include "src/base/alloc.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
-#include "src/archive/folder_info.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
 

@@ -5,12 +5,12 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "src/base/alloc.h"
-#include "src/base/bounds.h"
-#include "src/archive/folder_info.h"
 #include "src/archive/folder.h"
+#include "src/archive/folder_info.h"
 #include "src/archive/revision_sum.h"
 #include "src/archive/times_file.h"
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
 #include "src/os/vfs.h"
 
 /* Number of uncompressed bytes after which a new gzip stream begins. Readers

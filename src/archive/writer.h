@@ -4,10 +4,10 @@
 #ifndef SRC_ARCHIVE_WRITER_H
 #define SRC_ARCHIVE_WRITER_H
 
+#include "src/archive/gzip.h"
 #include "src/base/buf.h"
 #include "src/base/err.h"
 #include "src/kv/corrections.h"
-#include "src/archive/gzip.h"
 
 struct vfs;
 struct vfs_file;

@@ -2,13 +2,13 @@
 
 #include "src/backup/backup_file.h"
 
+#include "src/backup/backup.h"
+#include "src/backup/bolt_reader.h"
+#include "src/backup/etcd_database.h"
+#include "src/backup/progress_bar.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/kv/kvstore.h"
-#include "src/backup/backup.h"
-#include "src/backup/etcd_database.h"
-#include "src/backup/bolt_reader.h"
-#include "src/backup/progress_bar.h"
 #include "src/os/vfs.h"
 
 #define CHUNK_BYTES MiB

@@ -3,14 +3,14 @@
 #include <inttypes.h>
 
 #include "proto/pb_wire.h"
+#include "src/backup/bolt_format.h"
+#include "src/backup/bolt_reader.h"
+#include "src/backup/etcd_database.h"
+#include "src/backup/revision_key.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
-#include "src/backup/etcd_database.h"
-#include "src/backup/bolt_format.h"
-#include "src/backup/bolt_reader.h"
-#include "src/backup/revision_key.h"
 
 /* Maximum revision in a database. It leaves room for later revisions. */
 #define REVISION_MAX (INT64_MAX / 4)

@@ -9,11 +9,11 @@
 #include <inttypes.h>
 
 #include "proto/raftpb.h"
+#include "src/backup/bolt_format.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
-#include "src/backup/bolt_format.h"
 
 /* Maximum height of a tree. Even with only two children in each branch, no file
  * needs more. */

@@ -1,12 +1,12 @@
 /* Writing etcd's database. etcd_database.h has the contract. */
 
 #include "proto/pb_append.h"
+#include "src/backup/bolt_writer.h"
+#include "src/backup/etcd_database.h"
+#include "src/backup/revision_key.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
-#include "src/backup/etcd_database.h"
-#include "src/backup/revision_key.h"
-#include "src/backup/bolt_writer.h"
 
 struct saving {
     struct bolt_writer w;

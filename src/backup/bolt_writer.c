@@ -8,9 +8,9 @@
 
 #include "src/backup/bolt_writer.h"
 
+#include "src/backup/bolt_format.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/backup/bolt_format.h"
 #include "src/os/vfs.h"
 
 /* The page size of etcd on most machines. etcd reads other sizes, too. */

@@ -16,14 +16,14 @@
 #include <inttypes.h>
 #include <uv.h>
 
+#include "src/backup/backup.h"
+#include "src/backup/progress_bar.h"
 #include "src/base/alloc.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
 #include "src/members/members.h"
-#include "src/backup/backup.h"
-#include "src/backup/progress_bar.h"
 #include "src/node/persist.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"

@@ -2,8 +2,8 @@
  *
  * A temporary node without disk and network applies the log entries. */
 
-#include "src/members/members.h"
 #include "src/backup/offline_read.h"
+#include "src/members/members.h"
 
 #include <errno.h>
 

@@ -5,16 +5,16 @@
 #include <errno.h>
 #include <uv.h>
 
+#include "src/backup/backup.h"
+#include "src/backup/backup_file.h"
+#include "src/backup/etcd_database.h"
+#include "src/backup/new_cluster.h"
+#include "src/backup/part_file.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/log.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
-#include "src/backup/backup.h"
-#include "src/backup/etcd_database.h"
-#include "src/backup/backup_file.h"
-#include "src/backup/new_cluster.h"
-#include "src/backup/part_file.h"
 #include "src/os/vfs.h"
 
 #define COPY_BYTES (64 * KiB)

@@ -4,13 +4,13 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "src/base/json.h"
-#include "src/base/text.h"
-#include "src/kv/kvstore.h"
 #include "src/archive/base.h"
 #include "src/archive/query.h"
-#include "src/cli/commands.h"
 #include "src/archive/spans.h"
+#include "src/base/json.h"
+#include "src/base/text.h"
+#include "src/cli/commands.h"
+#include "src/kv/kvstore.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
 

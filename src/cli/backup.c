@@ -9,15 +9,15 @@
 #include <inttypes.h>
 #include <uv.h>
 
+#include "src/backup/backup.h"
+#include "src/backup/backup_file.h"
+#include "src/backup/progress_bar.h"
 #include "src/base/bounds.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
-#include "src/backup/backup.h"
-#include "src/backup/backup_file.h"
 #include "src/cli/backup_target.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/health.h"
-#include "src/backup/progress_bar.h"
 #include "src/os/vfs.h"
 
 /* Maximum time without data. The member first takes a snapshot, which can take

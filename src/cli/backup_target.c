@@ -6,11 +6,11 @@
 #include <uv.h>
 
 #include "src/archive/folder.h"
+#include "src/backup/part_file.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/cli/backup_keep.h"
 #include "src/cli/command_line.h"
-#include "src/backup/part_file.h"
 #include "src/os/vfs.h"
 
 #define COPY_BYTES (64 * KiB)

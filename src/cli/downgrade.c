@@ -6,8 +6,8 @@
 #include <inttypes.h>
 
 #include "src/base/text.h"
-#include "src/client/cluster_calls.h"
 #include "src/cli/commands.h"
+#include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
 #include "src/client/line_splitter.h"
 

@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
-#include "src/cli/commands.h"
 #include "src/cli/changes.h"
+#include "src/cli/commands.h"
 
 static int write_to_stdout(void *has_keys, struct bytes piece,
                            struct errmsg *em)

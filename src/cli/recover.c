@@ -5,10 +5,10 @@
 
 #include <inttypes.h>
 
-#include "src/base/alloc.h"
-#include "src/kv/kvstore.h"
 #include "src/backup/new_cluster.h"
 #include "src/backup/offline_read.h"
+#include "src/base/alloc.h"
+#include "src/kv/kvstore.h"
 #include "src/os/vfs.h"
 #include "wal/wal.h"
 

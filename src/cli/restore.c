@@ -3,13 +3,13 @@
 
 #include <inttypes.h>
 
-#include "src/backup/restore.h"
-#include "src/kv/kvstore.h"
 #include "src/archive/base.h"
-#include "src/cli/archive_moment.h"
-#include "src/cli/suggest.h"
-#include "src/cli/commands.h"
 #include "src/backup/new_cluster.h"
+#include "src/backup/restore.h"
+#include "src/cli/archive_moment.h"
+#include "src/cli/commands.h"
+#include "src/cli/suggest.h"
+#include "src/kv/kvstore.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
 

@@ -3,9 +3,9 @@
 #include <stdio.h>
 
 #include "src/base/text.h"
-#include "src/client/cluster_calls.h"
 #include "src/cli/command_line.h"
 #include "src/cli/commands.h"
+#include "src/client/cluster_calls.h"
 #include "src/net/gate.h"
 
 int rights_run(const struct command_line *c, struct errmsg *em)

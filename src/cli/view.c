@@ -7,15 +7,15 @@
 
 #include <inttypes.h>
 
+#include "src/archive/timeline.h"
 #include "src/base/bounds.h"
 #include "src/base/crc32c.h"
 #include "src/base/text.h"
-#include "src/kv/kvstore.h"
-#include "src/kv/users.h"
 #include "src/cli/archive_moment.h"
 #include "src/cli/commands.h"
 #include "src/cli/suggest.h"
-#include "src/archive/timeline.h"
+#include "src/kv/kvstore.h"
+#include "src/kv/users.h"
 #include "src/os/memory.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"

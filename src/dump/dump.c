@@ -8,8 +8,8 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
-#include "src/kv/snapshot_json.h"
 #include "src/dump/format.h"
+#include "src/kv/snapshot_json.h"
 #include "src/os/vfs.h"
 
 #define NAME_PREFIX "raftexample-"

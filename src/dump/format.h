@@ -5,8 +5,8 @@
 #define SRC_DUMP_FORMAT_H
 
 #include "proto/raftpb.h"
-#include "src/kv/kvstore.h"
 #include "src/dump/out.h"
+#include "src/kv/kvstore.h"
 #include "wal/inspect.h"
 
 /* Where and why reading of the log ended. */

@@ -12,8 +12,8 @@
 #include "src/base/buf.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
-#include "src/rpc/proto_json.h"
 #include "src/net/http.h"
+#include "src/rpc/proto_json.h"
 
 #define JSON "application/json"
 

@@ -11,9 +11,9 @@
 #include <nghttp2/nghttp2.h>
 
 #include "src/base/text.h"
-#include "src/rpc/http2.h"
 #include "src/net/http_conn.h"
 #include "src/net/uploads.h"
+#include "src/rpc/http2.h"
 
 struct http2 {
     struct rpc_services services;

@@ -12,10 +12,10 @@
 #include "src/base/bounds.h"
 #include "src/base/endian.h"
 #include "src/base/text.h"
-#include "src/rpc/gateway.h"
-#include "src/rpc/proto_json.h"
 #include "src/net/http_conn.h"
 #include "src/net/http_server.h"
+#include "src/rpc/gateway.h"
+#include "src/rpc/proto_json.h"
 
 /* Limit for a message of a client. */
 #define MESSAGE_MAX (64 * KiB)

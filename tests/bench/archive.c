@@ -9,12 +9,12 @@
 
 #include <inttypes.h>
 
+#include "src/archive/folder.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/rng.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
-#include "src/archive/folder.h"
 #include "src/os/vfs.h"
 #include "tests/lib/archive_base.h"
 

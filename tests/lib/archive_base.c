@@ -3,9 +3,9 @@
 #include "tests/lib/archive_base.h"
 
 #include "proto/raftpb.h"
+#include "src/archive/base.h"
 #include "src/base/buf.h"
 #include "src/kv/kvstore.h"
-#include "src/archive/base.h"
 #include "tests/lib/memory_file.h"
 
 void archive_base_write(struct vfs *fs, const char *dir,

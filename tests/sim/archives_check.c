@@ -6,9 +6,9 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "src/archive/query.h"
 #include "src/machine/machine.h"
 #include "src/machine/times.h"
-#include "src/archive/query.h"
 #include "tests/sim/world.h"
 
 #define WELL_US (30 * SIM_S) /* time to complete all archives */

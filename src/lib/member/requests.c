@@ -3,9 +3,9 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
-#include "src/members/members.h"
 #include "src/lib/member/machine.h"
 #include "src/lib/member/state.h"
+#include "src/members/members.h"
 #include "src/node/requests.h"
 #include "src/node/state.h"
 

@@ -4,9 +4,9 @@
 
 #include <errno.h>
 
+#include "src/archive/base.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/archive/base.h"
 
 /* A base is written each day, or each hour if there are many changes. */
 #define BASE_DAY_S   86400

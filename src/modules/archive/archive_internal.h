@@ -9,9 +9,9 @@
 #ifndef SRC_MODULES_ARCHIVE_ARCHIVE_INTERNAL_H
 #define SRC_MODULES_ARCHIVE_ARCHIVE_INTERNAL_H
 
+#include "src/archive/record.h"
 #include "src/machine/machine.h"
 #include "src/modules/archive/archive.h"
-#include "src/archive/record.h"
 
 #define CHECK_MS 10000 /* interval of checking the folder */
 

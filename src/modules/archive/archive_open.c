@@ -4,11 +4,11 @@
 
 #include <errno.h>
 
+#include "src/archive/revision_sum.h"
 #include "src/base/alloc.h"
 #include "src/base/log.h"
 #include "src/machine/times.h"
 #include "src/members/members.h"
-#include "src/archive/revision_sum.h"
 
 #define PRUNE_MS 600000 /* interval of looking for old files */
 

@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "src/base/alloc.h"
 #include "src/archive/folder.h"
+#include "src/base/alloc.h"
 #include "src/os/vfs.h"
 
 #define NUMBER_MAX 1000000000 /* highest number in the name of a folder */

@@ -12,9 +12,9 @@
 #ifndef SRC_MODULES_ARCHIVE_OWN_FOLDER_H
 #define SRC_MODULES_ARCHIVE_OWN_FOLDER_H
 
+#include "src/archive/folder_info.h"
 #include "src/base/buf.h"
 #include "src/base/rng.h"
-#include "src/archive/folder_info.h"
 
 enum place_kind {
     PLACE_NEW,      /* there is no folder yet */

@@ -4,10 +4,10 @@
 
 #include <errno.h>
 
-#include "src/base/alloc.h"
-#include "src/archive/folder_info.h"
 #include "src/archive/folder.h"
+#include "src/archive/folder_info.h"
 #include "src/archive/times_file.h"
+#include "src/base/alloc.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
 

@@ -5,11 +5,11 @@
 #include "src/archive/query.h"
 
 #include "proto/command.h"
+#include "src/archive/record.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
-#include "src/archive/record.h"
 #include "src/os/vfs.h"
 #include "tests/lib/archive_base.h"
 #include "tests/lib/sim_vfs.h"

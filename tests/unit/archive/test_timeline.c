@@ -6,8 +6,8 @@
 
 #include <errno.h>
 
-#include "src/base/alloc.h"
 #include "src/archive/query.h"
+#include "src/base/alloc.h"
 #include "tests/lib/archive_rig.h"
 #include "tests/lib/test.h"
 

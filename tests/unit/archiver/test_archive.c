@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #include "proto/command.h"
+#include "src/archive/folder.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
@@ -17,7 +18,6 @@
 #include "src/machine/state.h"
 #include "src/machine/times.h"
 #include "src/modules/archive/archive_internal.h"
-#include "src/archive/folder.h"
 
 #define START 3 /* seconds until the first base */
 

@@ -7,13 +7,13 @@
 #include <errno.h>
 
 #include "proto/command.h"
+#include "src/archive/record.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/kv/users.h"
 #include "src/kv/watch.h"
 #include "src/machine/machine.h"
-#include "src/archive/record.h"
 
 static void tear_down(void **state)
 {

@@ -7,11 +7,11 @@
 #include <errno.h>
 
 #include "proto/command.h"
+#include "src/archive/folder.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
-#include "src/archive/folder.h"
 #include "tests/lib/archive_rig.h"
 #include "tests/lib/sim_restore.h"
 

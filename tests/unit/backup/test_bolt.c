@@ -4,10 +4,10 @@
  * tests/foreign/backups compares the bytes with those of bbolt. */
 
 #include "proto/raftpb.h"
-#include "src/base/alloc.h"
 #include "src/backup/bolt_format.h"
 #include "src/backup/bolt_reader.h"
 #include "src/backup/bolt_writer.h"
+#include "src/base/alloc.h"
 #include "tests/lib/memory_file.h"
 #include "tests/lib/test.h"
 

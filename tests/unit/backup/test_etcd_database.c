@@ -9,11 +9,11 @@
 #include <inttypes.h>
 
 #include "proto/command.h"
+#include "src/backup/bolt_reader.h"
+#include "src/backup/bolt_writer.h"
 #include "src/base/buf.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
-#include "src/backup/bolt_reader.h"
-#include "src/backup/bolt_writer.h"
 #include "tests/lib/memory_file.h"
 #include "tests/lib/test.h"
 

@@ -6,11 +6,11 @@
 
 #include <inttypes.h>
 
+#include "src/backup/backup.h"
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
-#include "src/backup/backup.h"
 #include "tests/lib/test.h"
 #include "tests/lib/vfs_dir.h"
 

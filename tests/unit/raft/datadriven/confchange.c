@@ -6,9 +6,9 @@
 
 #include "src/base/alloc.h"
 #include "src/raft/confchange.h"
+#include "tests/lib/describe.h"
 #include "tests/unit/raft/datadriven/changes.h"
 #include "tests/unit/raft/datadriven/runner.h"
-#include "tests/lib/describe.h"
 
 struct env {
     struct tracker tracker;

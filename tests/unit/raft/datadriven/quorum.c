@@ -10,8 +10,8 @@
 
 #include "src/base/alloc.h"
 #include "src/raft/quorum.h"
-#include "tests/unit/raft/datadriven/runner.h"
 #include "tests/lib/describe.h"
+#include "tests/unit/raft/datadriven/runner.h"
 
 struct voter {
     uint64_t id;
