@@ -1,7 +1,7 @@
 /* Goal: the log of this program is never below DATA/member, which is renamed.
  * Method: real directories. */
 
-#include "src/modules/etcdflags/own_log.h"
+#include "src/modules/etcdflags/member_dir.h"
 
 #include "src/base/alloc.h"
 #include "tests/lib/test.h"

@@ -4,10 +4,14 @@
  *
  * On overlayfs, a directory from the image of a container cannot be renamed.
  * Its files are then moved to DATA/member.moving, which can be renamed. If this
- * is interrupted, the next start completes it. */
+ * is interrupted, the next start completes it.
+ *
+ * The log of this program must therefore stay out of DATA/member. etcd's users
+ * may write its default out: --wal-dir=DATA/member/wal. The log of this program
+ * is then stored in DATA. */
 
-#ifndef SRC_MODULES_ETCDFLAGS_PUT_ASIDE_H
-#define SRC_MODULES_ETCDFLAGS_PUT_ASIDE_H
+#ifndef SRC_MODULES_ETCDFLAGS_MEMBER_DIR_H
+#define SRC_MODULES_ETCDFLAGS_MEMBER_DIR_H
 
 #include "src/base/buf.h"
 #include "src/base/err.h"
@@ -25,4 +29,13 @@ MUST_CHECK int put_aside_rest(const char *data_dir, struct errmsg *em);
 /* Move a directory file by file. Can be repeated after an interruption. */
 MUST_CHECK int put_aside_files(const char *from, const char *to);
 
-#endif /* SRC_MODULES_ETCDFLAGS_PUT_ASIDE_H */
+/* Return whether `path` is DATA/member or below it, even if neither of them
+ * exists. */
+bool own_log_is_in_member(const char *data_dir, const char *path);
+
+/* Release 0.4 stored its log in DATA/member/wal, and could not start again.
+ * Move such a log to DATA, and delete DATA/member if it is empty. Returns
+ * -errno. */
+MUST_CHECK int own_log_repair(const char *data_dir, struct errmsg *em);
+
+#endif /* SRC_MODULES_ETCDFLAGS_MEMBER_DIR_H */
