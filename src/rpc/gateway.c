@@ -235,12 +235,11 @@ int gateway_receive(struct rpc_call *call, struct bytes text,
 static int take_requests(struct gateway_call *gc, struct bytes body,
                          struct errmsg *em)
 {
-    static const uint8_t no_fields[] = "{}";
     const struct rpc_method *m = gc->call.method;
     int rc;
 
     if (body.len == 0) {
-        body = (struct bytes){no_fields, 2};
+        body = text_bytes("{}");
     }
     rc = gateway_receive(&gc->call, body, &gc->is_over, em);
     if (rc == 0 && !gc->is_over && m->on_half_close != NULL) {
@@ -305,13 +304,10 @@ static struct bytes path_of(struct bytes target)
 
     for (size_t i = 0; i < ARRAY_LEN(bases); i++) {
         if (text_starts_with(target, bases[i])) {
+            struct bytes path = text_cut(&target, '?');
             size_t len = strlen(bases[i]);
-            const uint8_t *query = text_find(target, '?');
 
-            if (query != NULL) {
-                target.len = (size_t)(query - target.data);
-            }
-            return (struct bytes){target.data + len, target.len - len};
+            return (struct bytes){path.data + len, path.len - len};
         }
     }
     return (struct bytes){NULL, 0};

@@ -350,7 +350,7 @@ static void grpc_on_close(struct http2_stream *st)
         rpc_report_end(&g->call, RPC_CANCELLED);
         rpc_cancel(&g->call);
     }
-    http_net_give_buf(st->s->c->net, &g->in);
+    drop_input(g);
     http2_stream_release(st);
     xfree(g);
 }
@@ -369,10 +369,10 @@ static bool parse_timeout(struct bytes v, uint64_t *ms)
 {
     static const struct {
         char unit;
-        uint64_t per_ms; /* units in 1 ms; 0 if `ms` is set */
+        uint64_t count; /* `count` units are `ms` milliseconds */
         uint64_t ms;
-    } units[] = {{'H', 0, 3600000}, {'M', 0, 60000}, {'S', 0, 1000},
-                 {'m', 0, 1},       {'u', 1000, 0},  {'n', 1000000, 0}};
+    } units[] = {{'H', 1, 3600000}, {'M', 1, 60000}, {'S', 1, 1000},
+                 {'m', 1, 1},       {'u', 1000, 1},  {'n', 1000000, 1}};
     uint64_t n;
 
     if (v.len < 2 || v.len > 9 ||
@@ -381,9 +381,7 @@ static bool parse_timeout(struct bytes v, uint64_t *ms)
     }
     for (size_t i = 0; i < ARRAY_LEN(units); i++) {
         if (units[i].unit == (char)v.data[v.len - 1]) {
-            *ms = units[i].per_ms > 0
-                      ? (n + units[i].per_ms - 1) / units[i].per_ms
-                      : n * units[i].ms;
+            *ms = (n * units[i].ms + units[i].count - 1) / units[i].count;
             return true;
         }
     }
@@ -459,12 +457,10 @@ static void check_head(struct grpc_call *g, const struct http2_head *h)
                        (int)(encoding.len < 64 ? encoding.len : 64),
                        (const char *)encoding.data);
         rpc_end(&g->call, RPC_UNIMPLEMENTED, why);
-    } else if (timeout.data != NULL) {
-        if (!parse_timeout(timeout, &ms)) {
-            rpc_end(&g->call, RPC_INTERNAL, "malformed grpc-timeout");
-            return;
-        }
+    } else if (parse_timeout(timeout, &ms)) {
         g->st.latest_ms = now + ms + GRACE_MS;
+    } else if (timeout.data != NULL) {
+        rpc_end(&g->call, RPC_INTERNAL, "malformed grpc-timeout");
     }
 }
 

@@ -64,9 +64,9 @@ static const uint8_t goaway_ping[8] = "goaway"; /* content of that PING */
 
 static void update_deadline(struct http2_session *s)
 {
-    uint64_t silence = s->silent_since_ms +
-                       (s->ping == PING_SENT ? PING_AFTER_MS + PING_TIMEOUT_MS
-                                             : PING_AFTER_MS);
+    uint64_t silence =
+        s->silent_since_ms +
+        (s->has_pinged ? PING_AFTER_MS + PING_TIMEOUT_MS : PING_AFTER_MS);
 
     http_conn_set_deadline(s->c, min_u64(silence, s->due_ms));
 }
@@ -118,8 +118,7 @@ static bool is_call(const struct http2_head *h)
 
 static void begin_request(struct http2_session *s, int32_t id)
 {
-    if (!s->head.is_too_large &&
-        !http2_head_is_valid_again(&s->head, &s->valid)) {
+    if (!s->head.is_too_large && !http2_head_is_valid(&s->head, &s->valid)) {
         (void)nghttp2_submit_rst_stream(s->ng, NGHTTP2_FLAG_NONE, id,
                                         NGHTTP2_PROTOCOL_ERROR);
     } else if (s->h->n_streams >= HTTP2_STREAMS_MAX ||
@@ -358,7 +357,7 @@ static size_t http2_on_input(struct http_conn *c, struct bytes in)
     uint32_t code = http2_frames_read(&s->frames, s->ng, in);
 
     s->silent_since_ms = http2_now(s);
-    s->ping = PING_NONE;
+    s->has_pinged = false;
     if (n < 0) {
         log_debug(c->net->lg, "%s %s: %s", s->o->what, http_conn_peer(c),
                   nghttp2_strerror((int)n));
@@ -451,8 +450,7 @@ static bool is_reading(struct http2_session *s)
     uint64_t before = s->taken;
 
     s->taken = http_conn_taken(s->c);
-    return s->taken < s->c->written &&
-           (s->ping == PING_NONE || s->taken > before);
+    return s->taken < s->c->written && (!s->has_pinged || s->taken > before);
 }
 
 static void http2_on_deadline(struct http_conn *c)
@@ -462,7 +460,7 @@ static void http2_on_deadline(struct http_conn *c)
 
     if (silence >= PING_AFTER_MS && is_reading(s)) {
         s->silent_since_ms = http2_now(s);
-        s->ping = PING_NONE;
+        s->has_pinged = false;
         silence = 0;
     }
 
@@ -472,15 +470,15 @@ static void http2_on_deadline(struct http_conn *c)
     if (s->drain == DRAIN_UNUSED && s->goaway_due_ms <= http2_now(s)) {
         http2_session_leave(s);
     }
-    if (s->ping == PING_SENT && silence >= PING_AFTER_MS + PING_TIMEOUT_MS) {
+    if (s->has_pinged && silence >= PING_AFTER_MS + PING_TIMEOUT_MS) {
         log_debug(c->net->lg,
                   "%s %s: no response to a PING, closing the connection",
                   s->o->what, http_conn_peer(c));
         http_conn_close(c);
         return;
     }
-    if (s->ping == PING_NONE && silence >= PING_AFTER_MS) {
-        s->ping = PING_SENT;
+    if (!s->has_pinged && silence >= PING_AFTER_MS) {
+        s->has_pinged = true;
         (void)nghttp2_submit_ping(s->ng, NGHTTP2_FLAG_NONE, NULL);
     }
     if (s->ping_ack_due_ms <= http2_now(s)) {

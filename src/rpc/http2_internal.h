@@ -76,10 +76,7 @@ struct http2_session {
     struct http2_head head;  /* head or trailers of the newest request */
     struct http2_head valid; /* head of an earlier, valid request */
     struct http2_frames frames;
-    enum {
-        PING_NONE,
-        PING_SENT
-    } ping;
+    bool has_pinged; /* a PING was sent because the client is silent */
     /* The response to a PING of the client waits for other output. */
     bool needs_ping_ack;
     uint64_t ping_ack_due_ms;
@@ -155,14 +152,10 @@ struct bytes http2_field(const struct http2_head *h, const char *name);
 /* Return the i-th field. */
 struct http_field http2_field_at(const struct http2_head *h, size_t i);
 
-/* Return whether the head of a request is valid. Must not be called if
- * h->is_too_large is set. */
-bool http2_head_is_valid(const struct http2_head *h);
-
-/* Return http2_head_is_valid(h). Fast if `h` is similar to *valid, the head of
- * an earlier request. May replace *valid by `h`. */
-bool http2_head_is_valid_again(const struct http2_head *h,
-                               struct http2_head *valid);
+/* Return whether the head of a request is valid. Fast if `h` is similar to
+ * *valid, the head of an earlier request. May replace *valid by `h`. Must not
+ * be called if h->is_too_large is set. */
+bool http2_head_is_valid(const struct http2_head *h, struct http2_head *valid);
 
 /* Return whether the fields at the end of a request are valid. */
 bool http2_trailers_are_valid(const struct http2_head *h);

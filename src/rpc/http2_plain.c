@@ -254,20 +254,9 @@ static void page_refuse(struct page *p, const char *status, const char *text)
     buf_release(&b);
 }
 
-/* Refuse a request with a text that has the URL of the right port. */
-static void page_refuse_elsewhere(struct page *p,
-                                  const struct rpc_services *services)
-{
-    struct buf text;
-
-    buf_init(&text, BUF_UNLIMITED);
-    (void)buf_printf(&text, "%s\n", services->elsewhere(services->ctx));
-    page_refuse(p, "404 Not Found", buf_cstr(&text));
-    buf_release(&text);
-}
-
 void page_begin(struct http2_session *s, int32_t id)
 {
+    const struct rpc_services *services = &s->h->services;
     struct bytes type = http2_field(&s->head, "content-type");
     struct page *p = xcalloc(1, sizeof(*p));
     struct buf head;
@@ -283,8 +272,11 @@ void page_begin(struct http2_session *s, int32_t id)
                     "this kind of gRPC is not supported\n");
         return;
     }
-    if (s->h->services.elsewhere != NULL) {
-        page_refuse_elsewhere(p, &s->h->services);
+    if (services->elsewhere != NULL) {
+        char *text = xasprintf("%s\n", services->elsewhere(services->ctx));
+
+        page_refuse(p, "404 Not Found", text);
+        xfree(text);
         return;
     }
     p->c = http_conn_carry(s->c, p->st.announced, &page_carrier_ops, p);

@@ -6,8 +6,6 @@
  *
  * Counterpart: RFC 9113 5.1, 8.1 to 8.3 and 8.5. */
 
-#include <strings.h>
-
 #include "src/base/endian.h"
 #include "src/base/text.h"
 #include "src/rpc/http2_internal.h"
@@ -116,8 +114,7 @@ static bool is_valid_field(struct http_field f)
         return false;
     }
     if (text_is(f.name, "te")) {
-        return f.value.len == 8 &&
-               strncasecmp((const char *)f.value.data, "trailers", 8) == 0;
+        return text_alike(f.value, "trailers");
     }
     return has_valid_bytes(f) &&
            (!text_is(f.name, "content-length") || is_length(f.value));
@@ -159,7 +156,7 @@ static size_t count_pseudo_fields(const struct http2_head *h)
     return n;
 }
 
-bool http2_head_is_valid(const struct http2_head *h)
+static bool follows_rules(const struct http2_head *h)
 {
     size_t n_pseudo = count_pseudo_fields(h);
     size_t n_authorities = count(h, ":authority");
@@ -206,13 +203,12 @@ static bool is_like(const struct http2_head *h, const struct http2_head *valid)
     return true;
 }
 
-bool http2_head_is_valid_again(const struct http2_head *h,
-                               struct http2_head *valid)
+bool http2_head_is_valid(const struct http2_head *h, struct http2_head *valid)
 {
     if (is_like(h, valid)) {
         return true;
     }
-    if (!http2_head_is_valid(h)) {
+    if (!follows_rules(h)) {
         return false;
     }
     http2_head_reset(valid);
@@ -311,8 +307,7 @@ uint32_t http2_frames_read(struct http2_frames *f, nghttp2_session *ng,
         at += n;
         f->header_len += n;
         if (f->header_len == sizeof(f->header)) {
-            f->skip = (size_t)f->header[0] << 16 | (size_t)f->header[1] << 8 |
-                      (size_t)f->header[2];
+            f->skip = (size_t)get_be(f->header, 3);
             f->header_len = 0;
             code = take_frame(f, ng);
         }

@@ -65,6 +65,7 @@ struct websocket {
     uint8_t opcode;
     bool is_last; /* last frame of its message */
     uint8_t mask[4];
+    uint64_t frame_read; /* bytes of the payload that were read */
     uint64_t frame_left; /* bytes of the payload still to be read */
     struct buf control;  /* payload of a ping or close frame */
 
@@ -89,9 +90,7 @@ static void put_frame(struct websocket *ws, uint8_t first, struct bytes payload)
     head[1] = n == 8 ? 127 : n == 2 ? 126 : (uint8_t)payload.len;
     put_be(head + 2, payload.len, n);
     (void)buf_append(out, head, 2 + n);
-    if (payload.len > 0) {
-        (void)buf_append(out, payload.data, payload.len);
-    }
+    (void)buf_append(out, payload.data, payload.len);
     http_conn_dirty(ws->c);
 }
 
@@ -313,6 +312,7 @@ static size_t begin_frame(struct websocket *ws, struct bytes in)
     }
     ws->is_last = (in.data[0] & FIN) != 0;
     ws->in_frame = true;
+    ws->frame_read = 0;
     ws->in_message |= !is_control;
     buf_reset(&ws->control);
     memcpy(ws->mask, in.data + 2 + n, sizeof(ws->mask));
@@ -328,18 +328,11 @@ static size_t take_payload(struct websocket *ws, struct bytes in)
     uint8_t *p = buf_reserve(to, n + 1);
 
     for (size_t i = 0; i < n; i++) {
-        p[i] = in.data[i] ^ ws->mask[i % 4];
+        p[i] = in.data[i] ^ ws->mask[(ws->frame_read + i) % 4];
     }
     buf_commit(to, n);
+    ws->frame_read += n;
     ws->frame_left -= n;
-    if (n % 4 != 0) { /* rotate the mask for the next piece */
-        uint8_t mask[4];
-
-        for (size_t i = 0; i < 4; i++) {
-            mask[i] = ws->mask[(i + n) % 4];
-        }
-        memcpy(ws->mask, mask, sizeof(mask));
-    }
     return n;
 }
 
