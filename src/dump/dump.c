@@ -6,7 +6,6 @@
 
 #include "snap/snapshotter.h"
 #include "src/base/alloc.h"
-#include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/dump/format.h"
 #include "src/kv/snapshot_json.h"
@@ -97,17 +96,6 @@ static int print_end(struct dump *d, const char *dir,
     return rc;
 }
 
-static void print_log(struct dump *d, const struct replay *log)
-{
-    size_t n;
-    const struct entry_id *snapshots = replay_usable(log, &n);
-
-    format_log(&d->out, log);
-    for (size_t i = 0; i < n; i++) {
-        format_marker(&d->out, snapshots[i]);
-    }
-}
-
 /* Print the log in `dir`. *rec receives what could be read, and must be
  * released by the caller. */
 static int dump_wal(struct dump *d, const char *dir, struct recovery *rec)
@@ -121,7 +109,7 @@ static int dump_wal(struct dump *d, const char *dir, struct recovery *rec)
     rc = recovery_inspect(&wo, &watch, rec, &em);
     rc = print_end(d, dir, rec, rc, &em);
     if (d->file[0] != '\0') {
-        print_log(d, &rec->replay);
+        format_log(&d->out, &rec->replay);
     }
     return rc;
 }
@@ -341,20 +329,6 @@ static void dump_member(struct dump *d, const char *wal, const char *snap)
 
 /* --- finding the members in a directory --- */
 
-struct look {
-    bool has_wal;
-    bool has_snap;
-};
-
-static void note_name(void *arg, const char *name)
-{
-    struct look *l = arg;
-    struct entry_id id;
-
-    l->has_wal |= text_ends_in(name, SEGMENT_SUFFIX);
-    l->has_snap |= snapshot_name_parse(name, &id);
-}
-
 /* Dump the member whose log directory is `wal`, which may be missing. */
 static void dump_pair_of_dirs(struct dump *d, const char *wal)
 {
@@ -365,21 +339,14 @@ static void dump_pair_of_dirs(struct dump *d, const char *wal)
     xfree(snap);
 }
 
-/* Return whether `name` is the name of a member's log directory,
- * "raftexample-N". */
+/* Return whether the first `len` bytes of `name` are the name of a member's log
+ * directory, "raftexample-N". The rest of `name` is empty or SNAP_DIR. */
 static bool is_member_name(const char *name, size_t len)
 {
     size_t skip = strlen(NAME_PREFIX);
 
-    if (len <= skip || memcmp(name, NAME_PREFIX, skip) != 0) {
-        return false;
-    }
-    for (size_t i = skip; i < len; i++) {
-        if (name[i] < '0' || name[i] > '9') {
-            return false;
-        }
-    }
-    return true;
+    return len > skip && memcmp(name, NAME_PREFIX, skip) == 0 &&
+           strspn(name + skip, "0123456789") == len - skip;
 }
 
 /* Dump all members of a data directory, and return their number. A member may
@@ -413,7 +380,8 @@ static size_t dump_all(struct dump *d, const char *dir,
 static int dump_path(struct dump *d, const char *path)
 {
     struct vfs_names names;
-    struct look l = {0};
+    bool has_wal = false;
+    bool has_snap = false;
     const char *base = strrchr(path, '/');
     int rc = vfs_list_sorted(d->o->fs, path, &names);
 
@@ -422,11 +390,14 @@ static int dump_path(struct dump *d, const char *path)
     }
     base = base == NULL ? path : base + 1;
     for (size_t i = 0; i < names.n; i++) {
-        note_name(&l, names.names[i]);
+        struct entry_id id;
+
+        has_wal |= text_ends_in(names.names[i], SEGMENT_SUFFIX);
+        has_snap |= snapshot_name_parse(names.names[i], &id);
     }
-    if (l.has_wal || is_member_name(base, strlen(base))) {
+    if (has_wal || is_member_name(base, strlen(base))) {
         dump_pair_of_dirs(d, path);
-    } else if (l.has_snap || text_ends_in(path, SNAP_DIR)) {
+    } else if (has_snap || text_ends_in(path, SNAP_DIR)) {
         dump_member(d, NULL, path);
     } else if (dump_all(d, path, &names) == 0) {
         rc = errmsg_text(d->em, ERR_NOT_FOUND,
@@ -461,7 +432,7 @@ int dump_run(const struct dump_options *o, struct errmsg *em)
     return rc;
 }
 
-static const char usage[] =
+const char dump_usage[] =
     "usage: raftexample-dump [--json] DIR\n"
     "\n"
     "Prints the log and the snapshots in DIR: a data directory with\n"
@@ -519,8 +490,3 @@ static const char usage[] =
     "The exit status is 0, also if a crash has torn the end of the log, 1 if\n"
     "a file is damaged or cannot be read, and 2 if the arguments are "
     "invalid.\n";
-
-const char *dump_usage(void)
-{
-    return usage;
-}

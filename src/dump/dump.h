@@ -34,7 +34,6 @@ struct dump_options {
  * a node repairs it. */
 MUST_CHECK int dump_run(const struct dump_options *o, struct errmsg *em);
 
-/* Return the help text, which is static. */
-const char *dump_usage(void);
+extern const char dump_usage[]; /* text of --help */
 
 #endif /* SRC_DUMP_DUMP_H */

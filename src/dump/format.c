@@ -151,6 +151,8 @@ void format_end(struct out *o, const struct dump_end *end)
 void format_log(struct out *o, const struct replay *log)
 {
     uint64_t last = replay_last_index(log);
+    size_t n_markers;
+    const struct entry_id *markers = replay_usable(log, &n_markers);
 
     out_begin(o, "hard_state");
     out_words(o, "\n");
@@ -175,14 +177,13 @@ void format_log(struct out *o, const struct replay *log)
         format_entry(o, log->entries.items[i]);
         out_end(o);
     }
-}
-
-void format_marker(struct out *o, struct entry_id id)
-{
-    out_begin(o, "marker");
-    out_number(o, "index", "usable snapshot marker: index ", id.index);
-    out_number(o, "term", ", term ", id.term);
-    out_end(o);
+    for (size_t i = 0; i < n_markers; i++) {
+        out_begin(o, "marker");
+        out_number(o, "index", "usable snapshot marker: index ",
+                   markers[i].index);
+        out_number(o, "term", ", term ", markers[i].term);
+        out_end(o);
+    }
 }
 
 void format_start(struct out *o, const struct entry_id *m)

@@ -44,9 +44,9 @@ void format_record(struct out *o, uint64_t off, const struct record *rec,
                    enum record_fit crc);
 void format_end(struct out *o, const struct dump_end *end);
 
-/* Print the last hard state and the valid entries of the log. */
+/* Print the last hard state, the valid entries and the usable snapshot markers
+ * of the log. */
 void format_log(struct out *o, const struct replay *log);
-void format_marker(struct out *o, struct entry_id id);
 void format_snapshot(struct out *o, const struct dump_snapshot *s);
 
 /* Print a key and its value from a .snap file. */

@@ -50,7 +50,7 @@ int main(int argc, char **argv)
         if (strcmp(arg, "-json") == 0) {
             o.json = true;
         } else if (strcmp(arg, "-help") == 0 || strcmp(arg, "-h") == 0) {
-            (void)fputs(dump_usage(), stdout);
+            (void)fputs(dump_usage, stdout);
             return 0;
         } else if (strcmp(arg, "-version") == 0) {
             (void)puts("raftexample-dump " RAFTEXAMPLE_VERSION);
