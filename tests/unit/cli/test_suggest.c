@@ -3,6 +3,7 @@
 
 #include "src/cli/suggest.h"
 
+#include "src/cli/command_line.h"
 #include "tests/lib/test.h"
 
 static void expect(struct archive_moment at, uint64_t id, const char *want)
@@ -11,7 +12,9 @@ static void expect(struct archive_moment at, uint64_t id, const char *want)
     char *argv[] = {"raftexample", "restore", archive,     "--at=10m",
                     "--id",        "1",       "--cluster", "http://a:1",
                     "--data-dir",  "ar",      "it's"};
-    struct suggest t = {argv, ARRAY_LEN(argv), archive, "at"};
+    const struct command_line c = {
+        .argv = argv, .argc = ARRAY_LEN(argv), .words = {archive}};
+    struct suggest t = {&c, "at"};
     struct buf b;
 
     buf_init(&b, BUF_UNLIMITED);
