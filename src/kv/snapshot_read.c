@@ -619,25 +619,6 @@ int kv_content_read_from(struct kv_content *c, kv_content_source *source,
                               read_all_records);
 }
 
-static int64_t read_bytes(void *ctx, uint8_t *p, size_t len, struct errmsg *em)
-{
-    struct bytes *in = ctx;
-    size_t n = len < in->len ? len : in->len;
-
-    (void)em;
-    if (n > 0) {
-        memcpy(p, in->data, n);
-        in->data += n;
-        in->len -= n;
-    }
-    return (int64_t)n;
-}
-
-int kv_content_read(struct kv_content *c, struct bytes image, struct errmsg *em)
-{
-    return kv_content_read_from(c, read_bytes, &image, em);
-}
-
 /* --- adopting the content of a snapshot --- */
 
 void kvstore_adopt(struct kvstore *s, struct kv_content *c)
@@ -658,9 +639,4 @@ int kvstore_restore_from(struct kvstore *s, kv_content_source *source,
     }
     kvstore_adopt(s, c);
     return 0;
-}
-
-int kvstore_restore(struct kvstore *s, struct bytes image, struct errmsg *em)
-{
-    return kvstore_restore_from(s, read_bytes, &image, em);
 }

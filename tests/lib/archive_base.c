@@ -6,6 +6,7 @@
 #include "src/archive/base.h"
 #include "src/base/buf.h"
 #include "src/kv/kvstore.h"
+#include "tests/lib/kv_whole.h"
 #include "tests/lib/memory_file.h"
 
 void archive_base_write(struct vfs *fs, const char *dir,

@@ -14,6 +14,7 @@
 #include "src/base/buf.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
+#include "tests/lib/kv_whole.h"
 #include "tests/lib/memory_file.h"
 #include "tests/lib/test.h"
 

@@ -11,6 +11,7 @@
 #include "src/base/buf.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
+#include "tests/lib/kv_whole.h"
 #include "tests/lib/test.h"
 #include "tests/lib/vfs_dir.h"
 

@@ -7,6 +7,7 @@
 
 #include "src/base/endian.h"
 #include "tests/lib/kv_requests.h"
+#include "tests/lib/kv_whole.h"
 #include "tests/lib/test.h"
 
 /* Put key number `n`. The key after it has a smaller value. */

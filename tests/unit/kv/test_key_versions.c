@@ -10,6 +10,7 @@
 #include "src/base/buf.h"
 #include "src/base/text.h"
 #include "tests/lib/kv_requests.h"
+#include "tests/lib/kv_whole.h"
 #include "tests/lib/test.h"
 
 #define KEY text_bytes("k")

@@ -12,6 +12,7 @@
 #include "src/kv/alarms.h"
 #include "src/kv/users.h"
 #include "tests/lib/kv_requests.h"
+#include "tests/lib/kv_whole.h"
 #include "tests/lib/test.h"
 
 #define REQUEST_SIZE 80
