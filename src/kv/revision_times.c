@@ -257,10 +257,7 @@ void revision_times_clear(struct revision_times *o, uint64_t revision)
 
 static void add_row(struct revision_times *o, const struct origin_row *row)
 {
-    if (o->end == o->cap) {
-        o->cap = grow_cap(o->cap, o->end + 1);
-        o->rows = xrealloc_array(o->rows, o->cap, sizeof(*o->rows));
-    }
+    o->rows = xgrow(o->rows, &o->cap, o->end + 1, sizeof(*o->rows));
     o->rows[o->end++] = *row;
 }
 
@@ -420,9 +417,8 @@ static void encode_rows(const struct revision_times *o, size_t begin,
 
 void revision_times_encode(const struct revision_times *o, struct buf *b)
 {
-    size_t n = o->end - o->first;
+    size_t n = min_size(o->end - o->first, SAVED_ROWS);
 
-    n = n < SAVED_ROWS ? n : SAVED_ROWS;
     encode_rows(o, o->end - n, b);
     while (b->len > ORIGINS_SAVED_MAX) { /* if author names are long */
         buf_reset(b);
@@ -484,11 +480,8 @@ static bool take_author(struct numbered *authors, struct bytes *in,
         return true;
     }
     if (number == authors->n + 1) {
-        if (authors->n == authors->cap) {
-            authors->cap = grow_cap(authors->cap, authors->n + 1);
-            authors->names = xrealloc_array(authors->names, authors->cap,
-                                            sizeof(*authors->names));
-        }
+        authors->names = xgrow(authors->names, &authors->cap, authors->n + 1,
+                               sizeof(*authors->names));
         if (!record_take_bytes(in, &authors->names[authors->n]) ||
             authors->names[authors->n].len == 0) {
             return false;
@@ -568,7 +561,7 @@ bool revision_times_decode(struct revision_times *o, struct bytes in,
 {
     struct numbered authors = {0};
     uint64_t second;
-    bool ok;
+    bool ok = true;
 
     revision_times_release(o);
     revision_times_init(o);
@@ -577,9 +570,9 @@ bool revision_times_decode(struct revision_times *o, struct bytes in,
         return false;
     }
     o->second = o->latest = (uint32_t)second;
-    do {
-        ok = in.len == 0 || take_row(o, &authors, &in);
-    } while (ok && in.len > 0);
+    while (ok && in.len > 0) {
+        ok = take_row(o, &authors, &in);
+    }
     xfree(authors.names);
     ok = ok && (doubts.len == 0 || take_doubts(o, doubts));
     if (!ok) {
