@@ -261,9 +261,3 @@ uint64_t clocks_slowest(struct kv_machine *m)
     }
     return min_u64(now, second_of(t->clocks.lowest, t->steady_ms(t->ctx)));
 }
-
-void clocks_release(struct clocks *c)
-{
-    xfree(c->items);
-    *c = (struct clocks){0};
-}

@@ -48,8 +48,10 @@ static uint64_t clock_of_fixed(void *ctx)
     return (uint64_t)((const struct kv_machine *)ctx)->fixed_second * 1000;
 }
 
-static void set_times(struct kv_machine *m, struct fixed_data *data)
+static void take_data(struct kv_machine *m, struct fixed_data *data)
 {
+    kvstore_move(m->store, data->store);
+    data->store = NULL;
     revision_times_release(&m->times.origins);
     m->times = (struct time_keeper){
         .origins = data->origins, .clock_ms = clock_of_fixed, .ctx = m};
@@ -63,9 +65,7 @@ struct machine machine_new_fixed(const struct machine_config *cfg,
     struct machine out = machine_new(cfg);
     struct kv_machine *m = out.ctx;
 
-    kvstore_move(m->store, data->store);
-    data->store = NULL;
-    set_times(m, data);
+    take_data(m, data);
     m->shown = data->shown;
     out.check = check_fixed;
     out.tick = tick_fixed;
@@ -79,9 +79,7 @@ void machine_extend_fixed(struct raftnode *rn, struct fixed_data *data)
     struct kv_machine *m = machine_of(rn);
 
     ASSERT(data->shown.revision == m->shown.revision);
-    kvstore_move(m->store, data->store);
-    data->store = NULL;
-    set_times(m, data);
+    take_data(m, data);
 }
 
 struct shown_moment machine_shown(const struct raftnode *rn)

@@ -11,45 +11,36 @@
 /* Describe a change that has succeeded. */
 static void put_change(struct buf *b, const struct auth_change *c)
 {
+    /* The words before and after the name of the user or role. */
+    static const char *const words[][2] = {
+        [AUTH_USER_ADD] = {"user ", " added"},
+        [AUTH_USER_DELETE] = {"user ", " deleted"},
+        [AUTH_USER_PASSWORD] = {"user ", " has a new password"},
+        [AUTH_USER_GRANT] = {"user ", " has got the role "},
+        [AUTH_USER_REVOKE] = {"user ", " has lost the role "},
+        [AUTH_ROLE_ADD] = {"role ", " added"},
+        [AUTH_ROLE_DELETE] = {"role ", " deleted"},
+        [AUTH_ROLE_GRANT] = {"role ", " may "},
+        [AUTH_ROLE_REVOKE] = {"role ", " has lost the permission for "},
+    };
     const struct permission p = {c->key, c->range_end, c->right};
-    bool is_of_role = c->kind == AUTH_ROLE_ADD || c->kind == AUTH_ROLE_DELETE ||
-                      c->kind == AUTH_ROLE_GRANT || c->kind == AUTH_ROLE_REVOKE;
 
     if (c->kind == AUTH_ENABLE || c->kind == AUTH_DISABLE) {
         (void)buf_printf(b, "users and roles %s",
                          c->kind == AUTH_ENABLE ? "enabled" : "disabled");
         return;
     }
-    (void)buf_append_str(b, is_of_role ? "role " : "user ");
+    ASSERT(c->kind < ARRAY_LEN(words) && words[c->kind][0] != NULL);
+    (void)buf_append_str(b, words[c->kind][0]);
     text_put_quoted(b, c->name);
-    switch (c->kind) {
-    case AUTH_USER_ADD:
-    case AUTH_ROLE_ADD:
-        (void)buf_append_str(b, " added");
-        return;
-    case AUTH_USER_DELETE:
-    case AUTH_ROLE_DELETE:
-        (void)buf_append_str(b, " deleted");
-        return;
-    case AUTH_USER_PASSWORD:
-        (void)buf_append_str(b, " has a new password");
-        return;
-    case AUTH_USER_GRANT:
-    case AUTH_USER_REVOKE:
-        (void)buf_printf(b, " %s the role ",
-                         c->kind == AUTH_USER_GRANT ? "has got" : "has lost");
+    (void)buf_append_str(b, words[c->kind][1]);
+    if (c->kind == AUTH_USER_GRANT || c->kind == AUTH_USER_REVOKE) {
         text_put_quoted(b, c->role);
-        return;
-    case AUTH_ROLE_GRANT:
-        (void)buf_append_str(b, " may ");
+    } else if (c->kind == AUTH_ROLE_GRANT) {
         permission_put(b, &p);
-        return;
-    case AUTH_ROLE_REVOKE:
-        (void)buf_append_str(b, " has lost the permission for ");
+    } else if (c->kind == AUTH_ROLE_REVOKE) {
         permission_put_keys(b, &p);
-        return;
     }
-    UNREACHABLE();
 }
 
 /* Append the name of the user who has requested the change. Call this before
