@@ -300,6 +300,17 @@ void call_finish(struct httpapi_call *call, int outcome, uint64_t revision,
 
 /* --- the keys and the client of a call, for other files --- */
 
+size_t call_n_spellings(const struct httpapi_call *call)
+{
+    return call->aliases == NULL ? 1 : call->aliases->all.n;
+}
+
+struct bytes call_spelling(const struct httpapi_call *call, size_t i)
+{
+    return call->aliases == NULL ? buf_bytes(&call->key)
+                                 : call->aliases->all.items[i];
+}
+
 struct bytes call_prefix(const struct httpapi_call *call)
 {
     return call->aliases != NULL ? aliases_common(call->aliases)
@@ -341,13 +352,8 @@ bool httpapi_covers_key(const struct httpapi_lines *l, struct bytes key)
 
 struct bytes httpapi_spelling(const struct httpapi_lines *l, size_t i)
 {
-    const struct httpapi_call *call = l->call;
-
-    if (call->aliases == NULL) {
-        return i == 0 ? buf_bytes(&call->key) : (struct bytes){0};
-    }
-    return i < call->aliases->all.n ? call->aliases->all.items[i]
-                                    : (struct bytes){0};
+    return i < call_n_spellings(l->call) ? call_spelling(l->call, i)
+                                         : (struct bytes){0};
 }
 
 struct bytes httpapi_author(const struct httpapi_lines *l)

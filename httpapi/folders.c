@@ -37,9 +37,8 @@ static void on_folder_deleted(struct request *req, int rc)
 
 void folders_delete(struct httpapi_call *call)
 {
-    const struct aliases *a = call->aliases;
     uint64_t last = min_u64(call->route.at.revision, INT64_MAX - 1);
-    size_t n = a != NULL ? a->all.n : 1;
+    size_t n = call_n_spellings(call);
     struct txn_compare compares[SPELLINGS_MAX];
     struct txn_op ops[SPELLINGS_MAX];
     struct buf ends[SPELLINGS_MAX];
@@ -52,7 +51,7 @@ void folders_delete(struct httpapi_call *call)
     };
 
     for (size_t i = 0; i < n; i++) {
-        struct bytes key = a != NULL ? a->all.items[i] : buf_bytes(&call->key);
+        struct bytes key = call_spelling(call, i);
         struct bytes end;
 
         buf_init(&ends[i], BUF_UNLIMITED);

@@ -37,18 +37,6 @@ static void add_way(struct ways *w, struct bytes name, bool is_key)
     w->items[w->n++] = (struct way){name, is_key};
 }
 
-/* Return the number of spellings of the requested path. */
-static size_t n_paths(const struct httpapi_call *call)
-{
-    return call->aliases == NULL ? 1 : call->aliases->all.n;
-}
-
-static struct bytes spelled_path(const struct httpapi_call *call, size_t i)
-{
-    return call->aliases == NULL ? buf_bytes(&call->key)
-                                 : call->aliases->all.items[i];
-}
-
 /* Return the index of the first spelling that check_right checks. */
 static size_t first_path(const struct httpapi_call *call)
 {
@@ -66,19 +54,6 @@ static bool is_single_key(struct bytes from, struct bytes end)
            memcmp(end.data, from.data, from.len) == 0;
 }
 
-/* Return whether all keys of a range begin with `prefix`, as `from` does. */
-static bool ends_with_prefix(struct bytes prefix, struct bytes end)
-{
-    struct buf b;
-    bool is;
-
-    buf_init(&b, BUF_UNLIMITED);
-    is = (end.len > prefix.len && key_begins_with(end, prefix)) ||
-         key_compare(key_end_of_prefix(&b, prefix), end) == 0;
-    buf_release(&b);
-    return is;
-}
-
 static bool is_prefix(struct bytes from, struct bytes end)
 {
     struct buf b;
@@ -88,6 +63,13 @@ static bool is_prefix(struct bytes from, struct bytes end)
     is = key_compare(key_end_of_prefix(&b, from), end) == 0;
     buf_release(&b);
     return is;
+}
+
+/* Return whether all keys of a range begin with `prefix`, as `from` does. */
+static bool ends_with_prefix(struct bytes prefix, struct bytes end)
+{
+    return (end.len > prefix.len && key_begins_with(end, prefix)) ||
+           is_prefix(prefix, end);
 }
 
 /* Return whether a range contains keys that begin with `path`. */
@@ -164,8 +146,8 @@ static void read_range(struct ways *w, struct bytes path, struct bytes from,
 {
     static const struct bytes open = {(const uint8_t *)"", 1};
 
-    for (size_t i = 0; i < n_paths(w->call); i++) {
-        struct bytes other = spelled_path(w->call, i);
+    for (size_t i = 0; i < call_n_spellings(w->call); i++) {
+        struct bytes other = call_spelling(w->call, i);
         struct buf first;
         struct buf last;
 
@@ -189,8 +171,8 @@ static void add_range(void *arg, struct bytes from, struct bytes end)
 {
     struct ways *w = arg;
 
-    for (size_t i = first_path(w->call); i < n_paths(w->call); i++) {
-        struct bytes path = spelled_path(w->call, i);
+    for (size_t i = first_path(w->call); i < call_n_spellings(w->call); i++) {
+        struct bytes path = call_spelling(w->call, i);
         struct bytes folder = call_folder_of(w->call, from);
 
         if (!has_part(path, from, end)) {
@@ -276,8 +258,8 @@ static void find_range(void *arg, struct bytes from, struct bytes end)
 {
     struct search *s = arg;
 
-    for (size_t i = first_path(s->call); i < n_paths(s->call); i++) {
-        s->is_found |= has_part(spelled_path(s->call, i), from, end);
+    for (size_t i = first_path(s->call); i < call_n_spellings(s->call); i++) {
+        s->is_found |= has_part(call_spelling(s->call, i), from, end);
     }
 }
 
