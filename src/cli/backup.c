@@ -111,9 +111,7 @@ static int on_backup_body(void *ctx, struct bytes piece, struct errmsg *em)
         size_t n = end == NULL ? piece.len : (size_t)(end - piece.data) + 1;
 
         if (buf_append(&b->line, piece.data, n) < 0) {
-            return errmsg_text(em, ERR_MALFORMED,
-                               "%s: the response is not from a member of a "
-                               "cluster: " CLUSTER_OTHER_URL,
+            return errmsg_text(em, ERR_MALFORMED, CLUSTER_NOT_A_MEMBER,
                                b->from.url);
         }
         if (end != NULL) {
@@ -175,24 +173,18 @@ static void print_cluster_name(const struct endpoint *from)
 
 /* --- the command "backup" --- */
 
-/* Return an error if the piped data had a wrong checksum. */
-static int check_piped(const struct backup *b, struct errmsg *em)
-{
-    return b->is_verified
-               ? 0
-               : errmsg_text(
-                     em, ERR_DAMAGED,
-                     "the backup on stdout is damaged, because its checksum is "
-                     "wrong: discard it, and repeat this command");
-}
-
 static int finish_backup(struct backup *b, struct errmsg *em)
 {
     struct backup_file content;
     int rc;
 
     if (b->to.file == NULL) {
-        return check_piped(b, em);
+        return b->is_verified
+                   ? 0
+                   : errmsg_text(em, ERR_DAMAGED,
+                                 "the backup on stdout is damaged, because "
+                                 "its checksum is wrong: discard it, and "
+                                 "repeat this command");
     }
     rc = backup_file_check(b->to.file, b->to.part, &content, em);
     if (rc == 0 && content.is_unhashed) { /* members always send a checksum */

@@ -15,10 +15,11 @@
 #include "src/cli/changes.h"
 #include "src/cli/commands.h"
 #include "src/cli/key_prefix.h"
+#include "src/cli/key_text.h"
 #include "src/cli/line_blame.h"
 #include "src/cli/spread_json.h"
-#include "src/client/cluster_calls.h"
-#include "src/client/line_splitter.h"
+#include "src/client/json_field.h"
+#include "src/client/key_calls.h"
 #include "src/os/time_text.h"
 
 #define VERSIONS "10000"
@@ -69,23 +70,14 @@ static int take_version(void *ctx, struct bytes line, struct errmsg *em)
     return 0;
 }
 
-/* Append `name` and the key in Base64. */
-static void put_key(struct buf *b, const char *name, struct bytes key)
-{
-    (void)buf_append_str(b, name);
-    text_put_base64(b, key);
-    (void)buf_append_byte(b, '"');
-}
-
 static int read_versions(struct blame *b, const char *at, struct errmsg *em)
 {
-    struct line_splitter lines;
     struct buf fields;
     struct http_call call = {.method = "GET",
                              .target = "/",
                              .field = "X-Revision",
-                             .on_body = line_splitter_add,
-                             .ctx = &lines};
+                             .on_line = take_version,
+                             .ctx = b};
     struct http_answer a;
     int rc;
 
@@ -95,14 +87,9 @@ static int read_versions(struct blame *b, const char *at, struct errmsg *em)
     if (at != NULL) {
         (void)buf_printf(&fields, "X-Revision: %s\r\n", at);
     }
-    put_key(&fields, "X-Prefix: {\"key_base64\":\"", b->key);
-    (void)buf_append_str(&fields, "}\r\n");
+    key_put_prefix_field(&fields, b->key);
     call.fields = buf_cstr(&fields);
-    line_splitter_init(&lines, take_version, b);
     rc = cluster_call(&b->c->to, &call, &a, em);
-    if (rc == 0) {
-        rc = line_splitter_end(&lines, em);
-    }
     if (a.status == 404 ||
         (rc == 0 &&
          (!text_get_u64(buf_bytes(&a.field), INT64_MAX, &b->revision) ||
@@ -111,7 +98,6 @@ static int read_versions(struct blame *b, const char *at, struct errmsg *em)
                          b->c->prefix, at == NULL ? "" : " at this moment");
     }
     http_answer_release(&a);
-    line_splitter_release(&lines);
     buf_release(&fields);
     return rc;
 }
@@ -152,33 +138,23 @@ static int read_value(const struct blame *b, size_t i, struct buf *out,
     /* The oldest version can be older than all revisions that can be read. So
      * read the last revision before the next version. */
     uint64_t revision = i == 0 ? b->revision : b->versions[i - 1].revision - 1;
-    struct http_call call = {.method = "POST", .target = "/v3/kv/range"};
-    Etcd__RangeResponse *r = NULL;
-    struct http_answer a;
+    Etcd__RangeResponse *r;
     struct buf body;
     int rc;
 
     buf_init(&body, BUF_UNLIMITED);
-    put_key(&body, "{\"key\":\"", b->key);
+    json_field_put_base64(&body, "{", "key", b->key);
     (void)buf_printf(&body, ",\"revision\":\"%" PRIu64 "\"}", revision);
-    call.body = buf_cstr(&body);
-    rc = cluster_call(&b->c->to, &call, &a, em);
-    if (rc < 0 && strstr(em->text, "compacted") != NULL) {
+    rc = cluster_post(&b->c->to, "/v3/kv/range", buf_cstr(&body),
+                      &etcd__range_response__descriptor, &r, em);
+    if ((rc < 0 && strstr(em->text, "compacted") != NULL) ||
+        (rc == 0 && r->n_kvs != 1)) {
         rc = ERR_NOT_FOUND;
-    }
-    if (rc == 0) {
-        rc = cluster_read_answer(&b->c->to, buf_bytes(&a.body),
-                                 &etcd__range_response__descriptor, &r, em);
-    }
-    if (rc == 0 && r->n_kvs != 1) {
-        rc = ERR_NOT_FOUND;
-    }
-    if (rc == 0) {
+    } else if (rc == 0) {
         spread_json(
             out, (struct bytes){r->kvs[0]->value.data, r->kvs[0]->value.len});
     }
     cluster_free(r);
-    http_answer_release(&a);
     buf_release(&body);
     return rc;
 }
@@ -286,34 +262,28 @@ static int print_lines(const struct blame *b, const struct line_blame *lines,
 {
     struct widths w = measure(b, lines, oldest);
     struct buf out;
-    int rc = 0;
+    int rc;
 
     buf_init(&out, BUF_UNLIMITED);
     for (size_t i = 0; i < lines->n; i++) {
-        const uint8_t *end = text_find(text, '\n');
-        size_t len = end == NULL ? text.len : (size_t)(end - text.data);
+        struct bytes line = text_cut(&text, '\n');
         size_t index = lines->writers[i];
         const struct version *writer = index > 0 ? &b->versions[index - 1]
                                        : oldest->version == 1 ? oldest
                                                               : NULL;
 
         if (b->c->json) {
-            put_json(&out, writer, i + 1, (struct bytes){text.data, len});
+            put_json(&out, writer, i + 1, line);
         } else {
             put_writer(&out, writer, oldest, &w);
             (void)buf_printf(&out, "%*zu  ", w.number, i + 1);
-            text_put_shown(&out, (struct bytes){text.data, len});
+            text_put_shown(&out, line);
         }
         (void)buf_append_byte(&out, '\n');
-        len += end != NULL;
-        text = (struct bytes){text.data + len, text.len - len};
     }
-    if (fwrite(out.data, 1, out.len, stdout) != out.len ||
-        fflush(stdout) != 0) {
-        rc = errno == EPIPE ? 0 : errmsg_set(em, -errno, "stdout");
-    }
+    rc = key_text_print(&out, em);
     buf_release(&out);
-    return rc;
+    return rc == -EPIPE ? 0 : rc;
 }
 
 static int blame_value(struct blame *b, struct errmsg *em)
@@ -354,10 +324,6 @@ int blame_run(const struct command_line *c, struct errmsg *em)
 
     if (rc < 0) {
         return rc;
-    }
-    if (c->prefix == NULL) {
-        return errmsg_text(em, ERR_USAGE,
-                           "the name of a key is missing, such as /config/a");
     }
     key_prefix_init(&typed, c->prefix);
     change_line_init(&b.line);

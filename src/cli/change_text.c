@@ -256,18 +256,15 @@ void change_text_put(struct buf *b, const struct change_line *l)
 void change_text_put_colored(struct buf *b, const struct change_line *l)
 {
     const char *color = !l->has_value ? RED : !l->has_before ? GREEN : "";
-    const uint8_t *end;
-    struct bytes rest;
     struct buf plain;
 
     buf_init(&plain, BUF_UNLIMITED);
     change_text_put(&plain, l);
-    for (rest = buf_bytes(&plain); (end = text_find(rest, '\n')) != NULL;) {
-        size_t len = (size_t)(end - rest.data);
+    for (struct bytes rest = buf_bytes(&plain); rest.len > 0;) {
+        struct bytes line = text_cut(&rest, '\n');
 
-        (void)buf_printf(b, "%s%.*s%s\n", color, (int)len,
-                         (const char *)rest.data, *color == '\0' ? "" : PLAIN);
-        rest = (struct bytes){end + 1, rest.len - len - 1};
+        (void)buf_printf(b, "%s%.*s%s\n", color, (int)line.len,
+                         (const char *)line.data, *color == '\0' ? "" : PLAIN);
         color = text_starts_with(rest, "    - ")   ? RED
                 : text_starts_with(rest, "    + ") ? GREEN
                                                    : "";

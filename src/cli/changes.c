@@ -11,7 +11,6 @@
 
 #include <uv.h>
 
-#include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/cli/archive_moment.h"
 #include "src/cli/change_line.h"
@@ -19,8 +18,8 @@
 #include "src/cli/commands.h"
 #include "src/cli/key_prefix.h"
 #include "src/cli/terminal.h"
-#include "src/client/cluster_calls.h"
-#include "src/client/line_splitter.h"
+#include "src/client/json_field.h"
+#include "src/client/key_calls.h"
 #include "src/os/time_text.h"
 
 #define DAY       86400 /* seconds */
@@ -28,67 +27,33 @@
 
 /* --- moments in the arguments of commands --- */
 
-/* The current time in seconds since 1970. If the clocks of the members differ,
- * it is between `earliest` and `latest`. */
-struct cluster_time {
-    uint64_t earliest;
-    uint64_t latest;
-};
-
-static int take_time(struct json_reader *r, void *ctx)
-{
-    struct cluster_time *t = ctx;
-    bool is_now = text_is(buf_bytes(&r->text), "now");
-    struct bytes rest;
-
-    if (!is_now && !text_is(buf_bytes(&r->text), "latest")) {
-        return json_skip_value(r, NULL);
-    }
-    json_skip_space(r);
-    rest = (struct bytes){r->p, (size_t)(r->end - r->p)};
-    if (!text_take_u64(&rest, INT64_MAX, is_now ? &t->earliest : &t->latest)) {
-        return json_fail(r, "a time is expected");
-    }
-    r->p = rest.data;
-    return 0;
-}
-
-/* Get the time of the cluster. Returns false if the member is of a release
- * without GET /times, or if the client may not read it. */
-static bool read_time(const struct endpoint *to, struct cluster_time *out)
-{
-    const struct http_call call = {.method = "GET", .target = "/times"};
-    struct http_answer a;
-    struct json_reader r;
-    struct errmsg em;
-    int rc = http_call(to, &call, &a, &em);
-
-    *out = (struct cluster_time){0};
-    if (rc == 0 && a.status == 200) {
-        json_init(&r, buf_bytes(&a.body), &em);
-        rc = json_take_items(&r, "{}", take_time, out);
-        json_release(&r);
-    }
-    http_answer_release(&a);
-    return rc == 0 && out->earliest + out->latest > 0;
-}
-
-/* Parse a time that depends on the current one, such as 10m or 14:02. */
+/* Parse a time that depends on the current one, such as 10m or 14:02. If the
+ * clocks of the members differ, the current time is between "now" and "latest"
+ * in GET /times. *second is unchanged if the member is of a release without
+ * this page, or if the client may not read it. */
 static int relative_moment(const struct endpoint *to, const char *flag,
                            const char *text, int64_t *second, struct errmsg *em)
 {
-    struct cluster_time t;
-    int64_t latest;
+    const struct http_call call = {.method = "GET", .target = "/times"};
+    bool is_since = strcmp(flag, "--since") == 0;
+    struct http_answer a;
+    uint64_t now = 0;
+    uint64_t latest = 0;
+    int64_t last;
 
-    if (to->url == NULL || !read_time(to, &t) ||
-        (t.earliest == 0 && strcmp(flag, "--since") == 0)) {
-        return 0; /* leave the time by the clock of this machine */
+    if (http_call(to, &call, &a, NULL) == 0 && a.status == 200) {
+        now = json_field_u64(buf_bytes(&a.body), "now");
+        latest = json_field_u64(buf_bytes(&a.body), "latest");
     }
-    (void)time_text_parse(text_bytes(text), (int64_t)t.earliest, second);
+    http_answer_release(&a);
+    if (max_u64(now, latest) > INT64_MAX ||
+        (now == 0 && (latest == 0 || is_since))) {
+        return 0;
+    }
+    (void)time_text_parse(text_bytes(text), (int64_t)now, second);
     (void)time_text_parse(text_bytes(text),
-                          (int64_t)(t.latest == 0 ? t.earliest : t.latest),
-                          &latest);
-    return latest == *second || strcmp(flag, "--since") == 0
+                          (int64_t)(latest == 0 ? now : latest), &last);
+    return last == *second || is_since
                ? 0
                : errmsg_text(em, ERR_INVALID,
                              "%s %s: the clocks of the members differ, so this "
@@ -112,7 +77,8 @@ int history_moment(const struct endpoint *to, const char *flag,
     if (text_get_u64(v, UINT64_MAX, &revision)) {
         (void)snprintf(out, HISTORY_MOMENT_SIZE, "%" PRIu64, revision);
     } else if (time_text_parse(v, now, &second)) {
-        if (time_text_parse(v, now + DAY, &later) && later != second) {
+        if (to->url != NULL && time_text_parse(v, now + DAY, &later) &&
+            later != second) {
             rc = relative_moment(to, flag, text, &second, em);
         }
         time_text_print(second, out);
@@ -281,32 +247,15 @@ static int check_list(const char *url, struct bytes begin, struct errmsg *em)
                              "%s did not send keys; " CLUSTER_OTHER_URL, url);
 }
 
-struct list_body {
-    const struct http_call *call;
-    const char *url;
-    bool has_begun;
-};
-
-static int take_list(void *ctx, struct bytes piece, struct errmsg *em)
-{
-    struct list_body *b = ctx;
-    int rc = b->has_begun ? 0 : check_list(b->url, piece, em);
-
-    b->has_begun |= piece.len > 0;
-    return rc < 0 ? rc : b->call->on_body(b->call->ctx, piece, em);
-}
-
 int history_call(const struct command_line *c, const struct http_call *call,
                  struct http_answer *a, struct errmsg *em)
 {
-    struct list_body body = {.call = call, .url = c->to.url};
     struct http_call with = *call;
     const char *prefix = history_prefix(c);
     struct buf fields;
     int rc;
 
-    with.on_body = take_list;
-    with.ctx = &body;
+    with.check_begin = check_list;
     with.target = "/";
     buf_init(&fields, BUF_UNLIMITED);
     if (prefix[0] == '/') {
@@ -315,9 +264,8 @@ int history_call(const struct command_line *c, const struct http_call *call,
         buf_release(&fields);
         return rc;
     }
-    (void)buf_printf(&fields, "%sX-Prefix: {\"key_base64\":\"", call->fields);
-    text_put_base64(&fields, text_bytes(prefix));
-    (void)buf_append_str(&fields, "\"}\r\n");
+    (void)buf_append_str(&fields, call->fields);
+    key_put_prefix_field(&fields, text_bytes(prefix));
     with.fields = buf_cstr(&fields);
     rc = cluster_call(&c->to, &with, a, em);
     if (a->status == 403 && prefix[0] == '\0') {
@@ -355,8 +303,8 @@ int history_check_prefix(const struct command_line *c, struct errmsg *em)
     if (is_ignored && prefix[0] != '\0') {
         return errmsg_text(em, ERR_REFUSED,
                            "%s runs an earlier release, which lists only keys "
-                           "that begin with a "
-                           "slash: use another member, or upgrade this one",
+                           "that begin with a slash: use another member, or "
+                           "upgrade this one",
                            c->to.url);
     }
     if (is_ignored) {
@@ -368,29 +316,19 @@ int history_check_prefix(const struct command_line *c, struct errmsg *em)
     return 0;
 }
 
-static int note_body(void *has_body, struct bytes piece, struct errmsg *em)
-{
-    (void)em;
-    *(bool *)has_body |= piece.len > 0;
-    return 0;
-}
-
 bool history_has_keys(const struct command_line *c)
 {
-    bool has_keys = false;
     const struct http_call call = {
         .method = "GET",
         .fields = "Accept: application/x-ndjson\r\nX-Limit: 1\r\n",
-        .on_body = note_body,
-        .ctx = &has_keys,
     };
     struct http_answer a = {0};
     struct errmsg em;
-    bool is_known =
-        history_prefix(c)[0] != '\0' && history_call(c, &call, &a, &em) == 0;
+    bool has_none = history_prefix(c)[0] != '\0' &&
+                    history_call(c, &call, &a, &em) == 0 && !a.has_body;
 
     http_answer_release(&a);
-    return has_keys || !is_known;
+    return !has_none;
 }
 
 void history_explain_empty(const struct change_filter *f, const char *prefix,
@@ -410,21 +348,17 @@ int history_call_and_print(const struct command_line *c, const char *method,
                            const char *fields, struct history_printer *p,
                            uint64_t *revision, struct errmsg *em)
 {
-    struct line_splitter lines;
-    struct http_call call = {
+    const struct http_call call = {
         .method = method,
         .fields = fields,
         .field = "X-Revision",
-        .on_body = line_splitter_add,
-        .ctx = &lines,
+        .on_line = history_print,
+        .ctx = p,
     };
     struct http_answer a;
-    int rc;
+    int rc = history_call(c, &call, &a, em);
 
-    line_splitter_init(&lines, history_print, p);
-    rc = history_call(c, &call, &a, em);
     if (rc == 0) {
-        rc = line_splitter_end(&lines, em);
         (void)text_get_u64(buf_bytes(&a.field), UINT64_MAX, revision);
     } else if (a.status == 400 && (strstr(em->text, "adds a member") != NULL ||
                                    strstr(em->text, "peer URL") != NULL)) {
@@ -437,7 +371,6 @@ int history_call_and_print(const struct command_line *c, const char *method,
                                              : "");
     }
     http_answer_release(&a);
-    line_splitter_release(&lines);
     return rc;
 }
 

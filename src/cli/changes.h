@@ -84,7 +84,7 @@ void history_printer_init(struct history_printer *p, bool is_json,
                           uint64_t shown_max);
 void history_printer_release(struct history_printer *p);
 
-/* Print a line (change_line.h). Implements line_splitter.take; `printer` is a
+/* Print a line (change_line.h). Implements http_call.on_line; `printer` is a
  * struct history_printer. */
 MUST_CHECK int history_print(void *printer, struct bytes line,
                              struct errmsg *em);

@@ -9,7 +9,6 @@
 #include "src/cli/commands.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
-#include "src/client/line_splitter.h"
 
 struct finder {
     bool (*is_found)(struct bytes key); /* whether the release finds the key */
@@ -66,12 +65,11 @@ int check_downgrade(const struct command_line *c, struct errmsg *em)
     const char *release = c->words[1];
     struct finder f = {.is_found = strcmp(release, "0.3") == 0 ? is_found_by_3
                                                                : is_found_by_4};
-    struct line_splitter lines;
     struct http_call call = {.method = "GET",
                              .target = "/",
                              .fields = "Accept: application/x-ndjson\r\n",
-                             .on_body = line_splitter_add,
-                             .ctx = &lines};
+                             .on_line = check_line,
+                             .ctx = &f};
     struct http_answer a;
     int rc;
 
@@ -81,11 +79,8 @@ int check_downgrade(const struct command_line *c, struct errmsg *em)
                            "or 0.4",
                            release);
     }
-    line_splitter_init(&lines, check_line, &f);
     rc = cluster_call(&c->to, &call, &a, em);
-    rc = rc < 0 ? rc : line_splitter_end(&lines, em);
     http_answer_release(&a);
-    line_splitter_release(&lines);
     if (rc == 0 && f.n_lost > 0) {
         rc = errmsg_text(em, ERR_REFUSED,
                          "release %s does not find all keys above (%" PRIu64

@@ -6,10 +6,9 @@
 #include "src/cli/changes.h"
 #include "src/cli/commands.h"
 
-static int write_to_stdout(void *has_keys, struct bytes piece,
-                           struct errmsg *em)
+static int write_to_stdout(void *ctx, struct bytes piece, struct errmsg *em)
 {
-    *(bool *)has_keys |= piece.len > 0;
+    (void)ctx;
     return fwrite(piece.data, 1, piece.len, stdout) == piece.len
                ? 0
                : errmsg_set(em, -errno, "stdout");
@@ -19,18 +18,14 @@ int export_run(const struct command_line *c, struct errmsg *em)
 {
     char at[HISTORY_MOMENT_SIZE];
     char fields[200];
-    bool has_keys = false;
-    struct http_call call = {
-        .method = "GET",
-        .fields = fields,
-        .on_body = write_to_stdout,
-        .ctx = &has_keys,
-    };
+    const struct http_call call = {
+        .method = "GET", .fields = fields, .on_body = write_to_stdout};
     struct http_answer a;
     int n =
         snprintf(fields, sizeof(fields), "Accept: application/x-ndjson\r\n");
     int rc = history_moment(&c->to, "--at", c->at, at, em);
 
+    rc = rc < 0 ? rc : history_check_prefix(c, em);
     if (rc < 0) {
         return rc;
     }
@@ -38,17 +33,13 @@ int export_run(const struct command_line *c, struct errmsg *em)
         (void)snprintf(fields + n, sizeof(fields) - (size_t)n,
                        "X-Revision: %s\r\n", at);
     }
-    rc = history_check_prefix(c, em);
-    if (rc < 0) {
-        return rc;
-    }
     rc = history_call(c, &call, &a, em);
-    http_answer_release(&a);
     if (rc == 0 && fflush(stdout) != 0) {
         rc = errmsg_set(em, -errno, "stdout");
     }
     if (rc == 0) {
-        history_explain_empty(NULL, history_prefix(c), has_keys);
+        history_explain_empty(NULL, history_prefix(c), a.has_body);
     }
+    http_answer_release(&a);
     return rc;
 }

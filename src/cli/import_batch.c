@@ -10,6 +10,7 @@
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/cli/key_prefix.h"
+#include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 
 /* Limits of a transaction. By default, members accept 128 operations and
@@ -83,9 +84,8 @@ void import_batch_release(struct import_batch *b)
 static void put_key(struct buf *b, const char *before,
                     const struct import_op *op)
 {
-    (void)buf_printf(b, "%s{\"key\":\"", before);
-    text_put_base64(b, buf_bytes(&op->line.key));
-    (void)buf_append_byte(b, '"');
+    (void)buf_append_str(b, before);
+    json_field_put_base64(b, "{", "key", buf_bytes(&op->line.key));
 }
 
 /* Append `before`, and the request that writes or deletes a key. */
@@ -94,9 +94,7 @@ static void put_write(struct buf *b, const char *before,
 {
     put_key(b, before, op);
     if (op->line.has_value) {
-        (void)buf_append_str(b, ",\"value\":\"");
-        text_put_base64(b, buf_bytes(&op->line.value));
-        (void)buf_append_byte(b, '"');
+        json_field_put_base64(b, ",", "value", buf_bytes(&op->line.value));
     }
     if (op->lease != 0) {
         (void)buf_printf(b, ",\"lease\":\"%" PRId64 "\"", op->lease);

@@ -15,7 +15,6 @@
 #include "src/cli/key_text.h"
 #include "src/cli/terminal.h"
 #include "src/client/key_calls.h"
-#include "src/client/line_splitter.h"
 
 /* A command for one key, or for the keys that begin with it. */
 struct job {
@@ -148,13 +147,12 @@ static int list_key(void *ctx, struct bytes text, struct errmsg *em)
 static int list_keys(struct job *j, struct errmsg *em)
 {
     struct listing l = {.j = j};
-    struct line_splitter lines;
     /* A search for any name makes the member leave out the values. */
     const struct http_call call = {
         .method = "GET",
         .fields = "Accept: application/x-ndjson\r\nX-Search: *\r\n",
-        .on_body = line_splitter_add,
-        .ctx = &lines};
+        .on_line = list_key,
+        .ctx = &l};
     struct http_answer a;
     int rc = history_check_prefix(j->c, em);
 
@@ -162,15 +160,12 @@ static int list_keys(struct job *j, struct errmsg *em)
         return rc;
     }
     change_line_init(&l.line);
-    line_splitter_init(&lines, list_key, &l);
     rc = key_call_prefix(&j->c->to, j->key, call, &a, em);
-    rc = rc < 0 ? rc : line_splitter_end(&lines, em);
-    if (rc == 0 && lines.n == 0 && j->key.len > 0) {
+    if (rc == 0 && !a.has_body && j->key.len > 0) {
         (void)report_missing(j, "that begins with ", em);
         (void)fprintf(stderr, "%s\n", em->text);
     }
     http_answer_release(&a);
-    line_splitter_release(&lines);
     change_line_release(&l.line);
     return rc;
 }

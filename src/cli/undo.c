@@ -209,13 +209,10 @@ int undo_execute(struct undo *u, struct errmsg *em)
     const struct command_line *c = u->c;
     int rc;
 
-    if (c->target == NULL || c->prefix == NULL) {
+    if (c->target == NULL) {
         return errmsg_text(
             em, ERR_USAGE,
-            c->target == NULL
-                ? "--to is missing: set it to the time or revision to restore"
-                : "the prefix of the keys is missing: add one such as "
-                  "/config/, or / for all keys");
+            "--to is missing: set it to the time or revision to restore");
     }
     rc = history_period(c, &u->period, em);
     if (rc < 0) {

@@ -100,7 +100,7 @@ static int take_event_line(void *ctx, struct bytes line, struct errmsg *em)
 /* Print the changes that the member at `to` sends, until there is an error. */
 static int follow(struct watch *w, const struct endpoint *to, struct errmsg *em)
 {
-    struct line_splitter lines;
+    struct line_splitter lines; /* on_line would get a line that is cut off */
     struct http_answer a;
     char fields[80];
     int rc;

@@ -15,15 +15,13 @@
 void cluster_error_text(struct bytes body, char *out, size_t size)
 {
     struct bytes inner = json_field(body, "error"); /* an object in streams */
-    const uint8_t *end = text_find(body, '\n');
     struct buf line;
 
     json_field_shown(text_starts_with(inner, "{") ? inner : body, "message",
                      out, size);
     if (*out == '\0') {
-        body.len = end != NULL ? (size_t)(end - body.data) : body.len;
         buf_init(&line, BUF_UNLIMITED);
-        text_put_shown(&line, body);
+        text_put_shown(&line, text_cut(&body, '\n'));
         (void)snprintf(out, size, "%s", buf_cstr(&line));
         buf_release(&line);
     }
@@ -63,13 +61,11 @@ static const char *advice(int status, const char *target, const char *text)
     case 400: /* an earlier release refuses the path */
         return strstr(text, "the path is not a slash") != NULL
                    ? "; this member runs an earlier release that does not "
-                     "support "
-                     "this command: upgrade it"
+                     "support this command: upgrade it"
                : strchr(target, '?') != NULL &&
                        strstr(text, "path is not /ID") != NULL
                    ? "; this member runs an earlier release that does not "
-                     "support "
-                     "copies without a vote: upgrade it"
+                     "support copies without a vote: upgrade it"
                    : "";
     case 403:
         if (strcmp(target, "/") == 0) {
@@ -81,8 +77,7 @@ static const char *advice(int status, const char *target, const char *text)
                    "with the right admin, or one of the user root";
         }
         return "; use a token with this right, or run the command on the "
-               "machine "
-               "of the member";
+               "machine of the member";
     case 503:
         return strstr(text, "etcdserver: request timed out") != NULL
                    ? "; raftexample status shows whether a majority is up"
@@ -189,11 +184,7 @@ int cluster_read_answer(const struct endpoint *to, struct bytes json,
     }
     buf_release(&b);
     memcpy(out, &message, sizeof(message));
-    return rc < 0 ? errmsg_text(em, rc,
-                                "%s: the response is not from a member of a "
-                                "cluster: " CLUSTER_OTHER_URL,
-                                to->url)
-                  : 0;
+    return rc < 0 ? errmsg_text(em, rc, CLUSTER_NOT_A_MEMBER, to->url) : 0;
 }
 
 int cluster_post(const struct endpoint *to, const char *target,
@@ -241,10 +232,7 @@ int cluster_status(const struct endpoint *to, Etcd__StatusResponse **out,
 
     if (rc == 0 && (*out)->header == NULL) {
         cluster_free(*out);
-        return errmsg_text(em, ERR_MALFORMED,
-                           "%s: the response is not from a member of a "
-                           "cluster: " CLUSTER_OTHER_URL,
-                           to->url);
+        return errmsg_text(em, ERR_MALFORMED, CLUSTER_NOT_A_MEMBER, to->url);
     }
     return rc;
 }

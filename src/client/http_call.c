@@ -7,6 +7,7 @@
 #include "src/base/bounds.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
+#include "src/client/line_splitter.h"
 #include "src/modules/tls/tls.h"
 #include "src/net/addr.h"
 #include "src/net/http.h"
@@ -24,6 +25,7 @@ struct running_call {
     struct http_answer *answer;
     struct errmsg *em;
     int rc;
+    struct line_splitter lines; /* for c->on_line */
     uv_loop_t loop;
     uv_prepare_t prepare;
     struct http_net *net;
@@ -52,19 +54,34 @@ static void on_response(void *ctx, const struct http_head *head)
     }
 }
 
+static int take_piece(struct running_call *r, struct bytes piece)
+{
+    const struct http_call *c = r->c;
+    struct http_answer *a = r->answer;
+    int rc = a->status == 200 && !a->has_body && c->check_begin != NULL
+                 ? c->check_begin(r->to->url, piece, r->em)
+                 : 0;
+
+    a->has_body |= piece.len > 0;
+    if (rc < 0) {
+        return rc;
+    }
+    if (a->status == 200 && c->on_line != NULL) {
+        return line_splitter_add(&r->lines, piece, r->em);
+    }
+    if (a->status == 200 && c->on_body != NULL) {
+        return c->on_body(c->ctx, piece, r->em);
+    }
+    rc = buf_append(&a->body, piece.data, piece.len);
+    return rc < 0 ? errmsg_set(r->em, rc, "read the response of %s", r->to->url)
+                  : 0;
+}
+
 static void on_body(void *ctx, struct bytes piece)
 {
     struct running_call *r = ctx;
-    int rc;
+    int rc = take_piece(r, piece);
 
-    if (r->c->on_body != NULL && r->answer->status == 200) {
-        rc = r->c->on_body(r->c->ctx, piece, r->em);
-    } else {
-        rc = buf_append(&r->answer->body, piece.data, piece.len);
-        if (rc < 0) {
-            errmsg_set(r->em, rc, "read the response of %s", r->to->url);
-        }
-    }
     if (rc < 0) {
         finish_call(r, rc);
     }
@@ -178,12 +195,15 @@ static int run_request(struct running_call *r, const struct addr *addr,
     r->prepare.data = r;
     (void)uv_prepare_start(&r->prepare, on_prepare);
     r->net = http_net_new(&r->loop, &silent);
+    line_splitter_init(&r->lines, r->c->on_line, r->c->ctx);
     send_request(r, addr, tls);
     (void)uv_run(&r->loop, UV_RUN_DEFAULT);
     http_net_free(r->net);
     (void)uv_run(&r->loop, UV_RUN_DEFAULT); /* close the timer of r->net */
     (void)uv_loop_close(&r->loop);
-    return r->rc;
+    rc = r->rc < 0 ? r->rc : line_splitter_end(&r->lines, r->em);
+    line_splitter_release(&r->lines);
+    return rc;
 }
 
 const char *endpoint_path(const char *url)
@@ -231,7 +251,6 @@ static int call_once(const struct endpoint *to, const struct http_call *c,
     struct addr addr;
     int rc;
 
-    *out = (struct http_answer){0};
     buf_init(&out->body, BODY_MAX);
     buf_init(&out->field, HEAD_MAX);
     rc = endpoint_addr(to, &addr, em);

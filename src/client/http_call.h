@@ -37,15 +37,20 @@ struct http_call {
     const char *field;   /* name of a response field to copy, or NULL */
     uint64_t silence_ms; /* time limit without data; 0 selects 10 s */
     /* Receives the body of a response with status 200, in pieces. Returning an
-     * error ends the call. For another status, or if on_body is NULL, the body
-     * is in http_answer.body. */
+     * error ends the call. For another status, or without on_body and on_line,
+     * the body is in http_answer.body. */
     int (*on_body)(void *ctx, struct bytes piece, struct errmsg *em);
+    /* Like on_body, but receives lines without their newlines. */
+    int (*on_line)(void *ctx, struct bytes line, struct errmsg *em);
     void *ctx;
+    /* May refuse the first piece of a body with status 200. May be NULL. */
+    int (*check_begin)(const char *url, struct bytes begin, struct errmsg *em);
 };
 
 struct http_answer {
     int status;
-    struct buf body; /* empty if on_body has received it */
+    bool has_body;
+    struct buf body; /* empty if a callback has received it */
     struct buf field;
 };
 

@@ -96,3 +96,11 @@ bool json_field_take_item(struct bytes *array, struct bytes *out)
     json_release(&r);
     return ok;
 }
+
+void json_field_put_base64(struct buf *b, const char *before, const char *name,
+                           struct bytes v)
+{
+    (void)buf_printf(b, "%s\"%s\":\"", before, name);
+    text_put_base64(b, v);
+    (void)buf_append_byte(b, '"');
+}

@@ -1,4 +1,4 @@
-/* Looks up single values in the small JSON documents that members send.
+/* Single fields of the small JSON documents that members send and receive.
  *
  * A value is its JSON text, borrowed from the document. A value that is missing
  * or invalid is empty, so lookups can be nested without checks between them. */
@@ -27,5 +27,9 @@ void json_field_shown(struct bytes object, const char *name, char *out,
 
 /* Move the first item of *array to *out. Returns false if no item is left. */
 bool json_field_take_item(struct bytes *array, struct bytes *out);
+
+/* Append `before`, and the field `name` with the bytes `v` in base64. */
+void json_field_put_base64(struct buf *b, const char *before, const char *name,
+                           struct bytes v);
 
 #endif /* SRC_CLIENT_JSON_FIELD_H */

@@ -6,6 +6,7 @@
 
 #include "httpapi/spellings.h"
 #include "src/base/text.h"
+#include "src/client/json_field.h"
 #include "src/kv/kvstore.h"
 
 /* Longest key that is sent as a path. The request line has up to 8 KiB. */
@@ -55,15 +56,6 @@ static void names_release(struct names *s)
 
 /* --- reading keys --- */
 
-/* Append `before`, and the JSON field `name` with the bytes `v`. */
-static void put_base64_field(struct buf *b, const char *before,
-                             const char *name, struct bytes v)
-{
-    (void)buf_printf(b, "%s\"%s\":\"", before, name);
-    text_put_base64(b, v);
-    (void)buf_append_byte(b, '"');
-}
-
 /* Append `before`, and the fields that select a key, or all keys that begin
  * with it. */
 static void put_selection(struct buf *b, const char *before, struct bytes key,
@@ -72,9 +64,10 @@ static void put_selection(struct buf *b, const char *before, struct bytes key,
     struct buf end;
 
     buf_init(&end, BUF_UNLIMITED);
-    put_base64_field(b, before, "key", key);
+    json_field_put_base64(b, before, "key", key);
     if (is_prefix) {
-        put_base64_field(b, ",", "range_end", key_end_of_prefix(&end, key));
+        json_field_put_base64(b, ",", "range_end",
+                              key_end_of_prefix(&end, key));
     }
     buf_release(&end);
 }
@@ -119,6 +112,12 @@ int key_get(const struct endpoint *to, struct bytes key,
     return rc;
 }
 
+void key_put_prefix_field(struct buf *b, struct bytes prefix)
+{
+    json_field_put_base64(b, "X-Prefix: {", "key_base64", prefix);
+    (void)buf_append_str(b, "}\r\n");
+}
+
 int key_call_prefix(const struct endpoint *to, struct bytes prefix,
                     struct http_call call, struct http_answer *a,
                     struct errmsg *em)
@@ -131,8 +130,7 @@ int key_call_prefix(const struct endpoint *to, struct bytes prefix,
     buf_init(&fields, BUF_UNLIMITED);
     (void)buf_append_str(&fields, call.fields);
     if (!s.has_path) {
-        put_base64_field(&fields, "X-Prefix: {", "key_base64", prefix);
-        (void)buf_append_str(&fields, "}\r\n");
+        key_put_prefix_field(&fields, prefix);
     }
     call.target = s.has_path ? buf_cstr(&s.path) : "/";
     call.fields = buf_cstr(&fields);
@@ -282,17 +280,18 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
     buf_init(&b, BUF_UNLIMITED);
     (void)buf_append_str(&b, "{\"compare\":[");
     if (w->has_condition) {
-        put_base64_field(&b, "{", "key", key);
+        json_field_put_base64(&b, "{", "key", key);
         (void)buf_printf(
             &b, ",\"target\":\"MOD\",\"mod_revision\":\"%" PRIu64 "\"}",
             w->if_revision);
     }
     if (w->is_deletion) {
-        put_base64_field(&b, "],\"success\":[{\"requestDeleteRange\":{", "key",
-                         key);
+        json_field_put_base64(&b, "],\"success\":[{\"requestDeleteRange\":{",
+                              "key", key);
     } else {
-        put_base64_field(&b, "],\"success\":[{\"requestPut\":{", "key", key);
-        put_base64_field(&b, ",", "value", w->value);
+        json_field_put_base64(&b, "],\"success\":[{\"requestPut\":{", "key",
+                              key);
+        json_field_put_base64(&b, ",", "value", w->value);
         (void)buf_printf(&b, ",\"lease\":\"%" PRId64 "\"", lease);
     }
     (void)buf_append_str(&b, "}}]}");

@@ -68,6 +68,9 @@ MUST_CHECK int key_delete_counted(const struct endpoint *to,
                                   bool unless_changed, struct key_change *out,
                                   struct errmsg *em);
 
+/* Append the header field X-Prefix, which can name any prefix or key. */
+void key_put_prefix_field(struct buf *b, struct bytes prefix);
+
 /* Send `call` for the keys that begin with `prefix`, in any spelling. The
  * target of `call` is ignored, and it must have fields. */
 MUST_CHECK int key_call_prefix(const struct endpoint *to, struct bytes prefix,

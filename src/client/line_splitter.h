@@ -22,7 +22,7 @@ void line_splitter_init(struct line_splitter *l,
 void line_splitter_release(struct line_splitter *l);
 
 /* Add a piece of the text. Implements http_call.on_body; `lines` is a struct
- * lines. */
+ * line_splitter. */
 MUST_CHECK int line_splitter_add(void *lines, struct bytes piece,
                                  struct errmsg *em);
 
