@@ -15,9 +15,7 @@
 #include "src/os/vfs.h"
 
 struct listing {
-    const char *dir;
     bool verifies;
-    bool is_json;
     bool is_damaged;
     struct histories all;
 };
@@ -275,42 +273,30 @@ static size_t nth_begun(const struct histories *all, size_t n)
     return 0;
 }
 
-static int list(struct listing *l, struct errmsg *em)
+int archive_run(const struct command_line *c, struct errmsg *em)
 {
-    int rc = histories_open(vfs_posix(), l->dir, &l->all);
+    const char *dir = c->words[0];
+    struct listing l = {.verifies = c->verify};
+    int rc = histories_open(vfs_posix(), dir, &l.all);
 
-    if (l->all.n == 0) {
-        rc = rc < 0
-                 ? errmsg_set(em, rc, "read %s", l->dir)
-                 : errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", l->dir);
-    } else {
-        rc = 0;
-    }
-    for (size_t i = 0; rc == 0 && i < l->all.n; i++) {
+    for (size_t i = 0; i < l.all.n; i++) {
         struct entry e;
         struct buf b;
 
         buf_init(&b, BUF_UNLIMITED);
-        look(l, nth_begun(&l->all, i), &e);
-        if (l->is_json) {
-            put_json(&b, l, &e);
-        } else {
-            put_text(&b, l, &e);
-        }
+        look(&l, nth_begun(&l.all, i), &e);
+        (c->json ? put_json : put_text)(&b, &l, &e);
         (void)fwrite(b.data, 1, b.len, stdout);
         release(&e);
         buf_release(&b);
     }
-    (void)fprintf(stderr, "%s", buf_cstr(&l->all.notes));
-    histories_release(&l->all);
+    if (l.all.n > 0) {
+        rc = l.verifies && l.is_damaged;
+    } else {
+        rc = rc < 0 ? errmsg_set(em, rc, "read %s", dir)
+                    : errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", dir);
+    }
+    (void)fprintf(stderr, "%s", buf_cstr(&l.all.notes));
+    histories_release(&l.all);
     return rc;
-}
-
-int archive_run(const struct command_line *c, struct errmsg *em)
-{
-    struct listing l = {
-        .dir = c->words[0], .verifies = c->verify, .is_json = c->json};
-    int rc = list(&l, em);
-
-    return rc < 0 ? rc : l.verifies && l.is_damaged;
 }

@@ -313,18 +313,6 @@ struct replacement {
     bool is_copy;   /* the old member is a copy, so the new one gets no vote */
 };
 
-/* Show the operator why the command is waiting, each time the reason
- * changes. */
-static void note_reason(const struct replacement *r, const char *why,
-                        struct errmsg *last)
-{
-    if (strcmp(why, last->text) != 0) {
-        (void)errmsg_text(last, 0, "%s", why);
-        (void)printf("waiting: member %" PRIu64 " %s\n", r->new_id, why);
-        (void)fflush(stdout);
-    }
-}
-
 /* Return whether the new member has applied all entries up to r->index, and
  * votes unless it is a copy. */
 static bool has_caught_up(const struct replacement *r, const char *url,
@@ -359,7 +347,6 @@ static bool is_ready(const struct replacement *r, struct errmsg *why)
     Etcd__MemberListResponse *list;
     const Etcd__Member *m;
     bool ready = false;
-
     struct errmsg em = {{0}};
 
     if (cluster_members(&r->c->to, &list, &em) < 0) {
@@ -378,13 +365,20 @@ static bool is_ready(const struct replacement *r, struct errmsg *why)
     return ready;
 }
 
+/* Wait for the new member. Shows the operator why, each time the reason
+ * changes. */
 static void await_new(const struct replacement *r)
 {
     struct errmsg last = {{0}};
     struct errmsg why = {{0}};
 
     while (!is_ready(r, &why)) {
-        note_reason(r, why.text, &last);
+        if (strcmp(why.text, last.text) != 0) {
+            last = why;
+            (void)printf("waiting: member %" PRIu64 " %s\n", r->new_id,
+                         why.text);
+            (void)fflush(stdout);
+        }
         uv_sleep(POLL_MS);
     }
 }
@@ -438,13 +432,12 @@ static bool is_old_running(const struct replacement *r, const Etcd__Member *old)
 {
     struct endpoint to = r->c->to;
     Etcd__StatusResponse *st;
-    struct errmsg em;
 
     if (old->n_clienturls == 0) {
         return false;
     }
     to.url = old->clienturls[0];
-    if (cluster_status(&to, &st, &em) < 0) {
+    if (cluster_status(&to, &st, NULL) < 0) {
         return false;
     }
     cluster_free(st);

@@ -65,11 +65,10 @@ static int find_log(const char *dir, char **out, struct errmsg *em)
     while (len > 1 && dir[len - 1] == '/') {
         len--; /* "-snap" is appended to the path */
     }
-    *out = xasprintf("%.*s", (int)len, dir);
     if (vfs_exists(vfs_posix(), dir) && wal_exists(vfs_posix(), dir)) {
+        *out = xasprintf("%.*s", (int)len, dir);
         return 0;
     }
-    xfree(*out);
     return find_member(dir, out, em);
 }
 

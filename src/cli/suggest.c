@@ -80,14 +80,10 @@ int suggest_read(const struct suggest *t, struct archive_query *q,
 
 void suggest_notes(const char *command, const struct buf *notes)
 {
-    struct bytes rest = buf_bytes(notes);
-    const uint8_t *end;
+    for (struct bytes rest = buf_bytes(notes); rest.len > 0;) {
+        struct bytes line = text_cut(&rest, '\n');
 
-    while ((end = text_find(rest, '\n')) != NULL) {
-        size_t len = (size_t)(end - rest.data);
-
-        (void)fprintf(stderr, "raftexample %s: note: %.*s\n", command, (int)len,
-                      (const char *)rest.data);
-        rest = (struct bytes){end + 1, rest.len - len - 1};
+        (void)fprintf(stderr, "raftexample %s: note: %.*s\n", command,
+                      (int)line.len, (const char *)line.data);
     }
 }

@@ -67,12 +67,11 @@ static int request_undo(struct undo *u, bool is_dry, struct history_printer *p,
                                 em);
     buf_release(&fields);
     if (rc < 0 && !is_dry && p->n > 0) {
-        return errmsg_prefix(
-            em, rc,
-            "at least %" PRIu64
-            " keys were restored before this error; repeat the "
-            "command for the others",
-            p->n);
+        return errmsg_prefix(em, rc,
+                             "at least %" PRIu64
+                             " keys were restored before this error; repeat "
+                             "the command for the others",
+                             p->n);
     }
     return rc == 0 && p->n == 0 &&
                    (c->by != NULL || history_prefix(c)[0] != '\0')
