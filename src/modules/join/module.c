@@ -1,16 +1,210 @@
-/* What a starting node asks of the running members: --join URL, and whether
- * their release can work with this one. */
+/* What a node without data asks of the running members before it starts. With
+ * --join, it joins their cluster. Otherwise see older_cluster.h.
+ *
+ * New members begin as learners (src/members/learners.c). A voter without data
+ * has therefore lost its data, and must not join. If no other member responds,
+ * src/members/joining.c keeps this node from voting too early. */
 
-#include "src/modules/join/join.h"
+#include <inttypes.h>
+
+#include "proto/hello.h"
+#include "src/base/log.h"
+#include "src/client/cluster_calls.h"
+#include "src/client/credentials.h"
+#include "src/client/node_status.h"
 #include "src/modules/join/older_cluster.h"
+#include "src/os/vfs.h"
 #include "src/server/module.h"
+#include "src/server/peer_urls.h"
+#include "wal/wal.h"
+
+/* Get the client URL of the member whose peer URL is o->join_url. */
+static int get_client_url(const struct options *o, char out[HELLO_URL_SIZE],
+                          struct errmsg *em)
+{
+    struct endpoint to = {
+        .url = o->join_url, .tls = o->peer_tls, .ca_flag = "--peer-ca"};
+    struct http_call c = {
+        .method = "GET", .target = "/raft/probing", .field = HELLO_FIELD};
+    struct http_answer answer;
+    struct hello h = {0};
+    int rc = http_call(&to, &c, &answer, em);
+
+    if (rc == 0) {
+        rc = hello_parse(buf_bytes(&answer.field), &h);
+    }
+    if (rc == 0 && h.client_url[0] == '\0') {
+        rc = ERR_NOT_FOUND;
+    }
+    memcpy(out, h.client_url, HELLO_URL_SIZE);
+    http_answer_release(&answer);
+    return rc;
+}
+
+/* Get the list of members from to->url. If this is a peer URL, replace it by
+ * the client URL of that member. */
+static int find_members(const struct options *o, struct endpoint *to,
+                        char url[HELLO_URL_SIZE],
+                        Etcd__MemberListResponse **out, struct errmsg *em)
+{
+    int rc = cluster_members(to, out, em);
+
+    if (rc < 0 && get_client_url(o, url, NULL) == 0) {
+        to->url = url;
+        rc = cluster_members(to, out, em);
+    }
+    return rc;
+}
+
+/* Add the members in `list` to o->cluster. Returns ERR_NO_LEADER for an empty
+ * list, so that the caller tries again. */
+static int add_others(struct options *o, const Etcd__MemberListResponse *list,
+                      struct errmsg *em)
+{
+    int rc = 0;
+
+    if (list->n_members == 0) {
+        return errmsg_text(em, ERR_NO_LEADER, "%s has no list of members yet",
+                           o->join_url);
+    }
+    for (size_t i = 0; i < list->n_members && rc == 0; i++) {
+        const Etcd__Member *m = list->members[i];
+
+        if (m->n_peerurls > 0) {
+            rc = options_add_member(o, m->id, m->peerurls[0]);
+        }
+    }
+    return rc < 0 ? errmsg_set(em, rc, "read the list of members") : 0;
+}
+
+/* --- refusing to join as a voter without data --- */
+
+/* Return whether /status lists `id` as a voter that has connected before.
+ * Founding members that never connected may still join. Before level 3, the
+ * result is always false. */
+static bool is_voter(const struct node_status *st, uint64_t id)
+{
+    const struct listed_member *m = node_status_find(st, id);
+
+    return st->level >= 3 && st->cluster[0] != '\0' && m != NULL &&
+           strcmp(m->role, "voter") == 0 && !m->is_awaited;
+}
+
+/* Return an error if this node is already a voter of the cluster. Uses the
+ * status of the first member that responds. */
+static int refuse_voter(const struct options *o, struct errmsg *em)
+{
+    bool has_status = false;
+    bool votes = false;
+
+    for (size_t i = 0; i < o->n_cluster && !has_status; i++) {
+        struct endpoint to = {.url = o->cluster[i].url,
+                              .tls = o->peer_tls,
+                              .ca_flag = "--peer-ca"};
+        struct node_status st;
+
+        if (o->cluster[i].id != o->id) {
+            has_status = client_get_status(&to, 0, &st);
+            votes = is_voter(&st, o->id);
+            node_status_release(&st);
+        }
+    }
+    return votes ? errmsg_text(em, ERR_INVALID,
+                               "member %" PRIu64
+                               " is a voter of this cluster, but has no data "
+                               "in %s: check --data-dir and --wal-dir. If the "
+                               "data is lost, run raftexample member replace",
+                               o->id, o->data_dir)
+                 : 0;
+}
+
+/* --- the flag --join URL --- */
+
+/* Let the cluster of the member at to.url add this node. */
+static int add_self(struct options *o, struct endpoint to,
+                    const struct logger *lg, struct errmsg *em)
+{
+    Etcd__MemberListResponse *list;
+    const char *own = peer_urls_listed_url(o, o->id);
+    char url[HELLO_URL_SIZE];
+    char printed[ADDR_URL_MAX];
+    int rc = find_members(o, &to, url, &list, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    rc = cluster_check_new(list, o->id, own, printed, em);
+    if (rc == 0) {
+        rc = add_others(o, list, em);
+    }
+    if (rc == 0) {
+        rc = refuse_voter(o, em);
+    }
+    if (rc == 0) {
+        rc = cluster_add(&to, list, o->id, own, o->copy, em);
+    }
+    cluster_free(list);
+    if (rc < 0) {
+        return rc;
+    }
+    log_info(lg, "%s has added this node as member %" PRIu64 "%s", to.url,
+             o->id, o->copy ? ", a copy without a vote" : "");
+    return 0;
+}
+
+/* Set the endpoint of --join URL, with the credentials from flags, the file of
+ * --env-file, or the environment. */
+static int find_credentials(const struct options *o, struct credentials *c,
+                            struct endpoint *to, struct errmsg *em)
+{
+    int rc;
+
+    *to = (struct endpoint){.url = o->join_url,
+                            .tls = o->client_tls,
+                            .token = o->token,
+                            .ca_flag = "--client-ca"};
+    rc = credentials_find(c, to, options_environment, NULL, em);
+    /* If no CA is set, check the other member's certificate with the CA of
+     * --peer-ca, which has probably issued it. */
+    if (rc == 0 && to->tls.ca == NULL && o->peer_tls.ca != NULL) {
+        to->tls.ca = o->peer_tls.ca;
+        to->ca_flag = "--peer-ca";
+    }
+    return rc;
+}
+
+/* Wait for a leader. Then add this node to the cluster, and the other members
+ * to o->cluster. */
+static int join_at_url(struct options *o, const struct logger *lg,
+                       struct errmsg *em)
+{
+    bool is_logged = false;
+    struct credentials c = {.env_path = o->env_path};
+    struct endpoint to;
+    int rc = find_credentials(o, &c, &to, em);
+
+    if (rc == 0) {
+        do {
+            rc = add_self(o, to, lg, em);
+        } while (cluster_await(rc, em, lg, &is_logged));
+    }
+    credentials_release(&c);
+    return rc;
+}
 
 static int prepare(struct options *o, const struct logger *lg,
                    struct errmsg *em)
 {
-    int rc = join_cluster(o, lg, em);
+    int rc;
 
-    return rc < 0 ? rc : older_cluster_check(o, lg, em);
+    if (wal_exists(vfs_posix(), o->wal_dir)) {
+        return 0;
+    }
+    if (!o->join) {
+        return older_cluster_check(o, lg, em);
+    }
+    rc = o->join_url == NULL ? refuse_voter(o, em) : join_at_url(o, lg, em);
+    return rc < 0 ? errmsg_prefix(em, rc, "--join") : 0;
 }
 
 const struct module join_module = {.prepare = prepare};

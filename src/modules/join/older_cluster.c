@@ -12,8 +12,6 @@
 
 #include "src/base/log.h"
 #include "src/client/node_status.h"
-#include "src/os/vfs.h"
-#include "wal/wal.h"
 
 #define POLL_MS 500
 
@@ -117,9 +115,6 @@ int older_cluster_check(const struct options *o, const struct logger *lg,
 {
     int rc = 0;
 
-    if (o->join || wal_exists(vfs_posix(), o->wal_dir)) {
-        return 0;
-    }
     for (size_t i = 0; i < o->n_cluster && rc == 0; i++) {
         if (o->cluster[i].id != o->id) {
             rc = await_member(o, &o->cluster[i], lg, em);

@@ -12,8 +12,7 @@ struct logger;
 
 /* Before this node founds a cluster, check whether a member of --cluster
  * already has one. If so, log what the operator can do, and wait until this is
- * no longer the case. Does nothing if this node has a log, or joins a
- * cluster.
+ * no longer the case.
  *
  * Returns an error if the older cluster has this node as a member. The node
  * has then lost its data, or is new and was started without --join. */
