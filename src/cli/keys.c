@@ -304,7 +304,7 @@ static int confirm_deletion(const struct job *j, uint64_t n, struct errmsg *em)
     struct errmsg question;
 
     if (uv_guess_handle(0) != UV_TTY) {
-        return errmsg_text(em, ERR_USAGE,
+        return errmsg_text(em, ERR_REFUSED,
                            "there is no terminal to ask for confirmation: add "
                            "--yes to delete %" PRIu64 " %s with %s",
                            n, keys, j->shown);

@@ -33,7 +33,7 @@ const struct cli_command cli_commands[] = {
         .details = "Without a value, or with -, the value is read from stdin." ABOUT_KEY,
         .other_names = "set, write",
         .flags = FLAGS(
-            WORD("ttl", "DURATION", ttl, "delete the key after this time, such as 30s or 2h"),
+            WORD("ttl", "T", ttl, "delete the key after this time, such as 30s or 2h"),
             SWITCH("if-missing", if_missing, "only if the key does not exist"),
             IF_REVISION),
         .with_url = put_run,
@@ -225,7 +225,7 @@ const struct cli_command cli_commands[] = {
         .flags = FLAGS(
             WORD("may-restart", "ID", may_restart, "check whether this member may be restarted now"),
             SWITCH("wait", wait, "wait until the exit status is 0"),
-            {"timeout", "TIME", 0, "end --wait after this time, such as 5m (never)", "a duration such as 5m",
+            {"timeout", "T", 0, "end --wait after this time, such as 5m (never)", "a duration such as 5m",
              flag_set_duration, COMMAND_FIELD(timeout_ms), 1, 0},
             SWITCH("json", json, "print one JSON object")),
         .with_url = status_run,

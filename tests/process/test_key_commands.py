@@ -214,7 +214,7 @@ class OneMember(unittest.TestCase):
             etcd(self.node, "kv/put", key=key, value=b"v")
         args = ("del", self.url, "--prefix", "/ö 5%")
         self.assertEqual(len(run("ls", self.url, args[-1]).splitlines()), 3)
-        self.assertIn("add --yes to delete 3 keys", run(*args, stdin=b"y\n", status=2))
+        self.assertIn("add --yes to delete 3 keys", run(*args, stdin=b"y\n", status=1))
         status, said = at_terminal(*args, answer=lambda: b"n\n")
         self.assertEqual(status, 1)
         self.assertIn(b"delete 3 keys that begin with", said)
