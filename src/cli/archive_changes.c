@@ -5,7 +5,6 @@
 #include <inttypes.h>
 
 #include "httpapi/pair_json.h"
-#include "src/base/text.h"
 #include "src/cli/archive_moment.h"
 #include "src/cli/changes.h"
 #include "src/cli/commands.h"

@@ -3,7 +3,6 @@
 #include "src/cli/line_blame.h"
 
 #include "src/base/alloc.h"
-#include "src/base/text.h"
 #include "src/cli/line_diff.h"
 
 /* Copy a text. A missing newline at its end does not make a difference. */

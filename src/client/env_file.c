@@ -8,7 +8,6 @@
 #include <sys/statvfs.h>
 
 #include "src/base/bounds.h"
-#include "src/base/text.h"
 
 #define FILE_MAX (64 * KiB)
 #define PREFIX   "RAFTEXAMPLE_"

@@ -5,7 +5,6 @@
 #include <uv.h>
 
 #include "src/base/bounds.h"
-#include "src/base/log.h"
 #include "src/base/text.h"
 #include "src/client/line_splitter.h"
 #include "src/modules/tls/tls.h"

@@ -2,7 +2,6 @@
 
 #include "src/host/host.h"
 
-#include "src/base/alloc.h"
 #include "src/base/fatal.h"
 #include "src/host/fence.h"
 #include "src/members/members.h"

@@ -2,7 +2,6 @@
 
 #include "src/kv/corrections.h"
 
-#include "src/base/bounds.h"
 #include "src/kv/records.h"
 
 /* Join the two oldest corrections. The result covers the times of both, so it

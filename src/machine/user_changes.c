@@ -2,7 +2,6 @@
  * contain neither passwords nor keys that sign tokens. */
 
 #include "src/base/text.h"
-#include "src/kv/kvstore.h"
 #include "src/kv/users.h"
 #include "src/machine/state.h"
 

@@ -5,7 +5,6 @@
 #include <errno.h>
 
 #include "src/base/alloc.h"
-#include "src/base/bounds.h"
 
 int vfs_read_file(struct vfs *fs, const char *path, size_t max, uint8_t **data,
                   size_t *len, struct errmsg *em)

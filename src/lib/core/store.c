@@ -8,11 +8,7 @@
 
 #include "src/lib/core/store.h"
 
-#include <errno.h>
-#include <inttypes.h>
-
 #include "src/base/alloc.h"
-#include "src/base/log.h"
 #include "src/lib/core/store_internal.h"
 #include "src/raft/entry_queue.h"
 

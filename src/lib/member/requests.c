@@ -6,7 +6,6 @@
 #include "src/lib/member/machine.h"
 #include "src/lib/member/state.h"
 #include "src/members/members.h"
-#include "src/node/requests.h"
 #include "src/node/state.h"
 
 struct call {

@@ -5,7 +5,6 @@
 #include "src/modules/auth/token_file.h"
 
 #include "src/base/alloc.h"
-#include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/server/options.h"
 
