@@ -30,11 +30,11 @@ static bool is_directory(const char *path)
 }
 
 static int parse_destination(struct backup_target *out, const char *name,
-                             const char *keep, struct errmsg *em)
+                             struct errmsg *em)
 {
     if (is_directory(name)) {
         out->dir = name;
-    } else if (keep != NULL) {
+    } else if (out->keep != 0) {
         return errmsg_text(em, ERR_USAGE,
                            "--keep requires a directory, but %s is not one",
                            name);
@@ -50,12 +50,7 @@ static int parse_destination(struct backup_target *out, const char *name,
             "stdout is a terminal: write the backup to a file or a pipe; with "
             "docker or kubectl exec, leave out -t");
     }
-    return keep != NULL && command_line_id(keep, &out->keep, NULL) < 0
-               ? errmsg_text(
-                     em, ERR_USAGE,
-                     "--keep: \"%s\" is not a whole number greater than 0",
-                     keep)
-               : 0;
+    return 0;
 }
 
 /* Create a temporary file for a backup that goes to a pipe. If this fails,
@@ -71,13 +66,13 @@ static void open_temporary(struct backup_target *t)
 }
 
 int backup_target_init(struct backup_target *out, const char *name,
-                       const char *keep, struct errmsg *em)
+                       uint64_t keep, struct errmsg *em)
 {
     char *dir;
     int rc;
 
-    *out = (struct backup_target){0};
-    rc = parse_destination(out, name, keep, em);
+    *out = (struct backup_target){.keep = keep};
+    rc = parse_destination(out, name, em);
     if (rc < 0) {
         return rc;
     }

@@ -20,9 +20,9 @@ struct backup_target {
 };
 
 /* Prepare the destination `name`: a new file, a directory, or "-" for a pipe.
- * `keep` is the value of --keep, or NULL. Release *out even after an error. */
+ * `keep` is the value of --keep, or 0. Release *out even after an error. */
 MUST_CHECK int backup_target_init(struct backup_target *out, const char *name,
-                                  const char *keep, struct errmsg *em);
+                                  uint64_t keep, struct errmsg *em);
 
 /* Close the file, and free the memory. Deletes the file unless
  * backup_target_finish has given it its final name. */

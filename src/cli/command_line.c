@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "src/base/alloc.h"
+#include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/cli/words.h"
 #include "src/os/time_text.h"
@@ -48,6 +49,15 @@ bool command_line_set_moment(const struct flag *f, const char *v, void *field)
     return command_line_set_word(f, v, field) &&
            (text_get_u64(text_bytes(v), INT64_MAX, &revision) ||
             time_text_parse(text_bytes(v), (int64_t)time(NULL), &second));
+}
+
+bool command_line_set_ttl(const struct flag *f, const char *v, void *field)
+{
+    uint64_t *seconds = field;
+
+    return text_get_seconds(text_bytes(v), (uint64_t)TTL_SECONDS_MAX,
+                            seconds) &&
+           *seconds >= f->min;
 }
 
 /* Return the flag of `flags` with the name t->typed, or NULL. *t then has the
@@ -244,14 +254,4 @@ int command_line_member(const struct command_line *c, options_getenv *env,
                            "--id is missing: it selects the member to create");
     }
     return result == OPTIONS_RUN ? 0 : ERR_USAGE;
-}
-
-int command_line_id(const char *text, uint64_t *out, struct errmsg *em)
-{
-    return text_get_u64(text_bytes(text), UINT64_MAX, out) && *out > 0
-               ? 0
-               : errmsg_text(em, ERR_USAGE,
-                             "\"%s\" is not a member id: use a whole number "
-                             "greater than 0",
-                             text);
 }

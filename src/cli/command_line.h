@@ -24,6 +24,7 @@ struct command_line {
     /* The words of command->arguments, in that order, or NULL. A URL is always
      * words[0], even if it comes from RAFTEXAMPLE_URL. */
     const char *words[COMMAND_WORDS_MAX];
+    uint64_t ids[COMMAND_WORDS_MAX]; /* the words whose names end in ID */
     const char *prefix; /* /PREFIX or /KEY, from a word or the URL; or NULL */
 
     char *urls[COMMAND_URLS_MAX]; /* those in words[0], with schemes; owned */
@@ -37,7 +38,6 @@ struct command_line {
     int member_argc;
 
     /* Flags that only some commands have. NULL, 0 or false if not given. */
-    const char *keep;
     const char *since;
     const char *at;
     const char *from;
@@ -46,9 +46,10 @@ struct command_line {
     const char *by;
     const char *host;
     const char *port;
-    const char *ttl;
-    const char *if_revision;
-    const char *may_restart;
+    uint64_t keep;
+    uint64_t ttl_s;
+    uint64_t if_revision;
+    uint64_t may_restart;
     uint64_t timeout_ms;
     bool if_missing;
     bool is_prefix; /* --prefix */
@@ -90,29 +91,30 @@ struct cli_command {
 };
 
 /* Rows for cli_command.flags. `f` is the field of struct command_line. */
-#define COMMAND_FIELD(f) offsetof(struct command_line, f)
+#define COMMAND_FLAG(name, value, f, help, want, set)                          \
+    {                                                                          \
+        name, value, 0, help, want, set, offsetof(struct command_line, f), 1,  \
+            UINT64_MAX                                                         \
+    }
 #define SWITCH(name, f, help)                                                  \
-    {                                                                          \
-        name, NULL, 0, help, "true or false", flag_set_bool, COMMAND_FIELD(f), \
-            0, 0                                                               \
-    }
+    COMMAND_FLAG(name, NULL, f, help, "true or false", flag_set_bool)
 #define WORD(name, value, f, help)                                             \
-    {                                                                          \
-        name, value, 0, help, "a value", command_line_set_word,                \
-            COMMAND_FIELD(f), 1, 0                                             \
-    }
+    COMMAND_FLAG(name, value, f, help, "a value", command_line_set_word)
+#define NUMBER(name, value, f, help)                                           \
+    COMMAND_FLAG(name, value, f, help, "a whole number from 1", flag_set_number)
+#define DURATION(name, f, help, set)                                           \
+    COMMAND_FLAG(name, "T", f, help, "a duration such as 30s or 5m", set)
 #define MOMENT(name, f, help)                                                  \
-    {                                                                          \
-        name, "MOMENT", 0, help,                                               \
-            "a revision, or a time such as 14:02, \"2026-12-21 14:02\" or "    \
-            "10m",                                                             \
-            command_line_set_moment, COMMAND_FIELD(f), 0, 0                    \
-    }
+    COMMAND_FLAG(                                                              \
+        name, "MOMENT", f, help,                                               \
+        "a revision, or a time such as 14:02, \"2026-12-21 14:02\" or 10m",    \
+        command_line_set_moment)
 
-/* Store a text with at least f->min bytes, or one that is a time or revision.
- */
+/* Store a text that is not empty; one that is a time or a revision; the seconds
+ * of a TTL. */
 bool command_line_set_word(const struct flag *f, const char *v, void *field);
 bool command_line_set_moment(const struct flag *f, const char *v, void *field);
+bool command_line_set_ttl(const struct flag *f, const char *v, void *field);
 
 /* The flags of all commands that take a URL. */
 extern const struct flag connection_flags[];
@@ -131,9 +133,5 @@ void command_line_release(struct command_line *c);
 MUST_CHECK int command_line_member(const struct command_line *c,
                                    options_getenv *env, void *env_ctx,
                                    struct options *out, struct errmsg *em);
-
-/* Parse a member id, a decimal number from 1. Returns 0 or ERR_USAGE. */
-MUST_CHECK int command_line_id(const char *text, uint64_t *out,
-                               struct errmsg *em);
 
 #endif /* SRC_CLI_COMMAND_LINE_H */

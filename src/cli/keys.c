@@ -184,27 +184,13 @@ static int begin_write(const struct job *j, struct key_write *w,
     const struct command_line *c = j->c;
 
     w->key = j->key;
-    w->has_condition = c->if_missing || c->if_revision != NULL;
-    if (c->if_missing && c->if_revision != NULL) {
+    w->ttl_s = c->ttl_s;
+    w->if_revision = c->if_revision;
+    w->has_condition = c->if_missing || c->if_revision != 0;
+    if (c->if_missing && c->if_revision != 0) {
         return errmsg_text(em, ERR_USAGE,
                            "--if-missing and --if-revision contradict each "
                            "other: leave out one of the two");
-    }
-    if (c->if_revision != NULL &&
-        !text_get_u64(text_bytes(c->if_revision), INT64_MAX, &w->if_revision)) {
-        return errmsg_text(em, ERR_USAGE,
-                           "--if-revision: \"%s\" is not a revision: use the "
-                           "number that raftexample get --json prints",
-                           c->if_revision);
-    }
-    if (c->ttl != NULL &&
-        (!text_get_seconds(text_bytes(c->ttl), (uint64_t)TTL_SECONDS_MAX,
-                           &w->ttl_s) ||
-         w->ttl_s == 0)) {
-        return errmsg_text(em, ERR_USAGE,
-                           "--ttl: \"%s\" is not a valid duration: use a "
-                           "value such as 30s, 5m or 1d",
-                           c->ttl);
     }
     return check_key(j, em);
 }
@@ -322,7 +308,7 @@ static int delete_keys(struct job *j, struct errmsg *em)
     const struct command_line *c = j->c;
     struct key_change change;
     struct key_count count;
-    int rc = c->if_revision == NULL
+    int rc = c->if_revision == 0
                  ? check_key(j, em)
                  : errmsg_text(em, ERR_USAGE,
                                "--if-revision works only for a single key");

@@ -199,10 +199,7 @@ static int add_and_print(const struct command_line *c, uint64_t id,
 
 int member_add(const struct command_line *c, struct errmsg *em)
 {
-    uint64_t id;
-    int rc = command_line_id(c->words[1], &id, em);
-
-    return rc < 0 ? rc : add_and_print(c, id, c->words[2], c->copy, "", em);
+    return add_and_print(c, c->ids[1], c->words[2], c->copy, "", em);
 }
 
 static void print_removed(uint64_t id)
@@ -215,14 +212,10 @@ static void print_removed(uint64_t id)
 
 int member_remove(const struct command_line *c, struct errmsg *em)
 {
-    uint64_t id;
-    int rc = command_line_id(c->words[1], &id, em);
+    int rc = cluster_remove(&c->to, c->ids[1], em);
 
     if (rc == 0) {
-        rc = cluster_remove(&c->to, id, em);
-    }
-    if (rc == 0) {
-        print_removed(id);
+        print_removed(c->ids[1]);
     }
     return rc;
 }
@@ -262,43 +255,32 @@ static void await_promotion(const struct endpoint *to, uint64_t id)
 
 int member_promote(const struct command_line *c, struct errmsg *em)
 {
-    uint64_t id;
-    int rc = command_line_id(c->words[1], &id, em);
+    int rc = cluster_set_vote(&c->to, c->ids[1], true, em);
 
     if (rc == 0) {
-        rc = cluster_set_vote(&c->to, id, true, em);
-    }
-    if (rc == 0) {
-        await_promotion(&c->to, id);
-        (void)printf("member %" PRIu64 " votes\n", id);
+        await_promotion(&c->to, c->ids[1]);
+        (void)printf("member %" PRIu64 " votes\n", c->ids[1]);
     }
     return rc;
 }
 
 int member_demote(const struct command_line *c, struct errmsg *em)
 {
-    uint64_t id;
-    int rc = command_line_id(c->words[1], &id, em);
+    int rc = cluster_set_vote(&c->to, c->ids[1], false, em);
 
     if (rc == 0) {
-        rc = cluster_set_vote(&c->to, id, false, em);
-    }
-    if (rc == 0) {
-        (void)printf("member %" PRIu64 " is a copy now, without a vote\n", id);
+        (void)printf("member %" PRIu64 " is a copy now, without a vote\n",
+                     c->ids[1]);
     }
     return rc;
 }
 
 int move_leader(const struct command_line *c, struct errmsg *em)
 {
-    uint64_t id;
-    int rc = command_line_id(c->words[1], &id, em);
+    int rc = cluster_move_leader(&c->to, c->ids[1], em);
 
     if (rc == 0) {
-        rc = cluster_move_leader(&c->to, id, em);
-    }
-    if (rc == 0) {
-        (void)printf("member %" PRIu64 " leads\n", id);
+        (void)printf("member %" PRIu64 " leads\n", c->ids[1]);
     }
     return rc;
 }
@@ -407,7 +389,7 @@ static int check_ids(struct replacement *r,
     int rc;
 
     if (r->old_id == r->new_id) {
-        return errmsg_text(em, ERR_INVALID,
+        return errmsg_text(em, ERR_USAGE,
                            "the new member has the id of the old one: choose "
                            "an id that was never used");
     }
@@ -552,15 +534,9 @@ static void print_cluster(const struct command_line *c)
 
 int member_replace(const struct command_line *c, struct errmsg *em)
 {
-    struct replacement r = {.c = c};
-    int rc = command_line_id(c->words[1], &r.old_id, em);
+    struct replacement r = {.c = c, .old_id = c->ids[1], .new_id = c->ids[2]};
+    int rc = prepare_replacement(&r, em);
 
-    if (rc == 0) {
-        rc = command_line_id(c->words[2], &r.new_id, em);
-    }
-    if (rc == 0) {
-        rc = prepare_replacement(&r, em);
-    }
     if (rc == 0) {
         rc = add_and_print(c, r.new_id, c->words[3], r.is_copy,
                            "if it does not run yet, ", em);

@@ -345,13 +345,9 @@ int status_run(const struct command_line *c, struct errmsg *em)
     uint64_t begin_ms = uv_hrtime() / 1000000;
     struct report r = {.fault = NULL};
     struct errmsg last = {{0}};
-    uint64_t id = 0;
+    uint64_t id = c->may_restart;
     int rc;
 
-    if (c->may_restart != NULL &&
-        command_line_id(c->may_restart, &id, em) < 0) {
-        return ERR_USAGE;
-    }
     if (c->timeout_ms > 0 && !c->wait) {
         return errmsg_text(em, ERR_USAGE,
                            "--timeout limits --wait: add --wait");

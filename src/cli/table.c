@@ -10,7 +10,7 @@
 
 #define JSON SWITCH("json", json, "print one JSON object per line")
 #define DRY_RUN SWITCH("dry-run", dry_run, "only show what would change")
-#define IF_REVISION WORD("if-revision", "N", if_revision,                      \
+#define IF_REVISION NUMBER("if-revision", "N", if_revision,                    \
                          "only if get --json would still print this revision")
 #define FORCE SWITCH("force", to.forces_changes,                               \
                      "do it even if too few voters for writes remain connected")
@@ -33,7 +33,7 @@ const struct cli_command cli_commands[] = {
         .details = "Without a value, or with -, the value is read from stdin." ABOUT_KEY,
         .other_names = "set, write",
         .flags = FLAGS(
-            WORD("ttl", "T", ttl, "delete the key after this time, such as 30s or 2h"),
+            DURATION("ttl", ttl_s, "delete the key after this time, such as 30s or 2h", command_line_set_ttl),
             SWITCH("if-missing", if_missing, "only if the key does not exist"),
             IF_REVISION),
         .with_url = put_run,
@@ -161,7 +161,7 @@ const struct cli_command cli_commands[] = {
         .summary = "save the state of a running cluster in a new file",
         .example = "localhost:12380 backup.db",
         .other_names = "snapshot, save",
-        .flags = FLAGS(WORD("keep", "N", keep, "delete all but the last N backups in DIR")),
+        .flags = FLAGS(NUMBER("keep", "N", keep, "delete all but the last N backups in DIR")),
         .with_url = backup_run,
         .tries_all = true,
     },
@@ -223,10 +223,9 @@ const struct cli_command cli_commands[] = {
                    "--may-restart, it is 0 if writes continue while that member restarts.",
         .other_names = "info, state",
         .flags = FLAGS(
-            WORD("may-restart", "ID", may_restart, "check whether this member may be restarted now"),
+            NUMBER("may-restart", "ID", may_restart, "check whether this member may be restarted now"),
             SWITCH("wait", wait, "wait until the exit status is 0"),
-            {"timeout", "T", 0, "end --wait after this time, such as 5m (never)", "a duration such as 5m",
-             flag_set_duration, COMMAND_FIELD(timeout_ms), 1, 0},
+            DURATION("timeout", timeout_ms, "end --wait after this time, such as 5m (never)", flag_set_duration),
             SWITCH("json", json, "print one JSON object")),
         .with_url = status_run,
         .tries_all = true,

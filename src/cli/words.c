@@ -39,6 +39,14 @@ static struct form read_form(const char *arguments)
     return f;
 }
 
+/* Return whether a word of a form is a member's id, such as ID or OLD-ID. */
+static bool is_id(const char *name)
+{
+    size_t len = strcspn(name, " ");
+
+    return len >= 2 && memcmp(name + len - 2, "ID", 2) == 0;
+}
+
 /* --- URLs --- */
 
 static bool has_scheme(const char *text)
@@ -264,6 +272,14 @@ int words_assign(struct command_line *c, const char *const *typed, size_t n,
         if (n_set == f.n) {
             return errmsg_text(em, ERR_USAGE, "%s: one argument too many",
                                typed[i]);
+        }
+        if (is_id(f.names[n_set]) &&
+            (!text_get_u64(text_bytes(typed[i]), UINT64_MAX, &c->ids[n_set]) ||
+             c->ids[n_set] == 0)) {
+            return errmsg_text(
+                em, ERR_USAGE,
+                "\"%s\" is not a member id: use a whole number greater than 0",
+                typed[i]);
         }
         c->words[n_set++] = typed[i];
     }

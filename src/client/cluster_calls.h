@@ -6,6 +6,7 @@
  *   ERR_NOT_FOUND          no such member
  *   ERR_PERMISSION_DENIED  the client lacks a right
  *   ERR_CHANGED            the condition of the request is false
+ *   ERR_TOO_LARGE          the request exceeds a limit of the member
  *   ERR_INVALID            wrong arguments
  *   ERR_MALFORMED          the response is not that of a member
  *   ERR_REFUSED            any other error from the server

@@ -206,13 +206,20 @@ TEST(test_errors)
 TEST(test_ids)
 {
     static const char *const bad[] = {
-        "", "0", "-1", "1x", "0x1", " 1", "18446744073709551616"};
-    uint64_t id;
+        "", "0", "-1", "1x", "0x1", "+1", "18446744073709551616"};
+    struct typed t;
 
-    assert_int_equal(command_line_id("18446744073709551615", &id, NULL), 0);
-    assert_true(id == UINT64_MAX);
+    parse_good("member replace a:1 18446744073709551615 2 http://b:1", &t);
+    assert_true(t.c.ids[1] == UINT64_MAX);
+    assert_int_equal(t.c.ids[2], 2);
+    command_line_release(&t.c);
     for_each_row (i, bad) {
-        assert_int_equal(command_line_id(bad[i], &id, NULL), ERR_USAGE);
+        char line[80];
+
+        (void)snprintf(line, sizeof(line), "member remove a:1 %s", bad[i]);
+        assert_int_equal(parse(line, &t), ERR_USAGE);
+        assert_contains(t.em.text, "is not a member id");
+        command_line_release(&t.c);
     }
 }
 
