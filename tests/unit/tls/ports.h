@@ -8,8 +8,8 @@
 
 #include <unistd.h>
 
+#include "src/modules/tls/auto_tls.h"
 #include "src/modules/tls/cert_watch.h"
-#include "src/modules/tls/tls_self_signed.h"
 #include "src/net/addr.h"
 #include "tests/lib/certs.h"
 #include "tests/lib/test.h"
