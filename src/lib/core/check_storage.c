@@ -58,9 +58,7 @@ struct trial {
 };
 
 /* Return ERR_INVALID. `em` gets the broken rule, and where it was broken. */
-static int check_storage_broken(const struct trial *t, const char *fmt, ...)
-    PRINTF_LIKE(2, 3);
-
+PRINTF_LIKE(2, 3)
 static int check_storage_broken(const struct trial *t, const char *fmt, ...)
 {
     char rule[400];

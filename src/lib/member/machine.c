@@ -8,10 +8,12 @@
 
 #include "src/lib/member/machine.h"
 
+#include <stdatomic.h>
+
 #include "src/base/alloc.h"
+#include "src/base/buf.h"
 #include "src/base/crc32c.h"
 #include "src/lib/member/entry.h"
-#include "src/lib/member/stream.h"
 #include "src/node/requests.h"
 #include "src/node/state.h"
 
@@ -46,20 +48,77 @@ struct image {
     atomic_bool is_stopped;
 };
 
-/* --- applying commands --- */
+/* --- streams --- */
 
-/* Create the log entry of a command. */
-static struct raft_entry *new_entry(uint64_t request_id, struct bytes command)
+/* The bytes that a program writes as an answer or as its saved state, or the
+ * saved state that it reads. Only one of `memory`, `sink` and `from` is used.
+ * If none is set, written bytes are dropped. */
+struct etcdraft_member_stream {
+    struct buf *memory;
+    int (*sink)(void *arg, struct bytes piece);
+    void *sink_arg;
+    struct raft_snapshot_reader *from;
+    /* The stream fails when another thread sets this flag. Optional. */
+    atomic_bool *is_stopped;
+    int rc; /* first error, which all later calls return */
+    struct errmsg em;
+};
+
+static bool can_go_on(struct etcdraft_member_stream *s)
 {
-    struct raft_entry *e =
-        raft_entry_alloc(RAFT_ENTRY_NORMAL, ENTRY_HEAD + command.len);
-
-    entry_put_head(e->data, request_id);
-    if (command.len > 0) {
-        memcpy(e->data + ENTRY_HEAD, command.data, command.len);
+    if (s->rc == 0 && s->is_stopped != NULL && atomic_load(s->is_stopped)) {
+        s->rc = errmsg_set(&s->em, ERR_STOPPED, "the member is being closed");
     }
-    return e;
+    return s->rc == 0;
 }
+
+int etcdraft_member_put(struct etcdraft_member_stream *to, const void *data,
+                        size_t len)
+{
+    if (!can_go_on(to) || len == 0) {
+        return to->rc;
+    }
+    if (to->from != NULL) {
+        to->rc = errmsg_text(&to->em, ERR_INVALID,
+                             "etcdraft_member_put needs a stream to write to");
+    } else if (to->memory != NULL) {
+        to->rc = buf_append(to->memory, data, len);
+    } else if (to->sink != NULL) {
+        to->rc = to->sink(to->sink_arg, (struct bytes){data, len});
+    }
+    return to->rc;
+}
+
+uint64_t etcdraft_member_left(const struct etcdraft_member_stream *from)
+{
+    return from->from == NULL
+               ? 0
+               : raft_snapshot_data_len(from->from->snap) - from->from->pos;
+}
+
+int etcdraft_member_get(struct etcdraft_member_stream *from, void *data,
+                        size_t len)
+{
+    uint8_t *p = data;
+
+    if (can_go_on(from) && len > etcdraft_member_left(from)) {
+        from->rc = errmsg_text(&from->em, ERR_MALFORMED,
+                               "the saved state ends too early");
+    }
+    while (len > 0 && can_go_on(from)) {
+        int64_t n = raft_snapshot_read(from->from, p, len, &from->em);
+
+        if (n <= 0) {
+            from->rc = n < 0 ? (int)n : ERR_EOF;
+            break;
+        }
+        p += n;
+        len -= (size_t)n;
+    }
+    return from->rc;
+}
+
+/* --- applying commands --- */
 
 /* A member that has just joined may not know the first entries of the log. */
 static int check_level(struct raftnode *rn, struct request *req)
@@ -76,7 +135,11 @@ void member_init_write(struct raftnode *rn, struct request *req,
     req->level = CLUSTER_LEVEL_COMMANDS;
     req->read = check_level;
     req->id = raftnode_new_request_id(rn);
-    req->entry = new_entry(req->id, command);
+    req->entry = raft_entry_alloc(RAFT_ENTRY_NORMAL, ENTRY_HEAD + command.len);
+    entry_put_head(req->entry->data, req->id);
+    if (command.len > 0) {
+        memcpy(req->entry->data + ENTRY_HEAD, command.data, command.len);
+    }
 }
 
 static bool can_apply(void *ctx, const struct raft_entry *e)

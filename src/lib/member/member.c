@@ -73,19 +73,14 @@ static void check_condition(struct etcdraft_member *m)
     report_end(m);
 }
 
-/* Keep the memory of a member that a fatal error has ended, because it may be
- * in a wrong state. The list lets tools that look for lost memory find it. */
-static void keep_broken(struct etcdraft_member *m)
+/* Free a member, unless a fatal error has ended it: its memory may then be in a
+ * wrong state. The list lets tools that look for lost memory find it. */
+static void release(struct etcdraft_member *m)
 {
     static _Atomic(struct etcdraft_member *) broken;
 
-    m->next_broken = atomic_exchange(&broken, m);
-}
-
-static void release(struct etcdraft_member *m)
-{
     if (m->host.is_broken) {
-        keep_broken(m);
+        m->next_broken = atomic_exchange(&broken, m);
     } else {
         xfree(m);
     }
@@ -335,6 +330,7 @@ static void fail_start(struct etcdraft_member *m)
 {
     m->error = ETCDRAFT_MEMBER_FAILED;
     log_error(&m->lg, "%s", m->why.text);
+    etcdraft_member_wake(m); /* calls `ended`, if there is a loop */
 }
 
 static void start_member(void *arg)
@@ -343,7 +339,6 @@ static void start_member(void *arg)
 
     if (open_all(m, &m->why) < 0) {
         fail_start(m);
-        (void)uv_async_send(&m->wake); /* calls `ended` */
     } else {
         host_start(&m->host);
     }
@@ -401,7 +396,6 @@ etcdraft_member_open(const struct etcdraft_member_options *o)
     init_host(m);
     if (rc < 0) {
         fail_start(m);
-        (void)uv_async_send(&m->wake); /* calls `ended` */
     } else {
         (void)host_guard(&m->host, start_member, m);
     }

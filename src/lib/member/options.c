@@ -49,15 +49,13 @@ static void add_member(struct etcdraft_member *m, uint64_t id, char *url)
 static int read_member(struct etcdraft_member *m, struct bytes item,
                        struct errmsg *em)
 {
-    const uint8_t *sign = memchr(item.data, '=', item.len);
-    size_t len = sign == NULL ? item.len : (size_t)(sign - item.data);
+    struct bytes address = item;
     uint64_t id = 0;
     char *url = NULL;
 
-    if (sign != NULL &&
-        text_get_u64((struct bytes){item.data, len}, UINT64_MAX, &id) &&
-        id > 0) {
-        url = member_url(m, (struct bytes){sign + 1, item.len - len - 1});
+    if (text_find(item, '=') != NULL &&
+        text_get_u64(text_cut(&address, '='), UINT64_MAX, &id) && id > 0) {
+        url = member_url(m, address);
     }
     if (url == NULL) {
         return errmsg_text(
@@ -71,16 +69,14 @@ static int read_member(struct etcdraft_member *m, struct bytes item,
 
 static int read_members(struct etcdraft_member *m, struct errmsg *em)
 {
-    const char *text = m->o.members;
+    struct bytes rest = text_bytes(m->o.members == NULL ? "" : m->o.members);
 
-    while (text != NULL && *text != '\0') {
-        size_t len = strcspn(text, ",");
-        int rc = read_member(m, (struct bytes){(const uint8_t *)text, len}, em);
+    while (rest.len > 0) {
+        int rc = read_member(m, text_cut(&rest, ','), em);
 
         if (rc < 0) {
             return rc;
         }
-        text += len + (text[len] == ',');
     }
     if (m->n_members > 1) {
         qsort(m->members, m->n_members, sizeof(*m->members), compare_ids);

@@ -3,7 +3,6 @@
  *   member.c     opens, runs and closes a member
  *   options.c    checks the options
  *   machine.c    applies commands, and saves and loads the state of the program
- *   stream.c     reads and writes the bytes of answers and states
  *   requests.c   requests, and the list of members
  *   advice.c     instructions in error messages
  *   tls.c        TLS, in a library of its own, because it needs OpenSSL */
@@ -53,7 +52,7 @@ struct etcdraft_member {
     /* A fatal error has occurred in the loop, outside of the node. The loop
      * must not run again. */
     bool is_loop_lost;
-    struct etcdraft_member *next_broken; /* see keep_broken in member.c */
+    struct etcdraft_member *next_broken; /* see release in member.c */
     struct etcdraft_member_info info;
 };
 
