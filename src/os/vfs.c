@@ -118,11 +118,8 @@ static void vfs_collect(void *arg, const char *name)
 {
     struct collected *c = arg;
 
-    if (c->out->n == c->cap) {
-        c->cap = grow_cap(c->cap, c->out->n + 1);
-        c->out->names =
-            xrealloc_array(c->out->names, c->cap, sizeof(c->out->names[0]));
-    }
+    c->out->names =
+        xgrow(c->out->names, &c->cap, c->out->n + 1, sizeof(*c->out->names));
     c->out->names[c->out->n++] = xstrdup(name);
 }
 
