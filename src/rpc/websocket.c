@@ -440,7 +440,7 @@ static bool write_fields(const struct http_head *h, struct buf *out)
 {
     static const char guid[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
     struct bytes key = http_head_field(h, "Sec-WebSocket-Key");
-    uint8_t hash[20];
+    uint8_t hash[20] = {0};
     struct buf b;
     bool ok;
 
