@@ -11,14 +11,12 @@ const LINES_SHOWN = 5000;
 /* Reads versions of a key. In the result, `all` has {revision, second, by, version, size, deleted, expired}
  * for each, newest first. `asOf` is the revision at which the value of the newest one is read. */
 async function readVersions(key, revision) {
-    const answer = await http('GET', '/', {
-        Accept: 'application/x-ndjson', 'X-Prefix': JSON.stringify({key_base64: btoa(key)}), 'X-Versions': String(VERSIONS),
-        'X-Consistency': 'local', ...revision > 0 ? {'X-Revision': String(revision)} : {},
-    });
-    const all = (await answer.text()).split('\n').filter((line) => line !== '').map((line) => JSON.parse(line));
+    const {lines: all, asOf} = await allLines(await list(key, {
+        'X-Versions': String(VERSIONS), 'X-Consistency': 'local', ...revision > 0 ? {'X-Revision': String(revision)} : {},
+    }));
 
     return {
-        key, hasMore: all.length === VERSIONS, reading: null, asOf: Number(answer.headers.get('X-Revision')), pairs: new Map(), writers: new Map(),
+        key, hasMore: all.length === VERSIONS, reading: null, asOf, pairs: new Map(), writers: new Map(),
         all: all.map((line) => ({...line, by: shown(bytesIn(line, 'by') ?? ''), second: Date.parse(line.time) / 1000 || 0})),
     };
 }
@@ -106,11 +104,10 @@ function clockText(second, others = []) {
 function versionButton(versions, i, isShown) {
     const {by, second, revision, deleted, expired} = versions.all[i];
     const time = clockText(second, versions.all.map((other) => other.second)) || `revision ${count(revision)}`;
-    const button = make('button', '', [time, by, expired ? 'expired' : deleted ? 'deleted' : ''].join(' ').trim());
+    const button = makeButton('', () => selectVersion(i), [time, by, expired ? 'expired' : deleted ? 'deleted' : ''].join(' ').trim());
 
     button.setAttribute('aria-pressed', isShown);
     button.title = `Revision ${count(revision)}`;
-    button.addEventListener('click', () => selectVersion(i));
     return make('li', '', button);
 }
 
@@ -268,8 +265,7 @@ async function showDifference() {
     const expires = [before, after].some((pair) => (pair?.lease ?? '0') !== '0');
     const hunks = isSame || isUnknown ? [] : hunksOf(diffLines(...texts));
     const draw = () => {
-        const writers = versions.writers.get(newest) ?? [];
-        drawLines($('difference'), hunks, writers);
+        drawLines($('difference'), hunks, versions.writers.get(newest) ?? []);
         if ($('blame').open) {
             drawLines($('lines'), diffLines(wholeText, wholeText), versions.writers.get(whole) ?? []);
         }

@@ -4,6 +4,7 @@
 const $ = (id) => document.getElementById(id);
 const sleep = (ms) => new Promise((done) => { setTimeout(done, ms); });
 const count = (n) => Math.round(n).toLocaleString('en');
+const rounded = (n) => (n < 10 ? n.toFixed(1) : count(n));
 const plural = (n, word) => `${count(n)} ${word}${n === 1 ? '' : 's'}`;
 
 function make(name, className = '', ...content) {
@@ -14,11 +15,11 @@ function make(name, className = '', ...content) {
     return element;
 }
 
-function svg(name, attributes, text = '') {
+function svg(name, attributes, ...content) {
     const element = document.createElementNS('http://www.w3.org/2000/svg', name);
 
     Object.entries(attributes).forEach(([key, value]) => element.setAttribute(key, value));
-    element.textContent = text;
+    element.append(...content);
     return element;
 }
 
@@ -28,6 +29,21 @@ function setText(element, text) {
         element.textContent = text;
     }
 }
+
+/* Makes these elements the children of `parent`. Those that are in their place keep the focus. */
+function placeChildren(parent, elements) {
+    const kept = new Set(elements);
+
+    [...parent.children].filter((child) => !kept.has(child)).forEach((child) => child.remove());
+    elements.forEach((element, i) => {
+        if (parent.children[i] !== element) {
+            parent.insertBefore(element, parent.children[i] ?? null);
+        }
+    });
+}
+
+const names = new Map(); /* of members that have answered, by id */
+const nameOf = (id) => names.get(id) ?? `Node ${id}`;
 
 /* JavaScript has no numbers for ids up to 2^64 - 1. Large ones remain text if the browser provides
  * the source of a number. */

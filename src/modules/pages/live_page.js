@@ -18,11 +18,9 @@ const highest = (list, key) => list.reduce((a, b) => (a && a[key] >= b[key] ? a 
  * the other members. Their metrics are not available there. */
 const isRelayed = location.search === '?cluster';
 const members = new Map(); /* by id */
-const names = new Map();   /* of members that have answered, by id */
-const nameOf = (id) => names.get(id) ?? `Node ${id}`;
 let servedBy = null;       /* id of the node that served this page */
 let isPaused = false;
-let wake = () => {};       /* ends the wait in untilActive */
+let wake = () => {};       /* ends the wait of a page that is not active */
 let shownAt = null;        /* when the page last showed the state of the cluster */
 
 function newMember(id) {
@@ -41,21 +39,18 @@ function newMember(id) {
         condition: null,     /* see conditionOf */
         histograms: null,    /* from the last /metrics */
         metricsAfter: 0,     /* when to read /metrics next */
-        row: null,
+        row: $('member-template').content.firstElementChild.cloneNode(true),
     };
 }
 
 async function read(base, path) {
-    const signal = AbortSignal.timeout(ANSWER_MS);
-    const answer = await fetch(base + path, {cache: 'no-store', signal});
+    const answer = await fetch(base + path, {cache: 'no-store', signal: AbortSignal.timeout(ANSWER_MS)});
 
     if (!answer.ok) {
         throw new Error(`${path}: ${answer.status}`);
     }
-    return answer;
+    return answer.text();
 }
-
-const readStatus = async (base) => parseStatus(await (await read(base, '/status')).text());
 
 async function poll(member) {
     /* The browser can reach the node that served this page at the URL of the page,
@@ -67,11 +62,8 @@ async function poll(member) {
     }
     member.isPolled = true;
     try {
-        const status = await readStatus(base);
-
-        member.answers = status.id === member.id;
+        takeStatus(member, parseStatus(await read(base, '/status')));
         if (member.answers) {
-            takeStatus(member, status);
             await readMetrics(member, base);
         }
     } catch {
@@ -80,9 +72,14 @@ async function poll(member) {
     member.isPolled = false;
 }
 
+/* Takes the answer from the URL of a member. It may be missing, or come from another node. */
 function takeStatus(member, status) {
     const last = member.status;
 
+    member.answers = status?.id === member.id;
+    if (!member.answers) {
+        return;
+    }
     if (last !== null && status.uptime_seconds < last.uptime_seconds) {
         member.histograms = null;
         member.metricsAfter = 0;
@@ -103,7 +100,7 @@ async function readMetrics(member, base) {
     }
     try {
         /* At the client port, /metrics without a query may be a key. */
-        takeMetrics(member, await (await read(base, '/metrics?page')).text());
+        takeMetrics(member, await read(base, '/metrics?page'));
     } catch {
         member.histograms = null;
         member.metricsAfter = performance.now() + RETRY_MS;
@@ -116,14 +113,13 @@ function findMembers(status) {
     servedBy = status.id;
     members.set(servedBy, newMember(servedBy));
     takeStatus(members.get(servedBy), status);
-    members.get(servedBy).answers = true;
     followMembership(status, false);
 }
 
 /* Requests the status from each member. Returns whether there is a state to show. */
 async function pollEach() {
     if (members.size === 0) {
-        findMembers(await readStatus(location.origin));
+        findMembers(parseStatus(await read(location.origin, '/status')));
     }
     await Promise.race([Promise.all([...members.values()].map(poll)), sleep(TURN_MS)]);
     /* Members on this machine answer without a network, too. */
@@ -147,14 +143,7 @@ async function pollRelay() {
     if (members.size === 0) {
         findMembers(cluster.own);
     }
-    for (const member of members.values()) {
-        const status = cluster.statuses.get(String(member.id));
-
-        member.answers = status?.id === member.id;
-        if (member.answers) {
-            takeStatus(member, status);
-        }
-    }
+    members.forEach((member) => takeStatus(member, cluster.statuses.get(String(member.id))));
     await readMetrics(members.get(servedBy), root);
     return true;
 }
@@ -176,7 +165,6 @@ function followMembership(status, isNews) {
         members.set(id, member);
     }
     for (const id of [...members.keys()].filter((known) => !listed.has(known))) {
-        members.get(id).row?.remove();
         members.delete(id);
         if (isNews) {
             report('change', `${nameOf(id)} was removed`);
@@ -267,12 +255,11 @@ let hadMajority = null;
 function report(icon, text) {
     const now = new Date();
     const time = Object.assign(make('time', 'muted', now.toLocaleTimeString('en-GB')), {dateTime: now.toISOString()});
+    const image = svg('svg', {class: `icon ${icon}`, 'aria-hidden': true}, svg('use', {href: `#${icon}`}));
 
-    $('events').prepend(make('li', '', time, newIcon(icon), text));
+    $('events').prepend(make('li', '', time, image, text));
     $('no-events').hidden = true;
-    while ($('events').children.length > EVENTS_MAX) {
-        $('events').lastChild.remove();
-    }
+    $('events').children[EVENTS_MAX]?.remove();
     unannounced.push(text);
 }
 
@@ -519,15 +506,6 @@ function showSummary(state) {
 
 /* --- table of the members --- */
 
-function newIcon(name) {
-    const icon = $('verdict-icon').parentNode.cloneNode(true);
-
-    icon.setAttribute('class', `icon ${name}`);
-    icon.firstChild.removeAttribute('id');
-    icon.firstChild.setAttribute('href', `#${name}`);
-    return icon;
-}
-
 /* Returns the ends of a member's log. The last index comes from the leader if
  * possible, so that both are from the same moment, and load does not look like lag.
  * `match` is 0 until a new leader has an answer from the member. */
@@ -613,22 +591,14 @@ function showLog({row, status}, log, {low, high}) {
     });
 }
 
-function newRow(member) {
-    const row = $('member-template').content.firstElementChild.cloneNode(true);
-
-    row.dataset.id = member.id;
-    return row;
-}
-
 function showMember(member, leader, scale) {
-    const row = member.row ??= newRow(member);
+    const {row} = member;
     const [icon, role] = roleOf(member, leader);
     const log = logOf(member, leader);
     const link = row.querySelector('a');
 
     setText(row.querySelector('h3'), nameOf(member.id));
-    row.dataset.condition = member.condition;
-    row.dataset.role = icon;
+    Object.assign(row.dataset, {id: member.id, condition: member.condition, role: icon});
     row.classList.toggle('gone', member.condition === 'down');
     row.querySelector('use').setAttribute('href', `#${icon}`);
     for (const part of row.querySelectorAll('.icon, .role')) {
@@ -657,12 +627,8 @@ function showMembers({all, leader}) {
         high: Math.max(...logs.map((l) => l.last)),
     };
 
-    all.forEach((member, i) => {
-        showMember(member, leader, scale);
-        if ($('members').children[i] !== member.row) {
-            $('members').insertBefore(member.row, $('members').children[i] ?? null);
-        }
-    });
+    all.forEach((member) => showMember(member, leader, scale));
+    placeChildren($('members'), all.map(({row}) => row));
 }
 
 /* --- plots of activity --- */
@@ -687,57 +653,30 @@ function powerScale(most) {
     return {grid, place: (value) => Math.max(0, 1 + Math.log10(value)) / n};
 }
 
-/* Returns the points of each stretch without a gap. */
-function stretches(key) {
-    const found = [[]];
-
-    for (const sample of samples) {
-        if (sample[key] === null) {
-            found.push([]);
-        } else {
-            found.at(-1).push(sample);
-        }
-    }
-    return found.filter((stretch) => stretch.length > 0);
-}
-
-function drawGrid({width, height, y}, grid) {
-    return [
-        ...grid.map((value) => svg('line', {class: 'grid', x1: 0, x2: width, y1: y(value), y2: y(value)})),
-        ...grid.slice(1).map((value) => svg('text', {x: 0, y: y(value) - 4}, value.toLocaleString('en'))),
-        svg('text', {x: 0, y: height + 14}, '2 minutes ago'),
-        svg('text', {x: width, y: height + 14, 'text-anchor': 'end'}, 'now'),
-    ];
-}
-
-const drawMark = ({height, x}, {at}) => svg('line', {class: 'mark', x1: x(at), x2: x(at), y1: 0, y2: height});
-
-function drawLine({x, y}, key, style) {
-    return stretches(key).map((stretch) => {
-        const points = stretch.map((s) => `${x(s.at).toFixed(1)},${y(s[key]).toFixed(1)}`);
-        return svg('path', {class: style, d: `M${points.join('L')}`});
-    });
-}
+/* Returns the path of the samples. It begins anew after each gap. */
+const pathOf = (key, x, y) => samples.map((sample, i) => (sample[key] === null ? ''
+    : `${i === 0 || samples[i - 1][key] === null ? 'M' : 'L'}${x(sample.at).toFixed(1)},${y(sample[key]).toFixed(1)}`)).join('');
 
 /* Draws a plot. `lines` are pairs of a key and a class. Returns the highest value. */
 function plot(element, lines, scaleOf, now) {
     const [width, height] = [element.clientWidth, element.clientHeight - 16];
     const most = Math.max(...samples.flatMap((s) => lines.map(([key]) => s[key] ?? 0)));
     const {grid, place} = scaleOf(most);
-    const frame = {
-        width, height,
-        x: (at) => width * (1 - (now - at) / WINDOW_MS),
-        y: (value) => height * (1 - place(value)),
-    };
+    const x = (at) => width * (1 - (now - at) / WINDOW_MS);
+    const y = (value) => height * (1 - place(value));
+    const drawn = lines.filter(([key]) => samples.some((s) => s[key] !== null));
 
-    element.replaceChildren(...drawGrid(frame, grid), ...marks.map((mark) => drawMark(frame, mark)),
-                            ...lines.flatMap(([key, style]) => drawLine(frame, key, style)));
+    element.replaceChildren(
+        ...grid.map((value) => svg('line', {class: 'grid', x1: 0, x2: width, y1: y(value), y2: y(value)})),
+        ...grid.slice(1).map((value) => svg('text', {x: 0, y: y(value) - 4}, value.toLocaleString('en'))),
+        svg('text', {x: 0, y: height + 14}, '2 minutes ago'),
+        svg('text', {x: width, y: height + 14, 'text-anchor': 'end'}, 'now'),
+        ...marks.map(({at}) => svg('line', {class: 'mark', x1: x(at), x2: x(at), y1: 0, y2: height})),
+        ...drawn.map(([key, style]) => svg('path', {class: style, d: pathOf(key, x, y)})));
     return most;
 }
 
-function milliseconds(ms) {
-    return ms === null ? '–' : ms < 10 ? ms.toFixed(1) : count(ms);
-}
+const milliseconds = (ms) => (ms === null ? '–' : rounded(ms));
 
 function showRate(now) {
     const {rate, requests} = samples.at(-1);
@@ -793,21 +732,13 @@ function show() {
     shownAt = new Date();
 }
 
-function isActive() {
-    return !isPaused && !document.hidden;
-}
+const isActive = () => !isPaused && !document.hidden;
 
 function followActivity() {
     if (!isActive()) {
         showStale('Paused');
     }
     wake();
-}
-
-async function untilActive() {
-    while (!isActive()) {
-        await new Promise((done) => { wake = done; });
-    }
 }
 
 async function update() {
@@ -830,7 +761,9 @@ setText($('no-events'), `Nothing has changed since ${new Date().toLocaleTimeStri
 for (;;) {
     const begun = performance.now();
 
-    await untilActive();
+    while (!isActive()) {
+        await new Promise((done) => { wake = done; });
+    }
     await update().catch((error) => console.error(error));
     await sleep(Math.max(100, PERIOD_MS - (performance.now() - begun)));
 }
