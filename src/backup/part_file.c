@@ -13,7 +13,7 @@
 #define NAME_END   ".part"
 #define ID_LEN     16
 
-#define LEFT_S (24 * 3600)
+#define LEFT_S (INT64_C(24) * 3600)
 
 static bool is_part(const char *name)
 {

@@ -13,7 +13,7 @@
 #define SHORT_VALUE 60 /* longest value that is shown in one line */
 #define LONG_LINE   200
 #define DIFF_LINES  60 /* maximum number of lines per change */
-#define CONTEXT     2
+#define CONTEXT     ((size_t)2)
 
 #define RED   "\033[31m"
 #define GREEN "\033[32m"

@@ -16,13 +16,13 @@
 
 /* Ignore the clock of another member if that member has not reported its time
  * for this long. */
-#define MEASURED_MS (60 * 1000)
+#define MEASURED_MS 60000
 
 /* After a start, wait this long for a majority of the members to report their
  * time. */
-#define START_MS (30 * 1000)
+#define START_MS 30000
 
-#define JUMP_MS (10 * 60 * 1000)
+#define JUMP_MS 600000
 
 static int64_t distance(int64_t a, int64_t b)
 {

@@ -60,7 +60,7 @@ static uint64_t parse_id(const char *text)
 static struct owner parse_owner(const char text[TEXT_BYTES + 1])
 {
     const char *ids = text + LINE + 2;
-    const char *cluster = ids + 2 * (ID_DIGITS + 1);
+    const char *cluster = ids + (size_t)2 * (ID_DIGITS + 1);
     struct owner o = {
         .origin = parse_digit(text[0]),
         .id = parse_id(ids),
