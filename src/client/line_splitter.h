@@ -8,7 +8,6 @@
 
 struct line_splitter {
     struct buf rest; /* beginning of an incomplete line */
-    uint64_t n;      /* number of lines that `take` has received */
     /* Receives a line without its newline. The line is borrowed. After an
      * error, no more lines follow. */
     int (*take)(void *ctx, struct bytes line, struct errmsg *em);

@@ -15,7 +15,8 @@
 
 /* --- renaming DATA/member --- */
 
-int put_aside_files(const char *from, const char *to)
+/* Move a directory file by file. Can be repeated after an interruption. */
+static int put_aside_files(const char *from, const char *to)
 {
     struct vfs *fs = vfs_posix();
     struct vfs_names names = {0};

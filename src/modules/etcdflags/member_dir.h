@@ -26,9 +26,6 @@ MUST_CHECK int put_aside(const char *data_dir, struct buf *where,
 /* Finish a put_aside that a crash has interrupted, if any. */
 MUST_CHECK int put_aside_rest(const char *data_dir, struct errmsg *em);
 
-/* Move a directory file by file. Can be repeated after an interruption. */
-MUST_CHECK int put_aside_files(const char *from, const char *to);
-
 /* Return whether `path` is DATA/member or below it, even if neither of them
  * exists. */
 bool own_log_is_in_member(const char *data_dir, const char *path);

@@ -192,7 +192,6 @@ PROPERTY(test_lines_in_pieces)
     PROPERTY_OK(p, line_splitter_end(&l, NULL));
     PROPERTY_OK(p, line_splitter_end(&l, NULL));
     assert_string_equal(buf_cstr(&b), "<a<<bcd<e");
-    PROPERTY_EQ(p, l.n, 4);
     line_splitter_release(&l);
     buf_release(&b);
 }
