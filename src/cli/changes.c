@@ -416,7 +416,8 @@ static int follow(const struct command_line *c, struct history_period *period,
 
     while (rc == 0 || is_temporary(rc)) {
         if (rc == 0) {
-            n_failed = p->n_repeated = 0;
+            n_failed = 0;
+            p->n_repeated = 0;
         } else {
             if (n_failed == 0) {
                 (void)fprintf(stderr,

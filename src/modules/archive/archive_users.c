@@ -31,7 +31,7 @@ static void drop_oldest(struct archive *a)
     while (left.len > USERS_MAX && line_unpack(&in, &l) && in.len > 0) {
         left = in;
     }
-    a->users_put -= min_u64(a->users_put, a->users.len - left.len);
+    a->users_put -= min_size(a->users_put, a->users.len - left.len);
     memmove(a->users.data, left.data, left.len);
     a->users.len = left.len;
 }
