@@ -583,7 +583,7 @@ class Usage(unittest.TestCase):
                            (["member", "remove", "http://127.0.0.1:1", "x"], "member id"),
                            (["backup", "a", "http://127.0.0.1:1"], '"a" is not a URL'),
                            (["backup", "http://127.0.0.1:1"], "missing"),
-                           (["move-leader", "a:1", "b", "c"], "too many"),
+                           (["move-leader", "a:1", "2", "c"], "too many"),
                            (["restore", *ALONE], "FILE|ARCHIVE|- is missing"),
                            (["restore", "x"], "--id and --cluster are missing"),
                            (["recover", "x"], "recover old-data --id 1 --cluster 1=http://"),
