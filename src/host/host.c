@@ -11,7 +11,10 @@ uint64_t host_random(void)
 {
     uint64_t n = 0;
 
-    (void)uv_random(NULL, NULL, &n, sizeof(n), 0, NULL);
+    /* Members with equal numbers would get each other's answers. */
+    if (uv_random(NULL, NULL, &n, sizeof(n), 0, NULL) < 0) {
+        log_fatal(NULL, "the operating system provides no random numbers");
+    }
     return n;
 }
 
@@ -125,16 +128,6 @@ int host_open_data(struct host *h, struct persist_options *o,
     return persist_open(o, &h->persist, found, em);
 }
 
-/* Request ids must exceed those of earlier processes, which use fewer than 128
- * per millisecond. */
-static uint64_t first_request_id(void)
-{
-    uv_timeval64_t now = {0};
-
-    (void)uv_gettimeofday(&now);
-    return ((uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_usec / 1000) << 7;
-}
-
 int host_open_node(struct host *h, struct raftnode_config *cfg,
                    struct raftnode_recovered *found, struct errmsg *em)
 {
@@ -152,8 +145,7 @@ int host_open_node(struct host *h, struct raftnode_config *cfg,
     cfg->sync_timer = host_timer_seam(&h->sync_timer, raftnode_on_sync_timer);
     cfg->commit_timer =
         host_timer_seam(&h->commit_timer, raftnode_on_commit_timer);
-    cfg->id_base = first_request_id();
-    cfg->id_gap = host_random() >> 32;
+    cfg->id_base = host_random();
     cfg->seed = host_random();
     (void)uv_random(NULL, NULL, cfg->new_cluster_id,
                     sizeof(cfg->new_cluster_id), 0, NULL);

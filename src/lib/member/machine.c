@@ -471,16 +471,18 @@ static void stop_image(struct machine_image *image)
 
 /* --- start and end --- */
 
-/* Refuse a state on disk that has commands which the log does not have. */
-static int check_applied(const struct program *p,
-                         const struct raftnode_recovered *found,
-                         struct errmsg *em)
+/* Connect the program to its node. Refuse a state on disk that has commands
+ * which the log does not have. */
+static int start(void *ctx, struct raftnode *rn,
+                 const struct raftnode_recovered *found, struct errmsg *em)
 {
+    struct program *p = ctx;
     const struct raft_entries *log = &found->entries;
     uint64_t last = log->len > 0              ? log->items[log->len - 1]->index
                     : found->snapshot != NULL ? found->snapshot->index
                                               : 0;
 
+    p->rn = rn;
     if (p->o.applied <= last) {
         return 0;
     }
@@ -489,23 +491,6 @@ static int check_applied(const struct program *p,
                        " (applied), but the log ends with entry %" PRIu64
                        ": is this the directory of another member?",
                        p->o.applied, last);
-}
-
-static int start(void *ctx, struct raftnode *rn,
-                 const struct raftnode_recovered *found, struct errmsg *em)
-{
-    struct program *p = ctx;
-
-    p->rn = rn;
-    for (size_t i = 0; i < found->entries.len; i++) {
-        const struct raft_entry *e = found->entries.items[i];
-
-        if (e->type == RAFT_ENTRY_NORMAL &&
-            entry_has_head(raft_entry_data(e))) {
-            raftnode_skip_request_id(rn, entry_number(e->data));
-        }
-    }
-    return check_applied(p, found, em);
 }
 
 static void free_program(void *ctx)
