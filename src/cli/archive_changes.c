@@ -9,7 +9,6 @@
 #include "src/cli/changes.h"
 #include "src/cli/commands.h"
 #include "src/cli/key_prefix.h"
-#include "src/cli/suggest.h"
 #include "src/kv/kvstore.h"
 #include "src/os/time_text.h"
 
@@ -98,7 +97,7 @@ int changes_of_archive(const struct command_line *c, struct errmsg *em)
     key_prefix_init(&p.prefix, history_prefix(c));
     history_printer_init(&p.lines, c->json, UINT64_MAX);
     p.lines.filter = &period.filter;
-    rc = suggest_read(&(struct suggest){c, "since"}, &q, &state, em);
+    rc = archive_moment_read(c, "since", &q, &state, em);
     rc = rc < 0 ? rc : p.rc;
     if (rc == 0 && p.lines.n == 0) {
         each_key(&p, state.store, note_key);
@@ -137,7 +136,7 @@ int export_of_archive(const struct command_line *c, struct errmsg *em)
                               .at = archive_moment_of(c->at)};
     struct printing p = {.em = em};
     struct archive_state state;
-    int rc = suggest_read(&(struct suggest){c, "at"}, &q, &state, em);
+    int rc = archive_moment_read(c, "at", &q, &state, em);
 
     key_prefix_init(&p.prefix, history_prefix(c));
     buf_init(&p.line, BUF_UNLIMITED);

@@ -17,7 +17,6 @@
 #include "src/cli/key_prefix.h"
 #include "src/cli/key_text.h"
 #include "src/cli/line_blame.h"
-#include "src/cli/spread_json.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/os/time_text.h"
@@ -151,7 +150,7 @@ static int read_value(const struct blame *b, size_t i, struct buf *out,
         (rc == 0 && r->n_kvs != 1)) {
         rc = ERR_NOT_FOUND;
     } else if (rc == 0) {
-        spread_json(
+        line_blame_spread_json(
             out, (struct bytes){r->kvs[0]->value.data, r->kvs[0]->value.len});
     }
     cluster_free(r);

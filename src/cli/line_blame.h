@@ -30,4 +30,9 @@ void line_blame_release(struct line_blame *b);
 void line_blame_compare(struct line_blame *b, struct bytes before,
                         size_t writer);
 
+/* Append `text` to `b`. If it is an object or an array of JSON in one line,
+ * each of its members gets a line, so that they can be compared. The page of
+ * the keys does the same (src/modules/pages/readable.js). */
+void line_blame_spread_json(struct buf *b, struct bytes text);
+
 #endif /* SRC_CLI_LINE_BLAME_H */

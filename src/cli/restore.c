@@ -8,7 +8,6 @@
 #include "src/backup/restore.h"
 #include "src/cli/archive_moment.h"
 #include "src/cli/commands.h"
-#include "src/cli/suggest.h"
 #include "src/kv/kvstore.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
@@ -59,7 +58,7 @@ static void describe(const struct archive_state *s,
  * needs the time, too, because changes of users have no revision. */
 static void propose(const struct archive_state *s,
                     const struct archive_moment *at,
-                    const struct suggest *typed, const struct options *o,
+                    const struct command_line *typed, const struct options *o,
                     struct buf *out)
 {
     struct archive_moment same = {.second = at->second,
@@ -69,7 +68,8 @@ static void propose(const struct archive_state *s,
     for (size_t i = 0; i < o->n_cluster; i++) {
         if (o->cluster[i].id != o->id) {
             (void)buf_append_str(out, "  ");
-            suggest_print(typed, s->dir, &same, o->cluster[i].id, out);
+            archive_moment_suggest(typed, "at", s->dir, &same, o->cluster[i].id,
+                                   out);
             (void)buf_append_byte(out, '\n');
         }
     }
@@ -88,8 +88,8 @@ static void set_parent(const struct archive_state *s, struct new_cluster *c)
 
 static int write_member(const struct archive_state *s,
                         const struct archive_moment *at,
-                        const struct suggest *typed, const struct options *o,
-                        struct errmsg *em)
+                        const struct command_line *typed,
+                        const struct options *o, struct errmsg *em)
 {
     /* All members must begin with the same log position. */
     struct new_cluster c = {
@@ -134,7 +134,6 @@ static int read_base(const char *path, struct archive_state *out,
 static int restore_archive(const struct command_line *c,
                            const struct options *o, struct errmsg *em)
 {
-    const struct suggest typed = {c, "at"};
     struct archive_query q = {
         .dir = c->words[0],
         .at = archive_moment_of(c->at),
@@ -143,11 +142,12 @@ static int restore_archive(const struct command_line *c,
     int rc = new_cluster_check(o, em);
 
     if (rc == 0) {
-        rc = is_compressed(q.dir) ? read_base(q.dir, &state, em)
-                                  : suggest_read(&typed, &q, &state, em);
+        rc = is_compressed(q.dir)
+                 ? read_base(q.dir, &state, em)
+                 : archive_moment_read(c, "at", &q, &state, em);
     }
     if (rc == 0) {
-        rc = write_member(&state, &q.at, &typed, o, em);
+        rc = write_member(&state, &q.at, c, o, em);
     }
     archive_state_release(&state);
     return rc;

@@ -13,7 +13,6 @@
 #include "src/base/text.h"
 #include "src/cli/archive_moment.h"
 #include "src/cli/commands.h"
-#include "src/cli/suggest.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
 #include "src/os/memory.h"
@@ -118,7 +117,7 @@ static void print_notes(struct server_fixed *node)
 {
     const struct view *v = container_of(node, struct view, node);
 
-    suggest_notes("view", &v->timeline.notes);
+    archive_moment_print_notes("view", &v->timeline.notes);
 }
 
 /* --- serving the data of an archive --- */
@@ -168,7 +167,7 @@ static int read_data(struct view *v, const struct command_line *c,
                      struct errmsg *em)
 {
     struct archive_query q = {.dir = v->dir, .at = v->moment};
-    int rc = suggest_read(&(struct suggest){c, "at"}, &q, &v->state, em);
+    int rc = archive_moment_read(c, "at", &q, &v->state, em);
 
     if (rc < 0) {
         return rc;

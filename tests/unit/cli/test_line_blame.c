@@ -6,7 +6,6 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/cli/spread_json.h"
 #include "tests/lib/test.h"
 
 #define VERSIONS_MAX 9
@@ -93,7 +92,7 @@ TEST(test_spread_json)
 
         want[len - (want[len - 1] == '\n')] = '\0';
         buf_reset(&b);
-        spread_json(&b, text_bytes(text));
+        line_blame_spread_json(&b, text_bytes(text));
         assert_string_equal(buf_cstr(&b), want);
     }
     buf_release(&b);
