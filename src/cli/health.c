@@ -131,58 +131,44 @@ static bool is_name(const char *path, const char *name)
     return strcmp(slash == NULL ? path : slash + 1, name) == 0;
 }
 
-/* Find the member's arguments in `text`, the command line of its process. This
- * may be an init program that starts the member. Returns whether the member's
- * program is called etcd. */
-static bool split_process_line(char *text, size_t len, char **out, size_t *n)
+/* Return the first of the member's arguments in `text`, the command line of its
+ * process. This may be an init program that starts the member. Sets *is_etcd if
+ * these are etcd's flags. */
+static char *skip_program(char *text, const char *end, bool *is_etcd)
 {
     bool is_found = false;
-    bool is_etcd = false;
+    char *at = text;
 
-    for (char *at = text; at < text + len && *n < ARGS_MAX;
-         at += strlen(at) + 1) {
-        if (is_found && *n == 0 && !is_etcd && strcmp(at, "etcd") == 0) {
-            is_etcd = true;
-        } else if (is_found) {
-            out[(*n)++] = at;
-        } else {
-            is_etcd = is_name(at, "etcd");
-            is_found = is_etcd || is_name(at, "raftexample");
-        }
+    for (; at < end && !is_found; at += strlen(at) + 1) {
+        *is_etcd = is_name(at, "etcd");
+        is_found = *is_etcd || is_name(at, "raftexample");
     }
-    return is_etcd;
+    if (at < end && !*is_etcd && strcmp(at, "etcd") == 0) {
+        *is_etcd = true;
+        at += sizeof("etcd");
+    }
+    return at;
 }
 
 /* Check the member in this container. */
 static int check_first_process(bool alive, struct errmsg *em)
 {
-    static char name[] = "raftexample";
-    static char etcd[] = "etcd";
-    static char health[] = "health";
-    static char flag[] = "--alive";
+    static char words[][12] = {"raftexample", "etcd", "health", "--alive"};
+    char *args[ARGS_MAX + 1] = {words[0], words[1], words[2], words[3]};
     char *text = xcalloc(1, TEXT_MAX + 1);
-    size_t len = read_member(text);
-    char *found[ARGS_MAX];
-    char *args[ARGS_MAX + 4] = {name};
-    size_t n_found = 0;
-    size_t n = 1;
-    bool is_etcd = split_process_line(text, len, found, &n_found);
+    const char *end = text + read_member(text);
+    bool is_etcd = false;
+    char *at = skip_program(text, end, &is_etcd);
+    /* Pass etcd's flags to the command "etcd health" of the module etcdflags,
+     * which calls health_print_own. */
+    int n = is_etcd ? 3 + alive : 1;
     int rc;
 
-    /* Pass etcd's flags to the module etcdflags, which calls health_print_own.
-     */
-    if (is_etcd) {
-        args[n++] = etcd;
-        args[n++] = health;
-        if (alive) {
-            args[n++] = flag;
-        }
+    for (; at < end && n < ARGS_MAX; at += strlen(at) + 1) {
+        args[n++] = at;
     }
-    for (size_t i = 0; i < n_found; i++) {
-        args[n++] = found[i];
-    }
-    rc = is_etcd ? modules_run((int)n, args)
-                 : check_own((int)n, args, alive, em);
+    args[n] = NULL;
+    rc = is_etcd ? modules_run(n, args) : check_own(n, args, alive, em);
     xfree(text);
     return rc;
 }
