@@ -8,12 +8,6 @@
 #include "src/base/buf.h"
 #include "src/os/time_text.h"
 
-static void put_bytes(struct buf *b, const char *name, struct bytes v)
-{
-    (void)buf_append_byte(b, ',');
-    pair_json_put_member(b, name, v);
-}
-
 void change_json_put_time(struct buf *b, const struct revision_origin *o)
 {
     char time[TIME_TEXT_SIZE];
@@ -27,7 +21,7 @@ void change_json_put_time(struct buf *b, const struct revision_origin *o)
 void change_json_put_author(struct buf *b, const struct revision_origin *o)
 {
     if (o->author.len > 0) {
-        put_bytes(b, "by", o->author);
+        pair_json_put_member(b, ',', "by", o->author);
     }
 }
 
@@ -42,12 +36,12 @@ void change_json_put(struct buf *b, const struct kv_change *c,
     (void)buf_append_byte(b, '{');
     change_json_put_time(b, &origin);
     (void)buf_printf(b, "\"revision\":%" PRIu64, c->revision);
-    put_bytes(b, "key", c->pair.key);
+    pair_json_put_member(b, ',', "key", c->pair.key);
     if (before != NULL && view != CHANGE_KEPT) {
-        put_bytes(b, "before", before->value);
+        pair_json_put_member(b, ',', "before", before->value);
     }
     if (after != NULL) {
-        put_bytes(b, "value", after->value);
+        pair_json_put_member(b, ',', "value", after->value);
         if (after->ttl > 0) {
             (void)buf_printf(b, ",\"ttl\":%" PRIu64, after->ttl);
         }

@@ -214,8 +214,8 @@ static void print_ways(struct ways *w)
             w->has_more = true;
             break;
         }
-        (void)buf_append_byte(out, '{');
-        pair_json_put_member(out, way->is_key ? "key" : "folder", way->name);
+        pair_json_put_member(out, '{', way->is_key ? "key" : "folder",
+                             way->name);
         (void)buf_append_str(out, "}\n");
         w->last = way->name;
         n++;

@@ -20,12 +20,6 @@
 
 /* --- printing archive lines as JSON --- */
 
-static void put_bytes(struct buf *b, const char *name, struct bytes v)
-{
-    (void)buf_append_byte(b, ',');
-    pair_json_put_member(b, name, v);
-}
-
 /* Append the revision that created the key, its version, and its lease. The
  * first two are left out for a new key. */
 static void put_numbers(struct buf *b, const struct line *l)
@@ -64,13 +58,13 @@ void line_print(struct buf *b, const struct line *l)
     }
     (void)buf_printf(b, "\"revision\":%" PRIu64, l->revision);
     if (line_is_change(l)) {
-        put_bytes(b, "key", l->pair.key);
+        pair_json_put_member(b, ',', "key", l->pair.key);
     }
     if (l->kind == LINE_PUT) {
-        put_bytes(b, "value", l->pair.value);
+        pair_json_put_member(b, ',', "value", l->pair.value);
     }
     if (l->by.len > 0) {
-        put_bytes(b, "by", l->by);
+        pair_json_put_member(b, ',', "by", l->by);
     }
     if (l->kind == LINE_PUT) {
         put_numbers(b, l);

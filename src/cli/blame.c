@@ -233,8 +233,8 @@ static void put_json(struct buf *b, const struct version *writer, size_t number,
         change_json_put_author(b, &o);
         (void)buf_append_byte(b, ',');
     }
-    (void)buf_printf(b, "\"line\":%zu,", number);
-    pair_json_put_member(b, "text", text);
+    (void)buf_printf(b, "\"line\":%zu", number);
+    pair_json_put_member(b, ',', "text", text);
     (void)buf_append_byte(b, '}');
 }
 
