@@ -447,11 +447,3 @@ uint64_t timeline_size(struct vfs *fs, const char *dir)
     histories_release(&all);
     return sum;
 }
-
-void timeline_release(struct timeline *t)
-{
-    kvstore_free(t->store);
-    revision_times_release(&t->origins);
-    buf_release(&t->notes);
-    *t = (struct timeline){.store = NULL};
-}

@@ -36,8 +36,7 @@ struct timeline {
 uint64_t timeline_size(struct vfs *fs, const char *dir);
 
 /* Read the history around q->revision. The caller must check that the result
- * has this revision, and release *out. */
+ * has this revision, and owns the fields of *out. */
 void timeline_read(const struct timeline_query *q, struct timeline *out);
-void timeline_release(struct timeline *t);
 
 #endif /* SRC_ARCHIVE_TIMELINE_H */

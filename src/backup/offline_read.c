@@ -84,16 +84,6 @@ static int read_disk(struct vfs *fs, const struct logger *lg,
 
 /* --- applying the log of a stopped node --- */
 
-static void submit(void *ctx, const struct raftnode_write *w,
-                   raftnode_written_cb *done, void *arg)
-{
-    struct errmsg em = {{0}};
-
-    (void)ctx;
-    (void)w;
-    done(arg, 0, false, &em);
-}
-
 static void ignore_messages(void *ctx, const struct raft_message *m, size_t n)
 {
     (void)ctx;
@@ -165,7 +155,7 @@ static int new_node(struct raftnode_recovered *found, const struct logger *lg,
                        .update = ignore_url,
                        .check_url = keep_url,
                        .compare_urls = compare_urls},
-        .persist_seam = {.submit = submit},
+        .persist_seam = {.submit = raftnode_store_nothing},
     };
 
     return raftnode_new(&cfg, found, out, em);

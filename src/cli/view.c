@@ -18,6 +18,7 @@
 #include "src/os/memory.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
+#include "src/server/server.h"
 #include "src/server/server_fixed.h"
 
 /* Read the history before the node starts if its files have at most this size.
@@ -203,7 +204,7 @@ int view_run(const struct command_line *c, struct errmsg *em)
     if (server_fixed_options(c->host == NULL ? "127.0.0.1" : c->host,
                              c->port == NULL ? "12390" : c->port, &o,
                              em) == 0) {
-        server_fixed_prepare();
+        server_begin_start();
         v.node.on_open = on_open;
         rc = read_data(&v, c, em);
     }

@@ -61,22 +61,6 @@ void server_fixed_recover(const struct options *o,
     };
 }
 
-/* Report that a write is durable. Nothing is needed after the process ends. */
-static void store_nothing(void *ctx, const struct raftnode_write *w,
-                          raftnode_written_cb *done, void *arg)
-{
-    struct errmsg em = {{0}};
-
-    (void)ctx;
-    (void)w;
-    done(arg, 0, false, &em);
-}
-
-struct raftnode_storage server_fixed_storage(void)
-{
-    return (struct raftnode_storage){.submit = store_nothing};
-}
-
 /* --- loading more read-only data --- */
 
 static void read_more(void *arg)
@@ -114,11 +98,6 @@ void server_fixed_begin(struct server *s)
 }
 
 /* --- process of a read-only server --- */
-
-void server_fixed_prepare(void)
-{
-    server_begin_start();
-}
 
 int server_fixed_run(struct server_fixed *f, struct options *o,
                      const struct logger *lg)

@@ -31,10 +31,6 @@ struct server_fixed {
 MUST_CHECK int server_fixed_options(const char *host, const char *port,
                                     struct options *o, struct errmsg *em);
 
-/* Let SIGTERM and SIGINT end the process with status 0 while the data is being
- * read. */
-void server_fixed_prepare(void);
-
 /* Serve the data until a signal arrives. Returns the exit status. `f` must be
  * static, because a thread may still use it when the process exits. */
 int server_fixed_run(struct server_fixed *f, struct options *o,
@@ -45,9 +41,6 @@ int server_fixed_run(struct server_fixed *f, struct options *o,
 /* Set *out to the state of a member that has just received a snapshot. */
 void server_fixed_recover(const struct options *o,
                           struct raftnode_recovered *out);
-
-/* Return a storage that keeps nothing. */
-struct raftnode_storage server_fixed_storage(void);
 
 /* Report that the port is open, and begin to read more data. */
 void server_fixed_begin(struct server *s);

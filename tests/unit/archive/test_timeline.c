@@ -21,6 +21,14 @@ static void tear_down(void **state)
 
 FIXTURE(NULL, tear_down);
 
+static void release_timeline(struct timeline *t)
+{
+    kvstore_free(t->store);
+    revision_times_release(&t->origins);
+    buf_release(&t->notes);
+    *t = (struct timeline){.store = NULL};
+}
+
 /* Read the history around a revision. */
 static void read_around(struct archive_rig *r, uint64_t revision,
                         uint64_t bytes_max, struct timeline *out)
@@ -91,7 +99,7 @@ TEST(test_all_seconds)
         }
         read_around(r, r->revisions[SECONDS / 2], UINT64_MAX, &t);
         assert_true(count_seconds(r, &t) >= SECONDS - 2);
-        timeline_release(&t);
+        release_timeline(&t);
     }
 }
 
@@ -129,7 +137,7 @@ TEST(test_gaps)
                 r->states[wanted])) {
             assert_true(has_second(r, &t, wanted));
         }
-        timeline_release(&t);
+        release_timeline(&t);
     }
     assert_true(n_cut > 5);
 }
@@ -150,5 +158,5 @@ TEST(test_little_memory)
     assert_true(n > 0 && n < MANY_SECONDS);
     assert_true(has_second(r, &t, MANY_SECONDS / 2));
     assert_contains(buf_cstr(&t.notes), "need too much memory");
-    timeline_release(&t);
+    release_timeline(&t);
 }
