@@ -17,7 +17,6 @@
 #include "src/cli/change_text.h"
 #include "src/cli/commands.h"
 #include "src/cli/key_prefix.h"
-#include "src/cli/terminal.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/os/time_text.h"

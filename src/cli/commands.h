@@ -54,6 +54,13 @@ void help_put_command(struct buf *out, const struct cli_command *c,
 /* Prints warnings and errors to stderr. */
 extern const struct logger command_logger;
 
+/* Print the question and "? [y/N]" to stderr, and return whether the answer is
+ * yes. If stdin is not a terminal, the answer is read from /dev/tty. */
+bool terminal_confirm(const char *question);
+
+/* Return whether stdout is a terminal with colours, and NO_COLOR is not set. */
+bool terminal_has_color(void);
+
 /* Parse the flags of the member to create, and call `create` with them. */
 MUST_CHECK int command_create_member(const struct command_line *c,
                                      int (*create)(const struct command_line *c,

@@ -13,7 +13,6 @@
 #include "src/cli/changes.h"
 #include "src/cli/commands.h"
 #include "src/cli/key_text.h"
-#include "src/cli/terminal.h"
 #include "src/client/key_calls.h"
 
 /* A command for one key, or for the keys that begin with it. */

@@ -1,6 +1,8 @@
-/* Finds the command that was typed, and runs it. */
+/* Finds the command that was typed, runs it, and serves its terminal. */
 
 #include "src/server/module.h"
+
+#include <uv.h>
 
 #include "src/base/text.h"
 #include "src/cli/commands.h"
@@ -18,6 +20,30 @@ static void print_line(void *ctx, enum log_level level, const char *line)
 }
 
 const struct logger command_logger = {.level = LOG_WARN, .sink = print_line};
+
+bool terminal_confirm(const char *question)
+{
+    FILE *f = uv_guess_handle(0) == UV_TTY ? stdin : fopen("/dev/tty", "re");
+    int answer;
+
+    (void)fflush(stdout);
+    (void)fprintf(stderr, "%s? [y/N] ", question);
+    answer = f == NULL ? EOF : fgetc(f);
+    if (f != NULL && f != stdin) {
+        (void)fclose(f);
+    }
+    return answer == 'y' || answer == 'Y';
+}
+
+bool terminal_has_color(void)
+{
+    const char *no_color = getenv("NO_COLOR");
+    const char *term = getenv("TERM");
+
+    return uv_guess_handle(1) == UV_TTY &&
+           (no_color == NULL || *no_color == '\0') &&
+           (term == NULL || strcmp(term, "dumb") != 0);
+}
 
 /* --- running a command --- */
 

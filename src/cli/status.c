@@ -9,7 +9,6 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/key_text.h"
-#include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/survey.h"
 

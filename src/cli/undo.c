@@ -9,7 +9,6 @@
 #include "src/base/text.h"
 #include "src/cli/change_text.h"
 #include "src/cli/commands.h"
-#include "src/cli/terminal.h"
 #include "src/os/time_text.h"
 
 /* Return whether only some of the changes since --to are undone. */

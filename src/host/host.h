@@ -254,4 +254,10 @@ struct transport_handler host_handler(struct host *h);
 /* Return the functions through which the node reaches its peers. */
 struct raftnode_peers host_peers(struct host *h);
 
+/* Implements raftnode_peers.check_url; `ctx` is not used. */
+char *host_check_url(void *ctx, struct bytes url);
+
+/* Implements raftnode_peers.compare_urls; `ctx` is not used. */
+enum url_relation host_compare_urls(void *ctx, const char *a, const char *b);
+
 #endif /* SRC_HOST_HOST_H */

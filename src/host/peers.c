@@ -1,8 +1,9 @@
 /* Connecting the node and the transport. */
 
+#include "src/base/alloc.h"
 #include "src/base/log.h"
+#include "src/base/text.h"
 #include "src/host/host.h"
-#include "src/host/member_urls.h"
 #include "src/members/members.h"
 
 /* --- functions that the transport calls --- */
@@ -202,6 +203,42 @@ static bool peers_hello(void *ctx, uint64_t id, struct hello *out)
     return transport_peer_hello(h->transport, id, out);
 }
 
+char *host_check_url(void *ctx, struct bytes url)
+{
+    char printed[ADDR_URL_MAX];
+    struct addr addr;
+
+    (void)ctx;
+    /* Refuse URLs of UNIX sockets, because earlier releases do. All members
+     * must accept the same membership changes. */
+    if (addr_parse_url(url, &addr, NULL) < 0 || addr.is_unix) {
+        return NULL;
+    }
+    addr_print_url(&addr, printed);
+    return xstrdup(printed);
+}
+
+enum url_relation host_compare_urls(void *ctx, const char *a, const char *b)
+{
+    struct addr x;
+    struct addr y;
+
+    (void)ctx;
+    if (addr_parse_url(text_bytes(a), &x, NULL) < 0 ||
+        addr_parse_url(text_bytes(b), &y, NULL) < 0 || x.is_tls != y.is_tls) {
+        return URLS_DIFFERENT;
+    }
+    switch (addr_compare(&x, &y)) {
+    case ADDR_DIFFERENT:
+        return URLS_DIFFERENT;
+    case ADDR_MAYBE_SAME:
+        return URLS_MAYBE_SAME;
+    case ADDR_SAME:
+        return URLS_SAME;
+    }
+    UNREACHABLE();
+}
+
 struct raftnode_peers host_peers(struct host *h)
 {
     return (struct raftnode_peers){
@@ -210,8 +247,8 @@ struct raftnode_peers host_peers(struct host *h)
         .add = peers_add,
         .remove = peers_remove,
         .update = peers_update,
-        .check_url = member_urls_check,
-        .compare_urls = member_urls_compare,
+        .check_url = host_check_url,
+        .compare_urls = host_compare_urls,
         .answer = peers_answer,
         .hello = peers_hello,
     };

@@ -4,7 +4,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/host/member_urls.h"
+#include "src/host/host.h"
 #include "src/lib/member/state.h"
 
 #define ELECTION_MS 1000
@@ -22,7 +22,7 @@ char *member_url(const struct etcdraft_member *m, struct bytes address)
 {
     char *text = xasprintf("%s://%.*s", m->o.tls == NULL ? "http" : "https",
                            (int)address.len, (const char *)address.data);
-    char *url = member_urls_check(NULL, text_bytes(text));
+    char *url = host_check_url(NULL, text_bytes(text));
 
     xfree(text);
     return url;

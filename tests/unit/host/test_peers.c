@@ -1,21 +1,21 @@
 /* Goal: members agree on which URLs are valid, and on which lead to the same
  * node. Method: tables of URLs. */
 
-#include "src/host/member_urls.h"
+#include "src/host/host.h"
 
 #include "src/base/alloc.h"
 #include "tests/lib/test.h"
 
 TEST(test_urls_are_compared_by_address)
 {
-    assert_int_equal(member_urls_compare(NULL, "http://h:1", "http://H:1"),
+    assert_int_equal(host_compare_urls(NULL, "http://h:1", "http://H:1"),
                      URLS_SAME);
     assert_int_equal(
-        member_urls_compare(NULL, "http://h:1", "http://10.0.0.1:1"),
+        host_compare_urls(NULL, "http://h:1", "http://10.0.0.1:1"),
         URLS_MAYBE_SAME);
-    assert_int_equal(member_urls_compare(NULL, "http://h:1", "http://h:2"),
+    assert_int_equal(host_compare_urls(NULL, "http://h:1", "http://h:2"),
                      URLS_DIFFERENT);
-    assert_int_equal(member_urls_compare(NULL, "nonsense", "http://h:2"),
+    assert_int_equal(host_compare_urls(NULL, "nonsense", "http://h:2"),
                      URLS_DIFFERENT);
 }
 
@@ -35,7 +35,7 @@ TEST(test_urls_in_the_log_are_those_of_all_releases)
     for_each_row (i, cases) {
         struct bytes given = {(const uint8_t *)cases[i].given,
                               strlen(cases[i].given)};
-        char *taken = member_urls_check(NULL, given);
+        char *taken = host_check_url(NULL, given);
 
         if (cases[i].taken == NULL) {
             assert_null(taken);
