@@ -184,7 +184,7 @@ static void apply_command(struct program *p, const struct raft_entry *e)
         }
     }
     p->last = e->index;
-    req = requests_applied(p->rn, id, e->term);
+    req = proposals_applied(&p->rn->proposals, id, e->term);
     if (req != NULL) {
         p->mo.answer(req, buf_bytes(&p->answer));
         raftnode_finish(p->rn, req, 0);
