@@ -45,10 +45,10 @@ function placeChildren(parent, elements) {
 const names = new Map(); /* of members that have answered, by id */
 const nameOf = (id) => names.get(id) ?? `Node ${id}`;
 
-/* JavaScript has no numbers for ids up to 2^64 - 1. Large ones remain text if the browser provides
- * the source of a number. */
-const parseStatus = (text) => JSON.parse(text, (key, value, context) =>
-    (Number.isInteger(value) && !Number.isSafeInteger(value) ? context?.source ?? value : value));
+/* JavaScript has no numbers for ids up to 2^64 - 1, so large ones are quoted and remain text. The pattern
+ * also matches strings, in order to skip the digits in them. */
+const parseStatus = (text) => JSON.parse(text?.replace(/"(?:[^"\\]|\\.)*"|[-\d][-+.\de]*/gi,
+    (word) => (/^\d+$/.test(word) && !Number.isSafeInteger(Number(word)) ? `"${word}"` : word)) ?? null);
 
 /* Returns whether a member answers the leader, whose status is `leader`. `recent_active` alone remains
  * true for up to an election timeout after the connection has ended. */
