@@ -225,7 +225,7 @@ void host_run(struct host *h);
 struct raftnode_timer host_timer_seam(struct host_timer *t,
                                       void (*pass)(struct raftnode *rn));
 
-/* --- stopping without errors for clients, in drain.c --- */
+/* --- stopping without errors for clients, in host.c --- */
 
 /* Let the node complete its requests, and transfer its leadership. */
 void host_drain(struct host *h);
