@@ -1,0 +1,80 @@
+/* The account of the memory for clients. account.h has the design. */
+
+#include "src/base/account.h"
+
+#include "src/base/alloc.h"
+
+/* A payer below these sizes is small, and is never refused. */
+#define SMALL_LASTING ((size_t)16384)
+#define SMALL_PASSING ((size_t)131072)
+
+struct payer *payer_new(struct account *a)
+{
+    struct payer *p = xmalloc(sizeof(*p));
+
+    *p = (struct payer){.account = a, .refs = 1};
+    a->n_payers++;
+    return p;
+}
+
+struct payer *payer_ref(struct payer *p)
+{
+    if (p != NULL) {
+        p->refs++;
+    }
+    return p;
+}
+
+void payer_unref(struct payer *p)
+{
+    if (p == NULL || --p->refs > 0) {
+        return;
+    }
+    ASSERT(p->bytes == 0 && p->lent == 0);
+    payer_set_base(p, 0);
+    p->account->n_payers--;
+    xfree(p);
+}
+
+void payer_set_base(struct payer *p, size_t base)
+{
+    if (p != NULL) {
+        p->account->bases = p->account->bases - p->base + base;
+        p->account->used = p->account->used - p->base + base;
+        p->base = base;
+    }
+}
+
+size_t payer_weight(const struct payer *p)
+{
+    const struct account *a = p->account;
+
+    return p->lent == 0
+               ? p->bytes
+               : p->bytes + (size_t)((double)a->orphaned * (double)p->lent /
+                                     (double)a->lent);
+}
+
+/* A single payer thus gets half of the account for watches and streams. Of n
+ * such payers, each leaves free half as much as it holds. */
+bool payer_can_afford(const struct payer *p, enum payer_use use, size_t bytes)
+{
+    if (p == NULL) {
+        return true;
+    }
+    const struct account *a = p->account;
+    size_t left = a->limit - min_size(a->used, a->limit);
+
+    return p->bytes + bytes <=
+           (use == PAYER_LASTING ? max_size(2 * account_free(a), SMALL_LASTING)
+                                 : max_size(2 * left, SMALL_PASSING));
+}
+
+bool payer_admits(const struct payer *p, enum payer_use use, size_t bytes)
+{
+    if (payer_can_afford(p, use, bytes)) {
+        return true;
+    }
+    p->account->n_refused++;
+    return false;
+}
