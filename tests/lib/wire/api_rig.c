@@ -47,14 +47,15 @@ static bool work(void)
 void api_pass(uint64_t ms)
 {
     for (int quiet = 0; quiet < QUIET_TURNS; quiet++) {
-        size_t n = rig.n_outcomes;
+        size_t n = rig.n_outcomes + fake_uv_written();
 
         fake_uv_turn(ms);
         ms = 0;
-        if (work() || rig.n_outcomes != n) {
+        bool more = work();
+        http_net_flush(rig.w.net);
+        if (more || rig.n_outcomes + fake_uv_written() != n) {
             quiet = 0;
         }
-        http_net_flush(rig.w.net);
     }
 }
 

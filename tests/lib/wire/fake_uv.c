@@ -45,6 +45,7 @@ static struct {
     uint64_t now_ms;
     struct fake_end *dialing;  /* connection that uv_accept takes */
     struct fake_end *expected; /* connection that uv_tcp_connect takes */
+    size_t written;
 } fake;
 
 static struct fake_handle *find(const void *h)
@@ -223,7 +224,13 @@ static size_t take(struct fake_handle *f, const uv_buf_t *buf)
 
     ASSERT(buf_append(&f->end->got, buf->base, n) == 0);
     f->end->room -= n;
+    fake.written += n;
     return n;
+}
+
+size_t fake_uv_written(void)
+{
+    return fake.written;
 }
 
 static void go_on_writing(struct fake_handle *f)

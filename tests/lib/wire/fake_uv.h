@@ -38,6 +38,9 @@ void fake_end_release(struct fake_end *end);
 /* Send bytes to src/net. Returns how many it has read. */
 size_t fake_uv_give(struct fake_end *end, struct bytes data);
 
+/* Return the number of bytes that src/net has written to all connections. */
+size_t fake_uv_written(void);
+
 /* End the input with UV_EOF or an error. */
 void fake_uv_end_input(struct fake_end *end, int rc);
 
