@@ -3,7 +3,7 @@
  *   READING --body--> RUNNING --rpc_end--> over
  *
  * Methods with `sends_many` respond with a stream. A single response has a
- * Content-Length, unless its first pieces exceed RPC_QUEUE_MAX. */
+ * Content-Length, unless its first pieces exceed rpc_piece. */
 
 #include "src/rpc/gateway.h"
 
@@ -35,6 +35,11 @@ static struct gateway_call *gateway_of_call(const struct rpc_call *call)
 
 /* --- responses to calls in JSON --- */
 
+static void count_call(struct gateway_call *gc)
+{
+    http_exchange_hold(gc->x, sizeof(*gc) + gc->out.cap);
+}
+
 static void begin_stream(struct gateway_call *gc)
 {
     if (!gc->is_streaming) {
@@ -53,7 +58,8 @@ static void send_out(struct gateway_call *gc)
 {
     begin_stream(gc);
     http_stream_write(gc->x, buf_bytes(&gc->out));
-    buf_reset(&gc->out);
+    gateway_reset_buf(&gc->out);
+    count_call(gc);
 }
 
 static void end_message(struct gateway_call *gc)
@@ -91,8 +97,10 @@ static void gateway_write_data(struct rpc_call *call, struct bytes data)
     gc->left -= data.len;
     if (gc->left == 0) {
         end_message(gc);
-    } else if (gc->out.len > RPC_QUEUE_MAX) {
+    } else if (gc->out.len > rpc_piece(call)) {
         send_out(gc);
+    } else {
+        count_call(gc);
     }
 }
 
@@ -142,6 +150,14 @@ static void respond(struct http_exchange *x, int status, struct bytes body)
                         .content_type = JSON,
                         .body = body,
                     });
+}
+
+void gateway_reset_buf(struct buf *b)
+{
+    if (b->cap > ACCOUNT_PIECE_MIN) {
+        buf_release(b);
+    }
+    buf_reset(b);
 }
 
 void gateway_put_stream_error(struct buf *b, enum rpc_status status,
@@ -258,6 +274,9 @@ static void gateway_on_complete(void *ctx, struct http_exchange *x,
     (void)ctx;
     if (gc->call.method->is_long) {
         http_release_body(x);
+    }
+    if (!rpc_admit(&gc->call)) {
+        return;
     }
     gc->is_taking = true;
     rc = take_requests(gc, body, &em);
@@ -382,6 +401,7 @@ void gateway_take(const struct rpc_services *services, struct http_exchange *x,
         .service = service,
         .method = m,
         .carrier = &carrier,
+        .payer = http_exchange_payer(x),
         .began_ns = uv_hrtime(),
         .needs_leader =
             text_is(http_head_field(head, "Grpc-Metadata-hasleader"), "true"),
@@ -393,6 +413,7 @@ void gateway_take(const struct rpc_services *services, struct http_exchange *x,
     buf_init(&gc->out, BUF_UNLIMITED);
     http_exchange_set_ops(x, &exchange_ops, NULL);
     http_exchange_set_data(x, gc);
+    count_call(gc);
     /* Base64 encodes three bytes as four. */
     http_accept_body(x, services->message_max / 3 * 4 + 4 * KiB);
 }

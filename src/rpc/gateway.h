@@ -40,4 +40,8 @@ void gateway_put_stream_error(struct buf *b, enum rpc_status status,
 void gateway_take(const struct rpc_services *services, struct http_exchange *x,
                   const struct http_head *head);
 
+/* Empty a buffer of a stream, and free it unless it is small. Streams may be
+ * idle for a long time. */
+void gateway_reset_buf(struct buf *b);
+
 #endif /* SRC_RPC_GATEWAY_H */

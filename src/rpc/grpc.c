@@ -18,8 +18,8 @@
 
 #define PREFIX_LEN 5
 
-/* Input is paused while more output than this is queued. */
-#define UNREAD_MAX (16 * RPC_QUEUE_MAX)
+/* Input is paused while more pieces of output than this are queued. */
+#define UNREAD_PIECES 16
 
 /* Time from the deadline of a call until this node ends the call. Clients
  * usually end it themselves at the deadline. A response that was sent just
@@ -121,7 +121,7 @@ static bool grpc_has_room(struct rpc_call *call)
 
     /* The service now waits until its function on_room is called. Do not reset
      * service_waits when there is room again: only grpc_on_room may do this. */
-    if (!http2_stream_has_room(&g->st, RPC_QUEUE_MAX)) {
+    if (!http2_stream_has_room(&g->st, rpc_piece(call))) {
         http2_stream_unkeep(&g->st);
         g->service_waits = true;
         return false;
@@ -225,7 +225,8 @@ static void take_messages(struct grpc_call *g)
         http2_stream_unkeep(&g->st);
         http2_stream_set_deadline(&g->st, g->st.latest_ms);
     }
-    if (!g->is_over && !http2_stream_has_room(&g->st, UNREAD_MAX)) {
+    if (!g->is_over &&
+        !http2_stream_has_room(&g->st, UNREAD_PIECES * rpc_piece(&g->call))) {
         http2_stream_pause(&g->st, true);
     }
 }
@@ -233,6 +234,7 @@ static void take_messages(struct grpc_call *g)
 static void drop_input(struct grpc_call *g)
 {
     http_net_give_buf(g->st.s->c->net, &g->in);
+    http2_stream_count(&g->st, sizeof(*g));
 }
 
 static void take_only_message(struct grpc_call *g)
@@ -308,8 +310,10 @@ static void grpc_on_data(struct http2_stream *st, struct bytes data, bool ends)
     if (!g->is_over) {
         grpc_take_data(g, data, ends);
     }
-    if (g->is_over) {
+    if (g->is_over || (g->in.len == 0 && g->in.data != NULL)) {
         drop_input(g);
+    } else {
+        http2_stream_count(st, sizeof(*g) + g->in.cap);
     }
 }
 
@@ -478,7 +482,9 @@ void grpc_begin(struct http2_session *s, int32_t id)
 
     http2_stream_init(&g->st, s, id, &stream_ops);
     buf_init(&g->in, BUF_UNLIMITED);
+    http2_stream_count(&g->st, sizeof(*g));
     g->call.carrier = &carrier;
+    g->call.payer = s->c->payer;
     g->call.services = &s->h->services;
     g->call.began_ns = uv_hrtime();
     rpc_begin(&g->call, token_of(s), http_conn_peer(s->c),
@@ -491,7 +497,7 @@ void grpc_begin(struct http2_session *s, int32_t id)
         return;
     }
     check_head(g, &s->head);
-    if (!g->is_over) {
+    if (!g->is_over && rpc_admit(&g->call)) {
         if (g->call.method->takes_many) {
             http2_stream_set_deadline(&g->st, g->st.latest_ms);
         } else {

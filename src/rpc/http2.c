@@ -11,8 +11,8 @@
  * - The response is complete before the request is. The rest of the request is
  *   discarded, and the stream is reset if that takes too long.
  * - The client reads slowly. Output is queued in the streams, and services
- *   check for space before they add to it. New requests are refused while too
- *   much is queued.
+ *   check for space before they add to it. New requests are refused while the
+ *   connection holds too much memory (src/base/account.h).
  * - The client sends a request that breaks a rule or a limit. Its stream is
  *   reset.
  * - The client has vanished. After a long silence it gets a PING, and the
@@ -40,6 +40,9 @@
 #define OUTPUT_BYTES ((size_t)65536)
 
 #define FRAME_HEAD_LEN 9
+
+/* Memory of a frame that is queued in nghttp2, with its header fields. */
+#define QUEUED_FRAME_BYTES 640
 
 /* A silent client gets a PING, and must respond within PING_TIMEOUT_MS. This
  * time is long, because a client program may be blocked for a while. */
@@ -251,7 +254,7 @@ static int write_frame(nghttp2_session *ng, nghttp2_frame *frame,
 
     (void)ng;
     (void)frame;
-    if (out->len >= OUTPUT_BYTES) {
+    if (out->len >= payer_piece(s->c->payer, OUTPUT_BYTES)) {
         return NGHTTP2_ERR_WOULDBLOCK;
     }
     (void)buf_append(out, head, FRAME_HEAD_LEN);
@@ -350,6 +353,15 @@ static nghttp2_session *new_ng(struct http2_session *s)
     return ng;
 }
 
+/* A client that sends requests but reads nothing makes frames pile up. */
+static void count_session(struct http2_session *s)
+{
+    payer_count(s->c->payer, &s->counted,
+                nghttp2_session_get_outbound_queue_size(s->ng) *
+                        QUEUED_FRAME_BYTES +
+                    s->head.bytes.cap + s->valid.bytes.cap);
+}
+
 static size_t http2_on_input(struct http_conn *c, struct bytes in)
 {
     struct http2_session *s = c->session;
@@ -367,6 +379,7 @@ static size_t http2_on_input(struct http_conn *c, struct bytes in)
     if (code != NGHTTP2_NO_ERROR) {
         (void)nghttp2_session_terminate_session(s->ng, code);
     }
+    count_session(s);
     http2_wake(s);
     return in.len;
 }
@@ -375,16 +388,17 @@ static void http2_on_output(struct http_conn *c)
 {
     struct http2_session *s = c->session;
     struct buf *out = http_conn_out(c);
+    size_t max = payer_piece(c->payer, OUTPUT_BYTES);
     const uint8_t *data;
     ssize_t n = 1;
 
     if (ping_ack_is_due(s)) {
         (void)send_ping_ack(s);
     }
-    while (out->len < OUTPUT_BYTES &&
-           (n = nghttp2_session_mem_send(s->ng, &data)) > 0) {
+    while (out->len < max && (n = nghttp2_session_mem_send(s->ng, &data)) > 0) {
         (void)buf_append(out, data, (size_t)n);
     }
+    count_session(s);
     if (n < 0) {
         http_conn_close(c);
     } else if (nghttp2_session_want_read(s->ng) == 0 &&
@@ -485,6 +499,7 @@ static void http2_on_deadline(struct http_conn *c)
         (void)send_ping_ack(s);
     }
     expire_streams(s);
+    http2_streams_uncrowd(s);
     update_deadline(s);
     http2_wake(s);
 }
@@ -531,6 +546,18 @@ static void http2_on_idle_end(struct http_conn *c)
     http2_wake(s);
 }
 
+/* gRPC libraries show the text of a GOAWAY in the errors of the open calls. */
+static void http2_on_no_memory(struct http_conn *c)
+{
+    struct http2_session *s = c->session;
+    struct bytes text = text_bytes(ACCOUNT_REFUSAL);
+
+    (void)nghttp2_submit_goaway(s->ng, NGHTTP2_FLAG_NONE,
+                                nghttp2_session_get_last_proc_stream_id(s->ng),
+                                NGHTTP2_ENHANCE_YOUR_CALM, text.data, text.len);
+    http_conn_write(c);
+}
+
 /* Free the session and its open streams. nghttp2 does not call on_stream_close
  * for them. */
 static void http2_on_gone(struct http_conn *c)
@@ -543,6 +570,7 @@ static void http2_on_gone(struct http_conn *c)
 
         st->ops->on_close(st);
     }
+    payer_count(c->payer, &s->counted, 0);
     nghttp2_session_del(s->ng);
     buf_release(&s->head.bytes);
     buf_release(&s->valid.bytes);
@@ -558,6 +586,7 @@ static const struct http_conn_ops session_ops = {
     .on_deadline = http2_on_deadline,
     .on_drain = http2_on_drain,
     .on_idle_end = http2_on_idle_end,
+    .on_no_memory = http2_on_no_memory,
     .on_gone = http2_on_gone,
 };
 

@@ -72,6 +72,7 @@ struct http2_session {
     uint64_t taken;
     size_t early_bytes;      /* sum of early_bytes of all streams */
     size_t out_bytes;        /* size of the output queued in streams */
+    size_t counted;          /* memory of queued frames and of heads */
     size_t n_answered;       /* streams answered before their request ended */
     struct http2_head head;  /* head or trailers of the newest request */
     struct http2_head valid; /* head of an earlier, valid request */
@@ -114,7 +115,9 @@ struct http2_stream {
     const struct http2_stream_ops *ops;
     int32_t id;
     struct buf out;
-    size_t out_pos;       /* bytes of `out` that nghttp2 has taken */
+    size_t out_pos;  /* bytes of `out` that nghttp2 has taken */
+    size_t of_owner; /* memory of the call or page, with its input */
+    size_t counted;  /* all memory of the stream, as counted to the payer */
     struct upload upload; /* memory for a message that is not complete yet */
     size_t early_bytes;   /* upload.bytes, or 0 if upload.is_promised */
     size_t unread;        /* bytes that still count against the window */
@@ -195,6 +198,13 @@ static inline uint64_t http2_now(const struct http2_session *s)
 void http2_stream_init(struct http2_stream *st, struct http2_session *s,
                        int32_t id, const struct http2_stream_ops *ops);
 void http2_stream_release(struct http2_stream *st);
+
+/* Count the stream to the payer, with `of_owner` bytes of its call or page. */
+void http2_stream_count(struct http2_stream *st, size_t of_owner);
+
+/* Let the streams continue that waited because the session had too much output,
+ * if it now has little. */
+void http2_streams_uncrowd(struct http2_session *s);
 
 /* Send the head of the response. The first field must be :status. Without a
  * body, the response is then complete. */

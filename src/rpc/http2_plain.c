@@ -262,6 +262,11 @@ void page_begin(struct http2_session *s, int32_t id)
     struct buf head;
 
     http2_stream_init(&p->st, s, id, &page_stream_ops);
+    http2_stream_count(&p->st, sizeof(*p));
+    if (!payer_admits(s->c->payer, PAYER_PASSING, 0)) {
+        page_refuse(p, "429 Too Many Requests", ACCOUNT_REFUSAL "\n");
+        return;
+    }
     if (s->head.is_too_large) {
         page_refuse(p, "431 Request Header Fields Too Large",
                     "the header block is too large\n");

@@ -16,7 +16,21 @@
  * is the maximum number of such requests in a connection. */
 #define ANSWERED_MAX 1000
 
+/* Memory of a stream inside nghttp2. */
+#define NG_STREAM_BYTES 640
+
+/* Interval at which streams that wait for the output of others look whether the
+ * limit of their session has risen. */
+#define CROWDED_MS 100
+
 /* --- beginning and end of a stream --- */
+
+void http2_stream_count(struct http2_stream *st, size_t of_owner)
+{
+    st->of_owner = of_owner;
+    payer_count(st->s->c->payer, &st->counted,
+                NG_STREAM_BYTES + st->out.cap + of_owner);
+}
 
 static void count_early(struct http2_stream *st)
 {
@@ -55,15 +69,29 @@ void http2_stream_init(struct http2_stream *st, struct http2_session *s,
     (void)nghttp2_session_set_stream_user_data(s->ng, id, st);
 }
 
-/* Subtract sent output from the total of the session. Streams that waited
- * because of this total may continue. */
+static size_t answers_max(const struct http2_session *s)
+{
+    return payer_queue_max(s->c->payer, HTTP2_ANSWERS_MAX);
+}
+
+void http2_streams_uncrowd(struct http2_session *s)
+{
+    if (list_is_empty(&s->crowded)) {
+        return;
+    }
+    if (s->out_bytes <= answers_max(s) / 2) {
+        list_splice(&s->todo, &s->crowded);
+        http_conn_todo(s->c);
+    } else {
+        http2_session_check_at(s, http2_now(s) + CROWDED_MS);
+    }
+}
+
+/* Subtract sent output from the total of the session. */
 static void give_room(struct http2_session *s, size_t n)
 {
     s->out_bytes -= n;
-    if (!list_is_empty(&s->crowded) && s->out_bytes <= HTTP2_ANSWERS_MAX / 2) {
-        list_splice(&s->todo, &s->crowded);
-        http_conn_todo(s->c);
-    }
+    http2_streams_uncrowd(s);
 }
 
 void http2_stream_release(struct http2_stream *st)
@@ -82,6 +110,7 @@ void http2_stream_release(struct http2_stream *st)
     list_remove(&st->todo_link);
     give_room(s, http2_stream_queued(st));
     http_net_give_buf(s->c->net, &st->out);
+    payer_count(s->c->payer, &st->counted, 0);
     xfree(st->text);
 }
 
@@ -129,6 +158,7 @@ void http2_stream_move_output(struct http2_stream *st, struct buf *to, size_t n)
     if (st->out_pos == st->out.len) {
         http_net_give_buf(s->c->net, &st->out);
         st->out_pos = 0;
+        http2_stream_count(st, st->of_owner);
     }
     if (st->needs_room && http2_stream_queued(st) <= st->room_below) {
         st->needs_room = false;
@@ -196,7 +226,7 @@ static void go_on(struct http2_stream *st)
 void http2_stream_write(struct http2_stream *st, struct bytes data)
 {
     ASSERT(!st->has_ended);
-    if (data.len == 0) {
+    if (data.len == 0 || st->s->c->state == HTTP_CONN_CLOSING) {
         return;
     }
     if (st->out.data == NULL) {
@@ -208,6 +238,7 @@ void http2_stream_write(struct http2_stream *st, struct bytes data)
     }
     (void)buf_append(&st->out, data.data, data.len);
     st->s->out_bytes += data.len;
+    http2_stream_count(st, st->of_owner);
     go_on(st);
 }
 
@@ -233,8 +264,9 @@ bool http2_stream_has_room(struct http2_stream *st, size_t queue_max)
         st->room_below = queue_max / 2;
         return false;
     }
-    if (s->out_bytes > HTTP2_ANSWERS_MAX) {
+    if (s->out_bytes > answers_max(s)) {
         list_move_back(&s->crowded, &st->todo_link);
+        http2_streams_uncrowd(s);
         return false;
     }
     return true;

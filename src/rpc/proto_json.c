@@ -339,7 +339,7 @@ static void put_enum(struct buf *b, const ProtobufCEnumDescriptor *d,
     }
 }
 
-/* Write a value that is not a message. */
+/* Write a value that is neither a message nor bytes. */
 static void put_value(struct buf *b, const ProtobufCFieldDescriptor *f,
                       const struct pb_field *v)
 {
@@ -348,11 +348,6 @@ static void put_value(struct buf *b, const ProtobufCFieldDescriptor *f,
     char out[20];
 
     switch (f->type) {
-    case PROTOBUF_C_TYPE_BYTES:
-        (void)buf_append_byte(b, '"');
-        text_put_base64(b, v->bytes);
-        (void)buf_append_byte(b, '"');
-        break;
     case PROTOBUF_C_TYPE_STRING:
         (void)json_put_bytes(b, v->bytes);
         break;
@@ -442,6 +437,20 @@ static void note_written(struct json_writer *w, uint64_t n)
     }
 }
 
+/* Write as much of a field of the type bytes as `r` has. */
+static void write_bytes(struct json_writer *w, struct pb_reader *r)
+{
+    size_t n = (size_t)min_u64(w->bytes_left, (uint64_t)(r->end - r->p));
+
+    text_put_base64(w->out, (struct bytes){r->p, n});
+    r->p += n;
+    w->bytes_left -= n;
+    ASSERT(w->bytes_left == 0 || n % 3 == 0);
+    if (w->bytes_left == 0) {
+        (void)buf_append_byte(w->out, '"');
+    }
+}
+
 /* Write the next field. The message was made by this program, so it is
  * well-formed. */
 static void write_field(struct json_writer *w, struct pb_reader *r)
@@ -461,6 +470,12 @@ static void write_field(struct json_writer *w, struct pb_reader *r)
         open_message(w, f->descriptor, len);
         return;
     }
+    if (f->type == PROTOBUF_C_TYPE_BYTES) {
+        (void)buf_append_byte(w->out, '"');
+        w->bytes_left = len;
+        write_bytes(w, r);
+        return;
+    }
     ASSERT(len <= (uint64_t)(r->end - r->p));
     v.bytes = (struct bytes){r->p, (size_t)len};
     r->p += len;
@@ -472,8 +487,14 @@ void json_write_fields(struct json_writer *w, struct bytes fields)
     struct pb_reader r = pb_reader_of(fields);
 
     while (r.p < r.end) {
-        write_field(w, &r);
-        close_complete(w);
+        if (w->bytes_left > 0) {
+            write_bytes(w, &r);
+        } else {
+            write_field(w, &r);
+        }
+        if (w->bytes_left == 0) {
+            close_complete(w);
+        }
     }
 }
 

@@ -45,14 +45,16 @@ struct json_writer {
     struct buf *out;
     struct json_level message;
     struct json_level *in; /* innermost message that is not complete */
+    uint64_t bytes_left;   /* of a field of the type bytes that has begun */
 };
 
 void json_begin(struct json_writer *w, const ProtobufCMessageDescriptor *d,
                 struct buf *out);
 
 /* Write the next fields of the message. `fields` may end within a nested
- * message, but not within any other field. The values of a repeated field must
- * follow each other. */
+ * message, or after a multiple of 3 bytes of a field of the type bytes, but not
+ * within any other field. The values of a repeated field must follow each
+ * other. */
 void json_write_fields(struct json_writer *w, struct bytes fields);
 void json_end(struct json_writer *w);
 

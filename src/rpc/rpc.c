@@ -1,9 +1,21 @@
-/* Check of the strings in requests. */
+/* The functions of rpc.h that are not inline. */
 
 #include "src/rpc/rpc.h"
 
 #include "proto/pb_wire.h"
+#include "src/base/rope.h"
 #include "src/base/text.h"
+
+bool rpc_write_rope(struct rpc_call *call, struct rope *r)
+{
+    while (!rope_is_done(r)) {
+        if (!rpc_has_room(call)) {
+            return false;
+        }
+        rpc_write(call, rope_take(r, rpc_piece(call), NULL));
+    }
+    return true;
+}
 
 static bool has_strings(const ProtobufCMessageDescriptor *d)
 {

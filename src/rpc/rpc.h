@@ -14,9 +14,10 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-#include "src/base/common.h"
+#include "src/base/account.h"
 #include "src/net/gate.h"
 
+struct rope;
 struct rpc_call;
 
 /* Status codes of gRPC. */
@@ -130,9 +131,10 @@ struct rpc_call {
     const char *service;                 /* name of the service */
     const struct rpc_method *method;
     const struct rpc_carrier *carrier;
-    uint64_t began_ns; /* time of uv_hrtime */
-    void *ctx;         /* `ctx` of the services */
-    void *data;        /* state of the method; NULL at first */
+    struct payer *payer; /* payer of the connection; borrowed; may be NULL */
+    uint64_t began_ns;   /* time of uv_hrtime */
+    void *ctx;           /* `ctx` of the services */
+    void *data;          /* state of the method; NULL at first */
     /* Replaces method->on_cancel while `data` belongs to services->permit. */
     void (*on_cancel)(struct rpc_call *call);
     bool needs_leader; /* the call must fail if there is no leader */
@@ -153,8 +155,7 @@ static inline void rpc_begin(struct rpc_call *call, struct bytes authorization,
 }
 
 /* Begin a message of `len` bytes. Then send its fields with rpc_write, in one
- * or more pieces. A piece may end within a nested message, but not within any
- * other field (see json_write_fields). */
+ * or more pieces. json_write_fields describes where a piece may end. */
 static inline void rpc_begin_message(struct rpc_call *call, size_t len)
 {
     const struct rpc_services *s = call->services;
@@ -181,6 +182,12 @@ static inline void rpc_send(struct rpc_call *call, struct bytes message)
  * service. */
 #define RPC_QUEUE_MAX ((size_t)65536)
 
+/* Return how much output to make at a time, and to queue for the call. */
+static inline size_t rpc_piece(const struct rpc_call *call)
+{
+    return payer_piece(call->payer, RPC_QUEUE_MAX);
+}
+
 /* Return whether the service may send more now. If the result is false, on_room
  * is called later. Call this before each piece of a long response, and before a
  * large value. */
@@ -188,6 +195,10 @@ static inline bool rpc_has_room(struct rpc_call *call)
 {
     return call->carrier->has_room(call);
 }
+
+/* Write the next pieces of `r` as long as there is space for output. Returns
+ * whether all of it is written. If not, on_room is called later. */
+bool rpc_write_rope(struct rpc_call *call, struct rope *r);
 
 /* Call on_begin of the services. Carriers (struct rpc_carrier) do this when the
  * method of a call is known. */
@@ -228,6 +239,20 @@ static inline void rpc_end(struct rpc_call *call, enum rpc_status status,
 {
     rpc_report_end(call, status);
     call->carrier->end(call, status, text);
+}
+
+/* End a new call if its connection holds too much memory. Returns whether the
+ * call goes on. Only carriers call this. */
+static inline bool rpc_admit(struct rpc_call *call)
+{
+    const struct rpc_method *m = call->method;
+    bool lasts = m->takes_many || m->is_long;
+
+    if (payer_admits(call->payer, lasts ? PAYER_LASTING : PAYER_PASSING, 0)) {
+        return true;
+    }
+    rpc_end(call, RPC_RESOURCE_EXHAUSTED, ACCOUNT_REFUSAL);
+    return false;
 }
 
 /* End a call that has certainly changed nothing, so that the client repeats it,

@@ -71,11 +71,18 @@ struct websocket {
 
     struct buf message; /* the part of the message that has arrived */
     bool in_message;
+    size_t counted; /* memory of this struct, as counted to the payer */
 };
 
 static struct websocket *websocket_of(const struct rpc_call *call)
 {
     return container_of(call, struct websocket, call);
+}
+
+static void count_websocket(struct websocket *ws)
+{
+    payer_count(ws->c->payer, &ws->counted,
+                sizeof(*ws) + ws->out.cap + ws->message.cap);
 }
 
 /* --- frames to the client of a WebSocket --- */
@@ -102,7 +109,8 @@ static void send_text(struct websocket *ws, bool is_last)
                         (is_last ? FIN : 0)),
               buf_bytes(&ws->out));
     ws->has_started = !is_last;
-    buf_reset(&ws->out);
+    gateway_reset_buf(&ws->out);
+    count_websocket(ws);
 }
 
 /* Send a close frame, and close the connection after the client has read it. */
@@ -147,8 +155,10 @@ static void ws_write_data(struct rpc_call *call, struct bytes data)
     ws->left -= data.len;
     if (ws->left == 0) {
         end_message(ws);
-    } else if (ws->out.len > RPC_QUEUE_MAX) {
+    } else if (ws->out.len > rpc_piece(call)) {
         send_text(ws, false);
+    } else {
+        count_websocket(ws);
     }
 }
 
@@ -156,7 +166,7 @@ static bool ws_has_room(struct rpc_call *call)
 {
     struct websocket *ws = websocket_of(call);
 
-    if (http_conn_queued(ws->c) <= RPC_QUEUE_MAX) {
+    if (http_conn_queued(ws->c) <= rpc_piece(call)) {
         return true;
     }
     ws->service_waits = true;
@@ -240,7 +250,7 @@ static void take_message(struct websocket *ws)
         rpc_end(&ws->call, RPC_INVALID_ARGUMENT, em.text);
     }
     ws->in_message = false;
-    buf_reset(&ws->message);
+    gateway_reset_buf(&ws->message);
     http_session_set_idle(ws->c, ws->call.data == NULL);
 }
 
@@ -352,9 +362,10 @@ static size_t ws_on_input(struct http_conn *c, struct bytes in)
         } else if (n == 0) {
             break;
         }
-        c->paused = http_conn_queued(c) > UNREAD_MAX;
+        c->paused = http_conn_queued(c) > payer_queue_max(c->payer, UNREAD_MAX);
         c->notify_sent |= c->paused;
     }
+    count_websocket(ws);
     return c->state == HTTP_CONN_OPEN ? done : in.len;
 }
 
@@ -369,7 +380,8 @@ static void ws_on_todo(struct http_conn *c)
         ws->service_waits = false;
         ws->call.method->on_room(&ws->call);
     }
-    if (c->paused && http_conn_queued(c) <= UNREAD_MAX) {
+    if (c->paused &&
+        http_conn_queued(c) <= payer_queue_max(c->payer, UNREAD_MAX)) {
         http_conn_resume(c);
     }
     c->notify_sent |= c->paused;
@@ -400,6 +412,7 @@ static void ws_on_gone(struct http_conn *c)
         rpc_report_end(&ws->call, RPC_CANCELLED);
         rpc_cancel(&ws->call);
     }
+    payer_count(c->payer, &ws->counted, 0);
     json_abandon(&ws->writer);
     buf_release(&ws->out);
     buf_release(&ws->control);
@@ -501,6 +514,7 @@ static void open_websocket(struct rpc_call *call, struct http_exchange *x,
     ws = xcalloc(1, sizeof(*ws));
     ws->c = c;
     ws->call = *call;
+    ws->call.payer = c->payer;
     buf_init(&ws->out, BUF_UNLIMITED);
     buf_init(&ws->control, BUF_UNLIMITED);
     buf_init(&ws->message, BUF_UNLIMITED);

@@ -94,6 +94,33 @@ TEST(test_pieces)
     buf_release(&out);
 }
 
+/* A lent value arrives in parts, here as the last field of its messages. */
+TEST(test_bytes_in_parts)
+{
+    static const char text[] =
+        "{\"kvs\":[{\"key\":\"YQ==\",\"value\":\"MDEyMzQ1Njc4OQ==\"}]}";
+    const ProtobufCMessageDescriptor *d = &etcd__range_response__descriptor;
+    struct json_writer w;
+    struct errmsg em;
+    struct buf message;
+    struct buf out;
+
+    buf_init(&message, BUF_UNLIMITED);
+    buf_init(&out, BUF_UNLIMITED);
+    assert_int_equal(read_json(d, text, &message, &em), 0);
+    size_t at = message.len - strlen("0123456789");
+    json_begin(&w, d, &out);
+    json_write_fields(&w, (struct bytes){message.data, at});
+    for (; at < message.len; at += 3) {
+        json_write_fields(&w, (struct bytes){message.data + at,
+                                             min_size(message.len - at, 3)});
+    }
+    json_end(&w);
+    assert_string_equal(buf_cstr(&out), text);
+    buf_release(&message);
+    buf_release(&out);
+}
+
 /* If `back` is NULL, the message is converted to the same text. */
 TEST(test_messages)
 {
