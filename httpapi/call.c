@@ -11,6 +11,9 @@
 /* Maximum size of the header fields of a response, including the ETag. */
 #define FIELDS_MAX 256
 
+/* Size of the largest value that a GET copies, in pieces (payer_piece). */
+#define COPIED_PIECES 4
+
 /* Total size of the buffers that an unused struct httpapi_call may keep. */
 #define KEEP_BYTES 1024
 
@@ -21,7 +24,7 @@ static void release_buffers(struct httpapi_call *call)
     buf_release(&call->key);
     buf_release(&call->after);
     buf_release(&call->search);
-    buf_release(&call->feed);
+    rope_release(&call->feed);
     buf_release(&call->authorization);
     buf_release(&call->body);
 }
@@ -40,13 +43,14 @@ struct httpapi_call *call_new(struct httpapi *api, struct http_exchange *x,
         buf_init(&call->key, KEY_SIZE_MAX);
         buf_init(&call->after, HTTP_HEADERS_MAX);
         buf_init(&call->search, HTTP_HEADERS_MAX);
-        buf_init(&call->feed, BUF_UNLIMITED);
+        rope_init(&call->feed, NULL);
         buf_init(&call->authorization, HTTP_HEADERS_MAX);
         buf_init(&call->body, BUF_UNLIMITED);
         list_init(&call->in_turn);
     }
     call->api = api;
     call->x = x;
+    call->feed.payer = http_exchange_payer(x);
     call->state = CALL_READING;
     call->route = *r;
     call->revision = 0;
@@ -72,7 +76,23 @@ struct httpapi_call *call_new(struct httpapi *api, struct http_exchange *x,
     ASSERT(rc == 0);
     list_push_back(&api->calls, &call->link);
     http_exchange_set_data(x, call);
+    call_count(call);
     return call;
+}
+
+static size_t buffer_bytes(const struct httpapi_call *call)
+{
+    return call->key.cap + call->after.cap + call->search.cap + call->body.cap +
+           rope_bytes(&call->feed);
+}
+
+void call_count(const struct httpapi_call *call)
+{
+    /* The watcher or cursor, and each spelling, has a copy of the key. */
+    http_exchange_hold(call->x,
+                       sizeof(*call) + buffer_bytes(call) +
+                           call->key.len * 3 * call_n_spellings(call) +
+                           (call->lines == NULL ? 0 : call->lines->bytes));
 }
 
 void call_free(struct httpapi_call *call)
@@ -85,14 +105,13 @@ void call_free(struct httpapi_call *call)
     call->aliases = NULL;
     buf_release(&call->authorization); /* the field may contain a password */
     buf_reset(&call->body);
+    rope_reset(&call->feed);
     if (api->n_free == HTTP_POOL_EXCHANGES) {
         release_buffers(call);
         xfree(call);
         return;
     }
-    if (call->key.cap + call->after.cap + call->search.cap + call->feed.cap +
-            call->body.cap >
-        KEEP_BYTES) {
+    if (buffer_bytes(call) > KEEP_BYTES) {
         release_buffers(call);
     }
     list_push_back(&api->free_calls, &call->link);
@@ -133,7 +152,7 @@ void call_send_answer(struct http_exchange *x, const struct route_answer *a,
             is_event ? "text/event-stream" : "text/plain; charset=utf-8";
         r.body = (struct bytes){(const uint8_t *)text, (size_t)n};
     } else if (a->status == 200) {
-        r.content_type = "application/octet-stream";
+        r.content_type = CALL_VALUE_TYPE;
         r.body = value;
     }
     http_respond(x, &r);
@@ -178,18 +197,30 @@ static const char *add_numbers(const struct route_answer *a, uint64_t etag,
     return out;
 }
 
+/* Return whether to send a value in pieces, because copies of it for many
+ * clients would take too much of the memory. */
+static bool is_lent(const struct httpapi_call *call, struct bytes value)
+{
+    return kv_is_lent(value.len, call->feed.payer) && !call->route.head &&
+           value.len > COPIED_PIECES *
+                           payer_piece(call->feed.payer, HTTPAPI_PIECE_BYTES);
+}
+
 static void answer_call(struct httpapi_call *call, const struct route_answer *a,
                         uint64_t revision, struct bytes value)
 {
     struct http_exchange *x = call->x;
     uint64_t at = call->route.op == ROUTE_GET ? call->revision : 0;
-    char fields[FIELDS_MAX];
+    char text[FIELDS_MAX];
+    const char *fields =
+        revision > 0 || at > 0 ? add_numbers(a, revision, at, text) : a->fields;
 
-    call_free(call);
-    call_send_answer(
-        x, a,
-        revision > 0 || at > 0 ? add_numbers(a, revision, at, fields) : NULL,
-        value);
+    if (a->status == 200 && is_lent(call, value)) {
+        feed_value(call, fields);
+    } else {
+        call_free(call);
+        call_send_answer(x, a, fields, value);
+    }
 }
 
 void call_refuse(struct httpapi_call *call, const struct route_answer *a)
@@ -337,6 +368,7 @@ void call_keep_body(struct httpapi_call *call, struct bytes body)
     if (body.data != call->body.data) {
         buf_reset(&call->body);
         (void)buf_append(&call->body, body.data, body.len);
+        call_count(call);
     }
 }
 

@@ -25,7 +25,7 @@ void change_json_put_author(struct buf *b, const struct revision_origin *o)
     }
 }
 
-void change_json_put(struct buf *b, const struct kv_change *c,
+void change_json_put(struct buf *b, struct rope *r, const struct kv_change *c,
                      struct revision_origin origin, enum change_view view)
 {
     const struct kv_pair *older = c->has_before ? &c->before : NULL;
@@ -38,10 +38,10 @@ void change_json_put(struct buf *b, const struct kv_change *c,
     (void)buf_printf(b, "\"revision\":%" PRIu64, c->revision);
     pair_json_put_member(b, ',', "key", c->pair.key);
     if (before != NULL && view != CHANGE_KEPT) {
-        pair_json_put_member(b, ',', "before", before->value);
+        pair_json_put_value(b, r, "before", before);
     }
     if (after != NULL) {
-        pair_json_put_member(b, ',', "value", after->value);
+        pair_json_put_value(b, r, "value", after);
         if (after->ttl > 0) {
             (void)buf_printf(b, ",\"ttl\":%" PRIu64, after->ttl);
         }

@@ -7,6 +7,8 @@
 #include "src/kv/kvstore.h"
 #include "src/machine/times.h"
 
+struct rope;
+
 enum change_view {
     CHANGE_MADE,
     CHANGE_UNDONE, /* the values before and after the change are swapped */
@@ -14,8 +16,9 @@ enum change_view {
 };
 
 /* Append the change as a line of JSON, including the newline. `origin` has its
- * time and its author. */
-void change_json_put(struct buf *b, const struct kv_change *c,
+ * time and its author. If `r` is not NULL, `b` is its text, and large values
+ * are lent to it. */
+void change_json_put(struct buf *b, struct rope *r, const struct kv_change *c,
                      struct revision_origin origin, enum change_view view);
 
 /* Append the members "time" and "by" of an object, if they are known. "time"

@@ -201,7 +201,7 @@ static int compare_ways(const void *a, const void *b)
 static void print_ways(struct ways *w)
 {
     struct httpapi_call *call = w->call;
-    struct buf *out = &call->feed;
+    struct buf *out = &call->feed.text;
     size_t n = 0;
 
     for (size_t i = 0; i < w->n; i++) {

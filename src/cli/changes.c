@@ -207,7 +207,7 @@ int history_print_change(struct history_printer *p, const struct kv_change *c,
     int rc;
 
     buf_init(&line, BUF_UNLIMITED);
-    change_json_put(&line, c,
+    change_json_put(&line, NULL, c,
                     (struct revision_origin){.second = second, .author = by},
                     view);
     rc = history_print(p, (struct bytes){line.data, line.len - 1}, em);

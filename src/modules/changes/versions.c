@@ -95,7 +95,7 @@ static int versions_next(struct httpapi_lines *l, size_t *n, struct buf *out)
         return rc;
     }
     while (v->n_left > 0) {
-        if (out->len >= HTTPAPI_PIECE_BYTES) {
+        if (httpapi_piece_is_full(l->rope)) {
             return 1;
         }
         rc = key_versions_next(v->chain, n, &c);
