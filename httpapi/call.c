@@ -269,11 +269,23 @@ void call_record_outcome(const struct httpapi_call *call, int outcome)
     const struct httpapi_options *o = &call->api->o;
 
     if (o->on_outcome != NULL) {
-        o->on_outcome(o->ctx, &call->route, outcome,
+        o->on_outcome(o->ctx, call, &call->route, outcome,
                       call->state == CALL_DEFERRED
                           ? call->took_ns
                           : uv_hrtime() - call->began_ns);
     }
+}
+
+struct request_summary httpapi_summarize(const struct httpapi_call *call)
+{
+    return (struct request_summary){
+        .peer = http_exchange_peer(call->x),
+        .user = call_author(call),
+        .key = buf_bytes(&call->key),
+        .received = call->received,
+        .sent = call->sent +
+                (call->state == CALL_FEEDING ? rope_len(&call->feed) : 0),
+    };
 }
 
 void call_finish(struct httpapi_call *call, int outcome, uint64_t revision,
@@ -287,6 +299,7 @@ void call_finish(struct httpapi_call *call, int outcome, uint64_t revision,
     ASSERT(call->state == CALL_SUBMITTED || call->state == CALL_FEEDING);
     if (r->op == ROUTE_GET) {
         outcome = check_get(call, outcome, revision);
+        call->sent = outcome == 0 ? value.len : 0;
         if (outcome == 0 && !r->head &&
             !http_exchange_has_room(call->x, value.len)) {
             call->took_ns = uv_hrtime() - call->began_ns;
@@ -396,4 +409,9 @@ struct bytes httpapi_author(const struct httpapi_lines *l)
 uint64_t httpapi_user(const struct httpapi_lines *l)
 {
     return l->call->client.user;
+}
+
+const struct access_client *httpapi_client(const struct httpapi_lines *l)
+{
+    return &l->call->client;
 }

@@ -47,3 +47,35 @@ bool rpc_has_valid_strings(const ProtobufCMessageDescriptor *d,
     }
     return true;
 }
+
+/* Only fields of the type bytes qualify. Passwords are strings. */
+static struct bytes find_key(const ProtobufCMessageDescriptor *d,
+                             struct bytes message, unsigned depth_left)
+{
+    struct pb_reader r = pb_reader_of(message);
+    struct bytes key = {NULL, 0};
+    struct pb_field f;
+
+    while (key.len == 0 && pb_next(&r, &f) > 0) {
+        const ProtobufCFieldDescriptor *field =
+            protobuf_c_message_descriptor_get_field(d, f.number);
+
+        if (field == NULL || f.wire != PB_BYTES) {
+            continue;
+        }
+        if (field->type == PROTOBUF_C_TYPE_MESSAGE && depth_left > 0) {
+            key = find_key(field->descriptor, f.bytes, depth_left - 1);
+        } else if (field->type == PROTOBUF_C_TYPE_BYTES &&
+                   (strcmp(field->name, "key") == 0 ||
+                    strcmp(field->name, "name") == 0)) {
+            key = f.bytes;
+        }
+    }
+    return key;
+}
+
+struct bytes rpc_first_key(const ProtobufCMessageDescriptor *d,
+                           struct bytes message)
+{
+    return find_key(d, message, 4); /* enough for a nested transaction */
+}

@@ -107,6 +107,8 @@ struct rpc_services {
     void (*on_begin)(void *observer, const struct rpc_call *call);
     void (*on_end)(void *observer, const struct rpc_call *call,
                    enum rpc_status status);
+    /* Called before a response if call->asked_ns is set. */
+    void (*on_answer)(void *observer, struct rpc_call *call);
     void *observer;
     struct rpc_traffic *traffic; /* counts message bytes; may be NULL */
     size_t message_max;          /* maximum size of a request in bytes */
@@ -139,6 +141,13 @@ struct rpc_call {
     void (*on_cancel)(struct rpc_call *call);
     bool needs_leader; /* the call must fail if there is no leader */
     struct access_client client;
+    /* For the log of slow calls. The request is freed long before a write ends,
+     * so the observer of the services can keep the beginning of its key. */
+    uint64_t asked_ns; /* if not 0, the next response calls on_answer */
+    uint64_t sent;     /* size of the responses */
+    uint32_t received;
+    uint32_t key_len;
+    uint8_t key[96];
 };
 
 /* Begin a call whose `services` are set. Only carriers (struct rpc_carrier)
@@ -162,6 +171,10 @@ static inline void rpc_begin_message(struct rpc_call *call, size_t len)
 
     if (s != NULL && s->traffic != NULL) {
         s->traffic->sent += len;
+    }
+    call->sent += len;
+    if (s != NULL && call->asked_ns != 0) {
+        s->on_answer(s->observer, call);
     }
     call->carrier->begin_message(call, len);
 }
@@ -272,6 +285,11 @@ static inline void rpc_refuse(struct rpc_call *call, bool moves,
  * check nested messages, because no request has strings in them. If `d` is
  * NULL, the message can be any bytes. */
 bool rpc_has_valid_strings(const ProtobufCMessageDescriptor *d,
+                           struct bytes message);
+
+/* Return the first key in a request, or the name of its lock or election.
+ * Returns an empty text if there is none. Borrowed from `message`. */
+struct bytes rpc_first_key(const ProtobufCMessageDescriptor *d,
                            struct bytes message);
 
 /* Decode a request of the call. Returns NULL if it is malformed. Free the

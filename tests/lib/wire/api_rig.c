@@ -13,10 +13,11 @@
 
 static struct api_rig rig;
 
-static void on_outcome(void *ctx, const struct route *r, int outcome,
-                       uint64_t took_ns)
+static void on_outcome(void *ctx, const struct httpapi_call *call,
+                       const struct route *r, int outcome, uint64_t took_ns)
 {
     (void)ctx;
+    (void)call;
     (void)took_ns;
     rig.n_outcomes++;
     rig.outcome = outcome;
