@@ -47,6 +47,7 @@ static const struct header {
     {"X-Revision", READ | UNDO | FOLDER, false, NULL},
     {"X-Search", READ, false, NULL},
     {"X-Since", READ | UNDO, false, NULL},
+    {"X-Sizes", READ, true, NULL},
     {"X-TTL", PUT, false, NULL},
     {"X-Undo-By", UNDO, false, "POST"},
     {"X-Undo-To", UNDO, false, "POST"},

@@ -53,6 +53,7 @@ struct command_line {
     uint64_t timeout_ms;
     bool if_missing;
     bool is_prefix; /* --prefix */
+    bool folders;
     bool wait;
     bool json;
     bool follow;

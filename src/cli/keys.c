@@ -119,53 +119,147 @@ int get_run(const struct command_line *c, struct errmsg *em)
     return run_job(c, get_key, em);
 }
 
+/* --- listing keys and folders --- */
+
+/* Keys arrive in order, so those of a folder follow each other. */
 struct listing {
     struct job *j;
     struct change_line line;
+    bool has_size; /* `line` has a size; earlier releases send none */
+    uint64_t size; /* length of the value of `line` */
+    size_t depth;  /* number of slashes in the prefix, without a first one */
+    struct buf *table; /* receives a row for each folder */
+    bool has_rows;
+    struct buf name; /* folder that is being added up, or a key in no folder */
+    bool is_folder;
+    uint64_t n_keys;
+    uint64_t bytes;
 };
+
+static void take_size(void *ctx, const struct json_member *m)
+{
+    struct listing *l = ctx;
+
+    if (text_is(m->name, "size")) {
+        l->has_size = text_get_u64(m->value, UINT64_MAX, &l->size);
+    }
+}
+
+/* Print the row of l->name. Single keys get one only with --folders. */
+static void end_row(struct listing *l)
+{
+    const struct command_line *c = l->j->c;
+    struct buf json;
+
+    if (l->n_keys > 0 && c->json) {
+        buf_init(&json, BUF_UNLIMITED);
+        pair_json_put_member(&json, '{', l->is_folder ? "folder" : "key",
+                             buf_bytes(&l->name));
+        (void)buf_printf(&json, ",\"keys\":%" PRIu64 ",\"bytes\":%" PRIu64 "}",
+                         l->n_keys, l->bytes);
+        key_text_put_json(l->table, buf_bytes(&json));
+        buf_release(&json);
+    } else if (l->n_keys > 0 && (l->is_folder || c->folders)) {
+        if (!l->has_rows) {
+            (void)buf_printf(l->table, "%sBYTES         KEYS       NAME\n",
+                             c->folders ? "" : "\n");
+        }
+        l->has_rows = true;
+        (void)buf_printf(l->table, "%-12" PRIu64 "  %-9" PRIu64 "  ", l->bytes,
+                         l->n_keys);
+        key_text_put(l->table, buf_bytes(&l->name));
+        (void)buf_append_byte(l->table, '\n');
+    }
+    l->n_keys = l->bytes = 0;
+}
+
+/* Add a key to its folder. Count slashes, not bytes, because the key may spell
+ * the prefix differently. */
+static void add_to_row(struct listing *l, struct bytes key)
+{
+    struct bytes name = {key.data, 1};
+    size_t depth = 0;
+
+    while (name.len < key.len && depth <= l->depth) {
+        depth += key.data[name.len++] == '/';
+    }
+    if (key_compare(name, buf_bytes(&l->name)) != 0) {
+        end_row(l);
+        buf_reset(&l->name);
+        (void)buf_append(&l->name, name.data, name.len);
+        l->is_folder = depth > l->depth;
+    }
+    l->n_keys++;
+    l->bytes += key.len + l->size;
+}
 
 static int list_key(void *ctx, struct bytes text, struct errmsg *em)
 {
     struct listing *l = ctx;
+    const struct command_line *c = l->j->c;
     struct buf *out = &l->j->out;
 
-    if (!change_line_read(&l->line, text)) {
+    if (!change_line_parse(&l->line, text, take_size, l) ||
+        l->line.key.len == 0) {
         return errmsg_text(em, ERR_MALFORMED,
                            "%s did not send keys; " CLUSTER_OTHER_URL,
-                           l->j->c->to.url);
+                           c->to.url);
     }
-    if (l->j->c->json) {
+    if (l->has_size) {
+        add_to_row(l, buf_bytes(&l->line.key));
+    } else if (c->folders) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "%s runs an earlier release that does not report "
+                           "sizes: upgrade it",
+                           c->to.url);
+    }
+    if (!c->folders && c->json) {
         key_text_put_json(out, text);
-    } else {
+    } else if (!c->folders) {
         key_text_put(out, buf_bytes(&l->line.key));
         (void)buf_append_byte(out, '\n');
     }
     return out->len < 16 * KiB ? 0 : key_text_print(out, em);
 }
 
+/* A search for any name makes the member leave out the values. */
+#define LIST_FIELDS "Accept: application/x-ndjson\r\nX-Search: *\r\n"
+
 static int list_keys(struct job *j, struct errmsg *em)
 {
-    struct listing l = {.j = j};
-    /* A search for any name makes the member leave out the values. */
+    const struct command_line *c = j->c;
+    /* Scripts get nothing but keys, unless they ask for more. */
+    bool has_sizes = c->folders || (!c->json && uv_guess_handle(1) == UV_TTY);
+    struct buf after; /* rows that follow the keys */
+    struct listing l = {.j = j, .table = c->folders ? &j->out : &after};
     const struct http_call call = {
         .method = "GET",
-        .fields = "Accept: application/x-ndjson\r\nX-Search: *\r\n",
+        .fields = has_sizes ? LIST_FIELDS "X-Sizes: true\r\n" : LIST_FIELDS,
         .on_line = list_key,
         .ctx = &l};
     struct http_answer a;
-    int rc = history_check_prefix(j->c, em);
+    int rc = history_check_prefix(c, em);
 
     if (rc < 0) {
         return rc;
     }
+    for (size_t i = 1; i < j->key.len; i++) {
+        l.depth += j->key.data[i] == '/';
+    }
     change_line_init(&l.line);
-    rc = key_call_prefix(&j->c->to, j->key, call, &a, em);
+    buf_init(&l.name, BUF_UNLIMITED);
+    buf_init(&after, BUF_UNLIMITED);
+    rc = key_call_prefix(&c->to, j->key, call, &a, em);
     if (rc == 0 && !a.has_body && j->key.len > 0) {
         (void)report_missing(j, "that begins with ", em);
         (void)fprintf(stderr, "%s\n", em->text);
     }
+    end_row(&l);
+    (void)buf_append(&j->out, after.data, after.len);
     http_answer_release(&a);
     change_line_release(&l.line);
+    buf_release(&l.name);
+    buf_release(&after);
     return rc;
 }
 

@@ -53,9 +53,12 @@ const struct cli_command cli_commands[] = {
         .arguments = "URL [/PREFIX]",
         .summary = "list the keys that begin with a prefix, or all keys",
         .example = "localhost:12380 /config/",
-        .details = "raftexample export prints the values, too.",
-        .other_names = "list, keys, dir",
-        .flags = FLAGS(JSON),
+        .details = "On a terminal, the bytes of each folder follow the keys.\n"
+                   "raftexample export prints the values, too.",
+        .other_names = "list, keys, dir, du",
+        .flags = FLAGS(
+            SWITCH("folders", folders, "print the bytes of each folder, not the keys in it"),
+            JSON),
         .with_url = ls_run,
     },
     {
