@@ -127,7 +127,16 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: the data uses {{ $value | humanizePercentage }} of its limit"
-          description: "When the limit is reached, the cluster refuses writes that add data. Delete keys, or raise --max-data on all members. A higher limit needs more memory."
+          description: "When the limit is reached, the cluster refuses writes that add data. raftexample status names the largest prefixes. Delete keys, or raise --max-data on all members. A higher limit needs more memory."
+
+      - alert: RaftexampleConnectionsNearLimit
+        expr: raftexample_client_connections{job="raftexample"} / raftexample_client_connections_limit{job="raftexample"} > 0.9
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: clients use {{ $value | humanizePercentage }} of the connections"
+          description: "At the limit, new connections wait, or replace those of the client that has most. Run raftexample status with the URL of this member to see that client. Fix its leak, or raise the member's limit of open files (ulimit -n)."
 
       - alert: RaftexampleSlowFsync
         expr: >-

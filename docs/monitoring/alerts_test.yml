@@ -36,6 +36,10 @@ tests:
         values: 70x30
       - series: raftexample_data_limit_bytes{job="raftexample", instance="a"}
         values: 100x30
+      - series: raftexample_client_connections{job="raftexample", instance="a"}
+        values: 80x30
+      - series: raftexample_client_connections_limit{job="raftexample", instance="a"}
+        values: 100x30
       - series: etcd_server_proposals_pending{job="raftexample", instance="a"}
         values: 64x30
       - series: etcd_server_proposals_failed_total{job="raftexample", instance="a"}
@@ -321,6 +325,20 @@ tests:
         eval_time: 5m
         exp_samples:
           - labels: ALERTS{alertname="RaftexampleClocksDiffer", alertstate="firing", severity="warning", job="raftexample", instance="a"}
+            value: 1
+
+  - name: a client that holds all connections
+    interval: 1m
+    input_series:
+      - series: raftexample_client_connections{job="raftexample", instance="a"}
+        values: 100x5
+      - series: raftexample_client_connections_limit{job="raftexample", instance="a"}
+        values: 100x5
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - labels: ALERTS{alertname="RaftexampleConnectionsNearLimit", alertstate="firing", severity="warning", job="raftexample", instance="a"}
             value: 1
 
   - name: keys that have nearly reached their limit

@@ -1,5 +1,5 @@
 /* `raftexample status` shows whether the members are up, and which of them may
- * be restarted. */
+ * be restarted. status_use.c adds who uses the store. */
 
 #include <inttypes.h>
 
@@ -9,6 +9,7 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/key_text.h"
+#include "src/cli/status_use.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/survey.h"
 
@@ -16,6 +17,7 @@
 
 struct report {
     struct survey s;
+    struct endpoint asked; /* the member that gave the survey */
     struct errmsg summary;
     struct buf warnings; /* a line for each */
     const char *fault;   /* reason for the exit status 1, or NULL */
@@ -160,6 +162,7 @@ static int make_report(const struct command_line *c, struct report *r,
         if (rc == 0 && (r->s.own == NULL || s.leader != NULL)) {
             survey_release(&r->s);
             r->s = s;
+            r->asked = to;
         } else {
             survey_release(&s);
         }
@@ -267,7 +270,7 @@ static void put_json(struct buf *b, const struct report *r)
         (void)json_put_text(b, m->listed.url);
         (void)buf_append_byte(b, '}');
     }
-    (void)buf_append_str(b, "],\"warnings\":[");
+    (void)buf_append_byte(b, ']');
 }
 
 static int print_report(struct report *r, bool is_json, struct errmsg *em)
@@ -278,6 +281,8 @@ static int print_report(struct report *r, bool is_json, struct errmsg *em)
 
     buf_init(&b, BUF_UNLIMITED);
     (is_json ? put_json : put_table)(&b, r);
+    status_put_use(&b, &r->s, &r->asked, is_json);
+    (void)buf_append_str(&b, is_json ? ",\"warnings\":[" : "");
     for (const char *at = all; *at != '\0'; at = strchr(at, '\n') + 1) {
         size_t len = strcspn(at, "\n");
 

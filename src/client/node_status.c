@@ -68,6 +68,8 @@ bool client_read_status(struct bytes json, struct node_status *out)
 {
     client_read_members(json_field(json, "members"), out);
     read_details(json, out);
+    buf_init(&out->json, BUF_UNLIMITED);
+    (void)buf_append(&out->json, json.data, json.len);
     out->id = json_field_u64(json, "id");
     out->level = json_field_u64(json, "level");
     out->term = json_field_u64(json, "term");
@@ -113,5 +115,6 @@ const struct listed_member *node_status_find(const struct node_status *st,
 void node_status_release(struct node_status *st)
 {
     xfree(st->members);
+    buf_release(&st->json);
     *st = (struct node_status){0};
 }

@@ -39,6 +39,7 @@ struct node_status {
     char archive_fault[256];
     struct listed_member *members; /* owned */
     size_t n_members;
+    struct buf json; /* the whole page, which is not safe for a terminal */
 };
 
 /* Read the JSON of /status. Returns false if it is something else. Release *out
