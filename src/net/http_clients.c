@@ -42,7 +42,7 @@ void http_clients_count(const struct http_listener *l, struct http_clients *out)
     size_t n = 0;
 
     *out = (struct http_clients){.n_conns = l->n_conns,
-                                 .conns_max = l->o.conns_max,
+                                 .conns_max = http_listener_limit(l),
                                  .n_evicted = l->n_evicted};
     map_init(&by_host, host_of, uv_hrtime());
     list_for_each (it, &l->conns) {

@@ -6,6 +6,7 @@
 #include <arpa/inet.h>
 #include <unistd.h>
 
+#include "src/base/account.h"
 #include "tests/lib/http_site.h"
 #include "tests/lib/test.h"
 
@@ -37,6 +38,7 @@ TEST(test_largest_clients)
     int fds[ARRAY_LEN(hosts)];
     struct http_clients c;
 
+    site.options.is_counted = true;
     site_open();
     http_clients_count(site.l, &c);
     assert_int_equal(c.n_top, 0);
@@ -59,6 +61,29 @@ TEST(test_largest_clients)
     assert_true(c.top[3].bytes > MiB);
     assert_int_equal(c.most_bytes, c.top[3].bytes);
     for (size_t i = 0; i < ARRAY_LEN(hosts); i++) {
+        (void)close(fds[i]);
+    }
+}
+
+/* Connections that would overdraw the account wait, or replace others. */
+TEST(test_memory_limits_the_connections)
+{
+    int fds[11];
+    struct http_clients c;
+
+    site.options.is_counted = true;
+    site_open();
+    http_net_account(site.f.net)->limit = 2 * 10 * HTTP_CONN_BYTES;
+    for (size_t i = 0; i < 10; i++) {
+        fds[i] = dial_from(1);
+    }
+    fds[10] = site_dial();
+    http_fixture_turns(&site.f, 5);
+    http_clients_count(site.l, &c);
+    assert_int_equal(c.conns_max, 10);
+    assert_true(c.n_conns <= 10);
+    assert_contains(buf_cstr(&site.f.log), "127.0.0.1 holds 10 of them");
+    for (size_t i = 0; i < ARRAY_LEN(fds); i++) {
         (void)close(fds[i]);
     }
 }
