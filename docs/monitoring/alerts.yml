@@ -138,6 +138,16 @@ groups:
           summary: "{{ $labels.instance }}: clients use {{ $value | humanizePercentage }} of the connections"
           description: "At the limit, new connections wait, or replace those of the client that has most. Run raftexample status with the URL of this member to see that client. Fix its leak, or raise the member's limit of open files (ulimit -n)."
 
+      - alert: RaftexampleClientHoldsTooMuchMemory
+        expr: >-
+          increase(raftexample_client_memory_refused_total{job="raftexample"}[10m])
+          + increase(raftexample_client_memory_closed_total{job="raftexample"}[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: a client was refused or disconnected because it held too much memory"
+          description: "Other clients are still served. Run raftexample status with the URL of this member to see the client. It probably leaks watches or streams, or does not read its responses."
+
       - alert: RaftexampleSlowFsync
         expr: >-
           histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job="raftexample"}[5m])) > 0.5

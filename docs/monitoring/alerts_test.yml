@@ -341,6 +341,20 @@ tests:
           - labels: ALERTS{alertname="RaftexampleConnectionsNearLimit", alertstate="firing", severity="warning", job="raftexample", instance="a"}
             value: 1
 
+  - name: a client that leaks watches
+    interval: 1m
+    input_series:
+      - series: raftexample_client_memory_refused_total{job="raftexample", instance="a"}
+        values: 0+50x5
+      - series: raftexample_client_memory_closed_total{job="raftexample", instance="a"}
+        values: 0x5
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - labels: ALERTS{alertname="RaftexampleClientHoldsTooMuchMemory", alertstate="firing", severity="warning", job="raftexample", instance="a"}
+            value: 1
+
   - name: keys that have nearly reached their limit
     interval: 1m
     input_series:

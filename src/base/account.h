@@ -12,6 +12,7 @@
  *   3. If the account is overdrawn nevertheless, src/net/http_memory.c ends the
  *      largest payer.
  *
+ * The connections themselves may take half of the account (http_listener.c).
  * Large values are not copied for clients, but lent to them (shared_value.h). A
  * lent value costs nothing while the store has it too.
  *
@@ -126,12 +127,5 @@ enum payer_use {
  * refusal. */
 bool payer_can_afford(const struct payer *p, enum payer_use use, size_t bytes);
 bool payer_admits(const struct payer *p, enum payer_use use, size_t bytes);
-
-/* Return whether another connection fits. Their bases may take half of the
- * account. */
-static inline bool account_takes_payer(const struct account *a)
-{
-    return a->bases < a->limit / 2;
-}
 
 #endif /* SRC_BASE_ACCOUNT_H */
