@@ -25,6 +25,7 @@ static struct raft_snapshot *new_snapshot(const struct sim_backup *b,
                                           size_t n_members)
 {
     struct raft_snapshot *snap = raft_snapshot_new();
+    uint64_t machines[SIM_NODES_MAX];
 
     snap->index = b->index;
     snap->term = b->term;
@@ -32,10 +33,12 @@ static struct raft_snapshot *new_snapshot(const struct sim_backup *b,
         (struct cluster_identity){.level = 3, .id = {1}, .origin = 3};
     memcpy(snap->identity.id + 1, &b->cluster, sizeof(b->cluster));
     snap->members = xcalloc(n_members, sizeof(*snap->members));
-    for (uint64_t id = 1; id <= n_members; id++) {
+    sim_ids_sort(n_members, machines);
+    for (size_t i = 0; i < n_members; i++) {
+        uint64_t id = sim_id_of(machines[i]);
         char url[64];
 
-        sim_node_url(id, url);
+        sim_node_url(machines[i], url);
         id_list_push(&snap->conf_state.voters, id);
         snap->members[snap->n_members++] =
             (struct snapshot_member){id, xstrdup(url), false, false};

@@ -95,7 +95,8 @@ static void probe(struct sim *s, struct host *m)
         if (id != m->n.id && now >= m->probed[id] &&
             network_hello(s, &m->n, id, &hello)) {
             m->probed[id] = now + PROBE_MS;
-            machine_report_clock(m->n.node, id, host_wall_ms(s, id), trip);
+            machine_report_clock(m->n.node, sim_id_of(id), host_wall_ms(s, id),
+                                 trip);
         }
     }
 }
