@@ -1,0 +1,129 @@
+"""Members with little memory and a small volume.
+
+Memory is limited by a control group below that of this process, or else by ulimit -d. The volume
+is an image with ext4, or else a directory that volume.c limits. A tmpfs would not do, because its
+pages count as memory of the control group that writes them."""
+
+import contextlib
+import ctypes
+import os
+import re
+import subprocess
+from pathlib import Path
+
+from cluster import Node, preloaded_library, preloading
+
+MiB = 1 << 20
+MEMORY, DISK = 128 * MiB, 256 * MiB
+
+# ulimit -d also counts the unused stacks of threads, and gaps between blocks of memory. With this
+# limit, a node plans for MEMORY (src/os/memory.c). Its resident memory must stay below MEMORY.
+DATA_LIMIT = 80 * MiB + MEMORY * 4 // 3
+
+CLONE_NEWNS = 0x20000
+MS_PRIVATE_ALL = 0x44000  # MS_REC | MS_PRIVATE
+
+
+def own_mounts() -> bool:
+    """Enter a mount namespace, whose mounts end with its last process. Returns whether this is
+    permitted. Call it before any thread starts."""
+    libc = ctypes.CDLL(None)
+    return bool(libc.unshare(CLONE_NEWNS) == 0 and
+                libc.mount(b"none", b"/", None, ctypes.c_ulong(MS_PRIVATE_ALL), None) == 0)
+
+
+def succeeds(*command: str | Path) -> bool:
+    try:
+        return subprocess.run(command, capture_output=True, check=False).returncode == 0
+    except FileNotFoundError:
+        return False
+
+
+def make_group(name: str) -> Path | None:
+    """Make a control group with MEMORY and without swap. Returns None if that is not permitted."""
+    for line in Path("/proc/self/cgroup").read_text().splitlines():
+        _, controllers, own = line.split(":", 2)
+        if controllers == "memory":
+            limits = {"memory.limit_in_bytes": MEMORY, "memory.swappiness": 0}
+        elif controllers == "":
+            limits = {"memory.max": MEMORY, "memory.swap.max": 0}
+        else:
+            continue
+        group = Path(f"/sys/fs/cgroup/{controllers}{own}", name)
+        if not (group.parent / "cgroup.procs").exists():
+            continue
+        try:
+            group.mkdir()
+            for file, limit in limits.items():
+                (group / file).write_text(str(limit))
+            return group
+        except OSError:
+            with contextlib.suppress(OSError):
+                group.rmdir()
+    return None
+
+
+def mount_image(directory: Path) -> bool:
+    """Mount an empty file system of the size DISK. It has no journal and ignores flushes, which
+    saves time, because no test cuts the power."""
+    image = directory.with_suffix(".img")
+    with image.open("wb") as f:
+        f.truncate(DISK)
+    return (succeeds("mkfs.ext4", "-q", "-m0", "-b4096", "-N1024", "-O", "^has_journal", image) and
+            succeeds("mount", "-o", "loop,nobarrier", image, directory))
+
+
+class Member:
+    """The limits of a node, and the most that it has used."""
+
+    def __init__(self, node: Node, may_group: bool, may_mount: bool) -> None:
+        self.node = node
+        self.peak_memory = self.peak_disk = 0
+        self.directory = Path(node.cluster.dir, f"volume{node.id}")
+        self.directory.mkdir()
+        self.is_mounted = may_mount and mount_image(self.directory)
+        self.group = make_group(f"greedy-{os.getpid()}-{node.id}") if may_group else None
+
+    def describe(self) -> str:
+        return (f"{MEMORY // MiB} MiB of memory by {'control group' if self.group else 'ulimit -d'}"
+                f", {DISK // MiB} MiB of disk by {'ext4 image' if self.is_mounted else 'volume.c'}")
+
+    def start(self) -> None:
+        limit = (["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(self.group / "cgroup.procs")]
+                 if self.group else ["prlimit", f"--data={DATA_LIMIT}"])
+        env = {} if self.is_mounted else preloading(
+            preloaded_library("tests/faults/greedy/volume.c"),
+            {"VOLUME_DIR": str(self.directory), "VOLUME_BYTES": str(DISK)})
+        self.node.spawn(limit + self.node.command(data_dir=self.directory), env=env)
+
+    def measure(self) -> None:
+        """Update the peaks. The peak of a control group says nothing, because the page cache fills
+        each group, so take the resident memory of the process."""
+        with contextlib.suppress(OSError):
+            status = Path(f"/proc/{self.node.proc.pid}/status").read_text()
+            for kib in re.findall(r"VmHWM:\s*(\d+)", status):
+                self.peak_memory = max(self.peak_memory, int(kib) << 10)
+        used = 0
+        for folder, _, names in os.walk(self.directory):
+            for name in names:
+                with contextlib.suppress(FileNotFoundError):
+                    used += os.stat(os.path.join(folder, name)).st_blocks * 512
+        self.peak_disk = max(self.peak_disk, used)
+
+    def fault(self) -> str:
+        """Return how the member has failed, or an empty string."""
+        if not self.node.is_running():
+            status = self.node.proc.returncode
+            why = " (out of memory)" if self.group and status == -9 else ""
+            return f"member {self.node.id} has ended with status {status}{why}"
+        if self.peak_memory > MEMORY or self.peak_disk > DISK:
+            return f"member {self.node.id} has exceeded its limits"
+        return ""
+
+    def close(self) -> None:
+        if self.node.is_running():
+            self.node.kill()
+        if self.group:
+            self.group.rmdir()
+        if self.is_mounted:
+            subprocess.run(["umount", self.directory], check=True)
