@@ -267,9 +267,15 @@ static int write_frame(nghttp2_session *ng, nghttp2_frame *frame,
 static int on_frame_sent(nghttp2_session *ng, const nghttp2_frame *frame,
                          void *ctx)
 {
+    const struct http2_session *s = ctx;
     struct http2_stream *st;
 
-    (void)ctx;
+    /* Queue the PING only now, because nghttp2 sends it before all other frames
+     * in its queue, and the client's response must prove that it has read the
+     * first GOAWAY. */
+    if (frame->hd.type == NGHTTP2_GOAWAY && s->drain == DRAIN_NOTICED) {
+        (void)nghttp2_submit_ping(ng, NGHTTP2_FLAG_NONE, goaway_ping);
+    }
     if ((frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) &&
         (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
         st = nghttp2_session_get_stream_user_data(ng, frame->hd.stream_id);
@@ -516,7 +522,6 @@ void http2_session_leave(struct http2_session *s)
     if (s->drain <= DRAIN_UNUSED) {
         s->drain = DRAIN_NOTICED;
         (void)nghttp2_submit_shutdown_notice(s->ng);
-        (void)nghttp2_submit_ping(s->ng, NGHTTP2_FLAG_NONE, goaway_ping);
         set_goaway_time(s, GOAWAY_AFTER_MS);
         http2_wake(s);
     }
