@@ -408,6 +408,7 @@ void gateway_take(const struct rpc_services *services, struct http_exchange *x,
     };
     rpc_begin(&gc->call, authorization, http_exchange_peer(x),
               http_exchange_certified(x));
+    gate_note_head(&gc->call.client, head);
     gc->x = x;
     rpc_report_begin(&gc->call);
     buf_init(&gc->out, BUF_UNLIMITED);
