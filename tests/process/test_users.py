@@ -222,16 +222,29 @@ class Users(unittest.TestCase):
 
     def test_token_outlives_its_member(self):
         """A token that is in use counts at the other members when its member dies, even
-        if it was issued long ago."""
+        if it was issued long ago. It also counts at this member from the first moment after
+        its restart, unlike a token that was not used."""
         with TimedCluster(3, {"auth_token_ttl": "80s"}) as c:
             self.set_up(c)
-            token = self.token(c[1], "ann", "word")
+            token, unused = self.token(c[1], "ann", "word"), self.token(c[1], "root", "secret")
             for _ in range(60):
                 self.assertEqual(self.call(c[1], "kv/range", token, key=b64("/app/a"))[0], 200)
                 c.pass_time(2, 200)
+
+            def get(node, token, **fields):
+                return node.http("GET", "/app/a", None, {"Authorization": token, **fields}).status
             c[1].kill()
-            wait_for(lambda: c[2].http("GET", "/app/a", None, {"Authorization": token}).status == 200,
-                     "member 2 to take the token")
+            c[2].pause()
+            c[3].pause()
+            c[1].start()
+            self.assertEqual(get(c[1], token, **{"X-Consistency": "local"}), 503)
+            self.assertEqual(self.call(c[1], "watch", token, create_request={"key": "YQ=="})[0], 503)
+            c[2].resume()
+            c[3].resume()
+            with c.hurried():
+                self.assertEqual([get(c[1], token), get(c[1], unused)], [200, 401])
+            c[1].kill()
+            wait_for(lambda: get(c[2], token) == 200, "member 2 to take the token")
 
     def test_http(self):
         """PUT, GET, lists, watches, changes of members and the gateway require the same
