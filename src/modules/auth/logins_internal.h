@@ -15,6 +15,8 @@
 
 #define SHA256_SIZE 32
 
+#define WRONG_MAX 1024 /* wrong passwords that are remembered */
+
 /* The job that the worker is processing. All data is copied, so that
  * logins_forget can be called at any time. */
 struct running_job {
@@ -27,6 +29,8 @@ struct running_job {
     char setting[PASSWORD_HASH_SIZE]; /* expected hash, or a salt if is_new */
     char hash[PASSWORD_HASH_SIZE];
     struct crypt_data data;
+    uint8_t name[SHA256_SIZE]; /* as in struct password_job */
+    uint8_t attempt[SHA256_SIZE];
     char *username; /* name for the JWT, owned; NULL if no JWT is needed */
     uint64_t revision;
     struct buf token;
@@ -40,6 +44,9 @@ struct logins {
     struct running_job running;
     struct map sessions; /* struct session, owned */
     struct list used;
+    /* password_job.attempt of the last failed checks, as a ring. */
+    uint8_t wrong[WRONG_MAX][SHA256_SIZE];
+    size_t n_wrong; /* failed checks so far */
     struct log_limit failures[N_FAILURES];
     /* Last known key for signing tokens. */
     uint8_t secret[LOGIN_SECRET_SIZE];
@@ -49,6 +56,8 @@ static inline const struct users *users_of(const struct logins *l)
 {
     return kvstore_users(machine_store(l->node));
 }
+
+void logins_sha256(struct bytes text, uint8_t out[SHA256_SIZE]);
 
 /* Compare two hashes in a time that does not depend on their contents. */
 bool is_same_hash(const char *a, const char *b);

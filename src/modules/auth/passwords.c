@@ -107,6 +107,34 @@ static void complete_job(struct logins *l, struct password_job *job, bool ok)
     job->done(job);
 }
 
+/* Remember a wrong password, even if its client has left. The other logins with
+ * the same name go to the end of the queue, so that a client that tries many
+ * passwords delays only that name. */
+static void note_failure(struct logins *l, const struct running_job *r)
+{
+    struct list *it = l->jobs.next;
+
+    memcpy(l->wrong[l->n_wrong++ % WRONG_MAX], r->attempt, SHA256_SIZE);
+    for (size_t i = 0; i < l->n_jobs; i++) {
+        struct password_job *job = container_of(it, struct password_job, link);
+
+        it = it->next;
+        if (memcmp(job->name, r->name, SHA256_SIZE) == 0) {
+            list_move_back(&l->jobs, &job->link);
+        }
+    }
+}
+
+static bool has_failed(const struct logins *l, const struct password_job *job)
+{
+    for (size_t i = 0; i < min_size(l->n_wrong, WRONG_MAX); i++) {
+        if (memcmp(l->wrong[i], job->attempt, SHA256_SIZE) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_job_done(void *arg)
 {
     struct logins *l = arg;
@@ -119,6 +147,9 @@ static void on_job_done(void *arg)
     buf_init(&r->token, BUF_UNLIMITED);
     xfree(r->username);
     r->username = NULL;
+    if (!r->ok && !r->is_new) {
+        note_failure(l, r);
+    }
     if (job == NULL) {
         buf_release(&token);
     } else {
@@ -143,6 +174,8 @@ static void start_job(struct logins *l, struct password_job *job)
     r->is_running = true;
     r->is_known = job->is_known;
     r->is_new = job->hash[0] == '\0';
+    memcpy(r->name, job->name, SHA256_SIZE);
+    memcpy(r->attempt, job->attempt, SHA256_SIZE);
     memcpy(r->password, job->password, sizeof(r->password));
     OPENSSL_cleanse(job->password, sizeof(job->password));
     if (r->is_new) {
@@ -162,11 +195,12 @@ static void start_job(struct logins *l, struct password_job *job)
 static bool is_remembered(struct logins *l, struct password_job *job)
 {
     job->is_known = job->user != 0 && session_use(l, job->session) == job->user;
-    if (!job->is_known || (job->needs_token && l->o.jwt != NULL)) {
+    if (job->is_known ? job->needs_token && l->o.jwt != NULL
+                      : !has_failed(l, job)) {
         return false;
     }
     OPENSSL_cleanse(job->password, sizeof(job->password));
-    complete_job(l, job, true);
+    complete_job(l, job, job->is_known);
     return true;
 }
 
@@ -236,11 +270,30 @@ static bool is_hash_of_etcd(struct bytes hash)
     return text_starts_with(hash, "$2a$");
 }
 
-int logins_check(struct logins *l, struct password_job *job,
-                 const struct user *user, struct bytes password)
+/* Set job->name and job->attempt. A new password gives the user another id, so
+ * an attempt that has failed never succeeds later. The name is included,
+ * because quick refusals would otherwise reveal which users do not exist. */
+static void describe_attempt(struct password_job *job, struct bytes name,
+                             struct bytes password)
 {
+    uint8_t text[2 * SHA256_SIZE + sizeof(job->named)];
+
+    logins_sha256(name, job->name);
+    logins_sha256(password, text);
+    memcpy(text + SHA256_SIZE, job->name, SHA256_SIZE);
+    memcpy(text + 2 * SHA256_SIZE, &job->named, sizeof(job->named));
+    logins_sha256((struct bytes){text, sizeof(text)}, job->attempt);
+    OPENSSL_cleanse(text, sizeof(text));
+}
+
+int logins_check(struct logins *l, struct password_job *job, struct bytes name,
+                 struct bytes password)
+{
+    const struct user *user = users_find(users_of(l), name);
     bool can_match;
 
+    job->named = user == NULL ? 0 : user->id;
+    describe_attempt(job, name, password);
     if (user != NULL && is_hash_of_etcd(user->password)) {
         password.len = min_size(password.len, PASSWORD_MAX);
     }
@@ -255,7 +308,6 @@ int logins_check(struct logins *l, struct password_job *job,
                        BCRYPT_PREFIX "......................",
                        l->o.bcrypt_cost);
     }
-    job->named = user == NULL ? 0 : user->id;
     password.len = can_match ? password.len : 0;
     job->user = can_match ? user->id : 0;
     session_hash_login(job->user, password, job->session);
