@@ -4,9 +4,8 @@
 
 #include "src/base/alloc.h"
 
-/* A payer below these sizes is small, and is never refused. */
-#define SMALL_LASTING ((size_t)16384)
-#define SMALL_PASSING ((size_t)131072)
+/* Every payer may hold this much for watches and streams. */
+#define LASTING_MIN ((size_t)16384)
 
 struct payer *payer_new(struct account *a)
 {
@@ -65,9 +64,9 @@ bool payer_can_afford(const struct payer *p, enum payer_use use, size_t bytes)
     const struct account *a = p->account;
     size_t left = a->limit - min_size(a->used, a->limit);
 
-    return p->bytes + bytes <=
-           (use == PAYER_LASTING ? max_size(2 * account_free(a), SMALL_LASTING)
-                                 : max_size(2 * left, SMALL_PASSING));
+    return p->bytes + bytes <= (use == PAYER_LASTING
+                                    ? max_size(2 * account_free(a), LASTING_MIN)
+                                    : max_size(2 * left, ACCOUNT_SMALL));
 }
 
 bool payer_admits(const struct payer *p, enum payer_use use, size_t bytes)

@@ -8,7 +8,7 @@
  *   1. Long responses are made in smaller pieces (payer_piece), and a
  *      connection queues fewer of them (payer_queue_max). Its client waits.
  *   2. A large payer gets no further watches or streams, and then no further
- *      requests (payer_admits). A small payer is never refused.
+ *      requests (payer_admits). A small payer's requests are never refused.
  *   3. If the account is overdrawn nevertheless, src/net/http_memory.c ends the
  *      largest payer.
  *
@@ -25,6 +25,9 @@
 #include "src/base/common.h"
 
 #define ACCOUNT_UNLIMITED (SIZE_MAX / 4)
+
+/* A payer that holds no more than this is small. */
+#define ACCOUNT_SMALL ((size_t)131072)
 
 /* Limits of payer_piece. */
 #define ACCOUNT_PIECE_MIN ((size_t)4096)

@@ -57,17 +57,18 @@ size_t http_conn_held(const struct http_conn *c)
     return c->payer == NULL ? 0 : c->payer->base + payer_weight(c->payer);
 }
 
-/* Return whether to end `c` rather than `other`. Usually the largest payer is
- * ended. But if the limit has fallen so far that there are simply too many
- * connections, the largest would be one that is in use. */
+/* Return whether to end `c` rather than `other`. The largest payer is ended
+ * first. Among small ones, the largest is simply one that is in use, so there
+ * the one that has been quiet for longest is ended. */
 static bool ends_before(const struct http_conn *c,
                         const struct http_conn *other)
 {
-    const struct account *a = &c->net->account;
+    size_t weight = payer_weight(c->payer);
+    size_t others = payer_weight(other->payer);
 
-    return a->bases > a->limit / 4 * 3
-               ? c->input_ms < other->input_ms
-               : payer_weight(c->payer) > payer_weight(other->payer);
+    return max_size(weight, others) > ACCOUNT_SMALL
+               ? weight > others
+               : c->active_ms < other->active_ms;
 }
 
 /* Return the next connection to end, or NULL if the account is in balance once
