@@ -57,18 +57,26 @@ size_t http_conn_held(const struct http_conn *c)
     return c->payer == NULL ? 0 : c->payer->base + payer_weight(c->payer);
 }
 
+/* A connection that has been active this often is not a leaked one. */
+#define OFTEN 16
+
 /* Return whether to end `c` rather than `other`. The largest payer is ended
- * first. Among small ones, the largest is simply one that is in use, so there
- * the one that has been quiet for longest is ended. */
+ * first. Among small ones, the largest is simply one that is in use. So there,
+ * those that were hardly used come first, and then those that have been quiet
+ * for longest. */
 static bool ends_before(const struct http_conn *c,
                         const struct http_conn *other)
 {
     size_t weight = payer_weight(c->payer);
     size_t others = payer_weight(other->payer);
 
-    return max_size(weight, others) > ACCOUNT_SMALL
-               ? weight > others
-               : c->active_ms < other->active_ms;
+    if (max_size(weight, others) > ACCOUNT_SMALL) {
+        return weight > others;
+    }
+    if ((c->n_active < OFTEN) != (other->n_active < OFTEN)) {
+        return c->n_active < OFTEN;
+    }
+    return c->active_ms < other->active_ms;
 }
 
 /* Return the next connection to end, or NULL if the account is in balance once

@@ -159,19 +159,24 @@ TEST(test_last_resort)
     assert_non_null(strstr(buf_cstr(&modest->got), "event: put"));
 }
 
-/* The store has grown, and left less memory than the connections take. The one
- * that is in use holds a little more than the others. */
-TEST(test_quiet_connections_end_first)
+/* The store has grown, and left less memory than the connections take. The
+ * first one is the oldest, but was used often. The second one is in use, and
+ * holds a little more than the others. */
+TEST(test_unused_connections_end_first)
 {
     for (size_t i = 0; i < N_CLIENTS; i++) {
-        ask(&ends[i], "GET /k HTTP/1.1\r\n" H E, SIZE_MAX);
+        ask(&ends[i], "", SIZE_MAX);
+        for (int n = i == 0 ? 20 : 1; n > 0; n--) {
+            api_send(&ends[i], "GET /k HTTP/1.1\r\n" H E);
+        }
         api_pass(10);
     }
-    api_send(&ends[0],
+    api_send(&ends[1],
              "GET /k HTTP/1.1\r\n" H "Accept: text/event-stream\r\n" E);
     account->limit = account->used - N_CLIENTS / 2 * HTTP_CONN_BYTES;
     api_pass(0);
     for (size_t i = 0; i < N_CLIENTS; i++) {
-        assert_int_equal(ends[i].handle != NULL, i == 0 || i > N_CLIENTS / 2);
+        assert_int_equal(ends[i].handle == NULL,
+                         i >= 2 && i < 2 + N_CLIENTS / 2);
     }
 }
