@@ -52,7 +52,7 @@ static void add_deletion(struct kv_state *st, struct item *item)
     (void)map_put(&st->keys, item);
     tree_insert(&st->tree, item, false);
     st->n_deletions++;
-    st->deletions.n_recent += item->stamp >= st->deletions.recent;
+    st->deletions.n_recent += deletions_weight(&st->deletions, item);
 }
 
 /* Add the last change of each deleted key to the state. Returns false if the
