@@ -42,13 +42,15 @@ int snapshots_write(void *image, int (*sink)(void *arg, struct bytes piece),
 
 /* Return whether the current state and that of `snap` fit into memory together.
  * With keys of about 100 bytes, a state is 1.5 times as large as its
- * snapshot. */
+ * snapshot. With many leases it is far larger, so expect at least the size of
+ * the current state. */
 static bool has_room_for_two(const struct kv_machine *m,
                              const struct raft_snapshot *snap)
 {
     uint64_t len = raft_snapshot_data_len(snap);
+    uint64_t memory = kvstore_memory(m->store);
 
-    return kvstore_memory(m->store) + len + len / 2 <= m->store_bytes;
+    return memory + max_u64(len + len / 2, memory) <= m->store_bytes;
 }
 
 struct machine_image *snapshots_expect(void *machine,
@@ -57,8 +59,10 @@ struct machine_image *snapshots_expect(void *machine,
     struct kv_machine *m = machine;
     struct image *i = xcalloc(1, sizeof(*i));
 
+    /* On a small machine, earlier releases accepted more data than fits into
+     * store_bytes. */
     i->bytes_max =
-        m->room == 0 ? UINT64_MAX : max_u64(m->store_bytes, m->max_data);
+        m->room == 0 ? UINT64_MAX : max_u64(m->store_bytes, m->rn->report.room);
     i->content = kv_content_new(m->store);
     i->snap = snap;
     i->is_checked_only = !has_room_for_two(m, snap);
