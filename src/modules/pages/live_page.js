@@ -465,7 +465,7 @@ function verdictOf(state) {
     if (ill !== undefined) {
         return ['warn', `${nameOf(ill.id)} is not healthy`, `${leads}${nameOf(ill.id)}: ${ill.status.reason}.`];
     }
-    if (latest.warning) {
+    if (latest.warning && !latest.full) {
         return ['warn', 'Only two voters', `${leads}Writes stop if either of the two fails: add a third member, or keep one as a copy without a vote.`];
     }
     const up = all.length === 1 ? 'The only member is up' : `All ${all.length} members are up`;
