@@ -19,14 +19,18 @@ static struct budget make(uint64_t memory, uint64_t max_data)
 
 TEST(test_shares)
 {
-    static const uint64_t sizes[] = {128 * MiB, 256 * MiB, GiB, 24 * GiB};
+    static const uint64_t sizes[] = {128 * MiB, 256 * MiB, 1000000000, GiB,
+                                     24 * GiB};
 
     for_each_row (i, sizes) {
         struct budget b = make(sizes[i], 0);
 
-        assert_int_equal(b.max_data, sizes[i] / 4 * 3);
+        assert_true(b.max_data > sizes[i] / 2);
+        assert_true(sizes[i] < 1000000000 || b.max_data == sizes[i] / 4 * 3);
         assert_true(b.store > b.max_data);
-        assert_true(b.store + b.log + b.queue < sizes[i]);
+        /* Clients get 1/8, and the empty process 8 MiB. */
+        assert_true(b.store + 6 * b.window + sizes[i] / 8 + 8 * MiB < sizes[i]);
+        assert_true(b.queue >= min_u64(2 * b.window, PEER_QUEUE_BYTES_MAX));
         assert_true(b.requests >= 2 * VALUE_SIZE_DEFAULT);
     }
 }
@@ -38,12 +42,14 @@ TEST(test_large_machine)
     assert_int_equal(b.history, 256 * MiB);
     assert_int_equal(b.requests, HTTP_BODIES_MAX);
     assert_int_equal(b.queue, PEER_QUEUE_BYTES_MAX);
+    assert_int_equal(b.window, RAFT_MAX_UNCOMMITTED_BYTES);
     assert_true(b.log > LOG_BYTES_MAX);
 }
 
 TEST(test_given_limit)
 {
     assert_int_equal(make(GiB, 5 * MiB).max_data, 5 * MiB);
+    assert_true(make(128 * MiB, 90 * MiB).store > 90 * MiB);
     /* Messages between members have 18 digits for max_data. */
     assert_true(make(GiB, UINT64_MAX).max_data < UINT64_C(1000000000000000000));
 }
