@@ -1,0 +1,55 @@
+"""A member with little memory and a slow disk, beside two large members, falls behind
+while clients write large values. It stays alive, and catches up."""
+
+import os
+import subprocess
+import sys
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+from cluster import ROOT, Cluster, Node, preloaded_library, preloading
+
+sys.path.append(os.path.join(ROOT, "tests", "faults", "torture"))
+from nodes import Control  # noqa: E402
+
+LIMIT = 200 << 20  # of which the stacks of the threads take a third
+VALUE = b"v" * 1000000
+WRITERS = 4
+WRITES = 160
+
+
+def prepare():
+    return preloaded_library("tests/faults/torture/shim.c")
+
+
+class SmallMember(unittest.TestCase):
+    def test_slow_disk_does_not_fill_the_memory(self):
+        limit = ["prlimit", "--data=%d" % LIMIT]
+        with Cluster(3, start=False) as c:
+            small = c[3]
+            if subprocess.run([*limit, small.binary, "--version"], capture_output=True,
+                              check=False).returncode != 0:
+                self.skipTest("a sanitizer needs more address space")
+            c[1].start(wait=False)
+            c[2].start(wait=False)
+            control = Control(os.path.join(c.dir, "control"))
+            small.command = lambda **flags: limit + Node.command(small, **flags)
+            small.start(env=preloading(prepare(), {"TORTURE_CONTROL": control.path}))
+            c.wait_ready()
+            leader = c[1]
+            subprocess.run([leader.binary, "move-leader", "127.0.0.1:%d" % leader.port, "1"],
+                           capture_output=True, check=True)
+            control["hangs"] = 1
+            with ThreadPoolExecutor(WRITERS) as pool:
+                answers = set(pool.map(lambda i: leader.put("/k%d" % (i % WRITERS), VALUE).status,
+                                       range(WRITES)))
+            self.assertEqual(answers, {204})
+            small.check()
+            self.assertLess(small.rss(), 32 << 20)
+            control.heal()
+            c.wait_caught_up()
+            self.assertEqual(small.get("/k0").body, VALUE)
+
+
+if __name__ == "__main__":
+    unittest.main()
