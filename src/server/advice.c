@@ -48,7 +48,6 @@ static const char *remedy(int rc)
  * node stops because of this error. */
 static void explain_error(int rc, bool stops, struct errmsg *text)
 {
-    bool is_small = rc == -ENOSPC || rc == -EDQUOT || rc == -EFBIG;
     struct errmsg cause = *text;
 
     if (rc == -EACCES || rc == -EPERM) {
@@ -62,11 +61,8 @@ static void explain_error(int rc, bool stops, struct errmsg *text)
                           "recover",
                           cause.text);
     } else if (remedy(rc) != NULL) {
-        (void)errmsg_text(text, rc, "%.300s; %s%s%s", cause.text, remedy(rc),
-                          stops ? ", then start again" : "",
-                          stops && is_small ? ": each new segment of the log "
-                                              "needs 64 MB"
-                                            : "");
+        (void)errmsg_text(text, rc, "%.300s; %s%s", cause.text, remedy(rc),
+                          stops ? ", then start again" : "");
     }
 }
 

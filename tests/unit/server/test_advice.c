@@ -18,14 +18,11 @@ TEST(test_advice_completes_or_replaces_the_text)
         {SITUATION_STORAGE_ERROR, 0, "FACT"},
         {SITUATION_STORAGE_ERROR, ERR_DAMAGED, "FACT"},
         {SITUATION_STORAGE_ERROR, -ENOSPC,
-         "FACT; free space, then start again: each new segment of the log "
-         "needs 64 MB"},
+         "FACT; free space, then start again"},
         {SITUATION_STORAGE_ERROR, -EDQUOT,
-         "FACT; raise the quota or free space, then start again: each new "
-         "segment of the log needs 64 MB"},
+         "FACT; raise the quota or free space, then start again"},
         {SITUATION_STORAGE_ERROR, -EFBIG,
-         "FACT; raise the limit of file sizes (ulimit -f), then start again: "
-         "each new segment of the log needs 64 MB"},
+         "FACT; raise the limit of file sizes (ulimit -f), then start again"},
         {SITUATION_STORAGE_ERROR, -EROFS,
          "FACT; see dmesg for the reason, and mount the file system "
          "read-write, then start again"},
