@@ -127,7 +127,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: the data uses {{ $value | humanizePercentage }} of its limit"
-          description: "When the limit is reached, the cluster refuses writes that add data. raftexample status names the largest prefixes. Delete keys, or raise --max-data on all members. A higher limit needs more memory."
+          description: "When the limit is reached, the cluster refuses writes that add data. raftexample status names the largest prefixes. Delete keys, or raise --max-data on all members. A higher limit needs more memory, and a disk three times its size."
 
       - alert: RaftexampleConnectionsNearLimit
         expr: raftexample_client_connections{job="raftexample"} / raftexample_client_connections_limit{job="raftexample"} > 0.9
@@ -147,6 +147,23 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: a client was refused or disconnected because it held too much memory"
           description: "Other clients are still served. Run raftexample status with the URL of this member to see the client. It probably leaks watches or streams, or does not read its responses."
+
+      - alert: RaftexampleDiskFull
+        expr: raftexample_disk_full{job="raftexample"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full"
+          description: "This member refuses writes that store values, and may fall behind the others. Free space on its volume, enlarge the volume, or delete keys. The member then continues by itself."
+
+      - alert: RaftexampleSnapshotFails
+        expr: increase(raftexample_snapshot_failures_total{job="raftexample"}[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} could not save a snapshot in the last 15 minutes"
+          description: "Until a snapshot succeeds, the log on disk grows. The error in the log of this member has the reason. Usually another program has filled the volume."
 
       - alert: RaftexampleSlowFsync
         expr: >-

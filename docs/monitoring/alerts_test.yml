@@ -355,6 +355,22 @@ tests:
           - labels: ALERTS{alertname="RaftexampleClientHoldsTooMuchMemory", alertstate="firing", severity="warning", job="raftexample", instance="a"}
             value: 1
 
+  - name: a full disk, on which snapshots fail
+    interval: 1m
+    input_series:
+      - series: raftexample_disk_full{job="raftexample", instance="a"}
+        values: 1x30
+      - series: raftexample_snapshot_failures_total{job="raftexample", instance="a"}
+        values: 0+4x30
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - labels: ALERTS{alertname="RaftexampleDiskFull", alertstate="firing", severity="critical", job="raftexample", instance="a"}
+            value: 1
+          - labels: ALERTS{alertname="RaftexampleSnapshotFails", alertstate="firing", severity="warning", job="raftexample", instance="a"}
+            value: 1
+
   - name: keys that have nearly reached their limit
     interval: 1m
     input_series:

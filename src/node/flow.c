@@ -4,7 +4,13 @@
 
 #include "proto/hello.h"
 #include "src/base/bounds.h"
+#include "src/node/snapshot_take.h"
 #include "src/node/state.h"
+
+/* A small volume limits the window, because no snapshot can free the space of
+ * entries that are not applied. These are about the same size. */
+#define WINDOWS_PER_LOG  12 /* windows in volume_plan.log_max */
+#define WINDOWS_PER_DISK 16 /* windows in hello.disk */
 
 /* --- counting the backlog --- */
 
@@ -72,7 +78,7 @@ uint64_t flow_borrow(const struct raftnode *rn, uint64_t most)
 {
     uint64_t left = minus(rn->cfg.start_bytes, rn->report.memory);
 
-    return min_u64(most, max_u64(left / 2, 2 * rn->cfg.window_bytes));
+    return min_u64(most, max_u64(left / 2, 2 * rn->flow.window));
 }
 
 /* Return the smaller one of the windows of this node and of member `id`. */
@@ -83,15 +89,18 @@ static uint64_t window_with(const struct raftnode *rn, uint64_t id)
     if (id == RAFT_NONE || id == rn->id ||
         rn->cfg.level < CLUSTER_LEVEL_IDENTITY ||
         !rn->peers.hello(rn->peers.ctx, id, &h) || h.room == 0) {
-        return rn->cfg.window_bytes;
+        return rn->flow.window;
     }
-    return min_u64(rn->cfg.window_bytes, h.room / WINDOWS_PER_ROOM + 1);
+    return min_u64(min_u64(rn->flow.window, h.room / WINDOWS_PER_ROOM + 1),
+                   h.disk == 0 ? UINT64_MAX : h.disk / WINDOWS_PER_DISK + 1);
 }
 
 void flow_adapt(struct raftnode *rn)
 {
     size_t n = roster_size(&rn->roster);
 
+    rn->flow.window = min_u64(rn->cfg.window_bytes,
+                              rn->disk.volume->plan.log_max / WINDOWS_PER_LOG);
     for (size_t i = 0; raftnode_is_leader(rn) && i < n; i++) {
         uint64_t id = roster_at(&rn->roster, i).id;
 
@@ -105,9 +114,14 @@ void flow_adapt(struct raftnode *rn)
 
 /* Return whether new entries must wait for the snapshot that is being saved. It
  * keeps old versions in memory, and a restart must read all entries since the
- * previous snapshot. */
+ * previous snapshot. They also wait if the log has used up its share of the
+ * volume, and a snapshot will soon shorten it. */
 static bool awaits_snapshot(const struct raftnode *rn)
 {
+    if (rn->disk.volume->use.log > rn->disk.volume->plan.log_max &&
+        snapshot_take_frees_space(rn)) {
+        return true;
+    }
     return rn->take.state == TAKE_SAVING &&
            (rn->report.is_short ||
             rn->applying.bytes - rn->take.begun_at_bytes > rn->cfg.log_bytes);
@@ -117,7 +131,7 @@ uint64_t flow_room(const struct raftnode *rn)
 {
     return awaits_snapshot(rn) || rn->compaction.awaits_member
                ? 0
-               : minus(rn->cfg.window_bytes, backlog(rn));
+               : minus(rn->flow.window, backlog(rn));
 }
 
 uint64_t flow_own_room(const struct raftnode *rn)
@@ -148,7 +162,7 @@ bool flow_admits(struct raftnode *rn, struct raft_message *m)
     uint64_t last;
 
     if (!awaits_snapshot(rn) &&
-        (backlog(rn) < 2 * rn->cfg.window_bytes || !can_drain(rn, m))) {
+        (backlog(rn) < 2 * rn->flow.window || !can_drain(rn, m))) {
         return true;
     }
     last = rawnode_last_entry_id(rn->raw).index;

@@ -27,6 +27,7 @@
 struct raftnode;
 
 struct flow {
+    uint64_t window; /* window_bytes, or less on a small volume */
     /* Size of the entries that were passed to the disk, and are not applied. */
     uint64_t logged;
     uint64_t last;     /* index of the last of these entries */

@@ -111,6 +111,8 @@ static int open_wal(struct persist *st, const struct persist_options *o,
         .dir = o->wal_dir,
         .segment_bytes = o->segment_bytes,
         .spare_bytes = o->spare_bytes,
+        .make_room = persist_make_room,
+        .ctx = st,
     };
 
     if (wal_exists(o->fs, o->wal_dir)) {
@@ -153,6 +155,8 @@ int persist_open(const struct persist_options *o, struct persist **out,
     st->snapshot_worker = o->snapshot_worker;
     st->now_ns = o->now_ns;
     st->observer = o->observer;
+    st->segment_bytes =
+        o->segment_bytes > 0 ? o->segment_bytes : WAL_SEGMENT_BYTES_DEFAULT;
     snapshotter_init(&st->snapshotter, o->fs, o->snap_dir, o->lg);
     rc = make_parent(o->fs, o->snap_dir, em);
     if (rc == 0) {
@@ -180,6 +184,9 @@ int persist_open(const struct persist_options *o, struct persist **out,
         /* This adds advice about errors of the file system. ERR_DAMAGED already
          * has its own. */
         return advise(&o->advisor, SITUATION_STORAGE_ERROR, rc, em);
+    }
+    if (found->is_new) {
+        persist_make_room(st);
     }
     *out = st;
     return 0;

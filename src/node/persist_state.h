@@ -29,9 +29,11 @@ struct log_job {
     const struct raftnode_write *write; /* borrowed; NULL if there is none */
     raftnode_written_cb *done;
     void *arg;
+    uint64_t bytes; /* upper bound of the size of the entries in the log */
     /* Results. */
     int rc;
     struct errmsg em;
+    bool is_short;    /* as wal_is_short */
     uint64_t sync_ns; /* duration of the sync */
     bool is_missing;  /* the log is missing, so nothing was written */
 };
@@ -45,7 +47,12 @@ struct snapshot_job {
     struct snapshot_content content;      /* content to save */
     struct entry_id kept[SNAPSHOTS_KEPT]; /* snapshots to keep */
     struct wal_released *released; /* segments to delete, owned; or NULL */
+    size_t n_kept;                 /* used elements of `kept` */
+    bool drops_broken;             /* also delete the copies of damaged files */
+    bool is_short;                 /* argument of volume_measure */
+    uint64_t logged;               /* persist.logged when the job began */
     /* Results. */
+    struct volume_use use;
     int rc;
     bool fatal;
     struct errmsg em;
@@ -77,6 +84,16 @@ struct persist {
     /* Log segments that could not be deleted, or NULL. persist_close releases
      * them when no worker uses the WAL any more. */
     struct wal_released *undeleted;
+
+    struct volume volume;
+    uint64_t segment_bytes; /* size of a segment on a large volume */
+    uint64_t logged;        /* sum of log_job.bytes */
+    uint64_t checked_at;    /* `logged` at the last periodic measurement */
+    bool is_short; /* the log has failed to grow since the last measurement */
 };
+
+/* Measure the volume, and delete the files for which it has no space. Runs
+ * during the start, without the workers. Implements wal_options.make_room. */
+void persist_make_room(void *persist);
 
 #endif /* SRC_NODE_PERSIST_STATE_H */

@@ -25,6 +25,7 @@ class Coordination:
         self.cluster = cluster
         self.halt = threading.Event()
         self.odd = []
+        self.fills_disks = False  # only then may a node answer with 507
         self.lock = threading.Lock()
         self.written = {}  # revision -> (key, word)
         self.counters = [Counter(self, links(), i, seed) for i in range(CLIENTS)]
@@ -131,7 +132,7 @@ class Counter(threading.Thread):
                 if in_doubt:
                     self.look_for(key, word, since)
                 return
-            elif r and r.status != 503:
+            elif r and r.status != 503 and not (r.status == 507 and self.shared.fills_disks):
                 self.shared.odd.append("PUT %s: %r" % (key, r))
                 return
 

@@ -33,8 +33,7 @@ libc = ctypes.CDLL(None)
 SHUTDOWN = 0x8004587D
 NO_LOG_FLUSH = struct.pack("I", 2)
 
-# The size must be enough for two segments of 64 MB, which exist while a new segment is
-# begun, and for snapshots.
+# The sizes leave room for the data of all tests, so that only fill() makes a disk full.
 SIZES = {"ext4": "400M", "xfs": "600M"}
 MKFS = {"ext4": ["mkfs.ext4", "-q", "-m0"], "xfs": ["mkfs.xfs", "-q"]}
 

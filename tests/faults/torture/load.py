@@ -145,6 +145,7 @@ class Load:
         self.values = Values()
         self.record = Record()
         self.keys = set()
+        self.fills_disks = False  # only then may a node answer with 507
         self.halt = threading.Event()
         self.clients = [Client(self, i) for i in range(CLIENTS)]
         self.clients.append(LocalReader(self, CLIENTS))
@@ -273,12 +274,13 @@ class Client(threading.Thread):
             self.event("ok put")
             if self.load.record.on_write:
                 self.load.record.on_write(began)
-        elif r is not None and r.status in (503, 400, 413, 431):
+        elif r is not None and r.status in (503, 507, 400, 413, 431):
             self.load.values.refused.add(name)
             self.event("fail put")
         else:
             self.event("info put")
-        if r is not None and r.status not in (202, 204, 503, 504):
+        if r is not None and r.status not in (202, 204, 503, 504) and not (
+                r.status == 507 and self.load.fills_disks):
             self.load.odd("PUT %s on node %d: %r" % (key, node.id, r))
         return r is not None and r.status == 204
 

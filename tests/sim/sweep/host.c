@@ -85,7 +85,7 @@ static void on_done(void *arg, int rc, bool fatal, const struct errmsg *em)
     int *result = arg;
 
     (void)em;
-    *result = rc < 0 && fatal ? rc : 0;
+    *result = fatal || rc == ERR_NO_SPACE ? rc : 0;
 }
 
 static void on_filed(void *arg, int rc, bool fatal, const struct errmsg *em)
@@ -132,6 +132,9 @@ static int submit(struct host *m, struct raftnode_write w)
     w.must_sync = true;
     watch(m, true);
     seam.submit(seam.ctx, &w, on_done, &rc);
+    if (rc == ERR_NO_SPACE) { /* a node repeats such a write */
+        seam.submit(seam.ctx, &w, on_done, &rc);
+    }
     watch(m, false);
     if (rc < 0) {
         return rc;

@@ -1,0 +1,121 @@
+"""Nodes on small volumes, each a tmpfs in a mount namespace of its own.
+
+OVERWRITE_MB=5000 is the long form of the first test.
+"""
+
+import base64
+import errno
+import glob
+import json
+import os
+import subprocess
+import unittest
+
+from cluster import Cluster, KeepAlive, wait_for
+
+MB = 1000000
+UNSHARE = ["unshare", "--mount"] + ([] if os.geteuid() == 0 else ["--map-root-user"])
+
+
+def can_mount():
+    try:
+        return subprocess.run(UNSHARE + ["mount", "-t", "tmpfs", "none", "/mnt"],
+                              capture_output=True, check=False).returncode == 0
+    except OSError:
+        return False
+
+
+class SmallCluster(Cluster):
+    """One node, whose data directory is on a volume of `size` bytes. A process that waits
+    for the end of its input holds the volume, and the node reaches it through /proc."""
+
+    def __init__(self, size):
+        super().__init__(1, start=False)
+        self.holder = subprocess.Popen(
+            UNSHARE + ["sh", "-c", 'mount -t tmpfs -o size=$1 none "$0" && echo && exec cat',
+                       self.data, str(size)], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        assert self.holder.stdout.readline(), "no volume"
+        self.data = "/proc/%d/root%s" % (self.holder.pid, self.data)
+        self.other = os.path.join(self.data, "other")
+
+    def __exit__(self, *why):
+        try:
+            super().__exit__(*why)
+        finally:
+            self.holder.communicate()
+
+    def used(self):
+        st = os.statvfs(self.data)
+        return (st.f_blocks - st.f_bfree) * st.f_frsize
+
+    def fill(self):
+        """Take all free space, as another program would."""
+        with open(self.other, "ab", buffering=0) as f:
+            try:
+                while True:
+                    f.write(bytes(MB))
+            except OSError as e:
+                assert e.errno == errno.ENOSPC, e
+
+
+def metric(node, name):
+    lines = node.page("/metrics").body.decode().splitlines()
+    return next(float(l.split()[1]) for l in lines if l.startswith(name + " "))
+
+
+@unittest.skipUnless(can_mount(), "no mount namespace")
+class Volume(unittest.TestCase):
+    def test_overwrites_of_many_times_the_volume(self):
+        total = int(os.environ.get("OVERWRITE_MB", "100"))
+        with SmallCluster(min(128, total // 4) * MB) as c:
+            c.start()
+            node = c[1]
+            self.assertLess(c.used(), 4 * MB)
+            with KeepAlive(node) as k:
+                for i in range(total * 10):
+                    value = b"%10d" % i * 10000
+                    self.assertEqual(k.put("/k%d" % (i % 10), value).status, 204)
+            self.assertEqual(metric(node, "raftexample_snapshot_failures_total"), 0)
+            self.assertEqual(node.said("disk is full"), [])
+            node.kill()
+            c.start()
+            self.assertEqual(node.get("/k9").body, value)
+
+    def test_data_grows_until_the_disk_limits_it(self):
+        with SmallCluster(32 * MB) as c:
+            c.start()
+            node = c[1]
+            answers = [node.put("/k%d" % i, bytes(MB // 2)) for i in range(24)]
+            self.assertEqual([a.status for a in answers], [204] * 17 + [507] * 7)
+            self.assertIn(b"by the disk of member 1", answers[-1].body)
+            node.wait_said("enlarge the disk")
+            put = {"key": base64.b64encode(b"/e").decode(),
+                   "value": base64.b64encode(bytes(MB // 2)).decode()}
+            self.assertIn(b"database space exceeded",
+                          node.http("POST", "/v3/kv/put", json.dumps(put)).body)
+            self.assertEqual(node.http("DELETE", "/k0").status, 204)
+            self.assertEqual(node.put("/e", bytes(MB // 2)).status, 204)
+
+    def test_another_program_fills_the_volume(self):
+        with SmallCluster(200 * MB) as c:
+            c.start()
+            node = c[1]
+            self.assertEqual(node.put("/kept", "v").status, 204)
+            c.fill()
+            wait_for(lambda: node.put("/k", bytes(MB // 2)).status == 507, "a refusal")
+            node.wait_said("the disk is full")
+            self.assertEqual(metric(node, "raftexample_disk_full"), 1)
+            self.assertEqual(node.http("DELETE", "/k").status, 204)
+
+            # An interrupted write, whose copy has no space either.
+            node.kill()
+            with open(sorted(glob.glob(node.wal_dir + "/*.wal"))[-1], "r+b") as f:
+                f.seek(len(f.read().rstrip(b"\0")) // 8 * 8 + 1024)
+                f.write(b"x")
+            c.fill()
+            c.start()
+            node.wait_said("not written completely")
+            self.assertEqual(node.get("/kept").body, b"v")
+            os.unlink(c.other)
+            wait_for(lambda: node.put("/k", bytes(MB)).status == 204, "a write")
+            node.wait_said("the disk has space again")
