@@ -33,6 +33,9 @@
 #define ACCOUNT_PIECE_MIN ((size_t)4096)
 #define ACCOUNT_PIECE_MAX ((size_t)262144)
 
+/* Lowest result of payer_queue_max. */
+#define ACCOUNT_QUEUE_MIN (4 * ACCOUNT_PIECE_MIN)
+
 /* Error text for a request that payer_admits has refused. */
 #define ACCOUNT_REFUSAL                                                        \
     "this connection holds too much memory: read its responses, and close "    \
@@ -110,7 +113,7 @@ static inline size_t payer_queue_max(const struct payer *p, size_t max)
 {
     return p == NULL ? max
                      : min_size(max_size(account_free(p->account) / 4,
-                                         4 * ACCOUNT_PIECE_MIN),
+                                         ACCOUNT_QUEUE_MIN),
                                 max);
 }
 

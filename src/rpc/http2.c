@@ -393,7 +393,6 @@ static size_t http2_on_input(struct http_conn *c, struct bytes in)
 static void http2_on_output(struct http_conn *c)
 {
     struct http2_session *s = c->session;
-    struct buf *out = http_conn_out(c);
     size_t max = payer_piece(c->payer, OUTPUT_BYTES);
     const uint8_t *data;
     ssize_t n = 1;
@@ -401,8 +400,9 @@ static void http2_on_output(struct http_conn *c)
     if (ping_ack_is_due(s)) {
         (void)send_ping_ack(s);
     }
-    while (out->len < max && (n = nghttp2_session_mem_send(s->ng, &data)) > 0) {
-        (void)buf_append(out, data, (size_t)n);
+    while (c->out.len < max &&
+           (n = nghttp2_session_mem_send(s->ng, &data)) > 0) {
+        (void)buf_append(http_conn_out(c), data, (size_t)n);
     }
     count_session(s);
     if (n < 0) {

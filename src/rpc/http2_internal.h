@@ -184,7 +184,9 @@ void http2_session_check_at(struct http2_session *s, uint64_t at_ms);
 /* Let nghttp2 produce output at the end of this turn of the event loop. */
 static inline void http2_wake(struct http2_session *s)
 {
-    http_conn_dirty(s->c);
+    if (list_is_empty(&s->c->dirty_node)) {
+        http_conn_dirty(s->c);
+    }
 }
 
 static inline uint64_t http2_now(const struct http2_session *s)

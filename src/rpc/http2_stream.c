@@ -264,7 +264,7 @@ bool http2_stream_has_room(struct http2_stream *st, size_t queue_max)
         st->room_below = queue_max / 2;
         return false;
     }
-    if (s->out_bytes > answers_max(s)) {
+    if (s->out_bytes > ACCOUNT_QUEUE_MIN && s->out_bytes > answers_max(s)) {
         list_move_back(&s->crowded, &st->todo_link);
         http2_streams_uncrowd(s);
         return false;
