@@ -4,8 +4,8 @@
 
 #include "src/base/alloc.h"
 
-/* Every payer may hold this much for watches and streams. */
-#define LASTING_MIN ((size_t)16384)
+/* Every payer may hold this much for requests that end by themselves. */
+#define PASSING_MIN (8 * ACCOUNT_SMALL)
 
 struct payer *payer_new(struct account *a)
 {
@@ -64,9 +64,9 @@ bool payer_can_afford(const struct payer *p, enum payer_use use, size_t bytes)
     const struct account *a = p->account;
     size_t left = a->limit - min_size(a->used, a->limit);
 
-    return p->bytes + bytes <= (use == PAYER_LASTING
-                                    ? max_size(2 * account_free(a), LASTING_MIN)
-                                    : max_size(2 * left, ACCOUNT_SMALL));
+    return p->bytes + bytes <=
+           (use == PAYER_LASTING ? max_size(2 * account_free(a), ACCOUNT_SMALL)
+                                 : max_size(2 * left, PASSING_MIN));
 }
 
 bool payer_admits(const struct payer *p, enum payer_use use, size_t bytes)

@@ -8,7 +8,7 @@
  *   1. Long responses are made in smaller pieces (payer_piece), and a
  *      connection queues fewer of them (payer_queue_max). Its client waits.
  *   2. A large payer gets no further watches or streams, and then no further
- *      requests (payer_admits). A small payer's requests are never refused.
+ *      requests (payer_admits). A small payer is never refused.
  *   3. If the account is overdrawn nevertheless, src/net/http_memory.c ends the
  *      largest payer.
  *
@@ -26,8 +26,8 @@
 
 #define ACCOUNT_UNLIMITED (SIZE_MAX / 4)
 
-/* A payer that holds no more than this is small. */
-#define ACCOUNT_SMALL ((size_t)131072)
+/* A payer that holds no more than this is small: a few requests and watches. */
+#define ACCOUNT_SMALL ((size_t)16384)
 
 /* Limits of payer_piece. */
 #define ACCOUNT_PIECE_MIN ((size_t)4096)
