@@ -225,6 +225,8 @@ static void go_on(struct http2_stream *st)
 
 void http2_stream_write(struct http2_stream *st, struct bytes data)
 {
+    size_t cap = st->out.cap;
+
     ASSERT(!st->has_ended);
     if (data.len == 0 || st->s->c->state == HTTP_CONN_CLOSING) {
         return;
@@ -238,7 +240,9 @@ void http2_stream_write(struct http2_stream *st, struct bytes data)
     }
     (void)buf_append(&st->out, data.data, data.len);
     st->s->out_bytes += data.len;
-    http2_stream_count(st, st->of_owner);
+    if (st->out.cap != cap) {
+        http2_stream_count(st, st->of_owner);
+    }
     go_on(st);
 }
 
