@@ -18,7 +18,7 @@
 #include "src/os/memory.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
-#include "src/server/server.h"
+#include "src/server/module.h"
 #include "src/server/server_fixed.h"
 
 /* Read the history before the node starts if its files have at most this size.

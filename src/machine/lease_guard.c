@@ -13,7 +13,7 @@
 
 /* Append each struct txn_put that may attach a key to a lease, whichever branch
  * is executed. The keys are borrowed from the entry of `t`. */
-static void add_txn(struct buf *puts, const struct txn *t)
+static void add_lease_puts(struct buf *puts, const struct txn *t)
 {
     for (size_t i = 0; i < t->success.n + t->failure.n; i++) {
         const struct txn_op *op = i < t->success.n
@@ -21,14 +21,14 @@ static void add_txn(struct buf *puts, const struct txn *t)
                                       : &t->failure.items[i - t->success.n];
 
         if (op->kind == TXN_OP_TXN) {
-            add_txn(puts, op->txn);
+            add_lease_puts(puts, op->txn);
         } else if (op->kind == TXN_OP_PUT && op->put.lease != 0) {
             (void)buf_append(puts, &op->put, sizeof(op->put));
         }
     }
 }
 
-static bool decode(const struct raft_entry *e, struct command *c)
+static bool decode_command(const struct raft_entry *e, struct command *c)
 {
     return e->type == RAFT_ENTRY_NORMAL &&
            command_decode(raft_entry_data(e), c) == 0;
@@ -39,9 +39,9 @@ static int add_entries(void *ctx, struct raft_entry *const *entries, size_t n)
     struct command c;
 
     for (size_t i = 0; i < n; i++) {
-        if (decode(entries[i], &c)) {
+        if (decode_command(entries[i], &c)) {
             if (c.kind == COMMAND_TXN) {
-                add_txn(ctx, &c.txn);
+                add_lease_puts(ctx, &c.txn);
             }
             command_release(&c);
         }
@@ -101,7 +101,7 @@ void lease_guard_check(struct kv_machine *m, struct raft_entry **entries,
 
     buf_init(&puts, BUF_UNLIMITED);
     for (size_t i = 0; i < n; i++) {
-        if (!decode(entries[i], &c)) {
+        if (!decode_command(entries[i], &c)) {
             continue;
         }
         if (c.guard.len > 0 && !has_scanned) {
@@ -115,7 +115,7 @@ void lease_guard_check(struct kv_machine *m, struct raft_entry **entries,
             entries[i] = command_entry(
                 &(struct command){.id = c.id, .kind = COMMAND_REVOKE});
         } else if (c.kind == COMMAND_TXN) {
-            add_txn(&puts, &c.txn);
+            add_lease_puts(&puts, &c.txn);
         }
         command_release(&c);
     }

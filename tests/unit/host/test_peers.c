@@ -10,9 +10,8 @@ TEST(test_urls_are_compared_by_address)
 {
     assert_int_equal(host_compare_urls(NULL, "http://h:1", "http://H:1"),
                      URLS_SAME);
-    assert_int_equal(
-        host_compare_urls(NULL, "http://h:1", "http://10.0.0.1:1"),
-        URLS_MAYBE_SAME);
+    assert_int_equal(host_compare_urls(NULL, "http://h:1", "http://10.0.0.1:1"),
+                     URLS_MAYBE_SAME);
     assert_int_equal(host_compare_urls(NULL, "http://h:1", "http://h:2"),
                      URLS_DIFFERENT);
     assert_int_equal(host_compare_urls(NULL, "nonsense", "http://h:2"),
