@@ -17,7 +17,13 @@ static void setup(void **state)
     open_client();
 }
 
-FIXTURE(setup, h2_site_teardown);
+static void teardown(void **state)
+{
+    h2_client_close(&client);
+    h2_site_teardown(state);
+}
+
+FIXTURE(setup, teardown);
 
 static struct h2_answer *open_stream(void)
 {
