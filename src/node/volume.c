@@ -66,6 +66,21 @@ struct volume_plan volume_plan(const struct volume_use *use,
     return p;
 }
 
+uint64_t volume_spare(const struct volume *v, uint64_t state)
+{
+    const struct volume_use *use = &v->use;
+
+    if (!use->is_known) {
+        return UINT64_MAX;
+    }
+    uint64_t space = use->snapshot_free + use->snapshots;
+    /* Leave the log time to grow until the volume is measured again. */
+    uint64_t needed = 2 * max_u64(use->newest, state) +
+                      (use->is_split ? 0 : min_u64(v->plan.log_max / 4, GiB));
+
+    return space - min_u64(space, needed);
+}
+
 /* --- measuring --- */
 
 static uint64_t size_of(struct vfs *fs, const char *dir, const char *name)

@@ -68,6 +68,10 @@ extern const struct volume volume_unlimited;
 struct volume_plan volume_plan(const struct volume_use *use,
                                uint64_t segment_bytes);
 
+/* Return the space beside the snapshots that the node does not need soon, if
+ * its next snapshots have `state` bytes. */
+uint64_t volume_spare(const struct volume *v, uint64_t state);
+
 /* Measure the volumes and the files in the two directories. If `is_short` is
  * set, the log has just failed to grow. Its volume then counts as full whatever
  * the file system reports, because a quota may be the cause. */

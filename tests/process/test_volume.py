@@ -4,14 +4,16 @@ OVERWRITE_MB=5000 is the long form of the first test.
 """
 
 import base64
+import contextlib
 import errno
 import glob
 import json
 import os
+import socket
 import subprocess
 import unittest
 
-from cluster import Cluster, KeepAlive, wait_for
+from cluster import Cluster, KeepAlive, request_bytes, wait_for
 
 MB = 1000000
 UNSHARE = ["unshare", "--mount"] + ([] if os.geteuid() == 0 else ["--map-root-user"])
@@ -63,6 +65,14 @@ def metric(node, name):
     return next(float(l.split()[1]) for l in lines if l.startswith(name + " "))
 
 
+def holds_deleted_database(node):
+    for link in glob.glob("/proc/%d/fd/*" % node.proc.pid):
+        with contextlib.suppress(FileNotFoundError):  # closed in the meantime
+            if "database.tmp" in os.readlink(link):
+                return True
+    return False
+
+
 @unittest.skipUnless(can_mount(), "no mount namespace")
 class Volume(unittest.TestCase):
     def test_overwrites_of_many_times_the_volume(self):
@@ -95,6 +105,32 @@ class Volume(unittest.TestCase):
                           node.http("POST", "/v3/kv/put", json.dumps(put)).body)
             self.assertEqual(node.http("DELETE", "/k0").status, 204)
             self.assertEqual(node.put("/e", bytes(MB // 2)).status, 204)
+
+    def test_backup_takes_only_spare_space(self):
+        def begin_backup():
+            conn = node.conn()
+            conn.send(request_bytes("POST", "/v3/maintenance/snapshot", b"{}",
+                                    {"User-Agent": "test"}))
+            return conn
+
+        with SmallCluster(64 * MB) as c:
+            c.start()
+            node = c[1]
+            for i in range(24):
+                self.assertEqual(node.put("/k%d" % i, os.urandom(MB // 2)).status, 204)
+            with begin_backup() as conn:
+                self.assertEqual(conn.response().status, 200)
+
+            # A backup that nobody reads ends when the data needs its space.
+            with begin_backup() as conn:
+                conn.sock.recv(1, socket.MSG_PEEK)
+                with open(c.other, "wb") as f:
+                    f.write(bytes(22 * MB))
+                wait_for(lambda: node.put("/k0", os.urandom(MB // 2)).status == 204
+                         and not holds_deleted_database(node), "the backup to end")
+                self.assertIn(b"needs the disk space of this backup", conn.response().body[-300:])
+            with begin_backup() as conn:
+                self.assertIn(b"use raftexample backup", conn.response().body)
 
     def test_another_program_fills_the_volume(self):
         with SmallCluster(200 * MB) as c:
