@@ -61,10 +61,11 @@ new_word()
 # script, too, but not an interactive shell.
 until_killed()
 {
+    child='' killed=''
+    trap 'killed=yes; kill $child 2>/dev/null' INT TERM
     "$@" &
     child=$!
-    trap 'kill $child' INT TERM
-    wait $child
+    [ -n "$killed" ] || wait $child
     trap - INT TERM
     # Repeat the signal, because bash 5.2 can lose one that arrives during $(...).
     while kill $child 2>/dev/null; do
