@@ -199,7 +199,7 @@ void certs_copy(const struct certs *c, const char *from, const char *to,
 {
     char data[8192];
     FILE *f = open_pem(c, from, "", "r");
-    size_t n = fread(data, 1, min_u64(len, sizeof(data)), f);
+    size_t n = fread(data, 1, (size_t)min_u64(len, sizeof(data)), f);
 
     (void)fclose(f);
     f = open_pem(c, "new", "", "w");

@@ -142,7 +142,7 @@ static void random_step(struct rng *r, struct buf *b, uint8_t *model,
                         size_t *len)
 {
     uint8_t bytes[64];
-    size_t n = rng_below(r, sizeof(bytes));
+    size_t n = (size_t)rng_below(r, sizeof(bytes));
 
     if (rng_below(r, 3) == 0) {
         n = n < *len ? n : *len;

@@ -141,7 +141,7 @@ static void run_requests(struct rng *r, struct kvstore *a, struct kvstore *b)
         if (rng_below(r, 10) == 0) {
             change_both(a, b, rng_below(r, UINT32_MAX));
         }
-        kvstore_tidy(b, rng_below(r, 5));
+        kvstore_tidy(b, (size_t)rng_below(r, 5));
         if (rng_below(r, 20) == 0) {
             compare_stores(a, b, rng_below(r, 3) == 0);
         }

@@ -116,7 +116,7 @@ TEST(test_random_tables)
                 revision_times_set_time(&o, second, 1, 0);
             }
             seconds[r] = o.second;
-            authors[r] = rng_next(&rng) % (seed % 4 + 1);
+            authors[r] = (size_t)(rng_next(&rng) % (seed % 4 + 1));
             revision_times_add(&o, r + 1, text_bytes(names[authors[r]]), false);
         }
         buf_init(&b, BUF_UNLIMITED);
