@@ -43,6 +43,7 @@ TEST(test_member_that_lacks_data)
         }
         sim_run(c, 3 * SIM_ELECTION_TICKS);
         c->lost = cases[i].lost;
+        c->lost_to = away;
         if (cases[i].stays) {
             sim_isolate(c, away, false);
         } else {
