@@ -66,6 +66,11 @@ static void on_peer_gone(void *ctx, uint64_t id)
     report_to_node(ctx, id, raftnode_report_gone);
 }
 
+static void on_receiving(void *ctx, uint64_t id)
+{
+    report_to_node(ctx, id, raftnode_report_receiving);
+}
+
 static void pass_snapshot_sent(struct raftnode *rn, uint64_t id)
 {
     raftnode_report_snapshot(rn, id, true);
@@ -134,6 +139,7 @@ struct transport_handler host_handler(struct host *h)
         .new_file = on_new_file,
         .report_unreachable = on_peer_unreachable,
         .report_gone = on_peer_gone,
+        .receiving = on_receiving,
         .report_snapshot = on_snapshot_sent,
         .is_id_removed = is_id_removed,
         .self_removed = on_self_removed,
@@ -190,6 +196,11 @@ static void peers_update(void *ctx, uint64_t id, const char *url)
 static void peers_answer(void *ctx, uint64_t from, int rc)
 {
     transport_answer(((struct host *)ctx)->transport, from, rc);
+}
+
+static void peers_redial(void *ctx, uint64_t id, uint64_t silent_ms)
+{
+    transport_redial(((struct host *)ctx)->transport, id, silent_ms);
 }
 
 static bool peers_hello(void *ctx, uint64_t id, struct hello *out)
@@ -251,5 +262,6 @@ struct raftnode_peers host_peers(struct host *h)
         .compare_urls = host_compare_urls,
         .answer = peers_answer,
         .hello = peers_hello,
+        .redial = peers_redial,
     };
 }

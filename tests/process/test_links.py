@@ -1,16 +1,65 @@
-"""Heartbeats of the streams between members."""
+"""The links between members: heartbeats, thin links, and a silent name server."""
 
 import select
+import socket
+import threading
 import unittest
 
 import clock
-from clock import TimedCluster
-from cluster import Conn, wait_for
-
-prepare = clock.prepare
+from clock import FEW_TICKS, TimedCluster
+from cluster import ELECTION_S, Conn, preloaded_library, preloading, request_bytes, wait_for
 
 # A link heartbeat: type 8, to node 0 (docs/formats.md).
 HEARTBEAT = b"\x08\x08\x10\x00"
+
+
+def prepare():
+    clock.prepare()
+    return preloaded_library("tests/lib/python/silent_names.c")
+
+
+class Relay:
+    """Forwards connections to a port. If `allowance` is not None, only that many more
+    bytes of a stream of messages pass from the port to its reader."""
+
+    def __init__(self, port):
+        self.port, self.allowance = port, None
+        self.changed = threading.Condition()
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.url = "http://127.0.0.1:%d" % self.listener.getsockname()[1]
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def allow(self, allowance):
+        with self.changed:
+            self.allowance = allowance
+            self.changed.notify_all()
+
+    def accept(self):
+        while True:
+            try:
+                near = self.listener.accept()[0]
+            except OSError:
+                return
+            threading.Thread(target=self.connect, args=(near,), daemon=True).start()
+
+    def connect(self, near):
+        with near, socket.socket() as far:
+            if far.connect_ex(("127.0.0.1", self.port)) == 0:
+                is_thin = b"/stream/message/" in near.recv(100, socket.MSG_PEEK)
+                threading.Thread(target=self.pump, args=(near, far, False), daemon=True).start()
+                self.pump(far, near, is_thin)
+
+    def pump(self, source, sink, is_thin):
+        try:
+            while data := source.recv(4096):
+                with self.changed:
+                    self.changed.wait_for(lambda: not is_thin or self.allowance != 0)
+                    if is_thin and self.allowance is not None:
+                        self.allowance = max(self.allowance - len(data), 0)
+                sink.sendall(data)
+            sink.shutdown(socket.SHUT_WR)
+        except OSError:
+            pass
 
 
 class Links(unittest.TestCase):
@@ -35,3 +84,42 @@ class Links(unittest.TestCase):
                     got += more
             for node in c.nodes[:2]:
                 self.assertFalse(node.said("timed out"), node.log())
+
+    def test_large_write_on_a_thin_link(self):
+        """The leader needs its only follower, whose responses wait for three election
+        timeouts behind a forwarded write."""
+        with TimedCluster(2, {**FEW_TICKS, "request_timeout": "600s"}, start=False) as c:
+            relays = {node: Relay(node.peer_port) for node in c.nodes}
+            for node in c.nodes:
+                self.addCleanup(relays[node].listener.close)
+                node.urls = [relay.url for relay in relays.values()]
+                node.start(listen_peers="127.0.0.1:%d" % node.peer_port)
+            leader = c.hurry_until(c.leader, "a leader")
+            follower = c.others(leader)[0]
+            self.assertEqual(follower.put("/small", "v").status, 204)
+            term, relay = leader.status()["term"], relays[follower]
+            relay.allow(0)
+            with follower.conn() as conn:
+                conn.send(request_bytes("PUT", "/large", b"v" * 1000000))
+                for _ in range(3 * ELECTION_S):
+                    relay.allow(16384)
+                    wait_for(lambda: relay.allowance == 0, "a part of the write")
+                    c.pass_time(1)
+                relay.allow(None)
+                self.assertEqual(conn.response().status, 204)
+            self.assertEqual(leader.status()["term"], term)
+            self.assertFalse(leader.said("steps down"), leader.log())
+
+    def test_silent_name_server(self):
+        with TimedCluster(2, FEW_TICKS, start=False) as c:
+            node = c[1]
+            node.urls[1] = "http://silent.test:%d" % c[2].peer_port
+            node.start(env=preloading(prepare(), {})).stop()
+            node.start(env=preloading(prepare(), {"TEST_SILENT": "1"}))
+            c.hurry_until(lambda: node.said("resolve: the name server does not answer"),
+                          "the warning")
+            c.pass_time(30)
+            self.assertFalse(node.said("connect: timed out"), node.log())
+            # Each connection has tried once. libuv has six threads for all lookups.
+            self.assertIn(node.log().count("a lookup hangs"), range(2, 6))
+            self.assertEqual(node.stop(), 0)
