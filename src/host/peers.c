@@ -214,6 +214,11 @@ static bool peers_hello(void *ctx, uint64_t id, struct hello *out)
     return transport_peer_hello(h->transport, id, out);
 }
 
+static uint64_t peers_round_trip_us(void *ctx, uint64_t id)
+{
+    return transport_round_trip_us(((struct host *)ctx)->transport, id);
+}
+
 char *host_check_url(void *ctx, struct bytes url)
 {
     char printed[ADDR_URL_MAX];
@@ -262,6 +267,7 @@ struct raftnode_peers host_peers(struct host *h)
         .compare_urls = host_compare_urls,
         .answer = peers_answer,
         .hello = peers_hello,
+        .round_trip_us = peers_round_trip_us,
         .redial = peers_redial,
     };
 }

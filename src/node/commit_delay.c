@@ -25,9 +25,31 @@ void commit_delay_on_message(struct raftnode *rn, const struct raft_message *m)
     if (m->type == RAFT_MSG_PROP || m->type == RAFT_MSG_READ_INDEX ||
         (m->type == RAFT_MSG_HEARTBEAT_RESP && m->index != 0)) {
         roster_set_awaits_commit(&rn->roster, m->from, until);
+        if (m->reject_hint != 0 && m->type != RAFT_MSG_READ_INDEX) {
+            roster_set_announce_until(&rn->roster, m->from, until + 1);
+            rn->commit_delay.announce_until = until + 1;
+        }
     }
     if (m->type == RAFT_MSG_READ_INDEX) {
         commit_delay_end(rn);
+    }
+}
+
+void commit_delay_request(const struct raftnode *rn, struct raft_message *m)
+{
+    m->reject_hint =
+        m->from == rn->id && rn->peers.round_trip_us != NULL &&
+        rn->peers.round_trip_us(rn->peers.ctx, m->to) >= DISTANT_US;
+}
+
+void commit_delay_announce(struct raftnode *rn)
+{
+    for (size_t i = 0; i < roster_size(&rn->roster); i++) {
+        struct roster_member member = roster_at(&rn->roster, i);
+
+        if (rn->now < member.announce_until) {
+            rawnode_announce_stored(rn->raw, member.id);
+        }
     }
 }
 

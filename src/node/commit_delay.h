@@ -1,4 +1,5 @@
-/* Delays messages that only send a new commit index.
+/* Decides how soon followers learn of a commit: late if no client waits for it,
+ * and before the leader does if clients wait at a distant follower.
  *
  * After each commit, raft sends the new commit index to every follower, in a
  * MsgApp without entries. The leader has to write this message, and the
@@ -10,6 +11,12 @@
  * No message is delayed while clients of the follower wait for the commit: they
  * have sent a write or a linearizable read to the follower, or they watch keys
  * there. Other reads of a follower can be older by COMMIT_DELAY_MS.
+ *
+ * A follower that is a quorum together with its leader saves a round trip if
+ * the leader announces its stored entries [raft-rules FC-1]. This costs a
+ * message, and reads must wait for announced entries. Therefore a follower
+ * requests announcements only while its clients write or watch, and only if its
+ * leader is distant. Earlier releases neither make nor heed such requests.
  *
  * Counterpart: none in etcd, which sends each commit index at once. */
 
@@ -25,6 +32,9 @@ struct raftnode;
  * a response. */
 #define COMMIT_DELAY_MS 2
 
+/* Shortest round trip to a distant leader. */
+#define DISTANT_US 1000
+
 void commit_delay_release(struct raftnode *rn);
 
 /* Return whether `m`, a message from raft, is kept for later. If so, `m` is
@@ -33,6 +43,12 @@ bool commit_delay_keep(struct raftnode *rn, struct raft_message *m);
 
 /* Record whether clients of the member that has sent `m` wait for commits. */
 void commit_delay_on_message(struct raftnode *rn, const struct raft_message *m);
+
+/* Request announcements in `m`, a MsgProp or MsgHeartbeatResp, if they help. */
+void commit_delay_request(const struct raftnode *rn, struct raft_message *m);
+
+/* Announce the stored entries to the members that have requested it. */
+void commit_delay_announce(struct raftnode *rn);
 
 /* Stop delaying for a short time, because the leader or the term has changed.
  * Clients of any member may wait for the first commit of the new leader. */
