@@ -1,12 +1,14 @@
 /* Check that a commit index usually reaches the followers with the next
- * entries, and at once if clients wait for it. Time passes only in sim_run, so
- * sim_settle does not end the delay. */
+ * entries, at once if clients wait for it, and that a distant follower commits
+ * before its leader. Time passes only in sim_run, so sim_settle does not end
+ * the delay. */
 
 #include "src/node/commit_delay.h"
 
 #include "src/kv/watch.h"
 #include "src/machine/machine.h"
 #include "src/node/state.h"
+#include "src/raft/raft_internal.h"
 #include "tests/lib/sim_cluster.h"
 #include "tests/lib/test.h"
 
@@ -136,4 +138,118 @@ TEST(test_draining_leader_keeps_no_message)
     raftnode_drain(leader);
     put();
     expect_behind(0);
+}
+
+/* --- announcements --- */
+
+static void make_distant(void)
+{
+    for (uint64_t id = 1; id <= 3; id++) {
+        cluster->nodes[id].is_distant = true;
+    }
+}
+
+static uint64_t announced(const struct raftnode *rn)
+{
+    return rn->raw->raft.announced;
+}
+
+/* Return the number of rounds until `op` succeeds. Each message takes one. */
+static int rounds_for(struct sim_op *op)
+{
+    int n = 0;
+
+    for (; !op->done; n++) {
+        assert_true(n < 10);
+        (void)sim_round(cluster);
+    }
+    assert_int_equal(op->rc, 0);
+    sim_settle(cluster);
+    return n;
+}
+
+TEST(test_write_at_a_distant_follower_is_as_fast_as_at_the_leader)
+{
+    int at_leader = rounds_for(sim_put(cluster, leader->id, "/a", "1"));
+
+    assert_int_equal(rounds_for(sim_put(cluster, follower->id, "/a", "2")),
+                     at_leader + 2);
+    assert_int_equal(announced(leader), 0);
+    make_distant();
+    assert_int_equal(rounds_for(sim_put(cluster, follower->id, "/a", "3")),
+                     at_leader);
+}
+
+TEST(test_only_writers_and_watchers_get_announcements)
+{
+    static const struct watch_owner owner = {.go_on = take_events};
+    struct watcher w = {0};
+
+    make_distant();
+    put();
+    sim_expect(cluster, follower->id, "/a", "1");
+    put();
+    assert_int_equal(announced(leader), 0);
+
+    watcher_start_prefix(&w, machine_watches(follower), &owner,
+                         (struct bytes){0}, 1);
+    sim_run(cluster, 2);
+    put();
+    assert_int_equal(announced(follower), leader->applied);
+    assert_int_equal(
+        announced(cluster->nodes[6 - leader->id - follower->id].node), 0);
+    watcher_stop(&w);
+    sim_run(cluster, 4);
+    put();
+    assert_int_equal(announced(leader), leader->applied - 1);
+}
+
+/* Confirm a write at the follower while the leader gets no acknowledgements. */
+static void write_unknown_to_the_leader(void)
+{
+    make_distant();
+    put();
+    cluster->lost = RAFT_MSG_APP_RESP;
+    (void)rounds_for(sim_put(cluster, follower->id, "/a", "2"));
+    assert_int_equal(follower->applied, core_state(leader).hard.commit + 1);
+}
+
+/* [raft-rules FC-3] */
+TEST(test_reads_at_all_members_see_a_write_that_a_follower_has_confirmed)
+{
+    struct sim_op *op;
+
+    write_unknown_to_the_leader();
+    sim_expect(cluster, follower->id, "/a", "2");
+    sim_expect(cluster, 6 - leader->id - follower->id, "/a", "2");
+    op = sim_get(cluster, leader->id, "/a");
+    sim_settle(cluster);
+    assert_false(op->done);
+    cluster->lost = 0;
+    sim_run(cluster, 2);
+    assert_true(op->done);
+    assert_memory_equal(op->value, "2", 1);
+}
+
+/* The leader announces three entries that reach no follower. The next leader
+ * has only one entry in their place. [raft-rules FC-5] */
+TEST(test_read_is_repeated_if_its_entry_is_lost_with_the_leader)
+{
+    struct sim_op *op;
+
+    make_distant();
+    (void)rounds_for(sim_put(cluster, follower->id, "/a", "1"));
+    for (int i = 0; i < 3; i++) {
+        (void)sim_put(cluster, leader->id, "/b", "lost");
+    }
+    cluster->lost = RAFT_MSG_APP;
+    op = sim_get(cluster, follower->id, "/a");
+    sim_settle(cluster);
+    assert_int_equal(announced(leader), leader->applied + 3);
+    assert_int_equal(op->req.base.stage, REQUEST_READ_CONFIRMED);
+    sim_crash(cluster, leader->id, SIM_CRASH_DROP);
+    cluster->lost = 0;
+    (void)sim_elect(cluster);
+    assert_true(op->done);
+    assert_int_equal(op->rc, 0);
 }
