@@ -69,7 +69,7 @@ struct persist {
     enum log_state state;
     struct log_job job;
     struct wal *wal;
-    uint64_t sync_ns; /* duration of the last sync of the log */
+    struct sync_times syncs;
     uint64_t seen_ns; /* when the log was last found at its path */
     bool is_missing;  /* the worker has not found the log at its path */
     bool is_gone;     /* the log is missing; the operator was warned */

@@ -97,19 +97,23 @@ static uint64_t stepping_clock(void)
     return now_ns;
 }
 
-/* After a slow sync, the next ones are done by another thread, until one is
- * fast again. Writes without a sync do not reach the disk, so their duration
- * does not matter. */
+/* After a slow sync, the next ones are done by another thread, for longer
+ * if it was slower. Writes without a sync do not reach the disk, so their
+ * duration does not matter. */
 TEST(test_slow_disk_is_left_to_another_thread)
 {
     static const struct {
         bool must_sync;
         uint64_t step_ns;
         bool brief;
+        unsigned n; /* number of such writes */
     } writes[] = {
-        {true, 1000000, true},  {true, 1000001, true},  {true, 5000000, false},
-        {false, 1, true},       {true, 5000000, false}, {false, 5000000, true},
-        {true, 1000000, false}, {true, 1000000, true},
+        {true, 1000000, true, 1},  {true, 1000001, true, 1},
+        {true, 5000000, false, 1}, {false, 1, true, 1},
+        {true, 5000000, false, 1}, {false, 5000000, true, 1},
+        {true, 1000, false, 40},   {true, 1000000, true, 2},
+        {true, 30000000, true, 1}, {true, 1000, false, 290},
+        {true, 1000, true, 1},
     };
     struct sim_vfs *disk = sim_vfs_new();
     struct worker worker = {0};
@@ -126,8 +130,8 @@ TEST(test_slow_disk_is_left_to_another_thread)
 
     assert_int_equal(persist_open(&o, &st, &found, &em), 0);
     struct raftnode_storage seam = persist_seam(st);
-    for (uint64_t i = 0; i < ARRAY_LEN(writes); i++) {
-        struct raftnode_write w = {.hard_state = {1 + i, 1, 0},
+    for (uint64_t i = 0, n = 0, term = 1; i < ARRAY_LEN(writes); term++) {
+        struct raftnode_write w = {.hard_state = {term, 1, 0},
                                    .must_sync = writes[i].must_sync};
         struct result r = {0};
 
@@ -139,6 +143,10 @@ TEST(test_slow_disk_is_left_to_another_thread)
         assert_int_equal(worker.n_brief,
                          writes[i].must_sync && writes[i].brief);
         assert_int_equal(worker.n_long, !writes[i].brief);
+        if (++n == writes[i].n) {
+            n = 0;
+            i++;
+        }
     }
     close_storage(st, &found);
     sim_vfs_free(disk);
