@@ -317,11 +317,12 @@ int cluster_move_leader(const struct endpoint *to, uint64_t id,
                            to->url);
     }
     rc = check_move(to, now, id, url, em);
-    if (rc < 0 || now == id) {
+    if (rc < 0) {
         return rc;
     }
     (void)snprintf(body, sizeof(body), "{\"targetID\":\"%" PRIu64 "\"}", id);
     rc = call(&leader, &c, em);
+    rc = now == id ? 0 : rc; /* that call only keeps the leader in place */
     return rc == ERR_NO_LEADER || rc == ERR_OUTCOME_UNKNOWN
                ? errmsg_prefix(em, rc,
                                "member %" PRIu64

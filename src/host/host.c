@@ -24,6 +24,7 @@ void host_init(struct host *h)
     (void)uv_timer_init(h->loop, &h->node_timer.handle);
     (void)uv_timer_init(h->loop, &h->sync_timer.handle);
     (void)uv_timer_init(h->loop, &h->commit_timer.handle);
+    (void)uv_timer_init(h->loop, &h->delays.timer);
     (void)uv_prepare_init(h->loop, &h->prepare);
     (void)uv_check_init(h->loop, &h->check);
     (void)uv_idle_init(h->loop, &h->idle);
@@ -31,6 +32,7 @@ void host_init(struct host *h)
     h->node_timer.handle.data = h;
     h->sync_timer.handle.data = h;
     h->commit_timer.handle.data = h;
+    h->delays.timer.data = h;
     h->prepare.data = h;
     h->check.data = h;
     h->idle.data = h;
@@ -263,6 +265,7 @@ void host_close_when_idle(struct host *h)
         (uv_handle_t *)&h->node_timer.handle,
         (uv_handle_t *)&h->sync_timer.handle,
         (uv_handle_t *)&h->commit_timer.handle,
+        (uv_handle_t *)&h->delays.timer,
         (uv_handle_t *)&h->prepare,
         (uv_handle_t *)&h->check,
         (uv_handle_t *)&h->idle,

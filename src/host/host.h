@@ -30,6 +30,7 @@
 #include "src/host/ticker.h"
 #include "src/host/workers.h"
 #include "src/node/persist.h"
+#include "src/node/placement.h"
 #include "src/node/raftnode.h"
 #include "transport/transport.h"
 
@@ -71,6 +72,14 @@ struct host_timer {
     void (*pass)(struct raftnode *rn);
 };
 
+/* Measurements of the current period; see delays.c. */
+struct host_delays {
+    uv_timer_t timer;
+    uint64_t due_ms;             /* time for which `timer` is set */
+    uint64_t stall_us, n_stalls; /* sum and number of the timer's delays */
+    uint64_t began_ms, cpu_ms;   /* time and processor time at the start */
+};
+
 struct host {
     /* --- set before host_init --- */
 
@@ -83,6 +92,7 @@ struct host {
     uint64_t tick_ms;
     /* URL of this node for other members, until its log has one. Optional. */
     const char *url;
+    bool moves_leader; /* take part in src/node/placement.h */
 
     /* --- for the program --- */
 
@@ -100,6 +110,7 @@ struct host {
     struct host_timer node_timer;   /* speeds up elections (failover.c) */
     struct host_timer sync_timer;   /* delays writes (sync_delay_ms) */
     struct host_timer commit_timer; /* delays commit indexes (commit_delay.h) */
+    struct host_delays delays;
     uv_prepare_t prepare;
     uv_check_t check;
     uv_idle_t idle; /* active while the loop must not wait for input */
@@ -224,6 +235,9 @@ void host_run(struct host *h);
 /* Return a timer for raftnode_config that calls `pass` when it expires. */
 struct raftnode_timer host_timer_seam(struct host_timer *t,
                                       void (*pass)(struct raftnode *rn));
+
+/* Continue the measurements of delays.c. Called with each upkeep. */
+void host_measure_delays(struct host *h, struct host_delays *d);
 
 /* --- stopping without errors for clients, in host.c --- */
 

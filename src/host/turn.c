@@ -178,6 +178,9 @@ static void on_input(void *ctx)
 static void do_upkeep(struct host *h)
 {
     h->upkeep_ms = uv_now(h->loop) + min_u64(h->tick_ms, UPKEEP_EVERY_MS);
+    if (h->moves_leader && h->persist != NULL) {
+        host_measure_delays(h, &h->delays);
+    }
     transport_tick(h->transport);
     if (h->user.upkeep != NULL) {
         h->user.upkeep(h);
