@@ -104,7 +104,10 @@ void flow_adapt(struct raftnode *rn)
     for (size_t i = 0; raftnode_is_leader(rn) && i < n; i++) {
         uint64_t id = roster_at(&rn->roster, i).id;
 
-        rawnode_limit_inflight(rn->raw, id, window_with(rn, id));
+        /* If the transport's queue overflowed, raft would repeat all of it. */
+        rawnode_limit_inflight(
+            rn->raw, id,
+            min_u64(window_with(rn, id), PEER_QUEUE_BYTES_MAX / 2));
     }
     rn->flow.share = window_with(rn, rn->soft.lead) / (max_size(n, 2) - 1) + 1;
     rn->proposals.bytes_max = (size_t)flow_borrow(rn, rn->cfg.proposal_bytes);

@@ -7,7 +7,7 @@
  *
  *   what                        limit                   beyond the limit
  *   backlog of a leader         its window              proposals wait
- *   appends in flight           the smaller window      the leader waits
+ *   appends in flight           smaller window, 32 MiB  the leader waits
  *   proposals of all followers  the smaller window      their writes wait
  *   log of a leader             compaction.c            proposals wait
  *   backlog of a follower       twice its window        appends are dropped
