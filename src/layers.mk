@@ -45,6 +45,7 @@ USES_changes   := $(ESSENTIAL)
 USES_pages     := $(ESSENTIAL) src/modules/etcdapi/version.h
 USES_etcdflags := $(ESSENTIAL) backup client src/modules/etcdapi/version.h
 USES_archiver  := $(ESSENTIAL) archive
+USES_compress  := $(ESSENTIAL)
 USES_join      := $(ESSENTIAL) client
 
 # The commands.
@@ -60,5 +61,5 @@ DIR_library  := src/lib/core
 DIR_member   := src/lib/member
 
 # What `make MODULES=` leaves out. The server calls its modules in this order.
-OPTIONAL := tls auth browser etcdapi changes pages etcdflags archiver join cli \
+OPTIONAL := tls auth browser etcdapi changes pages etcdflags archiver join compress cli \
             rpc backup archive client dump library member
