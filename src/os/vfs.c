@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "src/base/alloc.h"
+#include "src/base/pace.h"
 
 int vfs_read_file(struct vfs *fs, const char *path, size_t max, uint8_t **data,
                   size_t *len, struct errmsg *em)
@@ -152,4 +153,27 @@ void vfs_names_release(struct vfs_names *names)
     }
     xfree(names->names);
     *names = (struct vfs_names){0};
+}
+
+int vfs_unlink_paced(struct vfs *fs, const char *path, struct pacer *pace)
+{
+    struct vfs_file *f;
+
+    if (!pace_step(pace, 0) ||
+        vfs_open(fs, path, VFS_READ | VFS_WRITE, &f) < 0) {
+        return vfs_unlink(fs, path);
+    }
+    int64_t left = vfs_size(f);
+    int rc = vfs_unlink(fs, path);
+
+    if (rc == 0 && f->ops->is_orphan != NULL && f->ops->is_orphan(f)) {
+        /* A crash must not bring back the name of a shortened file. */
+        rc = vfs_sync_parent(fs, path, NULL);
+        do {
+            left -= (int64_t)PACE_PIECE_BYTES;
+        } while (rc == 0 && left > 0 && vfs_truncate(f, (uint64_t)left) == 0 &&
+                 pace_step(pace, PACE_PIECE_BYTES));
+    }
+    (void)vfs_close(f);
+    return rc;
 }
