@@ -158,6 +158,8 @@ int persist_open(const struct persist_options *o, struct persist **out,
     st->segment_bytes =
         o->segment_bytes > 0 ? o->segment_bytes : WAL_SEGMENT_BYTES_DEFAULT;
     snapshotter_init(&st->snapshotter, o->fs, o->snap_dir, o->lg);
+    st->pace = (struct pacer){o->now_ns, o->sleep_ms, PACE_ALL, 0, 0};
+    st->snapshotter.pace = &st->pace;
     rc = make_parent(o->fs, o->snap_dir, em);
     if (rc == 0) {
         rc = make_parent(o->fs, o->wal_dir, em);

@@ -5,6 +5,7 @@
 
 #include "snap/snapshotter.h"
 #include "src/base/bounds.h"
+#include "src/base/pace.h"
 #include "src/node/owner.h"
 #include "src/node/persist.h"
 #include "wal/wal.h"
@@ -76,6 +77,7 @@ struct persist {
 
     struct raftnode_worker snapshot_worker;
     struct snapshot_job snapshot_job;
+    struct pacer pace;         /* paces snapshot_job */
     struct owner owner;        /* used by the worker for snapshots */
     uint64_t snapshot_seen_ns; /* when the snapshot file was last found */
     bool deletion_waits;       /* old files are deleted after check_log() */

@@ -44,7 +44,7 @@ static int purge(struct raft_store *st, struct errmsg *em)
 
     snapshotter_purge(&st->snapshotter, kept[0].index, kept, SNAPSHOTS_KEPT);
     if (rc == 0) {
-        rc = wal_released_delete(released, em);
+        rc = wal_released_delete(released, NULL, em);
         wal_release_end(st->wal, released);
     }
     return rc;
