@@ -1,0 +1,87 @@
+/* Links that are thin, long, or lose large packets.
+ *
+ * A link leads from one machine to another, and carries three TCP connections,
+ * as in transport/peer.c: a stream of appends, a stream of all other messages,
+ * and the POST of a snapshot. Each connection keeps the order of its messages,
+ * so a small message waits behind a large one.
+ *
+ * The connections of a thin link share its bandwidth equally.
+ *
+ * A link with a wrong MTU loses each packet above a size. TCP sends such a
+ * packet again and again, so nothing passes on that connection any more, while
+ * the others still work. The receiver of a stream, or the sender of a snapshot,
+ * gives up after its time limit. The queued messages are then lost, and a new
+ * connection begins. */
+
+#ifndef TESTS_SIM_LINKS_H
+#define TESTS_SIM_LINKS_H
+
+#include "src/base/list.h"
+
+struct host;
+struct packet;
+struct sim;
+
+enum connection_kind {
+    CONNECTION_MESSAGES,
+    CONNECTION_APPENDS,
+    CONNECTION_SNAPSHOT,
+    CONNECTIONS,
+};
+
+struct connection {
+    struct list packets; /* messages that have not left completely; owned */
+    size_t n_queued;     /* bytes of these messages that have not left */
+    size_t n_left;       /* bytes of the first message that have left */
+    uint64_t breaks_at;  /* end of the time limit if blocked; otherwise 0 */
+    uint64_t arrives_at; /* arrival of the last message that has left */
+};
+
+struct link {
+    uint32_t bytes_per_s; /* 0: no limit */
+    uint32_t packet_max;  /* larger packets are lost; 0: no limit */
+    uint32_t delay_us;    /* in addition to the delay of the network */
+    struct connection connections[CONNECTIONS];
+    bool is_busy;              /* an EVENT_LINK is scheduled */
+    enum connection_kind turn; /* connection that sends now, or sent last */
+    size_t piece;              /* bytes that it sends until that event */
+    uint64_t n_data_bytes;     /* size of messages with entries or snapshots */
+    uint64_t snapshot_bytes;   /* size of the largest snapshot */
+};
+
+void links_init(struct sim *s);
+void links_release(struct sim *s);
+
+/* Send a message over its link. Returns false, and leaves `p` to the caller, if
+ * the run needs no model of this link. */
+bool links_carry(struct sim *s, struct packet *p);
+
+/* Process EVENT_LINK and EVENT_STALL. `who` is that of the event. */
+void links_transmit(struct sim *s, uint32_t who);
+void links_time_out(struct sim *s, uint32_t who);
+
+/* The node of this machine has ended, and so have its connections. */
+void links_forget(struct sim *s, const struct host *m);
+
+/* The links of a machine that a fault affects. */
+struct link_set {
+    uint64_t id;
+    uint64_t peer; /* only the links to and from this machine; 0: all */
+    bool out;
+    bool in;
+};
+
+/* Give the links the limits that `fault` has, and add its delay. */
+void links_impair(struct sim *s, struct link_set set, const struct link *fault);
+
+/* Give the member a slow disk, a slow processor or a long way to all others.
+ * Returns the time that this adds to a write, a turn or a message. */
+uint32_t links_slow_down(struct sim *s, struct host *m);
+
+/* Let one of these faults strike the member for some seconds. */
+void links_strike(struct sim *s, struct host *m);
+
+/* End all faults of this file. */
+void links_heal(struct sim *s);
+
+#endif /* TESTS_SIM_LINKS_H */
