@@ -10,6 +10,9 @@
 /* The connections of a thin link take turns this often. */
 #define PIECES_PER_S 25
 
+/* Must be equal to the constant in transport/stream.c. */
+#define RECEIVING_BYTES 4096
+
 #define ENDS (SIM_NODES_MAX + 1)
 
 /* Return the `who` of the events of a link. */
@@ -86,19 +89,40 @@ bool links_carry(struct sim *s, struct packet *p)
     return true;
 }
 
-static void end_piece(struct sim *s, struct link *l)
+static void end_piece(struct sim *s, uint32_t who)
 {
+    struct link *l = link_of(s, who);
     struct connection *c = &l->connections[l->turn];
 
     c->n_queued -= l->piece;
     c->n_left += l->piece;
+    c->n_unreported += l->piece;
     l->piece = 0;
     while (!list_is_empty(&c->packets) && first_of(c)->len <= c->n_left) {
         struct packet *p = first_of(c);
 
         list_remove(&p->link);
         c->n_left -= p->len;
+        c->n_unreported = p->type == RAFT_MSG_PROP ? c->n_unreported : 0;
         travel(s, l, p);
+    }
+    if (c->n_unreported >= RECEIVING_BYTES && l->turn != CONNECTION_SNAPSHOT) {
+        c->n_unreported = 0;
+        sim_schedule(s, EVENT_RECEIVING, who,
+                     s->swarm.delay_min_us + l->delay_us);
+    }
+}
+
+void links_report_receiving(struct sim *s, uint32_t who)
+{
+    struct host *m = &s->machines[who % ENDS];
+    struct hello hello;
+
+    if (host_is_up(m) && s->now >= m->paused_until &&
+        network_hello(s, &m->n, who / ENDS, &hello)) {
+        raftnode_report_receiving(m->n.node, sim_id_of(who / ENDS));
+        checker_look(s->checker, &m->n);
+        host_wake(s, m);
     }
 }
 
@@ -126,7 +150,7 @@ void links_transmit(struct sim *s, uint32_t who)
 {
     struct link *l = link_of(s, who);
 
-    end_piece(s, l);
+    end_piece(s, who);
     for (int i = 0; i < CONNECTIONS; i++) {
         l->turn = (l->turn + 1) % CONNECTIONS;
         if (!can_send(s, who)) {
@@ -138,7 +162,7 @@ void links_transmit(struct sim *s, uint32_t who)
             sim_schedule(s, EVENT_LINK, who, l->piece * SIM_S / l->bytes_per_s);
             return;
         }
-        end_piece(s, l);
+        end_piece(s, who);
     }
     l->is_busy = false;
 }
@@ -151,7 +175,7 @@ static void disconnect(struct sim *s, struct link *l, enum connection_kind kind,
 {
     struct connection *c = &l->connections[kind];
 
-    c->n_queued = c->n_left = 0;
+    c->n_queued = c->n_left = c->n_unreported = 0;
     c->breaks_at = 0;
     if (l->turn == kind) {
         l->piece = 0;

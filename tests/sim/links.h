@@ -5,7 +5,9 @@
  * and the POST of a snapshot. Each connection keeps the order of its messages,
  * so a small message waits behind a large one.
  *
- * The connections of a thin link share its bandwidth equally.
+ * The connections of a thin link share its bandwidth equally. While a long
+ * message arrives on a stream, its receiver gets reports, as in
+ * transport/stream.c.
  *
  * A link with a wrong MTU loses each packet above a size. TCP sends such a
  * packet again and again, so nothing passes on that connection any more, while
@@ -33,6 +35,7 @@ struct connection {
     struct list packets; /* messages that have not left completely; owned */
     size_t n_queued;     /* bytes of these messages that have not left */
     size_t n_left;       /* bytes of the first message that have left */
+    size_t n_unreported; /* bytes since the last sign of life */
     uint64_t breaks_at;  /* end of the time limit if blocked; otherwise 0 */
     uint64_t arrives_at; /* arrival of the last message that has left */
 };
@@ -56,8 +59,10 @@ void links_release(struct sim *s);
  * the run needs no model of this link. */
 bool links_carry(struct sim *s, struct packet *p);
 
-/* Process EVENT_LINK and EVENT_STALL. `who` is that of the event. */
+/* Process EVENT_LINK, EVENT_RECEIVING and EVENT_STALL. `who` is that of the
+ * event. */
 void links_transmit(struct sim *s, uint32_t who);
+void links_report_receiving(struct sim *s, uint32_t who);
 void links_time_out(struct sim *s, uint32_t who);
 
 /* The node of this machine has ended, and so have its connections. */
