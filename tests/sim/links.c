@@ -3,6 +3,7 @@
 #include "tests/sim/links.h"
 
 #include "src/base/alloc.h"
+#include "src/node/placement.h"
 #include "tests/sim/world.h"
 #include "transport/pipeline.h"
 #include "transport/stream.h"
@@ -315,6 +316,45 @@ void links_heal(struct sim *s)
                 }
             }
         }
+    }
+}
+
+/* --- what members measure --- */
+
+struct prober {
+    const struct sim *s;
+    const struct host *m;
+};
+
+/* Implements placement_sample.round_trip_us. */
+static uint64_t round_trip_us(void *ctx, uint64_t member)
+{
+    const struct prober *p = ctx;
+    const struct sim *s = p->s;
+    uint64_t own = p->m->n.id;
+    uint64_t id = sim_machine_of(member);
+
+    return id == own
+               ? 0
+               : 1 + 2 * s->swarm.delay_min_us + s->swarm.delay_mean_us +
+                     s->links[own][id].delay_us + s->links[id][own].delay_us;
+}
+
+void links_measure(struct sim *s, struct host *m)
+{
+    struct prober prober = {s, m};
+    struct placement_sample sample = {
+        .sync_us = m->n_writes == 0 ? 0 : m->writes_us / m->n_writes + 1,
+        .stall_us = m->slow_turn_us,
+        .round_trip_us = round_trip_us,
+        .ctx = &prober,
+    };
+
+    if (s->now - max_u64(m->measured_at, m->started_at) >=
+        PLACEMENT_PERIOD_MS * SIM_MS) {
+        placement_review(m->n.node, &sample);
+        m->measured_at = s->now;
+        m->n_writes = m->writes_us = 0;
     }
 }
 

@@ -86,6 +86,10 @@ uint32_t links_slow_down(struct sim *s, struct host *m);
 /* Let one of these faults strike the member for some seconds. */
 void links_strike(struct sim *s, struct host *m);
 
+/* Pass the delays of the member to its node once per period, as
+ * src/host/delays.c does. Called at each tick. */
+void links_measure(struct sim *s, struct host *m);
+
 /* End all faults of this file. */
 void links_heal(struct sim *s);
 

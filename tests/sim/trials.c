@@ -422,7 +422,8 @@ static void write_large_value(struct trial *t)
     }
 }
 
-/* Slow down a member, or all but one. */
+/* Slow down a member, or all but one. A few trials last until a leader that is
+ * far slower than the others must have handed over, and could have returned. */
 static void slow_down(struct trial *t)
 {
     struct sim *s = t->s;
@@ -438,6 +439,18 @@ static void slow_down(struct trial *t)
     }
     t->usual_us += 10 * slowest;
     pass(t, 8 * ELECTION_US);
+    if (between(t, 0, 7) < 7) {
+        return;
+    }
+    pass(t, 45 * SIM_S);
+    t->leaders_max = 1;
+    t->outage_max_us = HANDOVER_US;
+    pass(t, 35 * SIM_S);
+    if (sim_leader(s) == m && !is_only_fast_one &&
+        slowest > 5 * (uint64_t)(s->swarm.delay_min_us + s->swarm.disk_us)) {
+        fail(t, "node %d still leads", (int)m->n.id);
+    }
+    pass(t, 70 * SIM_S);
 }
 
 /* --- the run --- */
