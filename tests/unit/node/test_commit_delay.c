@@ -253,3 +253,28 @@ TEST(test_read_is_repeated_if_its_entry_is_lost_with_the_leader)
     assert_true(op->done);
     assert_int_equal(op->rc, 0);
 }
+
+/* An announcement may commit the first entry of an append that is in flight. */
+TEST(test_append_that_begins_before_the_commit_is_taken)
+{
+    struct raft_log *log = &leader->raw->raft.log;
+    struct raft_message m = {.type = RAFT_MSG_APP,
+                             .from = leader->id,
+                             .to = follower->id,
+                             .term = leader->term,
+                             .log_term = leader->term,
+                             .index = leader->applied};
+
+    put();
+    sim_run(cluster, 2);
+    expect_behind(0);
+    cluster->lost = RAFT_MSG_APP;
+    (void)sim_put(cluster, leader->id, "/a", "2");
+    sim_settle(cluster);
+    assert_int_equal(raft_log_entries(log, m.index + 1, UINT64_MAX, &m.entries),
+                     0);
+    assert_int_equal(m.entries.len, 2);
+    assert_int_equal(raftnode_step(follower, &m), 0);
+    assert_int_equal(rawnode_last_entry_id(follower->raw).index, m.index + 2);
+    raft_message_release(&m);
+}
