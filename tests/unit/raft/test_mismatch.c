@@ -159,6 +159,34 @@ TEST(test_acknowledgement_beyond_the_log)
         ERR_LOG_MISMATCH);
 }
 
+static size_t entries_of_next_probe(struct node *n)
+{
+    const struct message_queue *q;
+
+    node_receive(n, MSG(HEARTBEAT_RESP, 2, 1, .term = 1));
+    q = read_messages(n);
+    assert_int_equal(q->len, 1);
+    return q->items[0].entries.len;
+}
+
+/* Only entries show a member that it has committed other ones, so a probe that
+ * has not arrived is repeated with them [raft-rules PR-10, FIT-1]. */
+TEST(test_lost_probe_is_repeated_with_its_entries)
+{
+    struct node *n = LEADER(.voters = IDS(1, 2, 3));
+
+    rawnode_probe_once(n->raw);
+    (void)entries_of_next_probe(n); /* the first probe */
+    assert_int_equal(entries_of_next_probe(n), 0);
+    rawnode_report_unreachable(n->raw, 2);
+    assert_int_equal(entries_of_next_probe(n), 1);
+    assert_int_equal(entries_of_next_probe(n), 0);
+    assert_int_equal(
+        node_receive_rc(n, MSG(APP_RESP, 2, 1, .term = 1, .index = 77)),
+        ERR_LOG_MISMATCH);
+    assert_int_equal(entries_of_next_probe(n), 1);
+}
+
 /* A restored group may begin with the time in milliseconds as its term. Neither
  * a new member nor one that was in the old group may ignore it. */
 TEST(test_terms_of_restored_groups_are_accepted)
