@@ -1,0 +1,131 @@
+/* The data directory of a node with --members: what it holds, and how it gets
+ * new content. docs/formats.md lists the files.
+ *
+ * A crash between any two steps leaves the old content, the new content, or
+ * SEAT_DIR_DAMAGED. A directory that once had data never looks empty.
+ *
+ * Functions return 0, or an error that ends the process. Those that change
+ * files need the log to be closed, and update the fields of struct seat_dir. */
+
+#ifndef SRC_SEATS_DIRECTORY_H
+#define SRC_SEATS_DIRECTORY_H
+
+#include "src/base/bounds.h"
+#include "src/net/addr.h"
+#include "src/node/raftnode.h"
+
+struct vfs;
+struct vfs_file;
+
+/* All pointers are borrowed until seat_dir_close. */
+struct seat_dir_config {
+    struct vfs *fs;
+    const struct logger *lg;
+    const char *data_dir;
+    const char *wal_dir;    /* --wal-dir, or else data_dir */
+    uint64_t segment_bytes; /* as in persist_options */
+    uint64_t seed;          /* random for each process */
+    void *ctx;
+    uint64_t (*now_us)(void *ctx); /* time since 1970 */
+};
+
+enum seat_dir_state {
+    SEAT_DIR_EMPTY,
+    SEAT_DIR_USABLE, /* unless the start of the node finds damage */
+    SEAT_DIR_DAMAGED,
+    SEAT_DIR_WORN, /* damaged for the third time in 24 hours */
+};
+
+struct seat_dir {
+    struct seat_dir_config cfg;
+    enum seat_dir_state state;
+    struct errmsg damage;   /* description, if damaged or worn */
+    uint64_t id;            /* 0 if there are no directories of a member */
+    char *log_dir;          /* path of raftexample-ID; owned */
+    char *snap_dir;         /* path of raftexample-ID-snap; owned */
+    char url[ADDR_URL_MAX]; /* the seat; "" until seat_dir_set_url */
+    /* Only the id is set, if known. That of a running node is more recent. */
+    struct cluster_identity cluster;
+    /* The members that seat_dir_begin got, for raftnode_config.cluster. The
+     * node joins unless there is exactly one. Owned. */
+    struct raftnode_peer *members;
+    size_t n_members;
+    struct vfs_file *lock;
+    struct vfs_file *request; /* SEAT_RECOVER_FILE */
+};
+
+/* Create and lock the directory, and call seat_dir_inspect. Close `d` even
+ * after an error. */
+MUST_CHECK int seat_dir_open(struct seat_dir *d,
+                             const struct seat_dir_config *cfg,
+                             struct errmsg *em);
+void seat_dir_close(struct seat_dir *d);
+
+/* Set the fields of `d` from names and notes, without reading the data, and
+ * finish what a crash has interrupted. Refuses the data of several members. */
+MUST_CHECK int seat_dir_inspect(struct seat_dir *d, struct errmsg *em);
+
+/* Record the seat of usable data that has none yet, or has moved. */
+MUST_CHECK int seat_dir_set_url(struct seat_dir *d, const char *url,
+                                struct errmsg *em);
+
+/* Record damage that the start of the node, or the running node, has found. */
+MUST_CHECK int seat_dir_set_damaged(struct seat_dir *d, const char *why,
+                                    struct errmsg *em);
+
+/* Create the directories of member `id`, which is one of `members`. A founder
+ * is the only member, and `cluster` has no id then. Old files go to aside/, or
+ * to before-recover/ if they are of another cluster, and this is logged. */
+MUST_CHECK int seat_dir_begin(struct seat_dir *d, uint64_t id,
+                              const struct cluster_identity *cluster,
+                              const struct raftnode_peer *members, size_t n,
+                              struct errmsg *em);
+
+/* --- raftexample recover DIR --in-place --- */
+
+/* The command locks this file in DIR, and writes a request to it. The node
+ * replaces the request by its answer. */
+#define SEAT_RECOVER_FILE "seat.recover"
+#define SEAT_LOCK_FILE    "seat.lock"
+
+/* The first byte of SEAT_RECOVER_FILE. An answer continues with its text. */
+enum seat_recover {
+    SEAT_RECOVER_NONE = 0,
+    SEAT_RECOVER_ASKED = '?',
+    SEAT_RECOVER_FORCED = '!',
+    SEAT_RECOVER_DONE = '+',
+    SEAT_RECOVER_REFUSED = '-',
+};
+
+/* Return the request of a command that still waits for its answer, if any. */
+enum seat_recover seat_dir_request(struct seat_dir *d);
+void seat_dir_answer(struct seat_dir *d, bool is_done, const char *text);
+
+/* Make the usable data, with its uncommitted entries, a new cluster of one at
+ * d->url. After ERR_INVALID or ERR_DAMAGED, nothing has changed. */
+MUST_CHECK int seat_dir_recover(struct seat_dir *d, struct errmsg *em);
+
+/* Return whether seat_dir_recover has made `child` from `parent`. The id of a
+ * recovered cluster ends with the first half of its parent's id. */
+static inline bool seat_is_parent(const struct cluster_identity *parent,
+                                  const struct cluster_identity *child)
+{
+    return cluster_identity_has_id(parent) &&
+           memcmp(child->id + 8, parent->id, 8) == 0;
+}
+
+/* --- --if-empty --- */
+
+/* Return whether `archive`, which may be NULL, has or may have a cluster with
+ * one of the `n` URLs. `why` then names the command that restores it. */
+bool seat_archive_has(struct vfs *fs, const char *archive,
+                      const char *const *urls, size_t n, struct errmsg *why);
+
+/* Begin the empty directory as member 1 at `url`, with the last state of that
+ * cluster. Returns ERR_NOT_FOUND if the archive is ambiguous or damaged. The
+ * node then waits, and `em` has the reason and the command. */
+MUST_CHECK int seat_dir_restore(struct seat_dir *d, const char *url,
+                                const char *archive, const char *const *urls,
+                                size_t n, struct errmsg *em);
+
+#endif /* SRC_SEATS_DIRECTORY_H */
