@@ -34,6 +34,7 @@ ESSENTIAL := $(USES_server) server
 USES_rpc       := $(ESSENTIAL)
 USES_backup    := $(ESSENTIAL)
 USES_archive   := $(ESSENTIAL) backup
+USES_seats     := $(ESSENTIAL) backup archive
 USES_client    := $(ESSENTIAL) rpc tls
 
 # Modules of the server.
@@ -62,4 +63,4 @@ DIR_member   := src/lib/member
 
 # What `make MODULES=` leaves out. The server calls its modules in this order.
 OPTIONAL := tls auth browser etcdapi changes pages etcdflags archiver join compress cli \
-            rpc backup archive client dump library member
+            rpc backup archive seats client dump library member

@@ -1,0 +1,67 @@
+/* The messages of /raft/seat, and the seam that carries them. Each body is the
+ * report of its sender, in protobuf (docs/formats.md):
+ *
+ *   GET ?from=URL  has no body. The sender names its own seat, or nothing.
+ *   POST           asks a leader for the sender's seat. The response has
+ *                  `granted` or `refusal`. */
+
+#ifndef SRC_SEATS_REPORT_H
+#define SRC_SEATS_REPORT_H
+
+#include "proto/cluster_identity.h"
+#include "src/seats/list.h"
+
+#define SEAT_REPORT_MAX (1 << 20) /* bytes of a body */
+
+enum seat_state {
+    SEAT_EMPTY = 1, /* this process has never seen data */
+    SEAT_UNUSABLE,  /* has or had files, but will not run with them */
+    SEAT_CLOSED,    /* has data, but its node does not run now */
+    SEAT_RUNNING,
+};
+
+/* All texts and lists are owned. A decoded report has no NULL texts. */
+struct seat_report {
+    uint64_t state;        /* enum seat_state */
+    uint64_t process;      /* as hello.process */
+    char *url;             /* the seat of the sender */
+    struct seat_list list; /* its --members */
+    uint64_t cluster_name; /* as persist_options.cluster_id */
+    bool is_copy;          /* --copy */
+    /* The member whose files the sender has, and its cluster; 0 if unknown. */
+    uint64_t id;
+    struct cluster_identity cluster;
+    /* What the sender's node knows, or knew when it stopped. */
+    uint64_t leader; /* 0 if there is none, or if the node does not run */
+    uint64_t term;
+    uint64_t last_term, last_index; /* the end of the log */
+    struct seat_list members;       /* with the URLs that the node dials */
+    uint64_t *removed;              /* ids of former members */
+    size_t n_removed;
+    uint64_t granted; /* after a POST: the new id, which is among `members` */
+    /* A line for the operator: why a leader grants no id yet, or why an empty
+     * node objects to a founding. */
+    char *refusal;
+    bool is_held; /* the leader's reason is that the old holder still runs */
+};
+
+void seat_report_encode(const struct seat_report *r, struct buf *out);
+
+/* Returns ERR_MALFORMED, also for texts with control characters. *out is all
+ * zero then. */
+MUST_CHECK int seat_report_decode(struct bytes in, struct seat_report *out);
+void seat_report_release(struct seat_report *r);
+
+/* The callbacks copy their arguments, and do not call back before they
+ * return. */
+struct seat_seam {
+    void *ctx;
+    /* Send `post` to /raft/seat at `url`, or a GET if `post` is empty. Pass the
+     * outcome to waiting_answer, after `ticks` at the latest. */
+    void (*call)(void *ctx, uint64_t call, const char *url, struct bytes post,
+                 uint64_t ticks);
+    /* Respond to a request of waiting_post. Called once for each. */
+    void (*reply)(void *ctx, uint64_t request, struct bytes body);
+};
+
+#endif /* SRC_SEATS_REPORT_H */

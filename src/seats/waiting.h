@@ -1,0 +1,98 @@
+/* The life of a process that runs with --members. This folder decides when a
+ * node runs, under which id, and what it waits for. It does no I/O of its own,
+ * so the server and the simulator drive the same object:
+ *
+ *   1. Pass it ticks, the requests to /raft/seat, and the outcomes of calls.
+ *   2. After each of these, compare waiting_status.order with what runs, and
+ *      open or close the node.
+ *
+ * docs/guarantees.md explains why the decisions are safe. */
+
+#ifndef SRC_SEATS_WAITING_H
+#define SRC_SEATS_WAITING_H
+
+#include "src/seats/report.h"
+
+struct logger;
+struct raftnode;
+struct raftnode_config;
+struct seat_dir;
+struct waiting; /* opaque */
+
+enum if_empty {
+    IF_EMPTY_FOUND,
+    IF_EMPTY_RESTORE,
+    IF_EMPTY_WAIT
+};
+
+/* All pointers are borrowed, and must outlive the object. */
+struct waiting_config {
+    const struct seat_list *list; /* --members */
+    const char *url;              /* this node's seat, which may be unlisted */
+    uint64_t process;             /* as hello.process; not 0 */
+    uint64_t cluster_name;        /* as persist_options.cluster_id */
+    bool is_copy;
+    enum if_empty if_empty;
+    uint64_t election_ticks;
+    uint64_t tick_ms;
+    const char *archive;  /* --archive, or NULL */
+    struct seat_dir *dir; /* open; has the id and the paths of the node */
+    struct seat_seam seam;
+    const struct logger *lg;
+};
+
+enum waiting_order {
+    WAITING_CLOSE, /* close the node if it runs, and call waiting_ended */
+    WAITING_OPEN,  /* open the node unless it runs; call waiting_started */
+    WAITING_EXIT,  /* print `reason`, and exit with status 1 */
+};
+
+struct waiting_status {
+    enum waiting_order order;
+    /* What the process waits for, or "": left, holder, members, lists, founder,
+     * archive, permission, leader, recover, seat, cluster or disk. */
+    const char *word;
+    struct errmsg reason; /* the same as a line for the operator, or "" */
+    bool lists_differ;    /* a node has answered with another --members */
+    /* Nobody reports a leader, and a seat after this one is silent. That is
+     * enough for /readyz?ordered. */
+    bool awaits_later;
+};
+
+/* Look at the data directory. The first order may already be to open it. */
+struct waiting *waiting_new(const struct waiting_config *cfg);
+void waiting_free(struct waiting *w);
+
+/* The result is valid as long as `w`. */
+const struct waiting_status *waiting_status(const struct waiting *w);
+void waiting_tick(struct waiting *w);
+
+/* Pass the outcome of seat_seam.call: the body of a response with status 200,
+ * or else why there is none, such as "its name does not resolve". */
+void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
+                    const char *failure);
+
+/* Record that the node at `from` has sent a GET, or any message of raft while
+ * no node runs here. `from` is empty if the latter has no URL. */
+void waiting_called(struct waiting *w, struct bytes from);
+
+/* Append the response to a GET. */
+void waiting_get(struct waiting *w, struct buf *out);
+
+/* Process a POST. `may_be_guest` is whether its sender may add a member. */
+void waiting_post(struct waiting *w, uint64_t request, struct bytes body,
+                  bool may_be_guest);
+
+/* Set the id, the members and the way of starting in *cfg. The members are
+ * borrowed until the next call on `w`. */
+void waiting_configure(struct waiting *w, struct raftnode_config *cfg);
+
+/* `rn` is borrowed until waiting_ended. */
+void waiting_started(struct waiting *w, struct raftnode *rn);
+
+/* Call this after raftnode_stop and before raftnode_free, with 0 and NULL, or
+ * with the error of persist_open or raftnode_new. The files must be closed
+ * before the next tick. */
+void waiting_ended(struct waiting *w, int rc, const char *why);
+
+#endif /* SRC_SEATS_WAITING_H */
