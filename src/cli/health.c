@@ -116,7 +116,8 @@ static int check_own(int argc, char *const *argv, bool alive, struct errmsg *em)
 {
     struct options o;
     int rc = options_parse(argc, argv, options_environment, NULL, &o, em) ==
-                     OPTIONS_RUN
+                         OPTIONS_RUN &&
+                     (o.given.members == NULL || modules_check(&o, em) == 0)
                  ? health_print_own(&o, alive, em)
                  : ERR_USAGE;
 

@@ -450,7 +450,10 @@ static void check_head(struct grpc_call *g, const struct http2_head *h)
     g->call.method =
         grpc_find_method(&g->call, http2_field(h, ":path"), why, sizeof(why));
     if (g->call.method == NULL) {
-        rpc_end(&g->call, RPC_UNIMPLEMENTED, why);
+        rpc_end(&g->call,
+                g->call.services->is_waiting ? RPC_UNAVAILABLE
+                                             : RPC_UNIMPLEMENTED,
+                why);
         return;
     }
     rpc_report_begin(&g->call);

@@ -277,7 +277,7 @@ void page_begin(struct http2_session *s, int32_t id)
                     "this kind of gRPC is not supported\n");
         return;
     }
-    if (services->elsewhere != NULL) {
+    if (services->elsewhere != NULL && !services->is_waiting) {
         char *text = xasprintf("%s\n", services->elsewhere(services->ctx));
 
         page_refuse(p, "404 Not Found", text);

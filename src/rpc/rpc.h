@@ -90,6 +90,7 @@ struct rpc_services {
      * text has the URL of the port for clients. This callback is NULL for ports
      * with services. */
     const char *(*elsewhere)(void *ctx);
+    bool is_waiting; /* `elsewhere` returns why the services are not open yet */
     /* Set call->client when a call begins. `authorization` is the client's
      * Authorization header or token (data is NULL if there is none), `peer` its
      * address, and `certified` the name in its certificate, or NULL. May be

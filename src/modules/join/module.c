@@ -197,7 +197,7 @@ static int prepare(struct options *o, const struct logger *lg,
 {
     int rc;
 
-    if (wal_exists(vfs_posix(), o->wal_dir)) {
+    if (o->given.members != NULL || wal_exists(vfs_posix(), o->wal_dir)) {
         return 0;
     }
     if (!o->join) {
