@@ -8,7 +8,9 @@ import re
 import shutil
 import subprocess
 import tempfile
+import threading
 import unittest
+from http.server import BaseHTTPRequestHandler, HTTPServer
 
 from cluster import (BINARY, PATIENCE, Closed, Process, free_port, http, make_certificates,
                      tls_context, wait_for)
@@ -228,6 +230,25 @@ class EtcdPlace(unittest.TestCase):
             m.start(m.flags(members, "--initial-cluster-state=existing"))
         for m in members:
             wait_for(lambda m=m: 'start them with \\"new\\"' in m.log(), "the advice")
+
+    def test_no_first_start_beside_etcd(self):
+        """A member without data is refused while another one responds like etcd.
+        tests/foreign/backups does the same with the data of a real etcd."""
+        class Etcd(BaseHTTPRequestHandler):
+            def do_GET(self):
+                body = b'{"etcdserver":"3.5.21","etcdcluster":"3.5.0"}'
+                self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s"
+                                 % (len(body), body))
+
+        members = own, _, other = [Member(self, n) for n in "abc"]
+        with HTTPServer(("127.0.0.1", other.peer_port), Etcd) as server:
+            threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+            for state in ("new", "existing"):
+                said = self.run_etcd(*own.flags(members, "--initial-cluster-state", state),
+                                     status=1)
+                self.assertIn("the member at %s still runs etcd" % other.peer_url, said)
+                self.assertFalse(os.path.exists(os.path.join(self.dir, "a.etcd")))
+            server.shutdown()
 
     def test_machine_with_a_new_address(self):
         """A member with a new address continues regardless of --initial-cluster. Its

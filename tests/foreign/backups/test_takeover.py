@@ -150,21 +150,24 @@ class Takeover(unittest.TestCase):
 
     @each_release
     def test_one_member_after_the_other(self, release):
-        """Members are taken over one by one. While etcd still has a majority, clients
-        can use it, and no write is lost."""
+        """While the others run etcd, a member is refused, and can run etcd again. Members
+        that were stopped at different times lose no write."""
         members, _, _ = self.found(release, ["a", "b", "c"])
         first, second, third = members
         stop_all([first])
         first.start(self.ours, members)
-        wait_for(lambda: first.said("taken over"), "the takeover")
+        self.assertEqual(first.wait_exit(), 1)
+        self.assertTrue(first.said("still runs etcd"))
+        self.assertEqual(os.listdir(first.data), ["member"])
+        first.start(self.etcd, members)
+        first.wait_ready()
+        stop_all([first])
         wait_for(second.answers, "the other two")
         put(second, (b"later", b"1"))
         keys = all_keys(third)["kvs"]
         stop_all([second, third])
-        second.start(self.ours, members)
-        third.start(self.ours, members)
+        run_all(members, self.ours)
         for m in members:
-            m.wait_ready()
             self.assertEqual(all_keys(m)["kvs"], keys)
 
 
