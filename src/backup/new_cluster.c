@@ -19,11 +19,13 @@
 #include "src/backup/backup.h"
 #include "src/backup/progress_bar.h"
 #include "src/base/alloc.h"
+#include "src/base/endian.h"
 #include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
 #include "src/members/members.h"
+#include "src/node/notes.h"
 #include "src/node/persist.h"
 #include "src/os/time_text.h"
 #include "src/os/vfs.h"
@@ -142,6 +144,9 @@ static void set_identity(struct content *content, const struct new_cluster *c,
     backup_hash_end(hash, sum);
     snap->identity = (struct cluster_identity){.level = 3, .origin = 3};
     memcpy(snap->identity.id, sum, sizeof(snap->identity.id));
+    if (c->id_end != 0) {
+        put_be(snap->identity.id + 8, c->id_end, 8);
+    }
 }
 
 static struct raft_snapshot *new_snapshot(const struct new_cluster *c,
@@ -159,7 +164,11 @@ static struct raft_snapshot *new_snapshot(const struct new_cluster *c,
         snap->members[snap->n_members++] =
             (struct snapshot_member){m->id, xstrdup(m->url), false, false};
     }
-    snap->always_one = o->n_cluster == 1;
+    snap->always_one = o->n_cluster == 1 && c->attributes.len == 0;
+    if (c->attributes.len > 0) {
+        snap->attributes = xmemdup(c->attributes.data, c->attributes.len);
+        snap->attributes_len = c->attributes.len;
+    }
     return snap;
 }
 
@@ -195,23 +204,22 @@ static uint64_t clock_us(void)
 
 /* Return a term that no other cluster from the same state uses. Otherwise raft
  * could mistake the log entries of one cluster for those of the other. */
-static uint64_t first_term(uint64_t old)
+static uint64_t first_term(const struct new_cluster *c)
 {
-    uint64_t chance = 0;
-
-    (void)uv_random(NULL, NULL, &chance, sizeof(chance), 0, NULL);
-    return machine_draw_revision(clock_us(), old * 1000, SECOND_US, chance) /
+    return machine_draw_revision(c->now_us, c->term * 1000, SECOND_US,
+                                 c->chance) /
            1000;
 }
 
 /* Write the snapshot file, and then a log that begins after the snapshot. */
-static int write_snapshot(struct raft_snapshot *snap, struct content *content,
+static int write_snapshot(const struct new_cluster *c,
+                          struct raft_snapshot *snap, struct content *content,
                           struct persist *disk, struct errmsg *em)
 {
     struct raftnode_storage seam = persist_seam(disk);
     struct raftnode_write marker = {.marker = snap, .must_sync = true};
     struct raftnode_write commit = {
-        .hard_state = {.term = first_term(snap->term), .commit = snap->index},
+        .hard_state = {.term = first_term(c), .commit = snap->index},
         .must_sync = true,
     };
     struct outcome out = {.rc = 0};
@@ -237,25 +245,10 @@ static int write_state(const struct new_cluster *c, const struct options *o,
 
     progress_bar_begin(&content.shown, "writing the new directory");
     set_identity(&content, c, o, snap);
-    rc = write_snapshot(snap, &content, disk, em);
+    rc = write_snapshot(c, snap, &content, disk, em);
     progress_bar_end(&content.shown);
     kv_view_free(content.view);
     raft_snapshot_unref(snap);
-    return rc;
-}
-
-/* Write the text to a new file, durably. */
-static int write_text(const char *path, struct bytes text)
-{
-    struct vfs_file *file;
-    int rc =
-        vfs_open(vfs_posix(), path, VFS_WRITE | VFS_CREATE | VFS_TRUNC, &file);
-
-    if (rc == 0) {
-        rc = vfs_pwrite(file, text.data, text.len, 0);
-        rc = rc < 0 ? rc : vfs_datasync(file);
-        (void)vfs_close(file);
-    }
     return rc;
 }
 
@@ -283,19 +276,23 @@ static int note_parent(const struct new_cluster *c, const struct options *o,
         (void)buf_printf(&text, ",\"time\":\"%s\"", time);
     }
     (void)buf_append_str(&text, "}}\n");
-    rc = p->cluster[0] != '\0' ? write_text(path, buf_bytes(&text))
-                               : vfs_unlink(vfs_posix(), path);
+    rc = vfs_unlink(c->fs, path);
+    if (p->cluster[0] != '\0' && (rc == 0 || rc == -ENOENT)) {
+        rc = note_write_text(c->fs, path, buf_cstr(&text), true);
+    }
     rc = rc < 0 && rc != -ENOENT ? errmsg_set(em, rc, "write %s", path) : 0;
     buf_release(&text);
     xfree(path);
     return rc;
 }
 
-int new_cluster_open(const struct options *o, const struct logger *lg,
-                     struct persist **out, struct errmsg *em)
+static int open_disk(const struct new_cluster *c, const struct options *o,
+                     const struct logger *lg, struct persist **out,
+                     struct errmsg *em)
 {
     struct persist_options po = {
-        .fs = vfs_posix(),
+        .fs = c->fs,
+        .segment_bytes = c->segment_bytes,
         .lg = lg,
         .advisor = server_advisor(o),
         .wal_dir = o->wal_dir,
@@ -312,25 +309,41 @@ int new_cluster_open(const struct options *o, const struct logger *lg,
     return rc;
 }
 
-int new_cluster_replace(const struct new_cluster *c, const struct options *o,
-                        const struct logger *lg, struct errmsg *em)
+int new_cluster_open(const struct options *o, const struct logger *lg,
+                     struct persist **out, struct errmsg *em)
 {
+    return open_disk(&(struct new_cluster){.fs = vfs_posix()}, o, lg, out, em);
+}
+
+int new_cluster_replace(const struct new_cluster *given,
+                        const struct options *o, const struct logger *lg,
+                        struct errmsg *em)
+{
+    struct new_cluster c = *given;
     struct raftnode_storage seam;
     struct persist *disk;
-    int rc = new_cluster_open(o, lg, &disk, em);
     int closed;
+    int rc;
 
+    if (c.fs == NULL) {
+        c.fs = vfs_posix();
+        c.now_us = clock_us();
+        (void)uv_random(NULL, NULL, &c.chance, sizeof(c.chance), 0, NULL);
+    }
+    rc = open_disk(&c, o, lg, &disk, em);
     if (rc < 0) {
         return rc;
     }
-    rc = note_parent(c, o, em);
-    if (!kvstore_has_revisions(c->store)) {
-        kvstore_begin_revisions(c->store);
+    rc = note_parent(&c, o, em);
+    if (!kvstore_has_revisions(c.store)) {
+        kvstore_begin_revisions(c.store);
     }
-    kvstore_go_on_at(c->store, kvstore_revision(c->store) + REVISIONS_SKIPPED);
+    kvstore_go_on_at(c.store, kvstore_revision(c.store) + REVISIONS_SKIPPED);
     seam = persist_seam(disk);
-    rc = rc < 0 ? rc : seam.set_note(seam.ctx, NOTE_RESTORED, clock_us(), em);
-    rc = rc < 0 ? rc : write_state(c, o, disk, em);
+    rc = rc < 0
+             ? rc
+             : seam.set_note(seam.ctx, NOTE_RESTORED, max_u64(c.now_us, 1), em);
+    rc = rc < 0 ? rc : write_state(&c, o, disk, em);
     closed = persist_close(disk, rc == 0 ? em : NULL);
     return rc < 0 ? rc : closed;
 }

@@ -10,6 +10,7 @@
 struct kvstore;
 struct logger;
 struct persist;
+struct vfs;
 
 /* The old cluster whose data a new cluster has received. */
 struct new_cluster_parent {
@@ -32,6 +33,14 @@ struct new_cluster {
     struct new_cluster_parent parent;
     /* Advice on creating the other members, or NULL for the usual text. */
     const char *next;
+    uint64_t id_end;         /* second half of the cluster's id, unless 0 */
+    struct bytes attributes; /* for the snapshot (proto/attributes.h) */
+    /* If `fs` is set, new_cluster_replace uses these four values, and not the
+     * real files, clock and random numbers. */
+    struct vfs *fs;
+    uint64_t segment_bytes;
+    uint64_t now_us;
+    uint64_t chance;
 };
 
 /* Record the cluster from which the new one is made. Does nothing if `parent`
@@ -56,8 +65,8 @@ MUST_CHECK int new_cluster_write(const struct new_cluster *c,
                                  const struct logger *lg, struct errmsg *em);
 
 /* Replace the member's old data, which is kept until the new data is complete.
- * `c` must have a higher index and term than the old log. */
-MUST_CHECK int new_cluster_replace(const struct new_cluster *c,
+ * `given` must have a higher index and term than the old log. */
+MUST_CHECK int new_cluster_replace(const struct new_cluster *given,
                                    const struct options *o,
                                    const struct logger *lg, struct errmsg *em);
 

@@ -75,7 +75,7 @@ static struct owner parse_owner(const char text[TEXT_BYTES + 1])
     return strcmp(text, same) == 0 ? o : (struct owner){.origin = o.origin};
 }
 
-static struct owner read_owner(struct vfs *fs, const char *dir)
+struct owner owner_read(struct vfs *fs, const char *dir)
 {
     char *path = vfs_join(dir, FILE_NAME);
     char text[TEXT_BYTES + 1];
@@ -117,7 +117,7 @@ static int write_both(struct persist *st, bool is_start, struct errmsg *em)
 {
     const struct snapshotter *s = &st->snapshotter;
     const char *log_dir = wal_dir(st->wal);
-    struct owner old = read_owner(s->fs, log_dir);
+    struct owner old = owner_read(s->fs, log_dir);
     int rc = 0;
 
     if (cluster_identity_has_id(&old.cluster) &&
@@ -193,8 +193,8 @@ static bool may_be_copied(const struct owner *log, const struct owner *snaps)
 
 int owner_check(const struct persist_options *o, struct errmsg *em)
 {
-    struct owner log = read_owner(o->fs, o->wal_dir);
-    struct owner snaps = read_owner(o->fs, o->snap_dir);
+    struct owner log = owner_read(o->fs, o->wal_dir);
+    struct owner snaps = owner_read(o->fs, o->snap_dir);
     struct errmsg why = {{0}};
     int rc = check_directory(o->wal_dir, &log, o, &why);
 
@@ -252,8 +252,8 @@ recovered_cluster(const struct raftnode_recovered *found)
 int owner_record(struct persist *st, const struct persist_options *o,
                  struct raftnode_recovered *found, struct errmsg *em)
 {
-    struct owner log = read_owner(o->fs, o->wal_dir);
-    struct owner snaps = read_owner(o->fs, o->snap_dir);
+    struct owner log = owner_read(o->fs, o->wal_dir);
+    struct owner snaps = owner_read(o->fs, o->snap_dir);
     uint64_t origin = max_u64(log.origin, snaps.origin);
     struct errmsg why = {{0}};
     int rc;

@@ -22,6 +22,7 @@
 struct persist;
 struct persist_options;
 struct raftnode_recovered;
+struct vfs;
 
 /* Content of the file. */
 struct owner {
@@ -30,6 +31,9 @@ struct owner {
     uint64_t cluster_id; /* persist_options.cluster_id; 0 if unknown */
     struct cluster_identity cluster; /* without `origin` */
 };
+
+/* Return the owner of `dir`, which is all 0 if the file cannot be read. */
+struct owner owner_read(struct vfs *fs, const char *dir);
 
 /* Return ERR_INVALID if a directory belongs to another member or cluster, or if
  * the log and the snapshots do not belong together. `em` is the complete
