@@ -5,6 +5,8 @@
 
 #include <errno.h>
 
+#include "src/machine/machine.h"
+#include "src/node/notes.h"
 #include "src/os/vfs.h"
 #include "src/server/options.h"
 #include "src/server/peer_urls.h"
@@ -188,7 +190,22 @@ static void complete_text(void *ctx, enum situation s, int rc,
 {
     const struct options *o = ctx;
     const char *fact = em->text;
+    uint64_t restored;
 
+    /* The note exists until the restored cluster has had a leader. */
+    if ((s == SITUATION_NODE_OF_OTHER_CLUSTER ||
+         s == SITUATION_URL_OF_OTHER_CLUSTER) &&
+        note_read(vfs_posix(), o->snap_dir, NOTE_RESTORED, &restored, NULL) ==
+            0 &&
+        restored != 0) {
+        (void)errmsg_text(
+            em, rc,
+            "%s: this member was just restored, and that one is not from the "
+            "same backup and list of members. "
+            "Restore all members from one backup, with the same --cluster",
+            fact);
+        return;
+    }
     switch (s) {
     case SITUATION_STORAGE_ERROR:
         explain_error(rc, true, em);
