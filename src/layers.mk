@@ -50,7 +50,7 @@ USES_compress  := $(ESSENTIAL)
 USES_join      := $(ESSENTIAL) client
 
 # The commands.
-USES_cli       := $(ESSENTIAL) archive backup client
+USES_cli       := $(ESSENTIAL) archive backup client src/seats/directory.h
 
 # raftexample-dump, libetcdraft and libetcdraft-member.
 USES_dump      := $(USES_node) kv

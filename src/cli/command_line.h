@@ -65,6 +65,7 @@ struct command_line {
     bool verify;
     bool without_users;
     bool uncommitted;
+    bool in_place;
 };
 
 /* Run a command. Returns 0; or an error, whose text in `em` is printed unless

@@ -3,51 +3,19 @@
 
 #include "src/cli/commands.h"
 
-#include <inttypes.h>
+#include <errno.h>
+#include <uv.h>
 
+#include "src/backup/data_dir.h"
 #include "src/backup/new_cluster.h"
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
 #include "src/kv/kvstore.h"
 #include "src/os/vfs.h"
+#include "src/seats/directory.h"
 #include "wal/wal.h"
 
 /* --- finding the member to recover from --- */
-
-/* Find the log directory of the only member in the data directory `dir`. */
-static int find_member(const char *dir, char **out, struct errmsg *em)
-{
-    struct vfs_names names;
-    uint64_t found = 0;
-    int rc = vfs_list_sorted(vfs_posix(), dir, &names);
-
-    if (rc < 0) {
-        return errmsg_set(em, rc, "read %s", dir);
-    }
-    for (size_t i = 0; i < names.n && rc == 0; i++) {
-        bool is_snap; /* whether this is a snapshot directory; not used */
-        uint64_t id = options_dir_id(names.names[i], &is_snap);
-
-        if (found != 0 && id != 0 && id != found) {
-            rc = errmsg_text(em, ERR_INVALID,
-                             "%s has several members: name the one to use, "
-                             "such as %s/raftexample-%" PRIu64,
-                             dir, dir, found);
-        }
-        found = id != 0 ? id : found;
-    }
-    if (rc == 0 && found == 0) {
-        rc = errmsg_text(em, ERR_NOT_FOUND,
-                         "%s has no data of a member: use a directory that "
-                         "contains raftexample-N",
-                         dir);
-    }
-    if (rc == 0) {
-        *out = xasprintf("%s/raftexample-%" PRIu64, dir, found);
-    }
-    vfs_names_release(&names);
-    return rc;
-}
 
 /* Find the log directory, which is `dir` itself or a directory in `dir`. The
  * caller owns *out. */
@@ -55,6 +23,8 @@ static int find_log(const char *dir, char **out, struct errmsg *em)
 {
     size_t len = strlen(dir);
     enum vfs_kind kind;
+    uint64_t id = 0;
+    int rc;
 
     if (vfs_stat(vfs_posix(), dir, &kind) == 0 && kind != VFS_DIR) {
         return errmsg_text(em, ERR_INVALID,
@@ -69,7 +39,21 @@ static int find_log(const char *dir, char **out, struct errmsg *em)
         *out = xasprintf("%.*s", (int)len, dir);
         return 0;
     }
-    return find_member(dir, out, em);
+    rc = data_dir_find(vfs_posix(), dir, &id, em);
+    if (rc == ERR_INVALID) {
+        return errmsg_text(em, rc,
+                           "%s has several members: name the one to use, "
+                           "such as %s/raftexample-%" PRIu64,
+                           dir, dir, id);
+    }
+    if (rc == 0 && id == 0) {
+        return errmsg_text(em, ERR_NOT_FOUND,
+                           "%s has no data of a member: use a directory that "
+                           "contains raftexample-N",
+                           dir);
+    }
+    *out = rc < 0 ? NULL : xasprintf("%s/raftexample-%" PRIu64, dir, id);
+    return rc;
 }
 
 /* --- the command "recover" --- */
@@ -121,7 +105,71 @@ static int recover(const struct command_line *l, const struct options *o,
     return rc;
 }
 
+/* Pass the request of --in-place to the node, and wait for its answer. */
+static int request_in_place(const struct command_line *c,
+                            struct vfs_file **files, struct errmsg *em)
+{
+    struct vfs_file *file = files[SEAT_REQUEST];
+    char text[sizeof(em->text) + 1] = {
+        c->to.forces_changes ? SEAT_RECOVER_FORCED : SEAT_RECOVER_ASKED};
+    bool is_running = true;
+    /* Our lock must not make the request of a killed command valid again. */
+    int64_t rc =
+        vfs_is_locked(files[SEAT_COMMAND]) ? ERR_LOCKED : vfs_truncate(file, 0);
+
+    rc = rc < 0 ? rc : vfs_lock(files[SEAT_COMMAND]);
+    rc = rc < 0 ? rc : vfs_pwrite(file, text, 1, 0);
+    while (rc >= 0 && rc <= 1 && is_running) {
+        uv_sleep(50);
+        is_running = vfs_is_locked(files[SEAT_LOCK]);
+        rc = vfs_pread(file, text, sizeof(text) - 1, 0);
+    }
+    if (rc < 0) {
+        return errmsg_set(em, (int)rc, "pass the request to the node in %s",
+                          c->words[0]);
+    }
+    if (text[0] != SEAT_RECOVER_DONE) {
+        return errmsg_text(em, ERR_INVALID, "%s",
+                           rc > 1 ? text + 1
+                                  : "the node has ended without an answer: "
+                                    "start it again, and read its log");
+    }
+    (void)puts(text + 1);
+    return 0;
+}
+
 int recover_run(const struct command_line *c, struct errmsg *em)
 {
-    return command_create_member(c, recover, em);
+    const char *dir = c->words[0];
+    static const char *const names[] = SEAT_FILE_NAMES;
+    struct vfs_file *files[SEAT_FILES] = {NULL};
+    int rc = 0;
+
+    if (c->in_place ? c->member_argc > 1 : c->to.forces_changes) {
+        return errmsg_text(em, ERR_USAGE,
+                           "use either --in-place, with or without --force, or "
+                           "the flags of a new member");
+    }
+    if (!c->in_place) {
+        return command_create_member(c, recover, em);
+    }
+    for (size_t i = 0; i < SEAT_FILES && rc == 0; i++) {
+        char *path = vfs_join(dir, names[i]);
+
+        rc = vfs_open(vfs_posix(), path, VFS_READ | VFS_WRITE, &files[i]);
+        rc = rc < 0 ? errmsg_set(em, rc, "open %s", path) : 0;
+        xfree(path);
+    }
+    if (rc == -ENOENT || (rc == 0 && !vfs_is_locked(files[SEAT_LOCK]))) {
+        rc = errmsg_text(em, ERR_NOT_FOUND,
+                         "no node with --members runs in %s: start it with "
+                         "this --data-dir, and repeat the command, because the "
+                         "node must compare its data with the others",
+                         dir);
+    }
+    rc = rc < 0 ? rc : request_in_place(c, files, em);
+    for (size_t i = 0; i < SEAT_FILES; i++) {
+        (void)vfs_close(files[i]);
+    }
+    return rc;
 }

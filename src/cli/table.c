@@ -185,9 +185,12 @@ const struct cli_command cli_commands[] = {
         .arguments = "DIR --id N --cluster ID=URL,...",
         .summary = "create a member of a new cluster after a majority is lost",
         .example = "old-data --id 1 --cluster 1=http://127.0.0.1:9021",
-        .details = "DIR is the data directory of a stopped member.\n" ABOUT_NEW_MEMBER,
+        .details = "With --members, raftexample recover DIR --in-place is all that you need.\n"
+                   "Otherwise DIR is the data directory of a stopped member.\n" ABOUT_NEW_MEMBER,
         .flags = FLAGS(
-            SWITCH("uncommitted", uncommitted, "include the last log entries, which may not be committed")),
+            SWITCH("uncommitted", uncommitted, "include the last log entries, which may not be committed"),
+            SWITCH("in-place", in_place, "let the node that runs in DIR with --members continue alone"),
+            SWITCH("force", to.forces_changes, "with --in-place: even if a member does not respond")),
         .without_url = recover_run,
         .takes_member_flags = true,
     },

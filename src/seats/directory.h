@@ -10,7 +10,6 @@
 #ifndef SRC_SEATS_DIRECTORY_H
 #define SRC_SEATS_DIRECTORY_H
 
-#include "src/base/bounds.h"
 #include "src/net/addr.h"
 #include "src/node/raftnode.h"
 
@@ -20,6 +19,7 @@ struct vfs_file;
 /* All pointers are borrowed until seat_dir_close. */
 struct seat_dir_config {
     struct vfs *fs;
+    struct vfs *archive_fs; /* for seat_dir_restore; NULL selects `fs` */
     const struct logger *lg;
     const char *data_dir;
     const char *wal_dir;    /* --wal-dir, or else data_dir */
@@ -36,6 +36,19 @@ enum seat_dir_state {
     SEAT_DIR_WORN, /* damaged for the third time in 24 hours */
 };
 
+/* Files of the process in the data directory. A request has its own lock file,
+ * because some file systems refuse access to a file that another has locked. */
+enum seat_file {
+    SEAT_LOCK,    /* locked by the process */
+    SEAT_COMMAND, /* locked by raftexample recover --in-place */
+    SEAT_REQUEST, /* that command's request, which the answer replaces */
+    SEAT_FILES,
+};
+#define SEAT_FILE_NAMES                                                        \
+    {                                                                          \
+        "seat.lock", "seat.command", "seat.recover"                            \
+    }
+
 struct seat_dir {
     struct seat_dir_config cfg;
     enum seat_dir_state state;
@@ -50,8 +63,7 @@ struct seat_dir {
      * node joins unless there is exactly one. Owned. */
     struct raftnode_peer *members;
     size_t n_members;
-    struct vfs_file *lock;
-    struct vfs_file *request; /* SEAT_RECOVER_FILE */
+    struct vfs_file *files[SEAT_FILES];
 };
 
 /* Create and lock the directory, and call seat_dir_inspect. Close `d` even
@@ -64,6 +76,11 @@ void seat_dir_close(struct seat_dir *d);
 /* Set the fields of `d` from names and notes, without reading the data, and
  * finish what a crash has interrupted. Refuses the data of several members. */
 MUST_CHECK int seat_dir_inspect(struct seat_dir *d, struct errmsg *em);
+
+/* Get the seat of the data in `data_dir`, without locking or changing anything.
+ * Returns false if there is none. */
+bool seat_dir_read_url(struct vfs *fs, const char *data_dir,
+                       char out[ADDR_URL_MAX]);
 
 /* Record the seat of usable data that has none yet, or has moved. */
 MUST_CHECK int seat_dir_set_url(struct seat_dir *d, const char *url,
@@ -83,12 +100,7 @@ MUST_CHECK int seat_dir_begin(struct seat_dir *d, uint64_t id,
 
 /* --- raftexample recover DIR --in-place --- */
 
-/* The command locks this file in DIR, and writes a request to it. The node
- * replaces the request by its answer. */
-#define SEAT_RECOVER_FILE "seat.recover"
-#define SEAT_LOCK_FILE    "seat.lock"
-
-/* The first byte of SEAT_RECOVER_FILE. An answer continues with its text. */
+/* The first byte of SEAT_REQUEST. An answer continues with its text. */
 enum seat_recover {
     SEAT_RECOVER_NONE = 0,
     SEAT_RECOVER_ASKED = '?',

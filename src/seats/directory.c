@@ -1,0 +1,609 @@
+/* The data directory of a node with --members. directory.h has the contract.
+ *
+ * New directories are completed under temporary names. The rename of the log
+ * makes them valid, and seat_dir_inspect repeats the second rename. A recovery
+ * rewrites the directories in place, and is repeated while its note exists. */
+
+#include "src/seats/directory.h"
+
+#include <errno.h>
+
+#include "proto/attributes.h"
+#include "src/archive/query.h"
+#include "src/backup/data_dir.h"
+#include "src/backup/new_cluster.h"
+#include "src/backup/offline_read.h"
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/crc32c.h"
+#include "src/base/endian.h"
+#include "src/base/text.h"
+#include "src/kv/kvstore.h"
+#include "src/members/members.h"
+#include "src/node/notes.h"
+#include "src/node/owner.h"
+#include "src/node/persist.h"
+#include "src/os/time_text.h"
+#include "wal/inspect.h"
+
+#define NOTE_RECOVERING "recovering"
+#define DAY_US          (UINT64_C(86400) * 1000000)
+
+/* A path by value. One that is cut off is too long for the file system. */
+struct path {
+    char text[4100];
+};
+#define PATH(dir, name) path_of(dir, name).text
+
+static struct path path_of(const char *dir, const char *name)
+{
+    struct path p;
+    int n = snprintf(p.text, sizeof(p.text), "%s/%s", dir, name);
+
+    ASSERT(n > 0);
+    return p;
+}
+
+/* Move `from`, if it exists, durably. */
+static int move_dir(struct vfs *fs, const char *from, const char *to,
+                    struct errmsg *em)
+{
+    int rc = vfs_exists(fs, from) ? vfs_rename(fs, from, to) : 1;
+
+    if (rc != 0) {
+        return rc < 0 ? errmsg_set(em, rc, "rename %s to %s", from, to) : 0;
+    }
+    rc = vfs_sync_parent(fs, to, em);
+    return rc < 0 ? rc : vfs_sync_parent(fs, from, em);
+}
+
+/* Delete a directory of files, if it exists, durably. */
+static int remove_dir(struct vfs *fs, const char *dir, struct errmsg *em)
+{
+    int rc = data_dir_clear(fs, dir, em);
+
+    if (rc < 0 || !vfs_exists(fs, dir)) {
+        return rc;
+    }
+    rc = vfs_sync_dir(fs, dir);
+    rc = rc < 0 ? rc : vfs_rmdir(fs, dir);
+    return rc < 0 ? errmsg_set(em, rc, "delete %s", dir)
+                  : vfs_sync_parent(fs, dir, em);
+}
+
+/* --- the notes --- */
+
+static int write_note(struct vfs *fs, const char *dir, const char *name,
+                      const char *text, struct errmsg *em)
+{
+    int rc = note_write_text(fs, PATH(dir, name), text, true);
+
+    return rc < 0 ? errmsg_set(em, rc, "write %s/%s", dir, name)
+                  : vfs_sync_names(fs, dir, em);
+}
+
+static int write_seat(struct vfs *fs, const char *dir, const char *url,
+                      const struct cluster_identity *cluster,
+                      const struct raftnode_peer *members, size_t n,
+                      struct errmsg *em)
+{
+    struct buf b;
+    int rc;
+
+    buf_init(&b, BUF_UNLIMITED);
+    (void)buf_printf(&b, "%s %016" PRIx64 " %016" PRIx64, url,
+                     get_be(cluster->id, 8), get_be(cluster->id + 8, 8));
+    for (size_t i = 0; i < n; i++) {
+        (void)buf_printf(&b, " %" PRIu64 "=%s", members[i].id, members[i].url);
+    }
+    (void)buf_printf(&b, "\n%08" PRIx32 "\n", crc32c(0, b.data, b.len));
+    rc = write_note(fs, dir, "seat", buf_cstr(&b), em);
+    buf_release(&b);
+    return rc;
+}
+
+/* Read the note `seat`. One with a wrong checksum counts as absent. */
+static int read_seat(struct seat_dir *d, struct errmsg *em)
+{
+    uint8_t *data = NULL;
+    struct bytes rest = {0};
+    uint64_t n = 0;
+    int rc = vfs_read_file(d->cfg.fs, PATH(d->snap_dir, "seat"), MiB, &data,
+                           &rest.len, em);
+
+    rest.data = data;
+    struct bytes line = text_cut(&rest, '\n');
+    if (text_get_hex(text_cut(&rest, '\n'), &n) &&
+        n == crc32c(0, line.data, line.len) && line.len > 0) {
+        struct bytes url = text_cut(&line, ' ');
+
+        memcpy(d->url, url.data, min_size(url.len, sizeof(d->url) - 1));
+        for (size_t i = 0; i < 2 && text_get_hex(text_cut(&line, ' '), &n);
+             i++) {
+            put_be(d->cluster.id + 8 * i, n, 8);
+        }
+        d->members = xcalloc(line.len / 2 + 1, sizeof(*d->members));
+        while (text_get_u64(text_cut(&line, '='), UINT64_MAX, &n)) {
+            url = text_cut(&line, ' ');
+            d->members[d->n_members++] = (struct raftnode_peer){
+                n, xasprintf("%.*s", (int)url.len, (const char *)url.data)};
+        }
+    }
+    xfree(data);
+    return rc == -ENOENT ? 0 : rc;
+}
+
+int seat_dir_set_url(struct seat_dir *d, const char *url, struct errmsg *em)
+{
+    int rc = write_seat(d->cfg.fs, d->snap_dir, url, &d->cluster, NULL, 0, em);
+
+    return rc < 0 ? rc : seat_dir_inspect(d, em);
+}
+
+int seat_dir_set_damaged(struct seat_dir *d, const char *why, struct errmsg *em)
+{
+    int rc = write_note(d->cfg.fs, d->snap_dir, "unusable", why, em);
+
+    return rc < 0 && rc != -ENOENT ? rc : seat_dir_inspect(d, em);
+}
+
+/* --- aside/ --- */
+
+/* Return the size of a file, or of all files below a directory. */
+static uint64_t size_of(struct vfs *fs, const char *path)
+{
+    struct vfs_names names;
+    struct vfs_file *file = NULL;
+    int64_t size = 0;
+
+    if (vfs_list_sorted(fs, path, &names) < 0 &&
+        vfs_open(fs, path, VFS_READ, &file) == 0) {
+        size = vfs_size(file);
+    }
+    for (size_t i = 0; i < names.n; i++) {
+        size += (int64_t)size_of(fs, PATH(path, names.names[i]));
+    }
+    (void)vfs_close(file);
+    vfs_names_release(&names);
+    return size < 0 ? 0 : (uint64_t)size;
+}
+
+/* Delete the directories in both aside/, with `for_room` only if the volume is
+ * short of space. New data needs about twice the size of the old. */
+static int clear_aside(struct seat_dir *d, bool for_room, struct errmsg *em)
+{
+    struct vfs *fs = d->cfg.fs;
+    int rc = 0;
+
+    for (int half = 0; half < 2 && rc == 0; half++) {
+        struct path aside =
+            path_of(half == 0 ? d->cfg.wal_dir : d->cfg.data_dir, "aside");
+        struct vfs_names names = {0};
+        struct vfs_space space;
+        bool is_snap;
+
+        if (!for_room || (vfs_space(fs, aside.text, &space) &&
+                          space.free / 2 < size_of(fs, aside.text))) {
+            rc = vfs_list_sorted(fs, aside.text, &names);
+            rc = rc < 0 && rc != -ENOENT
+                     ? errmsg_set(em, rc, "read %s", aside.text)
+                     : 0;
+        }
+        for (size_t i = 0; i < names.n && rc == 0; i++) {
+            if (options_dir_id(names.names[i], &is_snap) != 0) {
+                log_info(d->cfg.lg, "deleting the old files in %s/%s",
+                         aside.text, names.names[i]);
+                rc = remove_dir(fs, PATH(aside.text, names.names[i]), em);
+            }
+        }
+        vfs_names_release(&names);
+    }
+    return rc;
+}
+
+/* Return the number of earlier members that were set aside as damaged in the
+ * last 24 hours. Each has the note aside/ID, so that none counts twice. */
+static size_t count_damages(const struct seat_dir *d)
+{
+    struct path aside = path_of(d->cfg.data_dir, "aside");
+    uint64_t now = d->cfg.now_us(d->cfg.ctx);
+    struct vfs_names names;
+    size_t n = 0;
+    int rc = vfs_list_sorted(d->cfg.fs, aside.text, &names);
+
+    for (size_t i = 0; i < names.n && rc == 0; i++) {
+        uint64_t id;
+        uint64_t at;
+
+        n += text_get_u64(text_bytes(names.names[i]), UINT64_MAX, &id) &&
+             id != d->id &&
+             note_read(d->cfg.fs, aside.text, names.names[i], &at, NULL) == 0 &&
+             max_u64(now, at) - min_u64(now, at) < DAY_US;
+    }
+    vfs_names_release(&names);
+    return n;
+}
+
+/* Move the directories of d->id out of the way of a member of `cluster`. */
+static int set_aside(struct seat_dir *d, const struct cluster_identity *cluster,
+                     struct errmsg *em)
+{
+    struct vfs *fs = d->cfg.fs;
+    bool is_kept = cluster_identity_has_id(&d->cluster) &&
+                   !cluster_identity_same_id(&d->cluster, cluster);
+    struct path logs =
+        path_of(d->cfg.wal_dir, is_kept ? "before-recover" : "aside");
+    struct path snaps =
+        path_of(d->cfg.data_dir, is_kept ? "before-recover" : "aside");
+    struct path log = path_of(logs.text, strrchr(d->log_dir, '/') + 1);
+    bool is_resumed = !vfs_exists(fs, d->log_dir) && vfs_exists(fs, log.text);
+    int rc = vfs_make_dirs(fs, snaps.text, em);
+
+    rc = rc < 0 ? rc : vfs_make_dirs(fs, logs.text, em);
+    rc = rc < 0 || is_kept || is_resumed ? rc : clear_aside(d, false, em);
+    if (rc == 0 && !is_kept && !is_resumed && d->state != SEAT_DIR_USABLE) {
+        rc = note_write(fs, snaps.text, strrchr(d->log_dir, '-') + 1,
+                        d->cfg.now_us(d->cfg.ctx) | 1, em);
+    }
+    rc = rc < 0 ? rc : move_dir(fs, d->log_dir, log.text, em);
+    rc = rc < 0 ? rc
+                : move_dir(fs, d->snap_dir,
+                           PATH(snaps.text, strrchr(d->snap_dir, '/') + 1), em);
+    if (rc == 0) {
+        log_warn(d->cfg.lg, "%sthe old files are in %s%s",
+                 is_kept ? "" : "the others have all data: ", snaps.text,
+                 is_kept ? ", and may have writes that are missing" : "");
+    }
+    return rc;
+}
+
+/* --- new content --- */
+
+/* Write `c` as a cluster of the one member `self`. */
+static int write_cluster(struct seat_dir *d, struct new_cluster *c,
+                         struct raftnode_peer self, char *log_dir,
+                         char *snap_dir, struct errmsg *em)
+{
+    struct options o = {.id = self.id,
+                        .cluster = &self,
+                        .n_cluster = 1,
+                        .wal_dir = log_dir,
+                        .snap_dir = snap_dir};
+    char origin[48];
+
+    c->fs = d->cfg.fs;
+    c->segment_bytes = d->cfg.segment_bytes;
+    c->now_us = d->cfg.now_us(d->cfg.ctx);
+    c->chance = d->cfg.seed++;
+    (void)snprintf(origin, sizeof(origin), "%" PRIu64 " %" PRIu64, c->chance,
+                   c->now_us);
+    c->origin = origin;
+    int rc = new_cluster_replace(c, &o, d->cfg.lg, em);
+    c->origin = NULL;
+    return rc;
+}
+
+/* Like seat_dir_begin, but with the state `c` unless it is NULL. */
+static int begin_with(struct seat_dir *d, struct new_cluster *c, uint64_t id,
+                      const struct cluster_identity *cluster,
+                      const struct raftnode_peer *members, size_t n,
+                      struct errmsg *em)
+{
+    struct vfs *fs = d->cfg.fs;
+    struct path log = path_of(d->cfg.wal_dir, "new-log");
+    struct path snap = path_of(d->cfg.data_dir, "new-snap");
+    struct wal_options wo = {
+        .fs = fs, .dir = log.text, .segment_bytes = d->cfg.segment_bytes};
+    struct wal *wal = NULL;
+    char name[40];
+    size_t own = 0;
+    int rc = seat_dir_inspect(d, em);
+
+    while (members[own].id != id) {
+        own++;
+        ASSERT(own < n);
+    }
+    (void)snprintf(name, sizeof(name), "raftexample-%" PRIu64, id);
+    if (rc == 0 && n == 1 && d->state != SEAT_DIR_EMPTY) {
+        return errmsg_text(em, -EEXIST, "%s is not empty any more",
+                           d->cfg.data_dir);
+    }
+    rc = rc < 0 ? rc : remove_dir(fs, snap.text, em);
+    rc = rc < 0 ? rc : remove_dir(fs, log.text, em);
+    rc = rc < 0 || d->id == 0 ? rc : set_aside(d, cluster, em);
+    rc = rc < 0 ? rc : clear_aside(d, true, em);
+    rc = rc < 0 ? rc : wal_create(&wo, &wal, em);
+    rc = rc < 0 ? rc : wal_close(wal, em);
+    rc = rc < 0 ? rc : vfs_make_dirs(fs, snap.text, em);
+    rc = rc < 0 || c == NULL
+             ? rc
+             : write_cluster(d, c, members[own], log.text, snap.text, em);
+    rc = rc < 0 ? rc
+                : write_seat(fs, snap.text, members[own].url, cluster, members,
+                             n, em);
+    rc = rc < 0 ? rc : move_dir(fs, log.text, PATH(d->cfg.wal_dir, name), em);
+    return rc < 0 ? rc : seat_dir_inspect(d, em);
+}
+
+int seat_dir_begin(struct seat_dir *d, uint64_t id,
+                   const struct cluster_identity *cluster,
+                   const struct raftnode_peer *members, size_t n,
+                   struct errmsg *em)
+{
+    return begin_with(d, NULL, id, cluster, members, n, em);
+}
+
+/* Rewrite the data as a child of d->cluster. Unless `is_repeated`, first record
+ * that parent, because the data may already be the child's after a crash. */
+static int recover_alone(struct seat_dir *d, bool is_repeated,
+                         struct errmsg *em)
+{
+    struct vfs *fs = d->cfg.fs;
+    struct offline_state s;
+    struct buf removed;
+    int rc = offline_read(fs, d->cfg.lg, d->log_dir, d->snap_dir, true, &s, em);
+    struct new_cluster c = {
+        .store = s.store, .index = s.index + 1, .term = s.term + 1};
+
+    if (rc == 0 && !is_repeated) {
+        d->cluster = s.identity;
+        rc = write_seat(fs, d->snap_dir, d->url, &d->cluster, NULL, 0, em);
+        rc = rc < 0 ? rc : note_write(fs, d->snap_dir, NOTE_RECOVERING, 1, em);
+    }
+    buf_init(&removed, BUF_UNLIMITED);
+    for (size_t i = 0; i < s.roster.n + s.roster.n_removed; i++) {
+        uint64_t id = i < s.roster.n ? roster_at(&s.roster, i).id
+                                     : s.roster.removed[i - s.roster.n];
+
+        attributes_put(&removed, &(struct member_attributes){.id = id});
+    }
+    c.attributes = buf_bytes(&removed);
+    c.id_end = get_be(d->cluster.id, 8);
+    new_cluster_set_parent(&c, &d->cluster);
+    rc = rc < 0 ? rc
+                : write_cluster(d, &c, (struct raftnode_peer){d->id, d->url},
+                                d->log_dir, d->snap_dir, em);
+    rc = rc < 0 ? rc : note_write(fs, d->snap_dir, NOTE_JOINING, 0, em);
+    rc = rc < 0 ? rc : note_write(fs, d->snap_dir, NOTE_RECOVERING, 0, em);
+    buf_release(&removed);
+    kvstore_free(s.store);
+    roster_release(&s.roster);
+    return rc;
+}
+
+int seat_dir_recover(struct seat_dir *d, struct errmsg *em)
+{
+    int rc = recover_alone(d, false, em);
+
+    return rc < 0 ? rc : seat_dir_inspect(d, em);
+}
+
+enum seat_recover seat_dir_request(struct seat_dir *d)
+{
+    char c;
+
+    return vfs_pread(d->files[SEAT_REQUEST], &c, 1, 0) == 1 &&
+                   (c == SEAT_RECOVER_ASKED || c == SEAT_RECOVER_FORCED) &&
+                   vfs_is_locked(d->files[SEAT_COMMAND])
+               ? (enum seat_recover)c
+               : SEAT_RECOVER_NONE;
+}
+
+void seat_dir_answer(struct seat_dir *d, bool is_done, const char *text)
+{
+    char *line = xasprintf(
+        "%c%s", is_done ? SEAT_RECOVER_DONE : SEAT_RECOVER_REFUSED, text);
+
+    if (vfs_pwrite(d->files[SEAT_REQUEST], line, strlen(line), 0) < 0) {
+        log_warn(d->cfg.lg, "the answer to recover cannot be written: %s",
+                 text);
+    }
+    xfree(line);
+}
+
+/* --- what the directory holds --- */
+
+static void forget_content(struct seat_dir *d)
+{
+    for (size_t i = 0; i < d->n_members; i++) {
+        xfree((void *)(uintptr_t)d->members[i].url);
+    }
+    xfree(d->members);
+    xfree(d->log_dir);
+    xfree(d->snap_dir);
+    memset(&d->state, 0,
+           offsetof(struct seat_dir, files) - offsetof(struct seat_dir, state));
+}
+
+static int find_dirs(struct seat_dir *d, struct errmsg *em)
+{
+    int rc = data_dir_find(d->cfg.fs, d->cfg.data_dir, &d->id, em);
+
+    rc = rc < 0 ? rc : data_dir_find(d->cfg.fs, d->cfg.wal_dir, &d->id, em);
+    d->log_dir = xasprintf("%s/raftexample-%" PRIu64, d->cfg.wal_dir, d->id);
+    d->snap_dir =
+        xasprintf("%s/raftexample-%" PRIu64 "-snap", d->cfg.data_dir, d->id);
+    return rc;
+}
+
+/* Set d->damage, and return ERR_DAMAGED, if names or notes show damage. */
+static int find_damage(struct seat_dir *d, bool had_snapshots)
+{
+    struct vfs *fs = d->cfg.fs;
+    struct errmsg *why = &d->damage;
+
+    if (d->id == 0) {
+        return vfs_exists(fs, PATH(d->cfg.data_dir, "aside")) ||
+                       vfs_exists(fs, PATH(d->cfg.data_dir, "before-recover"))
+                   ? errmsg_text(
+                         why, ERR_DAMAGED,
+                         "%s has only old files, in aside or before-recover",
+                         d->cfg.data_dir)
+                   : 0;
+    }
+    if (note_read_text(fs, PATH(d->snap_dir, "unusable"), why->text,
+                       sizeof(why->text)) >= 0) {
+        return ERR_DAMAGED;
+    }
+    if (!wal_exists(fs, d->log_dir)) {
+        return errmsg_text(why, ERR_DAMAGED, "the log in %s is missing",
+                           d->log_dir);
+    }
+    /* etcd's raftexample leaves this directory empty at first. */
+    return (had_snapshots ? persist_is_used(fs, d->snap_dir)
+                          : vfs_exists(fs, d->snap_dir))
+               ? 0
+               : errmsg_text(why, ERR_DAMAGED,
+                             "the snapshots in %s are missing", d->snap_dir);
+}
+
+int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
+{
+    struct vfs *fs = d->cfg.fs;
+    uint64_t is_recovering = 0;
+    int rc;
+
+    forget_content(d);
+    d->state = SEAT_DIR_DAMAGED;
+    rc = find_dirs(d, em);
+    if (rc == 0 && recovery_is_in_use(fs, d->log_dir)) {
+        rc = errmsg_text(em, ERR_LOCKED, "another process uses %s", d->log_dir);
+    }
+    if (rc == 0 && wal_exists(fs, d->log_dir) && !vfs_exists(fs, d->snap_dir) &&
+        !vfs_exists(fs, PATH(d->cfg.wal_dir, "new-log"))) {
+        rc = move_dir(fs, PATH(d->cfg.data_dir, "new-snap"), d->snap_dir, em);
+    }
+    rc = rc < 0 ? rc : read_seat(d, em);
+    rc = rc < 0
+             ? rc
+             : note_read(fs, d->snap_dir, NOTE_RECOVERING, &is_recovering, em);
+    if (rc == 0 && is_recovering != 0 && d->url[0] != '\0') {
+        rc = recover_alone(d, true, em);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    struct cluster_identity of_log = owner_read(fs, d->log_dir).cluster;
+    struct cluster_identity of_snap = owner_read(fs, d->snap_dir).cluster;
+
+    d->cluster = cluster_identity_has_id(&of_snap)  ? of_snap
+                 : cluster_identity_has_id(&of_log) ? of_log
+                                                    : d->cluster;
+    if (find_damage(d, cluster_identity_has_id(&of_log)) < 0) {
+        d->state = d->id != 0 && count_damages(d) >= 2 ? SEAT_DIR_WORN
+                                                       : SEAT_DIR_DAMAGED;
+        return 0;
+    }
+    d->state = d->id == 0 ? SEAT_DIR_EMPTY : SEAT_DIR_USABLE;
+    return clear_aside(d, true, em);
+}
+
+int seat_dir_open(struct seat_dir *d, const struct seat_dir_config *cfg,
+                  struct errmsg *em)
+{
+    static const char *const names[] = SEAT_FILE_NAMES;
+    int rc = vfs_make_dirs(cfg->fs, cfg->data_dir, em);
+
+    *d = (struct seat_dir){.cfg = *cfg};
+    for (size_t i = 0; i < SEAT_FILES && rc == 0; i++) {
+        rc = vfs_open(cfg->fs, PATH(cfg->data_dir, names[i]),
+                      VFS_READ | VFS_WRITE | VFS_CREATE, &d->files[i]);
+        rc = rc < 0 || i != SEAT_LOCK ? rc : vfs_lock(d->files[i]);
+        rc = rc < 0 ? errmsg_set(em, rc, "open %s/%s", cfg->data_dir, names[i])
+                    : 0;
+    }
+    if (rc == ERR_LOCKED) {
+        return errmsg_text(
+            em, rc,
+            "another process uses %s: give each member its own --data-dir",
+            cfg->data_dir);
+    }
+    rc = rc < 0 ? rc : vfs_make_dirs(cfg->fs, cfg->wal_dir, em);
+    return rc < 0 ? rc : seat_dir_inspect(d, em);
+}
+
+bool seat_dir_read_url(struct vfs *fs, const char *data_dir,
+                       char out[ADDR_URL_MAX])
+{
+    struct seat_dir d = {
+        .cfg = {.fs = fs, .data_dir = data_dir, .wal_dir = data_dir}};
+    bool has = find_dirs(&d, NULL) == 0 && read_seat(&d, NULL) == 0;
+
+    memcpy(out, d.url, sizeof(d.url));
+    forget_content(&d);
+    return has && out[0] != '\0';
+}
+
+void seat_dir_close(struct seat_dir *d)
+{
+    forget_content(d);
+    for (size_t i = 0; i < SEAT_FILES; i++) {
+        (void)vfs_close(d->files[i]);
+        d->files[i] = NULL;
+    }
+}
+
+/* --- --if-empty --- */
+
+bool seat_archive_has(struct vfs *fs, const char *archive,
+                      const char *const *urls, size_t n, struct errmsg *why)
+{
+    struct histories all = {0};
+    int rc = archive == NULL ? 0 : histories_open(fs, archive, &all);
+    bool has = (rc < 0 && rc != -ENOENT) || all.unread != NULL;
+
+    for (size_t i = 0; i < all.n_folders * n; i++) {
+        const struct history_folder *f = &all.folders[i / n];
+
+        has |= f->is_named && (f->about.urls == NULL ||
+                               strcmp(f->about.urls, urls[i % n]) == 0);
+    }
+    histories_release(&all);
+    return has && errmsg_text(why, ERR_INVALID,
+                              "the archive %s may have the data of these "
+                              "members: start them with "
+                              "--if-empty restore, or with another --archive "
+                              "for an empty cluster",
+                              archive) < 0;
+}
+
+int seat_dir_restore(struct seat_dir *d, const char *url, const char *archive,
+                     const char *const *urls, size_t n, struct errmsg *em)
+{
+    struct archive_query q = {
+        .fs = d->cfg.archive_fs != NULL ? d->cfg.archive_fs : d->cfg.fs,
+        .dir = archive};
+    struct errmsg failure;
+    char time[TIME_TEXT_SIZE];
+    struct archive_state s;
+    int rc = archive_read(&q, &s, &failure);
+    struct new_cluster c = {.store = s.store,
+                            .index = max_u64(s.revision, 1),
+                            .term = 1,
+                            .parent.second = s.second};
+
+    if (rc < 0 || s.is_damaged ||
+        !seat_archive_has(q.fs, s.dir, urls, n, NULL)) {
+        rc = errmsg_text(
+            em, ERR_NOT_FOUND,
+            "the archive %s is not restored: %.200s. Choose a state with "
+            "raftexample archive, stop "
+            "this node, and run raftexample restore ARCHIVE --id 1 --cluster "
+            "1=%s --data-dir DIR",
+            archive,
+            rc < 0 ? failure.text
+                   : "its last changes are damaged, or of other members",
+            url);
+    } else {
+        time_text_print(s.second, time);
+        log_warn(d->cfg.lg, "restoring the state of %s; later writes are lost",
+                 time);
+        memcpy(c.parent.cluster, s.cluster, sizeof(s.cluster));
+        c.parent.folder = s.folder == NULL ? NULL : strrchr(s.folder, '/');
+        c.parent.folder = c.parent.folder == NULL ? NULL : c.parent.folder + 1;
+        rc = begin_with(d, &c, 1, &(struct cluster_identity){0},
+                        &(struct raftnode_peer){1, url}, 1, em);
+    }
+    archive_state_release(&s);
+    return rc;
+}
