@@ -161,8 +161,8 @@ static struct raft_snapshot *new_snapshot(const struct new_cluster *c,
         const struct raftnode_peer *m = &o->cluster[i];
 
         id_list_push(&snap->conf_state.voters, m->id);
-        snap->members[snap->n_members++] =
-            (struct snapshot_member){m->id, xstrdup(m->url), false, false};
+        snap->members[snap->n_members++] = (struct snapshot_member){
+            m->id, xstrdup(m->url), false, false, false};
     }
     snap->always_one = o->n_cluster == 1 && c->attributes.len == 0;
     if (c->attributes.len > 0) {

@@ -131,6 +131,15 @@ static void on_hello(void *ctx, struct hello *out)
     }
 }
 
+static void on_peer_hello(void *ctx, const struct hello *its)
+{
+    struct host *h = ctx;
+
+    if (h->node != NULL && !h->is_broken) {
+        members_report_hello(h->node, its);
+    }
+}
+
 struct transport_handler host_handler(struct host *h)
 {
     return (struct transport_handler){
@@ -147,6 +156,7 @@ struct transport_handler host_handler(struct host *h)
         .self_new = on_self_new,
         .own_url = own_url,
         .hello = on_hello,
+        .report_hello = on_peer_hello,
     };
 }
 

@@ -41,7 +41,7 @@ static struct raft_snapshot *new_snapshot(const struct sim_backup *b,
         sim_node_url(machines[i], url);
         id_list_push(&snap->conf_state.voters, id);
         snap->members[snap->n_members++] =
-            (struct snapshot_member){id, xstrdup(url), false, false};
+            (struct snapshot_member){id, xstrdup(url), false, false, false};
     }
     snap->always_one = n_members == 1;
     return snap;

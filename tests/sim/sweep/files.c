@@ -291,8 +291,8 @@ static void own_snapshot(const struct sweep_job *j, size_t n, const char *name,
     memset(s->data, 'v', s->len);
     s->n_members = 1;
     s->members = xcalloc(1, sizeof(*s->members));
-    s->members[0] =
-        (struct snapshot_member){2, xstrdup("http://10.0.0.2:1"), false, false};
+    s->members[0] = (struct snapshot_member){2, xstrdup("http://10.0.0.2:1"),
+                                             false, false, false};
     snapshotter_init(&sn, sim_vfs_base(v), "snap", NULL);
     ASSERT(snapshotter_open(&sn, NULL) == 0);
     ASSERT(snapshotter_save(&sn, s, NULL) == 0);
