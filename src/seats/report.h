@@ -52,16 +52,13 @@ void seat_report_encode(const struct seat_report *r, struct buf *out);
 MUST_CHECK int seat_report_decode(struct bytes in, struct seat_report *out);
 void seat_report_release(struct seat_report *r);
 
-/* The callbacks copy their arguments, and do not call back before they
- * return. */
+/* The callback copies its arguments, and does not call back at once. */
 struct seat_seam {
     void *ctx;
     /* Send `post` to /raft/seat at `url`, or a GET if `post` is empty. Pass the
      * outcome to waiting_answer, after `ticks` at the latest. */
     void (*call)(void *ctx, uint64_t call, const char *url, struct bytes post,
                  uint64_t ticks);
-    /* Respond to a request of waiting_post. Called once for each. */
-    void (*reply)(void *ctx, uint64_t request, struct bytes body);
 };
 
 #endif /* SRC_SEATS_REPORT_H */

@@ -50,7 +50,8 @@ enum waiting_order {
 struct waiting_status {
     enum waiting_order order;
     /* What the process waits for, or "": left, holder, members, lists, founder,
-     * archive, permission, leader, recover, seat, cluster or disk. */
+     * archive, permission, leader, recover, seat, vote, cluster, disk or data.
+     */
     const char *word;
     struct errmsg reason; /* the same as a line for the operator, or "" */
     bool lists_differ;    /* a node has answered with another --members */
@@ -67,21 +68,25 @@ void waiting_free(struct waiting *w);
 const struct waiting_status *waiting_status(const struct waiting *w);
 void waiting_tick(struct waiting *w);
 
+/* Return seat_leader_replacements, or 0 if no node runs. */
+uint64_t waiting_replacements(const struct waiting *w, const char *url);
+
 /* Pass the outcome of seat_seam.call: the body of a response with status 200,
  * or else why there is none, such as "its name does not resolve". */
 void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
                     const char *failure);
 
-/* Record that the node at `from` has sent a GET, or any message of raft while
- * no node runs here. `from` is empty if the latter has no URL. */
-void waiting_called(struct waiting *w, struct bytes from);
+/* Record that the node at `from` has sent a GET, or a request of raft while no
+ * node runs here. `from` may be empty. */
+void waiting_called(struct waiting *w, struct bytes from, bool is_raft);
 
 /* Append the response to a GET. */
 void waiting_get(struct waiting *w, struct buf *out);
 
-/* Process a POST. `may_be_guest` is whether its sender may add a member. */
-void waiting_post(struct waiting *w, uint64_t request, struct bytes body,
-                  bool may_be_guest);
+/* Append the response to a POST, or return ERR_MALFORMED. `may_be_guest` is
+ * whether the sender may add a member. */
+int waiting_post(struct waiting *w, struct bytes body, bool may_be_guest,
+                 struct buf *out);
 
 /* Set the id, the members and the way of starting in *cfg. The members are
  * borrowed until the next call on `w`. */

@@ -1,0 +1,959 @@
+/* Decides what a process with --members does, from its directory and from the
+ * reports of the other nodes. Unless its node has a leader, it asks for these
+ * twice per election timeout.
+ *
+ *   from      to        when
+ *   EMPTY     RUNNING   a leader grants the seat, or all are empty (found)
+ *   UNUSABLE  RUNNING   a leader grants the seat (waiting_answer)
+ *   RUNNING   UNUSABLE  damage, removal, or the cluster was recovered elsewhere
+ *   RUNNING   RUNNING   through CLOSED: after a move, or `recover --in-place`
+ *
+ * No step leads back to EMPTY. The founding relies on that. */
+
+#include "src/seats/waiting.h"
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/log.h"
+#include "src/base/text.h"
+#include "src/members/state.h"
+#include "src/seats/directory.h"
+#include "src/seats/leader.h"
+
+/* In election timeouts: the time between the two rounds of a founding, and how
+ * long an unlisted node is asked after it has called. */
+#define FOUND_TIMEOUTS  3
+#define CALLER_TIMEOUTS 60
+
+/* A node that we ask. The first contact is this process. */
+struct contact {
+    char url[ADDR_URL_MAX];
+    struct seat_report r; /* its last answer; all zero if it is silent */
+    char failure[160];    /* why it is silent */
+    uint64_t call;        /* number of the GET in flight, or 0 */
+    uint64_t asked_at;    /* tick of the last GET */
+    uint64_t known_at;    /* tick of the GET that has led to `r` */
+    uint64_t until;       /* tick at which we stop asking */
+};
+
+struct waiting {
+    struct waiting_config cfg;
+    struct waiting_status st;
+    struct raftnode *rn;        /* NULL unless the node runs */
+    struct seat_leader *leader; /* exists with `rn` */
+    struct contact *contacts[MEMBERS_MAX + 1];
+    size_t n_contacts;
+    struct seat_report *self;    /* of the first contact */
+    struct errmsg problem;       /* why this node needs a seat */
+    struct seat_report reply;    /* the last refusal of a leader */
+    struct raftnode_peer *peers; /* for the next start; the URLs are borrowed */
+    size_t n_peers;
+    uint64_t n_calls;
+    uint64_t post; /* number of the POST in flight, or 0 */
+    /* Ticks: the present one; the last one at which a node may have had data;
+     * when the request to recover was seen, or 0; when to repeat the log line,
+     * and the look at the archive. */
+    uint64_t now, doubted_at, requested_at, log_at, archive_at;
+    bool has_archive; /* --archive has a cluster of these seats */
+    bool is_away;     /* the data is of an unlisted seat, and may have moved */
+    bool is_disputed; /* the log contradicts the leader's, and must be kept */
+    bool has_moved;   /* the next start dials `peers` */
+    bool is_recovering; /* the node is closed for seat_dir_recover */
+};
+
+#define for_each_contact(c, w)                                                 \
+    for (struct contact *const *at = (w)->contacts, *c; (c = *at) != NULL; at++)
+
+static uint64_t timeouts(const struct waiting *w, uint64_t n)
+{
+    return n * w->cfg.election_ticks;
+}
+
+static const char *name_of(const struct waiting *w, const struct contact *c)
+{
+    return seat_list_name(w->cfg.list, c->url);
+}
+
+static bool is_listed(const struct waiting *w, const struct contact *c)
+{
+    return seat_list_find(w->cfg.list, c->url) != NULL;
+}
+
+/* Set what the process waits for. Logs it if it is new, and once a minute. */
+PRINTF_LIKE(3, 4)
+static void say(struct waiting *w, const char *word, const char *fmt, ...)
+{
+    struct errmsg old = w->st.reason;
+    va_list ap;
+
+    va_start(ap, fmt);
+    (void)vsnprintf(w->st.reason.text, sizeof(old.text), fmt, ap);
+    va_end(ap);
+    w->st.word = word;
+    if (w->now >= w->log_at || strcmp(old.text, w->st.reason.text) != 0) {
+        log_warn(w->cfg.lg, "%s", w->st.reason.text);
+        w->log_at = w->now + 60000 / w->cfg.tick_ms;
+    }
+}
+
+/* --- this node and its directory --- */
+
+/* Return whether `rc` is a success. Otherwise end the process. */
+static bool check(struct waiting *w, int rc, const struct errmsg *em)
+{
+    if (rc < 0) {
+        w->st = (struct waiting_status){WAITING_EXIT, "disk", .reason = *em};
+    }
+    return rc >= 0;
+}
+
+/* Close the node for good. It continues only with a new id. */
+static void give_up(struct waiting *w, const char *why, const char *detail)
+{
+    w->self->state = SEAT_UNUSABLE;
+    w->st.order = WAITING_CLOSE;
+    w->is_recovering = w->has_moved = false;
+    (void)errmsg_text(&w->problem, 0, "%s%s", why, detail);
+}
+
+/* Act on what seat_dir has found, or has just written. */
+static void use_directory(struct waiting *w)
+{
+    struct seat_dir *d = w->cfg.dir;
+    struct errmsg em;
+
+    if (d->state == SEAT_DIR_EMPTY) {
+        return;
+    }
+    w->self->id = d->id;
+    w->self->cluster = d->cluster;
+    w->self->state = SEAT_CLOSED;
+    w->is_away = false;
+    if (d->state != SEAT_DIR_USABLE) {
+        give_up(w, d->damage.text, "");
+    } else if (d->url[0] != '\0' && strcmp(d->url, w->cfg.url) != 0) {
+        give_up(w, "this directory is a copy of ",
+                seat_list_name(w->cfg.list, d->url));
+        w->is_away = seat_list_find(w->cfg.list, d->url) == NULL;
+        w->self->state = w->is_away ? SEAT_CLOSED : SEAT_UNUSABLE;
+    } else if (d->url[0] != '\0' ||
+               check(w, seat_dir_set_url(d, w->cfg.url, &em), &em)) {
+        w->st = (struct waiting_status){WAITING_OPEN, "data",
+                                        .reason = {"loading the data"}};
+        w->post = 0;
+        log_info(w->cfg.lg, "%s is member %" PRI_MEMBER,
+                 name_of(w, w->contacts[0]), d->id);
+    }
+}
+
+/* Update the report of this process from its node, if that runs. */
+static void describe(struct waiting *w)
+{
+    struct seat_report *r = w->self;
+    const struct raftnode *rn = w->rn;
+
+    if (rn == NULL) {
+        return;
+    }
+    if (cluster_identity_has_id(members_identity(rn))) {
+        r->cluster = *members_identity(rn);
+    }
+    r->leader = raftnode_leader(rn);
+    r->term = raftnode_term(rn);
+    r->last_term = rawnode_last_entry_id(rn->raw).term;
+    r->last_index = rawnode_last_entry_id(rn->raw).index;
+    seat_list_release(&r->members);
+    for (size_t i = 0; i < roster_size(&rn->roster); i++) {
+        uint64_t id = roster_at(&rn->roster, i).id;
+        const char *url = addresses_dialed(rn, id);
+        struct seat *s = seat_list_add(&r->members, url ? url : "", "");
+
+        s->id = id;
+        s->is_voter = !raftnode_is_learner(rn, id);
+    }
+    xfree(r->removed);
+    r->n_removed = rn->roster.n_removed;
+    r->removed = xmemdup(rn->roster.removed, r->n_removed * sizeof(uint64_t));
+}
+
+static void add_peer(struct waiting *w, uint64_t id, const char *url)
+{
+    w->peers = xrealloc_array(w->peers, w->n_peers + 1, sizeof(*w->peers));
+    size_t i = w->n_peers++;
+
+    for (; i > 0 && w->peers[i - 1].id > id; i--) {
+        w->peers[i] = w->peers[i - 1];
+    }
+    w->peers[i] = (struct raftnode_peer){id, url};
+}
+
+/* --- asking the other nodes --- */
+
+/* Keep asking `url` for a while. Returns NULL if we cannot. */
+static struct contact *meet(struct waiting *w, struct bytes url)
+{
+    struct contact *found = NULL;
+    char text[ADDR_URL_MAX];
+    struct addr a;
+
+    if (addr_parse_url(url, &a, NULL) < 0 || a.is_unix) {
+        return NULL;
+    }
+    addr_print_url(&a, text);
+    for_each_contact (c, w) {
+        found = strcmp(c->url, text) == 0 ? c : found;
+    }
+    if (found == NULL && w->n_contacts < MEMBERS_MAX) {
+        found = w->contacts[w->n_contacts++] = xcalloc(1, sizeof(*found));
+        memcpy(found->url, text, strlen(text));
+    }
+    if (found != NULL) {
+        found->until = w->now + timeouts(w, CALLER_TIMEOUTS);
+    }
+    return found;
+}
+
+/* Begin a call, and return its number. */
+static uint64_t call_node(struct waiting *w, const char *url, struct bytes post)
+{
+    w->cfg.seam.call(w->cfg.seam.ctx, ++w->n_calls, url, post,
+                     max_u64(timeouts(w, 2), 2000 / w->cfg.tick_ms));
+    return w->n_calls;
+}
+
+static void ask(struct waiting *w, struct contact *c)
+{
+    if (c != NULL && c != w->contacts[0] && c->call == 0) {
+        c->call = call_node(w, c->url, (struct bytes){0});
+        c->asked_at = w->now;
+    }
+}
+
+static void forget_callers(struct waiting *w)
+{
+    for (size_t i = w->n_contacts; i-- > 1;) {
+        struct contact *c = w->contacts[i];
+
+        if (c->until < w->now && !is_listed(w, c)) {
+            seat_report_release(&c->r);
+            xfree(c);
+            w->contacts[i] = w->contacts[--w->n_contacts];
+            w->contacts[w->n_contacts] = NULL;
+        }
+    }
+}
+
+/* Return whether a leader of the cluster `c` may replace this node's files. */
+static bool may_replace(const struct waiting *w,
+                        const struct cluster_identity *c)
+{
+    const struct cluster_identity *own = &w->self->cluster;
+
+    return !cluster_identity_has_id(own) || cluster_identity_same_id(own, c) ||
+           seat_is_parent(own, c);
+}
+
+/* Create the directories for the id that a leader has sent in w->reply. */
+static void take_seat(struct waiting *w)
+{
+    const struct seat_report *r = &w->reply;
+    const struct seat *own = seat_list_find(&r->members, w->cfg.url);
+    struct errmsg em;
+
+    w->n_peers = 0;
+    for (size_t i = 0; i < r->members.n; i++) {
+        if (r->members.items[i].url[0] != '\0') {
+            add_peer(w, r->members.items[i].id, r->members.items[i].url);
+        }
+    }
+    /* A directory with only one member would found a cluster. */
+    if (w->n_peers < 2 || own == NULL || own->id != r->granted ||
+        !may_replace(w, &r->cluster)) {
+        return;
+    }
+    log_info(w->cfg.lg, "%s; it takes its seat as member %" PRI_MEMBER,
+             w->problem.text, r->granted);
+    if (check(w,
+              seat_dir_begin(w->cfg.dir, r->granted, &r->cluster, w->peers,
+                             w->n_peers, &em),
+              &em)) {
+        use_directory(w);
+    }
+}
+
+void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
+                    const char *failure)
+{
+    struct seat_report r = {0};
+
+    if (failure == NULL && (seat_report_decode(body, &r) < 0 || !r.state)) {
+        failure = "its response is malformed";
+    }
+    if (call == w->post && w->st.order == WAITING_CLOSE) {
+        w->post = 0;
+        seat_report_release(&w->reply);
+        w->reply = r;
+        if (failure != NULL) {
+            xfree(w->reply.refusal);
+            w->reply.refusal = xstrdup(failure);
+        } else if (r.granted != 0) {
+            take_seat(w);
+        }
+        return;
+    }
+    for_each_contact (c, w) {
+        if (c->call != call) {
+            continue;
+        }
+        if (failure != NULL || strcmp(r.url, c->url) != 0) {
+            (void)snprintf(c->failure, sizeof(c->failure), "%s%s",
+                           failure ? failure : "its process runs as ",
+                           failure ? "" : r.url);
+            seat_report_release(&r);
+        } else if (w->leader != NULL) {
+            seat_leader_saw(w->leader, c->url, &r);
+        }
+        if (r.process != c->r.process && is_listed(w, c)) {
+            w->doubted_at = w->now;
+        }
+        seat_report_release(&c->r);
+        c->r = r;
+        c->call = 0;
+        c->known_at = c->asked_at;
+        return;
+    }
+    seat_report_release(&r);
+}
+
+/* What the contacts have reported. Each pointer may be NULL. */
+struct survey {
+    const struct contact *leader;   /* one that may_replace our files, if any */
+    const struct contact *best;     /* has the newest log of our cluster */
+    const struct contact *stranger; /* has data of another cluster */
+    const struct contact *silent;   /* may have data that we know nothing of */
+    const struct contact *used;     /* is not empty */
+    const struct contact *differs;  /* is listed, but has other flags */
+    const struct contact *founder;
+    const struct contact *objector; /* objects to a founding */
+    uint64_t known_at;              /* all were asked at this tick or later */
+    size_t n_silent;
+    size_t n_voters, n_with_data; /* of the members that `best` knows */
+};
+
+static bool has_data_of(const struct contact *c, const struct contact *other)
+{
+    return c->r.state >= SEAT_CLOSED &&
+           cluster_identity_same_id(&c->r.cluster, &other->r.cluster);
+}
+
+/* Order survivors by their logs, and then by URL, alike on all nodes. */
+static bool is_better(const struct contact *a, const struct contact *b)
+{
+    return a->r.last_term != b->r.last_term ? a->r.last_term > b->r.last_term
+           : a->r.last_index != b->r.last_index
+               ? a->r.last_index > b->r.last_index
+               : strcmp(a->url, b->url) < 0;
+}
+
+static void survey_add(struct waiting *w, struct survey *s,
+                       const struct contact *c)
+{
+    const struct seat_report *r = &c->r;
+    const struct seat *leader = seat_list_find_id(&r->members, r->leader);
+    const struct seat *seat = seat_list_find(w->cfg.list, c->url);
+    const struct seat *own = seat_list_find(w->cfg.list, w->cfg.url);
+
+    s->known_at = min_u64(s->known_at, c->known_at);
+    if (r->state == 0) {
+        const struct seat *member = seat_list_find(&w->self->members, c->url);
+
+        w->st.awaits_later |= own != NULL && seat != NULL && seat > own;
+        if (seat != NULL || w->self->state == SEAT_EMPTY ||
+            (member != NULL && member->is_voter)) {
+            s->silent = s->n_silent++ == 0 ? c : s->silent;
+        }
+        return;
+    }
+    if (leader != NULL) {
+        (void)meet(w, text_bytes(leader->url));
+    }
+    if (r->state >= SEAT_CLOSED && !may_replace(w, &r->cluster)) {
+        s->stranger = cluster_identity_has_id(&r->cluster) && seat != NULL &&
+                              !seat_is_parent(&r->cluster, &w->self->cluster)
+                          ? c
+                          : s->stranger;
+    } else if (r->leader != 0 && r->leader == r->id) {
+        s->leader = !s->leader || r->term > s->leader->r.term ? c : s->leader;
+    } else if (r->state >= SEAT_CLOSED) {
+        s->best = s->best == NULL || is_better(c, s->best) ? c : s->best;
+    }
+    s->used = r->state != SEAT_EMPTY ? c : s->used;
+    if (seat == NULL) {
+        return;
+    }
+    if (seat_list_hash(&r->list) != seat_list_hash(w->cfg.list) ||
+        r->cluster_name != w->cfg.cluster_name) {
+        s->differs = c;
+    }
+    if (!r->is_copy && (s->founder == NULL ||
+                        seat < seat_list_find(w->cfg.list, s->founder->url))) {
+        s->founder = c;
+    }
+    s->objector = r->refusal != NULL && r->refusal[0] ? c : s->objector;
+}
+
+static struct survey take_survey(struct waiting *w)
+{
+    struct survey s = {.known_at = w->now};
+
+    w->contacts[0]->known_at = w->now;
+    w->st.awaits_later = false;
+    for_each_contact (c, w) {
+        survey_add(w, &s, c);
+    }
+    for (size_t i = 0; s.best != NULL && i < s.best->r.members.n; i++) {
+        const struct seat *m = &s.best->r.members.items[i];
+        bool has_data = false;
+
+        for_each_contact (c, w) {
+            has_data |= c->r.id == m->id && has_data_of(c, s.best);
+        }
+        s.n_voters += m->is_voter;
+        s.n_with_data += m->is_voter && has_data;
+    }
+    w->st.awaits_later &= s.leader == NULL;
+    w->st.lists_differ = s.differs != NULL;
+    return s;
+}
+
+/* --- the decisions --- */
+
+/* Return the listed URLs, in an array that the caller frees. */
+static const char **listed_urls(const struct waiting *w)
+{
+    const char **urls = xcalloc(w->cfg.list->n, sizeof(*urls));
+
+    for (size_t i = 0; i < w->cfg.list->n; i++) {
+        urls[i] = w->cfg.list->items[i].url;
+    }
+    return urls;
+}
+
+/* Put into our report why no cluster may be founded. Each node looks at its own
+ * archive, because the founder may not see it. */
+static void find_objection(struct waiting *w)
+{
+    const char **urls = listed_urls(w);
+    struct errmsg why = {"--if-empty wait forbids a new cluster"};
+    const struct seat_dir_config *d = &w->cfg.dir->cfg;
+    bool waits = w->cfg.if_empty == IF_EMPTY_WAIT;
+
+    w->has_archive =
+        !waits && seat_archive_has(d->archive_fs ? d->archive_fs : d->fs,
+                                   w->cfg.archive, urls, w->cfg.list->n, &why);
+    w->archive_at = w->now + timeouts(w, FOUND_TIMEOUTS);
+    xfree(w->self->refusal);
+    w->self->refusal = waits || w->has_archive ? xstrdup(why.text) : NULL;
+    xfree(urls);
+}
+
+/* Begin a cluster of one, empty or from the archive. */
+static void found(struct waiting *w, bool restores)
+{
+    struct raftnode_peer self = {1, w->cfg.url};
+    struct cluster_identity none = {0};
+    const char **urls = listed_urls(w);
+    struct errmsg em;
+    int rc = restores ? seat_dir_restore(w->cfg.dir, self.url, w->cfg.archive,
+                                         urls, w->cfg.list->n, &em)
+                      : seat_dir_begin(w->cfg.dir, 1, &none, &self, 1, &em);
+
+    xfree(urls);
+    if (restores && rc == ERR_NOT_FOUND) {
+        xfree(w->self->refusal);
+        w->self->refusal = xstrdup(em.text);
+        w->has_archive = false;
+        w->archive_at = w->now + timeouts(w, CALLER_TIMEOUTS);
+    } else if (check(w, rc, &em)) {
+        use_directory(w);
+    }
+}
+
+/* Decide when all nodes have answered that they are empty. Answers of the same
+ * processes, before and after `doubted_at`, show that all were so at once. */
+static void decide_founding(struct waiting *w, const struct survey *s)
+{
+    bool restores = w->has_archive && w->cfg.if_empty == IF_EMPTY_RESTORE;
+
+    if (s->differs != NULL) {
+        struct buf list;
+
+        buf_init(&list, BUF_UNLIMITED);
+        seat_list_print(&s->differs->r.list, &list);
+        say(w, "lists", "%s has another --members or --cluster-name: %s",
+            name_of(w, s->differs), buf_cstr(&list));
+        buf_release(&list);
+    } else if (s->founder == NULL) {
+        say(w, "lists", "all members have --copy, so none founds a cluster");
+    } else if (s->objector != NULL && !restores) {
+        const struct contact *c =
+            w->self->refusal ? w->contacts[0] : s->objector;
+
+        say(w, w->cfg.if_empty == IF_EMPTY_WAIT ? "permission" : "archive",
+            "all members are empty; %s: %s", name_of(w, c), c->r.refusal);
+    } else {
+        say(w, "founder", "all %zu members are empty: %s is %s a cluster",
+            w->cfg.list->n, name_of(w, s->founder),
+            restores ? "restoring" : "founding");
+        if (s->founder == w->contacts[0] &&
+            s->known_at > w->doubted_at + timeouts(w, FOUND_TIMEOUTS)) {
+            found(w, restores);
+        }
+    }
+}
+
+/* Start again with the URLs at which the members answer, if these differ from
+ * the recorded ones. All listed seats must answer, and no id twice, because the
+ * data may be a copy whose original still runs. */
+static bool maybe_move(struct waiting *w, const struct survey *s)
+{
+    const struct seat_list *known =
+        s->leader != NULL ? &s->leader->r.members : &w->self->members;
+    const struct seat *own = seat_list_find(known, w->cfg.url);
+    bool differs = w->is_away;
+    struct errmsg em;
+
+    if (!is_listed(w, w->contacts[0]) ||
+        (s->leader != NULL && !(w->is_away && own && own->id == w->self->id))) {
+        return false;
+    }
+    w->n_peers = 0;
+    for_each_contact (c, w) {
+        const struct seat *m = seat_list_find_id(known, c->r.id);
+        bool is_member = has_data_of(c, w->contacts[0]);
+
+        if (is_listed(w, c) ? !is_member : c->known_at == 0) {
+            return false;
+        }
+        for (size_t i = 0; is_member && w->contacts[i] != c; i++) {
+            if (w->contacts[i]->r.id == c->r.id) {
+                return false;
+            }
+        }
+        if (is_listed(w, c)) {
+            differs |= m != NULL && strcmp(m->url, c->url) != 0;
+            add_peer(w, c->r.id, c->url);
+        }
+    }
+    if (differs &&
+        check(w, seat_dir_set_url(w->cfg.dir, w->cfg.url, &em), &em)) {
+        say(w, "data", "the members have moved");
+        w->st.order = WAITING_CLOSE;
+        w->self->state = SEAT_CLOSED;
+        w->has_moved = true;
+        w->is_away = false;
+    }
+    return differs;
+}
+
+/* Decide when another node leads, but ours has no leader or does not run. */
+static void decide_with_leader(struct waiting *w, const struct contact *leader)
+{
+    const struct seat_report *r = &leader->r;
+    bool is_same = cluster_identity_has_id(&r->cluster) &&
+                   cluster_identity_same_id(&r->cluster, &w->self->cluster);
+    bool is_removed = false;
+    struct buf post;
+
+    for (size_t i = 0; i < r->n_removed; i++) {
+        is_removed |= is_same && r->removed[i] == w->self->id;
+    }
+    if (is_same && !is_removed &&
+        !seat_list_find_id(&r->members, w->self->id)) {
+        say(w, "cluster",
+            "the others do not know member %" PRI_MEMBER
+            ": were they set back?",
+            w->self->id);
+    } else if (w->rn != NULL && is_removed) {
+        give_up(w, "this directory is out of date: its member was removed", "");
+    } else if (w->rn != NULL &&
+               seat_is_parent(&w->self->cluster, &r->cluster)) {
+        give_up(w, "the cluster was recovered on ", name_of(w, leader));
+    } else if (w->rn != NULL) {
+        say(w, "leader", "%s leads, but does not reach this node",
+            name_of(w, leader));
+    } else {
+        say(w, w->reply.is_held ? "holder" : "seat",
+            "%s; asking %s for a seat%s%s", w->problem.text, name_of(w, leader),
+            w->reply.refusal ? ": " : "",
+            w->reply.refusal ? w->reply.refusal : "");
+        if (w->post == 0 && w->now % (timeouts(w, 1) / 10 + 1) == 0) {
+            buf_init(&post, SEAT_REPORT_MAX);
+            seat_report_encode(w->self, &post);
+            w->post = call_node(w, leader->url, buf_bytes(&post));
+            buf_release(&post);
+        }
+    }
+}
+
+static void explain_no_leader(struct waiting *w, const struct survey *s)
+{
+    const char *dir = w->cfg.dir->cfg.data_dir;
+    const char *gap = w->rn == NULL ? "; " : "";
+    const char *own = w->rn == NULL ? w->problem.text : "";
+    struct buf command;
+
+    buf_init(&command, BUF_UNLIMITED);
+    text_put_shell_word(&command, dir);
+    if (s->stranger != NULL) {
+        say(w, "cluster",
+            "%s has data of another cluster. If the members were restored from "
+            "different backups, restore one, and start the others empty",
+            name_of(w, s->stranger));
+    } else if (s->n_voters > 0 &&
+               2 * (s->n_with_data + s->n_silent) <= s->n_voters) {
+        say(w, "recover",
+            "%zu of %zu voters have no data. Check their volumes. If they are "
+            "lost, run on %s: raftexample recover %s --in-place",
+            s->n_voters - s->n_with_data - s->n_silent, s->n_voters,
+            name_of(w, s->best), buf_cstr(&command));
+    } else if (s->silent != NULL) {
+        say(w, s->best ? "leader" : "members",
+            "waiting for %s, which may have data: %s%s%s",
+            name_of(w, s->silent), s->silent->failure, gap, own);
+    } else if (s->best != NULL) {
+        say(w, "leader", "waiting for a leader: %s has data%s%s",
+            name_of(w, s->best), gap, own);
+    } else {
+        say(w, "disk",
+            "%s has unusable files, and no member has data: repair them, or "
+            "restore a backup; %s",
+            name_of(w, s->used), own);
+    }
+    buf_release(&command);
+}
+
+/* Answer `recover --in-place` when all nodes were asked after the request. */
+static void decide_recovery(struct waiting *w, const struct survey *s,
+                            bool is_forced)
+{
+    const struct contact *unknown = s->silent;
+    struct errmsg why = {""};
+
+    for_each_contact (c, w) {
+        if (c->r.state >= SEAT_CLOSED &&
+            seat_is_parent(&w->self->cluster, &c->r.cluster)) {
+            (void)errmsg_text(&why, 0, "%s has recovered the cluster already",
+                              name_of(w, c));
+        }
+        unknown = c->r.state == SEAT_CLOSED ? c : unknown;
+    }
+    if (why.text[0] != '\0') {
+        /* The reason is set. */
+    } else if (s->leader != NULL || 2 * s->n_with_data > s->n_voters) {
+        (void)errmsg_text(&why, 0, "enough voters have data to elect a leader");
+    } else if (s->best != w->contacts[0]) {
+        (void)errmsg_text(
+            &why, 0, "the log of %s is at least as new: run the command there",
+            name_of(w, s->best));
+    } else if (unknown != NULL && !is_forced) {
+        (void)errmsg_text(&why, 0,
+                          "%s does not run, and may have newer data: start it, "
+                          "or add --force if it is lost for good",
+                          name_of(w, unknown));
+    } else {
+        say(w, "data", "recovering the cluster from this member");
+        w->st.order = WAITING_CLOSE;
+        w->self->state = SEAT_CLOSED;
+        w->is_recovering = true;
+        return;
+    }
+    seat_dir_answer(w->cfg.dir, false, why.text);
+}
+
+/* Open the node again, which was closed for a move or a recovery. */
+static void reopen(struct waiting *w)
+{
+    struct errmsg em = {"this member is a new cluster, and the others join it"};
+    int rc = w->is_recovering ? seat_dir_recover(w->cfg.dir, &em) : 0;
+
+    if (w->is_recovering) {
+        seat_dir_answer(w->cfg.dir, rc == 0, em.text);
+    }
+    w->is_recovering = false;
+    if (rc == ERR_INVALID || rc == ERR_DAMAGED || check(w, rc, &em)) {
+        use_directory(w);
+    }
+}
+
+/* Ask the other nodes, and act on their last answers. */
+static void decide(struct waiting *w, enum seat_recover request)
+{
+    struct survey s;
+
+    describe(w);
+    for (size_t i = 0; i < w->self->members.n; i++) {
+        (void)meet(w, text_bytes(w->self->members.items[i].url));
+    }
+    (void)meet(w, text_bytes(w->cfg.dir->url));
+    s = take_survey(w);
+    for_each_contact (c, w) {
+        if (c->asked_at == 0 || 2 * (w->now - c->asked_at) >= timeouts(w, 1)) {
+            ask(w, c);
+        }
+    }
+    if (s.silent != NULL || s.used != NULL) {
+        w->doubted_at = w->now;
+    }
+    if (request != SEAT_RECOVER_NONE && s.known_at >= w->requested_at) {
+        decide_recovery(w, &s, request == SEAT_RECOVER_FORCED);
+    } else if ((w->rn != NULL || w->is_away) && maybe_move(w, &s)) {
+        return;
+    } else if (s.leader != NULL) {
+        decide_with_leader(w, s.leader);
+    } else if (s.silent == NULL && s.used == NULL) {
+        decide_founding(w, &s);
+    } else if (s.known_at > 0) {
+        explain_no_leader(w, &s);
+    }
+}
+
+/* Return the request of `recover --in-place`, unless it is refused at once. */
+static enum seat_recover poll_request(struct waiting *w)
+{
+    enum seat_recover request = seat_dir_request(w->cfg.dir);
+
+    if (request != SEAT_RECOVER_NONE &&
+        (w->rn == NULL || raftnode_leader(w->rn) != RAFT_NONE)) {
+        seat_dir_answer(w->cfg.dir, false,
+                        w->rn == NULL ? "this member has no usable data"
+                                      : "the cluster has a leader");
+        request = SEAT_RECOVER_NONE;
+    }
+    w->requested_at = request == SEAT_RECOVER_NONE ? 0
+                      : w->requested_at == 0       ? w->now
+                                                   : w->requested_at;
+    return request;
+}
+
+static void tick_running(struct waiting *w, enum seat_recover request)
+{
+    uint64_t id = w->self->id;
+
+    seat_leader_tick(w->leader);
+    if (raftnode_is_cut_off(w->rn)) {
+        decide(w, request);
+        return;
+    }
+    for_each_contact (c, w) {
+        if (c != w->contacts[0]) {
+            seat_report_release(&c->r);
+            c->known_at = 0;
+        }
+    }
+    w->st.lists_differ = seat_leader_lists_differ(w->leader);
+    w->st.awaits_later = false;
+    if (raftnode_is_forming(w->rn) ||
+        (raftnode_is_learner(w->rn, id) && !raftnode_is_copy(w->rn, id))) {
+        say(w, "vote", "waiting until the new members have caught up and vote");
+    } else {
+        w->st.word = "";
+        w->st.reason.text[0] = '\0';
+    }
+}
+
+static void tick_closed(struct waiting *w)
+{
+    struct seat_dir *d = w->cfg.dir;
+    struct errmsg em;
+
+    /* A volume may have been mounted, or a person may have deleted aside/. */
+    if ((d->state == SEAT_DIR_EMPTY || d->state == SEAT_DIR_WORN) &&
+        check(w, seat_dir_inspect(d, &em), &em)) {
+        use_directory(w);
+    }
+    if (w->self->state == SEAT_EMPTY && w->now >= w->archive_at) {
+        find_objection(w);
+    }
+    if (w->st.order != WAITING_CLOSE) {
+        return;
+    }
+    if (w->is_disputed) {
+        say(w, "cluster", "%s; the files stay in place", w->problem.text);
+    } else if (!is_listed(w, w->contacts[0])) {
+        say(w, "left", "%s has left the cluster, and can be switched off: %s",
+            w->cfg.url, w->problem.text);
+    } else if (d->state == SEAT_DIR_WORN) {
+        say(w, "disk", "replace this disk, or delete %s/aside to try again: %s",
+            d->cfg.data_dir, w->problem.text);
+    } else {
+        decide(w, SEAT_RECOVER_NONE);
+    }
+}
+
+void waiting_tick(struct waiting *w)
+{
+    w->now++;
+    forget_callers(w);
+    if (w->st.order == WAITING_OPEN && w->rn != NULL) {
+        tick_running(w, poll_request(w));
+    } else if (w->st.order != WAITING_CLOSE || w->rn != NULL) {
+        return; /* the order is not carried out yet */
+    } else if (w->self->state == SEAT_CLOSED && !w->is_away) {
+        reopen(w);
+    } else {
+        (void)poll_request(w);
+        tick_closed(w);
+    }
+}
+
+/* --- the process and its node --- */
+
+struct waiting *waiting_new(const struct waiting_config *cfg)
+{
+    struct waiting *w = xcalloc(1, sizeof(*w));
+
+    w->cfg = *cfg;
+    w->self = &meet(w, text_bytes(cfg->url))->r;
+    *w->self = (struct seat_report){.state = SEAT_EMPTY,
+                                    .process = cfg->process,
+                                    .url = xstrdup(cfg->url),
+                                    .cluster_name = cfg->cluster_name,
+                                    .is_copy = cfg->is_copy};
+    for (size_t i = 0; i < cfg->list->n; i++) {
+        const struct seat *s = &cfg->list->items[i];
+
+        (void)seat_list_add(&w->self->list, s->url, s->name);
+        (void)meet(w, text_bytes(s->url));
+    }
+    (void)errmsg_text(&w->problem, 0, "%s has no data",
+                      name_of(w, w->contacts[0]));
+    w->st =
+        (struct waiting_status){WAITING_CLOSE, "members", .reason = w->problem};
+    use_directory(w);
+    if (w->self->state == SEAT_EMPTY) {
+        find_objection(w);
+    }
+    return w;
+}
+
+void waiting_free(struct waiting *w)
+{
+    if (w == NULL) {
+        return;
+    }
+    for_each_contact (c, w) {
+        seat_report_release(&c->r);
+        xfree(c);
+    }
+    seat_leader_free(w->leader);
+    seat_report_release(&w->reply);
+    xfree(w->peers);
+    xfree(w);
+}
+
+const struct waiting_status *waiting_status(const struct waiting *w)
+{
+    return &w->st;
+}
+
+uint64_t waiting_replacements(const struct waiting *w, const char *url)
+{
+    return w->leader == NULL ? 0 : seat_leader_replacements(w->leader, url);
+}
+
+void waiting_called(struct waiting *w, struct bytes from, bool is_raft)
+{
+    (void)meet(w, from);
+    w->doubted_at = is_raft ? w->now : w->doubted_at;
+}
+
+void waiting_get(struct waiting *w, struct buf *out)
+{
+    describe(w);
+    seat_report_encode(w->self, out);
+}
+
+int waiting_post(struct waiting *w, struct bytes body, bool may_be_guest,
+                 struct buf *out)
+{
+    struct seat_verdict v = {.why = {"it does not run"}};
+    struct seat_report r;
+
+    if (seat_report_decode(body, &r) < 0) {
+        return ERR_MALFORMED;
+    }
+    if (w->leader != NULL && w->st.order == WAITING_OPEN) {
+        seat_leader_ask(w->leader, &r, may_be_guest, &v);
+    }
+    if (v.needs_look) {
+        ask(w, meet(w, text_bytes(r.url)));
+    }
+    seat_report_release(&r);
+    describe(w);
+    r = *w->self;
+    r.granted = v.id;
+    r.refusal = v.why.text;
+    r.is_held = v.is_held;
+    seat_report_encode(&r, out);
+    return 0;
+}
+
+void waiting_configure(struct waiting *w, struct raftnode_config *cfg)
+{
+    const struct seat_dir *d = w->cfg.dir;
+
+    if (!w->has_moved) {
+        w->n_peers = 0;
+        add_peer(w, d->id, w->cfg.url);
+    }
+    /* Founders of --cluster have no recorded URL. They announce it as after a
+     * move, because no other list has it now. */
+    cfg->is_moved = w->has_moved || d->n_members == 0;
+    cfg->cluster = cfg->is_moved ? w->peers : d->members;
+    cfg->n_cluster = cfg->is_moved ? w->n_peers : d->n_members;
+    cfg->id = d->id;
+    cfg->join = d->n_members != 1;
+    cfg->goes_by_data = cfg->can_be_dialed = true;
+    cfg->seat =
+        (struct raftnode_seat){.list = seat_list_hash(w->cfg.list),
+                               .is_listed = is_listed(w, w->contacts[0]),
+                               .cluster = d->cluster};
+}
+
+void waiting_started(struct waiting *w, struct raftnode *rn)
+{
+    w->rn = rn;
+    w->leader = seat_leader_new(rn, w->cfg.list, w->cfg.cluster_name);
+    w->self->state = SEAT_RUNNING;
+    w->has_moved = false;
+    w->st = (struct waiting_status){WAITING_OPEN, .word = ""};
+    seat_report_release(&w->reply);
+}
+
+void waiting_ended(struct waiting *w, int rc, const char *why)
+{
+    enum raftnode_condition end =
+        w->rn == NULL ? RAFTNODE_FAILED : raftnode_get_condition(w->rn, &why);
+    enum situation failure =
+        w->rn == NULL ? SITUATION_STORAGE_ERROR : raftnode_get_failure(w->rn);
+    struct errmsg em;
+
+    describe(w);
+    seat_leader_free(w->leader);
+    w->leader = NULL;
+    w->rn = NULL;
+    w->self->leader = 0;
+    if (end == RAFTNODE_RUNNING || w->st.order == WAITING_EXIT) {
+        return;
+    }
+    give_up(w, end == RAFTNODE_REMOVED ? "this directory is out of date: " : "",
+            why);
+    if (rc == ERR_DAMAGED || failure == SITUATION_ENTRIES_LOST) {
+        (void)check(w, seat_dir_set_damaged(w->cfg.dir, why, &em), &em);
+    } else if (failure == SITUATION_ENTRIES_DIFFER) {
+        w->is_disputed = true;
+    } else if (end == RAFTNODE_FAILED) {
+        (void)check(w, ERR_STOPPED, &w->problem);
+    }
+}
