@@ -34,6 +34,7 @@ struct new_cluster {
     /* Advice on creating the other members, or NULL for the usual text. */
     const char *next;
     uint64_t id_end;         /* second half of the cluster's id, unless 0 */
+    uint64_t stage;          /* enum cluster_stage */
     struct bytes attributes; /* for the snapshot (proto/attributes.h) */
     /* If `fs` is set, new_cluster_replace uses these four values, and not the
      * real files, clock and random numbers. */

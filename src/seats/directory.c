@@ -342,8 +342,10 @@ static int recover_alone(struct seat_dir *d, bool is_repeated,
     struct offline_state s;
     struct buf removed;
     int rc = offline_read(fs, d->cfg.lg, d->log_dir, d->snap_dir, true, &s, em);
-    struct new_cluster c = {
-        .store = s.store, .index = s.index + 1, .term = s.term + 1};
+    struct new_cluster c = {.store = s.store,
+                            .index = s.index + 1,
+                            .term = s.term + 1,
+                            .stage = CLUSTER_FORMED};
 
     if (rc == 0 && !is_repeated) {
         d->cluster = s.identity;
@@ -580,6 +582,7 @@ int seat_dir_restore(struct seat_dir *d, const char *url, const char *archive,
     struct new_cluster c = {.store = s.store,
                             .index = max_u64(s.revision, 1),
                             .term = 1,
+                            .stage = CLUSTER_FORMING,
                             .parent.second = s.second};
 
     if (rc < 0 || s.is_damaged ||

@@ -140,6 +140,19 @@ class Backups(unittest.TestCase):
             self.assertGreater(revision(new[1], "/k/0"), revision(old[1], "/k/0"))
             self.assertNotEqual(new[1].status()["cluster"], old[1].status()["cluster"])
 
+    def test_members_from_different_backups_are_told_so(self):
+        with Cluster(1) as old, Cluster(3, start=False) as new:
+            for node in new.nodes:
+                backup = os.path.join(old.dir, "backup-%d" % node.id)
+                put_all(old[1], {"/k": b"%d" % node.id})
+                command("backup", client_url(old[1]), backup)
+                command("restore", backup, "--id", node.id, "--cluster", ",".join(node.urls),
+                        "--data-dir", new.data)
+                node.start()
+            for node in new.nodes:
+                node.wait_said("Restore all members from one backup")
+                self.assertFalse(node.said("correct its URL") or node.said("remove the URL"))
+
     def test_damaged_backups_are_refused(self):
         with Cluster(1) as c, Cluster(1, start=False) as new:
             backup = os.path.join(c.dir, "backup")
