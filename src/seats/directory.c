@@ -27,6 +27,8 @@
 #include "wal/inspect.h"
 
 #define NOTE_RECOVERING "recovering"
+#define NEW_LOG         "raftexample-new"
+#define NEW_SNAP        "raftexample-new-snap"
 #define DAY_US          (UINT64_C(86400) * 1000000)
 
 /* A path by value. One that is cut off is too long for the file system. */
@@ -290,8 +292,8 @@ static int begin_with(struct seat_dir *d, struct new_cluster *c, uint64_t id,
                       struct errmsg *em)
 {
     struct vfs *fs = d->cfg.fs;
-    struct path log = path_of(d->cfg.wal_dir, "new-log");
-    struct path snap = path_of(d->cfg.data_dir, "new-snap");
+    struct path log = path_of(d->cfg.wal_dir, NEW_LOG);
+    struct path snap = path_of(d->cfg.data_dir, NEW_SNAP);
     struct wal_options wo = {
         .fs = fs, .dir = log.text, .segment_bytes = d->cfg.segment_bytes};
     struct wal *wal = NULL;
@@ -405,6 +407,7 @@ void seat_dir_answer(struct seat_dir *d, bool is_done, const char *text)
 
 /* --- what the directory holds --- */
 
+/* Reset the fields from `state` up to the open files. */
 static void forget_content(struct seat_dir *d)
 {
     for (size_t i = 0; i < d->n_members; i++) {
@@ -472,8 +475,8 @@ int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
         rc = errmsg_text(em, ERR_LOCKED, "another process uses %s", d->log_dir);
     }
     if (rc == 0 && wal_exists(fs, d->log_dir) && !vfs_exists(fs, d->snap_dir) &&
-        !vfs_exists(fs, PATH(d->cfg.wal_dir, "new-log"))) {
-        rc = move_dir(fs, PATH(d->cfg.data_dir, "new-snap"), d->snap_dir, em);
+        !vfs_exists(fs, PATH(d->cfg.wal_dir, NEW_LOG))) {
+        rc = move_dir(fs, PATH(d->cfg.data_dir, NEW_SNAP), d->snap_dir, em);
     }
     rc = rc < 0 ? rc : read_seat(d, em);
     rc = rc < 0
@@ -563,9 +566,8 @@ bool seat_archive_has(struct vfs *fs, const char *archive,
     histories_release(&all);
     return has && errmsg_text(why, ERR_INVALID,
                               "the archive %s may have the data of these "
-                              "members: start them with "
-                              "--if-empty restore, or with another --archive "
-                              "for an empty cluster",
+                              "members: start them with --if-empty restore, or "
+                              "with another --archive for an empty cluster",
                               archive) < 0;
 }
 
@@ -590,9 +592,8 @@ int seat_dir_restore(struct seat_dir *d, const char *url, const char *archive,
         rc = errmsg_text(
             em, ERR_NOT_FOUND,
             "the archive %s is not restored: %.200s. Choose a state with "
-            "raftexample archive, stop "
-            "this node, and run raftexample restore ARCHIVE --id 1 --cluster "
-            "1=%s --data-dir DIR",
+            "raftexample archive, stop this node, and run raftexample restore "
+            "ARCHIVE --id 1 --cluster 1=%s --data-dir DIR",
             archive,
             rc < 0 ? failure.text
                    : "its last changes are damaged, or of other members",
