@@ -349,6 +349,12 @@ static int recover_alone(struct seat_dir *d, bool is_repeated,
                             .term = s.term + 1,
                             .stage = CLUSTER_FORMED};
 
+    if (rc == ERR_INVALID) {
+        return errmsg_text(
+            em, rc,
+            "this member has received no data yet: restore a backup or, for an "
+            "empty cluster, delete the data directories of all members");
+    }
     if (rc == 0 && !is_repeated) {
         d->cluster = s.identity;
         rc = write_seat(fs, d->snap_dir, d->url, &d->cluster, NULL, 0, em);
