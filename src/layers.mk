@@ -46,6 +46,7 @@ USES_changes   := $(ESSENTIAL)
 USES_pages     := $(ESSENTIAL) src/modules/etcdapi/version.h
 USES_etcdflags := $(ESSENTIAL) backup client src/modules/etcdapi/version.h
 USES_archiver  := $(ESSENTIAL) archive
+USES_seating   := $(ESSENTIAL) browser client pages rpc seats tls
 USES_compress  := $(ESSENTIAL)
 USES_join      := $(ESSENTIAL) client
 
@@ -58,9 +59,10 @@ USES_library   := $(USES_node) node
 USES_member    := $(ESSENTIAL) src/modules/tls/tls.h src/modules/tls/http_tls.h
 
 DIR_archiver := src/modules/archive
+DIR_seating  := src/modules/seats
 DIR_library  := src/lib/core
 DIR_member   := src/lib/member
 
 # What `make MODULES=` leaves out. The server calls its modules in this order.
-OPTIONAL := tls auth browser etcdapi changes pages etcdflags archiver join compress cli \
-            rpc backup archive seats client dump library member
+OPTIONAL := tls auth browser etcdapi changes seating pages etcdflags archiver join compress \
+            cli rpc backup archive seats client dump library member

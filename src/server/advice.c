@@ -192,6 +192,13 @@ static void complete_text(void *ctx, enum situation s, int rc,
     const char *fact = em->text;
     uint64_t restored;
 
+    /* With --members, nobody has to edit lists or replace members. */
+    if (o->given.members != NULL && s != SITUATION_STORAGE_ERROR &&
+        s != SITUATION_SNAPSHOT_ERROR && s != SITUATION_DISK_HANGS &&
+        s != SITUATION_LOG_MOVED && s != SITUATION_WRITES_WOULD_STOP &&
+        s != SITUATION_TLS_DIFFERS && s != SITUATION_TWO_VOTERS) {
+        return;
+    }
     /* The note exists until the restored cluster has had a leader. */
     if ((s == SITUATION_NODE_OF_OTHER_CLUSTER ||
          s == SITUATION_URL_OF_OTHER_CLUSTER) &&
