@@ -13,47 +13,34 @@
 #include "src/seats/waiting.h"
 
 #include "src/base/alloc.h"
-#include "src/base/bounds.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
 #include "src/members/state.h"
 #include "src/seats/directory.h"
 #include "src/seats/leader.h"
+#include "src/seats/survey.h"
 
-/* In election timeouts: the time between the two rounds of a founding, and how
- * long an unlisted node is asked after it has called. */
-#define FOUND_TIMEOUTS  3
-#define CALLER_TIMEOUTS 60
-
-/* A node that we ask. The first contact is this process. */
-struct contact {
-    char url[ADDR_URL_MAX];
-    struct seat_report r; /* its last answer; all zero if it is silent */
-    char failure[160];    /* why it is silent */
-    uint64_t call;        /* number of the GET in flight, or 0 */
-    uint64_t asked_at;    /* tick of the last GET */
-    uint64_t known_at;    /* tick of the GET that has led to `r` */
-    uint64_t until;       /* tick at which we stop asking */
-};
+/* In election timeouts: the time between the two rounds of a founding, and
+ * between two attempts to restore an archive. */
+#define FOUND_TIMEOUTS   3
+#define RESTORE_TIMEOUTS 60
 
 struct waiting {
     struct waiting_config cfg;
     struct waiting_status st;
     struct raftnode *rn;        /* NULL unless the node runs */
     struct seat_leader *leader; /* exists with `rn` */
-    struct contact *contacts[MEMBERS_MAX + 1];
-    size_t n_contacts;
-    struct seat_report *self;    /* of the first contact */
+    struct contacts all;
+    struct seat_report *self;    /* report of all.self */
     struct errmsg problem;       /* why this node needs a seat */
     struct seat_report reply;    /* the last refusal of a leader */
     struct raftnode_peer *peers; /* for the next start; the URLs are borrowed */
     size_t n_peers;
-    uint64_t n_calls;
     uint64_t post; /* number of the POST in flight, or 0 */
-    /* Ticks: the present one; the last one at which a node may have had data;
+    /* Ticks: the last one at which a node may have had data;
      * when the request to recover was seen, or 0; when to repeat the log line,
      * and the look at the archive. */
-    uint64_t now, doubted_at, requested_at, log_at, archive_at;
+    uint64_t doubted_at, requested_at, log_at, archive_at;
     bool has_archive; /* --archive has a cluster of these seats */
     bool is_away;     /* the data is of an unlisted seat, and may have moved */
     bool is_disputed; /* the log contradicts the leader's, and must be kept */
@@ -61,22 +48,9 @@ struct waiting {
     bool is_recovering; /* the node is closed for seat_dir_recover */
 };
 
-#define for_each_contact(c, w)                                                 \
-    for (struct contact *const *at = (w)->contacts, *c; (c = *at) != NULL; at++)
-
 static uint64_t timeouts(const struct waiting *w, uint64_t n)
 {
     return n * w->cfg.election_ticks;
-}
-
-static const char *name_of(const struct waiting *w, const struct contact *c)
-{
-    return seat_list_name(w->cfg.list, c->url);
-}
-
-static bool is_listed(const struct waiting *w, const struct contact *c)
-{
-    return seat_list_find(w->cfg.list, c->url) != NULL;
 }
 
 /* Set what the process waits for. Logs it if it is new, and once a minute. */
@@ -90,9 +64,9 @@ static void say(struct waiting *w, const char *word, const char *fmt, ...)
     (void)vsnprintf(w->st.reason.text, sizeof(old.text), fmt, ap);
     va_end(ap);
     w->st.word = word;
-    if (w->now >= w->log_at || strcmp(old.text, w->st.reason.text) != 0) {
+    if (w->all.now >= w->log_at || strcmp(old.text, w->st.reason.text) != 0) {
         log_warn(w->cfg.lg, "%s", w->st.reason.text);
-        w->log_at = w->now + 60000 / w->cfg.tick_ms;
+        w->log_at = w->all.now + 60000 / w->cfg.tick_ms;
     }
 }
 
@@ -141,8 +115,8 @@ static void use_directory(struct waiting *w)
         w->st = (struct waiting_status){WAITING_OPEN, "data",
                                         .reason = {"loading the data"}};
         w->post = 0;
-        log_info(w->cfg.lg, "%s is member %" PRI_MEMBER,
-                 name_of(w, w->contacts[0]), d->id);
+        log_info(w->cfg.lg, "%s is member %" PRI_MEMBER, w->all.self->name,
+                 d->id);
     }
 }
 
@@ -187,71 +161,7 @@ static void add_peer(struct waiting *w, uint64_t id, const char *url)
     w->peers[i] = (struct raftnode_peer){id, url};
 }
 
-/* --- asking the other nodes --- */
-
-/* Keep asking `url` for a while. Returns NULL if we cannot. */
-static struct contact *meet(struct waiting *w, struct bytes url)
-{
-    struct contact *found = NULL;
-    char text[ADDR_URL_MAX];
-    struct addr a;
-
-    if (addr_parse_url(url, &a, NULL) < 0 || a.is_unix) {
-        return NULL;
-    }
-    addr_print_url(&a, text);
-    for_each_contact (c, w) {
-        found = strcmp(c->url, text) == 0 ? c : found;
-    }
-    if (found == NULL && w->n_contacts < MEMBERS_MAX) {
-        found = w->contacts[w->n_contacts++] = xcalloc(1, sizeof(*found));
-        memcpy(found->url, text, strlen(text));
-    }
-    if (found != NULL) {
-        found->until = w->now + timeouts(w, CALLER_TIMEOUTS);
-    }
-    return found;
-}
-
-/* Begin a call, and return its number. */
-static uint64_t call_node(struct waiting *w, const char *url, struct bytes post)
-{
-    w->cfg.seam.call(w->cfg.seam.ctx, ++w->n_calls, url, post,
-                     max_u64(timeouts(w, 2), 2000 / w->cfg.tick_ms));
-    return w->n_calls;
-}
-
-static void ask(struct waiting *w, struct contact *c)
-{
-    if (c != NULL && c != w->contacts[0] && c->call == 0) {
-        c->call = call_node(w, c->url, (struct bytes){0});
-        c->asked_at = w->now;
-    }
-}
-
-static void forget_callers(struct waiting *w)
-{
-    for (size_t i = w->n_contacts; i-- > 1;) {
-        struct contact *c = w->contacts[i];
-
-        if (c->until < w->now && !is_listed(w, c)) {
-            seat_report_release(&c->r);
-            xfree(c);
-            w->contacts[i] = w->contacts[--w->n_contacts];
-            w->contacts[w->n_contacts] = NULL;
-        }
-    }
-}
-
-/* Return whether a leader of the cluster `c` may replace this node's files. */
-static bool may_replace(const struct waiting *w,
-                        const struct cluster_identity *c)
-{
-    const struct cluster_identity *own = &w->self->cluster;
-
-    return !cluster_identity_has_id(own) || cluster_identity_same_id(own, c) ||
-           seat_is_parent(own, c);
-}
+/* --- responses of other nodes --- */
 
 /* Create the directories for the id that a leader has sent in w->reply. */
 static void take_seat(struct waiting *w)
@@ -268,7 +178,7 @@ static void take_seat(struct waiting *w)
     }
     /* A directory with only one member would found a cluster. */
     if (w->n_peers < 2 || own == NULL || own->id != r->granted ||
-        !may_replace(w, &r->cluster)) {
+        !report_may_yield(w->self, r)) {
         return;
     }
     log_info(w->cfg.lg, "%s; it takes its seat as member %" PRI_MEMBER,
@@ -301,7 +211,7 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
         }
         return;
     }
-    for_each_contact (c, w) {
+    for_each_contact (c, &w->all) {
         if (c->call != call) {
             continue;
         }
@@ -313,8 +223,8 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
         } else if (w->leader != NULL) {
             seat_leader_saw(w->leader, c->url, &r);
         }
-        if (r.process != c->r.process && is_listed(w, c)) {
-            w->doubted_at = w->now;
+        if (r.process != c->r.process && c->seat != NULL) {
+            w->doubted_at = w->all.now;
         }
         seat_report_release(&c->r);
         c->r = r;
@@ -323,107 +233,6 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
         return;
     }
     seat_report_release(&r);
-}
-
-/* What the contacts have reported. Each pointer may be NULL. */
-struct survey {
-    const struct contact *leader;   /* one that may_replace our files, if any */
-    const struct contact *best;     /* has the newest log of our cluster */
-    const struct contact *stranger; /* has data of another cluster */
-    const struct contact *silent;   /* may have data that we know nothing of */
-    const struct contact *used;     /* is not empty */
-    const struct contact *differs;  /* is listed, but has other flags */
-    const struct contact *founder;
-    const struct contact *objector; /* objects to a founding */
-    uint64_t known_at;              /* all were asked at this tick or later */
-    size_t n_silent;
-    size_t n_voters, n_with_data; /* of the members that `best` knows */
-};
-
-static bool has_data_of(const struct contact *c, const struct contact *other)
-{
-    return c->r.state >= SEAT_CLOSED &&
-           cluster_identity_same_id(&c->r.cluster, &other->r.cluster);
-}
-
-/* Order survivors by their logs, and then by URL, alike on all nodes. */
-static bool is_better(const struct contact *a, const struct contact *b)
-{
-    return a->r.last_term != b->r.last_term ? a->r.last_term > b->r.last_term
-           : a->r.last_index != b->r.last_index
-               ? a->r.last_index > b->r.last_index
-               : strcmp(a->url, b->url) < 0;
-}
-
-static void survey_add(struct waiting *w, struct survey *s,
-                       const struct contact *c)
-{
-    const struct seat_report *r = &c->r;
-    const struct seat *leader = seat_list_find_id(&r->members, r->leader);
-    const struct seat *seat = seat_list_find(w->cfg.list, c->url);
-    const struct seat *own = seat_list_find(w->cfg.list, w->cfg.url);
-
-    s->known_at = min_u64(s->known_at, c->known_at);
-    if (r->state == 0) {
-        const struct seat *member = seat_list_find(&w->self->members, c->url);
-
-        w->st.awaits_later |= own != NULL && seat != NULL && seat > own;
-        if (seat != NULL || w->self->state == SEAT_EMPTY ||
-            (member != NULL && member->is_voter)) {
-            s->silent = s->n_silent++ == 0 ? c : s->silent;
-        }
-        return;
-    }
-    if (leader != NULL) {
-        (void)meet(w, text_bytes(leader->url));
-    }
-    if (r->state >= SEAT_CLOSED && !may_replace(w, &r->cluster)) {
-        s->stranger = cluster_identity_has_id(&r->cluster) && seat != NULL &&
-                              !seat_is_parent(&r->cluster, &w->self->cluster)
-                          ? c
-                          : s->stranger;
-    } else if (r->leader != 0 && r->leader == r->id) {
-        s->leader = !s->leader || r->term > s->leader->r.term ? c : s->leader;
-    } else if (r->state >= SEAT_CLOSED) {
-        s->best = s->best == NULL || is_better(c, s->best) ? c : s->best;
-    }
-    s->used = r->state != SEAT_EMPTY ? c : s->used;
-    if (seat == NULL) {
-        return;
-    }
-    if (seat_list_hash(&r->list) != seat_list_hash(w->cfg.list) ||
-        r->cluster_name != w->cfg.cluster_name) {
-        s->differs = c;
-    }
-    if (!r->is_copy && (s->founder == NULL ||
-                        seat < seat_list_find(w->cfg.list, s->founder->url))) {
-        s->founder = c;
-    }
-    s->objector = r->refusal != NULL && r->refusal[0] ? c : s->objector;
-}
-
-static struct survey take_survey(struct waiting *w)
-{
-    struct survey s = {.known_at = w->now};
-
-    w->contacts[0]->known_at = w->now;
-    w->st.awaits_later = false;
-    for_each_contact (c, w) {
-        survey_add(w, &s, c);
-    }
-    for (size_t i = 0; s.best != NULL && i < s.best->r.members.n; i++) {
-        const struct seat *m = &s.best->r.members.items[i];
-        bool has_data = false;
-
-        for_each_contact (c, w) {
-            has_data |= c->r.id == m->id && has_data_of(c, s.best);
-        }
-        s.n_voters += m->is_voter;
-        s.n_with_data += m->is_voter && has_data;
-    }
-    w->st.awaits_later &= s.leader == NULL;
-    w->st.lists_differ = s.differs != NULL;
-    return s;
 }
 
 /* --- the decisions --- */
@@ -451,7 +260,7 @@ static void find_objection(struct waiting *w)
     w->has_archive =
         !waits && seat_archive_has(d->archive_fs ? d->archive_fs : d->fs,
                                    w->cfg.archive, urls, w->cfg.list->n, &why);
-    w->archive_at = w->now + timeouts(w, FOUND_TIMEOUTS);
+    w->archive_at = w->all.now + timeouts(w, FOUND_TIMEOUTS);
     xfree(w->self->refusal);
     w->self->refusal = waits || w->has_archive ? xstrdup(why.text) : NULL;
     xfree(urls);
@@ -473,7 +282,7 @@ static void found(struct waiting *w, bool restores)
         xfree(w->self->refusal);
         w->self->refusal = xstrdup(em.text);
         w->has_archive = false;
-        w->archive_at = w->now + timeouts(w, CALLER_TIMEOUTS);
+        w->archive_at = w->all.now + timeouts(w, RESTORE_TIMEOUTS);
     } else if (check(w, rc, &em)) {
         use_directory(w);
     }
@@ -491,21 +300,20 @@ static void decide_founding(struct waiting *w, const struct survey *s)
         buf_init(&list, BUF_UNLIMITED);
         seat_list_print(&s->differs->r.list, &list);
         say(w, "lists", "%s has another --members or --cluster-name: %s",
-            name_of(w, s->differs), buf_cstr(&list));
+            s->differs->name, buf_cstr(&list));
         buf_release(&list);
     } else if (s->founder == NULL) {
         say(w, "lists", "all members have --copy, so none founds a cluster");
     } else if (s->objector != NULL && !restores) {
-        const struct contact *c =
-            w->self->refusal ? w->contacts[0] : s->objector;
 
         say(w, w->cfg.if_empty == IF_EMPTY_WAIT ? "permission" : "archive",
-            "all members are empty; %s: %s", name_of(w, c), c->r.refusal);
+            "all members are empty; %s: %s", s->objector->name,
+            s->objector->r.refusal);
     } else {
         say(w, "founder", "all %zu members are empty: %s is %s a cluster",
-            w->cfg.list->n, name_of(w, s->founder),
+            w->cfg.list->n, s->founder->name,
             restores ? "restoring" : "founding");
-        if (s->founder == w->contacts[0] &&
+        if (s->founder == w->all.self &&
             s->known_at > w->doubted_at + timeouts(w, FOUND_TIMEOUTS)) {
             found(w, restores);
         }
@@ -523,24 +331,25 @@ static bool maybe_move(struct waiting *w, const struct survey *s)
     bool differs = w->is_away;
     struct errmsg em;
 
-    if (!is_listed(w, w->contacts[0]) ||
+    if (w->all.self->seat == NULL ||
         (s->leader != NULL && !(w->is_away && own && own->id == w->self->id))) {
         return false;
     }
     w->n_peers = 0;
-    for_each_contact (c, w) {
+    for_each_contact (c, &w->all) {
         const struct seat *m = seat_list_find_id(known, c->r.id);
-        bool is_member = has_data_of(c, w->contacts[0]);
+        bool is_member = report_has_data_of(&c->r, w->self);
 
-        if (is_listed(w, c) ? !is_member : c->known_at == 0) {
+        if (c->seat != NULL ? !is_member : c->known_at == 0) {
             return false;
         }
-        for (size_t i = 0; is_member && w->contacts[i] != c; i++) {
-            if (w->contacts[i]->r.id == c->r.id) {
+        for (struct contact *b = w->all.self; is_member && b != c;
+             b = b->next) {
+            if (b->r.id == c->r.id) {
                 return false;
             }
         }
-        if (is_listed(w, c)) {
+        if (c->seat != NULL) {
             differs |= m != NULL && strcmp(m->url, c->url) != 0;
             add_peer(w, c->r.id, c->url);
         }
@@ -578,19 +387,19 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
         give_up(w, "this directory is out of date: its member was removed", "");
     } else if (w->rn != NULL &&
                seat_is_parent(&w->self->cluster, &r->cluster)) {
-        give_up(w, "the cluster was recovered on ", name_of(w, leader));
+        give_up(w, "the cluster was recovered on ", leader->name);
     } else if (w->rn != NULL) {
         say(w, "leader", "%s leads, but does not reach this node",
-            name_of(w, leader));
+            leader->name);
     } else {
         say(w, w->reply.is_held ? "holder" : "seat",
-            "%s; asking %s for a seat%s%s", w->problem.text, name_of(w, leader),
+            "%s; asking %s for a seat%s%s", w->problem.text, leader->name,
             w->reply.refusal ? ": " : "",
             w->reply.refusal ? w->reply.refusal : "");
-        if (w->post == 0 && w->now % (timeouts(w, 1) / 10 + 1) == 0) {
+        if (w->post == 0 && w->all.now % (timeouts(w, 1) / 10 + 1) == 0) {
             buf_init(&post, SEAT_REPORT_MAX);
             seat_report_encode(w->self, &post);
-            w->post = call_node(w, leader->url, buf_bytes(&post));
+            w->post = contacts_call(&w->all, leader->url, buf_bytes(&post));
             buf_release(&post);
         }
     }
@@ -609,26 +418,26 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
         say(w, "cluster",
             "%s has data of another cluster. If the members were restored from "
             "different backups, restore one, and start the others empty",
-            name_of(w, s->stranger));
+            s->stranger->name);
     } else if (s->n_voters > 0 &&
                2 * (s->n_with_data + s->n_silent) <= s->n_voters) {
         say(w, "recover",
             "%zu of %zu voters have no data. Check their volumes. If they are "
             "lost, run on %s: raftexample recover %s --in-place",
             s->n_voters - s->n_with_data - s->n_silent, s->n_voters,
-            name_of(w, s->best), buf_cstr(&command));
+            s->best->name, buf_cstr(&command));
     } else if (s->silent != NULL) {
         say(w, s->best ? "leader" : "members",
-            "waiting for %s, which may have data: %s%s%s",
-            name_of(w, s->silent), s->silent->failure, gap, own);
+            "waiting for %s, which may have data: %s%s%s", s->silent->name,
+            s->silent->failure, gap, own);
     } else if (s->best != NULL) {
-        say(w, "leader", "waiting for a leader: %s has data%s%s",
-            name_of(w, s->best), gap, own);
+        say(w, "leader", "waiting for a leader: %s has data%s%s", s->best->name,
+            gap, own);
     } else {
         say(w, "disk",
             "%s has unusable files, and no member has data: repair them, or "
             "restore a backup; %s",
-            name_of(w, s->used), own);
+            s->used->name, own);
     }
     buf_release(&command);
 }
@@ -637,30 +446,23 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
 static void decide_recovery(struct waiting *w, const struct survey *s,
                             bool is_forced)
 {
-    const struct contact *unknown = s->silent;
-    struct errmsg why = {""};
+    const struct contact *unknown = s->silent ? s->silent : s->closed;
+    struct errmsg why;
 
-    for_each_contact (c, w) {
-        if (c->r.state >= SEAT_CLOSED &&
-            seat_is_parent(&w->self->cluster, &c->r.cluster)) {
-            (void)errmsg_text(&why, 0, "%s has recovered the cluster already",
-                              name_of(w, c));
-        }
-        unknown = c->r.state == SEAT_CLOSED ? c : unknown;
-    }
-    if (why.text[0] != '\0') {
-        /* The reason is set. */
+    if (s->child != NULL) {
+        (void)errmsg_text(&why, 0, "%s has recovered the cluster already",
+                          s->child->name);
     } else if (s->leader != NULL || 2 * s->n_with_data > s->n_voters) {
         (void)errmsg_text(&why, 0, "enough voters have data to elect a leader");
-    } else if (s->best != w->contacts[0]) {
+    } else if (s->best != w->all.self) {
         (void)errmsg_text(
             &why, 0, "the log of %s is at least as new: run the command there",
-            name_of(w, s->best));
+            s->best->name);
     } else if (unknown != NULL && !is_forced) {
         (void)errmsg_text(&why, 0,
                           "%s does not run, and may have newer data: start it, "
                           "or add --force if it is lost for good",
-                          name_of(w, unknown));
+                          unknown->name);
     } else {
         say(w, "data", "recovering the cluster from this member");
         w->st.order = WAITING_CLOSE;
@@ -693,17 +495,14 @@ static void decide(struct waiting *w, enum seat_recover request)
 
     describe(w);
     for (size_t i = 0; i < w->self->members.n; i++) {
-        (void)meet(w, text_bytes(w->self->members.items[i].url));
+        (void)contacts_meet(&w->all, text_bytes(w->self->members.items[i].url));
     }
-    (void)meet(w, text_bytes(w->cfg.dir->url));
-    s = take_survey(w);
-    for_each_contact (c, w) {
-        if (c->asked_at == 0 || 2 * (w->now - c->asked_at) >= timeouts(w, 1)) {
-            ask(w, c);
-        }
-    }
+    (void)contacts_meet(&w->all, text_bytes(w->cfg.dir->url));
+    s = survey_take(&w->all);
+    w->st.awaits_later = s.is_later_silent && s.leader == NULL;
+    w->st.lists_differ = s.differs != NULL;
     if (s.silent != NULL || s.used != NULL) {
-        w->doubted_at = w->now;
+        w->doubted_at = w->all.now;
     }
     if (request != SEAT_RECOVER_NONE && s.known_at >= w->requested_at) {
         decide_recovery(w, &s, request == SEAT_RECOVER_FORCED);
@@ -731,7 +530,7 @@ static enum seat_recover poll_request(struct waiting *w)
         request = SEAT_RECOVER_NONE;
     }
     w->requested_at = request == SEAT_RECOVER_NONE ? 0
-                      : w->requested_at == 0       ? w->now
+                      : w->requested_at == 0       ? w->all.now
                                                    : w->requested_at;
     return request;
 }
@@ -745,8 +544,8 @@ static void tick_running(struct waiting *w, enum seat_recover request)
         decide(w, request);
         return;
     }
-    for_each_contact (c, w) {
-        if (c != w->contacts[0]) {
+    for_each_contact (c, &w->all) {
+        if (c != w->all.self) {
             seat_report_release(&c->r);
             c->known_at = 0;
         }
@@ -772,7 +571,7 @@ static void tick_closed(struct waiting *w)
         check(w, seat_dir_inspect(d, &em), &em)) {
         use_directory(w);
     }
-    if (w->self->state == SEAT_EMPTY && w->now >= w->archive_at) {
+    if (w->self->state == SEAT_EMPTY && w->all.now >= w->archive_at) {
         find_objection(w);
     }
     if (w->st.order != WAITING_CLOSE) {
@@ -780,7 +579,7 @@ static void tick_closed(struct waiting *w)
     }
     if (w->is_disputed) {
         say(w, "cluster", "%s; the files stay in place", w->problem.text);
-    } else if (!is_listed(w, w->contacts[0])) {
+    } else if (w->all.self->seat == NULL) {
         say(w, "left", "%s has left the cluster, and can be switched off: %s",
             w->cfg.url, w->problem.text);
     } else if (d->state == SEAT_DIR_WORN) {
@@ -793,8 +592,7 @@ static void tick_closed(struct waiting *w)
 
 void waiting_tick(struct waiting *w)
 {
-    w->now++;
-    forget_callers(w);
+    contacts_tick(&w->all);
     if (w->st.order == WAITING_OPEN && w->rn != NULL) {
         tick_running(w, poll_request(w));
     } else if (w->st.order != WAITING_CLOSE || w->rn != NULL) {
@@ -814,20 +612,9 @@ struct waiting *waiting_new(const struct waiting_config *cfg)
     struct waiting *w = xcalloc(1, sizeof(*w));
 
     w->cfg = *cfg;
-    w->self = &meet(w, text_bytes(cfg->url))->r;
-    *w->self = (struct seat_report){.state = SEAT_EMPTY,
-                                    .process = cfg->process,
-                                    .url = xstrdup(cfg->url),
-                                    .cluster_name = cfg->cluster_name,
-                                    .is_copy = cfg->is_copy};
-    for (size_t i = 0; i < cfg->list->n; i++) {
-        const struct seat *s = &cfg->list->items[i];
-
-        (void)seat_list_add(&w->self->list, s->url, s->name);
-        (void)meet(w, text_bytes(s->url));
-    }
-    (void)errmsg_text(&w->problem, 0, "%s has no data",
-                      name_of(w, w->contacts[0]));
+    contacts_init(&w->all, &w->cfg);
+    w->self = &w->all.self->r;
+    (void)errmsg_text(&w->problem, 0, "%s has no data", w->all.self->name);
     w->st =
         (struct waiting_status){WAITING_CLOSE, "members", .reason = w->problem};
     use_directory(w);
@@ -842,10 +629,7 @@ void waiting_free(struct waiting *w)
     if (w == NULL) {
         return;
     }
-    for_each_contact (c, w) {
-        seat_report_release(&c->r);
-        xfree(c);
-    }
+    contacts_release(&w->all);
     seat_leader_free(w->leader);
     seat_report_release(&w->reply);
     xfree(w->peers);
@@ -864,8 +648,8 @@ uint64_t waiting_replacements(const struct waiting *w, const char *url)
 
 void waiting_called(struct waiting *w, struct bytes from, bool is_raft)
 {
-    (void)meet(w, from);
-    w->doubted_at = is_raft ? w->now : w->doubted_at;
+    (void)contacts_meet(&w->all, from);
+    w->doubted_at = is_raft ? w->all.now : w->doubted_at;
 }
 
 void waiting_get(struct waiting *w, struct buf *out)
@@ -887,7 +671,7 @@ int waiting_post(struct waiting *w, struct bytes body, bool may_be_guest,
         seat_leader_ask(w->leader, &r, may_be_guest, &v);
     }
     if (v.needs_look) {
-        ask(w, meet(w, text_bytes(r.url)));
+        contacts_ask(&w->all, contacts_meet(&w->all, text_bytes(r.url)));
     }
     seat_report_release(&r);
     describe(w);
@@ -915,10 +699,9 @@ void waiting_configure(struct waiting *w, struct raftnode_config *cfg)
     cfg->id = d->id;
     cfg->join = d->n_members != 1;
     cfg->goes_by_data = cfg->can_be_dialed = true;
-    cfg->seat =
-        (struct raftnode_seat){.list = seat_list_hash(w->cfg.list),
-                               .is_listed = is_listed(w, w->contacts[0]),
-                               .cluster = d->cluster};
+    cfg->seat = (struct raftnode_seat){.list = seat_list_hash(w->cfg.list),
+                                       .is_listed = w->all.self->seat != NULL,
+                                       .cluster = d->cluster};
 }
 
 void waiting_started(struct waiting *w, struct raftnode *rn)
