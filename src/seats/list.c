@@ -8,6 +8,8 @@
 #include "src/base/text.h"
 #include "src/net/addr.h"
 
+#define DIGITS "0123456789"
+
 struct seat *seat_list_add(struct seat_list *l, const char *url,
                            const char *name)
 {
@@ -26,6 +28,16 @@ void seat_list_release(struct seat_list *l)
     *l = (struct seat_list){0};
 }
 
+/* Like text_trim, but also for the ends of lines. */
+static struct bytes trim_lines(struct bytes v)
+{
+    while (v.len > 0 && (v.data[0] <= ' ' || v.data[v.len - 1] <= ' ')) {
+        v.data += v.data[0] <= ' ';
+        v.len--;
+    }
+    return v;
+}
+
 /* Append "[NAME=]URL" to `l`, and its address to `addrs`. */
 static int add_typed(struct seat_list *l, struct addr *addrs, struct bytes text,
                      struct errmsg *em)
@@ -38,7 +50,7 @@ static int add_typed(struct seat_list *l, struct addr *addrs, struct bytes text,
     char url[ADDR_URL_MAX];
 
     if (addr_parse_typed_url(text, a, em) < 0) {
-        return ERR_INVALID;
+        return errmsg_prefix(em, ERR_INVALID, "entry %zu", l->n + 1);
     }
     addr_print_url(a, url);
     if (a->is_unix || addr_is_any(a)) {
@@ -49,7 +61,7 @@ static int add_typed(struct seat_list *l, struct addr *addrs, struct bytes text,
         name[i] = typed.data[i] > ' ' ? (char)typed.data[i] : '\x7f';
     }
     /* Commands accept a name in place of an id, so it cannot be a number. */
-    if (has_name && (strspn(name, "0123456789") == typed.len ||
+    if (has_name && (strspn(name, DIGITS) == typed.len ||
                      strcspn(name, "\x7f") < typed.len)) {
         return errmsg_text(em, ERR_INVALID,
                            "the name of %s must be one word, and no number: "
@@ -65,15 +77,15 @@ static int complete_seat(struct seat_list *l, const struct addr *addrs,
                          size_t i, struct errmsg *em)
 {
     struct seat *s = &l->items[i];
-    size_t n_on_host = 0;
+    const char *host = addrs[i].host;
+    bool needs_port = host[strspn(host, DIGITS)] == '\0';
 
     for (size_t j = 0; j < l->n; j++) {
-        n_on_host += strcmp(addrs[i].host, addrs[j].host) == 0;
+        needs_port |= j != i && strcmp(host, addrs[j].host) == 0;
     }
     if (s->name[0] == '\0') {
         xfree(s->name);
-        s->name =
-            xstrdup(n_on_host > 1 ? strchr(s->url, '/') + 2 : addrs[i].host);
+        s->name = xstrdup(needs_port ? strchr(s->url, '/') + 2 : host);
     }
     for (size_t j = 0; j < i; j++) {
         if (addr_compare(&addrs[i], &addrs[j]) == ADDR_SAME ||
@@ -105,6 +117,7 @@ int seat_list_parse(const char *text, struct seat_list *out, struct errmsg *em)
 
     *out = (struct seat_list){0};
     while (rc == 0 && out->n < MEMBERS_MAX && text_take_element(&rest, &item)) {
+        item = trim_lines(item);
         rc = item.len == 0 ? 0 : add_typed(out, addrs, item, em);
     }
     if (rc == 0 && (out->n == 0 || rest.len > 0)) {

@@ -38,6 +38,7 @@ static const struct pb_member report_fields[] = {
     FIELD(17, PB_NUMBER, granted),
     FIELD(18, PB_TEXT, refusal, .max = SEAT_REPORT_MAX),
     FIELD(19, PB_FLAG, is_held),
+    FIELD(20, PB_FLAG, restores),
     PB_END,
 };
 

@@ -42,7 +42,8 @@ struct seat_report {
     /* A line for the operator: why a leader grants no id yet, or why an empty
      * node objects to a founding. */
     char *refusal;
-    bool is_held; /* the leader's reason is that the old holder still runs */
+    bool restores; /* as the founder, it would restore its archive instead */
+    bool is_held;  /* the leader's reason is that the old holder still runs */
 };
 
 void seat_report_encode(const struct seat_report *r, struct buf *out);

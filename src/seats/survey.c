@@ -165,8 +165,8 @@ static void add_listed(struct survey *s, const struct seat_report *own,
     if (!c->r.is_copy && (s->founder == NULL || c->seat < s->founder->seat)) {
         s->founder = c;
     }
-    if (s->objector == NULL && c->r.refusal != NULL &&
-        c->r.refusal[0] != '\0') {
+    if ((s->objector == NULL || s->objector->r.restores) &&
+        c->r.refusal != NULL && c->r.refusal[0] != '\0') {
         s->objector = c;
     }
 }

@@ -41,7 +41,6 @@ struct waiting {
      * when the request to recover was seen, or 0; when to repeat the log line,
      * and the look at the archive. */
     uint64_t doubted_at, requested_at, log_at, archive_at;
-    bool has_archive; /* --archive has a cluster of these seats */
     bool is_away;     /* the data is of an unlisted seat, and may have moved */
     bool is_disputed; /* the log contradicts the leader's, and must be kept */
     bool has_moved;   /* the next start dials `peers` */
@@ -255,14 +254,14 @@ static void find_objection(struct waiting *w)
     const char **urls = listed_urls(w);
     struct errmsg why = {"--if-empty wait forbids a new cluster"};
     const struct seat_dir_config *d = &w->cfg.dir->cfg;
-    bool waits = w->cfg.if_empty == IF_EMPTY_WAIT;
+    bool objects = w->cfg.if_empty == IF_EMPTY_WAIT ||
+                   seat_archive_has(d->archive_fs ? d->archive_fs : d->fs,
+                                    w->cfg.archive, urls, w->cfg.list->n, &why);
 
-    w->has_archive =
-        !waits && seat_archive_has(d->archive_fs ? d->archive_fs : d->fs,
-                                   w->cfg.archive, urls, w->cfg.list->n, &why);
     w->archive_at = w->all.now + timeouts(w, FOUND_TIMEOUTS);
+    w->self->restores = objects && w->cfg.if_empty == IF_EMPTY_RESTORE;
     xfree(w->self->refusal);
-    w->self->refusal = waits || w->has_archive ? xstrdup(why.text) : NULL;
+    w->self->refusal = objects ? xstrdup(why.text) : NULL;
     xfree(urls);
 }
 
@@ -281,7 +280,7 @@ static void found(struct waiting *w, bool restores)
     if (restores && rc == ERR_NOT_FOUND) {
         xfree(w->self->refusal);
         w->self->refusal = xstrdup(em.text);
-        w->has_archive = false;
+        w->self->restores = false;
         w->archive_at = w->all.now + timeouts(w, RESTORE_TIMEOUTS);
     } else if (check(w, rc, &em)) {
         use_directory(w);
@@ -292,7 +291,7 @@ static void found(struct waiting *w, bool restores)
  * processes, before and after `doubted_at`, show that all were so at once. */
 static void decide_founding(struct waiting *w, const struct survey *s)
 {
-    bool restores = w->has_archive && w->cfg.if_empty == IF_EMPTY_RESTORE;
+    bool restores = s->founder != NULL && s->founder->r.restores;
 
     if (s->differs != NULL) {
         struct buf list;
