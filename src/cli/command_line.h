@@ -25,6 +25,7 @@ struct command_line {
      * words[0], even if it comes from RAFTEXAMPLE_URL. */
     const char *words[COMMAND_WORDS_MAX];
     uint64_t ids[COMMAND_WORDS_MAX]; /* the words whose names end in ID */
+    bool has_name;      /* words[1] is a name, from which ids[1] is looked up */
     const char *prefix; /* /PREFIX or /KEY, from a word or the URL; or NULL */
 
     char *urls[COMMAND_URLS_MAX]; /* those in words[0], with schemes; owned */
@@ -46,10 +47,10 @@ struct command_line {
     const char *by;
     const char *host;
     const char *port;
+    const char *may_restart;
     uint64_t keep;
     uint64_t ttl_s;
     uint64_t if_revision;
-    uint64_t may_restart;
     uint64_t timeout_ms;
     bool if_missing;
     bool is_prefix; /* --prefix */

@@ -49,6 +49,13 @@ void help_put_list(struct buf *out, const char *group);
 void help_put_command(struct buf *out, const struct cli_command *c,
                       bool is_whole);
 
+/* --- member_commands.c --- */
+
+/* Get the id of the member that `word` stands for, which is an id or a name.
+ * Errors are ERR_USAGE and those of cluster_members. */
+MUST_CHECK int member_find_id(const struct endpoint *to, const char *word,
+                              uint64_t *id, struct errmsg *em);
+
 /* --- module.c --- */
 
 /* Prints warnings and errors to stderr. */

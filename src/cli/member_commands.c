@@ -18,6 +18,7 @@
 #include "src/base/text.h"
 #include "src/cli/key_text.h"
 #include "src/client/cluster_calls.h"
+#include "src/client/json_field.h"
 #include "src/client/survey.h"
 
 #define POLL_MS  300
@@ -27,25 +28,64 @@
  * majority without this member. */
 #define REMOVE_MS 60000
 
+int member_find_id(const struct endpoint *to, const char *word, uint64_t *id,
+                   struct errmsg *em)
+{
+    Etcd__MemberListResponse *list;
+    size_t n = 0;
+    int rc;
+
+    if (text_get_u64(text_bytes(word), UINT64_MAX, id) && *id != 0) {
+        return 0;
+    }
+    rc = cluster_members(to, &list, em);
+    for (size_t i = 0; rc == 0 && i < list->n_members; i++) {
+        if (strcmp(list->members[i]->name, word) == 0) {
+            *id = list->members[i]->id;
+            n++;
+        }
+    }
+    cluster_free(list);
+    return rc < 0 || n == 1
+               ? rc
+               : errmsg_text(em, ERR_USAGE,
+                             "%s the name \"%s\": to list the members with "
+                             "their ids, run "
+                             "raftexample member list %s",
+                             n == 0 ? "no member has" : "several members have",
+                             word, to->url);
+}
+
 /* --- the command "member list" --- */
 
-static void put_member(struct buf *b, bool is_json, const char *const cells[5])
-{
-    static const char *const names[] = {"id", "role", "peer_url", "client_url",
-                                        "state"};
-    static const size_t widths[] = {21, 9, 33, 33, 0};
+/* A row has the cells id, role, peer URL, client URL, state and name. */
+#define N_CELLS 6
 
-    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+/* Append a row. A cluster with --members (`has_seats`) also has names, and
+ * shows them first, because its ids change. */
+static void put_member(struct buf *b, bool is_json, bool has_seats,
+                       const char *const cells[N_CELLS])
+{
+    static const char *const names[] = {"id",         "role",  "peer_url",
+                                        "client_url", "state", "name"};
+    static const size_t widths[] = {21, 9, 33, 33, 13, 16};
+    static const size_t with_seats[] = {5, 1, 4, 2, 3, 0};
+    size_t n = has_seats ? N_CELLS : N_CELLS - 1;
+
+    for (size_t at = 0; at < n; at++) {
+        size_t i = has_seats ? with_seats[at] : at;
         size_t end = b->len + widths[i];
 
         if (is_json) {
-            (void)buf_printf(b, "%c\"%s\":", i == 0 ? '{' : ',', names[i]);
+            (void)buf_printf(b, "%c\"%s\":", at == 0 ? '{' : ',', names[i]);
             (void)(cells[i] == NULL ? buf_append_str(b, "null")
                                     : json_put_text(b, cells[i]));
         } else {
             text_put_shown(b, text_bytes(cells[i] == NULL ? "?" : cells[i]));
             (void)buf_printf(b, "%*s",
-                             b->len < end ? (int)(end - b->len) : widths[i] > 0,
+                             at == n - 1    ? 0
+                             : b->len < end ? (int)(end - b->len)
+                                            : 1,
                              "");
         }
     }
@@ -59,12 +99,16 @@ static int print_list(const struct command_line *c,
     struct survey s;
     struct buf b;
     int rc = survey_take(&c->to, SURVEY_MS, &s, NULL);
+    bool has_seats =
+        rc == 0 && json_field(buf_bytes(&s.own->json), "seat").len > 0;
 
     buf_init(&b, BUF_UNLIMITED);
     if (!c->json) {
-        put_member(
-            &b, false,
-            (const char *[]){"ID", "ROLE", "PEER URL", "CLIENT URL", "STATE"});
+        put_member(&b, false, has_seats,
+                   (const char *[]){"ID", "ROLE",
+                                    has_seats ? "PEER-URL" : "PEER URL",
+                                    has_seats ? "CLIENT-URL" : "CLIENT URL",
+                                    "STATE", "NAME"});
     }
     for (size_t i = 0; i < list->n_members; i++) {
         const Etcd__Member *m = list->members[i];
@@ -73,7 +117,7 @@ static int print_list(const struct command_line *c,
         char id[24];
 
         (void)snprintf(id, sizeof(id), "%" PRI_MEMBER, m->id);
-        put_member(&b, c->json,
+        put_member(&b, c->json, has_seats,
                    (const char *[]){
                        id,
                        seen != NULL      ? seen->role
@@ -83,6 +127,7 @@ static int print_list(const struct command_line *c,
                        m->n_peerurls > 0 ? m->peerurls[0] : NULL,
                        m->n_clienturls > 0 ? m->clienturls[0] : NULL,
                        seen != NULL ? survey_state_name(seen->state) : NULL,
+                       m->name[0] != '\0' ? m->name : NULL,
                    });
     }
     rc = key_text_print(&b, em);

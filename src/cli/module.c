@@ -93,6 +93,10 @@ static int run_parsed(struct command_line *line, struct errmsg *em)
     if (line->n_urls > 1 && !c->tries_all) {
         choose_member(line);
     }
+    if (line->has_name && (rc = member_find_id(&line->to, line->words[1],
+                                               &line->ids[1], em)) < 0) {
+        return rc;
+    }
     return (line->n_urls > 0 ? c->with_url : c->without_url)(line, em);
 }
 

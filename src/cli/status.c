@@ -349,7 +349,7 @@ int status_run(const struct command_line *c, struct errmsg *em)
     uint64_t begin_ms = uv_hrtime() / 1000000;
     struct report r = {.fault = NULL};
     struct errmsg last = {{0}};
-    uint64_t id = c->may_restart;
+    uint64_t id = 0;
     int rc;
 
     if (c->timeout_ms > 0 && !c->wait) {
@@ -359,8 +359,9 @@ int status_run(const struct command_line *c, struct errmsg *em)
     buf_init(&r.warnings, BUF_UNLIMITED);
     for (;;) {
         rc = make_report(c, &r, em);
-        if (rc == 0 && id != 0) {
-            rc = check_restart(&r.s, id, em);
+        if (rc == 0 && c->may_restart != NULL) {
+            rc = member_find_id(&r.asked, c->may_restart, &id, em);
+            rc = rc < 0 ? rc : check_restart(&r.s, id, em);
         } else if (rc == 0 && r.fault != NULL) {
             rc = errmsg_text(em, ERR_PENDING, "%s", r.fault);
         }

@@ -273,9 +273,13 @@ int words_assign(struct command_line *c, const char *const *typed, size_t n,
             return errmsg_text(em, ERR_USAGE, "%s: one argument too many",
                                typed[i]);
         }
-        if (is_id(f.names[n_set]) &&
-            (!text_get_u64(text_bytes(typed[i]), UINT64_MAX, &c->ids[n_set]) ||
-             c->ids[n_set] == 0)) {
+        if (is_id(f.names[n_set]) && strncmp(f.names[n_set], "NEW-", 4) != 0 &&
+            typed[i][strspn(typed[i], "+-" DIGITS)] != '\0') {
+            c->has_name = true;
+        } else if (is_id(f.names[n_set]) &&
+                   (!text_get_u64(text_bytes(typed[i]), UINT64_MAX,
+                                  &c->ids[n_set]) ||
+                    c->ids[n_set] == 0)) {
             return errmsg_text(
                 em, ERR_USAGE,
                 "\"%s\" is not a member id: use a whole number greater than 0",

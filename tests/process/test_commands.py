@@ -593,7 +593,7 @@ class Usage(unittest.TestCase):
     def test_errors(self):
         for args, says in ((["member"], "member replace"),
                            (["member", "lst"], "member lst: no such command"),
-                           (["member", "remove", "http://127.0.0.1:1", "x"], "member id"),
+                           (["member", "remove", "http://127.0.0.1:1", "0"], "member id"),
                            (["backup", "a", "http://127.0.0.1:1"], '"a" is not a URL'),
                            (["backup", "http://127.0.0.1:1"], "missing"),
                            (["move-leader", "a:1", "2", "c"], "too many"),

@@ -83,6 +83,8 @@ class Status(unittest.TestCase):
             self.assertIn(b"\nwarning: two voters", run("status", url, "--wait"))
             self.assertIn("fewer than three voters",
                           run("status", url, "--wait", "--may-restart", 2, status=1))
+            self.assertIn("while member 2 restarts",
+                          run("status", url, "--wait", "--may-restart", "raftexample2", status=1))
             etcd(c[1], "maintenance/alarm", action="ACTIVATE", memberID=1, alarm="NOSPACE")
             code, report, _ = status(url)
             self.assertEqual(code, 1)

@@ -205,13 +205,19 @@ TEST(test_errors)
 
 TEST(test_ids)
 {
-    static const char *const bad[] = {
-        "", "0", "-1", "1x", "0x1", "+1", "18446744073709551616"};
+    static const char *const bad[] = {"", "0", "-1", "18446744073709551616"};
     struct typed t;
 
     parse_good("member replace a:1 18446744073709551615 2 http://b:1", &t);
     assert_true(t.c.ids[1] == UINT64_MAX);
     assert_int_equal(t.c.ids[2], 2);
+    command_line_release(&t.c);
+    /* The name of a member is looked up later. A new member has none. */
+    parse_good("member replace a:1 10.0.0.1 2 http://b:1", &t);
+    assert_true(t.c.has_name);
+    command_line_release(&t.c);
+    assert_int_equal(parse("member add a:1 1x http://b:1", &t), ERR_USAGE);
+    assert_contains(t.em.text, "is not a member id");
     command_line_release(&t.c);
     for_each_row (i, bad) {
         char line[80];
