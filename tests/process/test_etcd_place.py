@@ -157,6 +157,41 @@ class EtcdPlace(unittest.TestCase):
         new.wait_ready()
         self.assertEqual(http(new.port, "GET", "/a").body, b"1")
 
+    def test_state_auto(self):
+        """With the same flags, members found a cluster, and one returns from an empty
+        disk. Commands show and accept their names."""
+        members = first, _, last = [Member(self, n) for n in "abc"]
+        # A founding takes three election timeouts.
+        more = ("--initial-cluster-state=auto", "--heartbeat-interval=20", "--election-timeout=500")
+        for m in members:
+            m.start(m.flags(members, *more))
+        wait_for(lambda: last.said("ready to serve") and http(last.port, "PUT", "/a", "1").status == 204,
+                 "a write")
+        last.kill()
+        shutil.rmtree(os.path.join(self.dir, "c.etcd"))
+        last.start(last.flags(members, *more))
+        wait_for(lambda: last.said("ready to serve") and http(last.port, "GET", "/a").body == b"1",
+                 "the data")
+
+        def command(*words):
+            return subprocess.run([BINARY, *words], capture_output=True, text=True, check=False,
+                                  env={"RAFTEXAMPLE_URL": url(first.port)}, timeout=60 * PATIENCE)
+
+        def table():
+            rows = [line.split() for line in command("member", "list").stdout.splitlines()]
+            return {row[0]: row[1:] for row in rows}
+
+        rows = wait_for(lambda: set(t := table()) == {"NAME", "a", "b", "c"} and t, "the names")
+        self.assertEqual(rows["NAME"], ["ROLE", "STATE", "PEER-URL", "CLIENT-URL", "ID"])
+        self.assertEqual(rows["c"][2:4], [last.peer_url, url(last.port)])
+        self.assertGreater(int(rows["c"][4]), 3)
+        wait_for(lambda: command("move-leader", "c").stdout == "member %s leads\n" % table()["c"][4],
+                 "c to lead")
+        wait_for(lambda: 'no member has the name "d"' in command("member", "remove", "d").stderr,
+                 "the refusal")
+        self.assertIn("--in-place", self.run_etcd(*first.flags(members, *more, "--force-new-cluster"),
+                                                  status=1))
+
     def test_forced_new_cluster(self):
         """One of three members continues alone, once for each use of the flag."""
         members = [Member(self, n) for n in "abc"]
