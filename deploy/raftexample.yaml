@@ -1,0 +1,162 @@
+---
+# Source: raftexample/templates/raftexample.yaml
+# Runs a cluster in Kubernetes: see docs/kubernetes.md. The plain manifest is made by
+#
+#   helm template raftexample deploy/chart >deploy/raftexample.yaml
+
+# When machines are drained, a majority keeps running.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: raftexample
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: raftexample
+      app.kubernetes.io/instance: raftexample
+---
+# Source: raftexample/templates/raftexample.yaml
+# Clients use this service, which leads to the pods that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: raftexample
+spec:
+  selector:
+    app.kubernetes.io/name: raftexample
+    app.kubernetes.io/instance: raftexample
+  ports:
+    - name: client
+      port: 12380
+---
+# Source: raftexample/templates/raftexample.yaml
+# This service gives each pod a name. Members must find each other before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: raftexample-members
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: raftexample
+    app.kubernetes.io/instance: raftexample
+  ports:
+    - name: peer
+      port: 12379
+    - name: metrics
+      port: 12381
+---
+# Source: raftexample/templates/raftexample.yaml
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: raftexample
+spec:
+  replicas: 3
+  serviceName: raftexample-members
+  # No pod is ready without a majority, so the pods must not wait for each other.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: raftexample
+      app.kubernetes.io/instance: raftexample
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: raftexample
+        app.kubernetes.io/instance: raftexample
+    spec:
+      automountServiceAccountToken: false
+      # Kubernetes would set variables such as RAFTEXAMPLE_PORT for the services.
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65534
+        runAsGroup: 65534
+        fsGroup: 65534
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: raftexample
+                    app.kubernetes.io/instance: raftexample
+      containers:
+        - name: raftexample
+          image: "raftexample:latest"
+          imagePullPolicy: IfNotPresent
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: RAFTEXAMPLE_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: RAFTEXAMPLE_CLIENT_URL
+              value: "http://$(RAFTEXAMPLE_NAME).raftexample-members.$(NAMESPACE).svc:12380"
+            - name: RAFTEXAMPLE_DATA_DIR
+              value: "/data"
+            - name: RAFTEXAMPLE_HOST
+              value: "0.0.0.0"
+            - name: RAFTEXAMPLE_LISTEN_METRICS
+              value: "0.0.0.0:12381"
+            - name: RAFTEXAMPLE_LISTEN_PEERS
+              value: "0.0.0.0"
+            - name: RAFTEXAMPLE_MEMBERS
+              value: "raftexample-0=http://raftexample-0.raftexample-members.$(NAMESPACE).svc:12379,raftexample-1=http://raftexample-1.raftexample-members.$(NAMESPACE).svc:12379,raftexample-2=http://raftexample-2.raftexample-members.$(NAMESPACE).svc:12379"
+            - name: RAFTEXAMPLE_PORT
+              value: "12380"
+            - name: RAFTEXAMPLE_URL
+              value: "http://$(RAFTEXAMPLE_NAME).raftexample-members.$(NAMESPACE).svc:12380"
+          ports:
+            - name: peer
+              containerPort: 12379
+            - name: client
+              containerPort: 12380
+            - name: metrics
+              containerPort: 12381
+          # The probes use the port for metrics, which needs no certificate.
+          livenessProbe:
+            httpGet:
+              path: /livez
+              port: metrics
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet:
+              path: /readyz
+              port: metrics
+            periodSeconds: 2
+            timeoutSeconds: 2
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 100m
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: data
+              mountPath: /data
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: 8Gi
