@@ -66,6 +66,13 @@ class Containers(unittest.TestCase):
         self.assertNotIn("build: .", common)
         self.assertEqual(services.count("build: ."), 1)
 
+    def test_nodes_announce_their_ports_on_the_host(self):
+        with open(os.path.join(ROOT, "compose.yaml"), encoding="utf-8") as f:
+            text = f.read()
+        published = re.findall(r'ports: \["(.*):9121"\]', text)
+        self.assertEqual(len(published), 3)
+        self.assertEqual(re.findall(r"RAFTEXAMPLE_CLIENT_URL: http://(.*)", text), published)
+
 
 class Shells(unittest.TestCase):
     """Commands that users paste work in their shell."""
