@@ -171,7 +171,7 @@ static void add_listed(struct survey *s, const struct seat_report *own,
     }
 }
 
-struct survey survey_take(struct contacts *all)
+struct survey survey_count(struct contacts *all)
 {
     struct survey s = {.known_at = all->now};
 

@@ -71,6 +71,6 @@ struct survey {
 };
 
 /* Sum up the last responses, and ask each contact again that is due. */
-struct survey survey_take(struct contacts *all);
+struct survey survey_count(struct contacts *all);
 
 #endif /* SRC_SEATS_SURVEY_H */

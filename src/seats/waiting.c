@@ -497,7 +497,7 @@ static void decide(struct waiting *w, enum seat_recover request)
         (void)contacts_meet(&w->all, text_bytes(w->self->members.items[i].url));
     }
     (void)contacts_meet(&w->all, text_bytes(w->cfg.dir->url));
-    s = survey_take(&w->all);
+    s = survey_count(&w->all);
     w->st.awaits_later = s.is_later_silent && s.leader == NULL;
     w->st.lists_differ = s.differs != NULL;
     if (s.silent != NULL || s.used != NULL) {
