@@ -471,13 +471,14 @@ static int find_damage(struct seat_dir *d, bool had_snapshots)
 int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
 {
     struct vfs *fs = d->cfg.fs;
+    uint64_t known = d->id; /* our own node may still have its log open */
     uint64_t is_recovering = 0;
     int rc;
 
     forget_content(d);
     d->state = SEAT_DIR_DAMAGED;
     rc = find_dirs(d, em);
-    if (rc == 0 && recovery_is_in_use(fs, d->log_dir)) {
+    if (rc == 0 && d->id != known && recovery_is_in_use(fs, d->log_dir)) {
         rc = errmsg_text(em, ERR_LOCKED, "another process uses %s", d->log_dir);
     }
     if (rc == 0 && wal_exists(fs, d->log_dir) && !vfs_exists(fs, d->snap_dir) &&
