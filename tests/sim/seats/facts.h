@@ -1,0 +1,110 @@
+/* The accidents and outcomes that the simulation counts, with their lines in
+ * its summary. */
+
+#ifndef TESTS_SIM_SEATS_FACTS_H
+#define TESTS_SIM_SEATS_FACTS_H
+
+#define FACTS(X)                                                               \
+    X(WRITE, "a write is confirmed")                                           \
+    X(READ, "a read is checked")                                               \
+    X(SNAPSHOT, "a snapshot is received")                                      \
+    X(CLUSTER, "a cluster begins")                                             \
+    X(SEAT, "a directory is created for a new id")                             \
+    X(ASIDE, "old files leave their place")                                    \
+    X(STOP, "a process stops in order")                                        \
+    X(KILL, "a process is killed")                                             \
+    X(POWER, "the power fails")                                                \
+    X(POWER_IN_CALL, "the power fails at a chosen call of the disk")           \
+    X(EXIT, "a process exits with status 1")                                   \
+    X(CALL_LOST, "the answer to a POST is lost")                               \
+    X(CALL_DOUBLED, "a POST arrives twice")                                    \
+    X(WIPE, "a disk is wiped")                                                 \
+    X(HIDE, "a volume is not mounted")                                         \
+    X(RETURN, "a volume returns")                                              \
+    X(FLIP, "a bit of a log changes")                                          \
+    X(HALF, "one of the two directories is lost")                              \
+    X(SET_BACK, "a disk is set back to an old image")                          \
+    X(CUT, "a machine is cut off")                                             \
+    X(SLEEP, "a machine is suspended")                                         \
+    X(WIPE_LEADER, "wipe: of the leader")                                      \
+    X(WIPE_FOUNDER, "wipe: of the founder")                                    \
+    X(WIPE_VOTE, "wipe: with a vote in flight")                                \
+    X(WIPE_ACK, "wipe: with an acknowledgement in flight")                     \
+    X(HOLDER, "holder: no leader until the other holder is back")              \
+    X(CRASH_ASKER, "crashes: of the asker")                                    \
+    X(CRASH_LEADER, "crashes: of the leader")                                  \
+    X(CRASH_MOVING, "crashes: while old files are moved")                      \
+    X(CRASH_ID_SPENT, "crashes: an id is spent")                               \
+    X(STALE_CUT, "stale: a leader that is cut off grants nothing")             \
+    X(STALE_WOKEN, "stale: a leader that wakes up grants nothing")             \
+    X(STALE_MIDWAY, "stale: the leader is cut off between its two entries")    \
+    X(VOLUME_BEFORE, "volume: returns before its replacement")                 \
+    X(VOLUME_DURING, "volume: returns during its replacement")                 \
+    X(VOLUME_AFTER, "volume: returns after its replacement")                   \
+    X(VOLUME_ALL, "volume: all three return, and elect nobody")                \
+    X(CLONE_SAME_NAME, "clone: with the name of the original")                 \
+    X(CLONE_OWN_NAME, "clone: with a name of its own")                         \
+    X(CLONE_NAME_MOVES, "clone: the name of a member leads to a new process")  \
+    X(IMAGE_LEADER, "image: the leader remembers")                             \
+    X(IMAGE_FOLLOWER, "image: only a follower remembers")                      \
+    X(IMAGE_LIMIT, "image: nobody remembers, and writes are lost")             \
+    X(SLEEPER_KEEPS, "sleeper: catches up")                                    \
+    X(SLEEPER_NEW, "sleeper: takes a new seat")                                \
+    X(DAMAGE_2_OF_5, "damage: two of five heal")                               \
+    X(DAMAGE_2_OF_3, "damage: two of three wait")                              \
+    X(DAMAGE_1_OF_2, "damage: one of two waits")                               \
+    X(DAMAGE_1_OF_1, "damage: one of one waits")                               \
+    X(DISK_WORN, "disk: stops at the third damage")                            \
+    X(DISK_SMALL, "disk: returns with room for one copy")                      \
+    X(FOUND_1, "founding: one member")                                         \
+    X(FOUND_2, "founding: two members")                                        \
+    X(FOUND_3, "founding: three members")                                      \
+    X(FOUND_5, "founding: five members")                                       \
+    X(FOUND_CRASHES, "founding: with crashes")                                 \
+    X(FOUND_LATE, "founding: a member is late")                                \
+    X(FOUND_HOUR, "founding: a member is an hour late")                        \
+    X(FOUND_LISTS, "founding: waits while lists differ")                       \
+    X(FOUND_TWO_URLS, "founding: waits while a process has two URLs")          \
+    X(EMPTY_IN_TURN, "empty: members look empty one after the other")          \
+    X(EMPTY_SILENT, "empty: the member with the data is silent")               \
+    X(EMPTY_DAMAGED, "empty: the member with the data is damaged")             \
+    X(EMPTY_FORMED, "empty: the founder is wiped, and a cluster forms")        \
+    X(EMPTY_RECOVERED, "empty: the founder is wiped, and recover is needed")   \
+    X(SIZE_GROWN, "size: the cluster has grown")                               \
+    X(SIZE_SHRUNK, "size: the cluster has shrunk")                             \
+    X(SIZE_ROLLED_BACK, "size: a change is rolled back halfway")               \
+    X(SIZE_WIPE, "size: a wipe during a change")                               \
+    X(SIZE_NEW_LEADER, "size: a new leader during a change")                   \
+    X(LISTS_SELF, "lists: each member lists only itself")                      \
+    X(LISTS_GUEST_DATA, "lists: a removed machine with data is a guest")       \
+    X(LISTS_GUEST_EMPTY, "lists: a removed machine without data is a guest")   \
+    X(ROLL_DISKS, "rolling: with disks")                                       \
+    X(ROLL_EMPTY, "rolling: without disks")                                    \
+    X(ROLL_ORDERED, "rolling: by /readyz?ordered, after a full stop")          \
+    X(ROLL_FROM_CLUSTER, "rolling: from --cluster")                            \
+    X(ROLL_FROM_RELEASE, "rolling: from release 0.5")                          \
+    X(ROLL_BACK, "rolling: back to --cluster")                                 \
+    X(RECOVER_DONE, "recover: makes a new cluster")                            \
+    X(RECOVER_HEALTHY, "recover: refused while a majority has data")           \
+    X(RECOVER_SILENT, "recover: refused while a member is silent")             \
+    X(RECOVER_SHORTER, "recover: refused on the shorter log")                  \
+    X(RECOVER_TWO, "recover: on two survivors at once")                        \
+    X(RECOVER_CRASH, "recover: with a crash in it")                            \
+    X(RECOVER_RETURN, "recover: a survivor returns later")                     \
+    X(ARCHIVE_RESTORED, "archive: the good one is restored")                   \
+    X(ARCHIVE_NOT_ASKED, "archive: waits beside one, without restore")         \
+    X(ARCHIVE_DAMAGED, "archive: waits beside a damaged one")                  \
+    X(ARCHIVE_AMBIGUOUS, "archive: waits beside an ambiguous one")             \
+    X(ARCHIVE_FOREIGN, "archive: a foreign one is not restored")               \
+    X(ARCHIVE_WAIT, "archive: --if-empty wait begins nothing")                 \
+    X(MOVED, "move: all members continue at new URLs")                         \
+    X(STORM, "storm: the cluster heals after random accidents")
+
+enum fact {
+#define X(name, text) FACT_##name,
+    FACTS(X)
+#undef X
+    N_FACTS
+};
+
+#endif /* TESTS_SIM_SEATS_FACTS_H */

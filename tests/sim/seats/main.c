@@ -1,0 +1,223 @@
+/* seats: clusters that run with --members, in virtual time, from a seed.
+ *
+ *   seats [--seed N] [--seeds N] [--jobs N] [--scene NAME] [--trace [--trace]]
+ *
+ * Each seed plays one scene (scenes.h), which --scene can choose instead. A
+ * seed that fails prints the end of its trace and the command that repeats it,
+ * and the others continue. --trace prints the whole trace, and a second one
+ * adds the raft messages. At the end, the program prints how often each
+ * accident and each outcome has happened. */
+
+#include <getopt.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "src/base/alloc.h"
+#include "tests/sim/blocks.h"
+#include "tests/sim/seats/scenes.h"
+
+#define FAILURES_MAX 20 /* failed seeds after which a job gives up */
+
+struct args {
+    uint64_t seed;
+    uint64_t seeds;
+    uint64_t jobs;
+    const struct scene *scene; /* NULL: the seed chooses it */
+    int verbosity;
+};
+
+/* Progress and results of a job, in memory that it shares with its parent. */
+struct job {
+    pid_t pid;
+    uint64_t next; /* index of the seed that is running, or is next */
+    uint64_t n_passed;
+    uint64_t n_failed;
+    uint64_t seconds; /* virtual time */
+    struct counts counts;
+};
+
+static const struct scene *scene_of(const struct args *a, uint64_t seed)
+{
+    return a->scene != NULL ? a->scene : &scenes[seed % n_scenes];
+}
+
+static void run_seed(const struct args *a, struct job *j, uint64_t seed)
+{
+    uint64_t blocks = blocks_in_use();
+    struct world *w = xcalloc(1, sizeof(*w));
+
+    w->seed = seed;
+    w->verbosity = a->verbosity;
+    w->counts = &j->counts;
+    world_init(w);
+    scene_of(a, seed)->play(w);
+    j->seconds += w->now / SECOND;
+    world_release(w);
+    xfree(w);
+    if (blocks_in_use() != blocks) {
+        printf("VIOLATION of memory at step 0, seed %" PRIu64 ": %" PRIu64
+               " blocks were not freed\n",
+               seed, blocks_in_use() - blocks);
+        exit(1);
+    }
+}
+
+static void start_job(const struct args *a, struct job *j)
+{
+    pid_t pid;
+
+    (void)fflush(stdout);
+    pid = fork();
+    if (pid != 0) {
+        j->pid = pid;
+        return;
+    }
+    for (; j->next < a->seeds; j->next += a->jobs) {
+        run_seed(a, j, a->seed + j->next);
+        j->n_passed++;
+    }
+    exit(0);
+}
+
+/* Report the seed with which a job has failed, and continue after it. Returns
+ * whether the job runs again. */
+static bool restart_job(const struct args *a, struct job *j, int status)
+{
+    uint64_t seed = a->seed + j->next;
+
+    if (WIFSIGNALED(status)) {
+        printf("seed %" PRIu64 ": ended by signal %d\n", seed,
+               WTERMSIG(status));
+    }
+    printf("repeat:  build/tests/seats --seed %" PRIu64 " --scene %s --trace\n",
+           seed, scene_of(a, seed)->name);
+    j->next += a->jobs;
+    if (++j->n_failed == FAILURES_MAX || j->next >= a->seeds) {
+        return false;
+    }
+    start_job(a, j);
+    return true;
+}
+
+static void wait_for_jobs(const struct args *a, struct job *jobs)
+{
+    for (uint64_t n_running = a->jobs; n_running > 0;) {
+        struct job *j = jobs;
+        int status;
+        pid_t pid = wait(&status);
+
+        ASSERT(pid > 0);
+        while (j->pid != pid) {
+            j++;
+        }
+        n_running -= status == 0 || !restart_job(a, j, status);
+    }
+}
+
+static void print_count(uint64_t n, const char *text)
+{
+    if (n == 0) {
+        printf("   never  %s\n", text);
+    } else {
+        printf("%8" PRIu64 "  %s\n", n, text);
+    }
+}
+
+/* Print the results of all jobs. Returns the exit status. */
+static int sum_up(const struct args *a, const struct job *jobs)
+{
+    struct job sum = {0};
+
+    for (const struct job *j = jobs; j < jobs + a->jobs; j++) {
+        sum.n_passed += j->n_passed;
+        sum.n_failed += j->n_failed;
+        sum.seconds += j->seconds;
+        for (size_t f = 0; f < N_FACTS; f++) {
+            sum.counts.facts[f] += j->counts.facts[f];
+        }
+    }
+    for (size_t f = 0; f < N_FACTS && a->seeds > 1; f++) {
+        print_count(sum.counts.facts[f], fact_text((enum fact)f));
+    }
+    printf("%" PRIu64 " s simulated\n%" PRIu64 " passed, %" PRIu64 " failed\n",
+           sum.seconds, sum.n_passed, sum.n_failed);
+    return sum.n_failed == 0 ? 0 : 1;
+}
+
+static bool read_number(uint64_t *out)
+{
+    char *end;
+
+    *out = strtoull(optarg, &end, 10);
+    return *end == '\0' && end != optarg;
+}
+
+static bool read_scene(const struct scene **out)
+{
+    for (*out = scenes; *out < scenes + n_scenes; ++*out) {
+        if (strcmp((*out)->name, optarg) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool parse(struct args *a, int argc, char **argv)
+{
+    static const struct option options[] = {
+        {"seed", required_argument, NULL, 's'},
+        {"seeds", required_argument, NULL, 'n'},
+        {"jobs", required_argument, NULL, 'j'},
+        {"scene", required_argument, NULL, 'c'},
+        {"trace", no_argument, NULL, 't'},
+        {0},
+    };
+
+    for (int c; (c = getopt_long(argc, argv, "", options, NULL)) != -1;) {
+        a->verbosity += c == 't';
+        if (!(c == 's'   ? read_number(&a->seed)
+              : c == 'n' ? read_number(&a->seeds)
+              : c == 'j' ? read_number(&a->jobs)
+              : c == 'c' ? read_scene(&a->scene)
+                         : c == 't')) {
+            return false;
+        }
+    }
+    return optind == argc && a->jobs > 0;
+}
+
+static int usage(void)
+{
+    (void)fputs("usage: seats [--seed N] [--seeds N] [--jobs N] [--scene NAME] "
+                "[--trace]\nscenes:",
+                stderr);
+    for (size_t i = 0; i < n_scenes; i++) {
+        (void)fprintf(stderr, " %s", scenes[i].name);
+    }
+    (void)fputs("\n", stderr);
+    return 2;
+}
+
+int main(int argc, char **argv)
+{
+    struct args a = {.seed = 1, .seeds = 1, .jobs = 1};
+    struct job *jobs;
+
+    if (!parse(&a, argc, argv)) {
+        return usage();
+    }
+    (void)setvbuf(stdout, NULL, _IOLBF, 0); /* assertions abort the job */
+    jobs = mmap(NULL, a.jobs * sizeof(*jobs), PROT_READ | PROT_WRITE,
+                MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (jobs == MAP_FAILED) {
+        return 2;
+    }
+    for (uint64_t i = 0; i < a.jobs; i++) {
+        jobs[i].next = i;
+        start_job(&a, &jobs[i]);
+    }
+    wait_for_jobs(&a, jobs);
+    return sum_up(&a, jobs);
+}

@@ -1,0 +1,245 @@
+/* The steps and expectations that scenes share. scenes.h has the contract. */
+
+#include "src/base/alloc.h"
+#include "tests/sim/seats/scenes.h"
+
+#define RECOVER_PATH DATA_DIR "/seat.recover"
+
+const struct scene scenes[] = {
+#define X(name) {#name, scene_##name},
+    SCENES(X)
+#undef X
+};
+const size_t n_scenes = ARRAY_LEN(scenes);
+
+/* --- choosing machines --- */
+
+struct computer *pick(struct world *w, unsigned seats)
+{
+    unsigned n;
+
+    ASSERT((seats & FIRST(COMPUTERS)) != 0);
+    do {
+        n = draw(w, 1, COMPUTERS);
+    } while ((seats & SEAT(n)) == 0);
+    return &w->computers[n];
+}
+
+unsigned without(unsigned seats, const struct computer *c)
+{
+    return seats & ~SEAT(c->number);
+}
+
+struct computer *leader_of(struct world *w, unsigned seats)
+{
+    struct computer *best = NULL;
+
+    for_each_of (c, w, seats) {
+        if (c->node != NULL && raftnode_is_leader(c->node) &&
+            (best == NULL ||
+             raftnode_term(c->node) > raftnode_term(best->node))) {
+            best = c;
+        }
+    }
+    return best;
+}
+
+struct computer *await_leader(struct world *w, unsigned seats)
+{
+    AWAIT(w, leader_of(w, seats) != NULL, PATIENCE_MS);
+    return leader_of(w, seats);
+}
+
+struct computer *pick_follower(struct world *w, unsigned seats)
+{
+    return pick(w, without(seats, await_leader(w, seats)));
+}
+
+/* --- starting and stopping --- */
+
+void set_lists(struct world *w, unsigned seats, unsigned list)
+{
+    for_each_of (c, w, seats) {
+        c->flags.seats = list;
+    }
+}
+
+void start_all(struct world *w, unsigned seats)
+{
+    uint32_t apart_ms = chance(w, 50) ? 10 : 1000;
+
+    while (seats != 0) {
+        struct computer *c = pick(w, seats);
+
+        seats = without(seats, c);
+        process_start(c);
+        run_ms(w, draw(w, 0, apart_ms));
+    }
+}
+
+void stop_all(struct world *w, unsigned seats)
+{
+    for_each_of (c, w, seats) {
+        process_stop(c);
+    }
+}
+
+void cut_off(struct world *w, unsigned seats)
+{
+    for_each_of (c, w, seats) {
+        accident(w, c, FACT_CUT);
+        c->island = seats;
+    }
+}
+
+void heal_cuts(struct world *w)
+{
+    trace(w, NULL, "** the network heals");
+    for_each_computer (c, w) {
+        c->island = 0;
+    }
+}
+
+void lose_data(struct computer *c)
+{
+    if (chance(c->world, 50)) {
+        drive_wipe(c);
+    } else {
+        drive_damage(c);
+    }
+}
+
+/* --- expectations --- */
+
+bool waits_for(const struct computer *c, const char *word)
+{
+    return strcmp(process_waits_for(c), word) == 0;
+}
+
+bool is_settled(struct world *w, unsigned seats)
+{
+    const struct cluster *cl = NULL;
+    unsigned urls = 0;
+
+    for_each_of (c, w, seats) {
+        if (c->node == NULL || c->drive->cluster == NULL ||
+            (cl != NULL && c->drive->cluster != cl) ||
+            raftnode_is_learner(c->node, c->id)) {
+            return false;
+        }
+        cl = c->drive->cluster;
+        urls |= SEAT(c->seat);
+    }
+    if (cl->voters != urls) {
+        return false;
+    }
+    for_each_of (c, w, seats) {
+        if (!process_is_ready(c, false) || !check_has_all(c) ||
+            !check_is_member(cl, c->id)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void await_writes(struct world *w, size_t n)
+{
+    size_t wanted = w->n_writes + n;
+
+    AWAIT(w, w->n_writes >= wanted, PATIENCE_MS);
+}
+
+void settle(struct world *w, unsigned seats)
+{
+    uint64_t end = w->now + PATIENCE_MS * MS;
+    size_t n_writes = SIZE_MAX;
+
+    trace(w, NULL, "** the seats %04x must settle", seats);
+    /* The losses continue for a while, so that they hit the healing. */
+    for (uint64_t calm_at = w->now + 15 * SECOND;; run_ms(w, 50)) {
+        w->is_calm = w->now >= calm_at;
+        if (is_settled(w, seats)) {
+            if (w->n_writes > n_writes) {
+                break;
+            }
+            n_writes = w->n_writes;
+        }
+        if (w->now > end) {
+            fail(w, "expected", "the seats %04x do not settle", seats);
+        }
+    }
+    w->is_calm = false;
+}
+
+unsigned found(struct world *w, unsigned n)
+{
+    set_lists(w, FIRST(n), FIRST(n));
+    start_all(w, FIRST(n));
+    settle(w, FIRST(n));
+    await_writes(w, draw(w, 0, 6));
+    return FIRST(n);
+}
+
+/* --- recover --in-place --- */
+
+struct vfs_file *recover_begin(struct computer *c, bool is_forced)
+{
+    uint8_t request = is_forced ? SEAT_RECOVER_FORCED : SEAT_RECOVER_ASKED;
+    struct vfs_file *lock = NULL;
+    int rc = vfs_open(sim_vfs_base(c->drive->disk), DATA_DIR "/seat.command",
+                      VFS_READ | VFS_WRITE | VFS_CREATE, &lock);
+
+    trace(c->world, c, "** recover --in-place%s", is_forced ? " --force" : "");
+    rc = rc < 0 ? rc : vfs_lock(lock);
+    ASSERT(rc == 0);
+    sim_vfs_put(c->drive->disk, RECOVER_PATH, (struct bytes){&request, 1});
+    return lock;
+}
+
+bool recover_end(struct computer *c, struct vfs_file *lock)
+{
+    struct world *w = c->world;
+    uint64_t process = c->process;
+    uint8_t *answer;
+    size_t len;
+    bool is_done;
+
+    AWAIT(w,
+          !c->is_running || c->process != process ||
+              sim_vfs_size(c->drive->disk, RECOVER_PATH) > 1,
+          PATIENCE_MS);
+    answer = sim_vfs_get(c->drive->disk, RECOVER_PATH, &len);
+    trace(w, c, "** recover: %.*s", (int)len, (const char *)answer);
+    is_done = len > 0 && answer[0] == SEAT_RECOVER_DONE;
+    xfree(answer);
+    (void)vfs_close(lock);
+    return is_done;
+}
+
+void expect_heir(struct world *w, unsigned survivors)
+{
+    uint64_t revision = 0;
+
+    for_each_of (c, w, survivors) {
+        revision = max_u64(revision, c->drive->revision);
+    }
+    check_excuse(w, revision);
+    w->n_heirs = 1;
+}
+
+struct computer *recover_any(struct world *w, unsigned survivors,
+                             bool is_forced)
+{
+    w->is_calm = true;
+    expect_heir(w, survivors);
+    while (survivors != 0) {
+        struct computer *c = pick(w, survivors);
+
+        survivors = without(survivors, c);
+        if (recover_end(c, recover_begin(c, is_forced))) {
+            count(w, FACT_RECOVER_DONE);
+            return c;
+        }
+    }
+    fail(w, "expected", "no survivor agrees to recover");
+}

@@ -1,0 +1,144 @@
+/* Scenes: accidents, and what each of them must lead to. A scene is a function
+ * that acts as the operator and as fate, and lets virtual time pass. check.c
+ * applies its rules meanwhile.
+ *
+ *   operator.c   the steps and expectations that scenes share
+ *   losses.c     lost, damaged, copied and old disks
+ *   beginnings.c founding, recovery and archives
+ *   lists.c      changes of --members, and rolling updates */
+
+#ifndef TESTS_SIM_SEATS_SCENES_H
+#define TESTS_SIM_SEATS_SCENES_H
+
+#include "tests/sim/seats/world.h"
+
+struct scene {
+    const char *name;
+    void (*play)(struct world *w);
+};
+
+extern const struct scene scenes[];
+extern const size_t n_scenes;
+
+/* Iterate over the machines whose number is in the set `seats`. */
+#define for_each_of(c, w, seats)                                               \
+    for_each_computer (c, w)                                                   \
+        if ((SEAT(c->number) & (seats)) == 0) {                                \
+        } else
+
+/* Run until `condition` holds after an event, but at most for `ms`. */
+#define RUN_UNTIL(w, condition, ms)                                            \
+    for (uint64_t end_ = (w)->now + (ms)*MS;                                   \
+         !(condition) && step((w), end_);) {                                   \
+    }
+
+#define EXPECT(w, condition)                                                   \
+    ((condition)                                                               \
+         ? (void)0                                                             \
+         : fail((w), "expected", "%s:%d: %s", __FILE__, __LINE__, #condition))
+
+/* Like RUN_UNTIL, but fail if the time is over. */
+#define AWAIT(w, condition, ms)                                                \
+    do {                                                                       \
+        RUN_UNTIL(w, condition, ms)                                            \
+        EXPECT(w, condition);                                                  \
+    } while (0)
+
+/* Run for `ms`, and fail as soon as `condition` does not hold. */
+#define KEEP(w, condition, ms)                                                 \
+    do {                                                                       \
+        RUN_UNTIL(w, !(condition), ms)                                         \
+        EXPECT(w, condition);                                                  \
+    } while (0)
+
+/* Time within which anything that can heal must have healed. */
+#define PATIENCE_MS 180000
+
+/* --- operator.c --- */
+
+/* Return one of the machines in `seats`, which must not be empty. */
+struct computer *pick(struct world *w, unsigned seats);
+
+/* Return the machine in `seats` that leads in the highest term, or NULL. The
+ * second function waits for one. */
+struct computer *leader_of(struct world *w, unsigned seats);
+struct computer *await_leader(struct world *w, unsigned seats);
+
+struct computer *pick_follower(struct world *w, unsigned seats);
+
+/* Return the set `seats` without the number of `c`. */
+unsigned without(unsigned seats, const struct computer *c);
+
+/* Give the machines in `seats` the list `list` for their next start. */
+void set_lists(struct world *w, unsigned seats, unsigned list);
+
+/* Start or stop machines, in a random order and a little apart. */
+void start_all(struct world *w, unsigned seats);
+void stop_all(struct world *w, unsigned seats);
+
+/* Found a cluster of the seats 1 to n, and let it confirm some writes. Returns
+ * these seats. */
+unsigned found(struct world *w, unsigned n);
+
+/* Return whether exactly the machines in `seats` vote, are ready, and have all
+ * confirmed writes. */
+bool is_settled(struct world *w, unsigned seats);
+
+/* End the losses of the network, wait until the machines in `seats` are
+ * settled, and have confirmed another write. */
+void settle(struct world *w, unsigned seats);
+
+/* Wait until `n` further writes are confirmed. */
+void await_writes(struct world *w, size_t n);
+
+bool waits_for(const struct computer *c, const char *word);
+void cut_off(struct world *w, unsigned seats);
+void heal_cuts(struct world *w);
+
+/* Take the data of `c` in one of the ways that it must heal from. */
+void lose_data(struct computer *c);
+
+/* Do as `raftexample recover DIR --in-place` does. recover_end waits for the
+ * answer, and returns whether the node has agreed. It returns false if the
+ * process ends first. */
+struct vfs_file *recover_begin(struct computer *c, bool is_forced);
+bool recover_end(struct computer *c, struct vfs_file *lock);
+
+/* Run `recover` on each machine in `survivors` until one agrees, and expect the
+ * new cluster to have every write that one of them has. Returns that machine.
+ */
+struct computer *recover_any(struct world *w, unsigned survivors,
+                             bool is_forced);
+
+/* Excuse the writes that no machine in `survivors` has, and allow one cluster
+ * to begin from old data. */
+void expect_heir(struct world *w, unsigned survivors);
+
+/* --- the scenes --- */
+
+#define SCENES(X)                                                              \
+    X(wipe)                                                                    \
+    X(holder)                                                                  \
+    X(crashes)                                                                 \
+    X(stale)                                                                   \
+    X(volume)                                                                  \
+    X(clone)                                                                   \
+    X(image)                                                                   \
+    X(sleeper)                                                                 \
+    X(damage)                                                                  \
+    X(disk)                                                                    \
+    X(founding)                                                                \
+    X(empty)                                                                   \
+    X(size)                                                                    \
+    X(lists)                                                                   \
+    X(rolling)                                                                 \
+    X(recover)                                                                 \
+    X(archive)                                                                 \
+    X(move)                                                                    \
+    X(storm)
+
+#define X(name) void scene_##name(struct world *w);
+SCENES(X)
+#undef X
+
+#endif /* TESTS_SIM_SEATS_SCENES_H */

@@ -1,0 +1,395 @@
+/* Machines that run with --members, in virtual time.
+ *
+ * The processes are the shipped code of src/seats, with its nodes, logs and
+ * stores. Unlike in tests/sim/world.h, a machine has no fixed member id.
+ *
+ *   events.c    time, random numbers and the trace
+ *   process.c   a process, its supervisor, and the glue of src/modules/seats
+ *   network.c   connections between nodes
+ *   calls.c     requests to /raft/seat
+ *   drives.c    accidents of volumes
+ *   clients.c   clients that write and read all the time
+ *   check.c     what must hold at every moment
+ *   scenes.h    the accidents, and what each of them must lead to
+ *
+ * Seat N is the URL http://dbN:2380, and a set of seats has the bit 1 << N for
+ * it. The trace names machines by the letters A to H. Times are in
+ * microseconds, unless their names end in _ms. */
+
+#ifndef TESTS_SIM_SEATS_WORLD_H
+#define TESTS_SIM_SEATS_WORLD_H
+
+#include "proto/hello.h"
+#include "src/base/log.h"
+#include "src/base/rng.h"
+#include "src/modules/archive/archive.h"
+#include "src/seats/directory.h"
+#include "src/seats/waiting.h"
+#include "tests/lib/sim_vfs.h"
+#include "tests/sim/seats/facts.h"
+
+#define MS             UINT64_C(1000)
+#define SECOND         (1000 * MS)
+#define TICK           (100 * MS)
+#define ELECTION_TICKS 10
+
+#define COMPUTERS 8
+#define SEATS     15
+#define SEAT(n)   (1U << (n))
+#define FIRST(n)  (SEAT((n) + 1) - 2) /* the seats 1 to n */
+
+#define DATA_DIR    "data"
+#define ARCHIVE_DIR "archive"
+
+#define LINES_KEPT 60
+#define LINE_SIZE  320
+
+/* A volume, and what the checks have recorded about its content. */
+struct drive {
+    struct sim_vfs *disk;
+    uint64_t id;             /* member whose directory it has; 0: none */
+    struct cluster *cluster; /* cluster of `id`; NULL if it is not known yet */
+    uint64_t directory;      /* number of the directory, which copies keep */
+    uint64_t revision;       /* its log has the writes up to this revision */
+    unsigned founders;       /* --members when the directory was created */
+    bool saw_all_empty;      /* all machines of its process's list were empty */
+    bool may_found;    /* `saw_all_empty` when the directory was created */
+    bool has_lost_log; /* an accident has left only its snapshots */
+    bool has_left;     /* the directory has left its place */
+    bool is_copy;      /* the original is still in use elsewhere */
+    bool is_diverged;  /* has writes that the cluster has lost */
+};
+
+/* The far end of a stream, which is closed once the life of that node ends. */
+struct stream {
+    struct computer *end;
+    uint64_t life;
+};
+
+struct peer {
+    uint64_t id;
+    unsigned seat;
+    bool is_unknown; /* has sent a request, but is no member */
+    bool has_removed_us;
+    struct stream in, out;
+    struct hello hello;
+    uint64_t process;  /* last process whose stream was read */
+    uint64_t heard_at; /* last time at which `in` was not cut */
+    uint64_t dial_at;
+    uint64_t backoff;
+    uint64_t probe_at;
+    uint64_t arrives_at; /* time at which the last message to it arrives */
+};
+
+/* A request to /raft/seat that has no outcome yet. */
+struct call {
+    uint64_t number;
+    uint64_t deadline;
+};
+
+/* A job of a worker thread. */
+struct work {
+    struct computer *computer;
+    void (*run)(void *arg); /* NULL: there is no job */
+    void (*done)(void *arg);
+    void *arg;
+};
+
+struct timer {
+    struct computer *computer;
+    void (*expire)(struct raftnode *rn);
+    uint64_t at;
+};
+
+struct client {
+    struct computer *computer;
+    struct kv_request request;
+    uint64_t key; /* 0: no request is pending */
+};
+
+enum program {
+    PROGRAM_MEMBERS,
+    PROGRAM_CLUSTER, /* --id and --cluster */
+    PROGRAM_RELEASE, /* likewise, with the hello of release 0.5 */
+};
+
+/* The command line of a machine, which applies from its next start on. */
+struct flags {
+    enum program program;
+    unsigned seat;  /* the seat that the process takes for its own */
+    unsigned seats; /* --members, or the URLs in --cluster */
+    enum if_empty if_empty;
+    bool has_archive;
+    uint64_t ids[SEATS + 1]; /* the ids in --cluster, by seat */
+};
+
+struct computer {
+    struct world *world;
+    unsigned number;
+    struct flags flags;
+    struct drive *drive;
+    struct drive *spare; /* a volume that is not mounted, an image, or NULL */
+    unsigned island;     /* only machines on one island reach each other */
+    bool is_asleep;
+    bool is_supervised; /* the process is started again after its end */
+    bool may_exit;      /* exits with status 1 are expected */
+    bool loses_power;   /* the power fails when its disk reports an error */
+
+    /* The process. Events are void after `life` has changed, which it does
+     * when the process or its node starts or ends. */
+    uint64_t life;
+    bool is_running;
+    bool is_ending;
+    struct flags given; /* `flags` at the start */
+    unsigned seat;      /* given.seat */
+    uint64_t process;
+    uint64_t tick; /* duration of a tick by its own clock */
+    struct logger lg;
+    struct seat_list list;
+    struct seat_dir dir;
+    struct waiting *waiting; /* NULL with --cluster */
+    struct call *calls;
+    size_t n_calls, calls_cap;
+    uint64_t n_answers; /* responses to GET that it has sent */
+
+    /* The node. */
+    uint64_t id;
+    struct persist *persist;
+    struct raftnode *node; /* NULL if it does not run */
+    struct work works[3];
+    struct timer timers[2];
+    bool has_turn; /* a turn is scheduled */
+    struct peer *peers;
+    size_t n_peers, peers_cap;
+    uint64_t last_sent; /* enum raft_message_type */
+    struct archive archive;
+    char snap_dir[64]; /* borrowed by `archive` */
+    struct client writer, reader;
+
+    /* Used by check.c. */
+    size_t n_checked;    /* confirmed writes that were found in the store */
+    uint64_t n_removals; /* calls of the disk that can remove a name */
+};
+
+struct member {
+    uint64_t id;
+    uint64_t directory; /* 0 if no node has run with this id */
+    bool is_removed;
+};
+
+/* A cluster, according to the latest entry that any node has applied. */
+struct cluster {
+    struct cluster *next;
+    struct cluster_identity identity;
+    unsigned founders; /* list of its founder; 0 if it began otherwise */
+    uint64_t applied;
+    unsigned voters, learners; /* sets of seats */
+    uint64_t n_changes;        /* changes of `voters` */
+    struct member *members;
+    size_t n_members, members_cap;
+    uint64_t term, leader; /* the latest leader */
+};
+
+struct write {
+    uint64_t key;
+    uint64_t revision;
+};
+
+/* Rates and limits, which are drawn once for each seed. */
+struct weather {
+    uint32_t delay_us; /* longest usual delay of a message */
+    uint32_t late_percent;
+    uint32_t loss_percent;
+    uint32_t bad_post_percent; /* POSTs that are doubled, or lose the answer */
+    uint32_t disk_us;          /* longest time of a write */
+    uint32_t think_ms;         /* longest time between two writes */
+    uint32_t value_bytes;
+    uint32_t snapshot_count;
+    uint32_t segment_bytes;
+};
+
+struct counts {
+    uint64_t facts[N_FACTS];
+};
+
+/* `c` is NULL for an event of no process. `data` is freed afterwards. */
+typedef void event_fn(struct world *w, struct computer *c, void *data);
+
+struct event {
+    uint64_t time;
+    uint64_t seq; /* order of events at one time */
+    event_fn *fn;
+    struct computer *computer;
+    uint64_t life;
+    void *data;
+};
+
+struct world {
+    uint64_t seed;
+    int verbosity;
+    struct counts *counts;
+    struct rng rng;
+    struct weather weather;
+    bool is_calm;                             /* no message is lost or late */
+    struct computer computers[COMPUTERS + 1]; /* from index 1 on */
+    struct computer *names[SEATS + 1];        /* where each URL leads */
+    struct sim_vfs *archive; /* disk with the archive of all machines */
+
+    uint64_t now;
+    uint64_t steps;
+    uint64_t next_seq;
+    struct event *heap;
+    size_t n_events, events_cap;
+    char lines[LINES_KEPT][LINE_SIZE];
+    uint64_t n_lines;
+
+    /* Used by clients.c and check.c. */
+    uint64_t last_key;
+    uint64_t last_directory;
+    struct cluster *clusters;   /* newest first */
+    struct cluster *confirming; /* the cluster of `writes`, or NULL */
+    struct write *writes;       /* confirmed ones */
+    size_t n_writes, writes_cap;
+    unsigned n_heirs; /* clusters that may still begin from old data */
+};
+
+#define for_each_computer(c, w)                                                \
+    for (struct computer *c = (w)->computers + 1;                              \
+         c <= (w)->computers + COMPUTERS; c++)
+
+/* --- events.c --- */
+
+/* Return a number in [from, to]. */
+uint32_t draw(struct world *w, uint32_t from, uint32_t to);
+bool chance(struct world *w, uint32_t percent);
+
+void trace(struct world *w, const struct computer *c, const char *fmt, ...)
+    PRINTF_LIKE(3, 4);
+
+/* Count a fact for the summary. `accident` also writes it to the trace. */
+void count(struct world *w, enum fact f);
+void accident(struct world *w, const struct computer *c, enum fact f);
+const char *fact_text(enum fact f);
+
+void schedule(struct world *w, uint64_t delay, event_fn *fn, struct computer *c,
+              void *data);
+
+/* Process the next event. If there is none until the time `end`, advance to it
+ * and return false. */
+bool step(struct world *w, uint64_t end);
+void run_ms(struct world *w, uint64_t ms);
+void events_release(struct world *w);
+
+/* --- process.c --- */
+
+/* Initialise *w, in which only the seed and the output are set. Machine N has
+ * seat N and an empty disk, and is off. */
+void world_init(struct world *w);
+void world_release(struct world *w);
+
+/* Start the process unless it runs, and restart it whenever it ends. */
+void process_start(struct computer *c);
+
+/* End the process in a random way. After process_stop, it stays down. */
+void process_crash(struct computer *c);
+void process_stop(struct computer *c);
+
+/* Stop the process as after SIGTERM. It stays down. */
+void process_terminate(struct computer *c);
+
+/* Cut the power at the call of the disk that follows `n` further changes. */
+void process_plan_crash(struct computer *c, uint64_t n);
+void process_cancel_crash(struct computer *c);
+
+/* Return whether the process has ended, but is not closed yet. */
+bool process_is_dying(const struct computer *c);
+
+/* Let the process act on new input. */
+void process_after_input(struct computer *c);
+
+void process_hello(const struct computer *c, struct hello *out);
+
+/* Pass the accepted hello of a peer to the node. */
+void process_hear(struct computer *c, const struct hello *its);
+
+/* Return what the process waits for (waiting_status.word), or "". */
+const char *process_waits_for(const struct computer *c);
+
+/* Return the result of /readyz, or of /readyz?ordered. */
+bool process_is_ready(const struct computer *c, bool is_ordered);
+
+/* --- network.c --- */
+
+const char *seat_url(unsigned seat);
+unsigned seat_of_url(const char *url); /* 0 if it is no seat */
+
+/* Return whether `a` reaches `b`, which may be NULL. */
+bool network_reaches(const struct computer *a, const struct computer *b);
+uint64_t network_delay(struct world *w);
+struct raftnode_peers network_seam(struct computer *c);
+void network_tick(struct computer *c);
+
+/* --- calls.c --- */
+
+struct seat_seam calls_seam(struct computer *c);
+
+/* Fail the calls of `c` whose deadline is at most `time`. */
+void calls_expire(struct computer *c, uint64_t time);
+
+/* --- drives.c --- */
+
+struct drive *drive_new(void);
+struct drive *drive_clone(const struct drive *d);
+void drive_free(struct drive *d); /* `d` may be NULL */
+
+/* These accidents stop the process first, and do not start it again. */
+void drive_wipe(struct computer *c);
+void drive_damage(struct computer *c);
+void drive_hide(struct computer *c); /* the volume becomes c->spare */
+void drive_swap(struct computer *c); /* exchange it with c->spare */
+
+/* Delete a file, or a directory with its content. */
+void drive_delete(struct drive *d, const char *path);
+
+/* Return the number of logs of members in `dir`. */
+size_t drive_count_logs(const struct drive *d, const char *dir);
+
+/* Return whether `dir` has the log of member `id`, or else its snapshots. */
+bool drive_has(const struct drive *d, const char *dir, uint64_t id,
+               bool is_snapshots);
+
+/* Return a hash of the segments of the member's log. */
+uint32_t drive_hash_log(const struct drive *d);
+
+/* --- clients.c --- */
+
+void clients_begin(struct world *w);
+
+/* --- check.c --- */
+
+NORETURN void fail(struct world *w, const char *rule, const char *fmt, ...)
+    PRINTF_LIKE(3, 4);
+
+/* A process has started, or a volume has changed. */
+void check_note_drives(struct world *w);
+
+/* The node has opened its log, which is new if `is_new` is set. */
+void check_opened(struct computer *c, bool is_new);
+
+/* Check the node after a turn, and the files after any input. */
+void check_node(struct computer *c);
+void check_files(struct computer *c);
+
+/* The node has confirmed a write. */
+void check_confirmed(struct computer *c, struct write write);
+
+/* Return whether the store of the node has all confirmed writes. */
+bool check_has_all(struct computer *c);
+
+bool check_is_member(const struct cluster *cl, uint64_t id);
+
+/* Excuse the loss of the confirmed writes after `revision`. */
+void check_excuse(struct world *w, uint64_t revision);
+void check_release(struct world *w);
+
+#endif /* TESTS_SIM_SEATS_WORLD_H */
