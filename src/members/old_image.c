@@ -1,86 +1,50 @@
 /* Detects that the disk of this node was set back, for example to an image of
- * its machine. Such a disk looks healthy, but the node has forgotten entries
- * and votes, and could help to elect a leader that lacks confirmed writes.
+ * its machine. The node could then help to elect a leader that lacks writes.
  *
- * Each node reports the highest committed index on its disk. Its log never
- * again ends before that index. The peers remember the number while they run,
- * and return it in their own hellos. A hello precedes the messages of its
- * connection, so the node notices the loss before it votes for such a peer, or
- * counts its vote. */
+ * Each node reports the highest committed index on its disk, before which its
+ * log never ends again. Its peers remember the number, and return it in their
+ * hellos. A hello precedes the messages of its connection, so the node notices
+ * the loss before it votes for such a peer, or counts its vote. */
 
 #include "src/members/state.h"
 
-void old_image_describe(const struct raftnode *rn, struct hello *out)
-{
-    const struct old_images *o = &rn->members.own->old_images;
-
-    out->kept =
-        min_u64(rn->log.hard_state.commit, memory_storage_last_index(&rn->log));
-    memcpy(out->peers, o->peers, sizeof(o->peers));
-    memcpy(out->peers_kept, o->kept, sizeof(o->kept));
-}
-
-/* Remember the number of a member. If there is no room, it replaces that of a
- * node which is no voter. */
+/* Use the place of this peer, a free one, or that of a node without a vote. */
 static void remember_kept(struct raftnode *rn, const struct hello *h)
 {
-    struct old_images *o = &rn->members.own->old_images;
-    size_t at = HELLO_PEERS_MAX;
+    struct hello_peers *p = &rn->members.own->peers;
+    size_t i = 0;
 
-    for (size_t i = 0; i < HELLO_PEERS_MAX; i++) {
-        if (o->peers[i] == h->id) {
-            o->kept[i] = max_u64(o->kept[i], h->kept);
-            return;
-        }
-        if (o->peers[i] == 0) {
-            at = i;
-            break;
-        }
-        if (!id_list_contains(&rn->conf_state.voters, o->peers[i])) {
-            at = i;
-        }
+    while (i < HELLO_AWAITS_MAX && p->ids[i] != 0 && p->ids[i] != h->id) {
+        i++;
     }
-    if (at < HELLO_PEERS_MAX) {
-        o->peers[at] = h->id;
-        o->kept[at] = h->kept;
+    for (size_t k = 0; i == HELLO_AWAITS_MAX && k < HELLO_AWAITS_MAX; k++) {
+        i = id_list_contains(&rn->conf_state.voters, p->ids[k]) ? i : k;
     }
-}
-
-static void report_old_image(struct raftnode *rn, uint64_t by, uint64_t kept)
-{
-    struct old_images *o = &rn->members.own->old_images;
-    struct errmsg em;
-
-    (void)errmsg_text(&em, 0,
-                      "the log ends at index %" PRIu64
-                      ", but member %" PRI_MEMBER
-                      " has seen it reach index %" PRIu64
-                      ": this disk was set back, or has lost data",
-                      memory_storage_last_index(&rn->log), by, kept);
-    if (rn->cfg.seat.list != 0) {
-        raftnode_fail_with_advice(rn, SITUATION_ENTRIES_LOST, "%s", em.text);
-    } else if (!o->is_logged) {
-        o->is_logged = true;
-        log_warn(rn->lg, "%s", em.text);
+    if (i < HELLO_AWAITS_MAX) {
+        p->kept[i] = max_u64(p->ids[i] == h->id ? p->kept[i] : 0, h->kept);
+        p->ids[i] = h->id;
     }
 }
 
 void members_report_hello(struct raftnode *rn, const struct hello *h)
 {
-    if (!cluster_identity_has_id(&h->cluster)) {
-        return;
-    }
-    if (h->kept > 0 && roster_has(&rn->roster, h->id)) {
+    static const char text[] = "this disk was set back, or has lost data: "
+                               "another member has seen a longer log here";
+    bool is_short = false;
+
+    if (h->kept > 0 && cluster_identity_has_id(&h->cluster) &&
+        roster_has(&rn->roster, h->id)) {
         remember_kept(rn, h);
     }
-    /* Without --members, a node may return under its id with an empty disk. */
-    if (rn->membership.is_joining && rn->cfg.seat.list == 0) {
-        return;
+    for (size_t i = 0; i < HELLO_AWAITS_MAX; i++) {
+        is_short |= h->peers.ids[i] == rn->id &&
+                    h->peers.kept[i] > memory_storage_last_index(&rn->log);
     }
-    for (size_t i = 0; i < HELLO_PEERS_MAX && h->peers[i] != 0; i++) {
-        if (h->peers[i] == rn->id &&
-            h->peers_kept[i] > memory_storage_last_index(&rn->log)) {
-            report_old_image(rn, h->id, h->peers_kept[i]);
-        }
+    if (is_short && rn->cfg.seat.list != 0) {
+        raftnode_fail_with_advice(rn, SITUATION_ENTRIES_LOST, "%s", text);
+    } else if (is_short && !rn->membership.is_joining &&
+               !rn->members.own->was_set_back) {
+        rn->members.own->was_set_back = true;
+        log_warn(rn->lg, "%s", text);
     }
 }
