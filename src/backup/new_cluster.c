@@ -156,7 +156,7 @@ static struct raft_snapshot *new_snapshot(const struct new_cluster *c,
 
     snap->index = c->index;
     snap->term = c->term;
-    snap->stage = c->stage;
+    snap->stage = c->stage & 3;
     snap->members = xcalloc(o->n_cluster, sizeof(*snap->members));
     for (size_t i = 0; i < o->n_cluster; i++) {
         const struct raftnode_peer *m = &o->cluster[i];

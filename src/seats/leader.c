@@ -11,10 +11,8 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/base/text.h"
 #include "src/members/state.h"
 #include "src/node/propose.h"
-#include "src/seats/report.h"
 
 #define SILENCE_TO_REPLACE 2  /* election timeouts without a response */
 #define SILENCE_TO_REMOVE  60 /* likewise, if the member's list is unknown */
@@ -109,18 +107,15 @@ static uint64_t unused_id(const struct raftnode *rn)
 static void add_holder(struct seat_leader *l, struct claim *c, bool is_copy)
 {
     bool is_guest = !is_copy && seat_list_find(l->list, c->url) == NULL;
-    struct conf_change cc = {.type = CONF_CHANGE_ADD_LEARNER_NODE,
-                             .node_id = unused_id(l->rn),
-                             .context = text_bytes(c->url)};
+    uint64_t id = unused_id(l->rn);
     struct buf b;
 
-    buf_init(&b, BUF_UNLIMITED);
-    int rc = conf_change_encode(&cc, &b);
-    rc |= is_copy || is_guest ? conf_change_add_stays_learner(&b) : 0;
+    propose_begin_change(&b, CONF_CHANGE_ADD_LEARNER_NODE, id, c->url);
+    int rc = is_copy || is_guest ? conf_change_add_stays_learner(&b) : 0;
     rc |= conf_change_add_marks((struct seat_marks){.is_guest = is_guest}, &b);
     ASSERT(rc == 0);
-    if (propose_noop(l->rn, &b)) {
-        c->id = cc.node_id;
+    if (propose_end(l->rn, &b)) {
+        c->id = id;
         c->term = core_state(l->rn).hard.term;
         c->added_at = l->rn->now;
     }
@@ -334,7 +329,7 @@ static void follow_list(struct raftnode *rn, const struct seat_list *list)
         int rc = conf_change_add_marks(
             (struct seat_marks){.stage = CLUSTER_FORMED}, &b);
         ASSERT(rc == 0);
-        (void)propose_noop(rn, &b);
+        propose_end(rn, &b);
     } else if (are_ready && voter != RAFT_NONE) {
         remove_unlisted(rn, &listed, voter);
     }

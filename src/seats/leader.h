@@ -1,23 +1,18 @@
-/* What a running member with --members does while it leads. It grants seats,
- * ends the forming of a new cluster, gives votes to the guests that it lists,
- * and removes the members that nobody lists.
+/* What a member with --members does while it leads. It grants seats, ends the
+ * forming of a new cluster, gives votes to the guests that it lists, and
+ * removes the members that no voter lists. A guest is a copy that got its seat
+ * from a leader that did not list it.
  *
- * A guest is a copy that got its seat from a leader that did not list it.
- *
- * Nothing here waits: a node that needs a seat repeats its request until the
- * response has an id. Timers and the look at the seat only prevent needless
- * replacements. Safety depends on one rule: an id is told once, after the entry
- * that created it is committed. */
+ * Timers and the look at a seat only prevent needless replacements. Safety
+ * needs one rule: an id is told once, after its entry is committed. */
 
 #ifndef SRC_SEATS_LEADER_H
 #define SRC_SEATS_LEADER_H
 
-#include "src/base/err.h"
+#include "src/seats/report.h"
 
 struct raftnode;
 struct seat_leader; /* opaque */
-struct seat_list;
-struct seat_report;
 
 /* Create the object when the node starts, whether it leads or not. `rn` and
  * `list` are borrowed. The node must have raftnode_config.seat. */
@@ -34,13 +29,11 @@ struct seat_verdict {
     uint64_t id;       /* the new id, which is a member now; or 0 */
     struct errmsg why; /* without an id: the reason, for the operator */
     bool is_held;      /* the reason is that another process has the seat */
-    /* The caller must GET the report at the URL of the asker, and pass it to
-     * seat_leader_saw. */
-    bool needs_look;
+    bool needs_look;   /* GET the asker's URL, and call seat_leader_saw */
 };
 
-/* Process the request of `asker` for its seat. `may_be_guest` is whether the
- * asker has the right to add a member. */
+/* Process a request for a seat, which the asker repeats until it gets an id.
+ * `may_be_guest` is whether it has the right to add a member. */
 void seat_leader_ask(struct seat_leader *l, const struct seat_report *asker,
                      bool may_be_guest, struct seat_verdict *out);
 
