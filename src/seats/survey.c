@@ -180,8 +180,10 @@ struct survey survey_count(struct contacts *all)
             seat_list_find_id(&c->r.members, c->r.leader);
 
         if (leader != NULL) {
-            (void)contacts_meet(all, text_bytes(leader->url));
+            s.is_led_from_here |=
+                contacts_meet(all, text_bytes(leader->url)) == all->self;
         }
+        s.is_led |= c->r.leader != 0;
         if (c->asked_at == 0 ||
             2 * (all->now - c->asked_at) >= all->cfg->election_ticks) {
             contacts_ask(all, c);

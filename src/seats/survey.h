@@ -67,6 +67,8 @@ struct survey {
     uint64_t known_at;              /* all were asked at this tick or later */
     size_t n_silent;
     size_t n_voters, n_with_data; /* of the members that `best` knows */
+    bool is_led;                  /* a contact reports a leader */
+    bool is_led_from_here;        /* such a leader has our URL */
     bool is_later_silent;         /* a seat after ours is silent */
 };
 

@@ -36,11 +36,12 @@ struct waiting {
     struct seat_report reply;    /* the last refusal of a leader */
     struct raftnode_peer *peers; /* for the next start; the URLs are borrowed */
     size_t n_peers;
-    uint64_t post; /* number of the POST in flight, or 0 */
-    /* Ticks: the last one at which a node may have had data;
-     * when the request to recover was seen, or 0; when to repeat the log line,
-     * and the look at the archive. */
-    uint64_t doubted_at, requested_at, log_at, archive_at;
+    uint64_t post;         /* number of the POST in flight, or 0 */
+    uint64_t doubted_at;   /* last tick at which a node may have had data */
+    uint64_t requested_at; /* tick of the request to recover, or 0 */
+    uint64_t log_at;       /* tick at which to log the reason again */
+    uint64_t archive_at;   /* tick of the next look at the archive */
+    bool is_guest_logged;
     bool is_away;     /* the data is of an unlisted seat, and may have moved */
     bool is_disputed; /* the log contradicts the leader's, and must be kept */
     bool has_moved;   /* the next start dials `peers` */
@@ -83,10 +84,15 @@ static bool check(struct waiting *w, int rc, const struct errmsg *em)
 /* Close the node for good. It continues only with a new id. */
 static void give_up(struct waiting *w, const char *why, const char *detail)
 {
+    struct errmsg old = w->problem;
+
     w->self->state = SEAT_UNUSABLE;
     w->st.order = WAITING_CLOSE;
     w->is_recovering = w->has_moved = false;
     (void)errmsg_text(&w->problem, 0, "%s%s", why, detail);
+    if (strcmp(old.text, w->problem.text) != 0) {
+        log_warn(w->cfg.lg, "%s", w->problem.text);
+    }
 }
 
 /* Act on what seat_dir has found, or has just written. */
@@ -304,7 +310,6 @@ static void decide_founding(struct waiting *w, const struct survey *s)
     } else if (s->founder == NULL) {
         say(w, "lists", "all members have --copy, so none founds a cluster");
     } else if (s->objector != NULL && !restores) {
-
         say(w, w->cfg.if_empty == IF_EMPTY_WAIT ? "permission" : "archive",
             "all members are empty; %s: %s", s->objector->name,
             s->objector->r.refusal);
@@ -320,8 +325,8 @@ static void decide_founding(struct waiting *w, const struct survey *s)
 }
 
 /* Start again with the URLs at which the members answer, if these differ from
- * the recorded ones. All listed seats must answer, and no id twice, because the
- * data may be a copy whose original still runs. */
+ * the recorded ones. All listed seats must answer, most of them with data, and
+ * no id twice, because the data may be a copy whose original still runs. */
 static bool maybe_move(struct waiting *w, const struct survey *s)
 {
     const struct seat_list *known =
@@ -339,7 +344,7 @@ static bool maybe_move(struct waiting *w, const struct survey *s)
         const struct seat *m = seat_list_find_id(known, c->r.id);
         bool is_member = report_has_data_of(&c->r, w->self);
 
-        if (c->seat != NULL ? !is_member : c->known_at == 0) {
+        if (c->seat != NULL ? c->r.state == 0 : c->known_at == 0) {
             return false;
         }
         for (struct contact *b = w->all.self; is_member && b != c;
@@ -348,11 +353,12 @@ static bool maybe_move(struct waiting *w, const struct survey *s)
                 return false;
             }
         }
-        if (c->seat != NULL) {
+        if (c->seat != NULL && is_member) {
             differs |= m != NULL && strcmp(m->url, c->url) != 0;
             add_peer(w, c->r.id, c->url);
         }
     }
+    differs &= 2 * w->n_peers > w->cfg.list->n;
     if (differs &&
         check(w, seat_dir_set_url(w->cfg.dir, w->cfg.url, &em), &em)) {
         say(w, "data", "the members have moved");
@@ -360,6 +366,7 @@ static bool maybe_move(struct waiting *w, const struct survey *s)
         w->self->state = SEAT_CLOSED;
         w->has_moved = true;
         w->is_away = false;
+        w->post = 0;
     }
     return differs;
 }
@@ -418,6 +425,11 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
             "%s has data of another cluster. If the members were restored from "
             "different backups, restore one, and start the others empty",
             s->stranger->name);
+    } else if (s->is_led_from_here) {
+        say(w, "holder",
+            "the others follow a leader at this URL. If another process runs "
+            "as %s, stop one of the two",
+            w->all.self->name);
     } else if (s->n_voters > 0 &&
                2 * (s->n_with_data + s->n_silent) <= s->n_voters) {
         say(w, "recover",
@@ -498,7 +510,7 @@ static void decide(struct waiting *w, enum seat_recover request)
     }
     (void)contacts_meet(&w->all, text_bytes(w->cfg.dir->url));
     s = survey_count(&w->all);
-    w->st.awaits_later = s.is_later_silent && s.leader == NULL;
+    w->st.awaits_later = s.is_later_silent && s.known_at > 0 && !s.is_led;
     w->st.lists_differ = s.differs != NULL;
     if (s.silent != NULL || s.used != NULL) {
         w->doubted_at = w->all.now;
@@ -558,6 +570,12 @@ static void tick_running(struct waiting *w, enum seat_recover request)
         w->st.word = "";
         w->st.reason.text[0] = '\0';
     }
+    if (raftnode_is_guest(w->rn, id) && !w->is_guest_logged) {
+        log_info(w->cfg.lg,
+                 "%s is a guest, and votes when the leader's --members has it",
+                 w->all.self->name);
+    }
+    w->is_guest_logged = raftnode_is_guest(w->rn, id);
 }
 
 static void tick_closed(struct waiting *w)

@@ -617,6 +617,24 @@ TEST(test_empty_node_waits_for_a_leader)
     assert_false(st->awaits_later);
 }
 
+TEST(test_ordered_start_needs_responses_without_a_leader)
+{
+    set_running(1, 3);
+    start();
+    waiting_tick(w);
+    assert_false(st->awaits_later);
+    run(2 * TIMEOUT);
+    assert_false(st->awaits_later);
+}
+
+TEST(test_leader_at_our_own_url_is_reported)
+{
+    set_running(1, 2);
+    set_running(3, 2);
+    start();
+    expect_waiting("holder", "another process runs as db2");
+}
+
 TEST(test_lost_majority_prints_the_command)
 {
     set_running(1, 0);
@@ -726,6 +744,18 @@ TEST(test_moved_data_runs_when_all_answer_and_the_original_is_gone)
     expect_waiting("leader", "");
     others[5].state = 0;
     expect_move(URL(3));
+}
+
+TEST(test_move_needs_data_at_most_seats)
+{
+    put_data(2, URL(5));
+    set_empty(1);
+    set_empty(3);
+    start();
+    expect_waiting("leader", "a copy of " URL(5));
+    set_running(1, 0);
+    run(TIMEOUT);
+    assert_int_equal(st->order, WAITING_OPEN);
 }
 
 TEST(test_node_follows_a_member_that_has_moved)
