@@ -142,8 +142,10 @@ static void add_with_data(struct survey *s, const struct seat_report *own,
                           const struct contact *c)
 {
     if (!report_may_yield(own, &c->r)) {
-        s->stranger =
-            c->seat && !report_may_yield(&c->r, own) ? c : s->stranger;
+        if (c->seat != NULL && !report_may_yield(&c->r, own) &&
+            (!s->stranger || c->r.members.n > s->stranger->r.members.n)) {
+            s->stranger = c;
+        }
         return;
     }
     if (c->r.leader != 0 && c->r.leader == c->r.id) {

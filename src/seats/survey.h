@@ -56,7 +56,7 @@ bool report_has_data_of(const struct seat_report *r,
 struct survey {
     const struct contact *leader;   /* leads, and may replace our files */
     const struct contact *best;     /* has the newest log, and does not lead */
-    const struct contact *stranger; /* has data of an unrelated cluster */
+    const struct contact *stranger; /* has the largest unrelated cluster */
     const struct contact *child;    /* has recovered our cluster */
     const struct contact *closed;   /* has data, but an unknown log */
     const struct contact *silent;   /* may have data */

@@ -6,7 +6,7 @@
  *   EMPTY     RUNNING   a leader grants the seat, or all are empty (found)
  *   UNUSABLE  RUNNING   a leader grants the seat (waiting_answer)
  *   RUNNING   UNUSABLE  damage, removal, or the cluster was recovered elsewhere
- *   RUNNING   RUNNING   through CLOSED: after a move, or `recover --in-place`
+ *   RUNNING   RUNNING   through CLOSED: a move, a recovery, or a rival cluster
  *
  * No step leads back to EMPTY. The founding relies on that. */
 
@@ -44,6 +44,7 @@ struct waiting {
     bool is_guest_logged;
     bool is_away;     /* the data is of an unlisted seat, and may have moved */
     bool is_disputed; /* the log contradicts the leader's, and must be kept */
+    bool has_rival;   /* the node is closed, because of another cluster */
     bool has_moved;   /* the next start dials `peers` */
     bool is_recovering; /* the node is closed for seat_dir_recover */
 };
@@ -88,7 +89,7 @@ static void give_up(struct waiting *w, const char *why, const char *detail)
 
     w->self->state = SEAT_UNUSABLE;
     w->st.order = WAITING_CLOSE;
-    w->is_recovering = w->has_moved = false;
+    w->is_recovering = w->has_moved = w->has_rival = false;
     (void)errmsg_text(&w->problem, 0, "%s%s", why, detail);
     if (strcmp(old.text, w->problem.text) != 0) {
         log_warn(w->cfg.lg, "%s", w->problem.text);
@@ -111,9 +112,11 @@ static void use_directory(struct waiting *w)
     if (d->state != SEAT_DIR_USABLE) {
         give_up(w, d->damage.text, "");
     } else if (d->url[0] != '\0' && strcmp(d->url, w->cfg.url) != 0) {
-        give_up(w, "this directory is a copy of ",
-                seat_list_name(w->cfg.list, d->url));
         w->is_away = seat_list_find(w->cfg.list, d->url) == NULL;
+        give_up(w,
+                w->is_away ? "this directory is from "
+                           : "this directory is a copy of ",
+                seat_list_name(w->cfg.list, d->url));
         w->self->state = w->is_away ? SEAT_CLOSED : SEAT_UNUSABLE;
     } else if (d->url[0] != '\0' ||
                check(w, seat_dir_set_url(d, w->cfg.url, &em), &em)) {
@@ -441,14 +444,14 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
         say(w, s->best ? "leader" : "members",
             "waiting for %s, which may have data: %s%s%s", s->silent->name,
             s->silent->failure, gap, own);
-    } else if (s->best != NULL) {
+    } else if (s->n_voters > 0 || s->closed != NULL) {
         say(w, "leader", "waiting for a leader: %s has data%s%s", s->best->name,
             gap, own);
     } else {
         say(w, "disk",
-            "%s has unusable files, and no member has data: repair them, or "
-            "restore a backup; %s",
-            s->used->name, own);
+            "%s has unusable files, and no member has data: repair them, "
+            "restore a backup, or delete them for an empty cluster%s%s",
+            s->used->name, gap, own);
     }
     buf_release(&command);
 }
@@ -484,17 +487,24 @@ static void decide_recovery(struct waiting *w, const struct survey *s,
     seat_dir_answer(w->cfg.dir, false, why.text);
 }
 
-/* Open the node again, which was closed for a move or a recovery. */
+/* Open the node again, which was closed with usable data. */
 static void reopen(struct waiting *w)
 {
     struct errmsg em = {"this member is a new cluster, and the others join it"};
-    int rc = w->is_recovering ? seat_dir_recover(w->cfg.dir, &em) : 0;
+    struct seat_dir *d = w->cfg.dir;
+    int rc = 0;
 
     if (w->is_recovering) {
-        seat_dir_answer(w->cfg.dir, rc == 0, em.text);
+        rc = seat_dir_recover(d, &em);
+        seat_dir_answer(d, rc == 0, em.text);
+        rc = rc == ERR_INVALID || rc == ERR_DAMAGED ? 0 : rc;
+        w->is_recovering = false;
     }
-    w->is_recovering = false;
-    if (rc == ERR_INVALID || rc == ERR_DAMAGED || check(w, rc, &em)) {
+    rc = rc < 0 ? rc : seat_dir_inspect(d, &em);
+    if (rc == 0 && d->state == SEAT_DIR_EMPTY) {
+        rc = errmsg_text(&em, ERR_NOT_FOUND, "the data is gone: start again");
+    }
+    if (check(w, rc, &em)) {
         use_directory(w);
     }
 }
@@ -546,20 +556,61 @@ static enum seat_recover poll_request(struct waiting *w)
     return request;
 }
 
+/* Return whether the members are no majority of the list, so that the other
+ * seats could be a cluster, too. */
+static bool is_minority(const struct waiting *w)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < roster_size(&w->rn->roster); i++) {
+        const char *url =
+            addresses_dialed(w->rn, roster_at(&w->rn->roster, i).id);
+
+        n += url != NULL && seat_list_find(w->cfg.list, url) != NULL;
+    }
+    return 2 * n <= w->cfg.list->n;
+}
+
+/* Keep the node closed while a listed seat has another cluster that is at least
+ * as large, because clients would write to both. Only a person can choose. */
+static void avoid_rival(struct waiting *w)
+{
+    describe(w);
+    struct survey s = survey_count(&w->all);
+
+    if (s.stranger && s.stranger->r.members.n >= w->self->members.n) {
+        say(w, "cluster",
+            "%s has data of another cluster. Stop the nodes whose data you do "
+            "not want, empty their data directories, and start them again",
+            s.stranger->name);
+        w->st.order = WAITING_CLOSE;
+        w->self->state = SEAT_CLOSED;
+        w->has_rival = true;
+    } else if (s.stranger == NULL && s.silent == NULL) {
+        w->has_rival = false;
+    }
+}
+
 static void tick_running(struct waiting *w, enum seat_recover request)
 {
     uint64_t id = w->self->id;
+    const char *why;
 
     seat_leader_tick(w->leader);
     if (raftnode_is_cut_off(w->rn)) {
         decide(w, request);
         return;
     }
-    for_each_contact (c, &w->all) {
-        if (c != w->all.self) {
+    if (is_minority(w) && raftnode_is_up_to_date(w->rn, &why)) {
+        avoid_rival(w);
+    } else {
+        for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
             seat_report_release(&c->r);
             c->known_at = 0;
         }
+    }
+    if (w->has_rival) {
+        return;
     }
     w->st.lists_differ = seat_leader_lists_differ(w->leader);
     w->st.awaits_later = false;
@@ -594,7 +645,9 @@ static void tick_closed(struct waiting *w)
     if (w->st.order != WAITING_CLOSE) {
         return;
     }
-    if (w->is_disputed) {
+    if (w->has_rival) {
+        avoid_rival(w);
+    } else if (w->is_disputed) {
         say(w, "cluster", "%s; the files stay in place", w->problem.text);
     } else if (w->all.self->seat == NULL) {
         say(w, "left", "%s has left the cluster, and can be switched off: %s",
@@ -614,7 +667,7 @@ void waiting_tick(struct waiting *w)
         tick_running(w, poll_request(w));
     } else if (w->st.order != WAITING_CLOSE || w->rn != NULL) {
         return; /* the order is not carried out yet */
-    } else if (w->self->state == SEAT_CLOSED && !w->is_away) {
+    } else if (w->self->state == SEAT_CLOSED && !w->is_away && !w->has_rival) {
         reopen(w);
     } else {
         (void)poll_request(w);

@@ -20,7 +20,7 @@
 #define THREE   "db1=" URL(1) ",db2=" URL(2) ",db3=" URL(3)
 #define TIMEOUT SIM_ELECTION_TICKS
 
-static char urls[][32] = {"", URL(1), URL(2), URL(3), URL(4), URL(5)};
+static char urls[][32] = {"", URL(1), URL(2), URL(3), URL(4), URL(5), URL(6)};
 static struct cluster_identity ours;
 static const struct cluster_identity other = {.id = {3, [15] = 4}};
 
@@ -33,7 +33,7 @@ static const struct waiting_status *st;
 static struct sim_cluster *cluster;
 static struct errmsg em;
 
-static struct seat_report others[6]; /* by the number in the URL */
+static struct seat_report others[7]; /* by the number in the URL */
 static struct seat members[3];
 static uint64_t grant; /* the id in the next response to a POST */
 static size_t n_posts;
@@ -426,6 +426,54 @@ TEST(test_different_backups_are_named)
     expect(WAITING_OPEN, "cluster", "different backups");
 }
 
+/* Run with a leader and three members, which are a minority of the list. */
+static void start_as_minority(void)
+{
+    use_list(THREE "," URL(4) "," URL(5) "," URL(6));
+    start_running(true);
+    set_empty(5);
+    set_empty(6);
+    set_running(1, 1);
+    set_running(3, 1);
+    set_running(4, 4)->cluster = other;
+}
+
+TEST(test_node_closes_beside_another_cluster_until_that_is_gone)
+{
+    start_as_minority();
+    run(TIMEOUT);
+    assert_int_equal(st->order, WAITING_CLOSE);
+    waiting_ended(w, 0, NULL);
+    expect_waiting("cluster", "10.0.0.4 has data of another cluster");
+    others[4].state = 0;
+    expect_waiting("cluster", "");
+    set_empty(4);
+    run(TIMEOUT);
+    assert_int_equal(st->order, WAITING_OPEN);
+    assert_int_equal(n_posts, 0);
+}
+
+TEST(test_smaller_cluster_does_not_stop_ours)
+{
+    start_as_minority();
+    others[4].members.n = 1;
+    run(TIMEOUT);
+    expect(WAITING_OPEN, "", "");
+}
+
+TEST(test_id_is_not_opened_again_after_its_files_were_deleted)
+{
+    start_as_minority();
+    run(TIMEOUT);
+    waiting_ended(w, 0, NULL);
+    assert_int_equal(vfs_rename(sim_vfs_base(disk), "d/raftexample-2", "a"), 0);
+    assert_int_equal(
+        vfs_rename(sim_vfs_base(disk), "d/raftexample-2-snap", "b"), 0);
+    set_empty(4);
+    run(TIMEOUT);
+    expect(WAITING_EXIT, "disk", "the data is gone");
+}
+
 TEST(test_files_of_an_unknown_member_stay)
 {
     put_data(8, URL(2));
@@ -752,7 +800,7 @@ TEST(test_move_needs_data_at_most_seats)
     set_empty(1);
     set_empty(3);
     start();
-    expect_waiting("leader", "a copy of " URL(5));
+    expect_waiting("leader", "is from " URL(5));
     set_running(1, 0);
     run(TIMEOUT);
     assert_int_equal(st->order, WAITING_OPEN);
