@@ -34,7 +34,7 @@ struct seat_leader {
     const struct seat_list *list;
     uint64_t cluster_name;
     struct claim claims[MEMBERS_MAX];
-    size_t n_claims;
+    size_t n_claims, n_evicted;
     uint64_t lists_at; /* tick of the next comparison with the list */
 };
 
@@ -207,9 +207,8 @@ static const char *refusal_of(const struct seat_leader *l,
                ? "this node is not listed, and may not add a member"
            : !is_listed && is_new && 2 * n_known <= voters->n
                ? "this node is not listed, and lists too few voters"
-           : roster_size(&rn->roster) + is_new > MEMBERS_MAX ||
-                   find_claim(l, asker->url) == MEMBERS_MAX
-               ? "the cluster has too many seats"
+           : roster_size(&rn->roster) + is_new > MEMBERS_MAX
+               ? "the cluster has too many members"
                : NULL;
 }
 
@@ -222,7 +221,11 @@ void seat_leader_ask(struct seat_leader *l, const struct seat_report *asker,
     if (why == NULL) {
         struct claim *c = &l->claims[find_claim(l, asker->url)];
 
-        if (c->url == NULL) {
+        if (c == l->claims + MEMBERS_MAX) { /* forgetting a claim is safe */
+            c = &l->claims[l->n_evicted++ % MEMBERS_MAX];
+            xfree(c->url);
+            *c = (struct claim){.url = xstrdup(asker->url)};
+        } else if (c->url == NULL) {
             c->url = xstrdup(asker->url);
             l->n_claims++;
         }

@@ -3,6 +3,7 @@
  * Each id has a machine of its own, which gets the URL of its seat. */
 
 #include "src/base/alloc.h"
+#include "src/base/bounds.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
 #include "src/members/state.h"
@@ -439,6 +440,20 @@ TEST(test_who_may_ask)
     expect_refusal(1, "--cluster-name");
     asker.cluster_name = 0;
     assert_int_equal(ask(1, TIMEOUT), 4);
+}
+
+TEST(test_many_past_askers_block_no_seat)
+{
+    begin("123");
+    for (unsigned i = 0; i < MEMBERS_MAX + 5; i++) {
+        new_asker(4, "123");
+        xfree(asker.url);
+        asker.url = xasprintf("http://pod-%u:1", i);
+        assert_int_equal(ask_once(1), 0);
+    }
+    stop(3);
+    new_asker(3, "123");
+    assert_int_equal(ask(1, 3 * TIMEOUT), 4);
 }
 
 TEST(test_guest_votes_when_a_leader_lists_it)
