@@ -36,7 +36,8 @@ struct waiting {
     struct seat_report reply;    /* the last refusal of a leader */
     struct raftnode_peer *peers; /* for the next start; the URLs are borrowed */
     size_t n_peers;
-    uint64_t post;         /* number of the POST in flight, or 0 */
+    uint64_t replaced; /* the first holder of our seat that a leader reported */
+    uint64_t post;     /* number of the POST in flight, or 0 */
     uint64_t doubted_at;   /* last tick at which a node may have had data */
     uint64_t requested_at; /* tick of the request to recover, or 0 */
     uint64_t log_at;       /* tick at which to log the reason again */
@@ -122,7 +123,7 @@ static void use_directory(struct waiting *w)
                check(w, seat_dir_set_url(d, w->cfg.url, &em), &em)) {
         w->st = (struct waiting_status){WAITING_OPEN, "data",
                                         .reason = {"loading the data"}};
-        w->post = 0;
+        w->post = w->replaced = 0;
         log_info(w->cfg.lg, "%s is member %" PRI_MEMBER, w->all.self->name,
                  d->id);
     }
@@ -189,8 +190,10 @@ static void take_seat(struct waiting *w)
         !report_may_yield(w->self, r)) {
         return;
     }
-    log_info(w->cfg.lg, "%s; it takes its seat as member %" PRI_MEMBER,
-             w->problem.text, r->granted);
+    (void)errmsg_text(&em, 0, " in place of member %" PRI_MEMBER, w->replaced);
+    log_info(w->cfg.lg, "%s; it takes its seat as member %" PRI_MEMBER "%s",
+             w->problem.text, r->granted,
+             w->replaced != 0 && w->replaced != r->granted ? em.text : "");
     if (check(w,
               seat_dir_begin(w->cfg.dir, r->granted, &r->cluster, w->peers,
                              w->n_peers, &em),
@@ -401,6 +404,9 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
         say(w, "leader", "%s leads, but does not reach this node",
             leader->name);
     } else {
+        const struct seat *holder = seat_list_find(&r->members, w->cfg.url);
+
+        w->replaced = w->replaced == 0 && holder ? holder->id : w->replaced;
         say(w, w->reply.is_held ? "holder" : "seat",
             "%s; asking %s for a seat%s%s", w->problem.text, leader->name,
             w->reply.refusal ? ": " : "",
