@@ -126,7 +126,7 @@ void process_hello(const struct computer *c, struct hello *out)
     out->process = c->process;
     if (c->given.program == PROGRAM_RELEASE) {
         out->kept = 0;
-        memset(out->peers, 0, sizeof(out->peers));
+        out->peers = (struct hello_peers){0};
     }
 }
 
