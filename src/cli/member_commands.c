@@ -48,12 +48,11 @@ int member_find_id(const struct endpoint *to, const char *word, uint64_t *id,
     cluster_free(list);
     return rc < 0 || n == 1
                ? rc
-               : errmsg_text(em, ERR_USAGE,
-                             "%s the name \"%s\": to list the members with "
-                             "their ids, run "
-                             "raftexample member list %s",
-                             n == 0 ? "no member has" : "several members have",
-                             word, to->url);
+               : errmsg_text(
+                     em, ERR_USAGE,
+                     "%s the name \"%s\": see raftexample member list %s",
+                     n == 0 ? "no member has" : "several members have", word,
+                     to->url);
 }
 
 /* --- the command "member list" --- */
@@ -250,8 +249,8 @@ int member_add(const struct command_line *c, struct errmsg *em)
 static void print_removed(uint64_t id)
 {
     (void)printf("member %" PRIu64
-                 " is removed. Its process exits if it is running. After that, "
-                 "you can delete its directories\n",
+                 " is removed. Unless it has --members, its process exits, and "
+                 "then you can delete its directories\n",
                  id);
 }
 
