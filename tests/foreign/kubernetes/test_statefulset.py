@@ -44,6 +44,7 @@ class Clients:
         self.confirmed = {}
         self.times = []  # of the confirmations
         self.is_over = threading.Event()
+        self.locks = [threading.Lock() for _ in range(3)]  # held during each write
         self.threads = [threading.Thread(target=self.write, args=(i,)) for i in range(3)]
 
     def __enter__(self):
@@ -75,9 +76,15 @@ class Clients:
         while not self.is_over.wait(0.05):
             pods = self.kubelet.endpoints(NAME)
             key, value = "/w/%d-%d" % (writer, time.monotonic_ns()), os.urandom(24).hex()
-            if pods and self.call(random.choice(pods), "PUT", key, value)[0] == 204:
-                self.confirmed[key] = value
-                self.times.append(time.monotonic())
+            with self.locks[writer]:
+                if pods and self.call(random.choice(pods), "PUT", key, value)[0] == 204:
+                    self.confirmed[key] = value
+                    self.times.append(time.monotonic())
+
+    @contextlib.contextmanager
+    def paused(self):
+        with self.locks[0], self.locks[1], self.locks[2]:
+            yield
 
     def longest_pause(self, since):
         times = sorted([since, *(t for t in self.times if t > since), time.monotonic()])
@@ -220,6 +227,20 @@ class StatefulSet(unittest.TestCase):
             evict(second, 429)
             self.wait_replaced([first])
 
+    def lose_majority(self):
+        """This is the only accident that needs a command. The survivor's log prints it."""
+        survivor, *lost = (self.pod(i) for i in range(3))
+        with self.accident("delete two volumes, and recover", stops_writes=True):
+            with self.clients.paused():
+                self.assertEqual(self.clients.lost_writes(survivor), [])
+                kubectl("delete", "pvc", *("data-" + p.name for p in lost), "--wait=false")
+                kubectl("delete", "pod", *(p.name for p in lost), "--wait=false")
+                self.wait_replaced(lost)
+            advice = "run on %s: raftexample " % survivor.name
+            words = survivor.wait_said(advice)[0].partition(advice)[2].split()
+            run(*survivor.exec_command("/raftexample", *words))
+            self.cluster = None
+
     def run_accidents(self, install, set_image, grow, list_fewer, scale_down, tls=None):
         self.clients = self.stack.enter_context(Clients(self.kubelet, tls))
         with self.accident("install", stops_writes=True):
@@ -240,6 +261,7 @@ class StatefulSet(unittest.TestCase):
             scale_down(3)
         with self.accident("restart all pods at once", stops_writes=True), self.rolling():
             kubectl("delete", "pods", "--all", "--wait=false")
+        self.lose_majority()
         listed = run(*self.pod(0).exec_command("/raftexample", "member", "list"))
         self.assertEqual(sorted(line.split()[0] for line in listed.splitlines()[1:]), sorted(self.kubelet.pods))
         print("    %d confirmed writes, none lost" % len(self.clients.confirmed))
