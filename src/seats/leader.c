@@ -22,6 +22,7 @@
 struct claim {
     char *url;
     uint64_t seen;       /* process that has last answered at `url`, or 0 */
+    uint64_t seen_at;    /* tick of its first answer */
     uint64_t id, term;   /* id that was proposed for `seen` in `term`, or 0 */
     uint64_t added_at;   /* tick of that proposal */
     uint64_t n_unproven; /* holders in a row that have not caught up */
@@ -149,9 +150,9 @@ static const char *free_seat(struct raftnode *rn, struct claim *c,
     return "the leader is removing the last holder of this seat";
 }
 
-/* Take the next step, and return its description. The last step sets *id. */
+/* Take the next step, and return its description. The last one sets v->id. */
 static const char *answer_claim(struct seat_leader *l, struct claim *c,
-                                bool is_copy, uint64_t *id)
+                                bool is_copy, struct seat_verdict *v)
 {
     struct roster_member holder = addresses_holder(l->rn, c->url, RAFT_NONE);
 
@@ -159,11 +160,12 @@ static const char *answer_claim(struct seat_leader *l, struct claim *c,
      * same id to another process. */
     if (c->id != 0 && c->id == holder.id &&
         c->term == core_state(l->rn).hard.term) {
-        *id = c->id;
+        v->id = c->id;
         c->id = c->seen = 0;
         c->was_copy = false;
         c->n_unproven++;
     } else if (holder.id != 0) {
+        v->is_held = holder.heard_at > c->seen_at;
         return free_seat(l->rn, c, &holder);
     } else if (may_change(l->rn)) {
         add_holder(l, c, is_copy || c->was_copy);
@@ -232,7 +234,7 @@ void seat_leader_ask(struct seat_leader *l, const struct seat_report *asker,
         out->is_held = c->seen != 0 && c->seen != asker->process;
         why = c->seen == 0   ? "the leader has not reached this node's URL"
               : out->is_held ? "the leader finds another process at this URL"
-                             : answer_claim(l, c, asker->is_copy, &out->id);
+                             : answer_claim(l, c, asker->is_copy, out);
     }
     (void)errmsg_text(&out->why, 0, "%s", why);
 }
@@ -244,6 +246,7 @@ void seat_leader_saw(struct seat_leader *l, const char *url,
 
     if (i < l->n_claims && l->claims[i].seen != found->process) {
         l->claims[i].seen = found->process;
+        l->claims[i].seen_at = l->rn->now;
         l->claims[i].id = 0;
     }
 }

@@ -272,6 +272,7 @@ TEST(test_silent_holder_is_replaced_by_a_new_id)
     stop(3);
     new_asker(3, "123");
     assert_int_equal(ask(1, 2 * TIMEOUT - 2), 0);
+    assert_false(verdict.is_held);
     expect(1, "1v 2v 3v");
     take_seat(4, "123");
     expect(2, "1v 2v 4v");
@@ -290,6 +291,7 @@ TEST(test_running_holder_keeps_its_seat)
     begin("123");
     new_asker(3, "123");
     expect_refusal(1, "has just responded");
+    assert_true(verdict.is_held);
     new_asker(1, "123");
     expect_refusal(1, "has just responded");
     expect_refusal(2, "leader has changed");
