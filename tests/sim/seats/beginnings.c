@@ -28,6 +28,11 @@ static void expect_waiting(struct world *w, unsigned seats, uint64_t ms)
     EXPECT(w, all_wait(w, seats));
 }
 
+static bool is_refused(struct computer *c, bool is_forced)
+{
+    return !recover_end(c, recover_begin(c, is_forced));
+}
+
 /* --- founding --- */
 
 static void found_with_crashes(struct world *w, unsigned all)
@@ -52,7 +57,7 @@ static void found_with_crashes(struct world *w, unsigned all)
 
 static void found_late(struct world *w, unsigned all, struct computer *late)
 {
-    bool is_hour = all == FIRST(3) && chance(w, 20);
+    bool is_hour = all <= FIRST(3) && chance(w, 40);
 
     w->names[late->number] = chance(w, 50) ? late : NULL;
     start_all(w, without(all, late));
@@ -154,13 +159,26 @@ static void wipe_founder(struct world *w)
     process_start(founder);
     w->is_calm = true;
     RUN_UNTIL(w, w->n_writes > 0, 30000)
-    if (w->n_writes == 0) {
-        for_each_of (c, w, all) {
-            survivors |= c->node != NULL ? SEAT(c->number) : 0;
-        }
-        (void)recover_any(w, survivors, false);
+    if (w->n_writes > 0) {
+        count(w, FACT_EMPTY_FORMED);
+        settle(w, all);
+        return;
     }
-    count(w, survivors == 0 ? FACT_EMPTY_FORMED : FACT_EMPTY_RECOVERED);
+    for_each_of (c, w, all) {
+        survivors |=
+            c->node != NULL && c->node->applied > 0 ? SEAT(c->number) : 0;
+    }
+    if (survivors != 0) {
+        (void)recover_any(w, survivors, false);
+        count(w, FACT_EMPTY_RECOVERED);
+    } else { /* the command can only advise to begin again */
+        for_each_of (c, w, all) {
+            EXPECT(w, is_refused(c, false));
+            drive_wipe(c);
+        }
+        start_all(w, all);
+        count(w, FACT_EMPTY_NO_ENTRIES);
+    }
     settle(w, all);
 }
 
@@ -205,11 +223,6 @@ void scene_empty(struct world *w)
 }
 
 /* --- recover --in-place --- */
-
-static bool is_refused(struct computer *c, bool is_forced)
-{
-    return !recover_end(c, recover_begin(c, is_forced));
-}
 
 /* Run the command until it is done, and crash the node at one of its calls of
  * the disk. */
@@ -383,7 +396,7 @@ void scene_archive(struct world *w)
         DAMAGED,
         AMBIGUOUS,
         FOREIGN
-    } kind = draw(w, 0, 3);
+    } kind = chance(w, 25) ? 0 : draw(w, 0, 3);
     enum if_empty if_empty = chance(w, 50) ? IF_EMPTY_RESTORE : draw(w, 0, 2);
     bool restores = kind == GOOD && if_empty == IF_EMPTY_RESTORE;
     unsigned all = FIRST(3);
@@ -410,6 +423,15 @@ void scene_archive(struct world *w)
     }
     w->n_heirs = restores;
     start_all(w, all);
+    if (restores && chance(w, 50)) {
+        struct computer *first = &w->computers[1];
+
+        AWAIT(w, waits_for(first, "founder"), PATIENCE_MS);
+        process_plan_crash(first, draw(w, 0, 300));
+        RUN_UNTIL(w, !first->is_running || w->n_heirs == 0, PATIENCE_MS)
+        w->counts->facts[FACT_ARCHIVE_CRASH] += !first->is_running;
+        process_cancel_crash(first);
+    }
     if (restores || (kind == FOREIGN && if_empty != IF_EMPTY_WAIT)) {
         settle(w, all);
         EXPECT(w, w->n_heirs == 0);

@@ -115,6 +115,9 @@ static struct cluster *begin_cluster(struct computer *c)
             fail(w, "clusters", "a second cluster is founded beside data");
         }
         cl->founders = c->drive->founders;
+        for_each_computer (other, w) {
+            cl->founders &= other->flags.is_copy ? ~SEAT(other->seat) : ~0U;
+        }
     }
     return cl;
 }

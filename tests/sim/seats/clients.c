@@ -68,7 +68,7 @@ static void on_client(struct world *w, struct computer *none, void *data)
     for_each_computer (c, w) {
         /* The checks need the id of the cluster, for which only nodes with
          * --members wait before they confirm a write. */
-        if (c->node != NULL && !c->is_asleep &&
+        if (c->node != NULL && !c->is_asleep && !c->drive->is_diverged &&
             (c->waiting != NULL || c->drive->cluster != NULL)) {
             usable[n++] = c;
         }

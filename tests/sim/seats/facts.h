@@ -24,6 +24,8 @@
     X(FLIP, "a bit of a log changes")                                          \
     X(HALF, "one of the two directories is lost")                              \
     X(SET_BACK, "a disk is set back to an old image")                          \
+    X(FULL, "a disk is full")                                                  \
+    X(DISK_ERROR, "a call of a disk fails")                                    \
     X(CUT, "a machine is cut off")                                             \
     X(SLEEP, "a machine is suspended")                                         \
     X(WIPE_LEADER, "wipe: of the leader")                                      \
@@ -48,8 +50,8 @@
     X(IMAGE_LEADER, "image: the leader remembers")                             \
     X(IMAGE_FOLLOWER, "image: only a follower remembers")                      \
     X(IMAGE_LIMIT, "image: nobody remembers, and writes are lost")             \
-    X(SLEEPER_KEEPS, "sleeper: catches up")                                    \
-    X(SLEEPER_NEW, "sleeper: takes a new seat")                                \
+    X(IMAGE_DISPUTED, "image: their last holder waits with its files")         \
+    X(SLEEPER, "sleeper: votes again")                                         \
     X(DAMAGE_2_OF_5, "damage: two of five heal")                               \
     X(DAMAGE_2_OF_3, "damage: two of three wait")                              \
     X(DAMAGE_1_OF_2, "damage: one of two waits")                               \
@@ -70,6 +72,7 @@
     X(EMPTY_DAMAGED, "empty: the member with the data is damaged")             \
     X(EMPTY_FORMED, "empty: the founder is wiped, and a cluster forms")        \
     X(EMPTY_RECOVERED, "empty: the founder is wiped, and recover is needed")   \
+    X(EMPTY_NO_ENTRIES, "empty: the founder is wiped before it sent entries")  \
     X(SIZE_GROWN, "size: the cluster has grown")                               \
     X(SIZE_SHRUNK, "size: the cluster has shrunk")                             \
     X(SIZE_ROLLED_BACK, "size: a change is rolled back halfway")               \
@@ -92,13 +95,18 @@
     X(RECOVER_CRASH, "recover: with a crash in it")                            \
     X(RECOVER_RETURN, "recover: a survivor returns later")                     \
     X(ARCHIVE_RESTORED, "archive: the good one is restored")                   \
+    X(ARCHIVE_CRASH, "archive: the power fails during a restore")              \
     X(ARCHIVE_NOT_ASKED, "archive: waits beside one, without restore")         \
     X(ARCHIVE_DAMAGED, "archive: waits beside a damaged one")                  \
     X(ARCHIVE_AMBIGUOUS, "archive: waits beside an ambiguous one")             \
     X(ARCHIVE_FOREIGN, "archive: a foreign one is not restored")               \
     X(ARCHIVE_WAIT, "archive: --if-empty wait begins nothing")                 \
+    X(COPY, "copy: the replacement of a copy is a copy")                       \
     X(MOVED, "move: all members continue at new URLs")                         \
-    X(STORM, "storm: the cluster heals after random accidents")
+    X(STORM, "storm: the cluster heals after random accidents")                \
+    X(CHAOS_HEALED, "chaos: the cluster heals by itself")                      \
+    X(CHAOS_RECOVERED, "chaos: the cluster asks for recover")                  \
+    X(CHAOS_LOST, "chaos: no usable data is left")
 
 enum fact {
 #define X(name, text) FACT_##name,

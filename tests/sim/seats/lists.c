@@ -22,9 +22,9 @@ static void disturb(struct world *w, unsigned running)
     if (chance(w, 15) && leader_of(w, running) != NULL) {
         count(w, FACT_SIZE_NEW_LEADER);
         process_crash(leader_of(w, running));
-    } else if (chance(w, 20) && __builtin_popcount(voters) >= 3 &&
+    } else if (chance(w, 20) && count_seats(voters) >= 3 &&
                (voters & ~running) == 0 && is_settled(w, voters) &&
-               __builtin_popcount(c->flags.seats) >= 3) {
+               count_seats(c->flags.seats) >= 3) {
         count(w, FACT_SIZE_WIPE);
         drive_wipe(c);
         process_start(c);
@@ -56,7 +56,7 @@ void scene_size(struct world *w)
     unsigned list = found(w, chance(w, 50) ? 1 : 3);
 
     for (uint32_t n = draw(w, 1, 3); n > 0; n--) {
-        unsigned size = (unsigned)__builtin_popcount(list);
+        unsigned size = count_seats(list);
         unsigned next = FIRST(size != 3 ? 3 : chance(w, 70) ? 5 : 1);
         unsigned running = list;
         uint64_t n_changes;
@@ -148,15 +148,15 @@ static bool all_vote(struct world *w, unsigned seats)
 }
 
 /* Restart the machines as a StatefulSet does: from the last to the first, each
- * after the previous one is ready. */
-static void roll(struct world *w, unsigned all, bool wipes, bool is_ordered)
+ * after the previous one is ready. Those in `wiped` lose their disks. */
+static void roll(struct world *w, unsigned all, unsigned wiped, bool is_ordered)
 {
     w->is_calm = true;
-    for (unsigned n = (unsigned)__builtin_popcount(all); n > 0; n--) {
+    for (unsigned n = count_seats(all); n > 0; n--) {
         struct computer *c = &w->computers[n];
 
         process_terminate(c);
-        if (wipes) {
+        if ((wiped & SEAT(n)) != 0) {
             drive_wipe(c);
         }
         run_ms(w, draw(w, 0, 3000));
@@ -209,11 +209,16 @@ void scene_rolling(struct world *w)
         stop_all(w, all);
         start_in_order(w, all);
     } else {
-        (void)found(w, (unsigned)__builtin_popcount(all));
+        (void)found(w, count_seats(all));
     }
     set_program(w, all,
                 kind == FACT_ROLL_BACK ? PROGRAM_CLUSTER : PROGRAM_MEMBERS);
-    roll(w, all, kind == FACT_ROLL_EMPTY,
+    /* Only a leader with --members grants seats, so in a mix only the last
+     * machine can do without its disk. */
+    roll(w, all,
+         kind == FACT_ROLL_EMPTY   ? all
+         : is_old && chance(w, 50) ? SEAT(1)
+                                   : 0,
          kind == FACT_ROLL_ORDERED ||
              (kind != FACT_ROLL_BACK && chance(w, 30)));
     if (is_old) { /* from now on, the cluster heals itself */
@@ -224,6 +229,27 @@ void scene_rolling(struct world *w)
         settle(w, all);
     }
     count(w, kind);
+}
+
+/* A copy gets no vote, even if its replacement lacks --copy. */
+void scene_copy(struct world *w)
+{
+    struct computer *c = pick(w, FIRST(4));
+    unsigned voters = without(FIRST(4), c);
+
+    c->flags.is_copy = true;
+    set_lists(w, FIRST(4), FIRST(4));
+    start_all(w, FIRST(4));
+    settle(w, voters);
+    w->is_calm = true;
+    AWAIT(w, c->node != NULL && check_has_all(c), PATIENCE_MS);
+    lose_data(c);
+    c->flags.is_copy = chance(w, 50);
+    process_start(c);
+    AWAIT(w, c->node != NULL && check_has_all(c), PATIENCE_MS);
+    KEEP(w, w->confirming->voters == voters, 5000);
+    EXPECT(w, raftnode_is_copy(c->node, c->id));
+    count(w, FACT_COPY);
 }
 
 /* All machines get new names, and keep their data and their ids. */

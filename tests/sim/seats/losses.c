@@ -296,6 +296,10 @@ static void meet_nobody(struct world *w, struct computer *c,
     w->confirming->term = w->confirming->applied = 0;
     start_all(w, two);
     await_writes(w, 2);
+    process_start(holder);
+    run_ms(w, 10000);
+    EXPECT(w, !holder->drive->has_left);
+    w->counts->facts[FACT_IMAGE_DISPUTED] += waits_for(holder, "cluster");
 }
 
 /* The disk of a member is set back to an earlier state. */
@@ -340,7 +344,6 @@ void scene_sleeper(struct world *w)
 {
     unsigned all = found(w, 5);
     struct computer *sleeper = pick(w, all);
-    uint64_t id = sleeper->id;
 
     if (chance(w, 50)) {
         accident(w, sleeper, FACT_SLEEP);
@@ -360,7 +363,7 @@ void scene_sleeper(struct world *w)
     sleeper->is_asleep = false;
     process_start(sleeper);
     settle(w, all);
-    count(w, sleeper->id == id ? FACT_SLEEPER_KEEPS : FACT_SLEEPER_NEW);
+    count(w, FACT_SLEEPER);
 }
 
 static bool has_no_node(struct world *w, unsigned seats)
@@ -452,79 +455,4 @@ void scene_disk(struct world *w)
     count(w, FACT_DISK_WORN);
     drive_delete(c->drive, DATA_DIR "/aside");
     settle(w, all);
-}
-
-/* Return whether the data of `c` may be lost: a majority of the seats and of
- * the voters has kept its data, and its members know that they vote. */
-static bool may_lose(struct world *w, unsigned all,
-                     const struct computer *victim)
-{
-    int n_seats = __builtin_popcount(all);
-    int n_sound = 0;
-
-    for_each_of (c, w, without(all, victim)) {
-        n_sound += c->node != NULL && process_is_ready(c, false) &&
-                   !raftnode_is_learner(c->node, c->id) &&
-                   check_is_member(w->confirming, c->id) &&
-                   c->node->conf_state.voters.n >= (size_t)n_seats - 1;
-    }
-    return 2 * n_sound > n_seats;
-}
-
-static void strike(struct world *w, unsigned all, struct computer *c)
-{
-    switch (draw(w, 0, 7)) {
-    case 0:
-        process_crash(c);
-        break;
-    case 1:
-        process_plan_crash(c, draw(w, 0, 40));
-        break;
-    case 2:
-        cut_off(w, SEAT(c->number) | SEAT(pick(w, all)->number));
-        break;
-    case 3:
-        c->is_asleep = c->is_running;
-        accident(w, c, FACT_SLEEP);
-        break;
-    case 4:
-        heal_cuts(w);
-        for_each_computer (other, w) {
-            other->is_asleep = false;
-        }
-        break;
-    default:
-        if (!may_lose(w, all, c)) {
-            break;
-        }
-        if (c->spare != NULL && chance(w, 50)) {
-            drive_swap(c);
-        } else if (chance(w, 40)) {
-            drive_hide(c);
-        } else if (c->node != NULL &&
-                   sim_vfs_hash(c->drive->disk, DATA_DIR "/aside") == 0) {
-            lose_data(c);
-        } else {
-            drive_wipe(c);
-        }
-        process_start(c);
-    }
-}
-
-/* Accidents of all kinds overlap, but a majority keeps its data. */
-void scene_storm(struct world *w)
-{
-    unsigned all = found(w, chance(w, 50) ? 3 : 5);
-
-    for (uint32_t n = draw(w, 5, 20); n > 0; n--) {
-        strike(w, all, pick(w, all));
-        run_ms(w, draw(w, 0, chance(w, 50) ? 500 : 5000));
-    }
-    heal_cuts(w);
-    for_each_computer (c, w) {
-        c->is_asleep = false;
-        process_cancel_crash(c);
-    }
-    settle(w, all);
-    count(w, FACT_STORM);
 }

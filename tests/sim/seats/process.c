@@ -487,6 +487,7 @@ static int begin_waiting(struct computer *c, struct errmsg *em)
         .list = &c->list,
         .url = seat_url(c->seat),
         .process = c->process,
+        .is_copy = c->given.is_copy,
         .if_empty = c->given.if_empty,
         .election_ticks = ELECTION_TICKS,
         .tick_ms = TICK / MS,

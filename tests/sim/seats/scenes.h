@@ -5,7 +5,8 @@
  *   operator.c   the steps and expectations that scenes share
  *   losses.c     lost, damaged, copied and old disks
  *   beginnings.c founding, recovery and archives
- *   lists.c      changes of --members, and rolling updates */
+ *   lists.c      changes of --members, and rolling updates
+ *   storms.c     random accidents that overlap */
 
 #ifndef TESTS_SIM_SEATS_SCENES_H
 #define TESTS_SIM_SEATS_SCENES_H
@@ -55,6 +56,11 @@ extern const size_t n_scenes;
 #define PATIENCE_MS 180000
 
 /* --- operator.c --- */
+
+static inline unsigned count_seats(unsigned seats)
+{
+    return (unsigned)__builtin_popcount(seats);
+}
 
 /* Return one of the machines in `seats`, which must not be empty. */
 struct computer *pick(struct world *w, unsigned seats);
@@ -134,8 +140,10 @@ void expect_heir(struct world *w, unsigned survivors);
     X(rolling)                                                                 \
     X(recover)                                                                 \
     X(archive)                                                                 \
+    X(copy)                                                                    \
     X(move)                                                                    \
-    X(storm)
+    X(storm)                                                                   \
+    X(chaos)
 
 #define X(name) void scene_##name(struct world *w);
 SCENES(X)

@@ -120,6 +120,7 @@ struct flags {
     unsigned seats; /* --members, or the URLs in --cluster */
     enum if_empty if_empty;
     bool has_archive;
+    bool is_copy;
     uint64_t ids[SEATS + 1]; /* the ids in --cluster, by seat */
 };
 
