@@ -252,8 +252,7 @@ void scene_clone(struct world *w)
         AWAIT(w, process_is_ready(twin, false), PATIENCE_MS);
         EXPECT(w, twin->id != id && raftnode_is_guest(twin->node, twin->id));
     } else if (kind == FACT_CLONE_NAME_MOVES) {
-        EXPECT(w, waits_for(twin,
-                            raftnode_is_leader(c->node) ? "leader" : "holder"));
+        EXPECT(w, waits_for(twin, "holder"));
         /* Without its streams, the old holder loses the seat for good. */
         process_crash(c);
         all = without(all, c) | SEAT(twin->number);

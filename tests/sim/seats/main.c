@@ -1,12 +1,13 @@
 /* seats: clusters that run with --members, in virtual time, from a seed.
  *
- *   seats [--seed N] [--seeds N] [--jobs N] [--scene NAME] [--trace [--trace]]
+ *   seats [--seed N] [--seeds N] [--jobs N] [--scene NAME] [--fail-fast]
+ *         [--trace [--trace]]
  *
  * Each seed plays one scene (scenes.h), which --scene can choose instead. A
  * seed that fails prints the end of its trace and the command that repeats it,
- * and the others continue. --trace prints the whole trace, and a second one
- * adds the raft messages. At the end, the program prints how often each
- * accident and each outcome has happened. */
+ * and the others continue, unless --fail-fast is given. --trace prints the
+ * whole trace, and a second one adds the raft messages. At the end, the program
+ * prints how often each accident and each outcome has happened. */
 
 #include <getopt.h>
 #include <stdlib.h>
@@ -18,13 +19,12 @@
 #include "tests/sim/blocks.h"
 #include "tests/sim/seats/scenes.h"
 
-#define FAILURES_MAX 20 /* failed seeds after which a job gives up */
-
 struct args {
     uint64_t seed;
     uint64_t seeds;
     uint64_t jobs;
     const struct scene *scene; /* NULL: the seed chooses it */
+    uint64_t failures_max;     /* failed seeds after which a job gives up */
     int verbosity;
 };
 
@@ -94,7 +94,7 @@ static bool restart_job(const struct args *a, struct job *j, int status)
     printf("repeat:  build/tests/seats --seed %" PRIu64 " --scene %s --trace\n",
            seed, scene_of(a, seed)->name);
     j->next += a->jobs;
-    if (++j->n_failed == FAILURES_MAX || j->next >= a->seeds) {
+    if (++j->n_failed == a->failures_max || j->next >= a->seeds) {
         return false;
     }
     start_job(a, j);
@@ -171,17 +171,19 @@ static bool parse(struct args *a, int argc, char **argv)
         {"seeds", required_argument, NULL, 'n'},
         {"jobs", required_argument, NULL, 'j'},
         {"scene", required_argument, NULL, 'c'},
+        {"fail-fast", no_argument, NULL, 'f'},
         {"trace", no_argument, NULL, 't'},
         {0},
     };
 
     for (int c; (c = getopt_long(argc, argv, "", options, NULL)) != -1;) {
         a->verbosity += c == 't';
+        a->failures_max = c == 'f' ? 1 : a->failures_max;
         if (!(c == 's'   ? read_number(&a->seed)
               : c == 'n' ? read_number(&a->seeds)
               : c == 'j' ? read_number(&a->jobs)
               : c == 'c' ? read_scene(&a->scene)
-                         : c == 't')) {
+                         : c == 't' || c == 'f')) {
             return false;
         }
     }
@@ -191,7 +193,7 @@ static bool parse(struct args *a, int argc, char **argv)
 static int usage(void)
 {
     (void)fputs("usage: seats [--seed N] [--seeds N] [--jobs N] [--scene NAME] "
-                "[--trace]\nscenes:",
+                "[--fail-fast] [--trace]\nscenes:",
                 stderr);
     for (size_t i = 0; i < n_scenes; i++) {
         (void)fprintf(stderr, " %s", scenes[i].name);
@@ -202,7 +204,7 @@ static int usage(void)
 
 int main(int argc, char **argv)
 {
-    struct args a = {.seed = 1, .seeds = 1, .jobs = 1};
+    struct args a = {.seed = 1, .seeds = 1, .jobs = 1, .failures_max = 20};
     struct job *jobs;
 
     if (!parse(&a, argc, argv)) {
