@@ -526,7 +526,8 @@ static void decide(struct waiting *w, enum seat_recover request)
     }
     (void)contacts_meet(&w->all, text_bytes(w->cfg.dir->url));
     s = survey_count(&w->all);
-    w->st.awaits_later = s.is_later_silent && s.known_at > 0 && !s.is_led;
+    w->st.is_leaderless = s.known_at > 0 && !s.is_led;
+    w->st.awaits_later = s.is_later_silent && w->st.is_leaderless;
     w->st.lists_differ = s.differs != NULL;
     if (s.silent != NULL || s.used != NULL) {
         w->doubted_at = w->all.now;
@@ -619,7 +620,7 @@ static void tick_running(struct waiting *w, enum seat_recover request)
         return;
     }
     w->st.lists_differ = seat_leader_lists_differ(w->leader);
-    w->st.awaits_later = false;
+    w->st.awaits_later = w->st.is_leaderless = false;
     if (raftnode_is_forming(w->rn) ||
         (raftnode_is_learner(w->rn, id) && !raftnode_is_copy(w->rn, id))) {
         say(w, "vote", "waiting until the new members have caught up and vote");

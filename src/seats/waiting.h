@@ -58,6 +58,7 @@ struct waiting_status {
     /* Nobody reports a leader, and a seat after this one is silent. That is
      * enough for /readyz?ordered. */
     bool awaits_later;
+    bool is_leaderless; /* all nodes were asked, and none reports a leader */
 };
 
 /* Look at the data directory. The first order may already be to open it. */

@@ -42,7 +42,7 @@ function placeChildren(parent, elements) {
     });
 }
 
-const names = new Map(); /* of members that have answered, by id */
+const names = new Map(); /* of the members, by id */
 const nameOf = (id) => names.get(id) ?? `Node ${id}`;
 
 /* JavaScript has no numbers for ids up to 2^64 - 1, so large ones are quoted and remain text. The pattern

@@ -153,9 +153,10 @@ async function pollRelay() {
 function followMembership(status, isNews) {
     const listed = new Set(status.members.map((m) => m.id));
 
-    for (const {id, url, role, awaited: isAwaited = false, copy: isCopy = false} of status.members) {
+    for (const {id, url, role, name, awaited: isAwaited = false, copy: isCopy = false} of status.members) {
         const member = members.get(id) ?? newMember(id);
 
+        names.set(id, name ?? nameOf(id));
         if (isNews && !members.has(id)) {
             report('change', `${nameOf(id)} was added as a ${isCopy ? 'copy without a vote' : role}`);
         } else if (isNews && member.role === 'learner' && role === 'voter') {

@@ -1,0 +1,214 @@
+/* Both ends of /raft/seat (src/seats/report.h), and who may become a guest. */
+
+#include "src/modules/seats/seating.h"
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/client/credentials.h"
+
+#define SEAT_PATH "/raft/seat"
+
+/* --- calls of other nodes, each on a connection of its own --- */
+
+struct call {
+    struct list link;
+    struct waiting *waiting;
+    uint64_t id;
+    uint64_t ticks_left;
+    struct http_client *client; /* NULL outside the phase of the call */
+    bool is_ok;
+    struct buf body;
+};
+
+static void on_response(void *ctx, const struct http_head *head)
+{
+    ((struct call *)ctx)->is_ok = head->status == 200;
+}
+
+static void on_body(void *ctx, struct bytes data)
+{
+    struct call *c = ctx;
+
+    c->is_ok &= buf_append(&c->body, data.data, data.len) == 0;
+}
+
+static void on_end(void *ctx, int rc, const char *why)
+{
+    struct call *c = ctx;
+
+    if (rc == 0) {
+        why = c->is_ok ? NULL : "it does not run with --members";
+    } else if (text_starts_with(text_bytes(why), "resolve")) {
+        why = "its name does not resolve";
+    }
+    list_remove(&c->link);
+    waiting_answer(c->waiting, c->id, buf_bytes(&c->body), why);
+    http_client_close(c->client);
+    buf_release(&c->body);
+    xfree(c);
+}
+
+void calls_begin(void *ctx, uint64_t id, const char *url, struct bytes post,
+                 uint64_t ticks)
+{
+    static const struct http_client_ops ops = {on_response, on_body, on_end};
+    struct seating *g = ctx;
+    struct call *c = xcalloc(1, sizeof(*c));
+    struct http_client_options co = {
+        .head_max = HTTP_HEADERS_MAX, .ops = &ops, .ctx = c};
+    char target[sizeof(SEAT_PATH "?from=") + ADDR_URL_MAX];
+    struct http_request r = {.method = post.len > 0 ? "POST" : "GET",
+                             .target = target,
+                             .body = post};
+
+    *c = (struct call){.waiting = g->waiting, .id = id, .ticks_left = ticks};
+    buf_init(&c->body, SEAT_REPORT_MAX);
+    list_push_back(&g->calls, &c->link);
+    (void)snprintf(target, sizeof(target), SEAT_PATH "?from=%s", g->url);
+    /* Any node can name a leader, so only listed ones get the credentials. */
+    if (post.len > 0 && seat_list_find(&g->list, url) != NULL) {
+        r.fields = buf_cstr(&g->credentials);
+    }
+    if (g->net != NULL &&
+        addr_parse_url(text_bytes(url), &co.addr, NULL) == 0 &&
+        !co.addr.is_unix) {
+        co.filter = g->peer_port->filter;
+        c->client = http_client_new(g->net, &co);
+        http_client_request(c->client, &r);
+    }
+}
+
+void calls_tick(struct seating *g)
+{
+    list_for_each_safe (it, &g->calls) {
+        struct call *c = container_of(it, struct call, link);
+
+        if (c->client == NULL || c->ticks_left-- <= 1) {
+            on_end(c, ERR_TIMED_OUT, "it does not answer");
+        }
+    }
+}
+
+/* Calls in flight fail at the first tick of the next phase. Until then, all
+ * requests get the last report. */
+void calls_end_phase(struct seating *g)
+{
+    g->net = NULL;
+    buf_reset(&g->report);
+    waiting_get(g->waiting, &g->report);
+    list_for_each (it, &g->calls) {
+        struct call *c = container_of(it, struct call, link);
+
+        http_client_close(c->client);
+        c->client = NULL;
+    }
+    if (g->login.cb != NULL) {
+        g->peer_port->gate->forget(g->peer_port->gate->access, &g->login);
+        g->login.cb = NULL;
+    }
+}
+
+int calls_init(struct seating *g, struct errmsg *em)
+{
+    struct credentials c = {.env_path = g->o->env_path};
+    struct endpoint to = {.token = g->o->token};
+    int rc = credentials_find(&c, &to, options_environment, NULL, em);
+
+    list_init(&g->calls);
+    buf_init(&g->credentials, BUF_UNLIMITED);
+    buf_init(&g->report, BUF_UNLIMITED);
+    if (rc == 0 && to.token != NULL) {
+        (void)buf_printf(&g->credentials, "Authorization: Bearer %s\r\n",
+                         to.token);
+    } else if (rc == 0 && to.login != NULL) {
+        char *both = xasprintf("%.*s:%s", (int)c.login.user.len,
+                               c.login.user.data, c.login.password.data);
+
+        (void)buf_append_str(&g->credentials, "Authorization: Basic ");
+        text_put_base64(&g->credentials, text_bytes(both));
+        (void)buf_append_str(&g->credentials, "\r\n");
+        xfree(both);
+    }
+    credentials_release(&c);
+    return rc;
+}
+
+/* --- requests of other nodes --- */
+
+static void on_login(struct access_login *l)
+{
+    l->cb = NULL;
+}
+
+/* Return whether the sender may add a member. With --peer-ca, it has shown a
+ * certificate. A password is checked in the background, and counts when the
+ * sender repeats its request. */
+static bool may_be_guest(struct seating *g, struct http_exchange *x,
+                         struct bytes authorization)
+{
+    const struct http_gate *gate = g->peer_port->gate;
+
+    if (g->o->members_from_loopback || g->o->peer_tls.ca != NULL ||
+        http_gate_limits(gate) == ACCESS_FREE) {
+        return !g->o->members_from_loopback;
+    }
+    struct access_client c = gate->identify(gate->access, authorization,
+                                            http_exchange_peer(x), NULL);
+    enum access_verdict v = gate->check(gate->access, &c, ACCESS_MEMBERS,
+                                        (struct bytes){0}, (struct bytes){0});
+
+    if (v == ACCESS_PENDING && g->login.cb == NULL) {
+        g->login = (struct access_login){.cb = on_login, .peer = "of a seat"};
+        gate->login(gate->access, &g->login, authorization);
+    }
+    return v == ACCESS_GRANTED;
+}
+
+static void respond(struct seating *g, struct http_exchange *x, int status)
+{
+    http_respond(x, &(struct http_response){status, "application/protobuf",
+                                            .body = buf_bytes(&g->report)});
+}
+
+/* The exchange has data if the sender may be a guest. */
+static void on_post(void *ctx, struct http_exchange *x, struct bytes body)
+{
+    struct seating *g = ctx;
+    int rc = 0;
+
+    if (g->net != NULL) {
+        buf_reset(&g->report);
+        rc = waiting_post(g->waiting, body, http_exchange_data(x) != NULL,
+                          &g->report);
+    }
+    respond(g, x, rc < 0 ? 400 : 200);
+}
+
+bool calls_take(void *ctx, struct http_exchange *x, const struct http_head *h)
+{
+    static const struct http_server_ops ops = {.on_complete = on_post};
+    struct bytes query = h->target;
+    struct seating *g = ctx;
+
+    if (!text_is(text_cut(&query, '?'), SEAT_PATH)) {
+        return false;
+    }
+    if (text_is(h->method, "POST")) {
+        bool may = g->net != NULL &&
+                   may_be_guest(g, x, http_head_field(h, "Authorization"));
+
+        http_exchange_set_ops(x, &ops, g);
+        http_exchange_set_data(x, may ? g : NULL);
+        http_accept_body(x, SEAT_REPORT_MAX);
+        return true;
+    }
+    if (g->net != NULL) {
+        if (text_is(text_cut(&query, '='), "from")) {
+            waiting_called(g->waiting, query, false);
+        }
+        buf_reset(&g->report);
+        waiting_get(g->waiting, &g->report);
+    }
+    respond(g, x, 200);
+    return true;
+}

@@ -1,0 +1,176 @@
+/* The ports of a process without a node, and the pages about its seat. */
+
+#include "src/modules/seats/seating.h"
+
+#include "src/base/bounds.h"
+#include "src/base/json.h"
+#include "src/modules/pages/health.h"
+#include "src/modules/pages/metrics_page.h"
+#include "src/rpc/http2.h"
+#include "src/server/metric_text.h"
+
+void seating_put_status(void *own, struct buf *body)
+{
+    const struct seating *g = own;
+
+    (void)buf_append_str(body, ",\"seat\":");
+    (void)json_put_text(body, g->url);
+    (void)buf_append_str(body, ",\"waits_for\":");
+    (void)json_put_text(body, g->status->reason.text);
+}
+
+void seating_put_metrics(void *own, struct buf *body)
+{
+    const struct seating *g = own;
+
+    metric_head(body, "raftexample_waiting", "gauge",
+                "Whether this node waits, and for what.");
+    (void)buf_printf(body, "raftexample_waiting{for=\"%s\"} %d\n",
+                     g->status->word, g->status->word[0] != '\0');
+    metric_put(body, "raftexample_lists_differ", "gauge",
+               "Whether another node has a different --members.",
+               g->status->lists_differ);
+    metric_head(
+        body, "raftexample_replacements_total", "counter",
+        "How often this leader has replaced the member with this name.");
+    for (size_t i = 0; g->net != NULL && i < g->list.n; i++) {
+        (void)buf_append_str(body, "raftexample_replacements_total{");
+        metric_put_label(body, "name", g->list.items[i].name);
+        (void)buf_printf(
+            body, "} %" PRIu64 "\n",
+            waiting_replacements(g->waiting, g->list.items[i].url));
+    }
+}
+
+/* Append /readyz if the seat alone decides it. */
+int seating_readyz(void *own, enum module_port port, struct bytes path,
+                   struct buf *body, const char **type)
+{
+    const struct seating *g = own;
+
+    (void)port;
+    if (body == NULL || g->status->word[0] == '\0' ||
+        !text_is(text_cut(&path, '?'), "/readyz")) {
+        return 0;
+    }
+    bool is_ready =
+        g->status->awaits_later && health_has(path, "ordered", NULL);
+
+    *type = "text/plain; charset=utf-8";
+    (void)buf_printf(body, is_ready ? "ok\n" : "[-]seat failed: %s\n",
+                     g->status->reason.text);
+    return is_ready ? 200 : 503;
+}
+
+static const char *reason(void *ctx)
+{
+    return ((struct seating *)ctx)->status->reason.text;
+}
+
+/* Respond to probes, and to all else with status 503 and the reason. */
+static void on_request(void *ctx, struct http_exchange *x,
+                       const struct http_head *h)
+{
+    bool reads = text_is(h->method, "GET") || text_is(h->method, "HEAD");
+    struct bytes query = reads ? h->target : text_bytes("");
+    struct bytes path = text_cut(&query, '?');
+    const char *type = "text/plain; charset=utf-8";
+    struct seating *g = ctx;
+    struct buf b;
+    int code = 503;
+
+    buf_init(&b, BUF_UNLIMITED);
+    if (text_is(path, "/livez") || text_starts_with(path, "/livez/") ||
+        (text_is(path, "/health") &&
+         health_has(query, "serializable", "true"))) {
+        (void)buf_append_str(&b, "ok\n");
+        code = 200;
+    } else if (text_is(path, "/readyz") && g->status->word[0] != '\0') {
+        code = seating_readyz(g, MODULE_CLIENTS, h->target, &b, &type);
+    } else if (text_is(path, "/metrics")) {
+        seating_put_metrics(g, &b);
+        type = METRICS_TYPE;
+        code = 200;
+    } else if (text_is(path, "/status") || text_is(path, "/health") ||
+               text_starts_with(h->target, "/v3")) {
+        /* One object has the fields of these pages, and of etcd's errors. */
+        (void)buf_append_str(
+            &b, "{\"health\":\"false\",\"healthy\":false,\"reason\":");
+        (void)json_put_text(&b, reason(g));
+        (void)buf_printf(&b, ",\"code\":%d,\"message\":", RPC_UNAVAILABLE);
+        (void)json_put_text(&b, reason(g));
+        seating_put_status(g, &b);
+        (void)buf_append_str(&b, "}\n");
+        type = "application/json";
+    } else {
+        (void)buf_printf(&b, "%s\n", reason(g));
+    }
+    http_respond(x, &(struct http_response){code, type, .body = buf_bytes(&b)});
+    buf_release(&b);
+}
+
+static void on_member_request(void *ctx, struct http_exchange *x,
+                              const struct http_head *h)
+{
+    struct seating *g = ctx;
+
+    if (g->net != NULL && http_head_count(h, "X-Server-From") > 0) {
+        waiting_called(g->waiting, http_head_field(h, "X-PeerURLs"), true);
+    }
+    if (!calls_take(g, x, h)) {
+        on_request(g, x, h);
+    }
+}
+
+/* Clients of gRPC spread their calls over all members that accept HTTP/2, and
+ * do not repeat a write. So it is refused while other members may serve. */
+static void on_http2(void *ctx, struct http_conn *c,
+                     const struct http_listener_options *o)
+{
+    if (!o->http2_unoffered) {
+        http2_accept(ctx, c, o);
+    }
+}
+
+int lobby_open(struct seating *g, struct http_net *net,
+               struct http_listener_options ports[3], struct errmsg *em)
+{
+    static const struct http_server_ops ops[] = {
+        {.on_request = on_member_request}, {.on_request = on_request}};
+    int rc = 0;
+
+    g->http2 = http2_new(&(struct rpc_services){
+        .ctx = g, .elsewhere = reason, .is_waiting = true});
+    for (size_t i = 0; i < 3 && rc == 0 && addr_is_set(&ports[i].addr); i++) {
+        struct http_listener_options *o = &ports[i];
+
+        o->what = "waiting";
+        o->listens_later = o->binds_later = false;
+        o->evicts = o->http2_unoffered = true;
+        o->conns_max = PEER_CONNS_MAX;
+        o->header_timeout_ms = o->body_timeout_ms = HTTP_HEADER_TIMEOUT_MS;
+        o->ops = &ops[i > 0];
+        o->ctx = g;
+        o->http2 = on_http2;
+        o->http2_ctx = g->http2;
+        rc = http_listener_open(net, o, &g->ports[i], em);
+        g->n_ports += rc == 0;
+    }
+    return rc;
+}
+
+static void on_port_closed(void *ctx)
+{
+    ((struct seating *)ctx)->n_ports--;
+}
+
+void lobby_close(struct seating *g, uv_loop_t *loop)
+{
+    for (size_t i = 0; i < g->n_ports; i++) {
+        http_listener_close(g->ports[i], on_port_closed, g);
+    }
+    while (g->n_ports > 0) {
+        (void)uv_run(loop, UV_RUN_NOWAIT);
+    }
+    http2_free(g->http2);
+}

@@ -1,0 +1,63 @@
+/* The process of a node with --members. src/seats decides what happens, and
+ * this module does the I/O. The process goes through three phases, and begins
+ * again if its node ends without a signal:
+ *
+ *   waiting  The lobby serves the ports. It is a server without a node.
+ *   loading  The server reads the data. A second thread runs the lobby, and
+ *            only reads the status of `waiting`.
+ *   running  The server has the ports, and runs the node. */
+
+#ifndef SRC_MODULES_SEATS_SEATING_H
+#define SRC_MODULES_SEATS_SEATING_H
+
+#include "src/base/list.h"
+#include "src/net/gate.h"
+#include "src/net/http.h"
+#include "src/seats/waiting.h"
+#include "src/server/module.h"
+#include "src/server/options.h"
+
+struct seating {
+    const struct options *o;
+    struct seat_list list;  /* --members */
+    char url[ADDR_URL_MAX]; /* this node's seat */
+    struct waiting *waiting;
+    const struct waiting_status *status;
+    /* Those of the lobby or of the server. `net` is NULL unless `waiting` may
+     * be called. */
+    struct http_net *net;
+    const struct http_listener_options *peer_port;
+    struct list calls;
+    struct buf credentials;         /* header line for a POST, or empty */
+    struct buf report;              /* last response to /raft/seat */
+    struct access_login login;      /* check of another node's password */
+    struct http_listener *ports[3]; /* for members, clients and metrics */
+    size_t n_ports;
+    struct http2 *http2;
+};
+
+/* self.c: set g->url to this node's seat, and wait for a host to resolve. */
+MUST_CHECK int self_find(struct seating *g, struct errmsg *em);
+void self_await_name(const struct errmsg *em);
+
+/* calls.c: both ends of /raft/seat. `ctx` is the struct seating. */
+MUST_CHECK int calls_init(struct seating *g, struct errmsg *em);
+void calls_begin(void *ctx, uint64_t id, const char *url, struct bytes post,
+                 uint64_t ticks);
+void calls_tick(struct seating *g);
+void calls_end_phase(struct seating *g);
+bool calls_take(void *ctx, struct http_exchange *x, const struct http_head *h);
+
+/* lobby.c: the ports without a node. Close them even after an error. */
+MUST_CHECK int lobby_open(struct seating *g, struct http_net *net,
+                          struct http_listener_options ports[3],
+                          struct errmsg *em);
+void lobby_close(struct seating *g, uv_loop_t *loop);
+
+/* lobby.c: functions of struct module, for pages of all phases. */
+void seating_put_status(void *own, struct buf *body);
+void seating_put_metrics(void *own, struct buf *body);
+int seating_readyz(void *own, enum module_port port, struct bytes path,
+                   struct buf *body, const char **type);
+
+#endif /* SRC_MODULES_SEATS_SEATING_H */
