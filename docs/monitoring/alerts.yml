@@ -36,6 +36,34 @@ groups:
           summary: "{{ $labels.instance }} has not been ready for an hour: {{ $labels.reason }}"
           description: "The log of this member has the reason. A new member becomes a voter when it has received all data, which needs enough memory and disk space."
 
+      # A node without data has none of the metrics above. One that has left the
+      # cluster needs nothing.
+      - alert: RaftexampleWaiting
+        expr: max without (for) (raftexample_waiting{job="raftexample", for!="left"}) == 1
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has waited for ten minutes"
+          description: "This node serves no clients, or does not vote yet. /readyz and its log have the reason, and what to do."
+
+      - alert: RaftexampleListsDiffer
+        expr: raftexample_lists_differ{job="raftexample"} == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} and another node have different lists of members"
+          description: "Until all nodes run with the same --members, a new member may get no vote, and no member is removed."
+
+      - alert: RaftexampleReplaced
+        expr: increase(raftexample_replacements_total{job="raftexample"}[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.name }} was replaced, because it had no usable data"
+          description: "The member returns by itself. Unless you have emptied its directory, check its disk, and whether its volume is mounted. Its log has the reason."
+
       # Somebody has to act on each error in the log. The second half of the
       # expression finds errors during the start, which increase() does not see.
       - alert: RaftexampleErrors

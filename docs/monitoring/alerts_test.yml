@@ -142,6 +142,45 @@ tests:
           - labels: ALERTS{alertname="RaftexampleErrors", alertstate="firing", severity="warning", job="raftexample", instance="a"}
             value: 1
 
+  - name: a member that loses its disk, and waits for changing reasons
+    interval: 1m
+    input_series:
+      - series: raftexample_waiting{job="raftexample", instance="a", for="leader"}
+        values: 1x5 stale
+      - series: raftexample_waiting{job="raftexample", instance="a", for="seat"}
+        values: _x6 1x9 stale
+      - series: raftexample_waiting{job="raftexample", instance="c", for="left"}
+        values: 1x90
+      - series: raftexample_replacements_total{job="raftexample", instance="b", name="db1"}
+        values: 0x15 1x80
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 12m
+        exp_samples:
+          - labels: ALERTS{alertname="RaftexampleWaiting", alertstate="firing", severity="critical", job="raftexample", instance="a"}
+            value: 1
+      - expr: ALERTS
+        eval_time: 30m
+        exp_samples:
+          - labels: ALERTS{alertname="RaftexampleReplaced", alertstate="firing", severity="warning", job="raftexample", instance="b", name="db1"}
+            value: 1
+      - expr: ALERTS
+        eval_time: 90m
+
+  - name: a change of the list that was not completed
+    interval: 1m
+    input_series:
+      - series: raftexample_lists_differ{job="raftexample", instance="a"}
+        values: 1x70
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+      - expr: ALERTS
+        eval_time: 65m
+        exp_samples:
+          - labels: ALERTS{alertname="RaftexampleListsDiffer", alertstate="firing", severity="warning", job="raftexample", instance="a"}
+            value: 1
+
   - name: an archive whose disk is full
     interval: 1m
     input_series:

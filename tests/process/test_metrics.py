@@ -11,6 +11,7 @@ import unittest
 import clock
 from clock import TimedCluster
 from cluster import PATIENCE, ROOT, Cluster, free_port, http, wait_for
+from seated import SeatedCluster
 
 prepare = clock.prepare
 
@@ -174,7 +175,7 @@ class Metrics(unittest.TestCase):
         """The alerts and the dashboard use only metrics that exist."""
         self.promtool("check", "rules", os.path.join(MONITORING, "alerts.yml"))
         self.promtool("test", "rules", os.path.join(MONITORING, "alerts_test.yml"))
-        with Cluster(1, start=False) as c:
+        with SeatedCluster(1, start=False) as c:
             c.flags["archive"] = os.path.join(c.dir, "archive")
             c.start()
             page = read(c[1].port)[1].decode()
