@@ -212,7 +212,7 @@ class Guests(unittest.TestCase):
         guest.listing = c.listed + [guest]
         for env in attempts[:-1]:
             guest.start(env=env)
-            c.wait_reason(guest, "does not list")
+            c.wait_reason(guest, "may not add a member")
             c.pass_time(10)
             self.assertEqual(len(c.nodes[0].status()["members"]), 1)
             self.assertEqual(guest.stop(), 0)
