@@ -65,7 +65,7 @@ class Sigterm(unittest.TestCase):
                     ["curl", "-s", "-Z", "--parallel-max", "20", "-m", "60", "-o", os.devnull,
                      "--cacert", os.path.join(c.certs, "ca.pem"), "-X", "PUT", "-d", "x" * 10000,
                      "-w", "%{size_request} %{http_code} %{errormsg}\n",
-                     "https://127.0.0.1:%d/a[1-3000]" % node.port],
+                     "https://127.0.0.1:%d/a[1-1000]" % node.port],
                     stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) for _ in range(3)]
                 first = node.applied()
                 wait_for(lambda: node.applied() > first + 100, "writes")

@@ -126,6 +126,7 @@ STAGES = """
 build  | gate | build   | a | echo built >order
 nodes  | gate | nodes   | b | echo "nodes $TEST_PORTS" >>order | echo prepared >>order
 counts | gate | compute |   | cat output; exit $(cat status)
+sum    | gate | compute |   | cat compiled >>order | echo summed >compiled
 long   | all  | alone   | c | echo "long $SEED" >>order
 """
 
@@ -155,7 +156,7 @@ class Ci(unittest.TestCase):
     def test_gate_installs_and_prepares_first(self):
         self.assertIn("SEED=1;", self.ci(SEED="7").stdout)
         self.assertEqual(self.lines_of("tools"), ["a b"])
-        self.assertRegex(" ".join(self.lines_of("order")), r"^built prepared nodes \d+-\d+$")
+        self.assertRegex(" ".join(self.lines_of("order")), r"^built prepared nodes \d+-\d+ summed$")
 
     def test_all_prints_a_fresh_seed(self):
         seeds = [re.match(r"SEED=(\d+)", self.ci("all").stdout)[1] for _ in range(3)]
@@ -167,7 +168,7 @@ class Ci(unittest.TestCase):
         self.assertEqual(self.lines_of("order"), ["built", "long 7"])
         p = self.ci("lnog")
         self.assertEqual(p.returncode, 2)
-        self.assertIn('no stage "lnog", but: build nodes counts long', p.stderr)
+        self.assertIn('no stage "lnog", but: build nodes counts sum long', p.stderr)
 
     def test_verdicts(self):
         """The installation and the build count as two tests."""

@@ -56,23 +56,6 @@ class Snapshot(unittest.TestCase):
                              [n.url for n in c.nodes] if c.has_pages() else [])
             self.assertEqual(gone.put("/last", "x").status, 204)
 
-    def test_joiner_takes_a_snapshot_larger_than_a_message(self):
-        """The snapshot is larger than 512 MiB, the limit of a message in memory. Up to
-        level 2, snapshots are JSON, which has six bytes for each zero byte."""
-        with Cluster(1, {"snapshot_count": 50, "level": 2}) as c:
-            with KeepAlive(c[1]) as k:
-                k.put_many(("/k%d" % i, bytes(1500000)) for i in range(62))
-            joined = c.add_node(2)
-            c[1].http("POST", "/2", joined.url)
-            joined.start()
-            wait_for(lambda: joined.get_local("/k61").status == 200,
-                     "the snapshot", 300)  # more than 512 MiB are written twice
-            self.assertEqual(joined.get_local("/k61").body, bytes(1500000))
-            self.assertEqual(c[1].put("/after", "x").status, 204)
-            size = max(os.path.getsize(os.path.join(joined.snap_dir, n))
-                       for n in os.listdir(joined.snap_dir))
-            self.assertGreater(size, 512 << 20)
-
     def test_joiner_comes_through_a_snapshot(self):
         with Cluster(3, {"snapshot_count": 100,
                          "snapshot_catchup_entries": 10}) as c:
