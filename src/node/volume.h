@@ -25,10 +25,12 @@
 #ifndef SRC_NODE_VOLUME_H
 #define SRC_NODE_VOLUME_H
 
-#include "src/base/common.h"
+#include "src/base/bounds.h"
 
 struct logger;
 struct vfs;
+
+#define LARGE_SNAPSHOT_BYTES (256 * MiB) /* members take turns with these */
 
 /* The result of a measurement. Sizes are in bytes. */
 struct volume_use {
