@@ -42,6 +42,8 @@ static void exchange(struct bytes request)
 struct grpc_kind {
     const char *path;
     struct bytes message;
+    struct bytes create; /* request for each watcher of the call's key */
+    size_t n_watchers;
 };
 
 static void put_frame(struct buf *b, uint8_t type, uint8_t flags, uint32_t id,
@@ -102,7 +104,8 @@ static void put_preface(struct buf *b)
 
 static void put_message(struct buf *b, struct bytes message)
 {
-    (void)buf_append(b, "\0\0\0\0", 4);
+    (void)buf_append(b, "\0\0\0", 3);
+    (void)buf_append_byte(b, (uint8_t)(message.len >> 8));
     (void)buf_append_byte(b, (uint8_t)message.len);
     (void)buf_append(b, message.data, message.len);
 }
@@ -155,12 +158,10 @@ static void call(const void *kind, uint32_t n)
 
 /* --- events --- */
 
-#define WATCHERS 100
-
 static struct fake_end watching;
 
-/* Create watchers of the key, in one stream. */
-static void watch(struct bytes create)
+/* Replace the watchers by those of `k`, in one stream. */
+static void watch(const struct grpc_kind *k)
 {
     struct buf in;
     struct buf data;
@@ -169,11 +170,12 @@ static void watch(struct bytes create)
     buf_init(&data, BUF_UNLIMITED);
     put_preface(&in);
     put_head(&in, "/etcdserverpb.Watch/Watch", 1);
-    for (int i = 0; i < WATCHERS; i++) {
-        put_message(&data, create);
+    for (size_t i = 0; i < k->n_watchers; i++) {
+        put_message(&data, k->create);
     }
     put_frame(&in, NGHTTP2_DATA, 0, 1, data.data, data.len);
     buf_release(&data);
+    api_release(&watching);
     api_dial(&watching, SIZE_MAX);
     api_give(&watching, buf_bytes(&in));
     buf_release(&in);
@@ -182,12 +184,15 @@ static void watch(struct bytes create)
 /* Make a call while the key is watched. The first call creates the watchers. */
 static void call_watched(const void *kind, uint32_t n)
 {
-    if (watching.handle == NULL) {
-        watch((struct bytes){(const uint8_t *)"\x0a\5\x0a\3key", 7});
+    static const struct grpc_kind *k;
+
+    if (k != kind) {
+        k = kind;
+        watch(k);
     }
     buf_reset(&watching.got);
     call(kind, n);
-    assert_true(watching.got.len > (size_t)WATCHERS * strlen(VALUE));
+    assert_true(watching.got.len > k->n_watchers * strlen(VALUE));
 }
 
 /* --- HTTP/1.1 --- */
@@ -209,16 +214,34 @@ static void ask(const void *request, uint32_t n)
 #define PUT   "\x0a\3key\x12\x64" VALUE
 #define RANGE "\x0a\3key"
 
-static const struct grpc_kind put = {"/etcdserverpb.KV/Put", MESSAGE(PUT)};
-static const struct grpc_kind range = {"/etcdserverpb.KV/Range",
-                                       MESSAGE(RANGE)};
+/* Kubernetes renews the lease of a node like this, and its watchers ask for the
+ * previous value. This comparison of the revision always succeeds. */
+#define NODE     "\x2d/registry/leases/kube-node-lease/node-0000001"
+#define IF_MOD   "\x0a\x37\x08\2\x10\2\x1a" NODE "\x30\xff\xff\x7f"
+#define THEN_PUT "\x12\xa9\4\x12\xa6\4\x0a" NODE "\x12\xf4\3"
+#define ELSE_GET "\x1a\x31\x0a\x2f\x0a" NODE
+
+static const struct grpc_kind put = {
+    .path = "/etcdserverpb.KV/Put",
+    .message = MESSAGE(PUT),
+    .create = MESSAGE("\x0a\5\x0a\3key"),
+    .n_watchers = 100,
+};
+static const struct grpc_kind range = {.path = "/etcdserverpb.KV/Range",
+                                       .message = MESSAGE(RANGE)};
 static const struct grpc_kind txn = {
-    "/etcdserverpb.KV/Txn",
-    MESSAGE("\x12\x6d\x12\x6b" PUT "\x12\7\x0a\5" RANGE)};
-static const struct grpc_kind grant = {"/etcdserverpb.Lease/LeaseGrant",
-                                       MESSAGE("\x08\x64\x10\7")};
+    .path = "/etcdserverpb.KV/Txn",
+    .message = MESSAGE("\x12\x6d\x12\x6b" PUT "\x12\7\x0a\5" RANGE)};
+static const struct grpc_kind grant = {.path = "/etcdserverpb.Lease/LeaseGrant",
+                                       .message = MESSAGE("\x08\x64\x10\7")};
 static const struct grpc_kind keep_alive = {
-    "/etcdserverpb.Lease/LeaseKeepAlive", MESSAGE("\x08\7")};
+    .path = "/etcdserverpb.Lease/LeaseKeepAlive", .message = MESSAGE("\x08\7")};
+static const struct grpc_kind renewal = {
+    .path = "/etcdserverpb.KV/Txn",
+    .message = MESSAGE(IF_MOD THEN_PUT VALUE VALUE VALUE VALUE VALUE ELSE_GET),
+    .create = MESSAGE("\x0a\x31\x0a" NODE "\x30\1"),
+    .n_watchers = 3,
+};
 
 static const struct {
     const char *name;
@@ -234,6 +257,7 @@ static const struct {
     {"Lease/LeaseGrant", call, &grant},
     {"Lease/LeaseKeepAlive", call, &keep_alive},
     {"KV/Put, 100 watchers", call_watched, &put},
+    {"KV/Txn, 3 watchers", call_watched, &renewal},
 };
 
 static uint64_t now_s(void)
@@ -281,6 +305,7 @@ int main(void)
     sim_run(rig->c, 20);
     etcdapi_set_node(api, rig->c->nodes[1].node);
     for_each_row (i, kinds) {
+        (void)etcdapi_turn(api, 0); /* it limits the keys of one turn */
         send_all(i);
         CALLGRIND_ZERO_STATS;
         send_all(i);
