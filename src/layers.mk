@@ -33,7 +33,8 @@ ESSENTIAL := $(USES_server) server
 # What modules and commands build on.
 USES_rpc       := $(ESSENTIAL)
 USES_backup    := $(ESSENTIAL)
-USES_archive   := $(ESSENTIAL) backup
+USES_depot     := $(ESSENTIAL) tls
+USES_archive   := $(ESSENTIAL) backup depot
 USES_seats     := $(ESSENTIAL) backup archive
 USES_client    := $(ESSENTIAL) rpc tls
 
@@ -45,7 +46,7 @@ USES_etcdapi   := $(ESSENTIAL) auth backup rpc
 USES_changes   := $(ESSENTIAL)
 USES_pages     := $(ESSENTIAL) src/modules/etcdapi/version.h
 USES_etcdflags := $(ESSENTIAL) backup client src/modules/etcdapi/version.h
-USES_archiver  := $(ESSENTIAL) archive
+USES_archiver  := $(ESSENTIAL) archive depot
 USES_seating   := $(ESSENTIAL) browser client pages rpc seats tls
 USES_compress  := $(ESSENTIAL)
 USES_join      := $(ESSENTIAL) client

@@ -1,0 +1,40 @@
+/* What a directory and a bucket implement. Only for the files of src/depot. */
+
+#ifndef SRC_DEPOT_DEPOT_OPS_H
+#define SRC_DEPOT_DEPOT_OPS_H
+
+#include "src/depot/depot.h"
+
+/* The functions have the contracts of those in depot.h. */
+struct depot_ops {
+    /* Allocate an upload. An error goes to its fields `rc` and `why`. */
+    struct depot_upload *(*create)(struct depot *d, const char *name);
+    /* `append` and `commit` describe an error in u->why. */
+    int (*append)(struct depot_upload *u, struct bytes piece);
+    int (*commit)(struct depot_upload *u);
+    /* Free the upload. If u->rc is an error, delete what it has written. */
+    void (*release)(struct depot_upload *u);
+    int (*read)(struct depot *d, const char *name, struct vfs_file **out,
+                struct errmsg *em);
+    /* Add the files in any order. */
+    int (*list)(struct depot *d, const char *folder, struct depot_listing *out,
+                struct errmsg *em);
+    int (*remove)(struct depot *d, const char *name, struct errmsg *em);
+    int (*sweep)(struct depot *d, const char *folder, struct errmsg *em);
+    /* May be NULL. */
+    int (*make_folder)(struct depot *d, const char *folder, struct errmsg *em);
+    void (*close)(struct depot *d);
+};
+
+struct depot *directory_new(struct vfs *fs);
+MUST_CHECK int s3_open(const char *url, struct vfs *fs,
+                       const struct s3_system *system, struct depot **out,
+                       struct errmsg *em);
+
+/* Return ERR_STOPPED if depot_cancel was called, otherwise 0. */
+MUST_CHECK int depot_check(struct depot *d, struct errmsg *em);
+
+/* Add a copy of `name` to a listing. */
+void depot_listing_add(struct depot_listing *l, const char *name, int64_t size);
+
+#endif /* SRC_DEPOT_DEPOT_OPS_H */

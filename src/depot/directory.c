@@ -1,0 +1,300 @@
+/* A depot in a directory.
+ *
+ * A file is written as NAME.part, from its first byte to its last. It is then
+ * synced, closed and renamed, and its folder is synced. Network shares report
+ * the errors of writes only at the sync or the close, and `rclone mount`
+ * uploads a file when it is closed, so an error of any step fails the file. */
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "src/depot/depot_ops.h"
+
+#define PART ".part"
+
+struct directory {
+    struct depot depot;
+    struct vfs *fs;
+};
+
+struct part {
+    struct depot_upload upload;
+    struct vfs_file *file; /* NULL once it is closed */
+    char *path;            /* final path */
+    char *part_path;       /* path until the file is complete */
+};
+
+static struct vfs *fs_of(struct depot *d)
+{
+    return container_of(d, struct directory, depot)->fs;
+}
+
+/* Return the path of a file or folder, owned by the caller. */
+static char *path_of(const struct depot *d, const char *name)
+{
+    return name[0] == '\0' ? xstrdup(d->location) : vfs_join(d->location, name);
+}
+
+/* Return the result of a sync, or 0 if the file system has no syncs. */
+static int sync_result(int rc)
+{
+    return rc == -EINVAL || rc == -ENOSYS || rc == -ENOTSUP ? 0 : rc;
+}
+
+/* --- writing a file --- */
+
+/* Create a directory and its missing parents. `is_list` is for vfs_share. */
+static int make_path(struct depot *d, const char *path, bool is_list,
+                     struct errmsg *em)
+{
+    char *parent = vfs_parent(path);
+    int rc = vfs_mkdir(fs_of(d), path);
+
+    if (rc == -ENOENT && strcmp(parent, path) != 0) {
+        rc = make_path(d, parent, true, em);
+        if (rc < 0) {
+            xfree(parent);
+            return rc;
+        }
+        rc = vfs_mkdir(fs_of(d), path);
+    }
+    if (rc == 0 && strlen(path) > strlen(d->location)) {
+        vfs_share(fs_of(d), path, is_list);
+    }
+    /* An earlier call may have created the directory, and failed to sync. */
+    if (rc == 0 || (rc == -EEXIST && strlen(path) > strlen(d->location))) {
+        rc = sync_result(vfs_sync_dir(fs_of(d), parent));
+    }
+    xfree(parent);
+    return rc < 0 && rc != -EEXIST
+               ? errmsg_set(em, rc, "make directory %s", path)
+               : 0;
+}
+
+static int make_folder(struct depot *d, const char *folder, struct errmsg *em)
+{
+    char *path = path_of(d, folder);
+    size_t len = strlen(path);
+    int rc = 0;
+
+    for (size_t i = strlen(d->location); rc == 0 && i <= len; i++) {
+        if (i == len || path[i] == '/') {
+            path[i] = '\0';
+            rc = make_path(d, path, i < len, em);
+            path[i] = '/';
+        }
+    }
+    xfree(path);
+    return rc;
+}
+
+static int part_result(struct part *p, int rc, const char *action)
+{
+    return rc < 0 ? errmsg_set(&p->upload.why, rc, "%s %s", action, p->path)
+                  : 0;
+}
+
+static struct depot_upload *create_part(struct depot *d, const char *name)
+{
+    struct part *p = xcalloc(1, sizeof(*p));
+
+    p->path = path_of(d, name);
+    p->part_path = xasprintf("%s" PART, p->path);
+    int rc = vfs_open(fs_of(d), p->part_path,
+                      VFS_WRITE | VFS_CREATE | VFS_TRUNC | VFS_BULK, &p->file);
+    if (rc == 0) {
+        vfs_share(fs_of(d), p->part_path, false);
+    }
+    p->upload.rc = part_result(p, rc, "create");
+    return &p->upload;
+}
+
+static int append_part(struct depot_upload *u, struct bytes piece)
+{
+    struct part *p = container_of(u, struct part, upload);
+
+    return part_result(p, vfs_pwrite(p->file, piece.data, piece.len, u->size),
+                       "write");
+}
+
+/* Return the size of a file, or -errno. */
+static int64_t size_at(struct vfs *fs, const char *path)
+{
+    struct vfs_file *f;
+    int64_t size = vfs_open(fs, path, VFS_READ, &f);
+
+    if (size == 0) {
+        size = vfs_size(f);
+        (void)vfs_close(f);
+    }
+    return size;
+}
+
+static int commit_part(struct depot_upload *u)
+{
+    struct part *p = container_of(u, struct part, upload);
+    struct vfs *fs = fs_of(u->depot);
+    int rc = part_result(p, sync_result(vfs_datasync(p->file)), "sync");
+    int closed = vfs_close(p->file);
+
+    p->file = NULL;
+    rc = rc < 0 ? rc : part_result(p, closed, "close");
+    if (rc < 0) {
+        return rc;
+    }
+    int64_t size = size_at(fs, p->part_path);
+
+    if (size != (int64_t)u->size) {
+        return size < 0 ? part_result(p, (int)size, "check")
+                        : errmsg_text(&u->why, -EIO,
+                                      "write %s: the file has %" PRId64
+                                      " bytes instead of %" PRIu64,
+                                      p->path, size, u->size);
+    }
+    rc = part_result(p, vfs_rename(fs, p->part_path, p->path), "rename");
+    return rc < 0 ? rc : sync_result(vfs_sync_parent(fs, p->path, &u->why));
+}
+
+static void release_part(struct depot_upload *u)
+{
+    struct part *p = container_of(u, struct part, upload);
+
+    (void)vfs_close(p->file);
+    if (u->rc < 0) {
+        (void)vfs_unlink(fs_of(u->depot), p->part_path);
+    }
+    xfree(p->path);
+    xfree(p->part_path);
+    xfree(p);
+}
+
+/* --- reading, listing and deleting files --- */
+
+static int open_file(struct depot *d, const char *name, struct vfs_file **out,
+                     struct errmsg *em)
+{
+    char *path = path_of(d, name);
+    int rc = vfs_open(fs_of(d), path, VFS_READ, out);
+
+    rc = rc < 0 ? errmsg_set(em, rc, "open %s", path) : 0;
+    xfree(path);
+    return rc;
+}
+
+struct walk {
+    struct depot *depot;
+    bool finds_parts; /* list the unfinished files, not the finished ones */
+    struct depot_listing *out;
+    struct errmsg *em;
+};
+
+/* List the file or folder `name`, which is inside `depth` folders. */
+static int visit(const struct walk *w, const char *name, size_t depth)
+{
+    struct vfs *fs = fs_of(w->depot);
+    char *path = path_of(w->depot, name);
+    struct vfs_names names = {0};
+    enum vfs_kind kind = VFS_OTHER;
+    int64_t size = vfs_stat(fs, path, &kind);
+    int rc = depot_check(w->depot, w->em);
+
+    if (size == 0 && kind == VFS_DIR && depth <= DEPOT_DEPTH_MAX) {
+        size = vfs_list_sorted(fs, path, &names);
+    } else if (size == 0 && kind == VFS_FILE &&
+               text_ends_in(name, PART) == w->finds_parts) {
+        size = size_at(fs, path);
+        if (size >= 0) {
+            depot_listing_add(w->out, name, size);
+        }
+    }
+    if (name[0] == '\0' && size == 0 && kind != VFS_DIR) {
+        size = -ENOTDIR;
+    }
+    if (name[0] != '\0' && (size == -EACCES || size == -EPERM)) {
+        depot_listing_add(w->out, name, size);
+    } else if (size < 0 && (size != -ENOENT || name[0] == '\0')) {
+        rc = errmsg_set(w->em, (int)size, "read %s", path);
+    }
+    for (size_t i = 0; rc == 0 && i < names.n; i++) {
+        char *inner = name[0] == '\0' ? xstrdup(names.names[i])
+                                      : vfs_join(name, names.names[i]);
+
+        rc =
+            strcmp(inner, VFS_LOST_FOUND) == 0 ? 0 : visit(w, inner, depth + 1);
+        xfree(inner);
+    }
+    vfs_names_release(&names);
+    xfree(path);
+    return rc;
+}
+
+static int list_files(struct depot *d, const char *folder,
+                      struct depot_listing *out, struct errmsg *em)
+{
+    size_t depth = folder[0] != '\0';
+
+    for (const char *c = folder; *c != '\0'; c++) {
+        depth += *c == '/';
+    }
+    return vfs_exists(fs_of(d), d->location)
+               ? visit(&(struct walk){d, false, out, em}, folder, depth)
+               : errmsg_set(em, -ENOENT, "read %s", d->location);
+}
+
+static int remove_file(struct depot *d, const char *name, struct errmsg *em)
+{
+    char *path = path_of(d, name);
+    int rc = vfs_unlink(fs_of(d), path);
+
+    rc = rc < 0 && rc != -ENOENT ? errmsg_set(em, rc, "delete %s", path) : 0;
+    for (size_t i = strlen(path); rc == 0 && i > strlen(d->location); i--) {
+        if (path[i] == '/') {
+            path[i] = '\0';
+            (void)vfs_rmdir(fs_of(d), path); /* fails unless it is empty */
+        }
+    }
+    xfree(path);
+    return rc;
+}
+
+static int sweep_parts(struct depot *d, const char *folder, struct errmsg *em)
+{
+    struct depot_listing parts = {0};
+    int rc = visit(&(struct walk){d, true, &parts, em}, folder, 0);
+
+    for (size_t i = 0; rc == 0 && i < parts.n; i++) {
+        if (text_ends_in(parts.items[i].name, PART)) {
+            rc = remove_file(d, parts.items[i].name, em);
+        }
+    }
+    depot_listing_release(&parts);
+    return rc;
+}
+
+static void free_directory(struct depot *d)
+{
+    xfree(container_of(d, struct directory, depot));
+}
+
+struct depot *directory_new(struct vfs *fs)
+{
+    static const struct depot_ops ops = {
+        .create = create_part,
+        .append = append_part,
+        .commit = commit_part,
+        .release = release_part,
+        .read = open_file,
+        .list = list_files,
+        .remove = remove_file,
+        .sweep = sweep_parts,
+        .make_folder = make_folder,
+        .close = free_directory,
+    };
+    struct directory *dir = xcalloc(1, sizeof(*dir));
+
+    dir->depot.ops = &ops;
+    dir->fs = fs;
+    return &dir->depot;
+}

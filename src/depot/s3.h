@@ -1,0 +1,43 @@
+/* What a bucket needs from the system: variables, time, and HTTP. Tests replace
+ * it, to run the code of the protocol against a bucket in memory. */
+
+#ifndef SRC_DEPOT_S3_H
+#define SRC_DEPOT_S3_H
+
+#include "src/base/buf.h"
+#include "src/base/err.h"
+#include "src/net/addr.h"
+
+struct depot;
+
+/* One HTTP request and its response. Both bodies are in memory. */
+struct s3_exchange {
+    struct addr to;
+    const char *method;
+    const char *target; /* path and query, with percent escapes */
+    const char *fields; /* header lines ending in "\r\n", without Host */
+    struct bytes body;
+    /* The response. Its buffers are empty before the exchange. */
+    int status;
+    struct buf head; /* lines of "name: value\n", with names in lower case */
+    struct buf answer;
+};
+
+struct s3_system {
+    void *ctx;
+    /* Return the value of an environment variable, or NULL. Borrowed. */
+    const char *(*variable)(void *ctx, const char *name);
+    int64_t (*now_s)(void *ctx); /* seconds since 1970 */
+    void (*sleep_ms)(void *ctx, unsigned ms);
+    /* Send the request, and receive the whole response. Returns 0 for any HTTP
+     * status. After an error, the server may have executed the request. */
+    int (*exchange)(void *ctx, struct s3_exchange *x, struct errmsg *em);
+    /* Size of the parts of uploads and downloads in bytes; 0 selects 8 MiB. */
+    size_t part_bytes;
+};
+
+/* Fill *out with the real system. Its requests end when `d` is cancelled. */
+void s3_http_open(struct depot *d, struct s3_system *out);
+void s3_http_close(struct s3_system *system);
+
+#endif /* SRC_DEPOT_S3_H */
