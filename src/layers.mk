@@ -52,7 +52,7 @@ USES_compress  := $(ESSENTIAL)
 USES_join      := $(ESSENTIAL) client
 
 # The commands.
-USES_cli       := $(ESSENTIAL) archive backup client src/seats/directory.h
+USES_cli       := $(ESSENTIAL) archive backup client depot src/seats/directory.h
 
 # raftexample-dump, libetcdraft and libetcdraft-member.
 USES_dump      := $(USES_node) kv
@@ -66,4 +66,4 @@ DIR_member   := src/lib/member
 
 # What `make MODULES=` leaves out. The server calls its modules in this order.
 OPTIONAL := tls auth browser etcdapi changes seating pages etcdflags archiver join compress \
-            cli rpc backup archive seats client dump library member
+            cli rpc backup archive depot seats client dump library member

@@ -19,39 +19,56 @@
 #include "src/cli/key_prefix.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
-#include "src/os/time_text.h"
 
 #define DAY       86400 /* seconds */
 #define FOLLOW_MS 250   /* pause between the requests of --follow */
 
 /* --- moments in the arguments of commands --- */
 
-/* Parse a time that depends on the current one, such as 10m or 14:02. If the
- * clocks of the members differ, the current time is between "now" and "latest"
- * in GET /times. *second is unchanged if the member is of a release without
- * this page, or if the client may not read it. */
+/* Fields of GET /times. If the clocks of the members differ, the current time
+ * is between `now` and `latest`. */
+struct times {
+    uint64_t now;
+    uint64_t latest;
+    uint64_t oldest; /* first revision that can be read */
+    bool is_view;
+};
+
+/* The result is all 0 if the member is of a release without this page, or if
+ * the client may not read it. */
+static struct times get_times(const struct endpoint *to)
+{
+    const struct http_call call = {.method = "GET", .target = "/times"};
+    struct http_answer a;
+    struct times t = {0};
+
+    if (http_call(to, &call, &a, NULL) == 0 && a.status == 200) {
+        t.now = json_field_u64(buf_bytes(&a.body), "now");
+        t.latest = json_field_u64(buf_bytes(&a.body), "latest");
+        t.oldest = json_field_u64(buf_bytes(&a.body), "oldest");
+        t.is_view = json_field(buf_bytes(&a.body), "shown").len > 0;
+    }
+    http_answer_release(&a);
+    return t;
+}
+
+/* Parse a time that depends on the current one, such as 10m or 14:02. *second
+ * is unchanged if the member has no current time. The clock of a view stands
+ * still, and a time must mean the same there as in its archive. */
 static int relative_moment(const struct endpoint *to, const char *flag,
                            const char *text, int64_t *second, struct errmsg *em)
 {
-    const struct http_call call = {.method = "GET", .target = "/times"};
+    const struct times t = get_times(to);
     bool is_since = strcmp(flag, "--since") == 0;
-    struct http_answer a;
-    uint64_t now = 0;
-    uint64_t latest = 0;
     int64_t last;
 
-    if (http_call(to, &call, &a, NULL) == 0 && a.status == 200) {
-        now = json_field_u64(buf_bytes(&a.body), "now");
-        latest = json_field_u64(buf_bytes(&a.body), "latest");
-    }
-    http_answer_release(&a);
-    if (max_u64(now, latest) > INT64_MAX ||
-        (now == 0 && (latest == 0 || is_since))) {
+    if (t.is_view || max_u64(t.now, t.latest) > INT64_MAX ||
+        (t.now == 0 && (t.latest == 0 || is_since))) {
         return 0;
     }
-    (void)time_text_parse(text_bytes(text), (int64_t)now, second);
+    (void)time_text_parse(text_bytes(text), (int64_t)t.now, second);
     (void)time_text_parse(text_bytes(text),
-                          (int64_t)(latest == 0 ? now : latest), &last);
+                          (int64_t)(t.latest == 0 ? t.now : t.latest), &last);
     return last == *second || is_since
                ? 0
                : errmsg_text(em, ERR_INVALID,
@@ -80,7 +97,7 @@ int history_moment(const struct endpoint *to, const char *flag,
             later != second) {
             rc = relative_moment(to, flag, text, &second, em);
         }
-        time_text_print(second, out);
+        time_text_print_in(second, time_text_zone(v), out);
     }
     return rc;
 }
@@ -434,6 +451,33 @@ static int follow(const struct command_line *c, struct history_period *period,
     return rc;
 }
 
+/* List all changes that the member has, if the user has chosen no beginning and
+ * the default one was refused with `rc`. A cluster that was just restored does
+ * not have the last 10 minutes, nor does the view of an old archive. */
+static int list_from_oldest(const struct command_line *c, int rc,
+                            struct history_period *period,
+                            struct history_printer *p, uint64_t *revision,
+                            struct errmsg *em)
+{
+    const struct times t = get_times(&c->to);
+
+    if (t.is_view &&
+        t.now < (uint64_t)archive_moment_of(period->since).second) {
+        time_text_print((int64_t)t.now - 600, period->since);
+        rc = history_list(c, period, p, revision, em);
+    }
+    if (t.oldest == 0 || rc == 0 || strstr(em->text, "not go back") == NULL) {
+        return rc;
+    }
+    (void)fprintf(stderr,
+                  "the history of this member begins after revision %" PRIu64
+                  ", less than 10 minutes ago; an archive may have earlier "
+                  "changes\n",
+                  t.oldest);
+    (void)snprintf(period->since, sizeof(period->since), "%" PRIu64, t.oldest);
+    return history_list(c, period, p, revision, em);
+}
+
 int changes_run(const struct command_line *c, struct errmsg *em)
 {
     struct history_period period;
@@ -450,6 +494,9 @@ int changes_run(const struct command_line *c, struct errmsg *em)
     }
     history_printer_init(&p, c->json, UINT64_MAX);
     rc = history_list(c, &period, &p, &revision, em);
+    if (rc < 0 && c->since == NULL && p.n_received == 0) {
+        rc = list_from_oldest(c, rc, &period, &p, &revision, em);
+    }
     if (rc == 0 && p.n == 0) {
         history_explain_empty(&period.filter, history_prefix(c),
                               history_has_keys(c));

@@ -8,17 +8,18 @@
 #include "src/base/err.h"
 #include "src/cli/change_filter.h"
 #include "src/cli/change_line.h"
+#include "src/os/time_text.h"
 
 struct command_line;
 struct endpoint;
 struct http_answer;
 struct http_call;
 
-/* Convert a time such as 14:02 or 10m to UTC, or copy a revision. NULL becomes
- * "". The node at `to` returns the current time; without a URL, this machine
- * does. If the members' clocks differ, --since begins at the earliest possible
- * time, and other flags are refused with ERR_INVALID. */
-#define HISTORY_MOMENT_SIZE 24
+/* Convert a time such as 14:02 or 10m to one with its date and zone, or copy a
+ * revision. NULL becomes "". The node at `to` returns the current time; without
+ * a URL, this machine does. If the members' clocks differ, --since begins at
+ * the earliest possible time, and other flags are refused with ERR_INVALID. */
+#define HISTORY_MOMENT_SIZE TIME_TEXT_ZONE_SIZE
 MUST_CHECK int history_moment(const struct endpoint *to, const char *flag,
                               const char *text, char out[HISTORY_MOMENT_SIZE],
                               struct errmsg *em);

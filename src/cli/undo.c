@@ -98,15 +98,17 @@ static void put_counts(struct buf *b, const struct history_printer *p,
                      p->n_deleted);
 }
 
-/* Append "as they were at revision 8", or at a time in the time zone of this
- * machine. */
+/* Append "as they were at revision 8", or at a time in the zone in which the
+ * user has typed it. */
 static void put_state(struct buf *b, const struct undo *u, uint64_t n)
 {
     int64_t second;
 
     (void)buf_printf(b, "as %s at ", n == 1 ? "it was" : "they were");
-    if (strchr(u->period.since, ':') != NULL &&
-        time_text_parse(text_bytes(u->period.since), 0, &second)) {
+    if (!time_text_zone(text_bytes(u->c->target)).is_local) {
+        (void)buf_append_str(b, u->period.since);
+    } else if (strchr(u->period.since, ':') != NULL &&
+               time_text_parse(text_bytes(u->period.since), 0, &second)) {
         change_text_put_time(b, second);
     } else {
         (void)buf_printf(b, "revision %s", u->period.since);

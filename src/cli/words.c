@@ -132,11 +132,16 @@ static int take_urls(struct command_line *c, const char *list,
 
 /* --- the first word --- */
 
+static bool takes_archive(const struct command_line *c)
+{
+    return strstr(c->command->arguments, "|ARCHIVE") != NULL;
+}
+
 static bool is_archive(const struct command_line *c, const char *word)
 {
     enum vfs_kind kind;
 
-    if (strstr(c->command->arguments, "|ARCHIVE") == NULL) {
+    if (!takes_archive(c)) {
         return false;
     }
     /* With a default URL, /home/ may just as well be a prefix of keys. */
@@ -185,6 +190,9 @@ static int judge_first(const struct command_line *c, const struct form *f,
 {
     bool is_path;
 
+    if (strncmp(word, "s3://", 5) == 0 && takes_archive(c)) {
+        return FIRST_IS_PATH;
+    }
     if (word[0] != '/' && strstr(word, "://") != NULL) {
         return FIRST_IS_URL;
     }
@@ -209,7 +217,7 @@ static int refuse_missing_url(const struct command_line *c, const char *word,
 
     return word == NULL
                ? errmsg_text(em, ERR_USAGE, "URL is missing: %s", advice)
-           : strstr(c->command->arguments, "|ARCHIVE") != NULL
+           : takes_archive(c)
                ? errmsg_text(em, ERR_USAGE,
                              "\"%s\" is neither a URL nor a directory with an "
                              "archive: %s",

@@ -204,6 +204,7 @@ class Archive(unittest.TestCase):
             command("restore", archive, "--at", restored, "--id", 1, "--cluster",
                     ",".join(c[1].urls), "--data-dir", c.data)
             c.start()
+            self.check_young_cluster(c)
             c.hurry_until(lambda: len({path for path, _, names in os.walk(archive)
                                        if any("base-" in n for n in names)}) == 2, "a new base")
             c[1].put("/b", b"worse")
@@ -214,6 +215,16 @@ class Archive(unittest.TestCase):
             for key in ("/a", "/b", "/c"):
                 self.assertEqual(c[1].get(key).body, b"good")
             self.assertEqual(c[1].get("/new").status, 404)
+
+    def check_young_cluster(self, c):
+        """A restored cluster lists the changes that it has, unless the user asks for
+        more. That refusal has the time zone of the request."""
+        c[1].put("/a", b"young")
+        self.assertIn("bad -> young", command("changes", client_url(c[1])))
+        for since, zone in (("2h", "+09:00"), ("2020-01-01 10:00-03:30", "-03:30")):
+            said = command("changes", client_url(c[1]), "--since", since, status=1,
+                           env={"TZ": "JST-9"})
+            self.assertIn(zone + " or revision", said)
 
     def test_undo_without_all_values(self):
         """The archive begins after a key was created, so it lacks the first value. An
