@@ -17,7 +17,7 @@
 #include "src/cli/key_prefix.h"
 #include "src/cli/undo.h"
 #include "src/client/cluster_calls.h"
-#include "src/kv/kvstore.h"
+#include "src/kv/difference.h"
 #include "src/kv/revision_times.h"
 #include "src/os/vfs.h"
 
@@ -268,38 +268,6 @@ static int read_archive(struct archive_undo *u, struct errmsg *em)
 
 /* --- restoring old values from an archive --- */
 
-enum treatment {
-    IGNORE,
-    KEEP,
-    RESTORE,
-};
-
-static const struct version *target_of(const struct changed_key *k)
-{
-    return k->ends_selected && k->has_other ? &k->other : &k->then;
-}
-
-/* Decide whether to ignore, only list, or restore a key. Values with a lease
- * are left to the clients. */
-static enum treatment treatment_of(const struct changed_key *k, bool exists,
-                                   const struct kv_pair *now)
-{
-    const struct version *v = target_of(k);
-    bool is_same =
-        exists == v->exists &&
-        (!exists ||
-         (now->numbers.lease == v->lease &&
-          key_compare(now->value, (struct bytes){v->value, v->len}) == 0));
-
-    if (is_same || !k->has_selected) {
-        return IGNORE;
-    }
-    if (!k->ends_selected) {
-        return KEEP;
-    }
-    return (v->exists ? v->lease : now->numbers.lease) != 0 ? IGNORE : RESTORE;
-}
-
 /* Print the keys, and restore them if `b` is not NULL. */
 static int each_key(struct archive_undo *u, struct history_printer *p,
                     struct import_batch *b, struct errmsg *em)
@@ -308,21 +276,24 @@ static int each_key(struct archive_undo *u, struct history_printer *p,
 
     for (size_t i = 0; rc == 0 && i < u->n; i++) {
         const struct changed_key *k = u->keys[i];
-        const struct version *v = target_of(k);
+        const struct version *v =
+            k->ends_selected && k->has_other ? &k->other : &k->then;
         struct kv_change c = {.revision = k->revision,
                               .has_before = v->exists,
-                              .before.value = {v->value, v->len}};
-        enum treatment t;
+                              .before.value = {v->value, v->len},
+                              .before.numbers.lease = v->lease};
+        enum kv_undo t;
 
         c.is_deletion = !kvstore_get_pair(u->state.store, key_of(k), &c.pair);
         c.pair.key = key_of(k);
-        t = treatment_of(k, !c.is_deletion, &c.pair);
-        if (t != IGNORE) {
+        t = k->has_selected ? kv_undo_of(&c, !k->ends_selected)
+                            : KV_UNDO_IGNORE;
+        if (t != KV_UNDO_IGNORE) {
             rc = history_print_change(
                 p, &c, k->second, (struct bytes){k->by, k->by_len},
-                t == KEEP ? CHANGE_KEPT : CHANGE_UNDONE, em);
+                t == KV_UNDO_KEEP ? CHANGE_KEPT : CHANGE_UNDONE, em);
         }
-        if (rc == 0 && b != NULL && t == RESTORE) {
+        if (rc == 0 && b != NULL && t == KV_UNDO_RESTORE) {
             struct import_condition when = {IMPORT_IF_EQUAL,
                                             c.is_deletion ? 0 : k->revision};
 
