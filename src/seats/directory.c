@@ -557,64 +557,22 @@ void seat_dir_close(struct seat_dir *d)
 
 /* --- --if-empty --- */
 
-bool seat_archive_has(struct vfs *fs, const char *archive,
-                      const char *const *urls, size_t n, struct errmsg *why)
+int seat_dir_restore(struct seat_dir *d, const char *url,
+                     const struct archive_state *s, struct errmsg *em)
 {
-    struct histories all = {0};
-    int rc = archive == NULL ? 0 : histories_open(fs, archive, &all);
-    bool has = (rc < 0 && rc != -ENOENT) || all.unread != NULL;
-
-    for (size_t i = 0; i < all.n_folders * n; i++) {
-        const struct history_folder *f = &all.folders[i / n];
-
-        has |= f->is_named && (f->about.urls == NULL ||
-                               strcmp(f->about.urls, urls[i % n]) == 0);
-    }
-    histories_release(&all);
-    return has && errmsg_text(why, ERR_INVALID,
-                              "the archive %s may have the data of these "
-                              "members: start them with --if-empty restore, or "
-                              "with another --archive for an empty cluster",
-                              archive) < 0;
-}
-
-int seat_dir_restore(struct seat_dir *d, const char *url, const char *archive,
-                     const char *const *urls, size_t n, struct errmsg *em)
-{
-    struct archive_query q = {
-        .fs = d->cfg.archive_fs != NULL ? d->cfg.archive_fs : d->cfg.fs,
-        .dir = archive};
-    struct errmsg failure;
     char time[TIME_TEXT_SIZE];
-    struct archive_state s;
-    int rc = archive_read(&q, &s, &failure);
-    struct new_cluster c = {.store = s.store,
-                            .index = max_u64(s.revision, 1),
+    struct new_cluster c = {.store = s->store,
+                            .index = max_u64(s->revision, 1),
                             .term = 1,
                             .stage = CLUSTER_FORMING,
-                            .parent.second = s.second};
+                            .parent.second = s->second};
 
-    if (rc < 0 || s.is_damaged ||
-        !seat_archive_has(q.fs, s.dir, urls, n, NULL)) {
-        rc = errmsg_text(
-            em, ERR_NOT_FOUND,
-            "the archive %s is not restored: %.200s. Choose a state with "
-            "raftexample archive, stop this node, and run raftexample restore "
-            "ARCHIVE --id 1 --cluster 1=%s --data-dir DIR",
-            archive,
-            rc < 0 ? failure.text
-                   : "its last changes are damaged, or of other members",
-            url);
-    } else {
-        time_text_print(s.second, time);
-        log_warn(d->cfg.lg, "restoring the state of %s; later writes are lost",
-                 time);
-        memcpy(c.parent.cluster, s.cluster, sizeof(s.cluster));
-        c.parent.folder = s.folder == NULL ? NULL : strrchr(s.folder, '/');
-        c.parent.folder = c.parent.folder == NULL ? NULL : c.parent.folder + 1;
-        rc = begin_with(d, &c, 1, &(struct cluster_identity){0},
-                        &(struct raftnode_peer){1, url}, 1, em);
-    }
-    archive_state_release(&s);
-    return rc;
+    time_text_print(s->second, time);
+    log_warn(d->cfg.lg, "restoring the state of %s; later writes are lost",
+             time);
+    memcpy(c.parent.cluster, s->cluster, sizeof(s->cluster));
+    c.parent.folder = s->folder == NULL ? NULL : strrchr(s->folder, '/');
+    c.parent.folder = c.parent.folder == NULL ? NULL : c.parent.folder + 1;
+    return begin_with(d, &c, 1, &(struct cluster_identity){0},
+                      &(struct raftnode_peer){1, url}, 1, em);
 }

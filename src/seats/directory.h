@@ -13,13 +13,14 @@
 #include "src/net/addr.h"
 #include "src/node/raftnode.h"
 
+struct archive_state;
 struct vfs;
 struct vfs_file;
 
 /* All pointers are borrowed until seat_dir_close. */
 struct seat_dir_config {
     struct vfs *fs;
-    struct vfs *archive_fs; /* for seat_dir_restore; NULL selects `fs` */
+    struct vfs *archive_fs; /* has --archive; NULL selects `fs` */
     const struct logger *lg;
     const char *data_dir;
     const char *wal_dir;    /* --wal-dir, or else data_dir */
@@ -128,16 +129,10 @@ static inline bool seat_is_parent(const struct cluster_identity *parent,
 
 /* --- --if-empty --- */
 
-/* Return whether `archive`, which may be NULL, has or may have a cluster with
- * one of the `n` URLs. `why` then names the command that restores it. */
-bool seat_archive_has(struct vfs *fs, const char *archive,
-                      const char *const *urls, size_t n, struct errmsg *why);
-
-/* Begin the empty directory as member 1 at `url`, with the last state of that
- * cluster. Returns ERR_NOT_FOUND if the archive is ambiguous or damaged. The
- * node then waits, and `em` has the reason and the command. */
+/* Begin the empty directory as member 1 at `url`, with a state from an archive
+ * (old_cluster.h). */
 MUST_CHECK int seat_dir_restore(struct seat_dir *d, const char *url,
-                                const char *archive, const char *const *urls,
-                                size_t n, struct errmsg *em);
+                                const struct archive_state *s,
+                                struct errmsg *em);
 
 #endif /* SRC_SEATS_DIRECTORY_H */

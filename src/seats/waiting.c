@@ -18,6 +18,7 @@
 #include "src/members/state.h"
 #include "src/seats/directory.h"
 #include "src/seats/leader.h"
+#include "src/seats/old_cluster.h"
 #include "src/seats/survey.h"
 
 /* In election timeouts: the time between the two rounds of a founding, and
@@ -38,10 +39,12 @@ struct waiting {
     size_t n_peers;
     uint64_t replaced; /* the first holder of our seat that a leader reported */
     uint64_t post;     /* number of the POST in flight, or 0 */
-    uint64_t doubted_at;   /* last tick at which a node may have had data */
-    uint64_t requested_at; /* tick of the request to recover, or 0 */
-    uint64_t log_at;       /* tick at which to log the reason again */
-    uint64_t archive_at;   /* tick of the next look at the archive */
+    uint64_t doubted_at;    /* last tick at which a node may have had data */
+    uint64_t requested_at;  /* tick of the request to recover, or 0 */
+    uint64_t log_at;        /* tick at which to log the reason again */
+    uint64_t archive_at;    /* tick of the next look at the archive */
+    struct old_cluster old; /* the last look at the archive */
+    bool is_looking;        /* the result of `old` is still to come */
     bool is_guest_logged;
     bool is_away;     /* the data is of an unlisted seat, and may have moved */
     bool is_disputed; /* the log contradicts the leader's, and must be kept */
@@ -248,55 +251,82 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
 
 /* --- the decisions --- */
 
-/* Return the listed URLs, in an array that the caller frees. */
-static const char **listed_urls(const struct waiting *w)
+/* Put into our report why no cluster may be founded, or NULL. */
+static void object(struct waiting *w, const char *why, bool restores)
 {
-    const char **urls = xcalloc(w->cfg.list->n, sizeof(*urls));
-
-    for (size_t i = 0; i < w->cfg.list->n; i++) {
-        urls[i] = w->cfg.list->items[i].url;
-    }
-    return urls;
-}
-
-/* Put into our report why no cluster may be founded. Each node looks at its own
- * archive, because the founder may not see it. */
-static void find_objection(struct waiting *w)
-{
-    const char **urls = listed_urls(w);
-    struct errmsg why = {"--if-empty wait forbids a new cluster"};
-    const struct seat_dir_config *d = &w->cfg.dir->cfg;
-    bool objects = w->cfg.if_empty == IF_EMPTY_WAIT ||
-                   seat_archive_has(d->archive_fs ? d->archive_fs : d->fs,
-                                    w->cfg.archive, urls, w->cfg.list->n, &why);
-
-    w->archive_at = w->all.now + timeouts(w, FOUND_TIMEOUTS);
-    w->self->restores = objects && w->cfg.if_empty == IF_EMPTY_RESTORE;
     xfree(w->self->refusal);
-    w->self->refusal = objects ? xstrdup(why.text) : NULL;
-    xfree(urls);
+    w->self->refusal = xstrdup(why);
+    w->self->restores = restores;
 }
 
-/* Begin a cluster of one, empty or from the archive. */
+/* Take the result of a look at the archive, if it has arrived. */
+static void poll_archive(struct waiting *w)
+{
+    const struct old_cluster *o = &w->old;
+
+    if (w->is_looking && atomic_load(&o->is_done)) {
+        bool is_unusable = o->result == OLD_CLUSTER_UNUSABLE;
+
+        w->is_looking = false;
+        w->archive_at = w->all.now + timeouts(w, is_unusable ? RESTORE_TIMEOUTS
+                                                             : FOUND_TIMEOUTS);
+        if (w->self->state == SEAT_EMPTY) {
+            object(w, o->result == OLD_CLUSTER_NONE ? NULL : o->why.text,
+                   o->result == OLD_CLUSTER_FOUND &&
+                       w->cfg.if_empty == IF_EMPTY_RESTORE);
+        }
+    }
+    if (!w->is_looking && w->self->state != SEAT_EMPTY) {
+        archive_state_release(&w->old.state);
+    }
+}
+
+/* Begin a look at the archive, unless one is running. Each node looks at its
+ * own, because the founder may not see it. */
+static void look_at_archive(struct waiting *w, bool needs_state)
+{
+    const struct seat_dir_config *d = &w->cfg.dir->cfg;
+
+    if (w->is_looking || w->cfg.archive == NULL ||
+        w->cfg.if_empty == IF_EMPTY_WAIT) {
+        return;
+    }
+    archive_state_release(&w->old.state);
+    w->old = (struct old_cluster){.fs = d->archive_fs ? d->archive_fs : d->fs,
+                                  .archive = w->cfg.archive,
+                                  .list = w->cfg.list,
+                                  .url = w->cfg.url,
+                                  .needs_state = needs_state};
+    w->is_looking = true;
+    if (w->cfg.run_aside != NULL) {
+        w->cfg.run_aside(old_cluster_find, &w->old);
+    } else {
+        old_cluster_find(&w->old);
+        poll_archive(w);
+    }
+}
+
+/* Begin a cluster of one, empty or from the archive. The caller repeats this
+ * until the archive has been read, unless a node has got data meanwhile. */
 static void found(struct waiting *w, bool restores)
 {
     struct raftnode_peer self = {1, w->cfg.url};
     struct cluster_identity none = {0};
-    const char **urls = listed_urls(w);
     struct errmsg em;
-    int rc = restores ? seat_dir_restore(w->cfg.dir, self.url, w->cfg.archive,
-                                         urls, w->cfg.list->n, &em)
-                      : seat_dir_begin(w->cfg.dir, 1, &none, &self, 1, &em);
+    int rc;
 
-    xfree(urls);
-    if (restores && rc == ERR_NOT_FOUND) {
-        xfree(w->self->refusal);
-        w->self->refusal = xstrdup(em.text);
-        w->self->restores = false;
-        w->archive_at = w->all.now + timeouts(w, RESTORE_TIMEOUTS);
-    } else if (check(w, rc, &em)) {
+    if (restores && !w->is_looking && w->old.state.store == NULL) {
+        look_at_archive(w, true);
+    }
+    if (restores && (w->is_looking || w->old.state.store == NULL)) {
+        return;
+    }
+    rc = restores ? seat_dir_restore(w->cfg.dir, self.url, &w->old.state, &em)
+                  : seat_dir_begin(w->cfg.dir, 1, &none, &self, 1, &em);
+    if (check(w, rc, &em)) {
         use_directory(w);
     }
+    poll_archive(w); /* frees the state before the node loads it again */
 }
 
 /* Decide when all nodes have answered that they are empty. Answers of the same
@@ -647,7 +677,7 @@ static void tick_closed(struct waiting *w)
         use_directory(w);
     }
     if (w->self->state == SEAT_EMPTY && w->all.now >= w->archive_at) {
-        find_objection(w);
+        look_at_archive(w, false);
     }
     if (w->st.order != WAITING_CLOSE) {
         return;
@@ -670,6 +700,7 @@ static void tick_closed(struct waiting *w)
 void waiting_tick(struct waiting *w)
 {
     contacts_tick(&w->all);
+    poll_archive(w);
     if (w->st.order == WAITING_OPEN && w->rn != NULL) {
         tick_running(w, poll_request(w));
     } else if (w->st.order != WAITING_CLOSE || w->rn != NULL) {
@@ -695,8 +726,11 @@ struct waiting *waiting_new(const struct waiting_config *cfg)
     w->st =
         (struct waiting_status){WAITING_CLOSE, "members", .reason = w->problem};
     use_directory(w);
-    if (w->self->state == SEAT_EMPTY) {
-        find_objection(w);
+    if (w->self->state == SEAT_EMPTY && cfg->if_empty == IF_EMPTY_WAIT) {
+        object(w, "--if-empty wait forbids a new cluster", false);
+    } else if (w->self->state == SEAT_EMPTY && cfg->archive != NULL) {
+        object(w, "waiting for a response from its archive", false);
+        look_at_archive(w, false);
     }
     return w;
 }
@@ -706,6 +740,7 @@ void waiting_free(struct waiting *w)
     if (w == NULL) {
         return;
     }
+    archive_state_release(&w->old.state);
     contacts_release(&w->all);
     seat_leader_free(w->leader);
     seat_report_release(&w->reply);

@@ -38,6 +38,9 @@ struct waiting_config {
     const char *archive;  /* --archive, or NULL */
     struct seat_dir *dir; /* open; has the id and the paths of the node */
     struct seat_seam seam;
+    /* Call `work` on another thread. If this is NULL, the archive is read at
+     * once. Otherwise, waiting_free may not be called. */
+    void (*run_aside)(void (*work)(void *arg), void *arg);
     const struct logger *lg;
 };
 

@@ -132,6 +132,19 @@ static void run_lobby(void *loop)
     (void)uv_run(loop, UV_RUN_DEFAULT);
 }
 
+/* Implements waiting_config.run_aside. The thread is not one of libuv's pool,
+ * because a bucket that hangs must not delay the end of a loop. */
+static void run_aside(void (*work)(void *arg), void *arg)
+{
+    uv_thread_t thread;
+
+    if (uv_thread_create(&thread, work, arg) == 0) {
+        (void)pthread_detach(thread);
+    } else {
+        work(arg);
+    }
+}
+
 /* Open what lasts until the process ends. */
 static int open_process(const struct options *o, const struct logger *lg,
                         struct errmsg *em)
@@ -170,6 +183,7 @@ static int open_process(const struct options *o, const struct logger *lg,
         .archive = o->archive,
         .dir = &dir,
         .seam = {.ctx = &g, .call = calls_begin},
+        .run_aside = run_aside,
         .lg = lg,
     });
     g.status = waiting_status(g.waiting);

@@ -13,6 +13,8 @@
 #include "src/kv/gob.h"
 #include "src/kv/kvstore.h"
 #include "src/node/persist.h"
+#include "src/seats/list.h"
+#include "src/seats/old_cluster.h"
 #include "tests/lib/archive_rig.h"
 #include "tests/lib/sim_vfs.h"
 #include "tests/lib/test.h"
@@ -472,8 +474,8 @@ TEST(test_request_counts_only_while_its_command_waits)
 
 /* --- --if-empty --- */
 
-static char archived_url[64];
-static const char *const urls[] = {OWN_URL, archived_url};
+static struct seat_list members;
+static struct old_cluster old;
 static struct archive_rig *rig;
 static size_t n_archived;
 
@@ -485,7 +487,6 @@ static void make_archive(void)
     for (int i = 0; i < 8; i++) {
         archive_rig_second(rig, i < 3 ? 5 : 0);
     }
-    sim_node_url(1, archived_url);
     archive_fs = sim_vfs_base(rig->disk);
     assert_ok(archive_read(
         &(struct archive_query){.fs = archive_fs, .dir = "archive"}, &s, &em));
@@ -495,9 +496,31 @@ static void make_archive(void)
     assert_ok(reopen());
 }
 
+/* Look for an archived cluster of this node and, if `id` is 1, of the archived
+ * member. */
+static enum old_cluster_result find_old(const char *archive, uint64_t id,
+                                        bool needs_state)
+{
+    char url[64];
+    char text[200];
+
+    sim_node_url(id, url);
+    (void)snprintf(text, sizeof(text), "a=%s,b=%s", OWN_URL, url);
+    assert_ok(seat_list_parse(text, &members, &em));
+    old = (struct old_cluster){archive_fs, archive, &members, OWN_URL,
+                               .needs_state = needs_state};
+    old_cluster_find(&old);
+    seat_list_release(&members);
+    return old.result;
+}
+
 static int restore(void)
 {
-    return seat_dir_restore(&d, OWN_URL, "archive", urls, 2, &em);
+    assert_int_equal(find_old("archive", 1, true), OLD_CLUSTER_FOUND);
+    int rc = seat_dir_restore(&d, OWN_URL, &old.state, &em);
+
+    archive_state_release(&old.state);
+    return rc;
 }
 
 static void check_restored(void)
@@ -518,27 +541,24 @@ static void check_restored(void)
 TEST(test_archive_is_restored_across_crashes)
 {
     make_archive();
-    assert_true(seat_archive_has(archive_fs, "archive", urls, 2, &em));
+    assert_int_equal(find_old("archive", 1, false), OLD_CLUSTER_FOUND);
     crash_everywhere(restore, check_restored);
 }
 
 TEST(test_archive_of_other_members_is_ignored)
 {
     make_archive();
-    assert_false(seat_archive_has(archive_fs, "archive", urls, 1, &em));
-    assert_false(seat_archive_has(archive_fs, "missing", urls, 2, &em));
-    assert_false(seat_archive_has(archive_fs, NULL, urls, 2, &em));
-    assert_int_equal(seat_dir_restore(&d, OWN_URL, "archive", urls, 1, &em),
-                     ERR_NOT_FOUND);
-    assert_int_equal(d.state, SEAT_DIR_EMPTY);
+    assert_int_equal(find_old("archive", 7, false), OLD_CLUSTER_NONE);
+    assert_int_equal(find_old("missing", 1, false), OLD_CLUSTER_NONE);
+    assert_int_equal(find_old("archive", 7, true), OLD_CLUSTER_UNUSABLE);
 }
 
 TEST(test_unreadable_archive_prevents_a_founding)
 {
     make_archive();
     sim_vfs_fail_from(rig->disk, 1, -EIO);
-    assert_true(seat_archive_has(archive_fs, "archive", urls, 1, &em));
-    assert_int_equal(restore(), ERR_NOT_FOUND);
+    assert_int_equal(find_old("archive", 7, false), OLD_CLUSTER_UNKNOWN);
+    assert_int_equal(find_old("archive", 1, true), OLD_CLUSTER_UNUSABLE);
     sim_vfs_heal(rig->disk);
 }
 
@@ -553,8 +573,8 @@ TEST(test_damaged_archive_is_not_restored)
     sim_vfs_flip(rig->disk, path, (uint64_t)sim_vfs_size(rig->disk, path) / 2,
                  1);
     histories_release(&all);
-    assert_true(seat_archive_has(archive_fs, "archive", urls, 2, &em));
-    assert_int_equal(restore(), ERR_NOT_FOUND);
-    assert_non_null(strstr(em.text, "raftexample restore"));
-    assert_int_equal(d.state, SEAT_DIR_EMPTY);
+    assert_int_equal(find_old("archive", 1, false), OLD_CLUSTER_FOUND);
+    assert_int_equal(find_old("archive", 1, true), OLD_CLUSTER_UNUSABLE);
+    assert_non_null(strstr(old.why.text, "raftexample restore"));
+    assert_null(old.state.store);
 }

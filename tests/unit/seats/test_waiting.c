@@ -633,9 +633,50 @@ TEST(test_archive_is_restored_only_on_request)
     cfg.if_empty = IF_EMPTY_RESTORE;
     sim_vfs_fail_from(rig->disk, 1, -EIO);
     start();
-    expect_waiting("archive", "is not restored");
+    expect_waiting("archive", "cannot be read");
     sim_vfs_heal(rig->disk);
     run(60 * TIMEOUT);
+    assert_int_equal(st->order, WAITING_OPEN);
+}
+
+static void (*slow_work)(void *arg);
+static void *slow_arg;
+
+static void run_later(void (*work)(void *arg), void *arg)
+{
+    assert_null(slow_work);
+    slow_work = work;
+    slow_arg = arg;
+}
+
+static void finish_slow_work(void)
+{
+    assert_non_null(slow_work);
+    slow_work(slow_arg);
+    slow_work = NULL;
+}
+
+TEST(test_slow_archive_is_not_taken_for_none)
+{
+    struct archive_rig *rig = archive_rig_begin(1, 0);
+
+    for (int i = 0; i < 8; i++) {
+        archive_rig_second(rig, i < 3 ? 5 : 0);
+    }
+    dir.cfg.archive_fs = sim_vfs_base(rig->disk);
+    cfg.archive = "archive";
+    cfg.url = URL(1);
+    cfg.if_empty = IF_EMPTY_RESTORE;
+    cfg.run_aside = run_later;
+    use_list(URL(1));
+    start();
+    expect_waiting("archive", "waiting for a response");
+    finish_slow_work();
+    expect_waiting("founder", "is restoring");
+    for (int i = 0; i < 2 && st->order != WAITING_OPEN; i++) {
+        finish_slow_work();
+        run(TIMEOUT);
+    }
     assert_int_equal(st->order, WAITING_OPEN);
 }
 

@@ -1,0 +1,65 @@
+/* Finding an earlier cluster in the archive. See old_cluster.h. */
+
+#include "src/seats/old_cluster.h"
+
+#include <errno.h>
+
+#include "src/seats/list.h"
+
+/* Look for our members in `dir`, which is the archive or a part of it. */
+static enum old_cluster_result look(struct old_cluster *o, const char *dir)
+{
+    struct histories all = {0};
+    int rc = histories_open(o->fs, dir, &all);
+    bool is_unread = (rc < 0 && rc != -ENOENT) || all.unread != NULL;
+    bool has = false;
+
+    for (size_t i = 0; i < all.n_folders; i++) {
+        const struct history_folder *f = &all.folders[i];
+
+        has |= f->is_named && (f->about.urls == NULL ||
+                               seat_list_find(o->list, f->about.urls) != NULL);
+    }
+    histories_release(&all);
+    if (is_unread) {
+        (void)errmsg_text(&o->why, 0,
+                          "the archive may have the data of these members, and "
+                          "cannot be read: %s",
+                          dir);
+        return OLD_CLUSTER_UNKNOWN;
+    }
+    (void)errmsg_text(&o->why, 0,
+                      "the archive %s may have the data of these members: "
+                      "start them with --if-empty restore, or with another "
+                      "--archive for an empty cluster",
+                      o->archive);
+    return has ? OLD_CLUSTER_FOUND : OLD_CLUSTER_NONE;
+}
+
+static enum old_cluster_result read_state(struct old_cluster *o)
+{
+    const struct archive_query q = {.fs = o->fs, .dir = o->archive};
+    struct errmsg em = {"its last changes are damaged, or of other members"};
+    int rc = archive_read(&q, &o->state, &em);
+
+    if (rc == 0 && !o->state.is_damaged &&
+        look(o, o->state.dir) == OLD_CLUSTER_FOUND) {
+        return OLD_CLUSTER_FOUND;
+    }
+    archive_state_release(&o->state);
+    (void)errmsg_text(
+        &o->why, 0,
+        "the archive %s is not restored: %.200s. Choose a state with "
+        "raftexample archive, stop this node, and run raftexample restore "
+        "ARCHIVE --id 1 --cluster 1=%s --data-dir DIR",
+        o->archive, em.text, o->url);
+    return OLD_CLUSTER_UNUSABLE;
+}
+
+void old_cluster_find(void *old_cluster)
+{
+    struct old_cluster *o = old_cluster;
+
+    o->result = o->needs_state ? read_state(o) : look(o, o->archive);
+    atomic_store(&o->is_done, true);
+}

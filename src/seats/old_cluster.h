@@ -1,0 +1,41 @@
+/* Looks into --archive for an earlier cluster of these members, before they
+ * found an empty one, and reads its last state for --if-empty restore. A bucket
+ * can take minutes to respond, so this is made to run on another thread. */
+
+#ifndef SRC_SEATS_OLD_CLUSTER_H
+#define SRC_SEATS_OLD_CLUSTER_H
+
+#include <stdatomic.h>
+
+#include "src/archive/query.h"
+
+struct seat_list;
+
+enum old_cluster_result {
+    OLD_CLUSTER_NONE,     /* the archive certainly has none */
+    OLD_CLUSTER_FOUND,    /* a cluster has one of the URLs */
+    OLD_CLUSTER_UNKNOWN,  /* the archive cannot be read */
+    OLD_CLUSTER_UNUSABLE, /* the state is ambiguous or damaged */
+};
+
+struct old_cluster {
+    /* The request. The pointers are borrowed. */
+    struct vfs *fs;
+    const char *archive; /* path or URL */
+    const struct seat_list *list;
+    const char *url; /* this node's seat */
+    bool needs_state;
+
+    /* The other fields may be read once this is true. */
+    atomic_bool is_done;
+    enum old_cluster_result result;
+    struct errmsg why; /* for the operator, unless OLD_CLUSTER_NONE */
+    /* Has a store only with needs_state and OLD_CLUSTER_FOUND. The caller
+     * releases it. */
+    struct archive_state state;
+};
+
+/* Carry out the request in `old_cluster`, a struct old_cluster. Blocks. */
+void old_cluster_find(void *old_cluster);
+
+#endif /* SRC_SEATS_OLD_CLUSTER_H */
