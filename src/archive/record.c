@@ -5,15 +5,12 @@
 #include <inttypes.h>
 
 #include "httpapi/pair_json.h"
+#include "src/archive/names.h"
 #include "src/base/bounds.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/kv/item.h"
 #include "src/os/time_text.h"
-
-/* Maximum revision in an archive. It leaves enough higher numbers for the
- * writes after a restore. */
-#define REVISION_MAX (INT64_MAX / 4)
 
 /* Extra bytes that text_get_base64 reserves for a text. */
 #define BASE64_ROOM 3
@@ -74,7 +71,13 @@ void line_print(struct buf *b, const struct line *l)
         text_put_base64(b, l->users);
         (void)buf_append_byte(b, '"');
     }
+    if (l->sum != 0) {
+        (void)buf_printf(b, ",\"sum\":\"%016" PRIx64 "\"", l->sum);
+    }
     put_latest(b, l);
+    if (l->is_expired) {
+        (void)buf_append_str(b, ",\"expired\":true");
+    }
     (void)buf_append_str(b, l->kind == LINE_BEGIN ? ",\"begins\":true}\n"
                             : l->is_followed      ? ",\"more\":true}\n"
                                                   : "}\n");
@@ -142,7 +145,7 @@ static bool take_number(struct line *l, const struct json_member *m)
                    : text_is(m->name, "ttl")     ? &l->pair.ttl
                                                  : NULL;
 
-    return to == NULL || text_get_u64(m->value, REVISION_MAX, to);
+    return to == NULL || text_get_u64(m->value, ARCHIVE_REVISION_MAX, to);
 }
 
 /* Take a field of the JSON object. Unknown fields are skipped, because later
@@ -163,6 +166,10 @@ static void take_member(void *ctx, const struct json_member *m)
     } else if (text_is(m->name, "lease")) {
         p->ok = text_get_hex(m->value, &lease) && p->ok;
         l->pair.numbers.lease = (int64_t)lease;
+    } else if (text_is(m->name, "sum")) {
+        p->ok = text_get_hex(m->value, &l->sum) && p->ok;
+    } else if (text_is(m->name, "expired")) {
+        l->is_expired = text_is(m->value, "true");
     } else if (text_is(m->name, "more")) {
         l->is_followed = text_is(m->value, "true");
     } else if (text_is(m->name, "begins")) {
@@ -327,9 +334,9 @@ static bool take_numbers(struct bytes *in, struct line *l)
     uint64_t lease;
 
     if (take_word(in, ",\"created\":") &&
-        (!text_take_u64(in, REVISION_MAX, &n->created) ||
+        (!text_take_u64(in, ARCHIVE_REVISION_MAX, &n->created) ||
          !take_word(in, ",\"version\":") ||
-         !text_take_u64(in, REVISION_MAX, &n->version))) {
+         !text_take_u64(in, ARCHIVE_REVISION_MAX, &n->version))) {
         return false;
     }
     if (!take_word(in, ",\"lease\":\"")) {
@@ -344,7 +351,7 @@ static bool take_numbers(struct bytes *in, struct line *l)
     n->lease = (int64_t)lease;
     *in = (struct bytes){quote, in->len - (size_t)(quote - in->data)};
     return take_word(in, "\",\"ttl\":") &&
-           text_take_u64(in, REVISION_MAX, &l->pair.ttl);
+           text_take_u64(in, ARCHIVE_REVISION_MAX, &l->pair.ttl);
 }
 
 /* Take a time and its final quote. */
@@ -370,7 +377,7 @@ static bool take_moment(struct bytes *in, struct line *l)
     } else if (!take_word(in, "{\"revision\":")) {
         return false;
     }
-    return text_take_u64(in, REVISION_MAX, &l->revision);
+    return text_take_u64(in, ARCHIVE_REVISION_MAX, &l->revision);
 }
 
 static bool parse_usual(struct bytes in, struct buf *b, struct line *out)
@@ -398,6 +405,7 @@ static bool parse_usual(struct bytes in, struct buf *b, struct line *out)
     if (take_word(&in, ",\"latest\":\"") && !take_time(&in, &out->latest)) {
         return false;
     }
+    out->is_expired = take_word(&in, ",\"expired\":true");
     out->is_followed = take_word(&in, ",\"more\":true");
     return text_is(in, "}");
 }
@@ -429,7 +437,7 @@ void line_pack(struct buf *b, const struct line *l)
     (void)buf_append(b, l->users.data, l->users.len);
 }
 
-static void point(struct bytes *in, struct bytes *part)
+static void point_to(struct bytes *in, struct bytes *part)
 {
     part->data = in->data;
     in->data += part->len;
@@ -445,9 +453,9 @@ bool line_unpack(struct bytes *in, struct line *out)
     memcpy(out, in->data, sizeof(*out));
     in->data += sizeof(*out);
     in->len -= sizeof(*out);
-    point(in, &out->pair.key);
-    point(in, &out->pair.value);
-    point(in, &out->by);
-    point(in, &out->users);
+    point_to(in, &out->pair.key);
+    point_to(in, &out->pair.value);
+    point_to(in, &out->by);
+    point_to(in, &out->users);
     return true;
 }

@@ -15,12 +15,13 @@ enum line_kind {
     LINE_DELETION,
     LINE_USERS, /* all users and roles, as they are from now on */
     LINE_MARK,  /* all changes before this second are in earlier lines */
-    LINE_BEGIN, /* earlier changes are missing in the archive */
+    LINE_BEGIN, /* only in the old form: earlier changes are missing */
 };
 
 struct line {
     enum line_kind kind;
     bool is_followed; /* another change of this revision follows */
+    bool is_expired;  /* a deletion by the end of a lease */
     int64_t second;   /* earliest possible time of the line; 0 if unknown */
     /* Latest possible time of the line; 0 if unknown. */
     int64_t latest;
@@ -28,6 +29,8 @@ struct line {
     struct bytes by;     /* author of a change; empty if unknown */
     struct kv_pair pair; /* a deletion has only the key */
     struct bytes users;  /* from kvstore_save_users */
+    /* Checksum after a LINE_USERS (src/kv/point.h); 0 in the old form. */
+    uint64_t sum;
 };
 
 static inline bool line_is_change(const struct line *l)

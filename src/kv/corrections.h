@@ -23,6 +23,7 @@ struct time_correction {
     /* The changes were made up to this number of seconds after the recorded
      * time. 0: they were made at any time since `after`. */
     uint32_t width;
+    uint32_t back; /* or up to this number of seconds before it */
 };
 
 /* If there are more, the oldest ones are joined. */

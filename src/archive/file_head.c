@@ -1,0 +1,260 @@
+/* Heads of the files in an archive. See file_head.h. */
+
+#include "src/archive/file_head.h"
+
+#include <inttypes.h>
+
+#include "src/archive/names.h"
+#include "src/base/alloc.h"
+#include "src/base/json.h"
+#include "src/base/text.h"
+#include "src/os/time_text.h"
+
+#define HEAD_START "{\"format\":"
+#define FORMAT     2
+
+/* --- printing a head --- */
+
+static void head_put_text(struct buf *b, const char *name, const char *v)
+{
+    if (v != NULL && v[0] != '\0') {
+        (void)buf_printf(b, ",\"%s\":", name);
+        (void)json_put_text(b, v);
+    }
+}
+
+static void head_put_number(struct buf *b, const char *name, uint64_t v)
+{
+    if (v != 0) {
+        (void)buf_printf(b, ",\"%s\":%" PRIu64, name, v);
+    }
+}
+
+static void head_put_correction(struct buf *b, const struct time_correction *t)
+{
+    char time[TIME_TEXT_SIZE];
+
+    time_text_print(t->after, time);
+    (void)buf_printf(b, "{\"after\":\"%s\"", time);
+    time_text_print(t->until, time);
+    head_put_text(b, "until", t->until == UINT32_MAX ? NULL : time);
+    if (t->revision != CORRECTION_OPEN) {
+        (void)buf_printf(b, ",\"revision\":%" PRIu64, t->revision);
+    }
+    head_put_number(b, "seconds", t->width);
+    head_put_number(b, "back", t->back);
+    (void)buf_append_byte(b, '}');
+}
+
+void file_head_print(struct buf *b, const struct file_head *h)
+{
+    struct bytes urls = text_bytes(h->urls == NULL ? "" : h->urls);
+    struct bytes url;
+
+    (void)buf_printf(b, HEAD_START "%d", FORMAT);
+    head_put_text(b, "cluster", h->cluster);
+    head_put_text(b, "name", h->name);
+    head_put_number(b, "member", h->member);
+    (void)buf_append_str(b, ",\"urls\":[");
+    for (const char *comma = ""; text_take_element(&urls, &url); comma = ",") {
+        (void)buf_append_str(b, comma);
+        (void)json_put_bytes(b, url);
+    }
+    (void)buf_append_byte(b, ']');
+    head_put_number(b, "keep", h->keep_s);
+    if (h->parent.cluster[0] != '\0') {
+        (void)buf_printf(b,
+                         ",\"parent\":{\"cluster\":\"%s\",\"revision\":%" PRIu64
+                         ",\"sum\":\"%016" PRIx64 "\"}",
+                         h->parent.cluster, h->parent.point.revision,
+                         h->parent.point.sum);
+    }
+    for (size_t i = 0; i < h->corrections.n; i++) {
+        (void)buf_append_str(b, i == 0 ? ",\"corrections\":[" : ",");
+        head_put_correction(b, &h->corrections.items[i]);
+    }
+    (void)buf_append_str(b, h->corrections.n > 0 ? "]}\n" : "}\n");
+}
+
+/* --- parsing a head ---
+ *
+ * Unknown fields are skipped, because later releases may add some. */
+
+static int head_text(struct json_reader *r, char **out)
+{
+    int rc = json_take_string(r);
+
+    if (rc == 0) {
+        xfree(*out);
+        *out = xstrdup(buf_cstr(&r->text));
+    }
+    return rc;
+}
+
+static int head_cluster(struct json_reader *r, char out[CLUSTER_ID_TEXT_SIZE])
+{
+    if (json_take_string(r) < 0 || !archive_is_cluster(buf_bytes(&r->text))) {
+        return ERR_MALFORMED;
+    }
+    memcpy(out, buf_cstr(&r->text), CLUSTER_ID_TEXT_SIZE);
+    return 0;
+}
+
+static int head_number(struct json_reader *r, uint64_t max, uint64_t *out)
+{
+    json_skip_space(r);
+    struct bytes rest = {r->p, (size_t)(r->end - r->p)};
+
+    if (!text_take_u64(&rest, max, out)) {
+        return ERR_MALFORMED;
+    }
+    r->p = rest.data;
+    return 0;
+}
+
+static int head_sum(struct json_reader *r, uint64_t *out)
+{
+    return json_take_string(r) == 0 && text_get_hex(buf_bytes(&r->text), out)
+               ? 0
+               : ERR_MALFORMED;
+}
+
+static int head_time(struct json_reader *r, int64_t *out)
+{
+    return json_take_string(r) == 0 &&
+                   time_text_parse(buf_bytes(&r->text), 0, out) && *out >= 0 &&
+                   *out <= UINT32_MAX
+               ? 0
+               : ERR_MALFORMED;
+}
+
+static int head_url(struct json_reader *r, void *ctx)
+{
+    char **urls = ctx;
+    char *before = *urls;
+    int rc = json_take_string(r);
+
+    if (rc == 0) {
+        *urls = xasprintf("%s%s%s", before == NULL ? "" : before,
+                          before == NULL ? "" : ",", buf_cstr(&r->text));
+        xfree(before);
+    }
+    return rc;
+}
+
+static int correction_member(struct json_reader *r, void *ctx)
+{
+    struct time_correction *t = ctx;
+    struct bytes name = buf_bytes(&r->text);
+    uint32_t *time = text_is(name, "after")   ? &t->after
+                     : text_is(name, "until") ? &t->until
+                                              : NULL;
+    uint32_t *width = text_is(name, "seconds") ? &t->width
+                      : text_is(name, "back")  ? &t->back
+                                               : NULL;
+    uint64_t number = 0;
+    int64_t second = 0;
+    int rc;
+
+    if (time != NULL) {
+        rc = head_time(r, &second);
+        *time = (uint32_t)second;
+    } else if (width != NULL) {
+        rc = head_number(r, UINT32_MAX, &number);
+        *width = (uint32_t)number;
+    } else {
+        rc = text_is(name, "revision")
+                 ? head_number(r, CORRECTION_OPEN, &t->revision)
+                 : json_skip_value(r, NULL);
+    }
+    return rc;
+}
+
+static int head_correction(struct json_reader *r, void *ctx)
+{
+    struct time_correction t = {.revision = CORRECTION_OPEN,
+                                .until = UINT32_MAX};
+    int rc = json_take_items(r, "{}", correction_member, &t);
+
+    corrections_add(ctx, &t);
+    return rc;
+}
+
+static int parent_member(struct json_reader *r, void *ctx)
+{
+    struct head_parent *p = ctx;
+    struct bytes name = buf_bytes(&r->text);
+
+    return text_is(name, "cluster")  ? head_cluster(r, p->cluster)
+           : text_is(name, "folder") ? head_text(r, &p->folder)
+           : text_is(name, "sum")    ? head_sum(r, &p->point.sum)
+           : text_is(name, "revision")
+               ? head_number(r, ARCHIVE_REVISION_MAX, &p->point.revision)
+               : json_skip_value(r, NULL);
+}
+
+static int head_member(struct json_reader *r, void *ctx)
+{
+    struct file_head *h = ctx;
+    struct bytes name = buf_bytes(&r->text);
+    uint64_t format;
+
+    return text_is(name, "format")    ? head_number(r, FORMAT, &format)
+           : text_is(name, "cluster") ? head_cluster(r, h->cluster)
+           : text_is(name, "name")    ? head_text(r, &h->name)
+           : text_is(name, "member")  ? head_number(r, UINT64_MAX, &h->member)
+           : text_is(name, "keep")    ? head_number(r, UINT64_MAX, &h->keep_s)
+           : text_is(name, "began")   ? head_time(r, &h->began)
+           : text_is(name, "urls")
+               ? json_take_items(r, "[]", head_url, &h->urls)
+           : text_is(name, "parent")
+               ? json_take_items(r, "{}", parent_member, &h->parent)
+           : text_is(name, "corrections")
+               ? json_take_items(r, "[]", head_correction, &h->corrections)
+               : json_skip_value(r, NULL);
+}
+
+static int head_object(struct json_reader *r, void *ctx)
+{
+    return json_take_items(r, "{}", head_member, ctx);
+}
+
+static bool head_document(struct bytes text, json_item_fn *take, void *ctx)
+{
+    struct json_reader r;
+    struct errmsg unused;
+
+    json_init(&r, text, &unused);
+    bool ok = take(&r, ctx) == 0 && json_take_end(&r) == 0;
+
+    json_release(&r);
+    return ok;
+}
+
+bool file_head_is(struct bytes line)
+{
+    return text_starts_with(line, HEAD_START);
+}
+
+bool file_head_parse(struct bytes text, struct file_head *out)
+{
+    *out = (struct file_head){0};
+    if (!head_document(text, head_object, out)) {
+        file_head_release(out);
+        return false;
+    }
+    return true;
+}
+
+bool file_head_add_correction(struct bytes text, struct corrections *out)
+{
+    return head_document(text, head_correction, out);
+}
+
+void file_head_release(struct file_head *h)
+{
+    xfree(h->name);
+    xfree(h->urls);
+    xfree(h->parent.folder);
+    *h = (struct file_head){0};
+}
