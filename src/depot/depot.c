@@ -22,9 +22,8 @@ int depot_open(const char *location, struct vfs *fs,
         own[n - 1] = '\0';
     }
     if (depot_is_url(location)) {
-        int rc = errmsg_text(em, ERR_INVALID, "no S3 yet");
+        int rc = s3_open(own, fs, system, out, em);
 
-        (void)system;
         if (rc < 0) {
             xfree(own);
             return rc;

@@ -28,7 +28,7 @@
 struct depot_ops;
 struct s3_system;
 
-/* Listings have no name with more than this number of folders. */
+/* Listings of directories go no deeper than this number of folders. */
 #define DEPOT_DEPTH_MAX 3
 
 /* An implementation has this struct as a member. */

@@ -60,12 +60,18 @@ static int make_path(struct depot *d, const char *path, bool is_list,
         }
         rc = vfs_mkdir(fs_of(d), path);
     }
-    if (rc == 0 && strlen(path) > strlen(d->location)) {
+    bool is_new = rc == 0;
+    bool is_inside = strlen(path) > strlen(d->location);
+
+    if (is_new && is_inside) {
         vfs_share(fs_of(d), path, is_list);
     }
-    /* An earlier call may have created the directory, and failed to sync. */
-    if (rc == 0 || (rc == -EEXIST && strlen(path) > strlen(d->location))) {
+    /* Another process may have created the directory, but not synced it yet. */
+    if (is_new || (rc == -EEXIST && is_inside)) {
         rc = sync_result(vfs_sync_dir(fs_of(d), parent));
+    }
+    if (rc < 0 && is_new) {
+        (void)vfs_rmdir(fs_of(d), path); /* so that the next call syncs again */
     }
     xfree(parent);
     return rc < 0 && rc != -EEXIST

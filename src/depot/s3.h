@@ -8,8 +8,6 @@
 #include "src/base/err.h"
 #include "src/net/addr.h"
 
-struct depot;
-
 /* One HTTP request and its response. Both bodies are in memory. */
 struct s3_exchange {
     struct addr to;
@@ -19,7 +17,7 @@ struct s3_exchange {
     struct bytes body;
     /* The response. Its buffers are empty before the exchange. */
     int status;
-    struct buf head; /* lines of "name: value\n", with names in lower case */
+    struct buf head; /* lines of "name: value\n" */
     struct buf answer;
 };
 
@@ -35,9 +33,5 @@ struct s3_system {
     /* Size of the parts of uploads and downloads in bytes; 0 selects 8 MiB. */
     size_t part_bytes;
 };
-
-/* Fill *out with the real system. Its requests end when `d` is cancelled. */
-void s3_http_open(struct depot *d, struct s3_system *out);
-void s3_http_close(struct s3_system *system);
 
 #endif /* SRC_DEPOT_S3_H */

@@ -1,0 +1,85 @@
+/* Signed requests to one bucket. Only for the files of src/depot. */
+
+#ifndef SRC_DEPOT_S3_CLIENT_H
+#define SRC_DEPOT_S3_CLIENT_H
+
+#include "src/base/text.h"
+#include "src/depot/depot_ops.h"
+#include "src/depot/s3.h"
+
+struct s3_endpoint {
+    struct addr addr;
+    char *path; /* beginning of all targets, without "/" at the end */
+};
+
+struct s3_keys {
+    char *id;
+    char *secret;
+    char *token;        /* session token, or NULL */
+    const char *source; /* where they are from, for messages; static */
+};
+
+/* All strings are owned. */
+struct s3 {
+    struct depot depot;
+    struct s3_system system;
+    struct vfs *fs;
+    char *prefix; /* beginning of all keys: empty, or ends in "/" */
+    char *region;
+    char *ca_file; /* or NULL */
+    struct s3_endpoint bucket;
+    struct s3_endpoint sts; /* only set with a web identity */
+    struct s3_keys keys;
+    int64_t renew_at; /* time at which the keys of a web identity are renewed */
+    int64_t skew_s;   /* clock of the server minus the local clock */
+};
+
+/* Set the prefix, the region and the endpoints (s3_settings.c). */
+MUST_CHECK int s3_configure(struct s3 *s, const char *url, struct errmsg *em);
+
+/* Update s->keys before a request. Returns -EACCES if there are none. */
+MUST_CHECK int s3_find_keys(struct s3 *s, struct errmsg *em);
+void s3_keys_release(struct s3_keys *k);
+
+/* Return the real system. Closing another one does nothing (s3_http.c). */
+struct s3_system s3_http_open(struct s3 *s);
+void s3_http_close(const struct s3_system *system);
+
+/* Parse a URL whose port is optional. *path gets the rest after the port. */
+bool s3_parse_url(struct bytes url, struct addr *out, struct bytes *path);
+
+struct s3_request {
+    const char *method;
+    const char *name;  /* the file; NULL for the bucket itself */
+    const char *query; /* escaped and sorted by names, or NULL */
+    const char *range; /* value of the field Range, or NULL */
+    const char *end;   /* text that a complete response contains, or NULL */
+    struct bytes body;
+};
+
+/* Send a request, and repeat it after errors that may pass. Returns 0 for a
+ * status 2xx, otherwise -errno or ERR_STOPPED. Release *x in both cases. */
+MUST_CHECK int s3_call(struct s3 *s, const struct s3_request *r,
+                       struct s3_exchange *x, struct errmsg *em);
+
+/* Exchange *x once, without a signature. Errors are those of s3_call. `end` is
+ * as in struct s3_request. */
+MUST_CHECK int s3_send(struct s3 *s, struct s3_exchange *x, const char *end,
+                       struct errmsg *em);
+void s3_exchange_release(struct s3_exchange *x);
+
+/* Append `text` with percent escapes, except for the characters in `kept`. */
+void s3_escape(struct buf *out, const char *text, const char *kept);
+
+/* Return the value of the first line "name: value", or empty bytes. */
+struct bytes s3_field(struct bytes lines, const char *name);
+
+/* Remove everything up to the end of the first element `tag` from *xml, and
+ * return its content. Returns {NULL, 0} if there is none. */
+struct bytes s3_xml_next(struct bytes *xml, const char *tag);
+
+/* Return the decoded text of the first element `tag`, or "" if there is none.
+ * Owned by the caller. */
+char *s3_xml_text(struct bytes xml, const char *tag);
+
+#endif /* SRC_DEPOT_S3_CLIENT_H */

@@ -1,0 +1,280 @@
+/* The real struct s3_system. It runs the HTTP client of src/net in an event
+ * loop of its own, on the calling thread, and only during an exchange. The
+ * connection stays open for the next one. A timer ends the exchange if the
+ * depot is cancelled. The process must ignore SIGPIPE. */
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/depot/s3_client.h"
+#include "src/modules/tls/tls.h"
+#include "src/net/http.h"
+
+#define CONNECT_MS 5000
+#define SILENCE_MS 20000
+#define POLL_MS    50u /* how often a cancellation is looked for */
+
+static const struct logger silent = {.level = LOG_NONE};
+
+struct s3_http {
+    struct s3 *s;
+    uv_loop_t loop;
+    uv_timer_t poll;
+    uv_prepare_t flush;
+    struct http_net *net; /* NULL before the first exchange */
+    struct tls *tls;      /* of `client`, or NULL */
+    struct http_client *client;
+    struct addr to;        /* server of `client` */
+    struct s3_exchange *x; /* the running exchange, or NULL */
+    int rc;                /* result of the last exchange */
+    struct errmsg why;
+};
+
+static void on_s3_head(void *ctx, const struct http_head *head)
+{
+    struct s3_exchange *x = ((struct s3_http *)ctx)->x;
+
+    x->status = head->status;
+    for (const struct http_field *f = head->fields;
+         f < head->fields + head->n_fields; f++) {
+        (void)buf_printf(&x->head, "%.*s: %.*s\n", (int)f->name.len,
+                         f->name.data, (int)f->value.len, f->value.data);
+    }
+}
+
+static void on_s3_end(void *ctx, int rc, const char *why)
+{
+    struct s3_http *h = ctx;
+
+    h->rc =
+        errmsg_text(&h->why, rc, "%s%s", why,
+                    strstr(why, "certificate") == NULL
+                        ? ""
+                        : "; if the store has its own CA, set AWS_CA_BUNDLE");
+    h->x = NULL;
+    uv_stop(&h->loop);
+    if (rc < 0) {
+        http_client_close(h->client);
+        h->client = NULL;
+    }
+}
+
+static void on_s3_body(void *ctx, struct bytes piece)
+{
+    if (buf_append(&((struct s3_http *)ctx)->x->answer, piece.data, piece.len) <
+        0) {
+        on_s3_end(ctx, ERR_TOO_LARGE, "the response is too long");
+    }
+}
+
+static void on_flush(uv_prepare_t *prepare)
+{
+    http_net_flush(container_of(prepare, struct s3_http, flush)->net);
+}
+
+static void on_poll(uv_timer_t *timer)
+{
+    struct s3_http *h = container_of(timer, struct s3_http, poll);
+
+    if (h->x != NULL && depot_check(&h->s->depot, NULL) < 0) {
+        on_s3_end(h, ERR_STOPPED, "stopped");
+    }
+}
+
+/* Return a variable such as https_proxy, or else its form in upper case. */
+static struct bytes proxy_variable(const char *lower, const char *upper)
+{
+    const char *value = getenv(lower) != NULL ? getenv(lower) : getenv(upper);
+
+    return text_trim(text_bytes(value == NULL ? "" : value));
+}
+
+/* Return whether NO_PROXY has "*", the host, or a domain that contains it. */
+static bool is_direct(const struct addr *to)
+{
+    struct bytes list = proxy_variable("no_proxy", "NO_PROXY");
+    char with_port[ADDR_URL_MAX];
+    struct bytes name;
+    bool is = false;
+
+    addr_print_host(to, with_port);
+    while (text_take_element(&list, &name)) {
+        is |= text_is(name, "*") || text_alike(name, with_port);
+        if (text_starts_with(name, ".") || text_starts_with(name, "*.")) {
+            (void)text_cut(&name, '.');
+        }
+        for (const char *c = to->host; *c != '\0'; c++) {
+            is |= (c == to->host || c[-1] == '.') && text_alike(name, c);
+        }
+    }
+    return is;
+}
+
+/* Set the proxy of `o` from [http://][USER:PASSWORD@]HOST[:PORT]. */
+static int set_proxy(struct http_client_options *o, struct errmsg *em)
+{
+    struct bytes url = o->addr.is_tls
+                           ? proxy_variable("https_proxy", "HTTPS_PROXY")
+                           : proxy_variable("http_proxy", "HTTP_PROXY");
+    struct buf login;
+    struct buf field;
+    uint64_t c;
+
+    if (url.len == 0 || is_direct(&o->addr)) {
+        return 0;
+    }
+    size_t scheme = text_starts_with(url, "http://") ? strlen("http://") : 0;
+
+    url = (struct bytes){url.data + scheme, url.len - scheme};
+    bool is_http = !depot_is_url((const char *)url.data);
+    struct bytes user =
+        text_find(url, '@') != NULL ? text_cut(&url, '@') : text_bytes("");
+    char *plain = xasprintf("http://%.*s", (int)url.len, url.data);
+    bool is_valid = is_http && s3_parse_url(text_bytes(plain), &o->proxy, &url);
+
+    buf_init(&login, BUF_UNLIMITED);
+    buf_init(&field, BUF_UNLIMITED);
+    for (size_t i = 0; i < user.len; i++) {
+        bool is_escape = user.data[i] == '%' && i + 2 < user.len &&
+                         text_get_hex((struct bytes){user.data + i + 1, 2}, &c);
+
+        (void)buf_append_byte(&login, is_escape ? (uint8_t)c : user.data[i]);
+        i += is_escape ? 2 : 0;
+    }
+    text_put_base64(&field, buf_bytes(&login));
+    is_valid &= field.len < sizeof(o->proxy_login);
+    (void)snprintf(o->proxy_login, sizeof(o->proxy_login), "%s",
+                   buf_cstr(&field));
+    buf_release(&login);
+    buf_release(&field);
+    xfree(plain);
+    return is_valid
+               ? 0
+               : errmsg_text(em, ERR_INVALID,
+                             "HTTPS_PROXY and HTTP_PROXY must have the form "
+                             "http://[USER:PASSWORD@]HOST:PORT");
+}
+
+/* Return the file with the trusted CAs, or NULL for the default of OpenSSL. The
+ * default of a static program is that of the system on which it was built. */
+static const char *find_cas(const struct s3 *s)
+{
+    static const char *const usual[] = {"/etc/ssl/certs/ca-certificates.crt",
+                                        "/etc/pki/tls/certs/ca-bundle.crt",
+                                        "/etc/ssl/ca-bundle.pem",
+                                        "/etc/ssl/cert.pem"};
+    bool is_set = s->ca_file != NULL || getenv("SSL_CERT_FILE") != NULL ||
+                  getenv("SSL_CERT_DIR") != NULL;
+
+    for (size_t i = 0; !is_set && i < ARRAY_LEN(usual); i++) {
+        if (vfs_exists(s->fs, usual[i])) {
+            return usual[i];
+        }
+    }
+    return s->ca_file;
+}
+
+static int open_client(struct s3_http *h, const struct addr *to,
+                       struct errmsg *em)
+{
+    static const struct http_client_ops ops = {on_s3_head, on_s3_body,
+                                               on_s3_end};
+    struct http_client_options o = {.addr = *to,
+                                    .connect_timeout_ms = CONNECT_MS,
+                                    .head_max = 64 * KiB,
+                                    .ops = &ops,
+                                    .ctx = h};
+
+    if (set_proxy(&o, em) < 0 ||
+        (to->is_tls && h->tls == NULL &&
+         tls_new(&(struct tls_options){.ca = find_cas(h->s), .lg = &silent},
+                 &h->tls, em) < 0)) {
+        return ERR_INVALID;
+    }
+    (void)tls_refresh(h->tls);
+    o.filter = tls_filter(h->tls);
+    http_client_close(h->client);
+    h->client = http_client_new(h->net, &o);
+    h->to = *to;
+    return 0;
+}
+
+static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
+{
+    struct s3_http *h = ctx;
+    char url[ADDR_URL_MAX];
+    int rc = h->net != NULL ? 0 : uv_loop_init(&h->loop);
+
+    if (rc < 0) {
+        return errmsg_set(em, rc, "set up the event loop");
+    }
+    if (h->net == NULL) {
+        h->net = http_net_new(&h->loop, &silent);
+        (void)uv_timer_init(&h->loop, &h->poll);
+        (void)uv_timer_start(&h->poll, on_poll, POLL_MS, POLL_MS);
+        (void)uv_prepare_init(&h->loop, &h->flush);
+        (void)uv_prepare_start(&h->flush, on_flush);
+    }
+    /* Notice if the server has closed the connection in the meantime. */
+    (void)uv_run(&h->loop, UV_RUN_NOWAIT);
+    if ((h->client == NULL || !addr_equal(&h->to, &x->to)) &&
+        open_client(h, &x->to, em) < 0) {
+        return ERR_INVALID;
+    }
+    h->x = x;
+    http_client_request(
+        h->client,
+        &(struct http_request){x->method, x->target, x->fields, x->body,
+                               .has_body = x->method[0] == 'P', /* PUT, POST */
+                               .read_timeout_ms = SILENCE_MS});
+    (void)uv_run(&h->loop, UV_RUN_DEFAULT); /* until on_s3_end */
+    addr_print_url(&x->to, url);
+    return h->rc < 0 ? errmsg_text(em, h->rc, "%s: %s", url, h->why.text) : 0;
+}
+
+static const char *get_variable(void *ctx, const char *name)
+{
+    (void)ctx;
+    return getenv(name);
+}
+
+static int64_t get_time(void *ctx)
+{
+    (void)ctx;
+    return time(NULL);
+}
+
+static void pause_for(void *ctx, unsigned ms)
+{
+    struct s3_http *h = ctx;
+
+    for (unsigned i = 0; i < ms && depot_check(&h->s->depot, NULL) == 0;
+         i += POLL_MS) {
+        uv_sleep(POLL_MS);
+    }
+}
+
+struct s3_system s3_http_open(struct s3 *s)
+{
+    struct s3_http *h = xcalloc(1, sizeof(*h));
+
+    h->s = s;
+    return (struct s3_system){h, get_variable, get_time, pause_for,
+                              .exchange = exchange};
+}
+
+void s3_http_close(const struct s3_system *system)
+{
+    struct s3_http *h = system->exchange == exchange ? system->ctx : NULL;
+
+    if (h != NULL && h->net != NULL) {
+        http_client_close(h->client);
+        uv_close((uv_handle_t *)&h->poll, NULL);
+        uv_close((uv_handle_t *)&h->flush, NULL);
+        (void)uv_run(&h->loop, UV_RUN_DEFAULT);
+        http_net_free(h->net);
+        (void)uv_run(&h->loop, UV_RUN_DEFAULT);
+        (void)uv_loop_close(&h->loop);
+        tls_free(h->tls);
+    }
+    xfree(h);
+}

@@ -1,0 +1,384 @@
+/* One request to a bucket: its signature [AWS Signature Version 4], its
+ * repetitions, and the explanation of a refusal.
+ *
+ * A body is protected by its SHA-256 in the signature, and by Content-MD5,
+ * which buckets with object lock require. The newer x-amz-checksum fields are
+ * not sent, because many stores reject them. Redirects are not followed. */
+
+#include <ctype.h>
+#include <errno.h>
+#include <openssl/hmac.h>
+#include <openssl/sha.h>
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/depot/s3_client.h"
+
+/* A request is repeated with doubling pauses, which add up to 4 s. */
+#define TRIES          6
+#define FIRST_PAUSE_MS 125u
+#define GIVE_UP_S      15 /* no further try begins after this time */
+
+/* Within this file, -EAGAIN is an error that may pass, and ERR_REFUSED means
+ * that the keys are unknown or have expired. */
+
+#define SKEW_MAX_S 120 /* stores accept signatures within 5 to 15 minutes */
+#define WORD_MAX   36  /* a longer word of a server may be a token */
+
+/* --- URLs, header fields and XML --- */
+
+void s3_escape(struct buf *out, const char *text, const char *kept)
+{
+    for (const uint8_t *c = (const uint8_t *)text; *c != '\0'; c++) {
+        bool is_kept = (*c < 128 && isalnum(*c)) ||
+                       strchr("-._~", *c) != NULL || strchr(kept, *c) != NULL;
+
+        (void)buf_printf(out, is_kept ? "%c" : "%%%02X", *c);
+    }
+}
+
+struct bytes s3_field(struct bytes lines, const char *name)
+{
+    while (lines.len > 0) {
+        struct bytes line = text_cut(&lines, '\n');
+
+        if (text_alike(text_cut(&line, ':'), name)) {
+            return text_trim(line);
+        }
+    }
+    return text_bytes("");
+}
+
+/* Remove everything up to the end of `text` from *v, if *v contains it. */
+static bool skip_past(struct bytes *v, const char *text)
+{
+    size_t len = strlen(text);
+    const uint8_t *at = v->len == 0 ? NULL : memmem(v->data, v->len, text, len);
+
+    if (at != NULL) {
+        *v = (struct bytes){at + len, v->len - (size_t)(at - v->data) - len};
+    }
+    return at != NULL;
+}
+
+struct bytes s3_xml_next(struct bytes *xml, const char *tag)
+{
+    char text[64];
+
+    (void)snprintf(text, sizeof(text), "<%s>", tag);
+    const uint8_t *begin = skip_past(xml, text) ? xml->data : NULL;
+
+    (void)snprintf(text, sizeof(text), "</%s>", tag);
+    return begin != NULL && skip_past(xml, text)
+               ? (struct bytes){begin,
+                                (size_t)(xml->data - begin) - strlen(text)}
+               : (struct bytes){0};
+}
+
+char *s3_xml_text(struct bytes xml, const char *tag)
+{
+    static const char *const names[] = {"amp", "lt", "gt", "quot", "apos"};
+    struct buf out;
+
+    buf_init(&out, BUF_UNLIMITED);
+    for (struct bytes rest = s3_xml_next(&xml, tag); rest.len > 0;) {
+        struct bytes plain = text_cut(&rest, '&');
+        struct bytes entity = text_cut(&rest, ';');
+        uint64_t c = 0;
+
+        (void)buf_append(&out, plain.data, plain.len);
+        for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+            c = text_is(entity, names[i]) ? (uint64_t) "&<>\"'"[i] : c;
+        }
+        if (!(skip_past(&entity, "#x") && text_get_hex(entity, &c)) &&
+            skip_past(&entity, "#")) {
+            (void)text_get_u64(entity, UINT32_MAX, &c);
+        }
+        if (c > 0 && c <= 0x10ffff) {
+            text_put_utf8(&out, (uint32_t)c);
+        }
+    }
+    (void)buf_append_byte(&out, '\0');
+    return (char *)buf_detach(&out, &(size_t){0});
+}
+
+/* --- explaining a refusal --- */
+
+/* Append the element `tag` of a response as printable text. It ends before a
+ * word that may be a secret, because some servers quote the request. */
+static void put_quoted(const struct s3 *s, const struct s3_exchange *x,
+                       const char *tag, struct buf *out)
+{
+    char *text = s3_xml_text(buf_bytes(&x->answer), tag);
+    const char *secrets[] = {s->keys.secret, s->keys.token};
+
+    for (size_t i = 0; i < ARRAY_LEN(secrets); i++) {
+        char *at = secrets[i] == NULL || secrets[i][0] == '\0'
+                       ? NULL
+                       : strstr(text, secrets[i]);
+
+        *(at != NULL ? at : text + strlen(text)) = '\0';
+    }
+    for (struct bytes rest = {(uint8_t *)text, min_size(strlen(text), 140)};
+         rest.len > 0;) {
+        const char *at = (const char *)rest.data;
+
+        if (strcspn(at, " ") > WORD_MAX) {
+            break;
+        }
+        (void)buf_append_byte(out, ' ');
+        text_put_shown(out, text_cut(&rest, ' '));
+    }
+    xfree(text);
+}
+
+static int explain_refusal(const struct s3 *s, const struct s3_exchange *x,
+                           struct errmsg *em)
+{
+    static const struct {
+        const char *code; /* a part of the code in the response */
+        int rc;
+        const char *advice;
+    } known[] = {
+        {"NoSuchKey", -ENOENT, NULL},
+        {"NoSuchBucket", -ENOENT, "create the bucket, or correct its name"},
+        {"NoSuchUpload", -EIO, "the store has discarded the upload"},
+        {"Skewed", -EACCES, "correct the clock of this machine"},
+        {"Identity", -EACCES, "the role must trust the issuer of the token"},
+        {"Token", ERR_REFUSED, "renew the credentials"},
+        {"AccessKey", ERR_REFUSED, "correct the id of the access key"},
+        {"Signature", -EACCES, "correct the secret key or AWS_REGION"},
+        {"AccessDenied", -EACCES, "allow this request in the policy"},
+        {"SlowDown", -EAGAIN, "the store limits the rate of requests"},
+        {"RequestTimeout", -EAGAIN, NULL},
+        {"BadDigest", -EAGAIN, NULL},
+    };
+    struct bytes xml = buf_bytes(&x->answer);
+    char *code = s3_xml_text(xml, "Code");
+    struct bytes region = s3_field(buf_bytes(&x->head), "x-amz-bucket-region");
+    int status = x->status;
+    int rc = status == 401 || status == 403 || status == 405 ? -EACCES
+             : status < 300 || status == 408 || status == 429 ||
+                     (status >= 500 && status != 501)
+                 ? -EAGAIN
+                 : -EIO;
+    const char *advice =
+        code[0] == '\0' && status != 416 && status < 500
+            ? "this is not a response of S3: check AWS_ENDPOINT_URL"
+            : NULL;
+    struct buf text;
+
+    for (size_t i = ARRAY_LEN(known); i-- > 0;) {
+        if (strstr(code, known[i].code) != NULL) {
+            rc = known[i].rc;
+            advice = known[i].advice;
+        }
+    }
+    buf_init(&text, BUF_UNLIMITED);
+    (void)buf_printf(&text, "%s responds %d", x->to.host, status);
+    put_quoted(s, x, "Code", &text);
+    put_quoted(s, x, "Message", &text);
+    region = region.len > 0 ? region : s3_xml_next(&xml, "Region");
+    if (region.len > 0 && region.len <= WORD_MAX &&
+        !text_is(region, s->region) && status < 403) {
+        (void)buf_append_str(&text,
+                             ": the region is wrong: set AWS_REGION to ");
+        text_put_shown(&text, region);
+    } else if (advice != NULL) {
+        (void)buf_printf(&text, ": %s", advice);
+    }
+    errmsg_text(em, rc, "%s", buf_cstr(&text));
+    buf_release(&text);
+    xfree(code);
+    return rc;
+}
+
+int s3_send(struct s3 *s, struct s3_exchange *x, const char *end,
+            struct errmsg *em)
+{
+    buf_init(&x->head, BUF_UNLIMITED);
+    buf_init(&x->answer, s->system.part_bytes + 8 * MiB);
+    s->depot.n_requests++;
+    int rc = s->system.exchange(s->system.ctx, x, em);
+    struct bytes answer = buf_bytes(&x->answer);
+
+    if (rc < 0) {
+        x->status = 0;
+        return rc == ERR_INVALID || rc == ERR_TOO_LARGE ? -EIO : -EAGAIN;
+    }
+    /* S3 sends some errors after the status 200, and other servers accept a PUT
+     * without storing anything. */
+    return x->status / 100 == 2 && (end == NULL || skip_past(&answer, end)) &&
+                   (strcmp(x->method, "PUT") != 0 ||
+                    s3_field(buf_bytes(&x->head), "etag").len > 0)
+               ? 0
+               : explain_refusal(s, x, em);
+}
+
+void s3_exchange_release(struct s3_exchange *x)
+{
+    buf_release(&x->head);
+    buf_release(&x->answer);
+}
+
+/* --- signing and repeating a request --- */
+
+#define HEX_SIZE (2 * SHA256_DIGEST_LENGTH + 1)
+
+static void print_hash(const uint8_t *hash, char out[HEX_SIZE])
+{
+    for (size_t i = 0; i < SHA256_DIGEST_LENGTH; i++) {
+        (void)snprintf(out + 2 * i, 3, "%02x", hash[i]);
+    }
+}
+
+/* Append the header fields of a request for `path`, with their signature. */
+static void sign(const struct s3 *s, const struct s3_request *r,
+                 const char *path, struct buf *out)
+{
+    time_t now = (time_t)(s->system.now_s(s->system.ctx) + s->skew_s);
+    bool has_token = s->keys.token != NULL && s->keys.token[0] != '\0';
+    const char *names =
+        has_token ? "host;x-amz-content-sha256;x-amz-date;x-amz-security-token"
+                  : "host;x-amz-content-sha256;x-amz-date";
+    uint8_t hash[SHA256_DIGEST_LENGTH];
+    char hex[HEX_SIZE];
+    char host[ADDR_URL_MAX];
+    char date[32];
+    struct tm tm;
+
+    (void)strftime(date, sizeof(date), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
+    addr_print_host(&s->bucket.addr, host);
+    print_hash(SHA256(r->body.data, r->body.len, hash), hex);
+    char *fields =
+        xasprintf("x-amz-content-sha256:%s\nx-amz-date:%s\n%s%s%s", hex, date,
+                  has_token ? "x-amz-security-token:" : "",
+                  has_token ? s->keys.token : "", has_token ? "\n" : "");
+    char *request =
+        xasprintf("%s\n%s\n%s\nhost:%s\n%s\n%s\n%s", r->method, path,
+                  r->query == NULL ? "" : r->query, host, fields, names, hex);
+    char *scope = xasprintf("%.8s/%s/s3/aws4_request", date, s->region);
+
+    print_hash(SHA256((uint8_t *)request, strlen(request), hash), hex);
+    char *text = xasprintf("AWS4-HMAC-SHA256\n%s\n%s\n%s", date, scope, hex);
+    char *secret = xasprintf("AWS4%s", s->keys.secret);
+    const char *steps[] = {date, s->region, "s3", "aws4_request", text};
+    struct bytes key = text_bytes(secret);
+
+    date[8] = '\0';
+    for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
+        uint8_t next[sizeof(hash)];
+
+        (void)HMAC(EVP_sha256(), key.data, (int)key.len,
+                   (const uint8_t *)steps[i], strlen(steps[i]), next, NULL);
+        key = (struct bytes){memcpy(hash, next, sizeof(hash)), sizeof(hash)};
+    }
+    print_hash(hash, hex);
+    for (const char *c = fields; *c != '\0'; c++) {
+        (void)buf_printf(out, *c == '\n' ? "\r%c" : "%c", *c);
+    }
+    (void)buf_printf(out,
+                     "Authorization: AWS4-HMAC-SHA256 Credential=%s/%s, "
+                     "SignedHeaders=%s, Signature=%s\r\n",
+                     s->keys.id, scope, names, hex);
+    xfree(fields);
+    xfree(request);
+    xfree(scope);
+    xfree(text);
+    xfree(secret);
+}
+
+static int try_request(struct s3 *s, const struct s3_request *r,
+                       struct s3_exchange *x, struct errmsg *em)
+{
+    uint8_t md5[16];
+    struct buf target;
+    struct buf fields;
+
+    buf_init(&target, BUF_UNLIMITED);
+    buf_init(&fields, BUF_UNLIMITED);
+    (void)buf_printf(&target, "%s%s", s->bucket.path,
+                     r->name != NULL || s->bucket.path[0] == '\0' ? "/" : "");
+    if (r->name != NULL) {
+        s3_escape(&target, s->prefix, "/");
+        s3_escape(&target, r->name, "/");
+    }
+    sign(s, r, buf_cstr(&target), &fields);
+    if (r->query != NULL) {
+        (void)buf_printf(&target, "?%s", r->query);
+    }
+    if (r->range != NULL) {
+        (void)buf_printf(&fields, "Range: %s\r\n", r->range);
+    }
+    if (strcmp(r->method, "PUT") == 0 &&
+        EVP_Digest(r->body.data, r->body.len, md5, NULL, EVP_md5(), NULL)) {
+        (void)buf_append_str(&fields, "Content-MD5: ");
+        text_put_base64(&fields, (struct bytes){md5, sizeof(md5)});
+        (void)buf_append_str(&fields, "\r\n");
+    }
+    *x = (struct s3_exchange){s->bucket.addr, r->method, buf_cstr(&target),
+                              buf_cstr(&fields), .body = r->body};
+    int rc = s3_send(s, x, r->end, em);
+
+    buf_release(&target);
+    buf_release(&fields);
+    return rc;
+}
+
+/* Sign with the time of the server from now on, if that differs. Returns
+ * whether it does. */
+static bool adopt_clock(struct s3 *s, struct s3_exchange *x)
+{
+    struct bytes date = s3_field(buf_bytes(&x->head), "date");
+    char text[32];
+    struct tm tm = {0};
+
+    (void)snprintf(text, sizeof(text), "%.*s", (int)date.len, date.data);
+    if (strptime(text, "%a, %d %b %Y %H:%M:%S", &tm) == NULL) {
+        return false;
+    }
+    int64_t skew_s = (int64_t)timegm(&tm) - s->system.now_s(s->system.ctx);
+    bool differs = llabs(skew_s - s->skew_s) > SKEW_MAX_S;
+
+    s->skew_s = differs ? skew_s : s->skew_s;
+    return differs;
+}
+
+int s3_call(struct s3 *s, const struct s3_request *r, struct s3_exchange *x,
+            struct errmsg *em)
+{
+    int64_t began = s->system.now_s(s->system.ctx);
+    bool has_renewed = false;
+    int rc = -EAGAIN;
+
+    *x = (struct s3_exchange){0};
+    for (unsigned i = 0;
+         rc == -EAGAIN && i < TRIES &&
+         (i == 0 || s->system.now_s(s->system.ctx) < began + GIVE_UP_S);
+         i++) {
+        if (i > 0) {
+            s->system.sleep_ms(s->system.ctx, FIRST_PAUSE_MS << (i - 1));
+        }
+        s3_exchange_release(x);
+        x->status = 0;
+        rc = depot_check(&s->depot, em);
+        rc = rc < 0 ? rc : s3_find_keys(s, em);
+        rc = rc < 0 ? rc : try_request(s, r, x, em);
+        if (x->status >= 400 && x->status <= 403 && adopt_clock(s, x)) {
+            rc = -EAGAIN;
+        } else if (rc == ERR_REFUSED && s->renew_at != 0 && !has_renewed) {
+            s->renew_at = 0;
+            has_renewed = true;
+            rc = -EAGAIN;
+        }
+    }
+    if (rc == 0 || depot_check(&s->depot, em) < 0) {
+        return rc == 0 ? 0 : ERR_STOPPED;
+    }
+    return errmsg_prefix(em,
+                         rc == ERR_REFUSED ? -EACCES
+                         : rc == -EAGAIN   ? -EIO
+                                           : rc,
+                         "%s %s/%s", r->name == NULL ? "LIST" : r->method,
+                         s->depot.location, r->name == NULL ? "" : r->name);
+}

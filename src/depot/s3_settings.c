@@ -1,0 +1,323 @@
+/* The endpoint and the credentials of a bucket, from the variables and files of
+ * the AWS CLI (docs/buckets.md). No address is contacted unless a setting names
+ * it, so there is no fallback to the metadata service of an instance. */
+
+#include <errno.h>
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/depot/s3_client.h"
+
+#define NAME_CHARS "abcdefghijklmnopqrstuvwxyz0123456789-"
+#define TOKEN_FILE "AWS_WEB_IDENTITY_TOKEN_FILE"
+#define RENEW_S    1800 /* half of the default duration of a session */
+#define RETRY_S    60
+
+/* Return the value of a variable, or NULL if it is missing or empty. */
+static const char *variable(const struct s3 *s, const char *name)
+{
+    const char *value = s->system.variable(s->system.ctx, name);
+
+    return value == NULL || value[0] == '\0' ? NULL : value;
+}
+
+static const char *either(const char *first, const char *second)
+{
+    return first != NULL ? first : second;
+}
+
+/* Return a copy without the white space around it, or NULL if that is all. */
+static char *copy_trimmed(struct bytes v)
+{
+    while (v.len > 0 && v.data[v.len - 1] <= ' ') {
+        v.len--;
+    }
+    v = text_trim(v);
+    return v.len == 0 ? NULL : xasprintf("%.*s", (int)v.len, v.data);
+}
+
+/* Append the settings of the profile in a shared file to `out`, as lines for
+ * s3_field. A missing file is empty. */
+static int read_profile(const struct s3 *s, const char *path_variable,
+                        const char *name, struct buf *out, struct errmsg *em)
+{
+    const char *profile = either(variable(s, "AWS_PROFILE"), "default");
+    const char *given = variable(s, path_variable);
+    char *path =
+        given != NULL
+            ? xstrdup(given)
+            : xasprintf("%s/.aws/%s", either(variable(s, "HOME"), ""), name);
+    uint8_t *data = NULL;
+    size_t len = 0;
+    bool is_inside = false;
+    int rc = vfs_read_file(s->fs, path, MiB, &data, &len, em);
+
+    for (struct bytes rest = {data, len}; rest.len > 0;) {
+        struct bytes line = text_cut(&rest, '\n');
+
+        line = text_trim(text_cut(&line, '\r'));
+        if (text_starts_with(line, "[")) {
+            (void)text_cut(&line,
+                           text_starts_with(line, "[profile ") ? ' ' : '[');
+            is_inside = text_is(text_trim(text_cut(&line, ']')), profile);
+        } else if (is_inside) {
+            struct bytes key = text_trim(text_cut(&line, '='));
+
+            (void)buf_append(out, key.data, key.len);
+            (void)buf_append_byte(out, ':');
+            (void)buf_append(out, line.data, line.len);
+            (void)buf_append_byte(out, '\n');
+        }
+    }
+    xfree(data);
+    xfree(path);
+    /* A service often has a home directory that it may not read. */
+    return given == NULL || rc == -ENOENT ? 0 : rc;
+}
+
+static int read_profiles(const struct s3 *s, struct buf *out, struct errmsg *em)
+{
+    buf_init(out, BUF_UNLIMITED);
+    int rc =
+        read_profile(s, "AWS_SHARED_CREDENTIALS_FILE", "credentials", out, em);
+
+    return rc < 0 ? rc : read_profile(s, "AWS_CONFIG_FILE", "config", out, em);
+}
+
+/* Return a copy of `value`, otherwise of the setting `key`, otherwise NULL. */
+static char *setting(const char *value, const struct buf *profile,
+                     const char *key)
+{
+    return copy_trimmed(value != NULL ? text_bytes(value)
+                                      : s3_field(buf_bytes(profile), key));
+}
+
+/* --- endpoints --- */
+
+bool s3_parse_url(struct bytes url, struct addr *out, struct bytes *path)
+{
+    struct bytes rest = url;
+    bool is_tls = text_alike(text_cut(&rest, '/'), "https:");
+
+    (void)text_cut(&rest, '/');
+    size_t len = url.len - rest.len;
+
+    len += text_cut(&rest, '/').len;
+    char *with_port =
+        xasprintf("%.*s:%d", (int)len, url.data, is_tls ? 443 : 80);
+    bool is_valid =
+        addr_parse_url((struct bytes){url.data, len}, out, NULL) == 0 ||
+        addr_parse_url(text_bytes(with_port), out, NULL) == 0;
+
+    xfree(with_port);
+    *path = (struct bytes){url.data + len, url.len - len};
+    path->len -= path->len > 0 && path->data[path->len - 1] == '/';
+    return is_valid && !out->is_unix;
+}
+
+/* Set the endpoint of a service. `bucket` is "" for STS. The message does not
+ * repeat the URL, which may contain a password. */
+static int set_endpoint(const struct s3 *s, const struct buf *profile,
+                        const char *bucket, struct s3_endpoint *out,
+                        struct errmsg *em)
+{
+    bool is_s3 = bucket[0] != '\0';
+    const char *own =
+        variable(s, is_s3 ? "AWS_ENDPOINT_URL_S3" : "AWS_ENDPOINT_URL_STS");
+    char *url = setting(either(own, variable(s, "AWS_ENDPOINT_URL")), profile,
+                        "endpoint_url");
+    char *style = setting(variable(s, "AWS_S3_ADDRESSING_STYLE"), profile,
+                          "addressing_style");
+    /* The certificates of AWS do not cover the name of a bucket with dots. */
+    bool is_in_host =
+        is_s3 &&
+        (style != NULL && strcmp(style, "auto") != 0
+             ? strcmp(style, "virtual") == 0
+             : url == NULL && bucket[strspn(bucket, NAME_CHARS)] == '\0');
+    struct bytes path;
+
+    if (url == NULL) {
+        url = xasprintf("https://%s.%s.amazonaws.com%s", is_s3 ? "s3" : "sts",
+                        s->region,
+                        strncmp(s->region, "cn-", 3) == 0 ? ".cn" : "");
+    }
+    bool is_valid = s3_parse_url(text_bytes(url), &out->addr, &path) &&
+                    strpbrk(url, "?# \r\n") == NULL;
+    if (is_valid && is_in_host) {
+        struct addr a = out->addr;
+
+        is_valid = snprintf(out->addr.host, ADDR_HOST_MAX, "%s.%s", bucket,
+                            a.host) < ADDR_HOST_MAX;
+        bucket = "";
+    }
+    out->path = xasprintf("%.*s%s%s", (int)path.len, path.data,
+                          bucket[0] != '\0' ? "/" : "", bucket);
+    xfree(url);
+    xfree(style);
+    return is_valid
+               ? 0
+               : errmsg_text(em, ERR_INVALID,
+                             "the endpoint in AWS_ENDPOINT_URL or in the "
+                             "profile is not of the form https://HOST[:PORT]");
+}
+
+int s3_configure(struct s3 *s, const char *url, struct errmsg *em)
+{
+    const char *name = strncmp(url, "s3://", 5) == 0 ? url + 5 : "";
+    int len = (int)strspn(name, NAME_CHARS "._ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+    struct buf profile;
+
+    s->prefix =
+        name[len] == '/' ? xasprintf("%s/", name + len + 1) : xstrdup("");
+    char *path = xasprintf("/%.*s/%s", len, name, s->prefix);
+    bool is_valid = (name[len] == '/' || name[len] == '\0') &&
+                    strchr(name, '?') == NULL && strstr(path, "//") == NULL &&
+                    strstr(path, "/./") == NULL && strstr(path, "/../") == NULL;
+
+    xfree(path);
+    if (!is_valid) { /* the message omits the URL, which may contain keys */
+        return errmsg_text(em, ERR_INVALID,
+                           "the URL is not of the form s3://BUCKET/PREFIX: set "
+                           "keys and endpoint with variables such as "
+                           "AWS_ACCESS_KEY_ID and AWS_ENDPOINT_URL");
+    }
+    char *bucket = xasprintf("%.*s", len, name);
+    int rc = read_profiles(s, &profile, em);
+
+    (void)buf_append_str(&profile, "region: us-east-1\n"); /* the default */
+    s->region = setting(
+        either(variable(s, "AWS_REGION"), variable(s, "AWS_DEFAULT_REGION")),
+        &profile, "region");
+    s->ca_file = setting(variable(s, "AWS_CA_BUNDLE"), &profile, "ca_bundle");
+    if (rc == 0 &&
+        (s->region == NULL || strpbrk(s->region, "/.:@ ,\r\n") != NULL)) {
+        rc = errmsg_text(em, ERR_INVALID,
+                         "AWS_REGION is not the name of a region");
+    }
+    rc = rc < 0 ? rc : set_endpoint(s, &profile, bucket, &s->bucket, em);
+    if (rc == 0 && variable(s, TOKEN_FILE) != NULL) {
+        rc = set_endpoint(s, &profile, "", &s->sts, em);
+    }
+    buf_release(&profile);
+    xfree(bucket);
+    return rc;
+}
+
+/* --- credentials --- */
+
+void s3_keys_release(struct s3_keys *k)
+{
+    xfree(k->id);
+    xfree(k->secret);
+    xfree(k->token);
+}
+
+/* Replace s->keys with `k` if it is complete and fits into header fields.
+ * Otherwise free `k`. */
+static int take_keys(struct s3 *s, struct s3_keys k, struct errmsg *em)
+{
+    if (either(k.id, "")[0] == '\0' || either(k.secret, "")[0] == '\0' ||
+        strpbrk(k.id, "\r\n") != NULL ||
+        strpbrk(either(k.token, ""), "\r\n") != NULL) {
+        s3_keys_release(&k);
+        return errmsg_text(em, -EACCES,
+                           "no credentials in %s: set AWS_ACCESS_KEY_ID and "
+                           "AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or " TOKEN_FILE,
+                           k.source);
+    }
+    s3_keys_release(&s->keys);
+    s->keys = k;
+    return 0;
+}
+
+/* Exchange the token for keys [AWS STS, AssumeRoleWithWebIdentity]. The file is
+ * read each time, because Kubernetes replaces it. */
+static int assume_role(struct s3 *s, struct errmsg *em)
+{
+    struct buf body;
+    uint8_t *data;
+    size_t len;
+    int rc =
+        vfs_read_file(s->fs, variable(s, TOKEN_FILE), MiB, &data, &len, em);
+
+    if (rc < 0) {
+        return errmsg_prefix(em, -EACCES, TOKEN_FILE);
+    }
+    char *token = copy_trimmed((struct bytes){data, len});
+    char *target = xasprintf("%s/", s->sts.path);
+
+    buf_init(&body, BUF_UNLIMITED);
+    (void)buf_append_str(
+        &body,
+        "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleSessionName=");
+    s3_escape(&body,
+              either(variable(s, "AWS_ROLE_SESSION_NAME"), "raftexample"), "");
+    if (variable(s, "AWS_ROLE_ARN") != NULL) { /* MinIO needs no role */
+        (void)buf_append_str(&body, "&RoleArn=");
+        s3_escape(&body, variable(s, "AWS_ROLE_ARN"), "");
+    }
+    (void)buf_append_str(&body, "&WebIdentityToken=");
+    s3_escape(&body, either(token, ""), "");
+    struct s3_exchange x = {
+        s->sts.addr, "POST", target,
+        "Content-Type: application/x-www-form-urlencoded\r\n",
+        .body = buf_bytes(&body)};
+
+    rc = s3_send(s, &x, "</Credentials>", em);
+    rc = rc < 0 ? errmsg_prefix(em, rc == -ENOENT ? -EACCES : rc,
+                                "exchange the token in " TOKEN_FILE)
+                : take_keys(
+                      s,
+                      (struct s3_keys){
+                          s3_xml_text(buf_bytes(&x.answer), "AccessKeyId"),
+                          s3_xml_text(buf_bytes(&x.answer), "SecretAccessKey"),
+                          s3_xml_text(buf_bytes(&x.answer), "SessionToken"),
+                          "the response of STS"},
+                      em);
+    s3_exchange_release(&x);
+    buf_release(&body);
+    xfree(target);
+    xfree(token);
+    xfree(data);
+    return rc;
+}
+
+int s3_find_keys(struct s3 *s, struct errmsg *em)
+{
+    const char *id = variable(s, "AWS_ACCESS_KEY_ID");
+    int64_t now = s->system.now_s(s->system.ctx);
+    struct buf p = {0};
+    int rc = 0;
+
+    if (id == NULL && variable(s, TOKEN_FILE) != NULL) {
+        /* The old keys remain in use while STS fails, until they are refused.
+         */
+        bool has_keys = s->renew_at != 0;
+
+        if (!has_keys || now >= s->renew_at) {
+            rc = assume_role(s, em);
+            s->renew_at = rc == 0    ? now + RENEW_S
+                          : has_keys ? now + RETRY_S
+                                     : 0;
+        }
+        return has_keys ? 0 : rc;
+    }
+    /* Read the files for each request, because other programs renew the keys.
+     */
+    if (id == NULL && read_profiles(s, &p, em) < 0) {
+        buf_release(&p);
+        return -EACCES;
+    }
+    rc = take_keys(
+        s,
+        (struct s3_keys){
+            setting(id, &p, "aws_access_key_id"),
+            setting(id == NULL ? NULL : variable(s, "AWS_SECRET_ACCESS_KEY"),
+                    &p, "aws_secret_access_key"),
+            setting(id == NULL ? NULL : variable(s, "AWS_SESSION_TOKEN"), &p,
+                    "aws_session_token"),
+            id != NULL ? "the environment" : "the shared credentials file"},
+        em);
+    buf_release(&p);
+    return rc;
+}

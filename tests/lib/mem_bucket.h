@@ -1,0 +1,87 @@
+/* A bucket of S3 in memory, behind struct s3_system. It has listings in pages,
+ * ranges, uploads in parts, and STS. It checks the id of the key, the session
+ * token, the region and the time of a request, but not its signature.
+ *
+ *     struct mem_bucket b;
+ *     struct mem_link link;
+ *
+ *     mem_bucket_init(&b);
+ *     mem_link_init(&link, &b);
+ *     rc = depot_open("s3://bucket/prefix", fs, &link.system, &d, &em); */
+
+#ifndef TESTS_LIB_MEM_BUCKET_H
+#define TESTS_LIB_MEM_BUCKET_H
+
+#include "src/depot/s3.h"
+
+struct mem_object {
+    char *key;
+    struct buf content;
+    int64_t written_s; /* time of the bucket, for lifecycle rules */
+    uint64_t id;       /* number of an unfinished upload */
+    uint64_t n_parts;  /* parts that it has received */
+};
+
+struct mem_objects {
+    struct mem_object *items;
+    size_t n;
+    size_t cap;
+};
+
+/* Tests may change the settings at any time, and read everything. */
+struct mem_bucket {
+    int64_t now_s;      /* clock of the bucket */
+    size_t page_size;   /* objects in a page of a listing; 1000 */
+    const char *region; /* "us-east-1" */
+    const char *key_id; /* the valid key; "KEY" */
+    /* The valid session token, or NULL. STS returns it for `web_token`. */
+    const char *token;
+    const char *web_token;
+    bool forbids_deletion;
+    bool is_missing;
+    struct mem_objects objects; /* sorted by their keys */
+    struct mem_objects uploads; /* unfinished uploads in parts */
+    uint64_t n_puts, n_gets, n_lists, n_deletes, n_logins;
+    uint64_t bytes_put;
+    uint64_t n_changed; /* objects that were replaced with other content */
+    uint64_t last_id;
+};
+
+void mem_bucket_init(struct mem_bucket *b);
+void mem_bucket_release(struct mem_bucket *b);
+
+/* Access the objects directly. Keys include the prefix. */
+struct mem_object *mem_bucket_find(struct mem_bucket *b, const char *key);
+void mem_bucket_put(struct mem_bucket *b, const char *key,
+                    struct bytes content);
+void mem_bucket_remove(struct mem_bucket *b, const char *key);
+
+enum mem_fault {
+    MEM_NO_FAULT,
+    MEM_LOSE_REQUEST,  /* the connection fails, and nothing is executed */
+    MEM_LOSE_RESPONSE, /* the connection fails after the execution */
+    MEM_SLOW_DOWN,     /* 503 SlowDown */
+    MEM_DENY,          /* 403 AccessDenied */
+    MEM_EXPIRED,       /* 400 ExpiredToken */
+    MEM_LATE_ERROR, /* status 200 with an error in the body, for PUT and POST */
+    MEM_N_FAULTS
+};
+
+/* One client's way to the bucket. Pauses take no time. */
+struct mem_link {
+    struct s3_system system;
+    struct mem_bucket *bucket;
+    int64_t skew_s; /* clock of the client minus that of the bucket */
+    /* "NAME=VALUE" up to a NULL. They precede the defaults, which are an
+     * endpoint and the key "KEY". */
+    const char *const *variables;
+    /* Choose the fault of a request. May be NULL. */
+    enum mem_fault (*fault)(void *ctx, const struct s3_exchange *x);
+    void *ctx;
+    uint64_t slept_ms;
+    char last_url[512]; /* URL of the last request */
+};
+
+void mem_link_init(struct mem_link *l, struct mem_bucket *b);
+
+#endif /* TESTS_LIB_MEM_BUCKET_H */

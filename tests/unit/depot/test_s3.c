@@ -1,0 +1,430 @@
+/* Goal: a bucket keeps the promises of a depot, and each refusal is explained.
+ * Method: a bucket in memory with faults, or fixed responses. Nothing connects.
+ * tests/foreign/buckets lets real servers check the signatures. */
+
+#include "src/depot/depot.h"
+
+#include <errno.h>
+
+#include "src/base/alloc.h"
+#include "src/base/rng.h"
+#include "src/base/text.h"
+#include "tests/lib/mem_bucket.h"
+#include "tests/lib/sim_vfs.h"
+#include "tests/lib/test.h"
+
+#define VARIABLES(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define CONTENT        "twenty-one bytes long"
+
+static struct sim_vfs *disk;
+static struct mem_bucket bucket;
+static struct mem_link way;
+static struct depot *depot;
+static struct errmsg em;
+
+static int reopen(const char *url)
+{
+    depot_close(depot);
+    depot = NULL;
+    return depot_open(url, sim_vfs_base(disk), &way.system, &depot, &em);
+}
+
+static void set_up(void **state)
+{
+    disk = sim_vfs_new();
+    mem_bucket_init(&bucket);
+    mem_link_init(&way, &bucket);
+    way.system.part_bytes = 8;
+    assert_int_equal(reopen("s3://b/p/"), 0);
+}
+
+static void tear_down(void **state)
+{
+    depot_close(depot);
+    depot = NULL;
+    mem_bucket_release(&bucket);
+    sim_vfs_free(disk);
+}
+
+FIXTURE(set_up, tear_down);
+
+static int put(const char *name)
+{
+    return depot_put(depot, name, text_bytes("small"), &em);
+}
+
+/* Read a file. If that succeeds, it must have this content. */
+static int get(const char *name, struct bytes expected)
+{
+    struct buf b;
+
+    buf_init(&b, BUF_UNLIMITED);
+    int rc = depot_get(depot, name, &b, &em);
+
+    assert_true(rc < 0 || bytes_equal(buf_bytes(&b), expected));
+    buf_release(&b);
+    return rc;
+}
+
+static int count_files(const char *folder)
+{
+    struct depot_listing l;
+    int rc = depot_list(depot, folder, &l, &em);
+
+    rc = rc < 0 ? rc : (int)l.n;
+    depot_listing_release(&l);
+    return rc;
+}
+
+static void expect_message(const char *part)
+{
+    if (strstr(em.text, part) == NULL) {
+        fail_msg("\"%s\" lacks \"%s\"", em.text, part);
+    }
+}
+
+/* --- files --- */
+
+TEST(test_files_of_all_sizes_around_parts)
+{
+    for (size_t len = 0; len <= strlen(CONTENT); len++) {
+        struct bytes content = {(const uint8_t *)CONTENT, len};
+
+        bucket.n_puts = bucket.n_gets = 0;
+        assert_int_equal(depot_put(depot, "a b/ü&<+%", content, &em), 0);
+        assert_non_null(mem_bucket_find(&bucket, "p/a b/ü&<+%"));
+        assert_int_equal(get("a b/ü&<+%", content), 0);
+        assert_int_equal(bucket.n_puts, max_size(1, (len + 7) / 8));
+        assert_int_equal(bucket.n_gets, bucket.n_puts);
+        assert_int_equal(count_files("a b"), 1);
+    }
+    assert_int_equal(depot_delete(depot, "a b/ü&<+%", &em), 0);
+    assert_int_equal(get("a b/ü&<+%", text_bytes("")), -ENOENT);
+    assert_int_equal(bucket.uploads.n, 0);
+}
+
+TEST(test_listing_of_more_than_a_thousand_objects)
+{
+    for (int i = 0; i < 2001; i++) {
+        char key[32];
+
+        (void)snprintf(key, sizeof(key), "p/a/%04d&", i);
+        mem_bucket_put(&bucket, key, text_bytes("1"));
+    }
+    mem_bucket_put(&bucket, "p/a/", text_bytes(""));
+    mem_bucket_put(&bucket, "p/ab/f", text_bytes(""));
+    mem_bucket_put(&bucket, "pq/f", text_bytes(""));
+    assert_int_equal(count_files("a"), 2001);
+    assert_int_equal(bucket.n_lists, 3);
+    assert_int_equal(count_files(""), 2002);
+    assert_int_equal(count_files("none"), 0);
+}
+
+static enum mem_fault random_fault(void *ctx, const struct s3_exchange *x)
+{
+    return rng_below(ctx, 2) ? MEM_NO_FAULT
+                             : (enum mem_fault)rng_below(ctx, MEM_N_FAULTS);
+}
+
+TEST(test_file_is_whole_or_missing_whatever_fails)
+{
+    struct bytes content = text_bytes(CONTENT);
+    struct rng rng;
+    int n_failed = 0;
+
+    rng_seed(&rng, 1);
+    way.ctx = &rng;
+    bucket.page_size = 1;
+    assert_int_equal(put("other"), 0);
+    for (int i = 0; i < 300; i++) {
+        way.fault = random_fault;
+        int rc = depot_put(depot, "f", content, &em);
+        struct mem_object *o = mem_bucket_find(&bucket, "p/f");
+        int n = count_files("");
+
+        n_failed += rc < 0;
+        assert_true(o == NULL ? rc < 0
+                              : bytes_equal(buf_bytes(&o->content), content));
+        assert_true(n < 0 || n == 1 + (o != NULL));
+        assert_true(get("f", content) != -ENOENT || o == NULL);
+        way.fault = NULL;
+        assert_int_equal(depot_sweep(depot, "", &em), 0);
+        assert_int_equal(bucket.uploads.n, 0);
+        mem_bucket_remove(&bucket, "p/f");
+    }
+    assert_in_range(n_failed, 50, 250);
+}
+
+TEST(test_interrupted_upload_is_aborted_or_swept)
+{
+    struct depot_upload *u = depot_create(depot, "a/f");
+
+    assert_int_equal(vfs_pwrite(&u->file, CONTENT, 9, 0), 0);
+    depot_abandon(u);
+    assert_int_equal(bucket.uploads.n, 0);
+    u = depot_create(depot, "a/f");
+    assert_int_equal(vfs_pwrite(&u->file, CONTENT, 9, 0), 0);
+    depot_cancel(depot);
+    assert_int_equal(depot_finish(u, &em), ERR_STOPPED);
+    assert_int_equal(reopen("s3://b/p"), 0);
+    assert_int_equal(depot_sweep(depot, "b", &em), 0);
+    assert_int_equal(bucket.uploads.n, 1);
+    assert_int_equal(depot_sweep(depot, "a", &em), 0);
+    assert_int_equal(bucket.uploads.n + bucket.objects.n, 0);
+}
+
+TEST(test_file_that_disappears_while_it_is_read)
+{
+    struct vfs_file *f;
+    char bytes[32];
+
+    mem_bucket_put(&bucket, "p/f", text_bytes(CONTENT));
+    assert_int_equal(depot_read(depot, "f", &f, &em), 0);
+    mem_bucket_put(&bucket, "p/f", text_bytes(CONTENT "!"));
+    assert_int_equal(vfs_pread(f, bytes, sizeof(bytes), 0), -EIO);
+    mem_bucket_remove(&bucket, "p/f");
+    assert_int_equal(vfs_pread(f, bytes, sizeof(bytes), 0), -ENOENT);
+    depot_read_failed(depot, "f", -ENOENT, &em);
+    expect_message("GET s3://b/p/f: 127.0.0.1 responds 404 NoSuchKey");
+    vfs_close(f);
+}
+
+/* --- refusals --- */
+
+static enum mem_fault slow_down(void *ctx, const struct s3_exchange *x)
+{
+    return (*(int *)ctx)-- > 0 ? MEM_SLOW_DOWN : MEM_NO_FAULT;
+}
+
+TEST(test_slow_down_is_repeated_with_growing_pauses)
+{
+    int n = 3;
+
+    way.fault = slow_down;
+    way.ctx = &n;
+    assert_int_equal(put("f"), 0);
+    assert_int_equal(way.slept_ms, 125 + 250 + 500);
+    n = 100;
+    assert_int_equal(put("f"), -EIO);
+    assert_int_equal(n, 94);
+    expect_message("503 SlowDown");
+}
+
+TEST(test_refusals_name_their_cause)
+{
+    bucket.forbids_deletion = true;
+    assert_int_equal(depot_delete(depot, "f", &em), -EACCES);
+    expect_message("DELETE s3://b/p/f: 127.0.0.1 responds 403 AccessDenied");
+    bucket.is_missing = true;
+    assert_int_equal(count_files(""), -ENOENT);
+    expect_message("create the bucket");
+    bucket.region = "eu-west-1";
+    assert_int_equal(put("f"), -EIO);
+    expect_message("set AWS_REGION to eu-west-1");
+    bucket.token = "NEW";
+    assert_int_equal(put("f"), -EACCES);
+    expect_message("ExpiredToken: renew");
+    bucket.key_id = "OTHER";
+    assert_int_equal(put("f"), -EACCES);
+    expect_message("InvalidAccessKeyId");
+    assert_int_equal(way.slept_ms, 0);
+}
+
+TEST(test_wrong_clock_costs_one_request)
+{
+    way.skew_s = -86400;
+    assert_int_equal(put("f"), 0);
+    assert_int_equal(put("g"), 0);
+    assert_int_equal(depot->n_requests, 3);
+    way.skew_s = 0;
+    assert_int_equal(put("h"), 0);
+}
+
+static int fixed_status;
+static const char *fixed_answer;
+
+static int respond_alike(void *ctx, struct s3_exchange *x, struct errmsg *why)
+{
+    x->status = fixed_status;
+    return buf_append_str(&x->answer, fixed_answer);
+}
+
+TEST(test_odd_responses_are_never_a_success)
+{
+    static const char *const listings[] = {
+        "<html>welcome</html>",
+        "<ListBucketResult><Contents><Key>p/f</Key><Size>1</Size></Contents>",
+        "<Contents><Key>p/f</Key></Contents></ListBucketResult>",
+        "<Contents><Key>q</Key><Size>1</Size></Contents></ListBucketResult>",
+        "<IsTruncated>true</IsTruncated></ListBucketResult>",
+        ("<IsTruncated>true</IsTruncated><NextContinuationToken>1</"
+         "NextContinuationToken></ListBucketResult>"),
+    };
+
+    way.system.exchange = respond_alike;
+    assert_int_equal(reopen("s3://b/p"), 0);
+    fixed_status = 200;
+    for (size_t i = 0; i < ARRAY_LEN(listings); i++) {
+        fixed_answer = listings[i];
+        assert_int_equal(count_files(""), -EIO);
+    }
+    assert_int_equal(put("f"), -EIO);
+    expect_message("check AWS_ENDPOINT_URL");
+    fixed_status = 206; /* without Content-Range */
+    assert_int_equal(get("f", text_bytes("")), -EIO);
+}
+
+TEST(test_message_of_server_shows_no_secret)
+{
+    static const char *const answers[] = {
+        "<Code>Odd</Code><Message>a\nb SECRET</Message>",
+        "<Code>Odd</Code><Message>a\nb SESSION is bad</Message>",
+        "<Code>Odd</Code><Message>a\nb "
+        "eyJhbGciOiJSUzI1NiIsImtpZCI6IjEyMzQ1Njc4OTAifQ</Message>",
+    };
+
+    way.system.exchange = respond_alike;
+    way.variables = VARIABLES("AWS_SESSION_TOKEN=SESSION");
+    assert_int_equal(reopen("s3://b/p"), 0);
+    fixed_status = 400;
+    for (size_t i = 0; i < ARRAY_LEN(answers); i++) {
+        fixed_answer = answers[i];
+        assert_int_equal(put("f"), -EIO);
+        assert_string_equal(em.text,
+                            "PUT s3://b/p/f: 127.0.0.1 responds 400 Odd a\\nb");
+    }
+}
+
+/* --- settings --- */
+
+static enum mem_fault deny(void *ctx, const struct s3_exchange *x)
+{
+    return MEM_DENY;
+}
+
+TEST(test_endpoints_follow_from_settings)
+{
+    static const struct {
+        const char *url;
+        const char *variables[4];
+        const char *expected;
+    } cases[] = {
+        {"s3://b",
+         {"AWS_ENDPOINT_URL="},
+         "https://b.s3.us-east-1.amazonaws.com:443/f"},
+        {"s3://a.b/p",
+         {"AWS_ENDPOINT_URL=", "AWS_DEFAULT_REGION=cn-north-1"},
+         "https://s3.cn-north-1.amazonaws.com.cn:443/a.b/p/f"},
+        {"s3://b",
+         {"AWS_ENDPOINT_URL=http://[::1]/s3/"},
+         "http://::1:80/s3/b/f"},
+        {"s3://b",
+         {"AWS_ENDPOINT_URL_S3=https://localhost:9",
+          "AWS_S3_ADDRESSING_STYLE=virtual"},
+         "https://b.localhost:9/f"},
+        {"s3://b",
+         {"AWS_ENDPOINT_URL=", "AWS_CONFIG_FILE=config"},
+         "https://localhost:443/b/f"},
+        {"s3://b",
+         {"AWS_ENDPOINT_URL=", "AWS_ACCESS_KEY_ID=",
+          "AWS_WEB_IDENTITY_TOKEN_FILE=token"},
+         "https://sts.us-east-1.amazonaws.com:443/"},
+    };
+
+    sim_vfs_put(disk, "token", text_bytes("WEB"));
+    sim_vfs_put(disk, "config",
+                text_bytes("[default]\nendpoint_url=https://localhost"));
+    way.fault = deny;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        way.variables = cases[i].variables;
+        assert_int_equal(reopen(cases[i].url), 0);
+        assert_int_equal(put("f"), -EACCES);
+        assert_string_equal(way.last_url, cases[i].expected);
+    }
+}
+
+TEST(test_wrong_settings_are_refused_without_repeating_them)
+{
+    static const char *const urls[] = {"s3://",
+                                       "s3:///p",
+                                       "gs://b",
+                                       "s3://KEY:SECRET@b/p",
+                                       "s3://b/p?key=SECRET",
+                                       "s3://b//p",
+                                       "s3://b/p/..",
+                                       "s3://b:9000/p"};
+    static const char *const variables[] = {
+        "AWS_ENDPOINT_URL=localhost:9",
+        "AWS_ENDPOINT_URL=http://a:SECRET@localhost",
+        "AWS_ENDPOINT_URL=unix://socket", "AWS_REGION=a.example/"};
+
+    for (size_t i = 0; i < ARRAY_LEN(urls); i++) {
+        assert_int_equal(reopen(urls[i]), ERR_INVALID);
+        assert_null(strstr(em.text, "SECRET"));
+    }
+    for (size_t i = 0; i < ARRAY_LEN(variables); i++) {
+        way.variables = VARIABLES(variables[i]);
+        assert_int_equal(reopen("s3://b"), ERR_INVALID);
+        assert_null(strstr(em.text, "SECRET"));
+    }
+}
+
+TEST(test_nothing_is_contacted_without_credentials)
+{
+    way.variables = VARIABLES("AWS_ACCESS_KEY_ID=");
+    assert_int_equal(put("f"), -EACCES);
+    expect_message("no credentials");
+    assert_int_equal(depot->n_requests, 0);
+}
+
+TEST(test_shared_file_is_read_again_after_its_keys_were_replaced)
+{
+    way.variables =
+        VARIABLES("AWS_ACCESS_KEY_ID=", "HOME=home", "AWS_PROFILE=x");
+    sim_vfs_put(disk, "home/.aws/config",
+                text_bytes("[profile x]\nregion = far"));
+    sim_vfs_put(
+        disk, "home/.aws/credentials",
+        text_bytes(
+            "[default]\naws_access_key_id=OTHER\n[ x ]\r\n# "
+            "aws_access_key_id=OLD\r\naws_access_key_id = "
+            "KEY\r\naws_secret_access_key=S\r\n[y]\naws_session_token=T"));
+    bucket.region = "far";
+    assert_int_equal(reopen("s3://b"), 0);
+    assert_int_equal(put("f"), 0);
+    bucket.token = "T==";
+    sim_vfs_remove(disk, "home/.aws/credentials");
+    sim_vfs_put(disk, "home/.aws/credentials",
+                text_bytes("[x]\naws_access_key_id=KEY\naws_secret_access_key="
+                           "S\naws_session_token=T=="));
+    assert_int_equal(put("f"), 0);
+}
+
+TEST(test_keys_of_web_identity_are_renewed)
+{
+    way.variables = VARIABLES("AWS_ACCESS_KEY_ID=", "AWS_ROLE_ARN=arn:role/a",
+                              "AWS_WEB_IDENTITY_TOKEN_FILE=token");
+    assert_int_equal(reopen("s3://b"), 0);
+    assert_int_equal(put("f"), -EACCES);
+    expect_message("open token");
+    sim_vfs_put(disk, "token", text_bytes("WEB1\n"));
+    bucket.web_token = "WEB1";
+    bucket.token = "FIRST";
+    assert_int_equal(put("f") + put("f"), 0);
+    assert_int_equal(bucket.n_logins, 1);
+
+    bucket.token = "SECOND"; /* the keys expire early */
+    assert_int_equal(put("f"), 0);
+    assert_int_equal(bucket.n_logins, 2);
+
+    bucket.web_token = "WEB2"; /* STS refuses, but the keys are still valid */
+    bucket.now_s += 1800;
+    assert_int_equal(put("f") + put("f"), 0);
+    assert_int_equal(bucket.n_logins, 3);
+
+    bucket.token = "THIRD";
+    assert_int_equal(put("f"), -EACCES);
+    expect_message("InvalidIdentityToken");
+    sim_vfs_set(disk, "token", 0, text_bytes("WEB2"));
+    assert_int_equal(put("f"), 0);
+}
