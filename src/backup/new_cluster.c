@@ -168,7 +168,7 @@ static struct raft_snapshot *new_snapshot(const struct new_cluster *c,
     snap->always_one = o->n_cluster == 1 && c->attributes.len == 0;
     if (c->attributes.len > 0) {
         snap->attributes = xmemdup(c->attributes.data, c->attributes.len);
-        snap->attributes_len = c->attributes.len;
+        snap->attributes_len = (uint32_t)c->attributes.len;
     }
     return snap;
 }

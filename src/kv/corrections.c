@@ -13,7 +13,7 @@ static void join_oldest(struct corrections *c)
 
     b->after = a->after < b->after ? a->after : b->after;
     b->until = a->until > b->until ? a->until : b->until;
-    b->width = 0;
+    b->width = b->back = 0;
     c->n--;
     memmove(c->items, c->items + 1, c->n * sizeof(*c->items));
 }
@@ -33,7 +33,8 @@ bool corrections_equal(const struct corrections *a, const struct corrections *b)
         const struct time_correction *y = &b->items[i];
 
         if (x->revision != y->revision || x->after != y->after ||
-            x->until != y->until || x->width != y->width) {
+            x->until != y->until || x->width != y->width ||
+            x->back != y->back) {
             return false;
         }
     }
@@ -72,22 +73,29 @@ static size_t find_missing(const struct corrections *c, uint64_t revision,
     return missing;
 }
 
+void correction_apply(const struct time_correction *t, int64_t *second,
+                      int64_t *latest)
+{
+    if (*second <= t->after) {
+        return;
+    }
+    if (t->back != 0) {
+        *second = *second - t->back > t->after ? *second - t->back : t->after;
+    } else if (t->width == 0) {
+        *second = t->after;
+        *latest = t->until;
+    } else if (*latest != 0 && *second <= t->until) {
+        *latest = *latest + t->width < t->until ? *latest + t->width : t->until;
+    }
+}
+
 void corrections_apply(const struct corrections *c, uint64_t revision,
                        int64_t *second, int64_t *latest)
 {
     for (size_t i = find_missing(c, revision, *second, *latest); i < c->n;
          i++) {
-        const struct time_correction *t = &c->items[i];
-
-        if (!applies(t, revision, *second)) {
-            continue;
-        }
-        if (t->width == 0) {
-            *second = t->after;
-            *latest = t->until;
-        } else if (*latest != 0) {
-            *latest += t->width;
-            *latest = *latest < t->until ? *latest : t->until;
+        if (revision <= c->items[i].revision) {
+            correction_apply(&c->items[i], second, latest);
         }
     }
 }

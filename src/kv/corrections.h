@@ -20,10 +20,11 @@ struct time_correction {
     uint64_t revision; /* last revision with wrong times */
     uint32_t after;    /* recorded times up to this second are right */
     uint32_t until;    /* the changes were made by then; UINT32_MAX: unknown */
-    /* The changes were made up to this number of seconds after the recorded
-     * time. 0: they were made at any time since `after`. */
+    /* The changes were made up to `width` seconds after the recorded time, or
+     * up to `back` seconds before it. If both are 0, they were made at any time
+     * since `after`. */
     uint32_t width;
-    uint32_t back; /* or up to this number of seconds before it */
+    uint32_t back;
 };
 
 /* If there are more, the oldest ones are joined. */
@@ -39,14 +40,20 @@ void corrections_add(struct corrections *c, const struct time_correction *item);
 bool corrections_equal(const struct corrections *a,
                        const struct corrections *b);
 
+/* Apply one correction to the earliest and the latest possible time of a change
+ * up to t->revision. */
+void correction_apply(const struct time_correction *t, int64_t *second,
+                      int64_t *latest);
+
 /* Correct the time of a change. Before the call, *second and *latest are its
  * recorded earliest and latest possible time, or 0 if unknown. The recorded
  * times may include some of the corrections already. */
 void corrections_apply(const struct corrections *c, uint64_t revision,
                        int64_t *second, int64_t *latest);
 
-/* Convert the list to bytes and back. corrections_decode removes the bytes from
- * `in`. It returns false if they are not valid. */
+/* Convert the list to bytes and back, without the field `back`, which release
+ * 0.5 lacks. corrections_decode removes the bytes from `in`. It returns false
+ * if they are not valid. */
 void corrections_encode(const struct corrections *c, struct buf *b);
 bool corrections_decode(struct corrections *c, struct bytes *in);
 

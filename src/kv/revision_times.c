@@ -83,6 +83,7 @@ void revision_times_release(struct revision_times *o)
 /* --- times of revisions --- */
 
 #define WIDTH_UNKNOWN UINT64_C(0x1fffffff)
+#define STEP_MAX      (WIDTH_UNKNOWN - 1)
 #define KIND_BITS     61
 
 /* Assume that a wrong clock was corrected after at most this many seconds. */
@@ -90,12 +91,19 @@ void revision_times_release(struct revision_times *o)
 
 uint64_t clock_time_pack(const struct clock_time *t)
 {
-    uint64_t width = t->latest - t->earliest;
+    uint64_t width = min_u64(t->latest - t->earliest, WIDTH_UNKNOWN);
+    uint64_t earliest = t->earliest;
 
-    if (t->latest == UINT32_MAX || width > WIDTH_UNKNOWN) {
+    if (t->latest == UINT32_MAX) {
         width = WIDTH_UNKNOWN;
+    } else if (t->kind >= CLOCK_MOVED) {
+        /* If the step is too large, keep the end whose time counts. */
+        width = min_u64(width, STEP_MAX);
+        if (t->kind == CLOCK_MOVED || t->kind == CLOCK_STEPPED_BACK) {
+            earliest = t->latest - width;
+        }
     }
-    return t->earliest | width << 32 | (uint64_t)t->kind << KIND_BITS;
+    return earliest | width << 32 | (uint64_t)t->kind << KIND_BITS;
 }
 
 struct clock_time clock_time_unpack(uint64_t packed)
@@ -108,8 +116,19 @@ struct clock_time clock_time_unpack(uint64_t packed)
         .latest = width == WIDTH_UNKNOWN
                       ? UINT32_MAX
                       : min_u64(earliest + width, UINT32_MAX),
-        .kind = (enum clock_kind)(packed >> KIND_BITS & 3),
+        .kind = (enum clock_kind)(packed >> KIND_BITS),
     };
+}
+
+int64_t clock_time_step(const struct clock_time *t)
+{
+    uint64_t width = t->latest - t->earliest;
+    int64_t step = width >= STEP_MAX ? UINT32_MAX : (int64_t)width;
+
+    if (t->kind < CLOCK_MOVED || t->latest == UINT32_MAX) {
+        return 0;
+    }
+    return t->kind == CLOCK_MOVED || t->kind == CLOCK_STEPPED ? step : -step;
 }
 
 /* Set the latest possible time of each row to at most `latest`. */
@@ -121,14 +140,24 @@ static void limit_rows(struct revision_times *o, uint32_t latest)
     }
 }
 
-/* Replace each recorded time after o->doubt by the period from o->doubt to
- * `latest`, because a clock was wrong. */
-static void blur_rows(struct revision_times *o, uint32_t latest)
+static void correct_time(const struct time_correction *c, uint32_t *second,
+                         uint32_t *latest)
 {
-    for (size_t i = o->end; i > o->first && o->rows[i - 1].second > o->doubt;
+    int64_t times[] = {*second, *latest};
+
+    correction_apply(c, &times[0], &times[1]);
+    *second = (uint32_t)times[0];
+    *latest = (uint32_t)times[1];
+}
+
+/* Apply a correction to the rows, and keep it for archives. */
+static void correct_rows(struct revision_times *o,
+                         const struct time_correction *c)
+{
+    corrections_add(&o->corrections, c);
+    for (size_t i = o->end; i > o->first && o->rows[i - 1].second > c->after;
          i--) {
-        o->rows[i - 1].second = o->doubt;
-        o->rows[i - 1].latest = latest;
+        correct_time(c, &o->rows[i - 1].second, &o->rows[i - 1].latest);
     }
 }
 
@@ -149,11 +178,10 @@ static void go_on(struct revision_times *o, const struct clock_time *t,
                   uint64_t revision)
 {
     if (o->is_behind) {
-        blur_rows(o, (uint32_t)t->latest);
-        corrections_add(&o->corrections, &(struct time_correction){
-                                             .revision = revision,
-                                             .after = o->doubt,
-                                             .until = (uint32_t)t->latest});
+        correct_rows(o,
+                     &(struct time_correction){.revision = revision,
+                                               .after = o->doubt,
+                                               .until = (uint32_t)t->latest});
     }
     o->second = (uint32_t)max_u64(o->second, t->earliest);
     o->latest = (uint32_t)max_u64(o->second, t->latest);
@@ -175,45 +203,14 @@ static void doubt(struct revision_times *o, const struct clock_time *t)
         o->is_behind ? UINT32_MAX : (uint32_t)max_u64(o->latest, t->latest);
 }
 
-/* The leader's clock has jumped forward from t->earliest to t->latest. It may
- * have been slow before, so the times that it has recorded may be too low.
- * Extend each recorded period by the length of the jump. */
-static void add_width(struct revision_times *o, const struct clock_time *t,
-                      uint64_t revision)
+/* Use the time `t`, which has no step, for the revisions after `revision`. */
+static void take_time(struct revision_times *o, struct clock_time t,
+                      uint64_t term, uint64_t revision)
 {
-    uint32_t from = begin_of_doubt(o, t->earliest);
-    uint32_t width = (uint32_t)(t->latest - t->earliest);
-
-    corrections_add(&o->corrections,
-                    &(struct time_correction){.revision = revision,
-                                              .after = from,
-                                              .until = (uint32_t)t->latest,
-                                              .width = width});
-    for (size_t i = o->end; i > o->first && o->rows[i - 1].second > from; i--) {
-        struct origin_row *row = &o->rows[i - 1];
-
-        row->latest =
-            (uint32_t)min_u64(t->latest, (uint64_t)row->latest + width);
-    }
-}
-
-void revision_times_set_time(struct revision_times *o, uint64_t packed,
-                             uint64_t term, uint64_t revision)
-{
-    struct clock_time t = clock_time_unpack(packed);
     bool is_unknown = t.latest == UINT32_MAX;
 
-    if (t.kind == CLOCK_MOVED) {
-        add_width(o, &t, revision);
-        t.earliest = t.latest;
-    } else if (is_unknown) {
-        t.earliest = o->second;
-    }
+    t.earliest = is_unknown ? o->second : t.earliest;
     bool is_less = t.earliest + CLOCK_TOLERANCE < o->second;
-    if (is_unknown && t.earliest == 0) {
-        o->term = term; /* no time is known yet */
-        return;
-    }
     if (is_less && t.kind == CLOCK_AGREED) {
         o->doubt = begin_of_doubt(o, t.earliest);
         o->since = o->second = o->doubt;
@@ -221,22 +218,90 @@ void revision_times_set_time(struct revision_times *o, uint64_t packed,
         go_on(o, &t, revision);
     } else if (is_less || t.kind == CLOCK_JUMPED) {
         doubt(o, &t);
-    } else if (!is_unknown || (o->second != 0 && !o->is_behind)) {
+    } else if (!is_unknown || !o->is_behind) {
         o->since = o->term == term ? o->since : o->second;
         go_on(o, &t, revision);
     }
     o->term = term;
 }
 
+/* Return the correction for o->step. It is open, unless the caller ends it. */
+static struct time_correction step_correction(const struct revision_times *o)
+{
+    return (struct time_correction){
+        .revision = CORRECTION_OPEN,
+        .after = o->since,
+        .until = UINT32_MAX,
+        .width = (uint32_t)(o->step > 0 ? o->step : 0),
+        .back = (uint32_t)(o->step < 0 ? -o->step : 0),
+    };
+}
+
+/* Widen the times up to `revision` by o->step, because the clock has not
+ * returned. `now` is the new time, or UINT32_MAX. */
+static void keep_step(struct revision_times *o, uint64_t revision, uint64_t now)
+{
+    struct time_correction c = step_correction(o);
+
+    c.revision = revision;
+    c.until = o->step > 0 ? (uint32_t)now : UINT32_MAX;
+    correct_rows(o, &c);
+    correct_time(&c, &o->second, &o->latest);
+    o->step = 0;
+}
+
+void revision_times_set_time(struct revision_times *o, uint64_t packed,
+                             uint64_t term, uint64_t revision)
+{
+    struct clock_time t = clock_time_unpack(packed);
+    int64_t step = clock_time_step(&t);
+    uint64_t old = step > 0 ? t.earliest : t.latest;
+    uint64_t now = step > 0 ? t.latest : t.earliest;
+    bool has_moved = t.kind == CLOCK_MOVED || t.kind == CLOCK_MOVED_BACK;
+
+    if (o->step != 0 && o->term != term) {
+        keep_step(o, revision, UINT32_MAX);
+    }
+    if (step == 0) {
+        o->step = 0;
+        take_time(o, t, term, revision);
+        return;
+    }
+    if (!has_moved || o->step == 0) {
+        take_time(o, (struct clock_time){old, old, CLOCK_USUAL}, term,
+                  revision);
+    }
+    if (o->step == 0 && old > WRONG_MAX) {
+        o->since = (uint32_t)max_u64(o->since, old - WRONG_MAX);
+    }
+    o->step = step;
+    if (!has_moved) {
+        return;
+    }
+    /* A clock that was behind the recorded times has been corrected. These
+     * times were right, and the later rows have no latest time yet. */
+    if (o->is_behind && now + CLOCK_TOLERANCE >= o->second) {
+        o->is_behind = false;
+        o->since = o->second;
+        o->step = 0;
+    } else {
+        keep_step(o, revision, now);
+    }
+    take_time(o, (struct clock_time){now, now, CLOCK_USUAL}, term, revision);
+}
+
 void revision_times_corrections(const struct revision_times *o,
                                 struct corrections *out)
 {
+    struct time_correction c = step_correction(o);
+
     *out = o->corrections;
     if (o->doubt != 0) {
-        corrections_add(out,
-                        &(struct time_correction){.revision = CORRECTION_OPEN,
-                                                  .after = o->doubt,
-                                                  .until = UINT32_MAX});
+        c.after = o->step != 0 && c.after < o->doubt ? c.after : o->doubt;
+        c.width = c.back = 0;
+    }
+    if (o->doubt != 0 || o->step != 0) {
+        corrections_add(out, &c);
     }
 }
 
@@ -245,7 +310,7 @@ void revision_times_clear(struct revision_times *o, uint64_t revision)
     struct corrections corrections;
 
     revision_times_corrections(o, &corrections);
-    if (o->doubt != 0) {
+    if (o->doubt != 0 || o->step != 0) {
         corrections.items[corrections.n - 1].revision = revision;
     }
     revision_times_release(o);
@@ -328,6 +393,18 @@ const struct origin_row *revision_times_next(const struct revision_times *o,
     return after == o->end ? NULL : &o->rows[after];
 }
 
+struct origin_row revision_times_widen(const struct revision_times *o,
+                                       const struct origin_row *row)
+{
+    struct time_correction c = step_correction(o);
+    struct origin_row wide = *row;
+
+    if (o->step != 0) {
+        correct_time(&c, &wide.second, &wide.latest);
+    }
+    return wide;
+}
+
 /* Find the first revision that was made at `second` or later. The exact time of
  * a revision can be unknown. If `may_be` is true, accept a revision that was
  * possibly made at `second` or later. */
@@ -339,9 +416,9 @@ static const struct origin_row *row_since(const struct revision_times *o,
 
     while (lo < hi) {
         size_t mid = lo + (hi - lo) / 2;
-        const struct origin_row *row = &o->rows[mid];
+        struct origin_row row = revision_times_widen(o, &o->rows[mid]);
 
-        if ((may_be ? row->latest : row->second) < second) {
+        if ((may_be ? row.latest : row.second) < second) {
             lo = mid + 1;
         } else {
             hi = mid;
@@ -382,7 +459,10 @@ struct revision_times_moment revision_times_at(const struct revision_times *o,
  *   number of rows
  *   latest - second
  *
- * Rows without a group have latest == second. */
+ * Rows without a group have latest == second. If there is a `step`, or a
+ * correction has the field `back`, groups of 0 rows come first, which release
+ * 0.5 skips. Their second numbers are the step forward, the step back, and
+ * `back` of each correction. */
 
 static void encode_rows(const struct revision_times *o, size_t begin,
                         struct buf *b)
@@ -431,6 +511,22 @@ void revision_times_encode(const struct revision_times *o, struct buf *b)
  * unknown. */
 #define DOUBTS_SAVED_MAX (256 * KiB)
 
+static void encode_steps(const struct revision_times *o, struct buf *b)
+{
+    struct time_correction open = step_correction(o);
+    uint32_t numbers[2 + CORRECTIONS_MAX] = {open.width, open.back};
+    size_t n = o->step != 0 ? 2 : 0;
+
+    for (size_t i = 0; i < o->corrections.n; i++) {
+        numbers[2 + i] = o->corrections.items[i].back;
+        n = numbers[2 + i] != 0 ? 3 + i : n;
+    }
+    for (size_t i = 0; i < n; i++) {
+        record_put_varint(b, 0);
+        record_put_varint(b, numbers[i]);
+    }
+}
+
 void revision_times_encode_doubts(const struct revision_times *o, struct buf *b)
 {
     size_t end = o->end;
@@ -440,6 +536,7 @@ void revision_times_encode_doubts(const struct revision_times *o, struct buf *b)
     record_put_varint(b, o->since);
     record_put_varint(b, o->is_behind);
     corrections_encode(&o->corrections, b);
+    encode_steps(o, b);
     while (end > o->first && b->len < DOUBTS_SAVED_MAX) {
         uint32_t width = o->rows[end - 1].latest - o->rows[end - 1].second;
         size_t n = 1;
@@ -540,9 +637,14 @@ static bool take_doubts(struct revision_times *o, struct bytes in)
         return false;
     }
     o->is_behind = v != 0;
-    while (in.len > 0) {
+    for (size_t i = 0; in.len > 0; i++) {
         if (!record_take_varint(&in, &v) || !take_second(&in, &width)) {
             return false;
+        }
+        if (v == 0 && i < 2) {
+            o->step += i == 0 ? (int64_t)width : -(int64_t)width;
+        } else if (v == 0 && i - 2 < o->corrections.n) {
+            o->corrections.items[i - 2].back = width;
         }
         /* `v` can exceed the number of rows that are left, because snapshots
          * omit the oldest rows if there are too many. */

@@ -9,8 +9,11 @@
  * latest possible time (`latest`). Neither of them decreases from one row to
  * the next.
  *
- * The leader writes the time to the log. If this time is lower than that of
- * earlier rows, a clock was wrong, and the earlier rows are corrected. */
+ * The leader writes the time to the log. If its clock is set, it also writes
+ * the size of this step: each time that this leader has written may then be
+ * wrong by the step. If a time is lower than that of earlier rows without such
+ * a step, the error is unknown, and the rows of the last leader are uncertain
+ * altogether. */
 
 #ifndef SRC_KV_REVISION_TIMES_H
 #define SRC_KV_REVISION_TIMES_H
@@ -31,11 +34,16 @@ enum clock_kind {
     /* Most clocks in the cluster agree on this time. It is lower than a time
      * that was recorded earlier, so the earlier one was wrong. */
     CLOCK_AGREED,
-    /* The leader's clock has jumped. Other clocks cannot confirm its time. */
+    /* The leader's clock has jumped either way. Written by release 0.5. */
     CLOCK_JUMPED,
-    /* The leader's clock has jumped forward from `earliest` to `latest`, and
-     * has not jumped back. It may have been slow before the jump. */
+    /* The other kinds are steps of the clock, from `earliest` to `latest`, or
+     * back from `latest` to `earliest`. With STEPPED, the clock may return, and
+     * the old time still counts. With MOVED, the new time counts from now on.
+     * Release 0.5 ignores the highest bit, and then doubts more. */
     CLOCK_MOVED,
+    CLOCK_STEPPED_BACK,
+    CLOCK_MOVED_BACK,
+    CLOCK_STEPPED,
 };
 
 /* The time that a leader adds to a log entry, in seconds since 1970. If the
@@ -46,7 +54,7 @@ enum clock_kind {
  *   bits 0-31   beginning of the period
  *   bits 32-60  length of the period in seconds; 0 if the clocks agree.
  *               All bits are 1 if the time is unknown
- *   bits 61-62  enum clock_kind */
+ *   bits 61-63  enum clock_kind */
 struct clock_time {
     uint64_t earliest;
     uint64_t latest; /* UINT32_MAX if it is not known */
@@ -55,14 +63,18 @@ struct clock_time {
 uint64_t clock_time_pack(const struct clock_time *t);
 struct clock_time clock_time_unpack(uint64_t packed);
 
-/* Accepted difference between the clocks of two leaders, in seconds. */
+/* Return the step in `t` in seconds, negative if it leads back, or 0. A step
+ * that is too large to be packed counts as UINT32_MAX. */
+int64_t clock_time_step(const struct clock_time *t);
+
+/* Accepted difference between the clocks of members, in seconds. */
 #define CLOCK_TOLERANCE 2
 
 struct origin_author; /* name of an author, stored only once */
 
 struct origin_row {
     uint64_t revision;
-    uint32_t second; /* since 1970 */
+    uint32_t second; /* since 1970; 0: unknown */
     uint32_t latest; /* latest possible time of the revision */
     bool ends_lease; /* deletes the keys of a lease that has ended */
     struct origin_author *author; /* NULL if unknown */
@@ -74,7 +86,7 @@ struct revision_times {
     size_t end;
     size_t cap;
     /* Earliest and latest possible time of the next revision, in seconds since
-     * 1970. 0: unknown. */
+     * 1970. Both are 0 if no times are recorded. */
     uint32_t second;
     uint32_t latest;
     /* Recorded times after `doubt` may be wrong. 0: all times are reliable. */
@@ -84,6 +96,9 @@ struct revision_times {
     uint32_t since;
     /* The leader's time is lower than a recorded time. Either may be wrong. */
     bool is_behind;
+    /* Step of a clock that may still return (CLOCK_STEPPED), or 0. The rows do
+     * not include it yet. */
+    int64_t step;
     uint64_t term;                  /* term of the last log entry with a time */
     struct corrections corrections; /* corrections of recorded times */
     struct map authors;
@@ -123,6 +138,11 @@ const struct origin_row *revision_times_find(const struct revision_times *o,
  * or NULL. */
 const struct origin_row *revision_times_next(const struct revision_times *o,
                                              uint64_t revision);
+
+/* Return `row` with all times at which it may have been made, if a clock has a
+ * step that may still be taken back. */
+struct origin_row revision_times_widen(const struct revision_times *o,
+                                       const struct origin_row *row);
 
 /* The first revision that was made at a requested time or later. If times are
  * uncertain, it can be any from `first` to `last`. */

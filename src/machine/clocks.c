@@ -6,8 +6,10 @@
  * are known.
  *
  * A node that is the only member has no other clock to compare. If its clock
- * jumps, either the old or the new time may be right. The node accepts the new
- * time after JUMP_MS, unless the clock jumps back before. */
+ * is set, either the old or the new time may be right. The node counts on from
+ * the old time, and accepts the new time after STEP_MS, unless the clock
+ * returns before. The steady clock includes the time in which a machine sleeps,
+ * so that a sleep is no step. */
 
 #include "src/machine/clocks.h"
 
@@ -22,7 +24,10 @@
  * time. */
 #define START_MS 30000
 
-#define JUMP_MS 600000
+#define STEP_MS 600000
+
+/* Clocks that differ by at most this much still give a certain time. */
+#define TOLERANCE_MS (CLOCK_TOLERANCE * 1000)
 
 static int64_t distance(int64_t a, int64_t b)
 {
@@ -129,63 +134,25 @@ static void add_clock(struct known_clocks *k, int64_t offset)
     k->offsets[i] = offset;
 }
 
-/* Find a time on which `n` clocks agree. The time of this node is preferred to
- * the median. */
+/* Find the time on which `n` clocks agree, which are more than half of the
+ * known ones. This is the median, so that all leaders use the same time. The
+ * time of this node is preferred if it is close, because it is not measured
+ * through the network. */
 static bool find_agreed(const struct known_clocks *k, size_t n, int64_t own,
                         int64_t *out)
 {
-    bool found = false;
+    int64_t median = (k->offsets[(k->n - 1) / 2] + k->offsets[k->n / 2]) / 2;
 
+    *out = distance(own, median) <= CLOCKS_AGREE_MS / 2 ? own : median;
     for (size_t i = 0; i + n <= k->n; i++) {
-        int64_t first = k->offsets[i];
-        int64_t last = k->offsets[i + n - 1];
-
-        if (last - first > CLOCKS_AGREE_MS) {
-            continue;
-        }
-        if (first <= own && own <= last) {
-            *out = own;
+        if (k->offsets[i + n - 1] - k->offsets[i] <= TOLERANCE_MS) {
             return true;
         }
-        *out = k->offsets[i + n / 2];
-        found = true;
     }
-    return found;
+    return false;
 }
 
-/* Return whether the clock of this node has jumped and may jump back. */
-static bool has_jumped(struct clocks *c, int64_t own, uint64_t steady)
-{
-    if (c->began == 0) {
-        c->began = max_u64(steady, 1);
-        c->own = c->lowest = own;
-    }
-    c->lowest = own < c->lowest ? own : c->lowest;
-    if (distance(own, c->own) <= CLOCKS_AGREE_MS) {
-        c->jumped = 0;
-    } else if (c->jumped == 0) {
-        c->jumped = max_u64(steady, 1);
-    } else if (steady - c->jumped >= JUMP_MS) {
-        c->jumped = 0;
-        c->moved = own > c->own ? (uint64_t)(own - c->own) / 1000 : 0;
-    }
-    if (c->jumped == 0) {
-        c->own = own;
-    }
-    return c->jumped != 0;
-}
-
-void clocks_begin(struct kv_machine *m)
-{
-    struct time_keeper *t = &m->times;
-
-    if (t->clock_ms != NULL && t->steady_ms != NULL) {
-        uint64_t steady = t->steady_ms(t->ctx);
-
-        (void)has_jumped(&t->clocks, (int64_t)(t->clock_ms(t->ctx) - steady),
-                         steady);
-    }
-}
+/* --- steps of the time --- */
 
 static uint64_t second_of(int64_t offset, uint64_t steady)
 {
@@ -194,47 +161,143 @@ static uint64_t second_of(int64_t offset, uint64_t steady)
     return ms < 1000 ? 1 : min_u64((uint64_t)ms / 1000, UINT32_MAX);
 }
 
+/* Return the step from c->base to `offset`, rounded to seconds. */
+static int64_t step_to(const struct clocks *c, int64_t offset)
+{
+    return (offset - c->base + (offset > c->base ? 500 : -500)) / 1000;
+}
+
+static void log_step(const struct kv_machine *m, const char *whose,
+                     int64_t step)
+{
+    log_warn(m->rn->lg,
+             "%s set %s by %" PRIi64 " s: the times of recent changes are "
+             "uncertain by as much",
+             whose, step > 0 ? "forward" : "back", distance(step, 0));
+}
+
+/* Use the time of the majority. If that goes back, or contradicts a clock that
+ * was alone, the times that this node has given were wrong. */
+static void follow_majority(struct kv_machine *m, int64_t agreed)
+{
+    struct clocks *c = &m->times.clocks;
+
+    if (distance(agreed, c->base) > TOLERANCE_MS &&
+        (c->source == SOURCE_OWN ||
+         (c->source == SOURCE_MAJORITY && agreed < c->base))) {
+        c->moved += step_to(c, agreed);
+        log_step(m, "the time of the cluster was", step_to(c, agreed));
+    }
+    c->source = SOURCE_MAJORITY;
+    c->base = agreed;
+    c->stepped_at = 0;
+}
+
+/* Use the clock of this node, unless it has a step that may be taken back. A
+ * step from before the recorded times to after them is accepted at once. */
+static void follow_own(struct kv_machine *m, int64_t own, uint64_t steady)
+{
+    struct clocks *c = &m->times.clocks;
+    uint64_t recorded = m->times.origins.second;
+    bool is_alone = c->source == SOURCE_OWN;
+
+    if (distance(own, c->base) <= CLOCKS_AGREE_MS) {
+        if (c->stepped_at != 0 && is_alone) {
+            log_info(m->rn->lg, "the clock of this member has its earlier time "
+                                "again, so the times of changes are certain");
+        }
+    } else {
+        if (c->stepped_at == 0 && is_alone) {
+            log_step(m, "the clock of this member was", step_to(c, own));
+        }
+        c->stepped_at = c->stepped_at == 0 ? max_u64(steady, 1) : c->stepped_at;
+        if (steady < c->stepped_at + STEP_MS &&
+            (second_of(c->base, steady) + CLOCK_TOLERANCE >= recorded ||
+             second_of(own, steady) < recorded)) {
+            return;
+        }
+        c->moved += is_alone ? step_to(c, own) : 0;
+    }
+    c->base = own;
+    c->stepped_at = 0;
+}
+
+/* Return the period between the time by c->base, and the time `step` seconds
+ * later. Its kind is `later` if `step` is positive. */
+static struct clock_time period_of(const struct clocks *c, uint64_t steady,
+                                   int64_t step, enum clock_kind later,
+                                   enum clock_kind earlier)
+{
+    uint64_t base = second_of(c->base, steady);
+    uint64_t other = second_of(c->base + step * 1000, steady);
+
+    return step > 0 ? (struct clock_time){base, other, later}
+                    : (struct clock_time){other, base, earlier};
+}
+
+struct clock_time clocks_move(const struct kv_machine *m)
+{
+    const struct time_keeper *t = &m->times;
+
+    return period_of(&t->clocks, t->steady_ms(t->ctx), -t->clocks.moved,
+                     CLOCK_MOVED_BACK, CLOCK_MOVED);
+}
+
+/* --- the current time --- */
+
 struct clock_time clocks_read(struct kv_machine *m)
 {
     struct time_keeper *t = &m->times;
+    struct clocks *c = &t->clocks;
     const struct roster *roster = raftnode_roster(m->rn);
     size_t majority = roster_size(roster) / 2 + 1;
     uint64_t wall = t->clock_ms == NULL ? 0 : t->clock_ms(t->ctx);
     struct known_clocks known;
+    int64_t agreed;
 
     if (wall < 1000 || t->steady_ms == NULL) {
         return (struct clock_time){wall / 1000, wall / 1000, CLOCK_USUAL};
     }
     uint64_t steady = t->steady_ms(t->ctx);
     int64_t own = (int64_t)(wall - steady);
-    bool jumped = has_jumped(&t->clocks, own, steady);
 
+    if (c->began == 0) {
+        c->began = max_u64(steady, 1);
+        c->base = c->lowest = own;
+    }
+    c->lowest = own < c->lowest ? own : c->lowest;
     known.n = 0;
     add_clock(&known, own);
-    for (size_t i = 0; i < t->clocks.n && known.n < MEMBERS_MAX; i++) {
-        const struct member_clock *c = &t->clocks.items[i];
-
-        if (is_fresh(c, steady) && roster_has(roster, c->id)) {
-            add_clock(&known, c->offset);
+    for (size_t i = 0; i < c->n && known.n < MEMBERS_MAX; i++) {
+        if (is_fresh(&c->items[i], steady) &&
+            roster_has(roster, c->items[i].id)) {
+            add_clock(&known, c->items[i].offset);
         }
     }
-    int64_t agreed;
-    if ((majority > 1 || !jumped) &&
-        find_agreed(&known, majority, own, &agreed)) {
+    if (majority > 1 && find_agreed(&known, majority, own, &agreed)) {
         uint64_t second = second_of(agreed, steady);
 
-        return (struct clock_time){second, second,
-                                   majority > 1 ? CLOCK_AGREED : CLOCK_USUAL};
+        follow_majority(m, agreed);
+        return (struct clock_time){second, second, CLOCK_AGREED};
     }
-    if (known.n < majority && steady - t->clocks.began < START_MS) {
+    /* A founder keeps its time while the first other members are added. */
+    if (known.n < majority && c->source == SOURCE_NONE &&
+        steady - c->began < START_MS) {
         return (struct clock_time){0, UINT32_MAX, CLOCK_USUAL};
     }
-    if (jumped) {
-        add_clock(&known, t->clocks.own);
+    c->source =
+        known.n == 1 && raftnode_is_leader(m->rn) ? SOURCE_OWN : SOURCE_NONE;
+    follow_own(m, own, steady);
+    if (c->stepped_at != 0 && known.n == 1) {
+        return period_of(c, steady, step_to(c, own), CLOCK_STEPPED,
+                         CLOCK_STEPPED_BACK);
+    }
+    if (c->stepped_at != 0) {
+        add_clock(&known, c->base);
     }
     return (struct clock_time){second_of(known.offsets[0], steady),
                                second_of(known.offsets[known.n - 1], steady),
-                               jumped ? CLOCK_JUMPED : CLOCK_USUAL};
+                               CLOCK_USUAL};
 }
 
 bool clocks_are_lacking(void *machine)

@@ -1,7 +1,8 @@
 /* Compares the clocks of the members.
  *
  * Each member reports its time to the others. The time is certain if a majority
- * of the clocks agrees within a second. The clock of this node may differ. */
+ * of the clocks agrees within CLOCK_TOLERANCE. The clock of this node may
+ * differ. */
 
 #ifndef SRC_MACHINE_CLOCKS_H
 #define SRC_MACHINE_CLOCKS_H
@@ -10,7 +11,7 @@
 
 struct raftnode;
 
-/* Maximum difference between clocks that agree. */
+/* Larger differences between clocks, and larger steps, cause a warning. */
 #define CLOCKS_AGREE_MS 1000
 
 /* Report that the clock of member `id` showed `wall_ms`, in ms since 1970,

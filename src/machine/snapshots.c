@@ -30,6 +30,12 @@ struct machine_image *snapshots_freeze(void *machine)
     return &i->base;
 }
 
+void snapshots_describe(void *machine, struct raft_snapshot *snap)
+{
+    times_save(machine, snap);
+    steps_save(machine, snap);
+}
+
 int snapshots_write(void *image, int (*sink)(void *arg, struct bytes piece),
                     void *arg)
 {
@@ -107,6 +113,7 @@ int snapshots_adopt(void *machine, const struct raft_snapshot *snap,
         rc = kvstore_restore_from(m->store, raft_snapshot_read, &reader, em);
     }
     times_restore(m, snap);
+    steps_restore(m, snap);
     alarms_report(m);
     return rc;
 }

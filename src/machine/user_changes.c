@@ -57,9 +57,10 @@ static void put_author(struct buf *b, const struct users *u,
 
 /* --- applying --- */
 
-int user_changes_apply(struct kv_machine *m, const struct auth_change *c,
+int user_changes_apply(struct kv_machine *m, const struct command *command,
                        size_t *items)
 {
+    const struct auth_change *c = &command->auth;
     bool had_users = kvstore_users(m->store) != NULL;
     uint64_t before = kvstore_users_version(m->store);
     struct buf author;
@@ -73,9 +74,9 @@ int user_changes_apply(struct kv_machine *m, const struct auth_change *c,
     if (rc == 0 && kvstore_users_version(m->store) != before) {
         put_change(&line, c);
         log_change(m->rn, "%s%s", buf_cstr(&line), buf_cstr(&author));
-        /* Apply the next entry in the next turn. The archive looks at users and
-         * roles once per turn, and must know at which revision they
-         * changed. */
+        steps_add(m, 0, command->second != 0);
+        /* Apply the next entry in the next turn, so that the archive takes this
+         * step before later ones replace it. */
         *items = 0;
     }
     buf_release(&author);

@@ -92,6 +92,13 @@ bool startup_awaits_clocks(const struct raftnode *rn, uint64_t since)
            lacks_step(rn, STARTUP_CLOCKS);
 }
 
+bool startup_holds_writes(const struct raftnode *rn)
+{
+    return raftnode_is_leader(rn) &&
+           startup_awaits_clocks(rn, rn->startup.had_leader ? rn->startup.led_at
+                                                            : rn->now);
+}
+
 void startup_hold(struct raftnode *rn, struct request *req, unsigned needs,
                   request_cb *cb)
 {

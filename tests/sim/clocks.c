@@ -1,7 +1,8 @@
 /* The wall clocks of the machines, and what their nodes know of each other's.
- * Each clock is a little wrong. In a part of the time, one of them is far ahead
- * or behind, because somebody has set it, or because its machine has started
- * without a battery. Nodes compare their clocks as in transport/polling.c.
+ * Each clock is a little wrong, in some runs by 1.5 s. In a part of the time,
+ * one of them is far ahead or behind, because somebody has set it, or because
+ * its machine has started without a battery. Nodes compare their clocks as in
+ * transport/polling.c.
  *
  * The node is asked for the state at times of the last minutes. The answer must
  * be right or refused (I45). */
@@ -48,10 +49,13 @@ uint64_t host_wall_ms(const struct sim *s, uint64_t id)
     uint64_t fault = hash_of(s, s->now / 1000 / PERIOD_MS);
     /* Two clocks must not be wrong in the same way one after the other, because
      * a node may still have the earlier time of the first one. */
-    uint64_t some = id * 1500;
+    uint64_t some = id * 3000;
+    uint64_t usual = hash_of(s, UINT64_MAX) % 4 == 0
+                         ? now + id % 3 * 1500 - 1500
+                         : now + id * 50;
 
     if (fault % 8 != id || is_alone(s, id)) {
-        return now + id * 50;
+        return usual;
     }
     switch (fault / 8 % 8) {
     case 0:
@@ -69,7 +73,7 @@ uint64_t host_wall_ms(const struct sim *s, uint64_t id)
     case 6:
         return now - 5000 - some;
     default:
-        return now + id * 50;
+        return usual;
     }
 }
 

@@ -75,6 +75,7 @@ static int64_t lead_ms(clockid_t id)
         return shared->ahead_ms - shared->back_ms;
     case CLOCK_MONOTONIC:
     case CLOCK_MONOTONIC_COARSE:
+    case CLOCK_BOOTTIME:
         return shared->ahead_ms;
     default:
         return 0;

@@ -210,6 +210,9 @@ struct report {
 #define BETWEEN(term, first, last) {term, first, last, CLOCK_USUAL}
 #define JUMPED(term, first, last)  {term, first, last, CLOCK_JUMPED}
 #define MOVED(term, first, last)   {term, first, last, CLOCK_MOVED}
+#define STEP(term, old, now)       {term, old, now, CLOCK_STEPPED}
+#define BACK(term, old, now)       {term, now, old, CLOCK_STEPPED_BACK}
+#define MOVED_BACK(term, old, now) {term, now, old, CLOCK_MOVED_BACK}
 /* clang-format on */
 
 /* Return a letter for the state at `second`: "." if it is right, "?" if it is
@@ -252,19 +255,24 @@ static char corrected_answer(const struct corrections *c,
     return !is_certain ? '?' : last + 1 == second - 98 ? '.' : 'X';
 }
 
-/* Snapshots contain no times while none is known, so this must be the initial
- * state. */
+/* A write has its author even if no time is known yet. */
 TEST(test_unknown_time)
 {
     struct revision_times o;
+    struct buf b;
 
     revision_times_init(&o);
-    revision_times_set_time(&o,
-                            clock_time_pack(&(struct clock_time){
-                                .latest = UINT32_MAX, .kind = CLOCK_JUMPED}),
-                            1, 1);
-    assert_int_equal(o.latest, 0);
-    assert_int_equal(o.doubt, 0);
+    buf_init(&b, BUF_UNLIMITED);
+    revision_times_set_time(
+        &o, clock_time_pack(&(struct clock_time){.latest = UINT32_MAX}), 1, 1);
+    revision_times_add(&o, 2, text_bytes("anna"), false);
+    revision_times_set_time(&o, 100, 1, 2);
+    assert_int_equal(revision_times_find(&o, 2)->latest, 100);
+    assert_int_equal(answer_at(&o, 100), '?');
+    revision_times_encode(&o, &b);
+    assert_true(revision_times_decode(&o, buf_bytes(&b), NOTHING));
+    expect(&o, 2, 0, "anna");
+    buf_release(&b);
     revision_times_release(&o);
 }
 
@@ -310,6 +318,29 @@ TEST(test_wrong_clocks)
          "????..",
          {ONE(1, 40), ONE(1, 41), ONE(1, 42), ONE(1, 43), MOVED(1, 44, 104),
           ONE(1, 105)}},
+        {"a step forward is taken back",
+         "......",
+         {ONE(1, 100), ONE(1, 101), STEP(1, 102, 7302), STEP(1, 103, 7303),
+          ONE(1, 104), ONE(1, 105)}},
+        {"a step back is taken back",
+         "......",
+         {ONE(1, 100), ONE(1, 101), BACK(1, 102, 40), BACK(1, 103, 41),
+          ONE(1, 104), ONE(1, 105)}},
+        {"a step leaves the times of an earlier leader alone",
+         "...??",
+         {ONE(1, 100), ONE(1, 101), ONE(2, 102), ONE(2, 103),
+          STEP(2, 104, 200)}},
+        {"a step back leaves them alone, too",
+         "...??",
+         {ONE(1, 100), ONE(1, 101), ONE(2, 112), ONE(2, 113),
+          BACK(2, 114, 104)}},
+        {"a restart keeps the doubt of a step",
+         "???..",
+         {ONE(1, 90), ONE(1, 91), STEP(1, 92, 102), ONE(2, 103), ONE(2, 104)}},
+        {"the only clock was ahead",
+         ".????",
+         {ONE(1, 110), ONE(1, 111), BACK(1, 112, 102), MOVED_BACK(1, 113, 103),
+          ONE(1, 104)}},
         {"the clock has passed the time at which it was wrong",
          "..?????.",
          {ONE(1, 100), ONE(1, 101), ONE(2, 105), ONE(2, 106), ONE(3, 102),

@@ -86,6 +86,8 @@ TEST(test_majority)
         {"this clock is ahead", 3, {-3600, -3600}, -3600, -3600},
         {"another one is ahead", 3, {3600, 0}, 0, 0},
         {"all three differ", 3, {3600, -20}, -20, 3600},
+        {"all three differ a little", 3, {2, 4}, 2, 2},
+        {"two members differ a little", 2, {2}, 1, 1},
         {"two members differ", 2, {5}, 0, 5},
         {"two of five are wrong", 5, {70, -100, 0, 1}, 0, 0},
         {"this one and another are wrong", 5, {70, 50, 50, 50}, 50, 50},
@@ -144,18 +146,18 @@ TEST(test_only_clock)
     expect_now(n, T0 + 502, T0 + 502);
 }
 
-/* A clock that jumps forward must not delete old history. */
 /* The clock is set back between the start of the node and its first write. */
 TEST(test_jump_before_the_first_write)
 {
     struct sim_node *n = start(1);
 
-    clocks_begin(machine_of(n->node));
+    expect_now(n, T0, T0);
     pass(1);
     wall_ms -= 6 * MS;
     expect_now(n, T0 - 5, T0 + 1);
 }
 
+/* A clock that jumps forward must not delete old history. */
 TEST(test_retention)
 {
     struct sim_node *n = start(1);
@@ -201,6 +203,19 @@ static void put(struct sim_node *n, const char *value)
     assert_int_equal(sim_put_now(c, n->id, "/a", value), 0);
 }
 
+static void run(struct sim_node *n)
+{
+    sim_run(container_of(n - n->id, struct sim_cluster, nodes), 2);
+}
+
+static void expect_uncertain(const struct sim_node *n, uint64_t second)
+{
+    uint64_t found;
+
+    assert_int_equal(machine_revision_at(n->node, (int64_t)second, &found),
+                     ERR_TIME_UNCERTAIN);
+}
+
 static void expect_revision(const struct sim_node *n, uint64_t second,
                             uint64_t revision)
 {
@@ -215,22 +230,134 @@ static void expect_revision(const struct sim_node *n, uint64_t second,
 TEST(test_history_after_a_jump)
 {
     struct sim_node *n = start(1);
-    uint64_t revision;
 
     put(n, "before"); /* revision 2 */
     pass(2);
     wall_ms += 7200 * MS;
     put(n, "boot");
-    assert_int_equal(machine_revision_at(n->node, T0 + 7201, &revision),
-                     ERR_TIME_UNCERTAIN);
+    expect_uncertain(n, T0 + 7201);
     pass(2);
     wall_ms -= 7200 * MS;
     put(n, "good");
     pass(60);
     put(n, "mistake");
     expect_revision(n, T0 + 1, 2);
+    expect_revision(n, T0 + 3, 3);
     expect_revision(n, T0 + 30, 4);
     expect_revision(n, T0 + 64, 4);
+}
+
+/* Only moments within the step from a change are refused, while the step may be
+ * taken back and afterwards. No client has to write for this. */
+TEST(test_step_of_the_only_clock)
+{
+    static const int64_t steps[] = {2, -2, 30, -30};
+
+    for_each_row (i, steps) {
+        struct sim_node *n = start(1);
+        uint64_t from = T0 + 100 + (uint64_t)(steps[i] < 0 ? steps[i] : 0);
+        uint64_t to = T0 + 100 + (uint64_t)(steps[i] > 0 ? steps[i] : 0);
+
+        test_row("%d s", (int)steps[i]);
+        put(n, "first");
+        pass(100);
+        put(n, "second");
+        pass(100);
+        wall_ms += (uint64_t)steps[i] * MS;
+        for (int round = 0; round < 2; round++) {
+            run(n);
+            assert_contains(n->last_error, steps[i] > 0 ? "was set forward by"
+                                                        : "was set back by");
+            assert_int_equal(machine_of(n->node)->times.origins.step,
+                             round == 0 ? steps[i] : 0);
+            expect_revision(n, from, 2);
+            expect_uncertain(n, from + 1);
+            expect_uncertain(n, to);
+            expect_revision(n, to + 1, 3);
+            pass(600);
+        }
+        put(n, "third");
+        assert_int_equal(machine_origin_of(n->node, 4).second, wall_ms / MS);
+        assert_int_equal(machine_origin_of(n->node, 4).latest, wall_ms / MS);
+    }
+}
+
+/* A machine without a battery starts in 1970, and gets the right time later. */
+TEST(test_start_in_1970)
+{
+    for (int has_history = 0; has_history < 2; has_history++) {
+        struct sim_node *n = start(1);
+        struct time_keeper *t = &machine_of(n->node)->times;
+
+        if (has_history) {
+            put(n, "old");
+            t->origins.term = t->term = 0; /* as after a restart */
+        }
+        t->clocks = (struct clocks){0};
+        wall_ms = 20 * MS;
+        put(n, "early");
+        pass(10);
+        wall_ms = (T0 + 100) * MS;
+        run(n);
+        expect_uncertain(n, T0 + 95);
+        pass(has_history ? 1 : 600);
+        run(n);
+        expect_uncertain(n, T0 + 95);
+        pass(5);
+        expect_revision(n, wall_ms / MS, has_history ? 3 : 2);
+        if (has_history) {
+            expect_revision(n, T0, 1);
+            assert_int_equal(machine_origin_of(n->node, 2).latest, T0);
+        }
+    }
+}
+
+/* The leader's wrong clock has given no time, so its correction has no effect.
+ * If all clocks are set back, the doubt is as large as the step. */
+TEST(test_steps_in_a_cluster)
+{
+    struct sim_node *n = start(3);
+
+    wall_ms -= 50 * MS;
+    report(n, (const int64_t[]){50, 50});
+    put(n, "first");
+    wall_ms += 50 * MS;
+    for (int i = 0; i < 2; i++) {
+        pass(600);
+        report(n, (const int64_t[]){0, 0});
+        put(n, "later");
+    }
+    expect_revision(n, T0 + 1, 2);
+    pass(20);
+    wall_ms -= 5 * MS;
+    report(n, (const int64_t[]){0, 0});
+    run(n);
+    assert_contains(n->last_error, "the cluster was set back by 5 s");
+    expect_revision(n, T0 + 595, 2);
+    expect_uncertain(n, T0 + 596);
+    expect_revision(n, T0 + 601, 3);
+}
+
+/* A leader that lacks the clocks of the others holds its own writes and those
+ * of its followers. */
+TEST(test_first_write_waits_for_the_clocks)
+{
+    for (int forwards = 0; forwards < 2; forwards++) {
+        struct sim_node *n = start(3);
+        struct sim_cluster *c =
+            container_of(n - n->id, struct sim_cluster, nodes);
+        struct sim_op *op;
+
+        n->node->startup.is_over = false;
+        op = sim_put(c, forwards ? sim_other(n->id) : n->id, "/a", "first");
+        run(n);
+        assert_false(op->done);
+        report(n, (const int64_t[]){0, 0});
+        run(n);
+        assert_true(op->done);
+        assert_int_equal(machine_origin_of(n->node, 2).second, T0);
+        assert_int_equal(machine_origin_of(n->node, 2).latest, T0);
+    }
 }
 
 /* If the clock was wrong from the start, times before its correction are
@@ -253,7 +380,7 @@ TEST(test_history_of_a_wrong_start)
     assert_int_equal(moment_find(&five, n->node, &revision),
                      ERR_TIME_UNCERTAIN);
     assert_contains(moment_error(&five, n->node, ERR_TIME_UNCERTAIN, why),
-                    "1 is the state before the changes of this time, and 4 the "
+                    "2 is the state before the changes of this time, and 4 the "
                     "one after them");
     pass(600);
     put(n, "fourth");

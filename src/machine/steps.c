@@ -1,0 +1,350 @@
+/* The checksum of the history, and its steps. steps.h has the contract.
+ *
+ * The changes are counted only when a point is needed, and at each tick, so
+ * that applying a write costs nothing more. An earlier point is computed by
+ * subtracting the changes since then.
+ *
+ * A seed is a revocation without leases, which earlier releases ignore. Every
+ * member applies it, even one that has a checksum, so that all have the same.
+ *
+ * In a snapshot, these varints describe the point and the newest steps:
+ *
+ *   revision, sum, since
+ *   for each step: revision, sum before, sum after, second, latest, and the
+ *   users, preceded by their length */
+
+#include "src/machine/steps.h"
+
+#include "src/base/alloc.h"
+#include "src/kv/records.h"
+#include "src/kv/users.h"
+#include "src/machine/state.h"
+
+/* Limits for the steps in memory, and in a snapshot. The newest step stays in
+ * memory even if it is larger. */
+#define KEPT_BYTES  (4 * MiB)
+#define SAVED_BYTES (256 * KiB)
+
+/* --- counting the changes --- */
+
+/* Return the checksum of the changes after revision `from`, up to `to`. */
+static uint64_t sum_between(const struct kvstore *s, uint64_t from, uint64_t to)
+{
+    uint64_t end = min_u64(kvstore_place_of(s, to + 1), kvstore_end_place(s));
+    struct kv_change c;
+    uint64_t sum = 0;
+
+    for (uint64_t at = kvstore_place_of(s, from + 1); at < end; at++) {
+        kvstore_change_at(s, at, &c);
+        sum += change_sum(c.revision, c.is_deletion, &c.pair);
+    }
+    return sum;
+}
+
+void steps_count(struct kv_machine *m)
+{
+    struct point *p = &m->steps.point;
+    uint64_t revision = kvstore_revision(m->store);
+
+    if (!m->steps.counts) {
+        steps_begin(m, (struct point){0});
+    } else if (p->sum != 0 && p->revision < revision) {
+        p->sum += sum_between(m->store, p->revision, revision);
+        p->revision = revision;
+    }
+}
+
+void machine_count_points(struct raftnode *rn)
+{
+    machine_of(rn)->steps.counts = true;
+}
+
+/* --- recording the steps --- */
+
+static size_t size_of_step(const struct history_step *s)
+{
+    return sizeof(*s) + s->users.len;
+}
+
+/* Forget the oldest `n` steps, and thereby the points before them. */
+static void drop_steps(struct step_keeper *k, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        k->since = k->items[i].from.revision;
+        k->bytes -= size_of_step(&k->items[i]);
+        xfree((void *)(uintptr_t)k->items[i].users.data);
+    }
+    if (n > 0) {
+        k->n -= n;
+        memmove(k->items, k->items + n, k->n * sizeof(*k->items));
+    }
+}
+
+/* Return how many of the oldest steps exceed the limit `bytes`. */
+static size_t count_excess(const struct step_keeper *k, size_t bytes)
+{
+    size_t left = k->bytes;
+    size_t n = 0;
+
+    while (left > bytes) {
+        left -= size_of_step(&k->items[n++]);
+    }
+    return n;
+}
+
+static void append_step(struct step_keeper *k, struct history_step s)
+{
+    s.users.data = xmemdup(s.users.data, s.users.len);
+    k->items = xgrow(k->items, &k->cap, k->n + 1, sizeof(*k->items));
+    k->items[k->n++] = s;
+    k->bytes += size_of_step(&s);
+    drop_steps(k, min_size(count_excess(k, KEPT_BYTES), k->n - 1));
+}
+
+void steps_begin(struct kv_machine *m, struct point p)
+{
+    struct step_keeper *k = &m->steps;
+
+    drop_steps(k, k->n);
+    xfree(k->items);
+    *k = (struct step_keeper){
+        .counts = k->counts, .point = p, .since = p.revision};
+}
+
+void steps_add(struct kv_machine *m, uint64_t seed, bool has_time)
+{
+    const struct revision_times *o = &m->times.origins;
+    struct step_keeper *k = &m->steps;
+    struct buf users;
+
+    steps_count(m);
+    if (k->point.sum == 0 && seed == 0) {
+        return;
+    }
+    buf_init(&users, BUF_UNLIMITED);
+    kvstore_save_users(m->store, &users);
+    struct history_step s = {
+        .from = k->point,
+        .sum = step_sum(seed != 0 ? seed : k->point.sum, buf_bytes(&users)),
+        .second = o->second,
+        .latest = has_time ? o->latest : UINT32_MAX,
+        .users = buf_bytes(&users),
+    };
+    if (k->point.sum == 0) {
+        steps_begin(m, (struct point){kvstore_revision(m->store), s.sum});
+    } else {
+        k->point.sum = s.sum;
+        append_step(k, s);
+    }
+    buf_release(&users);
+}
+
+/* --- proposing a seed --- */
+
+bool steps_ask(struct kv_machine *m)
+{
+    struct command c = {.kind = COMMAND_REVOKE};
+
+    if (!m->steps.counts || m->steps.point.sum != 0 || m->is_restored ||
+        !kvstore_has_revisions(m->store)) {
+        return true;
+    }
+    c.revoke.seed = (m->chance + m->rn->applied * 2) | 1;
+    m->steps.retry_at = m->rn->now + m->rn->cfg.election_ticks;
+    return times_propose(m, &c);
+}
+
+void steps_tick(struct kv_machine *m)
+{
+    const struct raftnode *rn = m->rn;
+    struct step_keeper *k = &m->steps;
+    size_t n = 0;
+
+    if (!k->counts) {
+        return;
+    }
+    steps_count(m);
+    while (n < k->n && k->items[n].from.revision < kvstore_oldest(m->store)) {
+        n++;
+    }
+    drop_steps(k, n);
+    /* Wait for an entry of the current leader, because the entries before it
+     * may have a seed. */
+    if (rn->now >= k->retry_at && rn->soft.lead != RAFT_NONE &&
+        rn->applying.term == rn->term && !rn->is_draining &&
+        rn->condition == RAFTNODE_RUNNING) {
+        (void)steps_ask(m);
+    }
+}
+
+/* --- points of the history --- */
+
+struct point machine_point(const struct raftnode *rn)
+{
+    struct kv_machine *m = machine_of(rn);
+
+    steps_count(m);
+    return m->is_restored ? (struct point){0} : m->steps.point;
+}
+
+/* Return the index of the first step at `revision` or later. */
+static size_t first_step_since(const struct step_keeper *k, uint64_t revision)
+{
+    size_t i = k->n;
+
+    while (i > 0 && k->items[i - 1].from.revision >= revision) {
+        i--;
+    }
+    return i;
+}
+
+static uint64_t oldest_revision(const struct kv_machine *m)
+{
+    return max_u64(m->steps.since, kvstore_oldest(m->store));
+}
+
+/* Return the first known point of `revision`. Its sum is 0 if there is none. */
+static struct point first_point_of(const struct raftnode *rn, uint64_t revision)
+{
+    const struct kv_machine *m = machine_of(rn);
+    struct point p = machine_point(rn);
+    size_t i = first_step_since(&m->steps, revision);
+
+    if (p.sum == 0 || revision < oldest_revision(m) || revision > p.revision) {
+        return (struct point){0};
+    }
+    p = i < m->steps.n ? m->steps.items[i].from : p;
+    return (struct point){revision,
+                          p.sum - sum_between(m->store, revision, p.revision)};
+}
+
+struct point machine_oldest_point(const struct raftnode *rn)
+{
+    return first_point_of(rn, oldest_revision(machine_of(rn)));
+}
+
+/* Return the index of the step that follows the one that has led to `p`, or
+ * first_step_since if no step has led to it. */
+static size_t step_after(const struct step_keeper *k, struct point p)
+{
+    size_t first = first_step_since(k, p.revision);
+
+    for (size_t i = first; i < k->n && k->items[i].from.revision == p.revision;
+         i++) {
+        if (k->items[i].sum == p.sum) {
+            return i + 1;
+        }
+    }
+    return first;
+}
+
+bool machine_has_point(const struct raftnode *rn, struct point p)
+{
+    const struct step_keeper *k = &machine_of(rn)->steps;
+    uint64_t first = first_point_of(rn, p.revision).sum;
+
+    return first != 0 && (first == p.sum ||
+                          step_after(k, p) != first_step_since(k, p.revision));
+}
+
+int machine_next_step(const struct raftnode *rn, struct point p,
+                      struct history_step *out)
+{
+    const struct step_keeper *k = &machine_of(rn)->steps;
+    size_t i = step_after(k, p);
+    struct point next = i < k->n ? k->items[i].from : k->point;
+
+    if (k->point.sum == 0 || p.revision < k->since ||
+        (p.revision == k->since && !machine_has_point(rn, p)) ||
+        (next.revision == p.revision && next.sum != p.sum)) {
+        return ERR_REVISION_COMPACTED;
+    }
+    if (i == k->n) {
+        return 0;
+    }
+    *out = k->items[i];
+    return 1;
+}
+
+/* --- the point and the steps in snapshots --- */
+
+void steps_save(struct kv_machine *m, struct raft_snapshot *snap)
+{
+    const struct step_keeper *k = &m->steps;
+    struct buf b;
+
+    if (machine_point(m->rn).sum == 0) {
+        return;
+    }
+    size_t first = count_excess(k, SAVED_BYTES);
+
+    buf_init(&b, BUF_UNLIMITED);
+    record_put_varint(&b, k->point.revision);
+    record_put_varint(&b, k->point.sum);
+    record_put_varint(&b, first == 0 ? k->since
+                                     : k->items[first - 1].from.revision);
+    for (size_t i = first; i < k->n; i++) {
+        const struct history_step *s = &k->items[i];
+
+        record_put_varint(&b, s->from.revision);
+        record_put_varint(&b, s->from.sum);
+        record_put_varint(&b, s->sum);
+        record_put_varint(&b, (uint64_t)s->second);
+        record_put_varint(&b, (uint64_t)s->latest);
+        record_put_bytes(&b, s->users);
+    }
+    snap->steps_len = (uint32_t)b.len;
+    snap->steps = buf_detach(&b, &(size_t){0});
+}
+
+static bool take_step(struct step_keeper *k, struct bytes *in)
+{
+    uint64_t last = k->n == 0 ? k->since : k->items[k->n - 1].from.revision;
+    struct history_step s;
+    uint64_t second;
+    uint64_t latest;
+
+    if (!record_take_varint(in, &s.from.revision) || s.from.revision < last ||
+        s.from.revision > k->point.revision ||
+        !record_take_varint(in, &s.from.sum) ||
+        !record_take_varint(in, &s.sum) || !record_take_varint(in, &second) ||
+        !record_take_varint(in, &latest) || second > latest ||
+        latest > UINT32_MAX || !record_take_bytes(in, &s.users)) {
+        return false;
+    }
+    s.second = (int64_t)second;
+    s.latest = (int64_t)latest;
+    append_step(k, s);
+    return true;
+}
+
+static struct point take_point(struct bytes *in)
+{
+    struct point p;
+
+    return record_take_varint(in, &p.revision) && record_take_varint(in, &p.sum)
+               ? p
+               : (struct point){0};
+}
+
+struct point machine_snapshot_point(const struct raft_snapshot *snap)
+{
+    return take_point(&(struct bytes){snap->steps, snap->steps_len});
+}
+
+void steps_restore(struct kv_machine *m, const struct raft_snapshot *snap)
+{
+    struct bytes in = {snap->steps, snap->steps_len};
+    struct step_keeper *k = &m->steps;
+    bool ok;
+
+    steps_begin(m, take_point(&in));
+    ok = k->point.sum != 0 && k->point.revision == kvstore_revision(m->store) &&
+         record_take_varint(&in, &k->since) && k->since <= k->point.revision;
+    while (ok && in.len > 0) {
+        ok = take_step(k, &in);
+    }
+    if (!ok) { /* a seed replaces the checksum */
+        steps_begin(m, (struct point){0});
+    }
+}
