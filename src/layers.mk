@@ -32,8 +32,8 @@ ESSENTIAL := $(USES_server) server
 
 # What modules and commands build on.
 USES_rpc       := $(ESSENTIAL)
-USES_backup    := $(ESSENTIAL)
 USES_depot     := $(ESSENTIAL) tls
+USES_backup    := $(ESSENTIAL) depot
 USES_archive   := $(ESSENTIAL) backup depot
 USES_seats     := $(ESSENTIAL) backup archive
 USES_client    := $(ESSENTIAL) rpc tls

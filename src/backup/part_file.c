@@ -7,6 +7,7 @@
 #include <uv.h>
 
 #include "src/base/alloc.h"
+#include "src/base/bounds.h"
 #include "src/os/vfs.h"
 
 #define NAME_BEGIN "raftexample-"
@@ -80,5 +81,20 @@ int part_file_open(const char *dir, char **path, struct vfs_file **file,
     if (rc == 0 && written_at(*path, &now)) {
         delete_left(dir, now);
     }
+    return rc;
+}
+
+int part_file_copy(struct vfs_file *from, struct vfs_file *to)
+{
+    uint8_t *bytes = xmalloc(MiB);
+    uint64_t at = 0;
+    int64_t n;
+    int rc = 0;
+
+    while (rc == 0 && (n = vfs_pread(from, bytes, MiB, at)) != 0) {
+        rc = n < 0 ? (int)n : vfs_pwrite(to, bytes, (size_t)n, at);
+        at += (uint64_t)n;
+    }
+    xfree(bytes);
     return rc;
 }

@@ -13,4 +13,8 @@ struct vfs_file;
 MUST_CHECK int part_file_open(const char *dir, char **path,
                               struct vfs_file **file, struct errmsg *em);
 
+/* Write all bytes of `from` to `to`, from the first to the last. Returns the
+ * error of the read or write that has failed. */
+MUST_CHECK int part_file_copy(struct vfs_file *from, struct vfs_file *to);
+
 #endif /* SRC_BACKUP_PART_FILE_H */

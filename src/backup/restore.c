@@ -13,6 +13,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/log.h"
+#include "src/depot/depot.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
 #include "src/os/vfs.h"
@@ -117,12 +118,15 @@ static int load(struct vfs_file *file, const struct restore *r,
     return rc < 0 ? errmsg_prefix(em, rc, "%s", r->from) : 0;
 }
 
-/* --- backups in files and pipes --- */
+/* --- backups in files, pipes and buckets --- */
 
-/* Return the data directory, or its nearest parent that exists. */
-static char *find_place(const char *data_dir)
+/* Create a file without a name in the data directory, or in its nearest parent
+ * that exists. */
+static int open_scratch(const char *data_dir, struct vfs_file **out,
+                        struct errmsg *em)
 {
     char *dir = xstrdup(data_dir);
+    char *part;
 
     while (!vfs_exists(vfs_posix(), dir)) {
         char *parent = vfs_parent(dir);
@@ -130,7 +134,14 @@ static char *find_place(const char *data_dir)
         xfree(dir);
         dir = parent;
     }
-    return dir;
+    int rc = part_file_open(dir, &part, out, em);
+
+    if (rc == 0) {
+        (void)vfs_unlink(vfs_posix(), part);
+    }
+    xfree(part);
+    xfree(dir);
+    return rc;
 }
 
 static int copy(FILE *in, struct vfs_file *file, struct errmsg *em)
@@ -157,17 +168,13 @@ static int open_pipe(const char *path, const char *data_dir,
 {
     bool is_file = strcmp(path, "-") != 0;
     FILE *in = is_file ? fopen(path, "rb") : stdin;
-    char *part;
-    char *dir;
     int rc;
 
     if (in == NULL) {
         return errmsg_set(em, -errno, "open %s", path);
     }
-    dir = find_place(data_dir);
-    rc = part_file_open(dir, &part, out, em);
+    rc = open_scratch(data_dir, out, em);
     if (rc == 0) {
-        (void)vfs_unlink(vfs_posix(), part);
         rc = copy(in, *out, em);
         if (rc < 0) {
             (void)vfs_close(*out);
@@ -176,8 +183,27 @@ static int open_pipe(const char *path, const char *data_dir,
     if (is_file) {
         (void)fclose(in);
     }
-    xfree(part);
-    xfree(dir);
+    return rc;
+}
+
+/* Copy an object to a temporary file, so that it is downloaded only once. */
+static int download(const struct restore *r, struct vfs_file **out,
+                    struct errmsg *em)
+{
+    struct vfs_file *object = NULL;
+    struct depot *d = NULL;
+    const char *name;
+    int rc = depot_open_parent(r->from, &d, &name, em);
+
+    rc = rc < 0 ? rc : depot_read(d, name, &object, em);
+    rc = rc < 0 ? rc : open_scratch(r->o->data_dir, out, em);
+    if (rc == 0 && (rc = part_file_copy(object, *out)) < 0) {
+        (void)vfs_close(*out);
+        errmsg_prefix(em, depot_read_failed(d, name, rc, em),
+                      "copy the backup to %s", r->o->data_dir);
+    }
+    (void)vfs_close(object);
+    depot_close(d);
     return rc;
 }
 
@@ -194,6 +220,9 @@ static int open_backup(const struct restore *r, struct vfs_file **out,
                                  "stdin is a terminal: read the backup from a "
                                  "pipe or a file")
                    : open_pipe(path, r->o->data_dir, out, em);
+    }
+    if (depot_is_url(path)) {
+        return download(r, out, em);
     }
     rc = vfs_stat(vfs_posix(), path, &kind);
     if (rc == 0 && kind == VFS_DIR) {

@@ -7,7 +7,7 @@
 #include "src/server/options.h"
 
 struct restore {
-    const char *from;        /* file to read, or "-" for stdin */
+    const char *from;        /* file or URL to read, or "-" for stdin */
     const struct options *o; /* flags of the member to create */
     bool skips_users;        /* leave out the users and roles of etcd */
     bool is_start;      /* the caller is a starting server, not an operator */

@@ -7,7 +7,8 @@
 
 #include "proto/hello.h"
 #include "src/base/alloc.h"
-#include "src/os/vfs.h"
+#include "src/base/text.h"
+#include "src/depot/depot.h"
 
 /* DIR/raftexample-3f09c1d2-20261221T170500Z-1734.backup has the beginning of
  * the cluster's id, the time, and the revision. Up to release 0.3, the name had
@@ -63,7 +64,7 @@ static bool has_name(const char *name)
 }
 
 struct kept {
-    char *path;
+    const char *name;
     struct backup_origin o;
 };
 
@@ -78,48 +79,63 @@ static int compare_origins(const void *a, const void *b)
                                       : 0;
 }
 
-static bool is_backup_of(const char *path,
+static bool is_backup_of(struct depot *d, const char *name,
                          const struct cluster_identity *cluster,
                          struct backup_origin *o)
 {
     struct vfs_file *file;
 
-    if (vfs_open(vfs_posix(), path, VFS_READ, &file) < 0) {
+    if (depot_read(d, name, &file, NULL) < 0) {
         return false;
     }
-    bool is = backup_file_origin(file, path, o, NULL) == 0 &&
+    bool is = backup_file_origin(file, name, o, NULL) == 0 &&
               cluster_identity_has_id(cluster) &&
               cluster_identity_same_id(&o->cluster, cluster);
     (void)vfs_close(file);
     return is;
 }
 
+/* List the names in the depot. A directory may be large and have other uses, so
+ * its subdirectories are not read. */
+static int list_names(struct depot *d, struct vfs_names *out, struct errmsg *em)
+{
+    struct depot_listing l;
+    int rc;
+
+    if (!depot_is_url(d->location)) {
+        rc = vfs_list_sorted(vfs_posix(), d->location, out);
+        return rc < 0 ? errmsg_set(em, rc, "read %s", d->location) : 0;
+    }
+    rc = depot_list(d, "", &l, em);
+    *out = (struct vfs_names){xcalloc(l.n + 1, sizeof(*out->names)), l.n};
+    for (size_t i = 0; i < l.n; i++) {
+        out->names[i] = xstrdup(l.items[i].name);
+    }
+    depot_listing_release(&l);
+    return rc;
+}
+
 int backup_keep_last(const char *dir, const char *path,
                      const struct backup_origin *o, uint64_t n,
                      struct errmsg *em)
 {
-    struct vfs_names names;
+    struct vfs_names names = {0};
+    struct depot *d = NULL;
     struct kept *others;
     size_t n_others = 0;
-    int result = 0;
-    int rc = vfs_list_sorted(vfs_posix(), dir, &names);
+    int result = depot_open(dir, vfs_posix(), NULL, &d, em);
 
-    if (rc < 0) {
-        return errmsg_set(em, rc, "read %s", dir);
-    }
+    result = result < 0 ? result : list_names(d, &names, em);
     others = xcalloc(names.n + 1, sizeof(*others));
     for (size_t i = 0; i < names.n; i++) {
         struct kept *k = &others[n_others];
 
-        k->path = vfs_join(dir, names.names[i]);
-        if (has_name(names.names[i]) && strcmp(k->path, path) != 0 &&
-            is_backup_of(k->path, &o->cluster, &k->o)) {
+        k->name = names.names[i];
+        if (has_name(k->name) && !text_ends_in(path, k->name) &&
+            is_backup_of(d, k->name, &o->cluster, &k->o)) {
             n_others++;
-        } else {
-            xfree(k->path);
         }
     }
-    vfs_names_release(&names);
     qsort(others, n_others, sizeof(*others), compare_origins);
     for (size_t i = 0; i < n_others; i++) {
         /* Delete this backup if at least `n` backups are newer. The new backup
@@ -128,13 +144,13 @@ int backup_keep_last(const char *dir, const char *path,
             compare_origins(&others[i], &(struct kept){.o = *o}) < 0;
 
         if (i + !is_later >= n) {
-            rc = vfs_unlink(vfs_posix(), others[i].path);
-            if (rc < 0) {
-                result = errmsg_set(em, rc, "delete %s", others[i].path);
-            }
+            int rc = depot_delete(d, others[i].name, em);
+
+            result = rc < 0 ? rc : result;
         }
-        xfree(others[i].path);
     }
+    vfs_names_release(&names);
+    depot_close(d);
     xfree(others);
     return result;
 }

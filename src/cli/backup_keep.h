@@ -8,9 +8,9 @@
 /* Return the path of a new backup in `dir`, owned by the caller. */
 char *backup_keep_name(const char *dir, const struct backup_origin *o);
 
-/* Delete old backups of a cluster, except the `n` with the highest revisions.
- * Times are not compared, because clocks may be wrong. The new backup `path`,
- * whose origin is `o`, is always kept. */
+/* Delete old backups of a cluster in `dir`, which may be a URL, except the `n`
+ * with the highest revisions. Times are not compared, because clocks may be
+ * wrong. The new backup `path`, whose origin is `o`, is always kept. */
 MUST_CHECK int backup_keep_last(const char *dir, const char *path,
                                 const struct backup_origin *o, uint64_t n,
                                 struct errmsg *em);

@@ -5,13 +5,12 @@
 #include <errno.h>
 #include <uv.h>
 
-#include "src/archive/folder.h"
 #include "src/backup/part_file.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/cli/backup_keep.h"
 #include "src/cli/command_line.h"
-#include "src/os/vfs.h"
+#include "src/depot/depot.h"
 
 #define COPY_BYTES (64 * KiB)
 
@@ -53,16 +52,46 @@ static int parse_destination(struct backup_target *out, const char *name,
     return 0;
 }
 
-/* Create a temporary file for a backup that goes to a pipe. If this fails,
- * t->file stays NULL, and the backup is written directly to the pipe. */
-static void open_temporary(struct backup_target *t)
+/* Create a temporary file for a backup that goes to a pipe or a bucket. */
+static int open_temporary(struct backup_target *t, struct errmsg *em)
 {
     const char *dir = getenv("TMPDIR");
+    int rc = part_file_open(dir != NULL ? dir : "/tmp", &t->part, &t->file, em);
 
-    if (part_file_open(dir != NULL ? dir : "/tmp", &t->part, &t->file, NULL) ==
-        0) {
-        (void)vfs_unlink(vfs_posix(), t->part); /* the open file remains */
+    if (rc < 0) {
+        return errmsg_prefix(
+            em, rc, "set TMPDIR to a directory for a copy of the backup");
     }
+    (void)vfs_unlink(vfs_posix(), t->part); /* the open file remains */
+    return 0;
+}
+
+/* Prepare an object of a bucket, or a folder if the URL ends in "/". */
+static int open_bucket(struct backup_target *t, const char *url,
+                       struct errmsg *em)
+{
+    struct vfs_file *old;
+    const char *name;
+    int rc = depot_open_parent(url, &t->bucket, &name, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (name[0] == '\0') {
+        t->dir = t->bucket->location;
+        return open_temporary(t, em);
+    }
+    if (t->keep != 0) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--keep requires a folder: add \"/\" to the URL");
+    }
+    t->path = xstrdup(url);
+    rc = depot_read(t->bucket, name, &old, em);
+    if (rc == 0) {
+        (void)vfs_close(old);
+        return refuse_existing(url, em);
+    }
+    return rc == -ENOENT ? open_temporary(t, em) : rc;
 }
 
 int backup_target_init(struct backup_target *out, const char *name,
@@ -72,12 +101,15 @@ int backup_target_init(struct backup_target *out, const char *name,
     int rc;
 
     *out = (struct backup_target){.keep = keep};
+    if (depot_is_url(name)) {
+        return open_bucket(out, name, em);
+    }
     rc = parse_destination(out, name, em);
     if (rc < 0) {
         return rc;
     }
     if (out->path == NULL && out->dir == NULL) {
-        open_temporary(out);
+        (void)open_temporary(out, NULL); /* or write directly to the pipe */
         return 0;
     }
     dir = out->dir != NULL ? xstrdup(out->dir) : vfs_parent(out->path);
@@ -92,6 +124,7 @@ void backup_target_release(struct backup_target *t)
     if (t->part != NULL) {
         (void)vfs_unlink(vfs_posix(), t->part);
     }
+    depot_close(t->bucket);
     xfree(t->path);
     xfree(t->part);
 }
@@ -103,7 +136,8 @@ int backup_target_fail(const struct backup_target *t, int rc, struct errmsg *em)
                              "write %s: %s: free some space, or choose another "
                              "directory%s. The incomplete file was deleted",
                              t->part, err_str(rc),
-                             t->path == NULL && t->dir == NULL
+                             t->bucket != NULL ||
+                                     (t->path == NULL && t->dir == NULL)
                                  ? " with the variable TMPDIR"
                                  : "")
                : errmsg_set(em, rc, "write %s", t->part);
@@ -164,7 +198,21 @@ static int take_name(struct backup_target *t, struct errmsg *em)
     xfree(t->part);
     t->part = NULL;
     t->is_named = true;
-    return folder_sync_error(vfs_sync_parent(fs, t->path, em));
+    return depot_sync_result(vfs_sync_parent(fs, t->path, em));
+}
+
+static int upload(struct backup_target *t, struct errmsg *em)
+{
+    struct depot_upload *u = depot_create(t->bucket, strrchr(t->path, '/') + 1);
+    int rc = part_file_copy(t->file, &u->file);
+
+    if (rc < 0 && u->rc == 0) {
+        depot_abandon(u);
+        return errmsg_set(em, rc, "read %s", t->part);
+    }
+    rc = depot_finish(u, em);
+    t->is_named = rc == 0;
+    return rc;
 }
 
 int backup_target_finish(struct backup_target *t, uint64_t len,
@@ -176,7 +224,7 @@ int backup_target_finish(struct backup_target *t, uint64_t len,
     if (t->path == NULL && t->dir == NULL) {
         return copy_to_pipe(t->file, len, em);
     }
-    rc = folder_sync_error(vfs_datasync(t->file));
+    rc = depot_sync_result(vfs_datasync(t->file));
     if (rc < 0) {
         return backup_target_fail(t, rc, em);
     }
@@ -187,7 +235,7 @@ int backup_target_finish(struct backup_target *t, uint64_t len,
         }
         t->path = backup_keep_name(t->dir, &o);
     }
-    rc = take_name(t, em);
+    rc = t->bucket != NULL ? upload(t, em) : take_name(t, em);
     return rc == 0 && t->keep > 0
                ? backup_keep_last(t->dir, t->path, &o, t->keep, em)
                : rc;

@@ -1,12 +1,13 @@
-/* The destination of a backup: a file, a directory of backups, or a pipe. The
- * backup is first written to a temporary file. It reaches the destination when
- * it is complete. */
+/* The destination of a backup: a file, a directory of backups, the same in
+ * a bucket, or a pipe. The backup is first written to a temporary file. It
+ * reaches the destination when it is complete. */
 
 #ifndef SRC_CLI_BACKUP_TARGET_H
 #define SRC_CLI_BACKUP_TARGET_H
 
 #include "src/base/err.h"
 
+struct depot;
 struct vfs_file;
 
 struct backup_target {
@@ -14,13 +15,15 @@ struct backup_target {
     char *part; /* temporary name, or NULL */
     /* The file at `part`, or NULL if the data goes directly to the pipe. */
     struct vfs_file *file;
-    const char *dir; /* directory for the backup, or NULL; borrowed */
-    uint64_t keep;   /* number of backups to keep in `dir`; 0 keeps all */
-    bool is_named;   /* the backup has its final name */
+    const char *dir;      /* directory for the backup, or NULL; borrowed */
+    struct depot *bucket; /* the bucket that contains `path`, or NULL */
+    uint64_t keep;        /* number of backups to keep in `dir`; 0 keeps all */
+    bool is_named;        /* the backup has its final name */
 };
 
-/* Prepare the destination `name`: a new file, a directory, or "-" for a pipe.
- * `keep` is the value of --keep, or 0. Release *out even after an error. */
+/* Prepare the destination `name`: a new file, a directory, a URL, or "-" for a
+ * pipe. `keep` is the value of --keep, or 0. Release *out even after an error.
+ */
 MUST_CHECK int backup_target_init(struct backup_target *out, const char *name,
                                   uint64_t keep, struct errmsg *em);
 

@@ -163,6 +163,7 @@ const struct cli_command cli_commands[] = {
         .arguments = "URL FILE|DIR|-",
         .summary = "save the state of a running cluster in a new file",
         .example = "localhost:12380 backup.db",
+        .details = "FILE and DIR can be in a bucket: s3://BUCKET/NAME, s3://BUCKET/PREFIX/",
         .other_names = "snapshot, save",
         .flags = FLAGS(NUMBER("keep", "N", keep, "delete all but the last N backups in DIR")),
         .with_url = backup_run,

@@ -35,6 +35,19 @@ int depot_open(const char *location, struct vfs *fs,
     return 0;
 }
 
+int depot_open_parent(const char *url, struct depot **out, const char **name,
+                      struct errmsg *em)
+{
+    const char *slash = strrchr(strstr(url, "://") + 3, '/');
+
+    *name = slash == NULL ? url + strlen(url) : slash + 1;
+    char *parent = xasprintf("%.*s", (int)(*name - url), url);
+    int rc = depot_open(parent, vfs_posix(), NULL, out, em);
+
+    xfree(parent);
+    return rc;
+}
+
 void depot_close(struct depot *d)
 {
     if (d != NULL) {

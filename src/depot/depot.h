@@ -50,6 +50,11 @@ MUST_CHECK int depot_open(const char *location, struct vfs *fs,
                           const struct s3_system *system, struct depot **out,
                           struct errmsg *em);
 
+/* Open the depot that contains the file at `url`, with the real system. *name
+ * points into `url`, and is "" if the URL names a bucket or ends in "/". */
+MUST_CHECK int depot_open_parent(const char *url, struct depot **out,
+                                 const char **name, struct errmsg *em);
+
 /* Free `d`, which may be NULL. None of its files may be open. */
 void depot_close(struct depot *d);
 
@@ -93,6 +98,9 @@ void depot_abandon(struct depot_upload *u);
 /* Write a whole file from memory. */
 MUST_CHECK int depot_put(struct depot *d, const char *name,
                          struct bytes content, struct errmsg *em);
+
+/* Return the result of a sync, or 0 if the file system has no syncs. */
+int depot_sync_result(int rc);
 
 /* --- reading a file --- */
 

@@ -37,8 +37,7 @@ static char *path_of(const struct depot *d, const char *name)
     return name[0] == '\0' ? xstrdup(d->location) : vfs_join(d->location, name);
 }
 
-/* Return the result of a sync, or 0 if the file system has no syncs. */
-static int sync_result(int rc)
+int depot_sync_result(int rc)
 {
     return rc == -EINVAL || rc == -ENOSYS || rc == -ENOTSUP ? 0 : rc;
 }
@@ -68,7 +67,7 @@ static int make_path(struct depot *d, const char *path, bool is_list,
     }
     /* Another process may have created the directory, but not synced it yet. */
     if (is_new || (rc == -EEXIST && is_inside)) {
-        rc = sync_result(vfs_sync_dir(fs_of(d), parent));
+        rc = depot_sync_result(vfs_sync_dir(fs_of(d), parent));
     }
     if (rc < 0 && is_new) {
         (void)vfs_rmdir(fs_of(d), path); /* so that the next call syncs again */
@@ -142,7 +141,7 @@ static int commit_part(struct depot_upload *u)
 {
     struct part *p = container_of(u, struct part, upload);
     struct vfs *fs = fs_of(u->depot);
-    int rc = part_result(p, sync_result(vfs_datasync(p->file)), "sync");
+    int rc = part_result(p, depot_sync_result(vfs_datasync(p->file)), "sync");
     int closed = vfs_close(p->file);
 
     p->file = NULL;
@@ -160,7 +159,8 @@ static int commit_part(struct depot_upload *u)
                                       p->path, size, u->size);
     }
     rc = part_result(p, vfs_rename(fs, p->part_path, p->path), "rename");
-    return rc < 0 ? rc : sync_result(vfs_sync_parent(fs, p->path, &u->why));
+    return rc < 0 ? rc
+                  : depot_sync_result(vfs_sync_parent(fs, p->path, &u->why));
 }
 
 static void release_part(struct depot_upload *u)

@@ -44,12 +44,12 @@ static void on_s3_head(void *ctx, const struct http_head *head)
 static void on_s3_end(void *ctx, int rc, const char *why)
 {
     struct s3_http *h = ctx;
+    bool is_distrusted = strstr(why, "certificate") != NULL;
 
-    h->rc =
-        errmsg_text(&h->why, rc, "%s%s", why,
-                    strstr(why, "certificate") == NULL
-                        ? ""
-                        : "; if the store has its own CA, set AWS_CA_BUNDLE");
+    h->rc = errmsg_text(&h->why, is_distrusted ? ERR_REFUSED : rc, "%s%s", why,
+                        is_distrusted
+                            ? "; if the store has its own CA, set AWS_CA_BUNDLE"
+                            : "");
     h->x = NULL;
     uv_stop(&h->loop);
     if (rc < 0) {

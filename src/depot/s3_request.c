@@ -204,7 +204,9 @@ int s3_send(struct s3 *s, struct s3_exchange *x, const char *end,
 
     if (rc < 0) {
         x->status = 0;
-        return rc == ERR_INVALID || rc == ERR_TOO_LARGE ? -EIO : -EAGAIN;
+        return rc == ERR_INVALID || rc == ERR_TOO_LARGE || rc == ERR_REFUSED
+                   ? -EIO
+                   : -EAGAIN;
     }
     /* S3 sends some errors after the status 200, and other servers accept a PUT
      * without storing anything. */

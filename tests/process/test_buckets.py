@@ -1,0 +1,78 @@
+"""Save backups in a bucket and restore them, directly and through a proxy."""
+
+import base64
+import os
+import subprocess
+import unittest
+
+from bucket import SECRET, Bucket
+from cluster import BINARY, NO_SYSTEM_CAS, Cluster, free_port, make_certificates
+
+
+class Backups(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = Cluster(1)
+        cls.addClassCleanup(cls.cluster.__exit__, None, None, None)
+        cls.cluster.wait_level(3)
+        cls.certs = os.path.join(cls.cluster.dir, "certs")
+        make_certificates(cls.certs)
+
+    def setUp(self):
+        self.bucket = Bucket(self.certs)
+        self.addCleanup(self.bucket.__exit__)
+
+    def command(self, *args, status=0, **env):
+        r = subprocess.run([BINARY, *args], capture_output=True, text=True, timeout=120,
+                           env={**os.environ, **NO_SYSTEM_CAS, **self.bucket.env, **env})
+        self.assertEqual(r.returncode, status, r.stderr)
+        self.assertNotIn(SECRET, r.stdout + r.stderr)
+        return r.stdout + r.stderr
+
+    def backup(self, *args, **more):
+        return self.command("backup", "127.0.0.1:%d" % self.cluster[1].port, *args, **more)
+
+    def test_backup_and_restore(self):
+        self.assertEqual(self.cluster[1].put("/a", "1").status, 204)
+        self.assertIn("s3://b/x y/ä+: ", self.backup("s3://b/x y/ä+"))
+        self.assertEqual(list(self.bucket.objects), ["x y/ä+"])
+        self.assertIn("already exists", self.backup("s3://b/x y/ä+", status=1))
+        with Cluster(1, start=False) as new:
+            restore = ["restore", "s3://b/x y/ä+", "--id", "1", "--cluster", new[1].url,
+                       "--data-dir", new.data]
+            whole = self.bucket.objects["x y/ä+"]
+            self.bucket.objects["x y/ä+"] = whole[:-1] + bytes([whole[-1] ^ 1])
+            self.assertIn("checksum", self.command(*restore, status=1))
+            self.bucket.objects["x y/ä+"] = whole
+            self.command(*restore)
+            new.start()
+            self.assertEqual(new[1].get("/a").body, b"1")
+
+    def test_folder_keeps_the_last_backups(self):
+        self.bucket.objects["p/other"] = b"1"
+        names = []
+        for i in range(3):
+            self.assertEqual(self.cluster[1].put("/k", str(i)).status, 204)
+            names.append(self.backup("s3://b/p/", "--keep", "2").split(": ")[0][len("s3://b/"):])
+        self.assertEqual(set(self.bucket.objects), {"p/other", *names[1:]})
+
+    def test_wrong_secret(self):
+        self.assertIn("403 SignatureDoesNotMatch: correct the secret key",
+                      self.backup("s3://b/", status=1, AWS_SECRET_ACCESS_KEY="wrong"))
+
+    def test_proxy(self):
+        # No server listens at the endpoint, so only the proxy can answer.
+        endpoint = "127.0.0.1:%d" % free_port()
+        proxy = self.bucket.url.replace("//", "//anna:%40" + SECRET + "@")
+        self.bucket.proxy_login = "Basic " + base64.b64encode(b"anna:@" + SECRET.encode()).decode()
+        self.backup("s3://b/plain", AWS_ENDPOINT_URL="http://" + endpoint, http_proxy=proxy)
+        self.backup("s3://b/tunnel", AWS_ENDPOINT_URL="https://" + endpoint, https_proxy=proxy,
+                    AWS_CA_BUNDLE=self.certs + "/ca.pem")
+        self.backup("s3://b/direct", http_proxy=proxy, no_proxy="a.example, 127.0.0.1")
+        self.assertEqual(self.bucket.proxied, ["GET", "PUT", "CONNECT"])
+        self.assertEqual(set(self.bucket.objects), {"plain", "tunnel", "direct"})
+
+        self.assertIn("set AWS_CA_BUNDLE", self.backup(
+            "s3://b/", status=1, AWS_ENDPOINT_URL="https://" + endpoint, https_proxy=proxy))
+        self.assertIn("refused with status 407", self.backup(
+            "s3://b/", status=1, AWS_ENDPOINT_URL="https://" + endpoint, https_proxy=self.bucket.url))
