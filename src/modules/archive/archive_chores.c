@@ -1,0 +1,352 @@
+/* The work of the second worker: bases, joins and deletions. See
+ * archive_internal.h. */
+
+#include "src/modules/archive/archive_internal.h"
+
+#include <errno.h>
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/log.h"
+#include "src/machine/steps.h"
+#include "src/machine/times.h"
+
+#define BASE_PAUSE_MS 10000 /* minimum time between two attempts at a base */
+
+/* Small files are joined after ten minutes, and again after a day. */
+static const uint64_t join_ms[] = {600000, 86400000};
+#define SMALL_BYTES  ((int64_t)MiB)
+#define JOINED_BYTES ((int64_t)(64 * MiB))
+
+/* The parts of a joined file remain for this time, for readers and copying
+ * programs that have listed the archive before the join. */
+#define PARTS_MS 900000
+
+#define TIDY_PAUSE_MS 600000 /* pause after a join or a deletion has failed */
+
+/* Old files are searched ten times in the period of --archive-for, but within
+ * these intervals. */
+#define PRUNE_MIN_MS 10000
+#define PRUNE_MAX_MS 3600000
+
+/* --- bases --- */
+
+static void write_base(void *arg)
+{
+    struct archive *a = arg;
+    struct archive_job *job = &a->chores;
+
+    job->rc = shelf_put_base(&job->shelf, &job->file, a->snap, &job->em);
+}
+
+static void end_base(struct archive *a)
+{
+    raft_snapshot_unref(a->snap);
+    a->snap = NULL;
+    a->base_index = 0;
+}
+
+static void on_base(void *arg)
+{
+    struct archive *a = arg;
+
+    a->chores.is_busy = false;
+    end_base(a);
+    a->base_ms = a->now_ms + BASE_PAUSE_MS;
+    if (a->chores.rc == 0) {
+        archive_report(a, ARCHIVE_BASES, NULL);
+        archive_add_file(a, &a->chores.file, a->n_files);
+        /* The next listing shows whether the base leads to the last change. */
+        a->needs_base = false;
+        a->base_listings = a->n_listings;
+        a->list_ms = 0;
+    } else if (!a->is_stopping) {
+        archive_report(a, ARCHIVE_BASES, &a->chores.em);
+    }
+}
+
+/* Request a snapshot of the node, or open it if it is there. */
+static void get_snapshot(struct archive *a)
+{
+    struct errmsg em;
+    int rc;
+
+    if (a->base_index == 0) {
+        a->base_index = raftnode_request_snapshot(a->o.node);
+    }
+    rc = raftnode_open_snapshot(a->o.node, a->base_index, &a->snap, &em);
+    if (rc < 0 && rc != ERR_PENDING) {
+        archive_report(a, ARCHIVE_BASES, &em);
+    }
+    if (rc == 0 ? machine_snapshot_point(a->snap).sum == 0
+                : rc != ERR_PENDING) {
+        end_base(a);
+        a->base_ms = a->now_ms + BASE_PAUSE_MS;
+    }
+}
+
+/* Write a snapshot as a base, once the files of changes have passed its point.
+ * The name of a base has the current time, which must be known. */
+static void maybe_begin_base(struct archive *a)
+{
+    int64_t latest = machine_now(a->o.node) + machine_now_doubt(a->o.node);
+    struct point written = archive_written(a);
+    struct point p;
+
+    if (a->now_ms < a->base_ms || latest == 0 || latest >= UINT32_MAX) {
+        return;
+    }
+    if (a->snap == NULL) {
+        get_snapshot(a);
+    }
+    if (a->snap == NULL || a->n_files == 0 || a->needs_file) {
+        return;
+    }
+    p = machine_snapshot_point(a->snap);
+    if (written.revision > p.revision || point_equal(written, p) ||
+        point_equal(written, machine_point(a->o.node))) {
+        a->chores.file =
+            (struct own_file){.f = {.is_base = true,
+                                    .from = p,
+                                    .to = p,
+                                    .until = archive_bound_of_now(a)}};
+        archive_name_file(a, &a->chores);
+        archive_begin_job(a, &a->chores, write_base, on_base);
+    }
+}
+
+/* --- joining small files --- */
+
+/* Log the error of a join or a deletion. It loses no change, so it is no
+ * problem of the archive. */
+static void warn_of_chore(struct archive *a, const char *effect)
+{
+    if (!a->is_stopping && !a->is_append_only) {
+        log_warn(a->o.lg, "archive: %s: %s", a->chores.em.text, effect);
+    }
+    a->tidy_ms = a->now_ms + TIDY_PAUSE_MS;
+}
+
+static void add_part(struct archive *a, const struct own_file *part)
+{
+    a->parts = xgrow(a->parts, &a->parts_cap, a->n_parts + 1, sizeof(*part));
+    a->parts[a->n_parts++] = *part;
+}
+
+/* Return the index of a part in a->files, from `at` on, or a->n_files. */
+static size_t find_part(const struct archive *a, size_t part, size_t at)
+{
+    while (at < a->n_files &&
+           a->files[at].f.number != a->parts[part].f.number) {
+        at++;
+    }
+    return at;
+}
+
+static void join_parts(void *arg)
+{
+    struct archive *a = arg;
+    struct archive_job *job = &a->chores;
+
+    job->rc = shelf_join(&job->shelf, &job->file, buf_bytes(&job->head),
+                         a->parts, a->n_parts, &job->em);
+}
+
+static void on_joined(void *arg)
+{
+    struct archive *a = arg;
+    size_t last = a->n_files;
+
+    a->chores.is_busy = false;
+    for (size_t i = 0; i < a->n_parts; i++) {
+        size_t at = find_part(a, i, 0);
+
+        if (at < a->n_files && a->chores.rc == 0) {
+            a->files[at].delete_ms = a->now_ms + PARTS_MS;
+            last = at;
+        } else if (at < a->n_files) {
+            a->files[at].f.size = a->parts[i].f.size; /* 0 if it is damaged */
+        }
+    }
+    if (a->chores.rc == 0) {
+        archive_add_file(a, &a->chores.file, last);
+    } else {
+        warn_of_chore(a, "small files are joined later");
+        a->list_ms = 0;
+    }
+}
+
+static bool is_joinable(const struct own_file *own)
+{
+    return !own->f.is_base && own->delete_ms == 0 && own->f.size > 0 &&
+           own->f.size < SMALL_BYTES && own->n_joins < ARRAY_LEN(join_ms);
+}
+
+/* Set a->parts to the file at `first` and the small ones that continue it. */
+static void collect_parts(struct archive *a, size_t first)
+{
+    struct own_file *whole = &a->chores.file;
+
+    *whole = a->files[first];
+    a->n_parts = 0;
+    add_part(a, whole);
+    for (size_t i = first + 1; i < a->n_files && whole->f.size < JOINED_BYTES;
+         i++) {
+        const struct own_file *next = &a->files[i];
+
+        if (is_joinable(next) && next->n_joins == whole->n_joins &&
+            point_equal(next->f.from, whole->f.to)) {
+            add_part(a, next);
+            whole->f.to = next->f.to;
+            whole->f.since =
+                whole->f.since == 0 && point_equal(whole->f.from, next->f.from)
+                    ? next->f.since
+                    : whole->f.since;
+            whole->f.until = next->f.until;
+            whole->f.size += next->f.size;
+        }
+    }
+    whole->n_joins++;
+}
+
+static void maybe_join(struct archive *a)
+{
+    for (size_t i = 0; i < a->n_files; i++) {
+        struct own_file *own = &a->files[i];
+
+        if (is_joinable(own) &&
+            a->now_ms >= own->put_ms + join_ms[own->n_joins]) {
+            collect_parts(a, i);
+            if (a->n_parts > 1) {
+                archive_name_file(a, &a->chores);
+                archive_begin_job(a, &a->chores, join_parts, on_joined);
+                return;
+            }
+            own->n_joins++;
+        }
+    }
+}
+
+/* --- deleting files --- */
+
+static void end_deletion(struct archive *a)
+{
+    a->chores.is_busy = false;
+    if (a->chores.rc < 0) {
+        warn_of_chore(a, a->chores.rc == -EACCES
+                             ? "files are neither deleted nor joined while "
+                               "deleting is forbidden"
+                             : "old files are deleted later");
+    }
+    a->is_append_only =
+        a->chores.rc == -EACCES || (a->is_append_only && a->n_deleted == 0);
+}
+
+static void delete_parts(void *arg)
+{
+    struct archive *a = arg;
+    struct archive_job *job = &a->chores;
+
+    job->rc = 0;
+    for (a->n_deleted = 0; job->rc == 0 && a->n_deleted < a->n_parts;) {
+        job->rc = shelf_delete(&job->shelf, &a->parts[a->n_deleted], &job->em);
+        a->n_deleted += job->rc == 0;
+    }
+}
+
+static void on_parts_deleted(void *arg)
+{
+    struct archive *a = arg;
+    size_t at = 0;
+
+    for (size_t i = 0; i < a->n_deleted; i++) {
+        size_t found = find_part(a, i, at);
+
+        if (found < a->n_files) {
+            at = found;
+            memmove(a->files + at, a->files + at + 1,
+                    (--a->n_files - at) * sizeof(*a->files));
+        }
+    }
+    end_deletion(a);
+}
+
+static void maybe_delete_parts(struct archive *a)
+{
+    a->n_parts = 0;
+    for (size_t i = 0; i < a->n_files; i++) {
+        if (a->files[i].delete_ms != 0 && a->now_ms >= a->files[i].delete_ms) {
+            add_part(a, &a->files[i]);
+        }
+    }
+    if (a->n_parts > 0) {
+        archive_begin_job(a, &a->chores, delete_parts, on_parts_deleted);
+    }
+}
+
+/* Old files are deleted even if the note fails, because the disk may be full.
+ */
+static void prune(void *arg)
+{
+    struct archive *a = arg;
+    struct archive_job *job = &a->chores;
+    int rc = shelf_note_passed(&job->shelf, a->noted, &job->em);
+
+    a->n_deleted = 0;
+    job->rc = a->prunes_at == 0 ? 0
+                                : shelf_prune(&job->shelf, a->o.keep_s, a->prunes_at,
+                                              &a->n_deleted, &job->em);
+    job->rc = job->rc < 0 ? job->rc : rc;
+}
+
+static void on_pruned(void *arg)
+{
+    struct archive *a = arg;
+
+    if (a->n_deleted > 0) {
+        log_info(
+            a->o.lg,
+            "archive: %zu files in %s were deleted, because they are older "
+            "than --archive-for",
+            a->n_deleted, a->o.dir);
+    }
+    end_deletion(a);
+}
+
+/* The times in the archive come from the clocks of the cluster. If these are
+ * behind, more files are kept. */
+static void begin_prune(struct archive *a)
+{
+    int64_t now = archive_bound_of_now(a);
+
+    a->prune_ms =
+        a->now_ms + (a->o.keep_s == 0 || a->o.keep_s > PRUNE_MAX_MS / 100
+                         ? PRUNE_MAX_MS
+                         : max_u64(a->o.keep_s * 100, PRUNE_MIN_MS));
+    a->noted = a->passed;
+    a->prunes_at = a->stands_by ? 0 : now < a->passed ? now : a->passed;
+    archive_begin_job(a, &a->chores, prune, on_pruned);
+}
+
+void archive_maybe_do_chore(struct archive *a)
+{
+    bool is_well = !archive_has(a, ARCHIVE_CHANGES);
+
+    if (a->needs_base && is_well && !a->stands_by && !a->must_list) {
+        maybe_begin_base(a);
+    } else {
+        end_base(a);
+    }
+    /* The head of the first file shows which clusters are ancestors. But a
+     * full disk must not prevent deletions. */
+    if (!a->chores.is_busy && a->now_ms >= a->prune_ms &&
+        (a->n_files > 0 || a->n_failures > 0 || a->stands_by)) {
+        begin_prune(a);
+    } else if (!a->chores.is_busy && is_well && a->now_ms >= a->tidy_ms) {
+        a->tidy_ms = a->now_ms + 1000;
+        maybe_delete_parts(a);
+        if (!a->chores.is_busy && !a->is_append_only) {
+            maybe_join(a);
+        }
+    }
+}

@@ -1,0 +1,429 @@
+/* Listings of the cluster's files show where to continue, which files have
+ * disappeared, and whether a base is needed. See archive_internal.h. */
+
+#include "src/modules/archive/archive_internal.h"
+
+#include <stdlib.h>
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/log.h"
+#include "src/machine/steps.h"
+
+/* Interval of listings. It grows by the same time for each LIST_FILES files. */
+#define LIST_MS         10000
+#define BUCKET_LIST_MS  300000
+#define STANDBY_LIST_MS 3600000
+#define LIST_FILES      1000
+
+/* A new archive begins with the history of the store, up to this number of
+ * changes. With more, the store could drop some before they are read. */
+#define OLD_CHANGES_MAX 16384
+
+/* Number of points in each folder that are compared with the store. */
+#define TRIES_MAX 8
+
+/* A base is written each day, or each hour if there are many changes. */
+#define BASE_DAY_S  86400
+#define BASE_HOUR_S 3600
+#define BASE_MIN    (64 * MiB)
+
+/* Return whether `f` is in a folder of the member `id`. */
+static bool is_of_member(const struct archive_file *f, uint64_t id)
+{
+    const char *folder = strchr(f->name, '/');
+
+    return !f->is_old && folder != NULL && strtoull(folder + 1, NULL, 10) == id;
+}
+
+static bool is_in_folder(const struct archive_file *f, const char *name,
+                         size_t len)
+{
+    return archive_folder_len(f->name) == len &&
+           memcmp(f->name, name, len) == 0;
+}
+
+/* Return whether `f` is from another process with the id of this member. */
+static bool is_of_twin(const struct archive *a, const struct archive_file *f)
+{
+    return is_of_member(f, a->o.id) &&
+           !is_in_folder(f, a->folder, strlen(a->folder));
+}
+
+static void count_lost(struct archive *a, uint64_t after, uint64_t last,
+                       const char *why)
+{
+    a->n_lost += last - after;
+    a->lost_ms = a->now_ms;
+    log_warn(a->o.lg,
+             "archive: the changes after revision %" PRIu64
+             " and up to %" PRIu64 " are missing, because %s",
+             after, last, why);
+}
+
+/* --- where the feed continues --- */
+
+void archive_begin_anew(struct archive *a)
+{
+    const struct kvstore *s = archive_store(a);
+    uint64_t n = kvstore_end_place(s) - kvstore_place_of(s, kvstore_oldest(s));
+    struct point p = {0};
+
+    if (n <= OLD_CHANGES_MAX) {
+        p = machine_oldest_point(a->o.node);
+    }
+    feed_start(&a->feed, p.sum != 0 ? p : machine_point(a->o.node), 0);
+}
+
+static void go_on_at(struct archive *a, struct point p, int64_t since)
+{
+    archive_drop_draft(a);
+    feed_start(&a->feed, p, since);
+    a->durable = p.revision;
+}
+
+/* Return the newest file whose end is a point of the store, or NULL. */
+static const struct archive_file *find_end(const struct archive *a,
+                                           const struct archive_files *files)
+{
+    uint64_t last = kvstore_revision(archive_store(a));
+    const struct archive_file *best = NULL;
+    const struct archive_file *tried = NULL;
+    unsigned n_tries = 0;
+
+    for (size_t i = files->n; i-- > 0;) {
+        const struct archive_file *f = &files->items[i];
+
+        if (f->is_base || f->is_old || f->size <= 0 || f->to.revision > last ||
+            (best != NULL && (f->to.revision < best->to.revision ||
+                              (f->to.revision == best->to.revision &&
+                               f->until <= best->until)))) {
+            continue;
+        }
+        if (tried == NULL ||
+            !is_in_folder(f, tried->name, archive_folder_len(tried->name))) {
+            n_tries = 0;
+        } else if (n_tries == TRIES_MAX || point_equal(f->to, tried->to)) {
+            continue;
+        }
+        tried = f;
+        n_tries++;
+        best = machine_has_point(a->o.node, f->to) ? f : best;
+    }
+    return best;
+}
+
+/* Let the feed continue the archive. If that is impossible, there is a gap. */
+static void place_feed(struct archive *a, const struct archive_files *files)
+{
+    const struct archive_file *end = find_end(a, files);
+    uint64_t reached = 0;
+
+    if (end != NULL) {
+        go_on_at(a, end->to, end->until);
+        return;
+    }
+    if (a->feed.is_lost && (a->feed.whole == 0 || a->is_placed)) {
+        archive_drop_draft(a);
+        archive_begin_anew(a);
+    }
+    for (size_t i = 0; i < files->n; i++) {
+        if (!files->items[i].is_old) {
+            reached = max_u64(reached, files->items[i].to.revision);
+        }
+    }
+    if (reached != 0 && reached < a->feed.from.revision && !a->stands_by) {
+        a->gap = a->feed.from.revision;
+        count_lost(a, reached, a->gap, "the store no longer has them");
+    }
+}
+
+/* --- files that have disappeared --- */
+
+static int compare_name(const void *name, const void *file)
+{
+    return strcmp(name, ((const struct archive_file *)file)->name);
+}
+
+static struct archive_file *find_own(const struct archive *a,
+                                     const struct archive_files *files,
+                                     const struct own_file *own)
+{
+    char *name = archive_file_name(a->folder, &own->f);
+    struct archive_file *f =
+        files->n == 0
+            ? NULL
+            : bsearch(name, files->items, files->n, sizeof(*f), compare_name);
+
+    xfree(name);
+    return f;
+}
+
+/* Return whether a sound file has the changes of `revision`. */
+static bool has_revision(const struct archive_files *files, uint64_t revision)
+{
+    for (size_t i = 0; i < files->n; i++) {
+        const struct archive_file *f = &files->items[i];
+
+        if (f->size > 0 && f->from.revision < revision &&
+            revision <= f->to.revision) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Compare the listing with the files that this process has written. If one is
+ * missing or has another size, archive its changes again. The oldest files may
+ * disappear without an alarm, as they do by the lifecycle rules of a bucket. */
+static void check_own(struct archive *a, struct archive_files *files)
+{
+    int64_t old = a->o.keep_s == 0 ? 0 : a->passed - (int64_t)a->o.keep_s;
+    bool has_older = false;
+    bool goes_back = false;
+    size_t n_missing = 0;
+    size_t n = 0;
+
+    for (size_t i = 0; i < a->n_files; i++) {
+        struct own_file own = a->files[i];
+        const struct archive_file *f = &own.f;
+        struct archive_file *found = find_own(a, files, &own);
+
+        if (own.delete_ms != 0 || own.n_listings == a->n_listings ||
+            (found != NULL && found->size == f->size)) {
+            has_older |= own.delete_ms == 0 && !f->is_base;
+            a->files[n++] = own;
+            continue;
+        }
+        if (found != NULL) {
+            found->size = 0;
+            own.delete_ms = a->now_ms + 1;
+            a->files[n++] = own;
+        }
+        if (f->until != 0 && f->until <= old) {
+            continue;
+        }
+        n_missing++;
+        if (f->is_base || goes_back) {
+            continue;
+        }
+        if ((has_older ||
+             !archive_files_have_base(files, archive_written(a))) &&
+            machine_has_point(a->o.node, f->from)) {
+            go_on_at(a, f->from, f->since);
+            goes_back = true;
+        } else if (has_older && f->from.revision < f->to.revision &&
+                   !has_revision(files, f->to.revision)) {
+            count_lost(a, f->from.revision, f->to.revision,
+                       "their file was deleted or damaged");
+        }
+    }
+    a->n_files = n;
+    if (n_missing > 0) {
+        log_warn(a->o.lg,
+                 "archive: %zu files in %s/%s were deleted or damaged%s",
+                 n_missing, a->o.dir, a->folder,
+                 goes_back ? ": their changes are written again" : "");
+        a->needs_file = true;
+    }
+}
+
+/* Notice whether another process with the id of this member has written files
+ * since the last listing. */
+static void check_twins(struct archive *a, const struct archive_files *files)
+{
+    uint64_t sum = 0;
+    uint64_t highest = 0;
+
+    for (size_t i = 0; i < files->n; i++) {
+        const struct archive_file *f = &files->items[i];
+
+        if (i > 0 &&
+            !is_in_folder(f - 1, f->name, archive_folder_len(f->name))) {
+            highest = 0;
+        }
+        if (is_of_twin(a, f) && f->number > highest) {
+            sum += f->number - highest;
+            highest = f->number;
+        }
+    }
+    if (a->is_placed && sum > a->n_copied) {
+        a->copy_ms = a->now_ms;
+    }
+    a->n_copied = sum;
+}
+
+/* Check that the files of the member that uploads arrive in this bucket. The
+ * same URL can mean another bucket there, at another endpoint. */
+static void check_uploader(struct archive *a, const struct archive_files *files)
+{
+    if (a->announced == 0) {
+        return;
+    }
+    a->confirmed = 0;
+    for (size_t i = 0; i < files->n; i++) {
+        if (is_of_member(&files->items[i], a->uploader) &&
+            files->items[i].to.revision >= a->announced) {
+            a->confirmed = a->uploader;
+        }
+    }
+}
+
+/* --- when a base is needed --- */
+
+static void check_base(struct archive *a, const struct archive_files *files)
+{
+    const struct archive_file *base = NULL;
+    uint64_t bytes = 0;
+    int64_t age;
+
+    for (size_t i = 0; i < files->n; i++) {
+        const struct archive_file *f = &files->items[i];
+
+        if (f->is_base && !f->is_old && f->size > 0 &&
+            (base == NULL || f->to.revision > base->to.revision ||
+             (f->to.revision == base->to.revision && f->until > base->until))) {
+            base = f;
+        }
+    }
+    a->needs_base = a->lacks_base =
+        base == NULL || !archive_files_have_base(files, archive_written(a));
+    if (base == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < files->n; i++) {
+        const struct archive_file *f = &files->items[i];
+
+        if (f->size > 0 && f->to.revision > base->to.revision) {
+            bytes += (uint64_t)f->size;
+        }
+    }
+    /* A bucket gets a base even without changes, because its lifecycle rules
+     * may delete the last one. */
+    age = llabs(archive_bound_of_now(a) - base->until);
+    a->needs_base |= (age >= BASE_DAY_S && (bytes > 0 || a->is_bucket)) ||
+                     (age >= BASE_HOUR_S &&
+                      bytes >= max_u64(BASE_MIN, (uint64_t)base->size));
+    if (!a->needs_base) {
+        archive_report(a, ARCHIVE_BASES, NULL);
+    }
+}
+
+/* --- the job that lists --- */
+
+/* Delete the unfinished uploads of the process that has written before this
+ * one. They do no harm, so errors are ignored. */
+static void sweep(struct archive *a)
+{
+    char *folder = a->is_bucket ? xstrdup(a->head.cluster) : NULL;
+    struct archive_file f;
+
+    for (size_t i = a->listing.n; folder == NULL && i-- > 0;) {
+        const char *name = a->listing.items[i].name;
+
+        if (archive_file_parse(name, &f) && is_of_twin(a, &f)) {
+            folder = xasprintf("%.*s", (int)archive_folder_len(name), name);
+        }
+    }
+    if (folder != NULL) {
+        int ignored = depot_sweep(a->changes.shelf.depot, folder, NULL);
+
+        (void)ignored;
+    }
+    xfree(folder);
+}
+
+static void list_files(void *arg)
+{
+    struct archive *a = arg;
+    struct archive_job *job = &a->changes;
+
+    job->rc =
+        a->has_notes ? 0 : shelf_read_notes(&job->shelf, &a->notes, &job->em);
+    if (job->rc == 0) {
+        job->rc = shelf_list(&job->shelf, &a->listing, &job->em);
+    }
+    if (job->rc == 0 && a->must_sweep) {
+        sweep(a);
+    }
+}
+
+/* Return whether the feed must be started again. An active member first writes
+ * the lines that it has. */
+static bool needs_place(const struct archive *a)
+{
+    return !a->is_placed ||
+           (a->feed.is_lost && (a->stands_by || (a->feed.whole == 0 &&
+                                                 a->draft != DRAFT_COMPLETE)));
+}
+
+static void use_listing(struct archive *a)
+{
+    struct archive_files files;
+
+    archive_files_parse(&a->listing, &files);
+    check_own(a, &files);
+    check_twins(a, &files);
+    check_uploader(a, &files);
+    if (needs_place(a)) {
+        place_feed(a, &files);
+        a->is_placed = a->needs_file = true;
+    }
+    if (a->needs_file) { /* give the file a time, if there is a leader */
+        a->next_mark_ms = 0;
+        a->flushed_ms = a->now_ms;
+    }
+    if (!a->stands_by && a->base_listings < a->n_listings) {
+        check_base(a, &files);
+    }
+    archive_files_release(&files);
+}
+
+static void on_listed(void *arg)
+{
+    struct archive *a = arg;
+    uint64_t interval = a->stands_by   ? STANDBY_LIST_MS
+                        : a->is_bucket ? BUCKET_LIST_MS
+                                       : LIST_MS;
+
+    a->changes.is_busy = false;
+    if (a->list_ms == UINT64_MAX) {
+        a->list_ms = a->now_ms + interval * (1 + a->listing.n / LIST_FILES);
+    }
+    if (a->changes.rc < 0 && (a->must_list || !a->is_bucket)) {
+        archive_fail(a);
+        a->needs_file = true; /* its success ends the alarm */
+    } else if (a->changes.rc < 0) {
+        archive_report(a, ARCHIVE_LISTING, &a->changes.em);
+        a->list_ms = a->now_ms + LIST_MS;
+    } else if (!a->is_closed && machine_point(a->o.node).sum != 0) {
+        if (!a->has_notes) {
+            a->has_notes = true;
+            a->head.parent = a->notes.parent;
+            a->passed = a->notes.passed;
+        }
+        a->must_list = a->must_sweep = false;
+        a->needs_file |= archive_has(a, ARCHIVE_CHANGES);
+        archive_report(a, ARCHIVE_LISTING, NULL);
+        if (a->stands_by) {
+            archive_report(a, ARCHIVE_CHANGES, NULL);
+        }
+        use_listing(a);
+    }
+    depot_listing_release(&a->listing);
+    if (a->is_closed && a->changes.rc == 0) {
+        archive_close(a); /* writes the last lines */
+    }
+}
+
+void archive_maybe_list(struct archive *a)
+{
+    a->must_list |= needs_place(a);
+    if (a->now_ms >= a->retry_ms && machine_point(a->o.node).sum != 0 &&
+        (a->must_list || (a->now_ms >= a->list_ms && !a->is_stopping))) {
+        a->n_listings++;
+        a->list_ms = UINT64_MAX; /* others may request the next one meanwhile */
+        a->announced = a->uploader_revision;
+        archive_begin_job(a, &a->changes, list_files, on_listed);
+    }
+}

@@ -1,0 +1,384 @@
+/* The I/O of a node in its archive. See shelf.h. */
+
+#include "src/modules/archive/shelf.h"
+
+#include <errno.h>
+
+#include "proto/raftpb.h"
+#include "src/archive/gzip.h"
+#include "src/archive/old_files.h"
+#include "src/archive/record.h"
+#include "src/backup/backup.h"
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/crc32c.h"
+#include "src/base/text.h"
+#include "src/node/notes.h"
+
+#define NOTE_PARENT "archive.json"   /* written by src/backup/new_cluster.c */
+#define NOTE_PLACE  "archive-place"  /* checksum of the path DIR/CLUSTER */
+#define NOTE_PASSED "archive-passed" /* shelf_notes.passed */
+
+#define CHUNK_BYTES (256 * KiB)
+
+/* Size of the text in one gzip member. Readers keep a member in memory. */
+#define MEMBER_BYTES MiB
+
+/* Sizes of waiting lines from which compression is quicker, or is left out, so
+ * that the archive keeps up with the cluster. */
+#define QUICK_BYTES  (5 * MiB / 4)
+#define STORED_BYTES (3 * MiB)
+
+/* --- the notes, and the share of the archive --- */
+
+static uint64_t place_sum(const struct shelf *s)
+{
+    const char *dir = s->depot->location;
+
+    return UINT64_C(1) << 32 |
+           crc32c(crc32c(0, dir, strlen(dir)), s->cluster, strlen(s->cluster));
+}
+
+static int read_parent(const struct shelf *s, struct head_parent *out,
+                       struct errmsg *em)
+{
+    char *path = vfs_join(s->data_dir, NOTE_PARENT);
+    struct file_head head;
+    uint8_t *text;
+    size_t len;
+    int rc = vfs_read_file(s->data_fs, path, MiB, &text, &len, em);
+
+    xfree(path);
+    if (rc < 0) {
+        return rc == -ENOENT ? 0 : rc;
+    }
+    /* Earlier releases also name a former folder of the same cluster there. */
+    if (file_head_parse((struct bytes){text, len}, &head) &&
+        strcmp(head.parent.cluster, s->cluster) != 0) {
+        *out = head.parent;
+        out->folder = NULL;
+    }
+    file_head_release(&head);
+    xfree(text);
+    return 0;
+}
+
+/* Return the newest time in the names of all files, or 0. */
+static int64_t newest_time(const struct shelf *s)
+{
+    struct depot_listing all;
+    struct archive_file f;
+    int64_t newest = 0;
+
+    if (depot_list(s->depot, "", &all, NULL) == 0) {
+        for (size_t i = 0; i < all.n; i++) {
+            if (archive_file_parse(all.items[i].name, &f) && f.until > newest) {
+                newest = f.until;
+            }
+        }
+        depot_listing_release(&all);
+    }
+    return newest;
+}
+
+int shelf_read_notes(struct shelf *s, struct shelf_notes *out,
+                     struct errmsg *em)
+{
+    uint64_t place = 0;
+    uint64_t passed = 0;
+    int rc = read_parent(s, &out->parent, em);
+
+    rc = rc < 0 ? rc
+                : note_read(s->data_fs, s->data_dir, NOTE_PLACE, &place, em);
+    rc = rc < 0 ? rc
+                : note_read(s->data_fs, s->data_dir, NOTE_PASSED, &passed, em);
+    if (rc == 0) {
+        s->was_there = place == place_sum(s);
+        out->passed = passed > 1 && passed < UINT32_MAX ? (int64_t)passed
+                                                        : newest_time(s);
+    }
+    return rc;
+}
+
+int shelf_note_passed(const struct shelf *s, int64_t passed, struct errmsg *em)
+{
+    return note_write(s->data_fs, s->data_dir, NOTE_PASSED, (uint64_t)passed,
+                      em);
+}
+
+/* Fail if the folder of the cluster has disappeared from a directory. */
+static int check_share(const struct shelf *s, struct errmsg *em)
+{
+    char *path = vfs_join(s->depot->location, s->cluster);
+    enum vfs_kind kind;
+    int rc = s->was_there ? vfs_stat(s->fs, path, &kind) : 0;
+    struct buf word;
+
+    buf_init(&word, BUF_UNLIMITED);
+    text_put_shell_word(&word, path);
+    if (rc == -ENOENT) {
+        (void)errmsg_text(em, rc,
+                          "%s is missing, which this node has written: mount "
+                          "its disk again, or if it will not return, run as "
+                          "the user of the node: mkdir -p %s",
+                          path, buf_cstr(&word));
+    } else if (rc < 0) {
+        (void)errmsg_set(em, rc, "%s", path);
+    }
+    buf_release(&word);
+    xfree(path);
+    return rc;
+}
+
+static int make_folder(struct shelf *s, struct errmsg *em)
+{
+    int rc = check_share(s, em);
+
+    rc = rc < 0 ? rc : depot_make_folder(s->depot, s->folder, em);
+    if (rc == 0 && !s->was_there && !depot_is_url(s->depot->location)) {
+        rc = note_write(s->data_fs, s->data_dir, NOTE_PLACE, place_sum(s), em);
+        s->was_there = rc == 0;
+    }
+    return rc;
+}
+
+int shelf_list(struct shelf *s, struct depot_listing *out, struct errmsg *em)
+{
+    int rc = depot_list(s->depot, s->cluster, out, em);
+
+    if (rc == 0 || (rc == -ENOENT && !depot_is_url(s->depot->location))) {
+        rc = check_share(s, em);
+    }
+    if (rc < 0) {
+        depot_listing_release(out);
+    }
+    return rc;
+}
+
+/* --- files of changes --- */
+
+/* A file for gzip_begin that appends to a buffer. */
+struct memory_file {
+    struct vfs_file file;
+    struct buf *out;
+};
+
+static int append_to_memory(struct vfs_file *f, const struct iovec *iov,
+                            size_t n_iov, uint64_t off)
+{
+    struct memory_file *m = container_of(f, struct memory_file, file);
+
+    (void)off;
+    for (size_t i = 0; i < n_iov; i++) {
+        (void)buf_append(m->out, iov[i].iov_base, iov[i].iov_len);
+    }
+    return 0;
+}
+
+static void put_member(struct buf *out, struct bytes text,
+                       enum gzip_effort effort)
+{
+    static const struct vfs_file_ops ops = {.pwritev = append_to_memory};
+    struct memory_file m = {{&ops}, out};
+    struct gzip_writer gzip;
+
+    gzip_begin(&gzip, &m.file, 0, effort);
+    (void)gzip_put(&gzip, text);
+    (void)gzip_end(&gzip);
+}
+
+void shelf_compress(struct buf *body, struct bytes lines)
+{
+    /* A body that has begun belongs to a large revision, and stays in memory
+     * until its end. */
+    enum gzip_effort effort = lines.len < QUICK_BYTES || body->len > 0
+                                  ? GZIP_SMALL
+                              : lines.len < STORED_BYTES ? GZIP_QUICK
+                                                         : GZIP_STORED;
+    struct buf text;
+    struct line l;
+
+    buf_init(&text, BUF_UNLIMITED);
+    while (line_unpack(&lines, &l)) {
+        if (l.kind != LINE_MARK) { /* the name has the time of a mark */
+            line_print(&text, &l);
+        }
+        if (text.len >= MEMBER_BYTES || (lines.len == 0 && text.len > 0)) {
+            put_member(body, buf_bytes(&text), effort);
+            buf_reset(&text);
+        }
+    }
+    buf_release(&text);
+}
+
+static struct depot_upload *create(const struct shelf *s,
+                                   const struct own_file *file)
+{
+    char *name = archive_file_name(s->folder, &file->f);
+    struct depot_upload *u = depot_create(s->depot, name);
+
+    xfree(name);
+    return u;
+}
+
+/* Append to a file of changes. depot_finish reports an error. */
+static void append(struct depot_upload *u, struct own_file *file,
+                   struct bytes b)
+{
+    if (b.len > 0 && vfs_pwrite(&u->file, b.data, b.len, u->size) == 0) {
+        file->crc = crc32c(file->crc, b.data, b.len);
+        file->f.size = (int64_t)u->size;
+    }
+}
+
+static struct depot_upload *
+begin_changes(const struct shelf *s, struct own_file *file, struct bytes head)
+{
+    struct depot_upload *u = create(s, file);
+    struct buf member;
+
+    buf_init(&member, BUF_UNLIMITED);
+    put_member(&member, head, GZIP_SMALL);
+    append(u, file, buf_bytes(&member));
+    file->head_len = member.len;
+    file->crc = 0;
+    buf_release(&member);
+    return u;
+}
+
+int shelf_put_changes(struct shelf *s, struct own_file *file, struct bytes head,
+                      struct bytes body, struct errmsg *em)
+{
+    int rc = s->has_folder ? 0 : make_folder(s, em);
+
+    if (rc == 0) {
+        struct depot_upload *u = begin_changes(s, file, head);
+
+        append(u, file, body);
+        rc = depot_finish(u, em);
+    }
+    if (rc == -ENOENT) {
+        (void)check_share(s, em); /* gives the better message */
+    }
+    s->has_folder = rc == 0;
+    return rc;
+}
+
+/* Read a file into `b`, and check that it is as it was written. */
+static int get_part(const struct shelf *s, struct own_file *part, struct buf *b,
+                    struct errmsg *em)
+{
+    char *name = archive_file_name(s->folder, &part->f);
+    int rc = depot_get(s->depot, name, b, em);
+
+    if (rc == ERR_TOO_LARGE ||
+        (rc == 0 && ((int64_t)b->len != part->f.size ||
+                     crc32c(0, b->data + part->head_len,
+                            b->len - part->head_len) != part->crc))) {
+        part->f.size = 0;
+        rc = errmsg_set(em, ERR_DAMAGED, "%s/%s", s->depot->location, name);
+    }
+    xfree(name);
+    return rc;
+}
+
+int shelf_join(const struct shelf *s, struct own_file *file, struct bytes head,
+               struct own_file *parts, size_t n, struct errmsg *em)
+{
+    struct depot_upload *u = begin_changes(s, file, head);
+    int rc = 0;
+
+    for (size_t i = 0; i < n && rc == 0 && u->rc == 0; i++) {
+        size_t skip = parts[i].head_len;
+        struct buf b;
+
+        if (parts[i].f.size == (int64_t)skip) {
+            continue; /* it has no lines */
+        }
+        buf_init(&b, 2 * (size_t)parts[i].f.size + MiB);
+        rc = get_part(s, &parts[i], &b, em);
+        if (rc == 0) {
+            append(u, file, (struct bytes){b.data + skip, b.len - skip});
+        }
+        buf_release(&b);
+    }
+    if (rc < 0) {
+        depot_abandon(u);
+        return rc;
+    }
+    return depot_finish(u, em);
+}
+
+/* --- bases --- */
+
+/* Write the parts of a backup file in their order. Returns an error of the
+ * snapshot, but not of `gzip`. */
+static int put_backup(struct gzip_writer *gzip,
+                      const struct raft_snapshot *snap, struct errmsg *em)
+{
+    struct backup_hash *hash = backup_hash_begin();
+    uint8_t *chunk = xmalloc(CHUNK_BYTES);
+    int rc = 0;
+
+    backup_put_head(snap->whole_len, chunk);
+    backup_hash_add(hash, chunk, BACKUP_BLOCK);
+    (void)gzip_put(gzip, (struct bytes){chunk, BACKUP_BLOCK});
+    for (uint64_t at = 0; rc == 0 && gzip->rc == 0 && at < snap->whole_len;
+         at += CHUNK_BYTES) {
+        size_t n = (size_t)min_u64(snap->whole_len - at, CHUNK_BYTES);
+        size_t padded = (n + BACKUP_BLOCK - 1) / BACKUP_BLOCK * BACKUP_BLOCK;
+
+        memset(chunk, 0, padded);
+        rc = snap->file->ops->read(snap->file, chunk, n, at, em);
+        backup_hash_add(hash, chunk, padded);
+        (void)gzip_put(gzip, (struct bytes){chunk, padded});
+    }
+    backup_hash_end(hash, chunk);
+    (void)gzip_put(gzip, (struct bytes){chunk, BACKUP_HASH});
+    xfree(chunk);
+    return rc;
+}
+
+int shelf_put_base(const struct shelf *s, struct own_file *file,
+                   const struct raft_snapshot *snap, struct errmsg *em)
+{
+    struct depot_upload *u = create(s, file);
+    struct gzip_writer gzip;
+    int rc;
+
+    gzip_begin(&gzip, &u->file, 0, GZIP_SMALL);
+    rc = put_backup(&gzip, snap, em);
+    (void)gzip_end(&gzip);
+    if (rc < 0) {
+        depot_abandon(u);
+        return rc;
+    }
+    file->f.size = (int64_t)u->size;
+    return depot_finish(u, em);
+}
+
+/* --- deleting files --- */
+
+int shelf_delete(const struct shelf *s, const struct own_file *file,
+                 struct errmsg *em)
+{
+    char *name = archive_file_name(s->folder, &file->f);
+    int rc = depot_delete(s->depot, name, em);
+
+    xfree(name);
+    return rc;
+}
+
+int shelf_prune(const struct shelf *s, uint64_t keep_s, int64_t now, size_t *n,
+                struct errmsg *em)
+{
+    struct depot_listing old;
+    int rc = archive_old_files(s->depot, s->folder, keep_s, now, &old, em);
+
+    for (size_t i = 0; rc == 0 && i < old.n; i++) {
+        rc = depot_delete(s->depot, old.items[i].name, em);
+        *n += rc == 0;
+    }
+    depot_listing_release(&old);
+    return rc;
+}
