@@ -293,9 +293,10 @@ static void prune(void *arg)
     int rc = shelf_note_passed(&job->shelf, a->noted, &job->em);
 
     a->n_deleted = 0;
-    job->rc = a->prunes_at == 0 ? 0
-                                : shelf_prune(&job->shelf, a->o.keep_s, a->prunes_at,
-                                              &a->n_deleted, &job->em);
+    job->rc = a->prunes_at == 0
+                  ? 0
+                  : shelf_prune(&job->shelf, a->o.keep_s, a->prunes_at,
+                                &a->n_deleted, &job->em);
     job->rc = job->rc < 0 ? job->rc : rc;
 }
 

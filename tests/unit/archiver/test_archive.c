@@ -9,7 +9,6 @@
 #include <errno.h>
 
 #include "proto/command.h"
-#include "src/archive/folder.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
@@ -91,13 +90,8 @@ TEST(test_a_backup_is_not_older_than_its_writes)
                 machine_origin_of(r->a.o.node, revision).second);
 }
 
-static void expect_same_folder(const struct archive_rig *r)
-{
-    assert_string_equal(strrchr(r->a.writer.dir, '/'), "/1");
-}
-
 /* The clock of the only member is wrong for some seconds. The archive has the
- * right state for all other seconds, and continues its folder. */
+ * right state for all other seconds. */
 TEST(test_a_clock_that_was_wrong)
 {
     static const int64_t cases[] = {7200, -7200, 30};
@@ -117,7 +111,6 @@ TEST(test_a_clock_that_was_wrong)
         assert_int_equal(archive_rig_check(r, START, 20, true), 20 - START);
         (void)archive_rig_check(r, 20, 25, true); /* these may be refused */
         assert_int_equal(archive_rig_check(r, 25, end, true), end - 25);
-        expect_same_folder(r);
     }
 }
 
@@ -146,7 +139,6 @@ TEST(test_a_clock_that_is_corrected_later)
         archive_rig_restart(r, true);
         settle(r);
         (void)archive_rig_check(r, START, r->n, true);
-        expect_same_folder(r);
     }
 }
 
@@ -190,31 +182,58 @@ TEST(test_a_full_disk_stops_nothing)
     expect_all(r);
 }
 
-/* A write fails when a check of the folder is due. What was not written must
- * not count as archived. */
-TEST(test_a_failed_write_is_not_remembered)
+/* No error of a sync may be taken for a file system without syncs. What the
+ * sync has not written is lost in the power failure. */
+TEST(test_a_failed_sync_is_repeated)
 {
-    struct archive_rig *r = archive_rig_begin(24, 0);
-    uint64_t durable;
+    static const struct sim_fault cases[] = {
+        {.ops = SIM_CALL_SYNC, .rc = -ETIMEDOUT, .forever = true},
+        {.ops = SIM_CALL_SYNC, .rc = -ESTALE, .forever = true},
+        {.ops = SIM_CALL_SYNC_DIR, .rc = -ETIMEDOUT, .forever = true},
+    };
 
-    r->keep_s = 3600;
-    archive_rig_restart(r, false);
-    pass(r, 20, 4);
-    durable = r->a.durable;
-    archive_rig_command(
-        r, &(struct command){
-               .kind = COMMAND_TXN,
-               .txn.success = {&(struct txn_op){.kind = TXN_OP_PUT,
-                                                .put.key = text_bytes("/k")},
-                               1}});
-    sim_vfs_fail(r->disk, (struct sim_fault){.ops = SIM_CALL_WRITE,
-                                             .rc = -ENOSPC,
-                                             .forever = true});
-    r->a.flushed_ms = r->a.checked_ms = r->a.pruned_ms = 0;
-    archive_tick(&r->a, r->now_ms + 1000000);
-    assert_non_null(archive_problem(&r->a));
-    assert_int_equal(r->a.writer.kept_revision, durable);
-    assert_in_range(r->a.place.memory.revision, 0, durable);
+    for_each_row (i, cases) {
+        struct archive_rig *r = archive_rig_begin(24 + i, 0);
+        uint64_t durable;
+
+        pass(r, 6, 1);
+        durable = r->a.durable;
+        sim_vfs_fail(r->disk, cases[i]);
+        pass(r, 3, 1);
+        assert_false(archive_is_ok(&r->a));
+        assert_int_equal(r->a.durable, durable);
+        sim_vfs_heal(r->disk);
+        settle(r);
+        sim_vfs_crash(r->disk, SIM_CRASH_DROP, &r->rng);
+        expect_all(r);
+    }
+}
+
+/* A revision with more changes than the feed holds is written in one file. */
+TEST(test_a_large_revision)
+{
+    struct archive_rig *r = archive_rig_begin(28, 0);
+    uint8_t *value = xcalloc(1, MiB);
+    struct txn_op ops[6];
+    struct command c = {.kind = COMMAND_TXN,
+                        .txn.success = {ops, ARRAY_LEN(ops)}};
+    uint64_t before;
+
+    for (size_t i = 0; i < ARRAY_LEN(ops); i++) {
+        ops[i] =
+            (struct txn_op){.kind = TXN_OP_PUT,
+                            .put = {.key = {(const uint8_t *)"/abcdef", i + 2},
+                                    .value = {value, MiB}}};
+    }
+    pass(r, 8, 0);
+    before = r->a.durable;
+    archive_rig_command(r, &c);
+    xfree(value);
+    assert_int_equal(r->a.draft, DRAFT_BEGUN);
+    assert_int_equal(r->a.durable, before);
+    pass(r, 3, 0);
+    assert_true(
+        archive_rig_has(r, (struct archive_moment){0}, r->states[r->n - 1]));
 }
 
 /* The calls write changes, write bases and delete old files. */
@@ -227,15 +246,13 @@ TEST(test_each_call_of_the_disk_may_fail)
         struct archive_rig *r = archive_rig_begin(k, 0);
 
         sim_vfs_fail_once(r->disk, k + 1, -EIO);
-        pass(r, 12, 2);
+        pass(r, 3, 1);
         has_failed = sim_vfs_has_failed(r->disk);
         sim_vfs_heal(r->disk);
-        pass(r, 50, 0); /* until a base is tried again */
         settle(r);
-        (void)archive_rig_check(r, 0, 80, false); /* moments may be missing */
-        assert_int_equal(archive_rig_check(r, 80, 82, false), 2);
+        assert_int_equal(archive_rig_check(r, 2, 5, false), 3);
     }
-    assert_true(k > 30);
+    assert_true(k > 20);
 }
 
 TEST(test_a_disk_that_hangs_stops_nothing)
@@ -245,29 +262,10 @@ TEST(test_a_disk_that_hangs_stops_nothing)
     pass(r, 20, 4);
     r->is_hung = true;
     pass(r, 40, 4);
-    assert_string_equal(archive_problem(&r->a),
-                        "archive: the disk does not answer");
+    assert_string_equal(archive_problem(&r->a), "archive does not respond");
     r->is_hung = false;
     settle(r);
     expect_all(r);
-}
-
-/* A backup fails because the folder was moved away. The node notices this when
- * it next checks the folder. Until then, it must not write backup after backup,
- * because each needs a snapshot of all keys. */
-TEST(test_a_backup_that_fails_is_not_repeated_at_once)
-{
-    struct archive_rig *r = archive_rig_begin(23, 0);
-    uint64_t n_calls;
-
-    pass(r, 20, 4);
-    settle(r);
-    sim_vfs_move(r->disk, r->a.writer.dir, "elsewhere");
-    r->a.checked_ms = r->now_ms;
-    r->a.needs_base = true;
-    n_calls = sim_vfs_calls(r->disk, SIM_CALL_OPEN);
-    pass(r, 9, 0);
-    assert_int_equal(sim_vfs_calls(r->disk, SIM_CALL_OPEN) - n_calls, 1);
 }
 
 /* An archive that is behind is reported before the disk counts as hung, and a
@@ -379,29 +377,11 @@ TEST(test_a_gap_without_a_base)
     pass(r, 60, 4);
     archive_rig_restart(r, false);
     sim_vfs_heal(r->disk);
-    r->a.base_at_ms = UINT64_MAX;
+    r->a.base_ms = UINT64_MAX;
     pass(r, 20, 4);
     archive_rig_restart(r, false);
     settle(r);
     assert_int_equal(archive_rig_check(r, r->n - 10, r->n, false), 10);
-}
-
-/* After a start, the store may still have to apply entries that the archive
- * already has. No base is written then. */
-TEST(test_no_base_of_a_store_that_is_behind)
-{
-    struct archive_rig *r = archive_rig_begin(20, 0);
-    uint64_t durable;
-
-    pass(r, 20, 4);
-    durable = r->a.durable;
-    r->a.durable += 1000;
-    r->a.needs_base = true;
-    archive_tick(&r->a, r->now_ms);
-    assert_true(r->a.needs_base);
-    r->a.durable = durable;
-    archive_tick(&r->a, r->now_ms);
-    assert_false(r->a.needs_base);
 }
 
 /* A lease starts again with its whole TTL. Leases without a key are not
@@ -603,65 +583,20 @@ TEST(test_changes_of_the_first_second)
     }
 }
 
-/* An old cluster gets an archive, and its members do not know the time yet. */
-TEST(test_a_new_archive_of_an_old_cluster)
-{
-    struct archive_rig *r = archive_rig_begin(26, 0);
-    struct txn_op op = {
-        .kind = TXN_OP_PUT,
-        .put = {.key = text_bytes("/a"), .value = text_bytes("x")}};
-
-    for (int k = 0; k < 1100; k++) {
-        archive_rig_command(
-            r, &(struct command){.kind = COMMAND_TXN, .txn.success = {&op, 1}});
-    }
-    archive_rig_skip(r, 3600);
-    machine_of(r->a.o.node)->times.clock_ms = NULL;
-    archive_rig_second(r, 0);
-    assert_int_equal(r->a.begins_at,
-                     kvstore_revision(machine_store(r->a.o.node)));
-}
-
-/* An old cluster gets an archive. It keeps only the many changes of the last
- * seconds. */
-TEST(test_a_new_archive_and_a_short_history)
-{
-    struct archive_rig *r = archive_rig_begin(27, 20);
-    struct txn_op op = {
-        .kind = TXN_OP_PUT,
-        .put = {.key = text_bytes("/a"), .value = text_bytes("x")}};
-
-    r->is_hung = true;
-    for (int k = 0; k < 4000; k++) {
-        if (k % 500 == 0) {
-            archive_rig_second(r, 0);
-        }
-        archive_rig_command(
-            r, &(struct command){.kind = COMMAND_TXN, .txn.success = {&op, 1}});
-    }
-    assert_int_equal(r->a.state, ARCHIVE_OPENING);
-    r->is_hung = false;
-    archive_rig_second(r, 0);
-    assert_int_equal(r->a.begins_at,
-                     kvstore_revision(machine_store(r->a.o.node)));
-}
-
 /* Copy the member's folder to `to`: the id of another member, or /NAME for
  * another cluster. */
 static void copy_folder(struct archive_rig *r, const char *to)
 {
-    struct vfs_names clusters;
     struct vfs_names names;
-    char from[100];
+    char from[200];
 
-    sim_vfs_names(r->disk, "archive", &clusters);
-    (void)snprintf(from, sizeof(from), "archive/%s/1", clusters.names[0]);
+    (void)snprintf(from, sizeof(from), "archive/%s", r->a.folder);
     sim_vfs_names(r->disk, from, &names);
     for (size_t i = 0; i < names.n; i++) {
         char *path = vfs_join(from, names.names[i]);
         char *target = to[0] == '/'
                            ? xasprintf("archive%s/1/%s", to, names.names[i])
-                           : xasprintf("archive/%s/%s/%s", clusters.names[0],
+                           : xasprintf("archive/%s/%s/%s", r->a.head.cluster,
                                        to, names.names[i]);
         size_t len;
         uint8_t *content = sim_vfs_get(r->disk, path, &len);
@@ -672,77 +607,32 @@ static void copy_folder(struct archive_rig *r, const char *to)
         xfree(path);
     }
     vfs_names_release(&names);
-    vfs_names_release(&clusters);
 }
 
 TEST(test_another_member_has_what_is_damaged)
 {
     struct archive_rig *r = archive_rig_begin(10, 0);
-    struct folder f;
 
     pass(r, 20, 4);
     settle(r);
-    copy_folder(r, "2");
-    assert_int_equal(folder_open(sim_vfs_base(r->disk), r->a.writer.dir, &f),
-                     0);
-    sim_vfs_flip(r->disk, f.bases.items[0].path, 60, 1);
+    copy_folder(r, "2-copy");
+    sim_vfs_flip(r->disk, archive_rig_file(r, true, 0), 60, 1);
+    sim_vfs_cut(r->disk, archive_rig_file(r, false, 3), 300);
     expect_all(r);
-    sim_vfs_cut(r->disk, f.changes.items[0].path, 500);
-    expect_all(r);
-    folder_release(&f);
-}
-
-/* A member that no longer runs had a clock that was ahead of the others. */
-TEST(test_the_last_state_of_several_members)
-{
-    struct archive_rig *r = archive_rig_begin(14, 0);
-    struct folder f;
-    uint8_t *content;
-    char *cluster;
-    char *dir;
-    char *path;
-    size_t len;
-
-    pass(r, 20, 4);
-    settle(r);
-    assert_int_equal(folder_open(sim_vfs_base(r->disk), r->a.writer.dir, &f),
-                     0);
-    cluster = vfs_parent(r->a.writer.dir);
-    dir = vfs_join(cluster, "2");
-    path = folder_base_path(dir, f.bases.items[0].revision,
-                            f.bases.items[0].second + 3600);
-    content = sim_vfs_get(r->disk, f.bases.items[0].path, &len);
-    sim_vfs_put(r->disk, path, (struct bytes){content, len});
-    assert_true(
-        archive_rig_has(r, (struct archive_moment){0}, r->states[r->n - 1]));
-    xfree(content);
-    xfree(path);
-    xfree(dir);
-    xfree(cluster);
-    folder_release(&f);
 }
 
 /* The archive returns the right keys of a moment, or refuses it. */
 TEST(test_lines_that_are_damaged)
 {
     struct archive_rig *r = archive_rig_begin(18, 0);
-    struct folder f;
+    const char *path;
 
-    for (int i = 0; i < 3; i++) {
-        pass(r, 20, 1);
-        r->a.needs_base = true;
-    }
+    pass(r, 12, 1);
     settle(r);
-    assert_int_equal(folder_open(sim_vfs_base(r->disk), r->a.writer.dir, &f),
-                     0);
-    assert_true(f.changes.n >= 3);
-    for (size_t i = 0; i < f.changes.n; i++) {
-        sim_vfs_flip(r->disk, f.changes.items[i].path, 30, 1);
-        assert_true(archive_rig_check(r, 0, r->n, false) < r->n);
-        assert_true(archive_rig_check(r, 0, r->n, true) < r->n);
-        sim_vfs_flip(r->disk, f.changes.items[i].path, 30, 1);
-    }
-    folder_release(&f);
+    path = archive_rig_file(r, false, 3);
+    sim_vfs_flip(r->disk, path, (uint64_t)sim_vfs_size(r->disk, path) - 20, 1);
+    assert_in_range(archive_rig_check(r, 0, r->n, false), 1, r->n - 1);
+    assert_in_range(archive_rig_check(r, 0, r->n, true), 1, r->n - 1);
 }
 
 /* Files are missing because a copy was interrupted. Everything before them can
@@ -753,48 +643,15 @@ TEST(test_a_file_is_missing)
     struct archive_query q = {.fs = sim_vfs_base(r->disk), .dir = "archive"};
     struct archive_state got;
     struct errmsg em;
-    struct folder f;
 
-    for (int i = 0; i < 2; i++) {
-        pass(r, 20, 4);
-        r->a.needs_base = true;
-    }
     pass(r, 20, 4);
     settle(r);
     assert_int_equal(archive_read(&q, &got, &em), 0);
     assert_false(got.is_damaged);
     archive_state_release(&got);
-    assert_int_equal(folder_open(q.fs, r->a.writer.dir, &f), 0);
-    assert_int_equal(f.changes.n, 4); /* the first one is before all bases */
-    assert_int_equal(f.bases.n, 3);
-    sim_vfs_remove(r->disk, f.bases.items[1].path);
-    sim_vfs_remove(r->disk, f.bases.items[2].path);
-    for (size_t i = f.changes.n - 1; i-- > 1;) {
-        sim_vfs_remove(r->disk, f.changes.items[i].path);
-        assert_int_equal(archive_read(&q, &got, &em), 0);
-        assert_true(got.is_damaged);
-        archive_state_release(&got);
-    }
-    folder_release(&f);
-}
-
-TEST(test_several_clusters_are_not_mixed_up)
-{
-    struct archive_rig *r = archive_rig_begin(11, 0);
-    struct archive_query q = {.fs = sim_vfs_base(r->disk), .dir = "archive"};
-    struct archive_state got;
-    struct errmsg em;
-
-    pass(r, 20, 4);
-    settle(r);
-    copy_folder(r, "/other");
-    assert_int_equal(archive_read(&q, &got, &em), ERR_NOT_FOUND);
-    assert_string_equal(em.text, "archive has 2 clusters or histories that may "
-                                 "be meant");
-    assert_int_equal(got.n_choices, 2);
-    archive_state_release(&got);
-    q.dir = "archive/other";
+    sim_vfs_remove(r->disk, archive_rig_file(r, false, 4));
     assert_int_equal(archive_read(&q, &got, &em), 0);
+    assert_true(got.is_damaged);
     archive_state_release(&got);
 }
 
@@ -814,24 +671,56 @@ TEST(test_root_of_a_volume)
 TEST(test_only_some_days_are_kept)
 {
     struct archive_rig *r = archive_rig_begin(12, 0);
-    struct folder f;
 
-    r->a.o.keep_s = 2 * 86400;
+    r->a.o.keep_s = r->a.head.keep_s = 2 * 86400;
     for (int day = 0; day < 6; day++) {
         pass(r, 20, 2);
         archive_rig_skip(r, 86400 - 20);
     }
     settle(r);
-    assert_int_equal(folder_open(sim_vfs_base(r->disk), r->a.writer.dir, &f),
-                     0);
-    assert_in_range(f.bases.n, 3, 4);
-    assert_in_range(f.changes.n, 3, 5);
-    folder_release(&f);
     assert_int_equal(archive_rig_check(r, 80, 120, true), 40);
     assert_int_equal(archive_rig_check(r, 0, 40, true), 0);
-    r->keep_s = 3600; /* used from the next start on */
-    archive_rig_restart(r, false);
+}
+
+static size_t count_files(const struct archive_rig *r)
+{
+    char *folder = vfs_join("archive", r->a.folder);
+    struct vfs_names names;
+    size_t n;
+
+    sim_vfs_names(r->disk, folder, &names);
+    n = names.n;
+    vfs_names_release(&names);
+    xfree(folder);
+    return n;
+}
+
+/* The parts of a joined file remain for a while, for those who copy them. */
+TEST(test_small_files_are_joined)
+{
+    struct archive_rig *r = archive_rig_begin(29, 0);
+    size_t n;
+
+    pass(r, 30, 2);
+    n = count_files(r);
+    archive_rig_skip(r, 600);
+    pass(r, 3, 2);
+    assert_true(count_files(r) > n);
+    archive_rig_skip(r, 900);
     settle(r);
-    assert_int_equal(archive_rig_check(r, 0, 80, true), 0);
-    assert_int_equal(archive_rig_check(r, 119, 120, true), 1);
+    assert_in_range(count_files(r), 2, 8);
+    expect_all(r);
+}
+
+TEST(test_a_damaged_file_is_not_joined)
+{
+    struct archive_rig *r = archive_rig_begin(30, 0);
+    const char *path;
+
+    pass(r, 12, 2);
+    path = archive_rig_file(r, false, 3);
+    sim_vfs_flip(r->disk, path, (uint64_t)sim_vfs_size(r->disk, path) - 20, 1);
+    archive_rig_skip(r, 600);
+    settle(r);
+    expect_all(r);
 }

@@ -7,7 +7,6 @@
 #include <errno.h>
 
 #include "proto/command.h"
-#include "src/archive/record.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
@@ -82,8 +81,9 @@ TEST(test_users_are_as_they_were)
 /* Return whether the last state, or that of a revision, has the user. */
 static bool has_user(struct archive_rig *r, uint64_t revision, const char *name)
 {
+    char *folder = vfs_join("archive", r->a.folder);
     struct archive_query q = {
-        .fs = sim_vfs_base(r->disk), .dir = "archive", .at.revision = revision};
+        .fs = sim_vfs_base(r->disk), .dir = folder, .at.revision = revision};
     struct archive_state got;
     struct errmsg em;
     bool has;
@@ -91,12 +91,34 @@ static bool has_user(struct archive_rig *r, uint64_t revision, const char *name)
     assert_int_equal(archive_read(&q, &got, &em), 0);
     has = users_find(kvstore_users(got.store), text_bytes(name)) != NULL;
     archive_state_release(&got);
+    xfree(folder);
     return has;
 }
 
-/* A copy of the machine has added a user, and written the folder. The machine
- * then begins its own folder, which must not return this user, even before it
- * has a backup of all keys. */
+/* The process ends before it has archived the deletion of a user. The next one
+ * archives it much later, but with its true time. */
+TEST(test_a_late_change_of_users_has_its_time)
+{
+    struct archive_rig *r = archive_rig_begin(33, 0);
+    struct archive_query q = {.fs = sim_vfs_base(r->disk), .dir = "archive"};
+    struct archive_state got;
+    struct errmsg em;
+
+    change_users(r, AUTH_USER_ADD, "anna");
+    pass(r, 6, 1);
+    sim_vfs_fail_from(r->disk, 1, -EROFS);
+    change_users(r, AUTH_USER_DELETE, "anna");
+    pass(r, 10, 0);
+    archive_rig_restart(r, true);
+    settle(r);
+    q.at.second = r->seconds[8];
+    assert_int_equal(archive_read(&q, &got, &em), 0);
+    assert_null(users_find(kvstore_users(got.store), text_bytes("anna")));
+    archive_state_release(&got);
+}
+
+/* A copy of the machine has added a user, and archived that. The folder of the
+ * machine must not return this user, although it has no base of its own. */
 TEST(test_users_that_only_a_copy_has)
 {
     struct archive_rig *r = archive_rig_begin(36, 0);
@@ -110,132 +132,9 @@ TEST(test_users_that_only_a_copy_has)
     settle(r);
     assert_true(has_user(r, 0, "anna"));
     archive_rig_set_back(r, own);
-    r->a.base_at_ms = UINT64_MAX;
+    r->a.base_ms = UINT64_MAX;
     pass(r, 10, 1);
-    assert_string_equal(strrchr(r->a.writer.dir, '/'), "/1-2");
     assert_false(has_user(r, 0, "anna"));
-}
-
-/* Write the user anna to the folder of the archive, as a copy of the node
- * does. */
-static void write_as_copy(struct archive_rig *r, struct bytes users)
-{
-    struct line l = {.kind = LINE_USERS,
-                     .revision = r->a.durable,
-                     .second = r->seconds[r->n - 1],
-                     .users = users};
-    char *name = vfs_join(r->a.writer.dir, ABOUT_NAME);
-    struct vfs *fs = sim_vfs_base(r->disk);
-    struct folder_info about;
-    struct writer w;
-    struct buf lines;
-
-    writer_init(&w, fs, r->a.writer.dir);
-    assert_int_equal(writer_open(&w, NULL), 0);
-    buf_init(&lines, BUF_UNLIMITED);
-    line_pack(&lines, &l);
-    assert_int_equal(writer_append(&w, buf_bytes(&lines), NULL), 0);
-    buf_release(&lines);
-    writer_release(&w);
-    assert_int_equal(folder_info_read(fs, name, &about, NULL), 0);
-    about.owner++;
-    assert_int_equal(folder_info_write(fs, name, &about, NULL), 0);
-    folder_info_release(&about);
-    xfree(name);
-}
-
-/* While the machine runs, a copy adds a user, and writes the folder. */
-TEST(test_users_that_only_a_running_copy_has)
-{
-    struct archive_rig *r = archive_rig_begin(37, 0);
-    struct buf users;
-
-    change_users(r, AUTH_USER_ADD, "anna");
-    buf_init(&users, BUF_UNLIMITED);
-    kvstore_save_users(machine_store(r->a.o.node), &users);
-    r = archive_rig_begin(38, 0);
-    pass(r, 5, 1);
-    settle(r);
-    write_as_copy(r, buf_bytes(&users));
-    assert_true(has_user(r, 0, "anna"));
-    r->a.base_at_ms = UINT64_MAX;
-    pass(r, 10, 1);
-    assert_string_equal(strrchr(r->a.writer.dir, '/'), "/1-2");
-    assert_false(has_user(r, 0, "anna"));
-    buf_release(&users);
-}
-
-/* The disk of the archive was replaced by an empty one, so that the new folder
- * has the name of the folder that it continues. */
-TEST(test_users_of_a_folder_with_the_name_of_its_parent)
-{
-    struct archive_rig *r = archive_rig_begin(39, 0);
-    struct vfs *fs = sim_vfs_base(r->disk);
-    struct folder_info about;
-    char *name;
-
-    pass(r, 5, 1);
-    settle(r);
-    name = vfs_join(r->a.writer.dir, ABOUT_NAME);
-    assert_int_equal(folder_info_read(fs, name, &about, NULL), 0);
-    memcpy(about.parent.cluster, about.cluster, sizeof(about.cluster));
-    about.parent.folder = xstrdup("1");
-    about.parent.revision = 2;
-    assert_int_equal(folder_info_write(fs, name, &about, NULL), 0);
-    folder_info_release(&about);
-    xfree(name);
-    change_users(r, AUTH_USER_ADD, "anna");
-    pass(r, 5, 1);
-    change_users(r, AUTH_USER_ADD, "bert");
-    pass(r, 5, 1);
-    settle(r);
-    assert_true(has_user(r, 0, "bert"));
-}
-
-/* The disk of the archive is replaced by an older copy, which has the last
- * revision, but not the change of users after it. */
-TEST(test_users_and_an_older_copy)
-{
-    struct archive_rig *r = archive_rig_begin(33, 0);
-    uint8_t *content;
-    char *path;
-    size_t len;
-
-    pass(r, 10, 1);
-    settle(r);
-    path = xstrdup(r->a.writer.path);
-    content = sim_vfs_get(r->disk, path, &len);
-    change_users(r, AUTH_USER_ADD, "anna");
-    settle(r);
-    sim_vfs_remove(r->disk, path);
-    sim_vfs_put(r->disk, path, (struct bytes){content, len});
-    pass(r, 10, 1);
-    settle(r);
-    assert_true(has_user(r, 0, "anna"));
-    xfree(content);
-    xfree(path);
-}
-
-/* Each attempt to write to a full disk opens the folder again. The users must
- * not take more memory each time. */
-TEST(test_users_and_a_full_disk)
-{
-    struct archive_rig *r = archive_rig_begin(34, 0);
-    struct bytes in;
-    struct line l;
-    size_t n = 0;
-
-    pass(r, 5, 1);
-    change_users(r, AUTH_USER_ADD, "anna");
-    settle(r);
-    sim_vfs_set_capacity(r->disk, 0);
-    pass(r, 60, 1);
-    assert_non_null(archive_problem(&r->a));
-    in = buf_bytes(&r->a.lines);
-    while (line_unpack(&in, &l)) {
-        n += l.kind == LINE_USERS;
-    }
-    assert_in_range(n, 0, 1);
 }
 
 /* Enabling users does not change any of them. */

@@ -1,0 +1,284 @@
+/* Goal: one member uploads to a bucket, another one continues without a gap,
+ * and the alarm of each member is true. Method: three nodes and a bucket in
+ * virtual time. */
+
+#include "src/modules/archive/archive.h"
+
+#include "src/archive/query.h"
+#include "src/base/text.h"
+#include "src/machine/machine.h"
+#include "src/machine/state.h"
+#include "tests/lib/mem_bucket.h"
+#include "tests/lib/sim_cluster.h"
+#include "tests/lib/test.h"
+
+#define URL   "s3://bucket/prefix"
+#define BEGIN INT64_C(1797948000)
+#define N     3
+
+static struct {
+    struct sim_cluster *c;
+    struct mem_bucket buckets[2];
+    struct mem_link links[N + 1]; /* that of the reader is the first */
+    struct archive archives[N + 1];
+    bool is_up[N + 1];
+    bool is_denied[N + 1];
+    uint64_t now_ms;
+    unsigned n_keys;
+} w;
+
+static uint64_t wall_ms(void *ctx)
+{
+    return (uint64_t)BEGIN * 1000 + w.now_ms;
+}
+
+static uint64_t now_s(void)
+{
+    return wall_ms(NULL) / 1000;
+}
+
+static enum mem_fault choose_fault(void *ctx, const struct s3_exchange *x)
+{
+    return *(bool *)ctx ? MEM_DENY : MEM_NO_FAULT;
+}
+
+/* Start the cluster. The member `apart` reaches another bucket. Returns the
+ * leader. */
+static uint64_t begin(uint64_t apart)
+{
+    memset(&w, 0, sizeof(w));
+    w.c = CLUSTER(.n = N, .level = 3);
+    for (size_t i = 0; i < ARRAY_LEN(w.buckets); i++) {
+        mem_bucket_init(&w.buckets[i]);
+        w.buckets[i].page_size = 7;
+    }
+    mem_link_init(&w.links[0], &w.buckets[0]);
+    for (uint64_t id = 1; id <= N; id++) {
+        struct sim_node *n = &w.c->nodes[id];
+
+        mem_link_init(&w.links[id], &w.buckets[id == apart]);
+        w.links[id].fault = choose_fault;
+        w.links[id].ctx = &w.is_denied[id];
+        machine_of(n->node)->times.clock_ms = wall_ms;
+        archive_init(&w.archives[id],
+                     &(struct archive_options){.fs = sim_vfs_base(n->disk),
+                                               .s3 = &w.links[id].system,
+                                               .dir = URL,
+                                               .id = id,
+                                               .data_fs = sim_vfs_base(n->disk),
+                                               .data_dir = "snap",
+                                               .seed = id,
+                                               .node = n->node,
+                                               .lg = &n->lg,
+                                               .now_s = now_s});
+        w.is_up[id] = true;
+    }
+    return sim_elect(w.c);
+}
+
+/* End a member without a last upload. */
+static void lose(uint64_t id)
+{
+    w.is_denied[id] = true;
+    w.is_up[id] = false;
+    archive_close(&w.archives[id]);
+    sim_crash(w.c, id, SIM_CRASH_DROP);
+    archive_release(&w.archives[id]);
+}
+
+static void tear_down(void **state)
+{
+    for (uint64_t id = 1; id <= N; id++) {
+        if (w.is_up[id]) {
+            lose(id);
+        }
+    }
+    mem_bucket_release(&w.buckets[0]);
+    mem_bucket_release(&w.buckets[1]);
+}
+
+FIXTURE(NULL, tear_down);
+
+/* Let time pass. If `writer` is not 0, write a new key there in each second. */
+static void pass(unsigned seconds, uint64_t writer)
+{
+    for (unsigned i = 0; i < 2 * seconds; i++) {
+        char key[20];
+
+        if (writer != 0 && i % 2 == 0) {
+            (void)snprintf(key, sizeof(key), "/%u", w.n_keys++);
+            assert_int_equal(sim_put_now(w.c, writer, key, "v"), 0);
+        }
+        w.now_ms += 500;
+        w.buckets[0].now_s = w.buckets[1].now_s = (int64_t)now_s();
+        sim_run(w.c, 5);
+        for (uint64_t id = 1; id <= N; id++) {
+            if (w.is_up[id]) {
+                (void)watch_hub_turn(machine_watches(w.c->nodes[id].node),
+                                     w.now_ms);
+                archive_turn(&w.archives[id]);
+                archive_tick(&w.archives[id], w.now_ms);
+            }
+        }
+    }
+}
+
+/* Check that the bucket has all keys, and that no member has an alarm unless it
+ * is denied. */
+static void expect_all(void)
+{
+    struct sim_vfs *disk = sim_vfs_new();
+    struct archive_query q = {
+        .fs = sim_vfs_base(disk), .s3 = &w.links[0].system, .dir = URL};
+    struct archive_state got;
+    struct errmsg em;
+
+    pass(5, 0);
+    if (archive_read(&q, &got, &em) < 0) {
+        fail_msg("%s", em.text);
+    }
+    assert_int_equal(kvstore_len(got.store), w.n_keys);
+    for (uint64_t id = 1; id <= N; id++) {
+        if (!w.is_denied[id]) {
+            assert_true(archive_is_ok(&w.archives[id]));
+            assert_int_equal(w.archives[id].durable,
+                             kvstore_revision(got.store));
+        }
+    }
+    assert_int_equal(w.buckets[0].n_changed, 0);
+    archive_state_release(&got);
+    sim_vfs_free(disk);
+}
+
+static unsigned count_uploaders(void)
+{
+    unsigned n = 0;
+
+    for (uint64_t id = 1; id <= N; id++) {
+        n += !w.is_denied[id] && !w.archives[id].stands_by;
+    }
+    return n;
+}
+
+static unsigned count_bases(void)
+{
+    unsigned n = 0;
+
+    for (size_t i = 0; i < w.buckets[0].objects.n; i++) {
+        n += strstr(w.buckets[0].objects.items[i].key, "/base-") != NULL;
+    }
+    return n;
+}
+
+TEST(test_each_change_is_uploaded_once)
+{
+    uint64_t leader = begin(0);
+    struct mem_bucket before;
+
+    pass(10, leader);
+    before = w.buckets[0];
+    pass(60, leader);
+    assert_int_equal(w.buckets[0].n_puts - before.n_puts, 20);
+    assert_int_equal(w.buckets[0].n_lists, before.n_lists);
+    assert_int_equal(w.buckets[0].n_gets, before.n_gets);
+    expect_all();
+    assert_int_equal(count_bases(), 1);
+}
+
+/* The stores forget their history before the next leader takes over. */
+TEST(test_the_uploader_is_lost)
+{
+    uint64_t leader = begin(0);
+
+    pass(11, leader);
+    w.is_denied[leader] = true;
+    pass(2, leader);
+    lose(leader);
+    for (uint64_t id = 1; id <= N; id++) {
+        if (w.is_up[id]) {
+            struct kvstore *s = machine_of(w.c->nodes[id].node)->store;
+
+            assert_int_equal(kvstore_compact(s, kvstore_revision(s)), 0);
+        }
+    }
+    pass(5, 0);
+    pass(10, sim_other(leader));
+    expect_all();
+    assert_int_equal(count_uploaders(), 1);
+    assert_int_equal(count_bases(), 1);
+}
+
+TEST(test_only_the_leader_cannot_upload)
+{
+    uint64_t leader = begin(0);
+
+    pass(10, leader);
+    w.is_denied[leader] = true;
+    pass(25, leader);
+    assert_contains(archive_problem(&w.archives[leader]), "AccessDenied");
+    expect_all();
+    assert_int_equal(count_uploaders(), 1);
+    w.is_denied[leader] = false;
+    pass(20, leader);
+    expect_all();
+    assert_int_equal(count_uploaders(), 1);
+}
+
+TEST(test_nobody_can_upload)
+{
+    uint64_t leader = begin(0);
+
+    pass(10, leader);
+    memset(w.is_denied, true, sizeof(w.is_denied));
+    pass(25, leader);
+    for (uint64_t id = 1; id <= N; id++) {
+        assert_contains(archive_problem(&w.archives[id]), "AccessDenied");
+    }
+    memset(w.is_denied, false, sizeof(w.is_denied));
+    pass(20, leader);
+    expect_all();
+    assert_int_equal(count_uploaders(), 1);
+}
+
+/* The same URL leads to another store at one member. Both get everything. */
+TEST(test_two_buckets_with_one_name)
+{
+    uint64_t leader = begin(2);
+
+    pass(40, leader);
+    expect_all();
+    w.links[0].bucket = &w.buckets[1];
+    expect_all();
+}
+
+TEST(test_a_bucket_that_forbids_deletion)
+{
+    uint64_t leader = begin(0);
+    uint64_t n_gets;
+
+    w.buckets[0].forbids_deletion = true;
+    for (int i = 0; i < 4; i++) {
+        n_gets = w.buckets[0].n_gets;
+        pass(6, leader);
+        pass(4, 0);
+        w.now_ms += 600000;
+    }
+    assert_true(w.archives[leader].is_append_only);
+    assert_int_equal(w.buckets[0].n_gets, n_gets); /* nothing is joined */
+    expect_all();
+}
+
+TEST(test_a_lifecycle_rule_deletes_everything)
+{
+    uint64_t leader = begin(0);
+
+    pass(10, leader);
+    pass(5, 0);
+    while (w.buckets[0].objects.n > 0) {
+        mem_bucket_remove(&w.buckets[0], w.buckets[0].objects.items[0].key);
+    }
+    w.now_ms += 300000;
+    pass(5, 0);
+    expect_all();
+    assert_int_equal(count_bases(), 1);
+}
