@@ -254,7 +254,7 @@ static int write_state(const struct new_cluster *c, const struct options *o,
 }
 
 /* Write the id of the old cluster to archive.json
- * (src/archive/folder_info.h). If the id is unknown, delete the file. */
+ * (src/modules/archive/shelf.c). If the id is unknown, delete the file. */
 static int note_parent(const struct new_cluster *c, const struct options *o,
                        struct errmsg *em)
 {
