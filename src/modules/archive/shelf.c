@@ -199,6 +199,7 @@ void shelf_compress(struct buf *body, struct bytes lines)
 
     buf_init(&text, BUF_UNLIMITED);
     while (line_unpack(&lines, &l)) {
+        l.sum = l.kind == LINE_USERS ? l.sum : 0; /* readers compute the rest */
         if (l.kind != LINE_MARK) { /* the name has the time of a mark */
             line_print(&text, &l);
         }
