@@ -161,25 +161,32 @@ static int load_backup(struct vfs_file *file, const char *path,
     return rc < 0 ? errmsg_prefix(em, rc, "%s", path) : 0;
 }
 
+int base_load(struct vfs_file *file, const char *path, struct kvstore *store,
+              struct errmsg *em)
+{
+    uint64_t size;
+    int rc = find_size(file, &size);
+
+    if (rc < 0) {
+        return errmsg_set(em, rc, "%s", path);
+    }
+    struct vfs_file *view = gzip_view(file, size);
+
+    rc = load_backup(view, path, store, em);
+    (void)vfs_close(view);
+    return rc;
+}
+
 int base_read(struct vfs *fs, const char *path, struct kvstore *store,
               struct errmsg *em)
 {
     struct vfs_file *file;
-    struct vfs_file *view;
-    uint64_t size;
     int rc = vfs_open(fs, path, VFS_READ, &file);
 
     if (rc < 0) {
         return errmsg_set(em, rc, "open %s", path);
     }
-    rc = find_size(file, &size);
-    if (rc < 0) {
-        (void)errmsg_set(em, rc, "%s", path);
-    } else {
-        view = gzip_view(file, size);
-        rc = load_backup(view, path, store, em);
-        (void)vfs_close(view);
-    }
+    rc = base_load(file, path, store, em);
     (void)vfs_close(file);
     return rc;
 }

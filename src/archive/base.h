@@ -10,6 +10,7 @@
 struct kvstore;
 struct raft_snapshot;
 struct vfs;
+struct vfs_file;
 
 /* Write the snapshot of a node to a new base in `dir`. All data in the snapshot
  * was written by the time `second`. *size is the size of the file in bytes.
@@ -21,6 +22,10 @@ MUST_CHECK int base_write(struct vfs *fs, const char *dir, uint64_t owner,
 /* Check the whole file, then read it into `store`, which must be empty. Returns
  * an error of reading, or ERR_DAMAGED. */
 MUST_CHECK int base_read(struct vfs *fs, const char *path,
+                         struct kvstore *store, struct errmsg *em);
+
+/* Like base_read, for an open file. `path` is for messages. */
+MUST_CHECK int base_load(struct vfs_file *file, const char *path,
                          struct kvstore *store, struct errmsg *em);
 
 #endif /* SRC_ARCHIVE_BASE_H */

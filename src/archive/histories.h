@@ -1,19 +1,27 @@
-/* The histories in an archive.
+/* The histories in an archive (docs/formats.md, "Archives").
  *
- * A history is one sequence of revisions. Each member of a cluster writes it to
- * a folder of its own (folder.h), so several folders have the same history.
+ * A history is one sequence of points (src/kv/point.h). Many processes write
+ * it, each to a folder of its own. A cluster usually has one history. A copy of
+ * a machine, or a machine that was set back, begins another one, which is
+ * called a fork. A fork or a restored cluster continues a parent at one point.
  *
- * A cluster usually has one history. But a copy of a machine, or a machine that
- * was set back to an old state, writes another history with the same cluster
- * id. Therefore folders are compared by their changes, not only by this id. */
+ *   folders.c    lists the files, and reads the head of each folder
+ *   grouping.c   decides to which history each file belongs
+ *   histories.c  finds the times and the parent of each history
+ *   spans.c      what can be restored, and descriptions for users */
 
 #ifndef SRC_ARCHIVE_HISTORIES_H
 #define SRC_ARCHIVE_HISTORIES_H
 
-#include "src/archive/folder.h"
-#include "src/archive/folder_info.h"
+#include "src/archive/file_lines.h"
+#include "src/depot/depot.h"
+#include "src/os/time_text.h"
 
 #define NO_HISTORY SIZE_MAX
+
+/* Clocks differ, so a process may seem to begin this number of seconds before
+ * the previous one has ended. */
+#define HISTORY_OVERLAP_S 2
 
 /* A moment: the beginning of `second`, counted from 1970. If that is 0, the
  * state after `revision`. If both are 0, the last state. */
@@ -22,81 +30,146 @@ struct archive_moment {
     uint64_t revision;
 };
 
-/* The archive folder of one member, with bases and changes of keys. */
 struct history_folder {
-    char *dir;
-    struct folder files;
-    struct folder_info about;
-    uint64_t revision; /* last revision */
-    int64_t second;    /* all changes before this time are in the folder */
-    int64_t began;     /* earliest time in the folder's files; 0 if unknown */
-    int64_t seen;      /* latest time in the folder's files; 0 if unknown */
-    bool has_rest;     /* has changes after `revision` that cannot be read */
-    bool is_named;     /* the opened path is this folder or a parent of it */
-    bool lacks_about;  /* had an about.json, which is lost or unreadable */
-    size_t history;    /* index in histories.items */
+    char *name;            /* in the depot; owned */
+    struct file_head head; /* the newest one that can be read */
+    bool has_head;
+    bool is_old;
+    bool is_named; /* the opened path is in this folder or above it */
+    size_t home;   /* index of the first folder of the same cluster */
+};
+
+struct history_file {
+    struct archive_file f; /* histories_open corrects its times */
+    struct old_ends ends;
+    bool is_named;
+    bool is_bad;    /* a base that cannot be used */
+    size_t folder;  /* index in histories.folders */
+    size_t history; /* index in histories.items */
 };
 
 struct archive_history {
-    char *dir;                          /* path to restore this history from */
-    char cluster[CLUSTER_ID_TEXT_SIZE]; /* empty if unknown */
-    const char *name;                   /* name of the cluster, or NULL */
-    size_t folder;     /* index of the folder with the most revisions */
-    size_t parent;     /* history that this one continues, or NO_HISTORY */
-    size_t family;     /* index of the oldest ancestor */
-    int64_t began;     /* start time; 0 if unknown */
-    int64_t seen;      /* latest time in the history's files; 0 if unknown */
-    uint64_t first;    /* revision after which this history begins */
-    uint64_t shared;   /* last revision that `parent` also has; 0 if unknown */
-    uint64_t revision; /* last revision */
-    int64_t second;    /* all changes before this time are in the archive */
-    bool has_rest;     /* has changes after `revision` that cannot be read */
-    bool is_named;     /* the opened directory contains this history */
+    char *dir;           /* path or URL that selects this history; owned */
+    const char *cluster; /* id; empty if unknown */
+    const char *name;    /* name of the cluster, or NULL */
+    struct history_file **files; /* sorted by `from`; the array is owned */
+    size_t n_files;
+    const struct history_file *first; /* its `from` is the first point */
+    const struct history_file *last;  /* its `to` is the last point */
+    /* Corrections for the times in the files of the new and the old form. */
+    const struct corrections *times[2];
+    uint64_t bytes;
+
+    size_t parent;       /* history that this one continues, or NO_HISTORY */
+    struct point shared; /* last point that `parent` also has; 0 if unknown */
+    bool is_fork;        /* `parent` is a history of the same cluster */
+    /* This restored cluster has had no writes, and its parent has later ones.
+     */
+    bool is_trial;
+    bool is_named; /* the opened path contains this history */
+
+    /* Times; 0 if unknown. */
+    int64_t began; /* earlier moments are not in this history */
+    int64_t alive; /* a process has first written it by then */
+    int64_t seen;  /* latest time in its names */
+    int64_t until; /* all changes before this time are in the archive */
+    bool is_quiet; /* nothing has changed in the last seconds before `until` */
+    bool has_rest; /* changes after the last point cannot be read */
 };
 
 struct histories {
-    struct vfs *fs;
-    struct history_folder *folders; /* those with the most revisions first */
+    struct depot *depot; /* the folder of all clusters */
+    bool owns_depot;
+    struct depot_listing listing;
+    struct history_folder *folders;
     size_t n_folders;
     size_t folders_cap;
+    struct history_file *files;
+    size_t n_files;
     struct archive_history *items;
     size_t n;
     size_t cap;
     char *unread;     /* first cluster that cannot be read, or NULL; owned */
     struct buf notes; /* texts about problems, each with a newline */
+    bool has_missed;  /* a listed file was deleted before it was read */
+    int rc;           /* first failure of the depot (file_lines_is_failure) */
+    struct errmsg why;
 };
 
-/* Find the changes that were archived in `dir`: a whole archive, one cluster,
- * or the folder of one member. Also finds the older clusters from which these
- * were restored. Returns 0 even if nothing was found, or -errno. *out must be
- * released in all cases. */
-MUST_CHECK int histories_open(struct vfs *fs, const char *dir,
-                              struct histories *out);
+/* Find the histories in `dir`, a path or URL: a whole archive, one cluster, or
+ * one folder. Also finds the clusters from which these were restored. `fs` and
+ * `s3` are as for depot_open. Returns 0 even if nothing was found, but -ENOENT
+ * for a missing directory or bucket. *out must be released in all cases. */
+MUST_CHECK int histories_open(struct vfs *fs, const struct s3_system *s3,
+                              const char *dir, struct histories *out,
+                              struct errmsg *em);
+
+/* Like histories_open, but only finds out->folders, which takes less time. */
+MUST_CHECK int histories_open_folders(struct vfs *fs,
+                                      const struct s3_system *s3,
+                                      const char *dir, struct histories *out,
+                                      struct errmsg *em);
+
+/* Like histories_open, for `named`, which is CLUSTER or CLUSTER/FOLDER in a
+ * depot that the caller keeps open. */
+MUST_CHECK int histories_open_in(struct depot *d, const char *named,
+                                 struct histories *out, struct errmsg *em);
 void histories_release(struct histories *all);
-
-/* Return the folder of the member with the lowest id above `id`, or NULL. Skips
- * members without a known URL. If a member has several folders, returns the one
- * with the most revisions. */
-const struct history_folder *histories_next_member(const struct histories *all,
-                                                   size_t history, uint64_t id);
-
-/* Append a space and the members as ID=URL,... Appends nothing if no URL is
- * known. */
-void histories_print_members(const struct histories *all, size_t history,
-                             struct buf *b);
-
-/* Append a short description of a history. */
-void histories_print(const struct histories *all, size_t history,
-                     struct buf *b);
 
 /* Return whether `next` replaced `h`: both are from the same original cluster,
  * and `next` began after the end of `h`. Both are indexes in all->items. */
 bool histories_are_in_turn(const struct histories *all, size_t h, size_t next);
 
-/* Find the histories that probably contain the state at the moment `at`. Sets
- * may[i] to whether history i does, and returns the number of such
- * histories. */
-size_t histories_find(const struct histories *all,
-                      const struct archive_moment *at, bool *may);
+/* Return whether `h` is `other` or one of its ancestors. */
+bool histories_is_ancestor(const struct histories *all, size_t h, size_t other);
+
+/* Return whether a file of the history leads through the point `p`. */
+bool histories_have_point(struct histories *all, size_t history,
+                          struct point p);
+
+/* Return whether the state at the first point of `h` is known to be that of its
+ * parent at h->shared. */
+bool history_joins_parent(const struct archive_history *h);
+
+/* Return whether `h` begins with the empty store. */
+bool history_begins_empty(const struct archive_history *h);
+
+/* Return the last time for which `h` has a state. A quiet cluster writes only
+ * once a minute, so this may be after h->until if the current time `now` is
+ * not 0. */
+int64_t history_last_second(const struct archive_history *h, int64_t now);
+
+/* Correct the earliest and the latest time of something in a file of `h`. */
+void history_correct(const struct archive_history *h, bool is_old,
+                     uint64_t revision, int64_t *second, int64_t *latest);
+
+/* Return the path or URL of a name in the depot, owned by the caller. */
+char *histories_path(const struct histories *all, const char *name);
+
+/* Record an error that occurred while a file was read. */
+void histories_note_error(struct histories *all, int rc,
+                          const struct errmsg *why);
+
+/* Close a file, and record its error. */
+void histories_close_file(struct histories *all, struct file_lines *l);
+
+/* Read a base into an empty store. */
+MUST_CHECK int histories_read_base(struct histories *all,
+                                   const struct history_file *base,
+                                   struct kvstore *store, struct errmsg *em);
+
+/* Return the index of the first file that begins at `revision` or later.
+ * `files` are sorted by `from`. */
+size_t history_files_find(struct history_file *const *files, size_t n,
+                          uint64_t revision);
+
+/* --- the steps of histories_open --- */
+
+/* Fill all->folders and all->files. `named` is a name in the depot, or "". */
+MUST_CHECK int histories_list(struct histories *all, const char *named,
+                              struct errmsg *em);
+
+/* Fill all->items, and set the history of each file. */
+void histories_group(struct histories *all);
 
 #endif /* SRC_ARCHIVE_HISTORIES_H */

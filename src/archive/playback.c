@@ -14,7 +14,6 @@
 void playback_begin(struct playback *r, struct kvstore *store)
 {
     r->store = store;
-    r->first = kvstore_revision(store);
     r->n = 0;
     buf_init(&r->pending, BUF_UNLIMITED);
     /* Do not apply the size limit yet: leases without a key need space, too,
@@ -58,15 +57,6 @@ static bool is_next(const struct playback *r, const struct kv_change *c)
                                 (n->created == c->revision && n->version == 1));
 }
 
-/* Return whether the previous value of a deleted key may be wrong: it is from
- * the parent history, and changes after that are missing. A deletion has no
- * version that could show whether this key is concerned. */
-static bool is_doubtful(const struct playback *r, const struct kv_change *c)
-{
-    return c->is_deletion && c->has_before && r->is_of_parent &&
-           r->is_partial && c->before.numbers.mod <= r->first;
-}
-
 /* Revoke the lease `id` if it has no key left, to save memory. ensure_lease
  * creates it again if necessary. */
 static void end_lease(struct kvstore *s, int64_t id)
@@ -87,20 +77,13 @@ static bool apply_change(struct playback *r, const struct line *l)
     bool exists = kvstore_get_pair(r->store, l->pair.key, &c.before);
 
     c.has_before = exists;
-    if (c.is_deletion ? !c.has_before && !r->is_partial && !r->is_of_parent
+    if (c.is_deletion ? !c.has_before && !r->is_partial
                       : c.has_before && c.before.numbers.mod == l->revision) {
-        return true; /* after a crash, the archive may have a change twice */
+        return true; /* after a crash, the old form may have a change twice */
     }
     c.pair.numbers.mod = l->revision;
     if (!is_next(r, &c)) {
-        if (!r->is_of_parent) {
-            return false;
-        }
-        c.has_before = false;
-        r->is_partial = true;
-    }
-    if (is_doubtful(r, &c)) {
-        c.has_before = false;
+        return false;
     }
     if (r->cb != NULL) {
         r->cb(r->arg, &c, l);
@@ -135,7 +118,9 @@ bool playback_line(struct playback *r, const struct line *l)
 {
     bool ok = true;
 
-    if (l->kind == LINE_USERS) {
+    if (l->kind == LINE_BEGIN) {
+        buf_reset(&r->pending);
+    } else if (l->kind == LINE_USERS) {
         ok = kvstore_load_users(r->store, l->users);
     } else if (line_is_change(l)) {
         if (!l->is_followed && r->pending.len == 0) {

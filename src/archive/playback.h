@@ -14,12 +14,8 @@ struct playback {
     struct kvstore *store; /* borrowed */
     /* Reading began without a base, so older keys are missing. */
     bool is_partial;
-    /* The store has the state of the parent history. Changes after that state
-     * may be missing. If a line shows this, is_partial is set. */
-    bool is_of_parent;
     playback_cb *cb; /* NULL if changes are not needed */
     void *arg;
-    uint64_t first;     /* revision of the store at the beginning */
     uint64_t max_data;  /* size limit that playback_end sets in the store */
     struct buf pending; /* lines of a revision that is not complete yet */
     size_t n;
@@ -29,7 +25,8 @@ struct playback {
 void playback_begin(struct playback *r, struct kvstore *store);
 
 /* Apply a line of an archive. The changes of a revision are applied together,
- * after its last line. Returns false if an earlier change is missing. */
+ * after its last line. A LINE_BEGIN drops an incomplete revision. Returns false
+ * if an earlier change is missing. */
 bool playback_line(struct playback *r, const struct line *l);
 
 /* Complete the state in the store: remove leases without a key, and records of

@@ -6,148 +6,352 @@
 
 #include "src/archive/replay.h"
 #include "src/base/alloc.h"
-#include "src/kv/kvstore.h"
-#include "src/os/time_text.h"
-#include "src/os/vfs.h"
+#include "src/base/text.h"
 
-/* A history of changes can continue an earlier one, its parent. Return whether
- * some changes after `since` are in the parent. */
-static bool needs_parent(const struct archive_history *h,
-                         const struct archive_moment *since)
+/* --- the histories that have a moment --- */
+
+/* Return whether `at` is before the history began. */
+static bool is_earlier(const struct archive_history *h,
+                       const struct archive_moment *at)
 {
-    return h->parent != NO_HISTORY &&
-           (since->second != 0 ? since->second <= h->began
-                               : since->revision <= h->first);
+    if (at->second != 0) {
+        return at->second <= h->began;
+    }
+    return at->revision != 0 && h->parent != NO_HISTORY &&
+           at->revision < h->first->f.from.revision + h->is_fork;
 }
+
+static bool may_have(const struct archive_history *h,
+                     const struct archive_moment *at)
+{
+    return !is_earlier(h, at) && at->revision <= h->last->f.to.revision;
+}
+
+/* Return whether the history `j` is meant rather than `i`. A history replaces
+ * the one before it. But a fork also has the time in which its machine was set
+ * back, and its parent has what happened then. */
+static bool is_preferred(const struct reading *r, size_t j, size_t i)
+{
+    const struct archive_history *items = r->all->items;
+    bool is_later = histories_are_in_turn(r->all, i, j);
+    bool is_before = r->at.second != 0 &&
+                     strcmp(items[i].cluster, items[j].cluster) == 0 &&
+                     r->at.second <= items[is_later ? i : j].until;
+
+    return is_later ? !is_before
+                    : is_before && histories_are_in_turn(r->all, j, i);
+}
+
+/* Set may[i] for the histories in `from` that may be meant, and return their
+ * number. Looks either at the trials, or at all others. */
+static size_t pick(const struct reading *r, const bool *from, bool trials,
+                   bool *may)
+{
+    const struct archive_history *items = r->all->items;
+    bool *fits = xcalloc(r->all->n, sizeof(*fits));
+    size_t n = 0;
+
+    for (size_t i = 0; i < r->all->n; i++) {
+        fits[i] = from[i] && items[i].is_trial == trials &&
+                  may_have(&items[i], &r->at);
+    }
+    for (size_t i = 0; i < r->all->n; i++) {
+        may[i] = fits[i];
+        for (size_t j = 0; j < r->all->n && may[i] && r->at.revision == 0;
+             j++) {
+            may[i] = !fits[j] || !is_preferred(r, j, i);
+        }
+        n += may[i];
+    }
+    xfree(fits);
+    return n;
+}
+
+/* Return whether one of these histories has lasted until the requested time. */
+static bool lasts(const struct reading *r, const bool *may)
+{
+    for (size_t i = 0; i < r->all->n; i++) {
+        if (may[i] &&
+            r->at.second <= history_last_second(&r->all->items[i], r->q->now)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Replace each history in `from` by its parent, if r->at is before the history
+ * began. Returns false if none remains. */
+static bool go_up(const struct reading *r, bool *from)
+{
+    bool *parents = xcalloc(r->all->n, sizeof(*parents));
+    bool has = false;
+
+    for (size_t i = 0; i < r->all->n; i++) {
+        const struct archive_history *h = &r->all->items[i];
+
+        if (from[i] && h->parent != NO_HISTORY && is_earlier(h, &r->at)) {
+            parents[h->parent] = has = true;
+        }
+    }
+    memcpy(from, parents, r->all->n * sizeof(*from));
+    xfree(parents);
+    return has;
+}
+
+/* Set may[i] to whether history i may be meant, and return the number of such
+ * histories. A trial is only meant if no other history has the moment. */
+static size_t find_meant(const struct reading *r, bool *may)
+{
+    bool *from = xcalloc(r->all->n, sizeof(*from));
+    size_t n;
+
+    for (size_t i = 0; i < r->all->n; i++) {
+        from[i] = r->all->items[i].is_named;
+    }
+    do {
+        n = pick(r, from, false, may);
+        if (!lasts(r, may)) {
+            size_t n_trials = pick(r, from, true, may);
+
+            n = n == 0 || lasts(r, may) ? n_trials : pick(r, from, false, may);
+        }
+    } while (n == 0 && go_up(r, from));
+    xfree(from);
+    return n;
+}
+
+/* Let only the history of a running cluster count as named. If the archive does
+ * not have its point yet, all that may still get it remain. */
+static int name_own(struct reading *r, struct errmsg *em)
+{
+    const struct archive_own *own = &r->q->own;
+    size_t found = NO_HISTORY;
+    size_t n = 0;
+
+    for (size_t i = 0; i < r->all->n; i++) {
+        struct archive_history *h = &r->all->items[i];
+        struct point last = h->last->f.to;
+        bool is_of_cluster =
+            h->cluster[0] == '\0' ||
+            text_starts_with(text_bytes(h->cluster), own->cluster);
+
+        if (is_of_cluster && histories_have_point(r->all, i, own->point)) {
+            found = i;
+        }
+        h->is_named &= is_of_cluster && (own->point.sum == 0 || last.sum == 0 ||
+                                         last.revision <= own->point.revision);
+        n += h->is_named;
+    }
+    for (size_t i = 0; found != NO_HISTORY && i < r->all->n; i++) {
+        r->all->items[i].is_named = i == found;
+    }
+    r->stop = own->point;
+    r->out->is_behind = found == NO_HISTORY && own->point.sum != 0;
+    return found != NO_HISTORY || n > 0
+               ? 0
+               : errmsg_text(em, ERR_NOT_FOUND,
+                             "%s does not have the history of this cluster",
+                             r->q->dir);
+}
+
+/* --- reading the history that is meant --- */
 
 /* Pass the changes of the parent histories to q->cb, oldest first. */
 static int read_parents(struct reading *r, struct errmsg *em)
 {
-    size_t child = r->history;
+    const struct archive_moment *since = &r->q->since;
     const struct archive_history *h = reading_history(r);
-    char began[TIME_TEXT_SIZE];
-    int rc = 0;
+    char began[TIME_TEXT_ZONE_SIZE];
+    size_t child = r->history;
 
-    if (r->q->cb == NULL || !needs_parent(h, &r->q->since)) {
+    if (r->q->cb == NULL || h->parent == NO_HISTORY ||
+        (since->second != 0 ? since->second > h->began
+                            : since->revision >= h->first->f.from.revision)) {
         return 0;
     }
     r->history = h->parent;
-    rc = read_parents(r, em);
-    if (rc == 0) {
-        r->at = (struct archive_moment){.second = h->began};
-        if (r->q->skips_lost && h->shared != 0) {
-            r->at = (struct archive_moment){.revision = h->shared};
-        }
-        rc = reading_run(r, em);
+    int rc = read_parents(r, em);
+
+    r->at = (struct archive_moment){.second = h->began};
+    r->stop = (struct point){0};
+    if (h->shared.revision != 0 &&
+        (r->q->skips_lost || (h->is_fork && h->shared.sum != 0))) {
+        r->at = (struct archive_moment){.revision = h->shared.revision};
+        r->stop = h->shared;
     }
+    rc = rc < 0 ? rc : reading_run(r, em);
     r->history = child;
-    time_text_print(h->began, began);
     (void)buf_printf(&r->out->notes, "from %s on: %s, which was made from %s\n",
-                     began, h->dir, r->all->items[h->parent].dir);
+                     time_text_print_in(h->began, r->q->zone, began), h->dir,
+                     r->all->items[h->parent].dir);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* Return the history that continues r->history, and that the user has named, or
- * that a named one continues. Returns NO_HISTORY if r->history is named. */
-static size_t find_next(const struct reading *r)
+/* If the user has named a fork, and the time is before the fork began, check
+ * that its machine had the state that was read. */
+static int check_past(const struct reading *r, struct errmsg *em)
 {
     const struct archive_history *items = r->all->items;
 
-    for (size_t i = 0; !reading_history(r)->is_named && i < r->all->n; i++) {
+    if (reading_history(r)->is_named || r->at.second == 0 || r->q->cb != NULL) {
+        return 0;
+    }
+    for (size_t i = 0; i < r->all->n; i++) {
         size_t next = items[i].is_named ? i : NO_HISTORY;
 
         while (next != NO_HISTORY && items[next].parent != r->history) {
             next = items[next].parent;
         }
-        if (next != NO_HISTORY) {
-            return next;
+        if (next != NO_HISTORY && items[next].is_fork &&
+            r->out->revision > items[next].shared.revision) {
+            return reading_refuse_past(r, next, em);
         }
     }
-    return NO_HISTORY;
+    return 0;
 }
 
-/* If the user has named the folder of a machine, and the time is before that
- * folder, check that the machine had the state that was read. It had the
- * changes that its folder continues. Later changes may be from a copy of the
- * machine, or the machine was set back after them. */
-static int check_past(const struct reading *r, struct errmsg *em)
+/* Record the changes of `h` after `revision` as left out, unless others are. */
+static void leave_out(struct archive_later *later,
+                      const struct archive_history *h, uint64_t revision)
 {
-    size_t next = find_next(r);
-    const struct archive_history *own;
+    uint64_t last = h->last->f.to.revision;
 
-    if (next == NO_HISTORY || r->q->at.second == 0 || r->q->cb != NULL) {
-        return 0;
+    if (later->n_revisions > 0 || revision == 0 || last <= revision) {
+        return;
     }
-    own = &r->all->items[next];
-    return strcmp(own->cluster, reading_history(r)->cluster) == 0 &&
-                   r->out->revision > own->shared
-               ? reading_refuse_past(r, next, em)
-               : 0;
+    *later =
+        (struct archive_later){last - revision, last, h->seen, xstrdup(h->dir)};
+    for (size_t i = 0; i < h->n_files; i++) {
+        const struct archive_file *f = &h->files[i]->f;
+
+        if (f->to.revision == last && f->until != 0 &&
+            f->until < later->second) {
+            later->second = f->until;
+        }
+    }
+}
+
+/* Describe the history that was read, and what its state leaves out. */
+static void describe(const struct reading *r)
+{
+    const struct archive_history *items = r->all->items;
+    const struct archive_history *h = reading_history(r);
+    struct archive_state *out = r->out;
+
+    out->dir = xstrdup(h->dir);
+    out->name = xstrdup(h->name);
+    (void)snprintf(out->cluster, sizeof(out->cluster), "%s", h->cluster);
+    leave_out(&out->later, h, out->revision);
+    for (size_t i = 0; i < r->all->n; i++) {
+        if (items[i].parent != r->history) {
+            continue;
+        }
+        if (!items[i].is_trial) {
+            leave_out(&out->later, &items[i], items[i].first->f.from.revision);
+        } else if (items[i].is_named && r->at.second == 0 &&
+                   r->at.revision == 0) {
+            (void)buf_printf(&out->notes,
+                             "%s was restored from an earlier state, has had "
+                             "no writes, and is not used\n",
+                             items[i].dir);
+        }
+    }
+    if (h->parent != NO_HISTORY) {
+        leave_out(&out->later, &items[h->parent], h->shared.revision);
+    }
+}
+
+static int read_history(struct reading *r, struct errmsg *em)
+{
+    struct point stop = r->stop;
+    int rc = read_parents(r, em);
+
+    r->at = r->q->at;
+    r->stop = stop;
+    rc = rc < 0 ? rc : reading_run(r, em);
+    rc = rc < 0 ? rc : reading_check_end(r, em);
+    rc = rc < 0 ? rc : check_past(r, em);
+    if (r->since_doubt.first == 0) {
+        reading_pass_held(r);
+    } else if (rc == 0) {
+        rc = reading_refuse_doubt(r, &r->since_doubt, em);
+    }
+    describe(r);
+    return rc;
 }
 
 static int read_moment(struct reading *r, struct errmsg *em)
 {
+    int rc = r->q->own.cluster == NULL ? 0 : name_own(r, em);
     bool *may = xcalloc(r->all->n, sizeof(*may));
-    size_t n = histories_find(r->all, &r->q->at, may);
-    int rc;
+    size_t n = find_meant(r, may);
 
-    r->history = 0;
     while (n > 0 && !may[r->history]) {
         r->history++;
     }
-    if (r->all->unread != NULL) {
+    if (r->all->unread != NULL && (r->q->own.cluster == NULL || rc < 0)) {
         rc = reading_refuse_unread(r, em);
-    } else if (n == 0) {
-        rc = reading_refuse_all(r, em);
-    } else if (n > 1) {
-        rc = reading_refuse_choice(r, may, n, em);
-    } else {
-        const struct archive_history *h = reading_history(r);
-
-        rc = read_parents(r, em);
-        r->at = r->q->at;
-        rc = rc < 0 ? rc : reading_run(r, em);
-        rc = rc < 0 ? rc : reading_check_end(r, em);
-        rc = rc < 0 ? rc : check_past(r, em);
-        if (rc == 0 && r->since_doubt.first != 0) {
-            rc = reading_refuse_doubt(r, &r->since_doubt, em);
-        }
-        r->out->dir = xstrdup(h->dir);
-        r->out->name = xstrdup(h->name);
-        memcpy(r->out->cluster, h->cluster, sizeof(h->cluster));
-    }
-    if (r->since_doubt.first == 0) {
-        reading_pass_held(r);
+    } else if (rc == 0) {
+        rc = n == 0  ? reading_refuse_all(r, em)
+             : n > 1 ? reading_refuse_choice(r, may, n, em)
+                     : read_history(r, em);
     }
     xfree(may);
     return rc;
 }
 
-int archive_read(const struct archive_query *q, struct archive_state *out,
-                 struct errmsg *em)
+static bool has_named(const struct histories *all)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        if (all->items[i].is_named) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* List and read the archive once. Sets *is_stale if a file has disappeared
+ * meanwhile, and q->cb has not been called. */
+static int read_once(const struct archive_query *q, struct archive_state *out,
+                     bool *is_stale, struct errmsg *em)
 {
     struct histories all;
     struct reading r = {.q = q, .all = &all, .at = q->at, .out = out};
-    int rc = histories_open(q->fs, q->dir, &all);
+    int rc = histories_open(q->fs, q->s3, q->dir, &all, em);
 
     *out = (struct archive_state){0};
     buf_init(&out->notes, BUF_UNLIMITED);
     buf_init(&r.held, BUF_UNLIMITED);
     buf_init(&r.users, BUF_UNLIMITED);
     (void)buf_append(&out->notes, all.notes.data, all.notes.len);
-    if (all.n > 0) {
-        rc = read_moment(&r, em);
-    } else if (all.unread != NULL) {
-        rc = reading_refuse_unread(&r, em);
-    } else if (rc < 0) {
-        rc = errmsg_set(em, rc, "read %s", q->dir);
-    } else {
-        rc = errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", q->dir);
+    if (rc == 0) {
+        rc = has_named(&all) ? read_moment(&r, em)
+             : all.unread != NULL
+                 ? reading_refuse_unread(&r, em)
+                 : errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", q->dir);
     }
-    merged_close(&r.lines);
+    chain_close(&r.lines);
+    if (all.rc < 0) { /* what seems to be missing may be there */
+        archive_state_release(out);
+        rc = errmsg_text(em, all.rc, "%s", all.why.text);
+    }
+    *is_stale = all.has_missed && !r.has_passed;
     buf_release(&r.held);
     buf_release(&r.users);
     histories_release(&all);
+    return rc;
+}
+
+int archive_read(const struct archive_query *q, struct archive_state *out,
+                 struct errmsg *em)
+{
+    bool is_stale;
+    int rc = read_once(q, out, &is_stale, em);
+
+    if (is_stale) { /* a member has joined the file with others */
+        archive_state_release(out);
+        rc = read_once(q, out, &is_stale, em);
+    }
     return rc;
 }
 
@@ -157,6 +361,7 @@ void archive_state_release(struct archive_state *s)
     xfree(s->folder);
     xfree(s->dir);
     xfree(s->name);
+    xfree(s->later.dir);
     buf_release(&s->notes);
     for (size_t i = 0; i < s->n_choices; i++) {
         xfree(s->choices[i].dir);
@@ -166,33 +371,16 @@ void archive_state_release(struct archive_state *s)
     *s = (struct archive_state){0};
 }
 
-/* --- checking whether a folder has an archive --- */
-
-static int look(struct vfs *fs, const char *dir, unsigned depth)
-{
-    struct vfs_names names = {0};
-    int rc = folder_has_files(fs, dir);
-
-    if (rc != 0 || depth == 0) {
-        return rc;
-    }
-    rc = vfs_list_sorted(fs, dir, &names);
-    for (size_t i = 0; rc == 0 && i < names.n; i++) {
-        char *path = vfs_join(dir, names.names[i]);
-        enum vfs_kind kind;
-
-        if (vfs_stat(fs, path, &kind) == 0 && kind == VFS_DIR) {
-            rc = look(fs, path, depth - 1) > 0;
-        }
-        xfree(path);
-    }
-    vfs_names_release(&names);
-    return rc;
-}
-
 bool archive_exists(struct vfs *fs, const char *dir)
 {
-    int rc = look(fs, dir, 2);
+    struct histories all;
+    struct errmsg em;
+    int rc = histories_open_folders(fs, NULL, dir, &all, &em);
+    bool exists = rc == -EACCES || all.unread != NULL;
 
-    return rc > 0 || rc == -EACCES;
+    for (size_t i = 0; i < all.n_folders; i++) {
+        exists |= all.folders[i].is_named;
+    }
+    histories_release(&all);
+    return exists;
 }

@@ -1,7 +1,7 @@
 /* Reads an archive (docs/formats.md, "Archives") without a node: the state at a
  * moment, and the changes up to it.
  *
- * A directory may have several clusters and histories (histories.h). If a
+ * An archive may have several clusters and histories (histories.h). If a
  * request matches several, the result only lists them. */
 
 #ifndef SRC_ARCHIVE_QUERY_H
@@ -9,17 +9,21 @@
 
 #include "src/archive/histories.h"
 
-struct kv_change;
-struct kvstore;
-
 /* Receives a change, which is valid only during the call. `second` is the time
  * of the change, or 0 if unknown. `by` is its author, or empty if unknown. */
 typedef void archive_change_cb(void *arg, const struct kv_change *c,
                                int64_t second, struct bytes by);
 
+/* A running cluster, whose history is to be read. */
+struct archive_own {
+    const char *cluster; /* its id, or the beginning of it; NULL: any history */
+    struct point point;  /* reading ends here, unless the sum is 0 */
+};
+
 struct archive_query {
     struct vfs *fs;
-    const char *dir;
+    const struct s3_system *s3; /* NULL except in tests */
+    const char *dir;            /* as for histories_open */
     struct archive_moment at;
     /* `cb` receives the changes from `since` up to `at`. If the cluster was
      * restored from an earlier one, these include the changes of the earlier
@@ -29,10 +33,9 @@ struct archive_query {
     /* Leave out changes that were lost when the cluster was restored. */
     bool skips_lost;
     void *arg;
-    /* The current time, or 0. If it is set, `at` may be up to a minute after
-     * the last line of the archive. While nothing changes, members write only
-     * once a minute. */
-    int64_t now;
+    struct archive_own own;
+    int64_t now;           /* the current time for history_last_second, or 0 */
+    struct time_zone zone; /* for the times in messages */
 };
 
 /* A suggestion for a new request, after archive_read could not read the
@@ -43,15 +46,34 @@ struct archive_choice {
     char *text;               /* description for the user; owned */
 };
 
+/* Changes in the archive that are later than a state, and not part of it: the
+ * rest of its history, what was lost at the restore of its cluster, or the
+ * changes of a cluster that replaced it. */
+struct archive_later {
+    uint64_t n_revisions; /* 0 if there are none */
+    uint64_t revision;    /* the last one */
+    int64_t second;       /* all were made by this time; 0 if unknown */
+    char *dir;            /* path to restore them from; owned */
+};
+
 struct archive_state {
     struct kvstore *store; /* owned; freed by archive_state_release */
     uint64_t revision;
+    uint64_t sum;    /* checksum of the point; 0 in the old form */
     int64_t second;  /* time of the last write; 0 if unknown */
+    int64_t until;   /* the state was current until then; 0 if unknown */
     char *folder;    /* folder that was read last, owned */
     bool is_damaged; /* the newest changes cannot be read */
     /* `store` lacks keys, because there was no base. Always false if
      * archive_query.cb is NULL. */
     bool is_partial;
+    /* The archive does not have the point of archive_query.own yet. Also set
+     * after an error. */
+    bool is_behind;
+    /* Valid during a call of archive_query.cb: the change is a deletion by the
+     * end of a lease. The old form does not record this. */
+    bool is_expired;
+    struct archive_later later;
 
     char *dir; /* path to restore this state from; owned */
     char cluster[CLUSTER_ID_TEXT_SIZE]; /* id of the cluster, or empty */
@@ -66,16 +88,16 @@ struct archive_state {
     bool is_uncertain; /* the cause is a change with an uncertain time */
 };
 
-/* Return whether `dir` has an archive. Also returns true without permission to
- * read it. */
+/* Return whether the directory `dir` has an archive. Also returns true without
+ * permission to read it. */
 bool archive_exists(struct vfs *fs, const char *dir);
 
 /* Restore the data of the time or revision q->at. *out must be released in any
  * case.
  *
  *   ERR_NOT_FOUND  there is no archive, it lacks this time or revision, or
- *                  several clusters match the request; `em` has the reason
- *   ERR_DAMAGED, -errno */
+ *                  several histories match the request; `em` has the reason
+ *   ERR_DAMAGED, or an error of the depot */
 MUST_CHECK int archive_read(const struct archive_query *q,
                             struct archive_state *out, struct errmsg *em);
 void archive_state_release(struct archive_state *s);

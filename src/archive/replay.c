@@ -1,7 +1,7 @@
 /* Reading one history of an archive. See replay.h.
  *
  * The data at a given time is restored from the newest *base* (a backup of all
- * keys) before that time, and the changes after this base (merged.h,
+ * keys) before that time, and the changes after this base (chain.h,
  * playback.h).
  *
  * To list changes, reading begins at the newest base before the first of them.
@@ -11,17 +11,8 @@
 
 #include <inttypes.h>
 
-#include "src/archive/base.h"
 #include "src/base/alloc.h"
-#include "src/kv/kvstore.h"
-#include "src/os/time_text.h"
-
-/* A running member writes each change within DELAY_S. If there are no changes,
- * it writes a line without a change within SILENCE_S (archive.c). */
-#define DELAY_S   5
-#define SILENCE_S 65
-
-#define LIST_KEYS 4096 /* number of keys read from a store at once */
+#include "src/kv/users.h"
 
 /* Return whether a change was made before the time in `m`, or up to the
  * revision in `m`. */
@@ -57,11 +48,12 @@ static void add_doubt(struct doubt *d, const struct line *l)
 
 /* --- passing on archived changes --- */
 
-static void pass(struct reading *r, const struct kv_change *c, int64_t second,
-                 struct bytes by)
+static void pass(struct reading *r, const struct kv_change *c,
+                 const struct line *l)
 {
     r->has_passed = true;
-    r->q->cb(r->q->arg, c, second, by);
+    r->out->is_expired = l->is_expired;
+    r->q->cb(r->q->arg, c, l->second, l->by);
 }
 
 /* Add a change to r->held, as two lines: the key with its new value, and the
@@ -91,7 +83,7 @@ void reading_pass_held(struct reading *r)
                               .has_before = before.kind == LINE_PUT,
                               .before = before.pair};
 
-        pass(r, &c, l.second, l.by);
+        pass(r, &c, &l);
     }
     buf_reset(&r->held);
 }
@@ -114,284 +106,237 @@ static void on_change(void *arg, const struct kv_change *c,
         }
     } else if (r->since_doubt.first == 0) {
         reading_pass_held(r);
-        pass(r, c, l->second, l->by);
+        pass(r, c, l);
     }
 }
 
 /* --- finding and loading bases --- */
 
-/* Find the newest base before `at`. If `after` is not NULL, find the oldest
- * base between the revision *after and `at`. */
-static struct base find_base(const struct reading *r,
-                             const struct archive_moment *at,
-                             const uint64_t *after)
+/* Return whether `b` is a usable base from before `at` and r->stop. */
+static bool is_base_before(const struct reading *r,
+                           const struct history_file *b,
+                           const struct archive_moment *at)
 {
-    struct base best = {0};
-
-    for (size_t i = 0; i < r->all->n_folders; i++) {
-        const struct history_folder *f = &r->all->folders[i];
-
-        for (size_t j = 0; f->history == r->history && j < f->files.bases.n;
-             j++) {
-            const struct folder_file *b = &f->files.bases.items[j];
-            bool fits = is_before(b->second, b->revision, at) &&
-                        (after == NULL || b->revision > *after);
-            bool is_better =
-                best.file == NULL ||
-                (after == NULL ? b->revision > best.file->revision
-                               : b->revision < best.file->revision);
-
-            if (fits && is_better) {
-                best = (struct base){i, j, b};
-            }
-        }
-    }
-    return best;
+    return b->f.is_base && !b->is_bad &&
+           is_before(b->f.until, b->f.to.revision, at) &&
+           (r->stop.sum == 0 || b->f.to.revision < r->stop.revision ||
+            point_equal(b->f.to, r->stop));
 }
 
-/* Remove an unusable base from the list of bases. Its file is not deleted. */
-static void forget_base(struct reading *r, const struct base *b)
+/* Find the newest base before `at`, or return NULL. */
+static struct history_file *newest_base(const struct reading *r,
+                                        const struct archive_moment *at)
 {
-    struct folder_files *files = &r->all->folders[b->folder].files.bases;
+    const struct archive_history *h = reading_history(r);
 
-    xfree(files->items[b->index].path);
-    files->n--;
-    memmove(files->items + b->index, files->items + b->index + 1,
-            (files->n - b->index) * sizeof(*files->items));
-}
-
-/* Return the revision after which the archived changes begin, or UINT64_MAX if
- * there are no changes. */
-static uint64_t first_revision(const struct reading *r)
-{
-    uint64_t first = UINT64_MAX;
-
-    for (size_t i = 0; i < r->all->n_folders; i++) {
-        const struct folder_files *f = &r->all->folders[i].files.changes;
-
-        if (r->all->folders[i].history == r->history && f->n > 0 &&
-            f->items[0].revision < first) {
-            first = f->items[0].revision;
+    for (size_t i = h->n_files; i-- > 0;) {
+        if (is_base_before(r, h->files[i], at)) {
+            return h->files[i];
         }
     }
-    return first;
+    return NULL;
+}
+
+/* Find the oldest base from `revision` on and before r->at, or return NULL. */
+static struct history_file *oldest_base(const struct reading *r,
+                                        uint64_t revision)
+{
+    const struct archive_history *h = reading_history(r);
+
+    for (size_t i = history_files_find(h->files, h->n_files, revision);
+         i < h->n_files; i++) {
+        if (is_base_before(r, h->files[i], &r->at)) {
+            return h->files[i];
+        }
+    }
+    return NULL;
 }
 
 bool reading_restore(const struct reading *r, size_t history,
-                     const struct archive_moment *at, struct archive_state *out)
+                     const struct archive_moment *at, struct point stop,
+                     struct archive_state *out)
 {
-    struct archive_query q = {
-        .fs = r->q->fs, .dir = r->q->dir, .at = *at, .now = r->q->now};
-    struct reading own = {
-        .q = &q, .all = r->all, .history = history, .at = *at, .out = out};
+    struct archive_query q = {.dir = r->q->dir, .at = *at, .now = r->q->now};
+    struct reading own = {.q = &q,
+                          .all = r->all,
+                          .history = history,
+                          .at = *at,
+                          .stop = stop,
+                          .out = out};
     struct errmsg em;
-    bool ok;
 
     *out = (struct archive_state){0};
     buf_init(&out->notes, BUF_UNLIMITED);
     buf_init(&own.users, BUF_UNLIMITED);
-    ok = reading_run(&own, &em) == 0 && reading_check_end(&own, &em) == 0;
-    merged_close(&own.lines);
+    bool ok = reading_run(&own, &em) == 0 && reading_check_end(&own, &em) == 0;
+
+    chain_close(&own.lines);
     buf_release(&own.users);
     return ok;
 }
 
-/* Return whether the first line of r->history has no time. This is so if a
- * restored cluster has archived all its changes. */
-static bool begins_without_time(const struct reading *r, uint64_t first)
-{
-    for (size_t i = 0; i < r->all->n_folders; i++) {
-        const struct history_folder *f = &r->all->folders[i];
-
-        if (f->history == r->history && f->files.changes.n > 0 &&
-            f->files.changes.items[0].revision == first) {
-            struct line l = folder_first_line(&f->files, 0);
-
-            if (l.kind == LINE_BEGIN && l.second == 0) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-struct comparison {
-    const struct kvstore *parent;
-    uint64_t first;
-    bool differs;
-};
-
-static bool compare_pair(void *arg, const struct kv_pair *pair)
-{
-    struct comparison *c = arg;
-    struct kv_pair before;
-
-    c->differs = pair->numbers.mod <= c->first &&
-                 (!kvstore_get_pair(c->parent, pair->key, &before) ||
-                  before.numbers.mod != pair->numbers.mod);
-    return !c->differs;
-}
-
-/* Return whether the next base has no change that was made between the state in
- * `parent` and the revision `first`. */
-static bool fits_next_base(const struct reading *r,
-                           const struct kvstore *parent, uint64_t first)
-{
-    const struct archive_moment any = {0};
-    struct base b = find_base(r, &any, &first);
-    struct comparison c = {.parent = parent, .first = first};
-    struct bytes after = {0};
-    struct kvstore *store;
-    struct errmsg em;
-
-    if (b.file == NULL) {
-        return true;
-    }
-    store = kvstore_new(0);
-    c.differs = base_read(r->q->fs, b.file->path, store, &em) < 0;
-    while (!c.differs &&
-           kvstore_list(store, (struct bytes){0}, &after,
-                        kvstore_revision(store), LIST_KEYS, compare_pair, &c)) {
-    }
-    kvstore_free(store);
-    return !c.differs;
-}
-
-/* Return the state before the first change of r->history, which is the last one
- * that its parent shares. Returns NULL if it is unknown, for example because a
- * restored cluster did not archive its first changes. */
-static struct kvstore *state_of_parent(const struct reading *r, uint64_t first)
+/* Return the state at the first point of r->history, from the files of its
+ * parent, or NULL. Without a checksum, its users are not certain, so it only
+ * serves to list changes. */
+static struct kvstore *state_of_parent(const struct reading *r)
 {
     const struct archive_history *h = reading_history(r);
-    struct archive_moment at = {.revision = h->shared};
+    struct archive_moment at = {.revision = h->shared.revision};
     struct kvstore *store = NULL;
     struct archive_state parent;
 
-    if (h->parent == NO_HISTORY || h->shared == 0 ||
-        (first != h->shared && !begins_without_time(r, first))) {
+    if (!history_joins_parent(h) || (h->shared.sum == 0 && r->q->cb == NULL)) {
         return NULL;
     }
-    if (reading_restore(r, h->parent, &at, &parent) &&
-        fits_next_base(r, parent.store, first)) {
+    if (reading_restore(r, h->parent, &at, h->shared, &parent) &&
+        (h->shared.sum == 0 || parent.sum == h->shared.sum)) {
         store = parent.store;
         parent.store = NULL;
+        kvstore_go_on_at(store, h->first->f.from.revision);
     }
     archive_state_release(&parent);
     return store;
 }
 
-/* Create the store from the base `b`. Without a base, use the state of the
- * parent history, or create an empty store. Returns ERR_NOT_FOUND if the
- * archive lacks a necessary base. */
-static int load_base(struct reading *r, const struct base *b, struct errmsg *em)
+/* Begin to apply the lines after the point `from` to `store`. */
+static void use_store(struct reading *r, struct kvstore *store,
+                      struct point from, bool is_partial)
 {
-    uint64_t first = b->file == NULL ? first_revision(r) : b->file->revision;
-    bool is_partial = b->file == NULL && first > REVISION_OF_NOTHING;
-    bool is_of_parent;
-    struct kvstore *store;
-    int rc = 0;
-
-    if (first == UINT64_MAX || (is_partial && r->q->cb == NULL)) {
-        return ERR_NOT_FOUND;
-    }
-    store = is_partial ? state_of_parent(r, first) : NULL;
-    is_of_parent = store != NULL;
-    is_partial = is_partial && !is_of_parent;
-    if (store == NULL) {
-        store = kvstore_new(0);
-        if (b->file != NULL) {
-            rc = base_read(r->q->fs, b->file->path, store, em);
-        } else {
-            kvstore_begin_revisions(store);
-        }
-    }
-    if (rc < 0) {
-        kvstore_free(store);
-        return rc;
-    }
     kvstore_free(r->out->store);
     r->out->store = store;
-    r->out->revision = first;
-    r->out->second = 0;
-    r->base = *b;
+    r->out->revision = from.revision;
+    r->out->sum = from.sum;
+    r->out->second = r->out->until = 0;
     r->at_doubt = (struct doubt){0};
-    r->is_wrong = false;
     buf_reset(&r->users);
-    merged_close(&r->lines);
-    merged_open(&r->lines, r->all, r->history, first);
+    chain_close(&r->lines);
+    chain_open(&r->lines, r->all, r->history, from);
     r->playback = (struct playback){.is_partial = is_partial,
-                                    .is_of_parent = is_of_parent,
                                     .cb = r->q->cb == NULL ? NULL : on_change,
                                     .arg = r};
     playback_begin(&r->playback, store);
-    return 0;
+}
+
+/* Begin with a base. If it cannot be read, it is not tried again. */
+static bool load_base(struct reading *r, struct history_file *b)
+{
+    struct kvstore *store = kvstore_new(0);
+    struct errmsg em;
+
+    b->is_bad = histories_read_base(r->all, b, store, &em) < 0;
+    if (b->is_bad) {
+        (void)buf_printf(&r->out->notes, "%s\n", em.text);
+        kvstore_free(store);
+        return false;
+    }
+    r->base = b;
+    use_store(r, store, b->f.to, false);
+    return true;
+}
+
+/* Begin at the first point of r->history, without a base. Returns false if the
+ * state there is needed, and unknown. */
+static bool load_first(struct reading *r)
+{
+    const struct archive_history *h = reading_history(r);
+    struct kvstore *store = state_of_parent(r);
+    bool is_partial = store == NULL && !history_begins_empty(h);
+
+    if (is_partial && (r->q->cb == NULL || h->first->f.is_base)) {
+        return false;
+    }
+    if (store == NULL) {
+        store = kvstore_new(0);
+        kvstore_begin_revisions(store);
+    }
+    r->base = NULL;
+    use_store(r, store, h->first->f.from, is_partial);
+    return true;
 }
 
 /* --- lines of the archive --- */
 
-static void note_change(struct reading *r, const struct line *l)
+/* Return whether a step leaves the users as they are. */
+static bool keeps_users(const struct reading *r, const struct line *l)
 {
-    if (order_of(l, &r->at) == UNCERTAIN) {
+    struct buf users;
+
+    buf_init(&users, BUF_UNLIMITED);
+    kvstore_save_users(r->out->store, &users);
+    bool keeps = bytes_equal(buf_bytes(&users), l->users);
+
+    buf_release(&users);
+    return keeps;
+}
+
+/* Apply a change of a key, or a step. */
+static void apply_event(struct reading *r, const struct line *l,
+                        enum order order)
+{
+    bool is_change = line_is_change(l);
+    bool is_doubtful = order == UNCERTAIN && (is_change || !keeps_users(r, l));
+
+    if (r->users.len > 0) { /* they were from before this event */
+        (void)kvstore_load_users(r->out->store, buf_bytes(&r->users));
+        buf_reset(&r->users);
+    }
+    if (!playback_line(&r->playback, l)) {
+        chain_reject(&r->lines);
+        return;
+    }
+    if (is_doubtful) {
         add_doubt(&r->at_doubt, l);
-    } else {
+    } else if (order == BEFORE) {
         r->at_doubt = (struct doubt){0};
     }
     if (!l->is_followed) {
         r->out->revision = l->revision;
-        r->out->second = l->second;
-        r->is_wrong = false;
+        r->out->second = is_change ? l->second : r->out->second;
     }
 }
 
-/* Apply the users and roles in `l`, unless they seem to be from after r->at. */
-static bool apply_users(struct reading *r, const struct line *l)
+/* Apply a line that is no event. Users of the old form wait in r->users if they
+ * seem to be from after r->at. */
+static void apply_other(struct reading *r, const struct line *l)
 {
-    buf_reset(&r->users);
-    if (r->at.second != 0 && l->second >= r->at.second) {
-        (void)buf_append(&r->users, l->users.data, l->users.len);
-        return true;
-    }
-    return playback_line(&r->playback, l);
-}
-
-/* Apply r->users before a change that was made before r->at. */
-static void apply_late_users(struct reading *r)
-{
-    struct line l = {.kind = LINE_USERS, .users = buf_bytes(&r->users)};
-
-    if (l.users.len > 0) {
-        (void)playback_line(&r->playback, &l);
+    if (l->kind == LINE_USERS) {
         buf_reset(&r->users);
     }
+    if (l->kind == LINE_USERS && r->at.second != 0 &&
+        l->second >= r->at.second) {
+        (void)buf_append(&r->users, l->users.data, l->users.len);
+    } else if (!playback_line(&r->playback, l)) {
+        chain_reject(&r->lines);
+    } else if (l->kind == LINE_MARK && l->latest != 0 &&
+               l->latest < r->at.second && l->revision == r->out->revision) {
+        r->at_doubt = (struct doubt){0};
+    }
 }
 
-/* Apply the archived changes up to r->at, but none after the revision
+/* Apply the lines up to r->at and r->stop, but no change after the revision
  * `limit`. */
 static void apply_lines(struct reading *r, uint64_t limit)
 {
     struct line l;
 
-    while (merged_next(&r->lines, &l)) {
-        if (line_is_change(&l) && order_of(&l, &r->at) == AFTER) {
-            r->is_reached = true;
+    for (;;) {
+        r->out->sum = r->lines.at.sum;
+        r->is_reached = r->stop.sum != 0 && point_equal(r->lines.at, r->stop);
+        if (r->is_reached || !chain_next(&r->lines, &l)) {
             return;
         }
-        if (line_is_change(&l) && l.revision > limit) {
+        if (!line_is_change(&l) && l.sum == 0) {
+            apply_other(r, &l);
+            continue;
+        }
+        enum order order = order_of(&l, &r->at);
+
+        if (order == AFTER || l.revision > limit) {
+            r->is_reached = order == AFTER;
+            r->out->until = l.second;
             return;
         }
-        if (line_is_change(&l)) {
-            apply_late_users(r);
-        }
-        if (l.kind == LINE_USERS ? !apply_users(r, &l)
-                                 : !playback_line(&r->playback, &l)) {
-            r->is_wrong = true;
-            merged_reject(&r->lines);
-        } else if (line_is_change(&l)) {
-            note_change(r, &l);
-        } else if (l.kind == LINE_MARK && l.latest != 0 &&
-                   l.latest < r->at.second) {
-            r->at_doubt = (struct doubt){0};
-        }
+        apply_event(r, &l, order);
     }
 }
 
@@ -399,70 +344,67 @@ static void apply_lines(struct reading *r, uint64_t limit)
  * last, and whether a file was damaged. */
 static void end_lines(struct reading *r)
 {
+    const struct history_file *last = r->lines.source != NULL ? r->lines.source
+                                      : r->base != NULL
+                                          ? r->base
+                                          : reading_history(r)->first;
     struct archive_state *out = r->out;
 
     playback_end(&r->playback);
     out->is_partial = r->playback.is_partial;
-    if (r->lines.broken != NULL) {
-        (void)buf_printf(&out->notes, "%s is damaged\n", r->lines.broken);
+    if (out->until == 0) {
+        out->until = chain_until(&r->lines);
+    }
+    if (r->lines.damage.text[0] != '\0') {
+        (void)buf_printf(&out->notes, "%s\n", r->lines.damage.text);
     }
     xfree(out->folder);
-    out->folder = xstrdup(
-        r->all->folders[r->lines.has_lines ? r->lines.source : r->base.folder]
-            .dir);
+    out->folder = histories_path(r->all, r->all->folders[last->folder].name);
 }
 
 /* --- the end of the archive --- */
 
-/* Return the time up to which the archive has all changes. */
-static int64_t known_until(const struct reading *r)
+static bool is_at_end(const struct reading *r)
 {
-    const struct archive_history *h = reading_history(r);
+    struct point last = reading_history(r)->last->f.to;
 
-    return r->out->revision >= h->revision && h->second > r->lines.second
-               ? h->second
-               : r->lines.second;
+    return r->out->revision >= last.revision &&
+           (last.sum == 0 || r->out->sum == 0 || last.sum == r->out->sum);
 }
 
-/* Return whether there were probably no changes between the end of the archive
- * and the requested time r->at. A running member writes changes within DELAY_S.
- * If there are none, it writes a line without a change within SILENCE_S. */
-static bool was_silent(const struct reading *r)
+static int check_time(struct reading *r, struct errmsg *em)
 {
-    const struct archive_history *h = reading_history(r);
-    int64_t known = known_until(r);
-    int64_t second = r->at.second;
+    char known[TIME_TEXT_ZONE_SIZE];
+    char until[TIME_TEXT_ZONE_SIZE];
 
-    return r->q->now != 0 && r->out->revision >= h->revision && !h->has_rest &&
-           known != 0 && second > known + DELAY_S &&
-           second <= known + SILENCE_S && second + DELAY_S <= r->q->now;
-}
-
-static void note_silence(const struct reading *r)
-{
-    char known[TIME_TEXT_SIZE];
-    char until[TIME_TEXT_SIZE];
-
-    time_text_print(known_until(r), known);
-    time_text_print(r->at.second, until);
-    (void)buf_printf(&r->out->notes,
-                     "nothing was archived from %s to %s: this is the last "
-                     "state, which is right if the archive was working then\n",
-                     known, until);
+    if (!r->is_reached && r->at.second > r->out->until) {
+        if (!is_at_end(r) ||
+            r->at.second > history_last_second(reading_history(r), r->q->now)) {
+            return reading_refuse_moment(r, em);
+        }
+        (void)buf_printf(
+            &r->out->notes,
+            "nothing was archived from %s to %s: this is the last "
+            "state, which is right if the archive was working then\n",
+            time_text_print_in(r->out->until, r->q->zone, known),
+            time_text_print_in(r->at.second, r->q->zone, until));
+    }
+    return r->at_doubt.first != 0 ? reading_refuse_doubt(r, &r->at_doubt, em)
+                                  : 0;
 }
 
 /* Report that the newest changes in the archive cannot be read. */
 static void note_end(const struct reading *r)
 {
-    const struct archive_history *h = reading_history(r);
+    uint64_t last = reading_history(r)->last->f.to.revision;
     struct buf *notes = &r->out->notes;
 
-    if (r->out->revision < h->revision) {
+    if (r->out->revision < last) {
         (void)buf_printf(notes,
                          "the changes after revision %" PRIu64
                          " and up to %" PRIu64
                          " cannot be read, because something is missing\n",
-                         r->out->revision, h->revision);
+                         r->out->revision, last);
     } else {
         (void)buf_printf(notes,
                          "the end of the archive, after revision %" PRIu64
@@ -473,33 +415,24 @@ static void note_end(const struct reading *r)
 
 int reading_check_end(struct reading *r, struct errmsg *em)
 {
-    const struct archive_history *h = reading_history(r);
-    const struct archive_moment *at = &r->at;
     struct archive_state *out = r->out;
 
-    if (r->is_wrong && r->q->cb == NULL) {
+    if (r->lines.is_wrong && r->q->cb == NULL) {
         return errmsg_text(em, ERR_DAMAGED,
                            "%s: the changes after revision %" PRIu64
                            " do not fit to the state before them",
                            out->folder, out->revision);
     }
-    if (at->second != 0) {
-        if (!r->is_reached && at->second > known_until(r)) {
-            if (!was_silent(r)) {
-                return reading_refuse_moment(r, em);
-            }
-            note_silence(r);
-        }
-        return r->at_doubt.first != 0
-                   ? reading_refuse_doubt(r, &r->at_doubt, em)
-                   : 0;
+    if (r->at.second != 0) {
+        return check_time(r, em);
     }
-    if (at->revision != 0) {
-        return r->is_reached || at->revision <= out->revision
+    if (r->at.revision != 0) {
+        return r->is_reached || r->at.revision <= out->revision
                    ? 0
                    : reading_refuse_moment(r, em);
     }
-    out->is_damaged = out->revision < h->revision || h->has_rest;
+    out->is_damaged =
+        !r->is_reached && (!is_at_end(r) || reading_history(r)->has_rest);
     if (out->is_damaged) {
         note_end(r);
     }
@@ -523,7 +456,7 @@ static void note_beginning(struct reading *r)
 {
     if (r->q->cb != NULL && r->out->revision > REVISION_OF_NOTHING &&
         reading_history(r)->parent == NO_HISTORY &&
-        !is_before(r->base.file == NULL ? INT64_MAX : r->base.file->second,
+        !is_before(r->base == NULL ? INT64_MAX : r->base->f.until,
                    r->out->revision, &r->q->since)) {
         (void)buf_printf(&r->out->notes,
                          "the archive begins after revision %" PRIu64
@@ -532,94 +465,67 @@ static void note_beginning(struct reading *r)
     }
 }
 
-/* Find the base with the state before all archived changes. */
-static struct base find_first_base(const struct reading *r)
+/* Begin with the newest base from before `before` that can be read, or else at
+ * the first point. */
+static bool begin(struct reading *r, const struct archive_moment *before)
 {
-    uint64_t first = first_revision(r);
-    uint64_t after = first - 1;
-    struct base b = find_base(r, &r->at, &after);
+    uint64_t first = reading_history(r)->first->f.from.revision;
+    struct history_file *b;
 
-    return b.file != NULL && b.file->revision == first ? b : (struct base){0};
-}
-
-/* Load the newest base that is older than `before`. If it cannot be read, try
- * older ones. */
-static int begin(struct reading *r, const struct archive_moment *before,
-                 struct errmsg *em)
-{
-    struct base b = find_base(r, before, NULL);
-    int rc;
-
-    if (b.file == NULL && r->q->cb != NULL) {
-        b = find_first_base(r);
+    while ((b = newest_base(r, before)) != NULL) {
+        if (load_base(r, b)) {
+            return true;
+        }
     }
-    rc = load_base(r, &b, em);
-
-    while (rc < 0 && b.file != NULL) {
-        (void)buf_printf(&r->out->notes, "%s\n", em->text);
-        forget_base(r, &b);
-        b = find_base(r, before, NULL);
-        rc = load_base(r, &b, em);
+    while (r->q->cb != NULL && (b = oldest_base(r, first)) != NULL &&
+           b->f.to.revision == first) {
+        if (load_base(r, b)) {
+            return true;
+        }
     }
-    return rc;
+    return load_first(r);
 }
 
-/* Return whether r->out->store may lack keys, because it was begun without a
- * base. */
-static bool lacks_base(const struct reading *r)
-{
-    return r->playback.is_partial || r->playback.is_of_parent;
-}
-
-/* Load the next readable base. Returns false if there is none. */
-static bool go_on(struct reading *r, struct errmsg *em)
+/* Load the next readable base, after a gap or to replace a store that lacks
+ * keys. Returns false if there is none. */
+static bool go_on(struct reading *r)
 {
     uint64_t revision = r->out->revision;
-    uint64_t after = revision - lacks_base(r);
-    struct base b = find_base(r, &r->at, &after);
+    struct history_file *b;
 
-    while (b.file != NULL) {
-        if (load_base(r, &b, em) == 0) {
+    while ((b = oldest_base(r, revision + !r->playback.is_partial)) != NULL) {
+        if (load_base(r, b)) {
             note_gap(r, revision, r->out->revision);
             return true;
         }
-        (void)buf_printf(&r->out->notes, "%s\n", em->text);
-        forget_base(r, &b);
-        b = find_base(r, &r->at, &after);
     }
     return false;
 }
 
-/* Return the last revision to read into r->out->store, or UINT64_MAX. If the
- * store was begun without a base, it may lack keys. Then reading stops at the
- * next base, from which a complete store is made. */
+/* Return the last revision to read into r->out->store, or UINT64_MAX. A store
+ * that lacks keys is only used up to the next base. */
 static uint64_t limit_of(const struct reading *r)
 {
-    struct base b = {0};
+    const struct history_file *b =
+        r->playback.is_partial ? oldest_base(r, r->out->revision) : NULL;
 
-    if (lacks_base(r)) {
-        b = find_base(r, &r->at, &r->out->revision);
-    }
-    return b.file == NULL ? UINT64_MAX : b.file->revision;
+    return b == NULL ? UINT64_MAX : b->f.to.revision;
 }
 
 int reading_run(struct reading *r, struct errmsg *em)
 {
-    const struct archive_moment *from =
-        r->q->cb == NULL ? &r->at : &r->q->since;
-    int rc;
+    bool lists = r->q->cb != NULL;
 
-    r->is_reached = false;
-    while ((rc = begin(r, from, em)) == 0) {
+    while (begin(r, lists ? &r->q->since : &r->at)) {
         note_beginning(r);
         do {
             apply_lines(r, limit_of(r));
             end_lines(r);
-        } while (!r->is_reached && r->q->cb != NULL && go_on(r, em));
-        if (!r->is_wrong || r->q->cb != NULL || r->base.file == NULL) {
-            break;
+        } while (!r->is_reached && lists && go_on(r));
+        if (!r->lines.is_wrong || lists || r->base == NULL) {
+            return 0;
         }
-        forget_base(r, &r->base);
+        r->base->is_bad = true;
     }
-    return rc == ERR_NOT_FOUND ? reading_refuse_moment(r, em) : rc;
+    return r->lines.is_wrong ? 0 : reading_refuse_moment(r, em);
 }

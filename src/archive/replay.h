@@ -7,16 +7,9 @@
 #ifndef SRC_ARCHIVE_REPLAY_H
 #define SRC_ARCHIVE_REPLAY_H
 
-#include "src/archive/merged.h"
+#include "src/archive/chain.h"
 #include "src/archive/playback.h"
 #include "src/archive/query.h"
-
-/* A base file, in the folder of a member. */
-struct base {
-    size_t folder;
-    size_t index;
-    const struct folder_file *file; /* NULL if there is none */
-};
 
 /* Changes that may have been made before or after a requested time, because
  * their time is unknown or a clock was wrong. */
@@ -32,21 +25,21 @@ struct reading {
     struct histories *all;
     size_t history;
     struct archive_moment at; /* read changes up to this time or revision */
+    struct point stop; /* and not beyond this point, unless its sum is 0 */
     struct archive_state *out;
 
-    struct base base; /* base from which out->store was made */
-    struct merged lines;
+    struct history_file *base; /* from which out->store was made, or NULL */
+    struct chain lines;
     struct playback playback;
     bool is_reached;       /* there is a change after `at` */
-    bool is_wrong;         /* the last changes contradict out->store */
     struct doubt at_doubt; /* the last changes may have been made after `at` */
     /* Changes that may have been made before q->since. They wait here until a
      * later change shows whether they were. */
     struct buf held;
     struct doubt since_doubt; /* changes in `held` while a clock was wrong */
     bool has_passed;          /* q->cb has received a change */
-    /* Last users and roles that seem to be from after `at`. A member may have
-     * noticed them late, which a later change from before `at` shows. */
+    /* Last users of the old form that seem to be from after `at`. A member may
+     * have noticed them late, which a later change from before `at` shows. */
     struct buf users;
 };
 
@@ -66,10 +59,11 @@ MUST_CHECK int reading_run(struct reading *r, struct errmsg *em);
 /* Check whether the restored data is that of the requested time or revision. */
 MUST_CHECK int reading_check_end(struct reading *r, struct errmsg *em);
 
-/* Restore the state of another history at the moment `at`. Returns false if the
- * archive lacks it. *out must be released in both cases. */
+/* Restore the state of another history at the moment `at`, or at `stop`.
+ * Returns false if the archive lacks it. *out must be released in both cases.
+ */
 bool reading_restore(const struct reading *r, size_t history,
-                     const struct archive_moment *at,
+                     const struct archive_moment *at, struct point stop,
                      struct archive_state *out);
 
 /* Pass the changes in r->held to q->cb. */
@@ -96,7 +90,7 @@ int reading_refuse_doubt(const struct reading *r, const struct doubt *d,
 int reading_refuse_choice(const struct reading *r, const bool *may, size_t n,
                           struct errmsg *em);
 
-/* The requested time is before the history `next` began, which continues
+/* The requested time is before the old folder `next` began, which continues
  * r->history. It is unknown whether a copy of the machine has made the changes
  * that only r->history has. */
 int reading_refuse_past(const struct reading *r, size_t next,

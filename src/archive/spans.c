@@ -1,12 +1,16 @@
-/* Finding what can be restored. See spans.h. */
+/* Describes the histories of an archive. See spans.h. */
 
 #include "src/archive/spans.h"
 
-#include <stdlib.h>
+#include <errno.h>
+#include <inttypes.h>
 
-#include "src/archive/tail.h"
 #include "src/base/alloc.h"
-#include "src/os/time_text.h"
+#include "src/base/text.h"
+
+#define SHOWN_BYTES ((size_t)60) /* longer values are cut when printed */
+
+/* --- spans of time --- */
 
 void spans_release(struct spans *s)
 {
@@ -14,148 +18,167 @@ void spans_release(struct spans *s)
     *s = (struct spans){0};
 }
 
-/* Add the time span of the files [first, end). No changes are missing from one
- * file to the next. */
-static void add_run(struct spans *s, const struct folder *f, size_t first,
-                    size_t end)
+/* Add the span of the files from the i-th on, up to the next gap. Returns the
+ * index of the file after the gap. */
+static size_t add_span(const struct archive_history *h, size_t i,
+                       struct spans *out)
 {
-    struct span span = {.first = f->changes.items[first].revision,
-                        .from = folder_first_line(f, first).second};
+    struct span span = {.last = h->files[i]->f.from.revision};
 
-    for (size_t i = end; span.last == 0 && i-- > first;) {
-        struct tail tail;
-
-        tail_read(f, i, &tail);
-        span.last = tail.revision;
-        span.to = tail.second;
+    /* Only the first state is known without a base. */
+    if (i == 0 && (history_begins_empty(h) ||
+                   (history_joins_parent(h) && h->shared.sum != 0))) {
+        span = (struct span){max_u64(span.last, 1), span.last, h->began, 0};
     }
-    if (span.last > 0) {
-        s->items = xgrow(s->items, &s->cap, s->n + 1, sizeof(*s->items));
-        s->items[s->n++] = span;
-    }
-}
+    for (; i < h->n_files && h->files[i]->f.from.revision <= span.last; i++) {
+        const struct archive_file *f = &h->files[i]->f;
 
-static void add_folder(struct spans *s, const struct folder *f)
-{
-    size_t first = 0;
-
-    for (size_t i = 1; i <= f->changes.n; i++) {
-        if (i == f->changes.n || folder_first_line(f, i).kind == LINE_BEGIN) {
-            add_run(s, f, first, i);
-            first = i;
+        if (f->is_base && span.first == 0) {
+            span.first = f->to.revision;
+            span.from = f->until;
+        } else if (!f->is_base) {
+            span.last = max_u64(span.last, f->to.revision);
+            span.to = f->until > span.to ? f->until : span.to;
         }
     }
-}
-
-static int compare_spans(const void *a, const void *b)
-{
-    const struct span *x = a;
-    const struct span *y = b;
-
-    return x->first != y->first ? (x->first < y->first ? -1 : 1)
-           : x->last != y->last ? (x->last < y->last ? -1 : 1)
-                                : 0;
-}
-
-/* Join the spans that overlap. */
-static void join(struct spans *s)
-{
-    size_t n = 0;
-
-    if (s->n > 0) {
-        qsort(s->items, s->n, sizeof(*s->items), compare_spans);
+    if (span.first != 0) {
+        span.from = span.from != 0 && span.from < span.to ? span.from + 1 : 0;
+        out->items =
+            xgrow(out->items, &out->cap, out->n + 1, sizeof(*out->items));
+        out->items[out->n++] = span;
     }
-    for (size_t i = 0; i < s->n; i++) {
-        struct span *last = n == 0 ? NULL : &s->items[n - 1];
-        const struct span *next = &s->items[i];
-
-        if (last == NULL || next->first > last->last) {
-            s->items[n++] = *next;
-        } else if (next->last >= last->last) {
-            last->to = next->last > last->last || next->to > last->to
-                           ? next->to
-                           : last->to;
-            last->last = next->last;
-        }
-    }
-    s->n = n;
-}
-
-static const struct folder_file *find_base(const struct histories *all,
-                                           size_t history, uint64_t first,
-                                           uint64_t last)
-{
-    const struct folder_file *best = NULL;
-
-    for (size_t i = 0; i < all->n_folders; i++) {
-        const struct folder_files *bases = &all->folders[i].files.bases;
-
-        for (size_t j = 0; all->folders[i].history == history && j < bases->n;
-             j++) {
-            const struct folder_file *b = &bases->items[j];
-
-            if (b->revision >= first && b->revision <= last &&
-                (best == NULL || b->revision < best->revision ||
-                 (b->revision == best->revision && b->second < best->second))) {
-                best = b;
-            }
-        }
-    }
-    return best;
-}
-
-/* Let each time span begin at its first base, because a restore needs one. Only
- * the changes of a new, empty cluster need no base. */
-static void begin_with_bases(struct spans *s, const struct histories *all,
-                             size_t history)
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i < s->n; i++) {
-        struct span span = s->items[i];
-        const struct folder_file *base =
-            find_base(all, history, span.first, span.last);
-
-        if (span.first > REVISION_OF_NOTHING || span.from == 0) {
-            if (base == NULL) {
-                continue;
-            }
-            span.first = base->revision;
-            span.from = base->second;
-        }
-        span.from = span.from < span.to ? span.from + 1 : 0;
-        s->items[n++] = span;
-    }
-    s->n = n;
+    return i;
 }
 
 void spans_find(const struct histories *all, size_t history, struct spans *out)
 {
+    const struct archive_history *h = &all->items[history];
+
     *out = (struct spans){0};
-    for (size_t i = 0; i < all->n_folders; i++) {
-        if (all->folders[i].history == history) {
-            add_folder(out, &all->folders[i].files);
-        }
+    for (size_t i = 0; i < h->n_files;) {
+        i = add_span(h, i, out);
     }
-    join(out);
-    begin_with_bases(out, all, history);
 }
 
-void spans_print(const struct spans *s, struct buf *b)
+void spans_print(const struct spans *s, struct time_zone zone, struct buf *b)
 {
     for (size_t i = 0; i < s->n; i++) {
-        char from[TIME_TEXT_SIZE];
-        char to[TIME_TEXT_SIZE];
-        char range[2 * TIME_TEXT_SIZE + 4];
+        char from[TIME_TEXT_ZONE_SIZE];
+        char to[TIME_TEXT_ZONE_SIZE];
 
-        if (s->items[i].from == 0) {
+        if (s->items[i].from != 0) {
+            (void)buf_printf(b, "%s%s to %s", b->len == 0 ? "" : ", ",
+                             time_text_print_in(s->items[i].from, zone, from),
+                             time_text_print_in(s->items[i].to, zone, to));
+        }
+    }
+}
+
+/* --- descriptions of histories --- */
+
+const struct file_head *histories_next_member(const struct histories *all,
+                                              size_t history, uint64_t id)
+{
+    const struct archive_history *h = &all->items[history];
+    const struct file_head *next = NULL;
+
+    for (size_t i = h->n_files; i-- > 0;) {
+        const struct file_head *head = &all->folders[h->files[i]->folder].head;
+
+        if (head->urls != NULL && head->member > id &&
+            (next == NULL || head->member < next->member)) {
+            next = head;
+        }
+    }
+    return next;
+}
+
+void histories_print_members(const struct histories *all, size_t history,
+                             struct buf *b)
+{
+    const struct file_head *m = histories_next_member(all, history, 0);
+
+    for (const char *before = " "; m != NULL; before = ",") {
+        (void)buf_printf(b, "%s%" PRIu64 "=%s", before, m->member, m->urls);
+        m = histories_next_member(all, history, m->member);
+    }
+}
+
+/* Append the last change of a history, if it has one. */
+static void print_last(struct histories *all, const struct archive_history *h,
+                       struct buf *b)
+{
+    size_t start = b->len;
+
+    for (size_t i = h->n_files; b->len == start && i-- > 0;) {
+        const struct archive_file *f = &h->files[i]->f;
+        struct file_lines lines;
+        struct line l;
+
+        if (f->from.revision == f->to.revision ||
+            f->to.revision < h->last->f.to.revision) {
             continue;
         }
-        time_text_print(s->items[i].from, from);
-        time_text_print(s->items[i].to, to);
-        (void)snprintf(range, sizeof(range), "%s to %s", from, to);
-        if (strstr(buf_cstr(b), range) == NULL) {
-            (void)buf_printf(b, "%s%s", b->len == 0 ? "" : ", ", range);
+        file_lines_open(&lines, all->depot, f);
+        while (file_lines_next(&lines, &l)) {
+            if (line_is_change(&l) && l.revision == f->to.revision) {
+                b->len = start;
+                (void)buf_append_str(b, ", last change: ");
+                text_put_quoted(b, l.pair.key);
+                (void)buf_append_byte(b, ' ');
+                l.pair.value.len = min_size(l.pair.value.len, SHOWN_BYTES);
+                text_put_quoted(b, l.pair.value);
+            }
         }
+        histories_close_file(all, &lines);
+    }
+}
+
+void histories_print(struct histories *all, size_t history,
+                     struct time_zone zone, struct buf *b)
+{
+    const struct archive_history *h = &all->items[history];
+    char from[TIME_TEXT_ZONE_SIZE];
+    char to[TIME_TEXT_ZONE_SIZE];
+
+    (void)buf_append_str(b, h->name == NULL ? "cluster" : h->name);
+    histories_print_members(all, history, b);
+    (void)buf_printf(b, " from %s to %s, revision %" PRIu64,
+                     time_text_print_in(h->began, zone, from),
+                     time_text_print_in(h->seen, zone, to),
+                     h->last->f.to.revision);
+    /* Only their changes tell the histories of one cluster apart. */
+    for (size_t i = 0; i < all->n; i++) {
+        if (i != history && strcmp(all->items[i].cluster, h->cluster) == 0) {
+            print_last(all, h, b);
+            break;
+        }
+    }
+}
+
+void histories_verify(struct histories *all, size_t history,
+                      struct buf *problems)
+{
+    const struct archive_history *h = &all->items[history];
+
+    for (size_t i = 0; i < h->n_files; i++) {
+        struct kvstore *store = kvstore_new(0);
+        struct file_lines l = {0};
+        struct line line;
+
+        if (h->files[i]->f.is_base) {
+            l.rc = histories_read_base(all, h->files[i], store, &l.why);
+        } else {
+            file_lines_open(&l, all->depot, &h->files[i]->f);
+            while (file_lines_next(&l, &line)) {
+            }
+            file_lines_close(&l);
+            l.rc = l.rc == ERR_EOF ? 0 : l.rc;
+        }
+        /* A member may have deleted the file since the listing. */
+        if (l.rc < 0 && l.rc != -ENOENT) {
+            (void)buf_printf(problems, "%s\n", l.why.text);
+        }
+        kvstore_free(store);
     }
 }

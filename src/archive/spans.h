@@ -1,4 +1,4 @@
-/* The spans of time for which an archive can restore the state. */
+/* What an archive can restore, and descriptions of its histories for users. */
 
 #ifndef SRC_ARCHIVE_SPANS_H
 #define SRC_ARCHIVE_SPANS_H
@@ -20,12 +20,31 @@ struct spans {
     size_t cap;
 };
 
-/* Find the time spans that can be restored. Reads only the beginning and the
- * end of files, and therefore misses most damage. */
+/* Find the time spans that can be restored. Uses only the names of the files,
+ * and therefore misses damage. */
 void spans_find(const struct histories *all, size_t history, struct spans *out);
 void spans_release(struct spans *s);
 
-/* Append "FROM to TO" for each span of time that is not in `b` yet. */
-void spans_print(const struct spans *s, struct buf *b);
+/* Append "FROM to TO" for each span of time. */
+void spans_print(const struct spans *s, struct time_zone zone, struct buf *b);
+
+/* Return the head of the member with the lowest id above `id`, or NULL. Skips
+ * members without a known URL. */
+const struct file_head *histories_next_member(const struct histories *all,
+                                              size_t history, uint64_t id);
+
+/* Append a space and the members as ID=URL,... Appends nothing if no URL is
+ * known. */
+void histories_print_members(const struct histories *all, size_t history,
+                             struct buf *b);
+
+/* Append a short description of a history. */
+void histories_print(struct histories *all, size_t history,
+                     struct time_zone zone, struct buf *b);
+
+/* Read all files of a history. Append a line to `problems` for each that cannot
+ * be read completely. */
+void histories_verify(struct histories *all, size_t history,
+                      struct buf *problems);
 
 #endif /* SRC_ARCHIVE_SPANS_H */

@@ -7,8 +7,6 @@
 
 #include "src/archive/spans.h"
 #include "src/base/alloc.h"
-#include "src/kv/kvstore.h"
-#include "src/os/time_text.h"
 
 /* Add a choice to r->out, which then owns `text`. */
 static void add_choice(const struct reading *r, const struct archive_history *h,
@@ -29,7 +27,7 @@ static void add_history(const struct reading *r, size_t history,
     struct buf text;
 
     buf_init(&text, BUF_UNLIMITED);
-    histories_print(r->all, history, &text);
+    histories_print(r->all, history, r->q->zone, &text);
     add_choice(r, &r->all->items[history], at,
                xasprintf("%s%s", buf_cstr(&text), more));
     buf_release(&text);
@@ -42,7 +40,8 @@ static void propose(const struct reading *r, const struct spans *spans)
 {
     const struct archive_history *h = reading_history(r);
     struct archive_moment at = {.revision = r->out->revision};
-    bool is_after = at.revision != 0 || r->q->at.revision > h->revision ||
+    bool is_after = at.revision != 0 ||
+                    r->q->at.revision > h->last->f.to.revision ||
                     r->q->at.second > h->seen;
 
     if (at.revision == 0 && spans->n > 0) {
@@ -55,8 +54,8 @@ static void propose(const struct reading *r, const struct spans *spans)
             xasprintf("%s, revision %" PRIu64,
                       is_after ? "the last state before it" : "the first state",
                       at.revision));
-    } else if (h->parent != NO_HISTORY && h->shared != 0) {
-        at.revision = h->shared;
+    } else if (h->parent != NO_HISTORY && h->shared.revision != 0) {
+        at.revision = h->shared.revision;
         add_choice(r, &r->all->items[h->parent], at,
                    xasprintf("the state from which this cluster was made, "
                              "revision %" PRIu64,
@@ -72,7 +71,7 @@ int reading_refuse_moment(const struct reading *r, struct errmsg *em)
 
     spans_find(r->all, r->history, &spans);
     buf_init(&text, BUF_UNLIMITED);
-    spans_print(&spans, &text);
+    spans_print(&spans, r->q->zone, &text);
     rc = errmsg_text(em, ERR_NOT_FOUND,
                      "%s does not have this moment; it has %s", r->q->dir,
                      text.len > 0  ? buf_cstr(&text)
@@ -99,7 +98,7 @@ int reading_refuse_all(struct reading *r, struct errmsg *em)
     }
     for (size_t i = 0; i < r->all->n; i++) {
         const struct archive_history *h = &r->all->items[i];
-        struct archive_moment at = {.revision = h->revision};
+        struct archive_moment at = {.revision = h->last->f.to.revision};
 
         if (h->is_named) {
             add_history(r, i, at, "");
@@ -112,13 +111,14 @@ int reading_refuse_all(struct reading *r, struct errmsg *em)
 }
 
 /* Describe why the time of some changes is not known. */
-static void explain_doubt(const struct doubt *d, struct errmsg *em)
+static void explain_doubt(const struct doubt *d, struct time_zone zone,
+                          struct errmsg *em)
 {
-    char from[TIME_TEXT_SIZE];
-    char until[TIME_TEXT_SIZE];
+    char from[TIME_TEXT_ZONE_SIZE];
+    char until[TIME_TEXT_ZONE_SIZE];
 
-    time_text_print(d->from, from);
-    time_text_print(d->until, until);
+    (void)time_text_print_in(d->from, zone, from);
+    (void)time_text_print_in(d->until, zone, until);
     if (d->from == 0) {
         (void)errmsg_text(em, 0,
                           "the changes from revision %" PRIu64 " to %" PRIu64
@@ -147,7 +147,7 @@ int reading_refuse_doubt(const struct reading *r, const struct doubt *d,
                              i == 0 ? "before" : "after", at.revision));
     }
     r->out->is_uncertain = true;
-    explain_doubt(d, &why);
+    explain_doubt(d, r->q->zone, &why);
     return errmsg_text(em, ERR_NOT_FOUND,
                        "%s: give a revision instead of a time. %" PRIu64
                        " is the state before these changes, and %" PRIu64
@@ -162,7 +162,7 @@ static void add_with_keys(const struct reading *r, size_t history)
     char more[48] = ", without this moment";
     struct archive_state state;
 
-    if (reading_restore(r, history, &r->q->at, &state)) {
+    if (reading_restore(r, history, &r->q->at, (struct point){0}, &state)) {
         (void)snprintf(more, sizeof(more), ", %zu keys",
                        kvstore_len(state.store));
     }
@@ -189,13 +189,13 @@ int reading_refuse_past(const struct reading *r, size_t next, struct errmsg *em)
 {
     const struct archive_history *h = reading_history(r);
     const struct archive_history *own = &r->all->items[next];
-    struct archive_moment common = {.revision = own->shared};
+    struct archive_moment common = {.revision = own->shared.revision};
 
-    if (own->shared != 0) {
+    if (own->shared.revision != 0) {
         add_choice(
             r, own, common,
             xasprintf("the state without these changes, revision %" PRIu64,
-                      own->shared));
+                      own->shared.revision));
     }
     add_choice(r, h, r->q->at,
                xasprintf("the state with these changes, revision %" PRIu64,
@@ -205,7 +205,7 @@ int reading_refuse_past(const struct reading *r, size_t next, struct errmsg *em)
         "%s begins later, after revision %" PRIu64
         " of %s: a copy of the machine may have made the changes "
         "after this revision",
-        own->dir, own->shared, h->dir);
+        own->dir, own->shared.revision, h->dir);
 }
 
 int reading_refuse_unread(const struct reading *r, struct errmsg *em)

@@ -4,8 +4,7 @@
 
 #include <inttypes.h>
 
-#include "src/archive/base.h"
-#include "src/archive/merged.h"
+#include "src/archive/chain.h"
 #include "src/archive/playback.h"
 
 /* Compare the size of the store with its limit after this number of lines. */
@@ -18,9 +17,10 @@ struct loading {
     const struct timeline_query *q;
     struct histories all;
     struct timeline *out;
-    struct merged lines;
+    struct chain lines;
     struct playback playback;
     uint64_t revision;    /* last revision in out->store */
+    int64_t until;        /* it was the last one until this time */
     uint64_t last_origin; /* last revision in out->origins */
     size_t n;             /* number of lines read */
     bool is_over;         /* the rest of the history is left out */
@@ -93,55 +93,30 @@ static void load_lines(struct loading *l, uint64_t last)
 {
     struct line line;
 
-    while (has_room(l) && merged_next(&l->lines, &line)) {
+    while (has_room(l) && chain_next(&l->lines, &line)) {
         bool is_change = line_is_change(&line);
 
         if (is_change && line.revision > last) {
+            l->until = line.second;
             return;
         }
-        if (line.kind == LINE_USERS) {
-            continue;
-        }
-        if (!playback_line(&l->playback, &line)) {
-            merged_reject(&l->lines);
+        if (line.kind != LINE_USERS && !playback_line(&l->playback, &line)) {
+            chain_reject(&l->lines);
         } else if (is_change && !line.is_followed) {
             l->revision = line.revision;
         }
     }
+    l->until = chain_until(&l->lines);
 }
 
 /* --- loading bases --- */
 
-/* Find the oldest base after a revision, or return NULL. */
-static const struct folder_file *next_base(const struct loading *l,
-                                           size_t history, uint64_t after)
-{
-    const struct folder_file *found = NULL;
-
-    for (size_t i = 0; i < l->all.n_folders; i++) {
-        const struct history_folder *f = &l->all.folders[i];
-
-        for (size_t j = 0; f->history == history && j < f->files.bases.n; j++) {
-            const struct folder_file *b = &f->files.bases.items[j];
-
-            if (b->revision > after &&
-                (found == NULL || b->revision < found->revision)) {
-                found = b;
-            }
-        }
-    }
-    return found;
-}
-
 /* Return whether a file of changes begins directly after `revision`. */
-static bool has_file(const struct loading *l, size_t history, uint64_t revision)
+static bool has_file(const struct archive_history *h, uint64_t revision)
 {
-    for (size_t i = 0; i < l->all.n_folders; i++) {
-        const struct history_folder *f = &l->all.folders[i];
-        size_t at = folder_find(&f->files.changes, revision);
-
-        if (f->history == history && at < f->files.changes.n &&
-            f->files.changes.items[at].revision == revision) {
+    for (size_t i = history_files_find(h->files, h->n_files, revision);
+         i < h->n_files && h->files[i]->f.from.revision == revision; i++) {
+        if (!h->files[i]->f.is_base) {
             return true;
         }
     }
@@ -154,24 +129,26 @@ static void close_lines(struct loading *l)
         playback_end(&l->playback);
         l->playback.store = NULL;
     }
-    merged_close(&l->lines);
+    chain_close(&l->lines);
 }
 
-/* Open the changes of `history` after `revision`. */
-static void open_lines(struct loading *l, size_t history, uint64_t revision)
+/* Open the changes of `history` after the point `from`. */
+static void open_lines(struct loading *l, size_t history, struct point from)
 {
     close_lines(l);
-    l->revision = revision;
-    kvstore_skip_to(l->out->store, revision);
+    l->revision = from.revision;
+    kvstore_skip_to(l->out->store, from.revision);
     kvstore_keep_loaded(l->out->store);
     l->playback = (struct playback){.cb = on_change, .arg = l};
     playback_begin(&l->playback, l->out->store);
-    merged_open(&l->lines, &l->all, history, revision);
+    chain_open(&l->lines, &l->all, history, from);
 }
 
-/* Replace the loaded history with the state in `store`. */
+/* Replace the loaded history with the state in `store`, which is that of the
+ * point `from`, and known from the time `second` on. */
 static void begin_again(struct loading *l, size_t history,
-                        struct kvstore *store, const struct folder_file *base)
+                        struct kvstore *store, struct point from,
+                        int64_t second)
 {
     close_lines(l);
     kvstore_free(l->out->store);
@@ -179,11 +156,25 @@ static void begin_again(struct loading *l, size_t history,
     revision_times_release(&l->out->origins);
     revision_times_init(&l->out->origins);
     l->last_origin = 0;
-    if (base != NULL && base->second != 0) {
-        set_time(l, base->second, base->second);
-        add_origin(l, base->revision, (struct bytes){0});
+    if (second != 0) {
+        set_time(l, second, second);
+        add_origin(l, from.revision, (struct bytes){0});
     }
-    open_lines(l, history, base == NULL ? 1 : base->revision);
+    open_lines(l, history, from);
+}
+
+/* Continue with the changes of a restored cluster or a fork. Between the last
+ * shared state and its beginning, the parent had other states or none, so these
+ * times are made uncertain. */
+static void enter_child(struct loading *l, size_t history, struct point from)
+{
+    int64_t began = l->all.items[history].began;
+
+    if (l->until != 0) {
+        set_time(l, l->until, began > l->until ? began : l->until);
+        add_origin(l, from.revision, (struct bytes){0});
+    }
+    open_lines(l, history, from);
 }
 
 struct comparison {
@@ -245,22 +236,25 @@ static void copy_changes(struct loading *l, const struct kvstore *from)
  *
  * A base also contains recent changes, which must follow the loaded ones. Only
  * a restored cluster may begin at a higher revision (restored_revision.c). */
-static bool join(struct loading *l, size_t history, const struct folder_file *b,
-                 const struct kvstore *store, bool is_child)
+static bool join(struct loading *l, size_t history,
+                 const struct archive_file *b, const struct kvstore *store,
+                 bool is_child)
 {
+    const struct archive_history *h = &l->all.items[history];
     uint64_t since = max_u64(l->revision, kvstore_compacted(store));
-    bool begins = is_child && has_file(l, history, since);
+    bool begins = is_child && has_file(h, since);
 
     if (l->out->store == NULL || (since > l->revision && !begins) ||
         !was_same(store, since, l->out->store)) {
         return false;
     }
-    if (!begins) {
+    if (begins) {
+        enter_child(l, history, (struct point){.revision = since});
+    } else {
         copy_changes(l, store);
-        set_time(l, b->second, b->second);
-        since = b->revision;
+        set_time(l, b->until, b->until);
+        open_lines(l, history, b->to);
     }
-    open_lines(l, history, since);
     return true;
 }
 
@@ -275,20 +269,38 @@ static void end_history(struct loading *l)
     l->is_over = true;
 }
 
+/* Read the first readable base after `revision` into `store`. Returns NULL if
+ * there is none. */
+static const struct archive_file *read_next_base(struct loading *l,
+                                                 size_t history,
+                                                 uint64_t revision,
+                                                 struct kvstore *store)
+{
+    const struct archive_history *h = &l->all.items[history];
+    struct errmsg em;
+
+    for (size_t i = history_files_find(h->files, h->n_files, revision + 1);
+         i < h->n_files; i++) {
+        if (!h->files[i]->f.is_base) {
+            continue;
+        }
+        if (histories_read_base(&l->all, h->files[i], store, &em) == 0) {
+            return &h->files[i]->f;
+        }
+        (void)buf_printf(&l->out->notes, "%s\n", em.text);
+    }
+    return NULL;
+}
+
 /* Continue with the next readable base after the revision `after`. If changes
  * before the base are missing, keeps only the part of the history that has
  * q->revision. Returns false at the end of the history. */
 static bool go_on(struct loading *l, size_t history, uint64_t after,
                   bool is_child)
 {
-    const struct folder_file *b = next_base(l, history, after);
     struct kvstore *store = kvstore_new(0);
-    struct errmsg em;
+    const struct archive_file *b = read_next_base(l, history, after, store);
 
-    while (b != NULL && base_read(l->q->fs, b->path, store, &em) < 0) {
-        (void)buf_printf(&l->out->notes, "%s\n", em.text);
-        b = next_base(l, history, b->revision);
-    }
     if (b != NULL && join(l, history, b, store, is_child)) {
         kvstore_free(store);
         return true;
@@ -307,7 +319,7 @@ static bool go_on(struct loading *l, size_t history, uint64_t after,
                          "archive\n",
                          l->revision);
     }
-    begin_again(l, history, store, b);
+    begin_again(l, history, store, b->to, b->until);
     return true;
 }
 
@@ -316,16 +328,18 @@ static bool go_on(struct loading *l, size_t history, uint64_t after,
 /* Load one history up to the revision `last`. */
 static void load_history(struct loading *l, size_t history, uint64_t last)
 {
-    uint64_t end = min_u64(last, l->all.items[history].revision);
-    bool is_open;
+    const struct archive_history *h = &l->all.items[history];
+    uint64_t end = min_u64(last, h->last->f.to.revision);
+    bool is_open = true;
 
-    if (l->out->store == NULL &&
-        (has_file(l, history, 0) || has_file(l, history, 1))) {
+    if (history_begins_empty(h)) {
         struct kvstore *empty = kvstore_new(0);
 
         kvstore_begin_revisions(empty);
-        begin_again(l, history, empty, NULL);
-        is_open = true;
+        begin_again(l, history, empty, h->first->f.from, h->began);
+    } else if (l->out->store != NULL && history_joins_parent(h) &&
+               l->revision == h->shared.revision) {
+        enter_child(l, history, h->first->f.from);
     } else {
         is_open = go_on(l, history, 0, l->out->store != NULL);
     }
@@ -336,37 +350,24 @@ static void load_history(struct loading *l, size_t history, uint64_t last)
     }
 }
 
-/* Return the revision from which a cluster was restored, or UINT64_MAX if
- * unknown. */
-static uint64_t shared_revision(const struct loading *l, size_t history)
-{
-    for (size_t i = 0; i < l->all.n_folders; i++) {
-        const struct history_folder *f = &l->all.folders[i];
-
-        if (f->history == history && f->about.parent.revision != 0) {
-            return f->about.parent.revision;
-        }
-    }
-    return UINT64_MAX;
-}
-
 /* Load the histories from which a cluster was restored, and then its own up to
  * the revision `last`. */
 static void load_with_parents(struct loading *l, size_t history, uint64_t last)
 {
-    size_t parent = l->all.items[history].parent;
-    uint64_t shared = shared_revision(l, history);
+    const struct archive_history *h = &l->all.items[history];
+    uint64_t shared = h->shared.revision != 0 ? h->shared.revision : UINT64_MAX;
 
-    if (parent != NO_HISTORY) {
-        load_with_parents(l, parent, shared);
-    }
-    if (parent != NO_HISTORY && l->all.items[parent].revision > shared) {
-        (void)buf_printf(&l->out->notes,
-                         "the changes in %s after revision %" PRIu64
-                         " are left out, because %s continues from this "
-                         "revision\n",
-                         l->all.items[parent].dir, shared,
-                         l->all.items[history].dir);
+    if (h->parent != NO_HISTORY) {
+        const struct archive_history *parent = &l->all.items[h->parent];
+
+        load_with_parents(l, h->parent, shared);
+        if (parent->last->f.to.revision > shared) {
+            (void)buf_printf(&l->out->notes,
+                             "the changes in %s after revision %" PRIu64
+                             " are left out, because %s continues from this "
+                             "revision\n",
+                             parent->dir, shared, h->dir);
+        }
     }
     if (!l->is_over) {
         load_history(l, history, last);
@@ -381,10 +382,8 @@ static size_t find_next(const struct loading *l, size_t history)
     size_t next = NO_HISTORY;
 
     for (size_t i = 0; i < l->all.n; i++) {
-        uint64_t shared = shared_revision(l, i);
-
-        if (items[i].parent == history && shared != UINT64_MAX &&
-            shared >= l->q->revision &&
+        if (items[i].parent == history && !items[i].is_trial &&
+            items[i].shared.revision >= max_u64(l->q->revision, 1) &&
             histories_are_in_turn(&l->all, history, i) &&
             (next == NO_HISTORY || items[i].seen > items[next].seen)) {
             next = i;
@@ -393,38 +392,36 @@ static size_t find_next(const struct loading *l, size_t history)
     return next;
 }
 
-static size_t find_history(const struct histories *all, const char *folder)
-{
-    for (size_t i = 0; i < all->n_folders; i++) {
-        if (strcmp(all->folders[i].dir, folder) == 0) {
-            return all->folders[i].history;
-        }
-    }
-    return NO_HISTORY;
-}
-
 void timeline_read(const struct timeline_query *q, struct timeline *out)
 {
     struct loading l = {.q = q, .out = out};
     size_t history = NO_HISTORY;
+    struct errmsg em;
+    int rc = histories_open(q->fs, q->s3, q->dir, &l.all, &em);
 
     *out = (struct timeline){.store = NULL};
     revision_times_init(&out->origins);
     buf_init(&out->notes, BUF_UNLIMITED);
-    if (histories_open(q->fs, q->dir, &l.all) == 0) {
-        history = find_history(&l.all, q->folder);
+    for (size_t i = 0; rc == 0 && i < l.all.n; i++) {
+        history = strcmp(l.all.items[i].dir, q->history) == 0 ? i : history;
     }
     for (size_t i = history; i != NO_HISTORY; i = find_next(&l, i)) {
         history = i;
     }
     if (history != NO_HISTORY) {
+        const struct archive_history *h = &l.all.items[history];
+
         load_with_parents(&l, history, UINT64_MAX);
-        out->second = l.all.items[history].second;
-        if (l.is_over || l.lines.second > out->second) {
-            out->second = l.lines.second;
-        }
+        out->second =
+            l.revision == h->last->f.to.revision && l.until == h->until
+                ? history_last_second(h, q->now)
+                : l.until;
     }
     close_lines(&l);
+    if (rc < 0 || l.all.rc < 0) {
+        (void)buf_printf(&out->notes, "%s\n",
+                         rc < 0 ? em.text : l.all.why.text);
+    }
     if (l.is_cut && out->store != NULL) {
         (void)buf_printf(&out->notes,
                          "the changes up to revision %" PRIu64
@@ -437,11 +434,12 @@ void timeline_read(const struct timeline_query *q, struct timeline *out)
 uint64_t timeline_size(struct vfs *fs, const char *dir)
 {
     struct histories all;
+    struct errmsg em;
     uint64_t sum = 0;
 
-    if (histories_open(fs, dir, &all) == 0) {
-        for (size_t i = 0; i < all.n_folders; i++) {
-            sum += folder_size(&all.folders[i].files);
+    if (histories_open_folders(fs, NULL, dir, &all, &em) == 0) {
+        for (size_t i = 0; i < all.n_files; i++) {
+            sum += all.files[i].f.size > 0 ? (uint64_t)all.files[i].f.size : 0;
         }
     }
     histories_release(&all);

@@ -14,21 +14,24 @@
 #include "src/kv/revision_times.h"
 
 struct kvstore;
+struct s3_system;
 struct vfs;
 
 struct timeline_query {
     struct vfs *fs;
-    const char *dir;    /* the archive, or a part of it */
-    const char *folder; /* path of a member's folder; selects the history */
-    uint64_t revision;  /* a revision that the result must include */
-    uint64_t bytes_max; /* memory limit of the store */
+    const struct s3_system *s3; /* NULL except in tests */
+    const char *dir;            /* the archive, or a part of it */
+    const char *history;        /* archive_state.dir of the history to read */
+    int64_t now;                /* as in struct archive_query */
+    uint64_t revision;          /* a revision that the result must include */
+    uint64_t bytes_max;         /* memory limit of the store */
 };
 
 struct timeline {
     struct kvstore *store; /* owned; NULL if nothing can be read */
     struct revision_times
-        origins;    /* when the revisions were made, and by whom */
-    int64_t second; /* all changes before this time are included; 0: unknown */
+        origins;      /* when the revisions were made, and by whom */
+    int64_t second;   /* the last time that has a state; 0: unknown */
     struct buf notes; /* what is left out, each with a newline */
 };
 

@@ -9,7 +9,7 @@
 
 #include <inttypes.h>
 
-#include "src/archive/folder.h"
+#include "src/archive/file_lines.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/rng.h"
@@ -23,7 +23,7 @@
 #define ONE_IN     20                  /* changes per deletion or lease */
 #define TTL        3600
 #define VALUE_LEN  100
-#define PART_BYTES MiB /* text in one gzip stream */
+#define PER_FILE   (3 * PER_SECOND) /* changes; no files are joined */
 
 struct key {
     uint64_t created; /* 0 if the key does not exist */
@@ -54,8 +54,8 @@ static struct bytes random_value(struct archive *a)
     return text_bytes(a->value);
 }
 
-/* Write a backup of all keys. Returns its revision. */
-static uint64_t put_base(struct archive *a, struct vfs *fs, const char *dir)
+/* Write a backup of all keys. Returns its point. */
+static struct point put_base(struct archive *a, struct vfs *fs, const char *dir)
 {
     struct kvstore *s = kvstore_new(1);
     uint64_t revision = 1;
@@ -67,9 +67,14 @@ static uint64_t put_base(struct archive *a, struct vfs *fs, const char *dir)
     }
     (void)kvstore_compact(s, revision);
     kvstore_tidy(s, SIZE_MAX);
-    archive_base_write(fs, dir, s, BEGIN);
+    struct archive_file f = {
+        .is_base = true, .to = {revision, 1}, .until = BEGIN};
+    char *path = archive_file_name(dir, &f);
+
+    archive_base_put(fs, path, s);
+    xfree(path);
     kvstore_free(s);
-    return revision;
+    return f.to;
 }
 
 /* Make the next change of a random key. */
@@ -98,25 +103,33 @@ static void make_change(struct archive *a, struct line *l)
     }
 }
 
-static void put_changes(struct archive *a, struct vfs_file *file,
-                        uint64_t revision, uint64_t n)
+static void put_changes(struct archive *a, struct vfs *fs, const char *dir,
+                        struct point from, uint64_t n)
 {
-    struct line l = {.kind = LINE_MARK, .revision = revision, .second = BEGIN};
-    struct gzip_writer w = {.at = 0};
+    struct archive_file f = {.from = from, .to = from, .since = BEGIN};
     struct buf text;
 
     buf_init(&text, BUF_UNLIMITED);
-    line_print(&text, &l);
     for (uint64_t i = 0; i < n; i++) {
-        l.revision++;
-        l.second = BEGIN + 1 + (int64_t)(i / PER_SECOND);
+        struct line l = {.revision = ++f.to.revision,
+                         .second = BEGIN + 1 + (int64_t)(i / PER_SECOND)};
+
+        if (text.len == 0) {
+            file_head_print(&text, &(struct file_head){.member = 1});
+        }
         make_change(a, &l);
         line_print(&text, &l);
-        if (text.len >= PART_BYTES || i + 1 == n) {
-            gzip_begin(&w, file, w.at, GZIP_SMALL);
-            (void)gzip_put(&w, buf_bytes(&text));
-            ASSERT(gzip_end(&w) == 0);
+        f.to.sum += change_sum(l.revision, l.kind == LINE_DELETION, &l.pair);
+        if ((i + 1) % PER_FILE == 0 || i + 1 == n) {
+            f.number++;
+            f.until = l.second;
+            char *path = archive_file_name(dir, &f);
+
+            archive_stream_append(fs, path, buf_bytes(&text));
+            xfree(path);
             buf_reset(&text);
+            f.from = f.to;
+            f.since = f.until;
         }
     }
     buf_release(&text);
@@ -127,10 +140,6 @@ int main(int argc, char **argv)
     struct vfs *fs = vfs_posix();
     struct archive a = {.n_keys = 0};
     uint64_t n_changes = 0;
-    struct vfs_file *file;
-    uint64_t revision;
-    char *path;
-    int rc;
 
     if (argc != 4 ||
         !text_get_u64(text_bytes(argv[2]), UINT32_MAX, &a.n_keys) ||
@@ -141,16 +150,7 @@ int main(int argc, char **argv)
     }
     rng_seed(&a.rng, 1);
     a.keys = xcalloc((size_t)a.n_keys, sizeof(*a.keys));
-    revision = put_base(&a, fs, argv[1]);
-    path = folder_changes_path(argv[1], revision);
-    rc = vfs_open(fs, path, VFS_WRITE | VFS_CREATE | VFS_TRUNC, &file);
-    if (rc < 0) {
-        (void)fprintf(stderr, "%s: %s\n", path, err_str(rc));
-        return 1;
-    }
-    put_changes(&a, file, revision, n_changes);
-    (void)vfs_close(file);
-    xfree(path);
+    put_changes(&a, fs, argv[1], put_base(&a, fs, argv[1]), n_changes);
     xfree(a.keys);
     return 0;
 }

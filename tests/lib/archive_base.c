@@ -2,35 +2,74 @@
 
 #include "tests/lib/archive_base.h"
 
+#include <inttypes.h>
+
 #include "proto/raftpb.h"
-#include "src/archive/base.h"
-#include "src/base/buf.h"
+#include "src/archive/gzip.h"
+#include "src/backup/backup.h"
+#include "src/backup/backup_file.h"
+#include "src/base/alloc.h"
 #include "src/kv/kvstore.h"
+#include "src/os/time_text.h"
+#include "src/os/vfs.h"
 #include "tests/lib/kv_whole.h"
-#include "tests/lib/memory_file.h"
+
+void archive_stream_append(struct vfs *fs, const char *path, struct bytes text)
+{
+    char *dir = vfs_parent(path);
+    struct vfs_file *file;
+    struct gzip_writer w;
+
+    ASSERT(vfs_make_dirs(fs, dir, NULL) == 0);
+    ASSERT(vfs_open(fs, path, VFS_WRITE | VFS_CREATE, &file) == 0);
+    gzip_begin(&w, file, (uint64_t)vfs_size(file), GZIP_SMALL);
+    (void)gzip_put(&w, text);
+    ASSERT(gzip_end(&w) == 0);
+    (void)vfs_close(file);
+    xfree(dir);
+}
+
+void archive_base_put(struct vfs *fs, const char *path, const struct kvstore *s)
+{
+    struct backup_hash *hash = backup_hash_begin();
+    struct conf_state cs = {0};
+    struct buf content;
+
+    buf_init(&content, BUF_UNLIMITED);
+    ASSERT(kvstore_snapshot(s, &content) == 0);
+    struct raft_snapshot *snap =
+        raft_snapshot_make(5, 1, &cs, buf_bytes(&content));
+    size_t len = (size_t)raft_snapshot_size(snap);
+    size_t size = (size_t)backup_size(len);
+    uint8_t *file = xcalloc(size, 1);
+
+    backup_put_head(len, file);
+    (void)raft_snapshot_encode(snap, file + BACKUP_BLOCK);
+    backup_hash_add(hash, file, size - BACKUP_HASH);
+    backup_hash_end(hash, file + size - BACKUP_HASH);
+    archive_stream_append(fs, path, (struct bytes){file, size});
+    xfree(file);
+    raft_snapshot_unref(snap);
+    buf_release(&content);
+}
 
 void archive_base_write(struct vfs *fs, const char *dir,
                         const struct kvstore *s, int64_t second)
 {
-    struct memory_file *f = memory_file_new();
-    struct raft_file *file = memory_file_raft(f);
-    struct conf_state cs = {0};
-    struct raft_snapshot *snap;
-    struct buf content;
-    uint64_t size;
+    char time[TIME_TEXT_SIZE];
 
-    buf_init(&content, BUF_UNLIMITED);
-    ASSERT(kvstore_snapshot(s, &content) == 0);
-    snap = raft_snapshot_make(5, 1, &cs, buf_bytes(&content));
-    buf_reset(&content);
-    size = raft_snapshot_size(snap);
-    (void)raft_snapshot_encode(snap, buf_reserve(&content, (size_t)size));
-    buf_commit(&content, (size_t)size);
-    raft_snapshot_unref(snap);
-    memory_file_set(f, buf_bytes(&content));
-    ASSERT(raft_snapshot_decode_file(&file, 0, size, &snap, NULL) == 0);
-    ASSERT(vfs_make_dirs(fs, dir, NULL) == 0);
-    ASSERT(base_write(fs, dir, 0, snap, second, &size, NULL) == 0);
-    raft_snapshot_unref(snap);
-    buf_release(&content);
+    time_text_print(second, time);
+    for (char *colon; (colon = strchr(time, ':')) != NULL;) {
+        *colon = '-';
+    }
+    char *path = xasprintf("%s/base-%020" PRIu64 "-%s.gz", dir,
+                           kvstore_revision(s), time);
+
+    archive_base_put(fs, path, s);
+    xfree(path);
+}
+
+char *archive_old_path(const char *dir, uint64_t revision)
+{
+    return xasprintf("%s/changes-%020" PRIu64 ".gz", dir, revision);
 }

@@ -1,37 +1,688 @@
-/* Goal: after member 3 was replaced by member 4, the URLs in an archive are
- * listed with the ids of their members, which are not their positions. */
+/* Goal: files of the new form give the state that a machine really had, or
+ * none. Method: imagined machines write the files directly. They are copied,
+ * set back and restored, and their files are joined, damaged and deleted. */
 
 #include "src/archive/histories.h"
 
-#include "src/base/buf.h"
+#include "proto/command.h"
+#include "src/archive/old_files.h"
+#include "src/archive/query.h"
+#include "src/archive/spans.h"
+#include "src/archive/timeline.h"
+#include "src/base/alloc.h"
+#include "src/base/rng.h"
+#include "src/base/text.h"
+#include "src/kv/users.h"
+#include "tests/lib/archive_base.h"
+#include "tests/lib/kv_whole.h"
+#include "tests/lib/sim_vfs.h"
 #include "tests/lib/test.h"
 
-static struct history_folder folder(size_t history, uint64_t id, char *url)
+#define BEGIN INT64_C(1797948000) /* 2026-12-22T14:00:00Z */
+#define SHOP  "5a5a5a5a5a5a5a5a5a5a5a5a5a5a5a5a"
+#define BANK  "b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1b1"
+
+/* A process that writes a folder. Times are seconds after BEGIN. */
+struct process {
+    struct kvstore *store;
+    struct point at;
+    struct file_head head;
+    char *dir;
+    struct archive_file file; /* the next file */
+    struct buf lines;
+    char *path; /* of the last file */
+};
+
+static struct sim_vfs *disk;
+static struct process processes[8];
+static size_t n_processes;
+static struct archive_state got;
+static struct errmsg em;
+
+static void set_up(void **state)
 {
-    return (struct history_folder){.history = history,
-                                   .about = {.member = id, .urls = url}};
+    disk = sim_vfs_new();
 }
 
-TEST(test_members_have_ids)
+static void tear_down(void **state)
 {
-    static char a[] = "http://a:1";
-    static char b[] = "http://b:1";
-    static char d[] = "http://a:12";
-    static char old[] = "http://old:1";
-    struct history_folder folders[] = {
-        folder(0, 4, d), folder(0, 1, a),   folder(1, 3, old),
-        folder(0, 2, b), folder(0, 2, old), folder(0, 5, NULL),
-    };
-    struct histories all = {.folders = folders,
-                            .n_folders = ARRAY_LEN(folders)};
-    struct buf text;
+    while (n_processes > 0) {
+        struct process *p = &processes[--n_processes];
 
-    buf_init(&text, BUF_UNLIMITED);
-    histories_print_members(&all, 0, &text);
-    assert_string_equal(buf_cstr(&text),
-                        " 1=http://a:1,2=http://b:1,4=http://a:12");
-    buf_reset(&text);
-    histories_print_members(&all, 2, &text);
-    assert_int_equal(text.len, 0);
-    buf_release(&text);
+        kvstore_free(p->store);
+        buf_release(&p->lines);
+        xfree(p->dir);
+        xfree(p->path);
+    }
+    archive_state_release(&got);
+    sim_vfs_free(disk);
+}
+
+FIXTURE(set_up, tear_down);
+
+/* --- writing --- */
+
+/* Start a process with the data of `from`, or that of a new cluster. */
+static struct process *start(const char *cluster, const struct process *from)
+{
+    struct process *p = &processes[n_processes++];
+
+    *p = (struct process){.store = kvstore_new(0), .at = POINT_OF_NOTHING};
+    buf_init(&p->lines, BUF_UNLIMITED);
+    kvstore_begin_revisions(p->store);
+    if (from != NULL) {
+        assert_int_equal(kvstore_snapshot(from->store, &p->lines), 0);
+        assert_int_equal(kvstore_restore(p->store, buf_bytes(&p->lines), &em),
+                         0);
+        buf_reset(&p->lines);
+        p->at = from->at;
+        p->head = from->head;
+        p->file.since = from->file.since;
+    }
+    memcpy(p->head.cluster, cluster, sizeof(p->head.cluster));
+    p->dir = xasprintf("ar/%s/1-%zu", cluster, n_processes);
+    p->file.from = p->at;
+    return p;
+}
+
+static struct process *restore(const char *cluster, const struct process *from,
+                               uint64_t revision)
+{
+    struct process *p = start(cluster, from);
+
+    memcpy(p->head.parent.cluster, from->head.cluster, CLUSTER_ID_TEXT_SIZE);
+    p->head.parent.point = from->at;
+    p->file.from = p->at = point_of_restore(revision);
+    p->file.since = 0;
+    kvstore_go_on_at(p->store, revision);
+    return p;
+}
+
+static void add_line(struct process *p, struct line l, int64_t second)
+{
+    l.second = BEGIN + second;
+    l.revision = p->at.revision;
+    p->file.since = p->file.since == 0 ? l.second : p->file.since;
+    line_print(&p->lines, &l);
+}
+
+static void put(struct process *p, int64_t second, const char *value)
+{
+    struct line l = {.kind = LINE_PUT};
+
+    p->at.revision = kvstore_set(p->store, text_bytes("/a"), text_bytes(value));
+    assert_true(kvstore_get_pair(p->store, text_bytes("/a"), &l.pair));
+    p->at.sum += change_sum(p->at.revision, false, &l.pair);
+    add_line(p, l, second);
+}
+
+static void change_user(struct process *p, int64_t second, uint64_t kind)
+{
+    struct auth_change c = {
+        .kind = kind, .name = text_bytes("anna"), .no_password = true};
+    struct buf users;
+
+    assert_int_equal(kvstore_change_users(p->store, &c), 0);
+    buf_init(&users, BUF_UNLIMITED);
+    kvstore_save_users(p->store, &users);
+    p->at.sum = step_sum(p->at.sum, buf_bytes(&users));
+    add_line(p,
+             (struct line){.kind = LINE_USERS,
+                           .users = buf_bytes(&users),
+                           .sum = p->at.sum},
+             second);
+    buf_release(&users);
+}
+
+/* Write the lines so far to a file, and keep them for another one. */
+static void write_file(struct process *p, int64_t until)
+{
+    struct buf head;
+
+    p->file.number++;
+    p->file.to = p->at;
+    p->file.until = BEGIN + until;
+    p->file.since = p->file.since == 0 ? p->file.until : p->file.since;
+    xfree(p->path);
+    p->path = archive_file_name(p->dir, &p->file);
+    buf_init(&head, BUF_UNLIMITED);
+    file_head_print(&head, &p->head);
+    archive_stream_append(sim_vfs_base(disk), p->path, buf_bytes(&head));
+    archive_stream_append(sim_vfs_base(disk), p->path, buf_bytes(&p->lines));
+    buf_release(&head);
+}
+
+static void finish(struct process *p, int64_t until)
+{
+    write_file(p, until);
+    buf_reset(&p->lines);
+    p->file.from = p->at;
+    p->file.since = p->file.until;
+}
+
+static void write_base(struct process *p, int64_t until)
+{
+    struct archive_file f = {.is_base = true,
+                             .number = ++p->file.number,
+                             .to = p->at,
+                             .until = BEGIN + until};
+    char *path = archive_file_name(p->dir, &f);
+
+    archive_base_put(sim_vfs_base(disk), path, p->store);
+    xfree(path);
+}
+
+static void delete_last(const struct process *p)
+{
+    assert_int_equal(vfs_unlink(sim_vfs_base(disk), p->path), 0);
+}
+
+/* A new cluster whose key has the value "1" from second 10 on. */
+static struct process *found(void)
+{
+    struct process *p = start(SHOP, NULL);
+
+    finish(p, 1);
+    put(p, 10, "1");
+    finish(p, 12);
+    return p;
+}
+
+/* --- reading --- */
+
+#define LAST 0 /* as a time */
+
+static int read_query(struct archive_query q, int64_t second)
+{
+    q.fs = sim_vfs_base(disk);
+    q.at.second = second == LAST ? 0 : BEGIN + second;
+    archive_state_release(&got);
+    return archive_read(&q, &got, &em);
+}
+
+static void expect_value(const char *value)
+{
+    struct bytes v = {0};
+
+    assert_true(kvstore_get(got.store, text_bytes("/a"), &v));
+    assert_true(text_is(v, value));
+}
+
+static void expect(const char *dir, int64_t second, const char *value)
+{
+    test_row("%s at %d is %s", dir, (int)second, value);
+    if (read_query((struct archive_query){.dir = dir}, second) != 0) {
+        fail_msg("%s", em.text);
+    }
+    expect_value(value);
+}
+
+static void refuse(const char *dir, int64_t second, size_t n_choices)
+{
+    test_row("%s at %d is refused", dir, (int)second);
+    assert_int_equal(read_query((struct archive_query){.dir = dir}, second),
+                     ERR_NOT_FOUND);
+    assert_int_equal(got.n_choices, n_choices);
+}
+
+static bool has_anna(void)
+{
+    const struct users *u = kvstore_users(got.store);
+
+    return u != NULL && users_find(u, text_bytes("anna")) != NULL;
+}
+
+/* --- one history --- */
+
+TEST(test_restarts_and_quiet_files)
+{
+    struct process *p = start(SHOP, found());
+
+    finish(p, 100);
+    put(p, 110, "2");
+    finish(p, 112);
+    finish(p, 170);
+    expect("ar", 50, "1");
+    assert_int_equal(got.until, BEGIN + 110);
+    assert_int_equal(got.later.n_revisions, 1);
+    expect("ar", 170, "2");
+    expect(processes[0].dir, LAST, "2");
+    assert_string_equal(got.dir, "ar/" SHOP);
+    assert_int_equal(got.until, BEGIN + 170);
+    assert_int_equal(got.sum, p->at.sum);
+    refuse("ar", 171, 1);
+    refuse("ar", -5, 1);
+    assert_int_equal(
+        read_query((struct archive_query){.dir = "ar", .now = BEGIN + 200},
+                   180),
+        0);
+    assert_contains(buf_cstr(&got.notes), "nothing was archived");
+}
+
+/* Three members make the same changes and steps. Each ends its files elsewhere,
+ * writes some of them twice, and stops at another time. */
+TEST(test_members_with_other_files)
+{
+    for (uint64_t seed = 1; seed <= 40; seed++) {
+        char value[2] = "";
+        struct rng rng;
+
+        tear_down(state);
+        set_up(state);
+        rng_seed(&rng, seed);
+        for (int64_t end = 24; end > 0;
+             end -= 1 + (int64_t)rng_below(&rng, 12)) {
+            struct process *p = start(SHOP, NULL);
+
+            for (int64_t t = 1; t <= end; t++) {
+                value[0] = (char)('a' + t);
+                if (t % 4 < 2) {
+                    put(p, t, value);
+                } else {
+                    change_user(p, t,
+                                t % 4 == 2 ? AUTH_USER_ADD : AUTH_USER_DELETE);
+                }
+                uint64_t choice = t == end ? 0 : rng_below(&rng, 6);
+
+                if (choice < 3) {
+                    (choice < 2 ? finish : write_file)(p, t + 1);
+                } else if (choice == 3) {
+                    write_base(p, t);
+                }
+            }
+            end = n_processes == 3 ? 0 : end;
+        }
+        for (int64_t t = 1; t <= 24; t++) {
+            value[0] = (char)('a' + (t % 4 < 2 ? t : t - t % 4 + 1));
+            expect("ar", t + 1, value);
+            assert_int_equal(has_anna(), t % 4 == 2);
+        }
+        expect("ar", LAST, value);
+        assert_int_equal(got.notes.len, 0);
+    }
+}
+
+TEST(test_a_gap)
+{
+    struct process *p = found();
+    struct histories all;
+    struct spans spans;
+
+    put(p, 20, "2");
+    finish(p, 22);
+    delete_last(p);
+    put(p, 30, "3");
+    finish(p, 32);
+    refuse("ar", 15, 1);
+    refuse("ar", 31, 1);
+    expect("ar", LAST, "1");
+    assert_true(got.is_damaged);
+    p = start(SHOP, p);
+    write_base(p, 40);
+    finish(p, 50);
+    expect("ar", 45, "3");
+    expect("ar", 12, "1");
+    assert_int_equal(histories_open(sim_vfs_base(disk), NULL, "ar", &all, &em),
+                     0);
+    assert_int_equal(all.n, 1);
+    spans_find(&all, 0, &spans);
+    assert_int_equal(spans.n, 2);
+    assert_int_equal(spans.items[0].to, BEGIN + 12);
+    assert_int_equal(spans.items[1].from, BEGIN + 41);
+    spans_release(&spans);
+    histories_release(&all);
+}
+
+/* A file is cut at each length. Only a second member can replace it. */
+TEST(test_a_shortened_file)
+{
+    struct process *p = found();
+    struct process *other = start(SHOP, p);
+    uint8_t *whole;
+    size_t len;
+
+    put(p, 20, "2");
+    change_user(p, 21, AUTH_USER_ADD);
+    finish(p, 30);
+    assert_int_equal(
+        vfs_read_file(sim_vfs_base(disk), p->path, 4096, &whole, &len, &em), 0);
+    for (size_t i = 0; i < 2 * len; i += 1) {
+        if (i == len) {
+            put(other, 20, "2");
+            change_user(other, 21, AUTH_USER_ADD);
+            finish(other, 25);
+        }
+        sim_vfs_put(disk, p->path, (struct bytes){whole, i % len});
+        expect("ar", LAST, i < len ? "1" : "2");
+        assert_int_equal(got.is_damaged, i < len);
+        assert_int_equal(has_anna(), i >= len);
+        if (i < len) {
+            refuse("ar", 25, 1);
+        }
+    }
+    xfree(whole);
+}
+
+TEST(test_a_file_with_other_content_than_its_name)
+{
+    struct process *p = found();
+
+    put(p, 20, "2");
+    p->at.sum++;
+    finish(p, 30);
+    assert_int_equal(read_query((struct archive_query){.dir = "ar"}, LAST),
+                     ERR_DAMAGED);
+}
+
+TEST(test_a_later_head_corrects_times)
+{
+    struct process *p = found();
+
+    put(p, 5000, "2");
+    finish(p, 5002);
+    p->head.corrections = (struct corrections){
+        {{.revision = 3, .after = BEGIN + 12, .until = BEGIN + 40}}, 1};
+    p->file.since = 0;
+    put(p, 50, "3");
+    finish(p, 60);
+    expect("ar", 45, "2");
+    expect("ar", 55, "3");
+    refuse("ar", 30, 2);
+    assert_true(got.is_uncertain);
+    refuse("ar", 100, 1);
+}
+
+/* --- forks --- */
+
+/* After one different change, both machines have the same data again. The copy
+ * may even have the memory of the original, and so its folder. */
+TEST(test_a_copy_that_differs_in_one_change)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    for (int i = 0; i < 2; i++) {
+        put(&processes[i], 20, i == 0 ? "original" : "copy");
+        put(&processes[i], 20, "same");
+        finish(&processes[i], 22);
+    }
+    put(copy, 30, "later");
+    finish(copy, 40);
+    finish(p, 40);
+    refuse("ar", LAST, 2);
+    expect(p->dir, LAST, "same");
+    expect(copy->dir, LAST, "later");
+    expect(copy->dir, 11, "1");
+    for (int i = 0; i < 2; i++) {
+        struct archive_query q = {.dir = processes[i].dir, .at.revision = 3};
+
+        assert_int_equal(read_query(q, LAST), 0);
+        expect_value(i == 0 ? "original" : "copy");
+        q = (struct archive_query){.dir = "ar",
+                                   .own = {"5a5a", processes[i].at}};
+        assert_int_equal(read_query(q, LAST), 0);
+        expect_value(i == 0 ? "same" : "later");
+    }
+}
+
+TEST(test_a_copy_of_the_memory_shares_the_folder)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    xfree(copy->dir);
+    copy->dir = xstrdup(p->dir);
+    copy->file.number = p->file.number;
+    for (int i = 0; i < 2; i++) {
+        put(&processes[i], 20, i == 0 ? "original" : "copy");
+        write_base(&processes[i], 21);
+        finish(&processes[i], 40);
+    }
+    refuse(p->dir, LAST, 2);
+    expect(p->path, LAST, "original");
+    expect(copy->path, LAST, "copy");
+}
+
+TEST(test_a_machine_that_was_set_back)
+{
+    struct process *p = found();
+    struct process *back = start(SHOP, p);
+
+    put(p, 20, "lost");
+    put(p, 21, "lost");
+    finish(p, 50);
+    put(back, 100, "new");
+    finish(back, 102);
+    expect("ar", LAST, "new");
+    assert_int_equal(got.later.n_revisions, 2);
+    expect("ar", 30, "lost");
+    expect("ar", 101, "new");
+    expect(back->dir, 30, "1");
+}
+
+/* --- restored clusters --- */
+
+TEST(test_a_trial_is_not_the_newest_history)
+{
+    struct process *p = found();
+    struct process *trial = restore(BANK, p, 1000);
+    struct process *real = restore(BANK, p, 2000);
+
+    put(p, 20, "2");
+    finish(p, 30);
+    finish(trial, 100);
+    finish(trial, 150);
+    expect("ar", LAST, "2");
+    assert_contains(buf_cstr(&got.notes), "has had no writes");
+    expect("ar", 120, "1");
+    expect("ar/" BANK, LAST, "1");
+    /* The second cluster has the same id, and is lost before its first base. */
+    finish(real, 200);
+    put(real, 210, "3");
+    finish(real, 220);
+    expect("ar", LAST, "3");
+    assert_int_equal(got.later.revision, 3);
+    expect("ar", 205, "1");
+    expect(real->dir, 25, "2");
+    expect(trial->dir, LAST, "1");
+    refuse("ar", 60, 1);
+}
+
+/* The parent has lost a change. No time after it leads to a wrong state. */
+TEST(test_the_timeline_of_a_restored_cluster)
+{
+    struct process *p = found();
+    struct process *child = restore(BANK, p, 1000);
+    struct timeline t;
+
+    put(p, 20, "lost");
+    finish(p, 30);
+    finish(child, 100);
+    put(child, 110, "2");
+    finish(child, 120);
+    expect("ar", LAST, "2");
+    timeline_read(&(struct timeline_query){.fs = sim_vfs_base(disk),
+                                           .dir = "ar",
+                                           .history = got.dir,
+                                           .revision = got.revision,
+                                           .bytes_max = UINT64_MAX},
+                  &t);
+    assert_int_equal(t.second, BEGIN + 120);
+    for (int64_t s = 2; s <= 110; s++) {
+        struct revision_times_moment at =
+            revision_times_at(&t.origins, (uint64_t)(BEGIN + s));
+
+        assert_int_equal(at.first != at.last, s > 20 && s <= 100);
+    }
+    kvstore_free(t.store);
+    revision_times_release(&t.origins);
+    buf_release(&t.notes);
+}
+
+/* --- the old form --- */
+
+/* Write the lines so far as a member of an earlier release. */
+static void write_old(const struct process *p, const char *dir)
+{
+    char *path = archive_old_path(dir, 1);
+
+    archive_stream_append(
+        sim_vfs_base(disk), path,
+        text_bytes("{\"time\":\"2026-12-22T14:00:01Z\",\"revision\":1,"
+                   "\"begins\":true}\n"));
+    archive_stream_append(sim_vfs_base(disk), path, buf_bytes(&p->lines));
+    xfree(path);
+}
+
+/* Start the new release with the data of `from`. Its first line is a step. */
+static struct process *upgrade(const struct process *from, int64_t second)
+{
+    struct process *p = start(SHOP, from);
+
+    p->file.from.sum = 0;
+    p->file.since = 0;
+    change_user(p, second, AUTH_USER_ADD);
+    return p;
+}
+
+TEST(test_an_old_archive_is_continued)
+{
+    struct process *old = start(SHOP, NULL);
+
+    put(old, 10, "1");
+    write_old(old, "ar/" SHOP "/1");
+    struct process *p = upgrade(old, 20);
+
+    put(p, 30, "2");
+    finish(p, 40);
+    /* Another member still has the earlier release. */
+    put(old, 30, "2");
+    put(old, 50, "3");
+    for (int i = 0; i < 2; i++) {
+        expect("ar", 15, "1");
+        expect("ar", 35, "2");
+        expect("ar", LAST, i == 0 ? "2" : "3");
+        assert_int_equal(got.notes.len, 0);
+        assert_true(i == 1 || has_anna());
+        write_old(old, i == 0 ? "ar/" SHOP "/2" : "elsewhere");
+    }
+}
+
+TEST(test_a_machine_that_was_set_back_before_its_upgrade)
+{
+    struct process *old = start(SHOP, NULL);
+
+    put(old, 10, "1");
+    struct process *p = upgrade(old, 100);
+
+    put(old, 20, "lost");
+    put(old, 30, "lost");
+    write_old(old, "ar/" SHOP "/1");
+    write_base(p, 100);
+    put(p, 110, "2");
+    finish(p, 120);
+    expect("ar", LAST, "2");
+    expect("ar", 25, "lost");
+}
+
+/* --- deleting old files --- */
+
+/* Delete what `p` may delete at this time, and return the number of files. */
+static size_t delete_old(const struct process *p, int64_t now)
+{
+    struct depot_listing old;
+    struct depot *d;
+
+    assert_int_equal(depot_open("ar", sim_vfs_base(disk), NULL, &d, &em), 0);
+    assert_int_equal(archive_old_files(d, p->dir + strlen("ar/"),
+                                       p->head.keep_s, BEGIN + now, &old, &em),
+                     0);
+    size_t n = old.n;
+
+    for (size_t i = 0; i < n; i++) {
+        assert_int_equal(depot_delete(d, old.items[i].name, &em), 0);
+    }
+    depot_listing_release(&old);
+    depot_close(d);
+    return n;
+}
+
+TEST(test_files_stay_for_the_period_of_their_writer)
+{
+    struct process *parent = start(SHOP, NULL);
+
+    parent->head.keep_s = 1000;
+    put(parent, 10, "1");
+    finish(parent, 20);
+    struct process *p = restore(BANK, parent, 1000);
+    struct process *sibling = restore(BANK, parent, 5000);
+    struct process *stranger = start("0123456789abcdef0123456789abcdef", NULL);
+
+    p->head.keep_s = sibling->head.keep_s = stranger->head.keep_s = 50;
+    finish(sibling, 30);
+    finish(stranger, 30);
+    write_base(p, 100);
+    put(p, 110, "2");
+    finish(p, 112);
+    put(p, 120, "3");
+    write_base(p, 130);
+    finish(p, 200);
+    assert_int_equal(delete_old(p, 180), 0);
+    assert_int_equal(delete_old(p, 181), 2);
+    expect(p->dir, 131, "3");
+    assert_int_equal(delete_old(p, 1020), 0);
+    expect("ar/" SHOP, LAST, "1");
+    assert_int_equal(delete_old(p, 1021), 1);
+    assert_int_equal(delete_old(p, 1000000), 0);
+    expect(p->dir, LAST, "3");
+}
+
+/* --- names and heads --- */
+
+static bool has_base(struct point p)
+{
+    struct depot_listing l;
+    struct archive_files files;
+    struct depot *d;
+
+    assert_int_equal(depot_open("ar", sim_vfs_base(disk), NULL, &d, &em), 0);
+    assert_int_equal(depot_list(d, "", &l, &em), 0);
+    archive_files_parse(&l, &files);
+    bool has = archive_files_have_base(&files, p);
+
+    archive_files_release(&files);
+    depot_listing_release(&l);
+    depot_close(d);
+    return has;
+}
+
+TEST(test_names_lead_to_a_base)
+{
+    struct process *p = found();
+
+    assert_true(has_base(p->at));
+    assert_false(has_base((struct point){p->at.revision, 7}));
+    delete_last(p);
+    put(p, 20, "2");
+    finish(p, 30);
+    assert_false(has_base(p->at));
+    put(p, 40, "3");
+    write_base(p, 41);
+    put(p, 42, "4");
+    finish(p, 50);
+    assert_true(has_base(p->at));
+}
+
+/* Archives that users have must open in all later releases. */
+TEST(test_names_and_checksums_never_change)
+{
+    struct process *p = found();
+
+    assert_string_equal(
+        p->path + strlen(p->dir),
+        "/changes-00000002-1-0000000000000001-2-1ff772ad5e4285c9-"
+        "20261222T140001Z-20261222T140012Z.gz");
+    assert_int_equal(point_of_restore(1000).sum, UINT64_C(0x3c1eba8b4dccc149));
+    assert_int_equal(step_sum(1, text_bytes("users")),
+                     UINT64_C(0x4abb2a9457c069));
 }

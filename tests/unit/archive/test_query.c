@@ -70,17 +70,9 @@ static void put_text(const char *dir, const char *name, struct bytes text)
 /* Write a file of changes with these lines, which are released. */
 static void put_file(const char *dir, uint64_t revision, struct buf *text)
 {
-    char *path = folder_changes_path(dir, revision);
-    struct vfs *fs = sim_vfs_base(disk);
-    struct vfs_file *file;
-    struct gzip_writer w;
+    char *path = archive_old_path(dir, revision);
 
-    assert_int_equal(vfs_make_dirs(fs, dir, &em), 0);
-    assert_int_equal(vfs_open(fs, path, VFS_WRITE | VFS_CREATE, &file), 0);
-    gzip_begin(&w, file, 0, GZIP_SMALL);
-    (void)gzip_put(&w, buf_bytes(text));
-    assert_int_equal(gzip_end(&w), 0);
-    (void)vfs_close(file);
+    archive_stream_append(sim_vfs_base(disk), path, buf_bytes(text));
     buf_release(text);
     xfree(path);
 }
@@ -242,37 +234,35 @@ TEST(test_both_clusters_live)
 
 /* Write the folder of a member whose cluster was restored from SHOP, and
  * continued at `revision`. */
-static void put_restored(const char *dir, uint64_t revision, uint64_t member,
-                         int64_t began, const char *value)
+static void put_restored(const char *dir, uint64_t revision, int64_t began,
+                         const char *value)
 {
     const struct entry entries[] = {
         AT(revision, began),
         PUT(revision + 1, began + 10, "/a", value, 1, revision + 1),
         AT(revision + 1, began + 100)};
-    struct folder_info about = {.cluster = BANK,
-                                .member = member,
-                                .parent = {SHOP, "1", 2, BEGIN + 20},
-                                .began = BEGIN + began};
     struct kvstore *s = kvstore_new(0);
-    char *path = vfs_join(dir, ABOUT_NAME);
+    char time[TIME_TEXT_SIZE];
+
+    time_text_print(BEGIN + began, time);
+    char *about = xasprintf(CHILD("2", "%s"), time);
 
     kvstore_begin_revisions(s);
     kvstore_go_on_at(s, revision);
     archive_base_write(sim_vfs_base(disk), dir, s, BEGIN + began);
     put_changes(dir, true, entries, ARRAY_LEN(entries));
-    assert_int_equal(folder_info_write(sim_vfs_base(disk), path, &about, &em),
-                     0);
+    put_text(dir, "about.json", text_bytes(about));
     kvstore_free(s);
-    xfree(path);
+    xfree(about);
 }
 
 /* Both clusters have the same id. The first one has a second member. */
 TEST(test_two_clusters_restored_from_one_state)
 {
     put_shop();
-    put_restored("ar/" BANK "/1", 100, 1, 2000, "first");
-    put_restored("ar/" BANK "/2", 100, 2, 2000, "first");
-    put_restored("ar/" BANK "/1-2", 200, 1, 2050, "second");
+    put_restored("ar/" BANK "/1", 100, 2000, "first");
+    put_restored("ar/" BANK "/2", 100, 2000, "first");
+    put_restored("ar/" BANK "/1-2", 200, 2050, "second");
     expect("ar/" BANK "/1", last, "first");
     expect("ar/" BANK "/1-2", last, "second");
     expect("ar/" BANK "/2", last, "first");
@@ -282,9 +272,9 @@ TEST(test_two_clusters_restored_from_one_state)
  * was deleted. */
 TEST(test_two_clusters_without_the_first_folder)
 {
-    put_restored("ar/" BANK "/1-2", 200, 1, 2050, "second");
-    put_restored("ar/" BANK "/1-3", 110, 1, 2100, "first");
-    put_text("ar/" BANK "/1-3", ABOUT_NAME,
+    put_restored("ar/" BANK "/1-2", 200, 2050, "second");
+    put_restored("ar/" BANK "/1-3", 110, 2100, "first");
+    put_text("ar/" BANK "/1-3", "about.json",
              text_bytes("{\"cluster\":\"" BANK "\",\"member\":1,\"parent\":"
                         "{\"cluster\":\"" BANK "\",\"folder\":\"1\","
                         "\"revision\":110},"

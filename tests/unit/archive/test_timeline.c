@@ -40,7 +40,7 @@ static void read_around(struct archive_rig *r, uint64_t revision,
     assert_int_equal(archive_read(&q, &last, &em), 0);
     timeline_read(&(struct timeline_query){.fs = q.fs,
                                            .dir = q.dir,
-                                           .folder = last.folder,
+                                           .history = last.dir,
                                            .revision = revision,
                                            .bytes_max = bytes_max},
                   out);

@@ -1,0 +1,218 @@
+/* Follows a history through its files. See chain.h. */
+
+#include "src/archive/chain.h"
+
+#include "src/base/alloc.h"
+
+enum chain_mark {
+    FILE_UNUSED,
+    FILE_SEARCHED, /* it lacked the point that was current then */
+    FILE_USED,
+};
+
+void chain_open(struct chain *c, struct histories *all, size_t history,
+                struct point from)
+{
+    *c = (struct chain){.all = all,
+                        .h = &all->items[history],
+                        .at = from,
+                        .index = SIZE_MAX,
+                        .users = {.revision = from.revision},
+                        .users_folder = SIZE_MAX};
+    c->marks = xcalloc(c->h->n_files, sizeof(*c->marks));
+}
+
+static void leave_file(struct chain *c)
+{
+    if (c->index != SIZE_MAX) {
+        c->marks[c->index] =
+            c->is_joined || c->lines.rc < 0 ? FILE_USED : FILE_SEARCHED;
+        histories_close_file(c->all, &c->lines);
+        c->index = SIZE_MAX;
+    }
+}
+
+void chain_close(struct chain *c)
+{
+    if (c->all != NULL) {
+        leave_file(c);
+        xfree(c->marks);
+        *c = (struct chain){0};
+    }
+}
+
+/* --- choosing the next file --- */
+
+/* Return how well a file continues the chain, or 0 if it cannot. */
+static int rank_of(const struct chain *c, size_t i)
+{
+    const struct archive_file *f = &c->h->files[i]->f;
+
+    if (f->is_base || c->marks[i] == FILE_USED ||
+        f->to.revision < c->at.revision) {
+        return 0;
+    }
+    if (f->is_old) { /* its end may have users */
+        return c->at.sum == 0 ? 4 : f->to.revision > c->at.revision;
+    }
+    if (point_equal(f->to, c->at)) {
+        return 0;
+    }
+    return point_equal(f->from, c->at)                     ? 3
+           : c->marks[i] == FILE_SEARCHED                  ? 0
+           : point_equal(f->from, f->to) && c->at.sum != 0 ? 0
+                                                           : 2;
+}
+
+/* Find the best of the files from `first` on, and then the one that goes
+ * furthest. Returns SIZE_MAX if none has at least the rank `least`. */
+static size_t choose_file(const struct chain *c, size_t first, int least)
+{
+    struct history_file *const *files = c->h->files;
+    size_t best = SIZE_MAX;
+
+    for (size_t i = first;
+         i < c->h->n_files && files[i]->f.from.revision <= c->at.revision;
+         i++) {
+        int rank = rank_of(c, i);
+
+        if (rank > least ||
+            (rank == least &&
+             (best == SIZE_MAX ||
+              files[i]->f.to.revision > files[best]->f.to.revision))) {
+            best = i;
+            least = rank;
+        }
+    }
+    return best;
+}
+
+static bool enter_file(struct chain *c)
+{
+    const struct archive_history *h = c->h;
+
+    if (c->at.sum != 0) { /* usually a file begins with the point */
+        c->index = choose_file(
+            c, history_files_find(h->files, h->n_files, c->at.revision), 3);
+    }
+    c->index = c->index != SIZE_MAX ? c->index : choose_file(c, 0, 1);
+    if (c->index == SIZE_MAX || c->all->rc < 0) {
+        c->index = SIZE_MAX;
+        return false;
+    }
+    file_lines_open(&c->lines, c->all->depot, &h->files[c->index]->f);
+    c->is_joined = false;
+    return true;
+}
+
+/* --- the lines of the open file --- */
+
+/* Return whether the open file has arrived at the point of the chain. Without
+ * checksums, only the revisions can be compared. */
+static bool has_arrived(const struct chain *c)
+{
+    struct point at = c->lines.at;
+
+    return at.revision == c->at.revision &&
+           (at.sum == c->at.sum || c->at.sum == 0 || c->lines.f->is_old);
+}
+
+/* Return whether users of the old form are newer than the last ones. They are
+ * repeated in later files, and each member has written them with its own
+ * time. */
+static bool take_old_users(struct chain *c, const struct line *l)
+{
+    size_t folder = c->h->files[c->index]->folder;
+
+    if (l->revision < c->users.revision ||
+        (l->revision == c->users.revision && folder != c->users_folder &&
+         l->second <= c->users.second)) {
+        return false;
+    }
+    c->users = (struct line){.revision = l->revision, .second = l->second};
+    c->users_folder = folder;
+    return true;
+}
+
+static void end_of_file(struct chain *c)
+{
+    int rc = c->lines.rc;
+
+    /* The last write before a crash has left the end of an old file. */
+    if (rc != ERR_EOF && c->damage.text[0] == '\0' &&
+        !(c->lines.f->is_old && rc == ERR_TORN)) {
+        c->damage = c->lines.why;
+    }
+    c->is_wrong |= rc == ERR_CHANGED && c->is_joined;
+    leave_file(c);
+}
+
+static void pass_line(struct chain *c, struct line *l)
+{
+    int64_t latest = l->latest;
+
+    history_correct(c->h, c->lines.f->is_old, l->revision, &l->second,
+                    &l->latest);
+    if (l->kind == LINE_USERS && l->latest < latest) {
+        l->latest = latest; /* the step may be later than the correction */
+    }
+    if (l->second > c->second && (l->kind != LINE_USERS || l->sum != 0)) {
+        c->second = l->second;
+    }
+    if (l->sum != 0) {
+        c->users = (struct line){.revision = l->revision, .second = l->second};
+    }
+    c->before = c->at;
+    c->source = c->h->files[c->index];
+    if (c->is_joined && l->kind != LINE_MARK && !l->is_followed) {
+        c->at = c->lines.at;
+        c->is_wrong = false;
+    }
+}
+
+bool chain_next(struct chain *c, struct line *out)
+{
+    while (c->index != SIZE_MAX || enter_file(c)) {
+        if (!c->is_joined && has_arrived(c)) {
+            c->is_joined = true;
+            c->at.sum = c->lines.f->is_old ? c->at.sum : c->lines.at.sum;
+            *out = (struct line){.kind = LINE_BEGIN};
+            return true;
+        }
+        if (!file_lines_next(&c->lines, out)) {
+            end_of_file(c);
+        } else if (!c->is_joined && out->revision > c->at.revision) {
+            leave_file(c);
+        } else if (out->kind == LINE_USERS && out->sum == 0
+                       ? take_old_users(c, out)
+                       : c->is_joined && out->kind != LINE_BEGIN) {
+            pass_line(c, out);
+            return true;
+        }
+    }
+    return false;
+}
+
+void chain_reject(struct chain *c)
+{
+    c->at = c->before;
+    c->is_wrong = true;
+    c->is_joined = true;
+    leave_file(c);
+}
+
+int64_t chain_until(const struct chain *c)
+{
+    int64_t until = c->second;
+
+    for (size_t i = 0; i < c->h->n_files; i++) {
+        const struct archive_file *f = &c->h->files[i]->f;
+
+        if (!f->is_base && f->until > until &&
+            (point_equal(f->to, c->at) ||
+             (f->is_old && f->to.revision == c->at.revision))) {
+            until = f->until;
+        }
+    }
+    return until;
+}

@@ -1,0 +1,220 @@
+/* The lines of a file of changes. See file_lines.h. */
+
+#include "src/archive/file_lines.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/text.h"
+#include "src/depot/depot.h"
+
+/* Maximum size of a gzip stream after decompression. JSON may make a large
+ * value six times longer. */
+#define PART_MAX (8 * VALUE_SIZE_LIMIT)
+
+#define SEARCH_BYTES ((size_t)65536)
+
+void file_lines_open(struct file_lines *l, struct depot *d,
+                     const struct archive_file *f)
+{
+    *l = (struct file_lines){.depot = d, .f = f, .at = f->from};
+    buf_init(&l->part, PART_MAX);
+    buf_init(&l->text, PART_MAX);
+    l->rc = depot_read(d, f->name, &l->file, &l->why);
+    if (l->rc < 0) {
+        l->file = NULL;
+    } else {
+        gzip_reader_init(&l->gzip, l->file);
+    }
+}
+
+void file_lines_close(struct file_lines *l)
+{
+    if (l->file != NULL) {
+        gzip_reader_release(&l->gzip);
+        (void)vfs_close(l->file);
+        l->file = NULL;
+    }
+    buf_release(&l->part);
+    buf_release(&l->text);
+}
+
+static bool is_about_content(int rc)
+{
+    return rc == ERR_EOF || rc == ERR_TORN || rc == ERR_DAMAGED ||
+           rc == ERR_CHANGED || rc == ERR_TOO_LARGE;
+}
+
+bool file_lines_is_failure(const struct depot *d, int rc)
+{
+    return rc < 0 && !is_about_content(rc) && rc != -ENOENT &&
+           (rc == ERR_STOPPED || depot_is_url(d->location));
+}
+
+/* Record why there are no more lines. Returns false. */
+static bool end_file(struct file_lines *l, int rc)
+{
+    if (rc == ERR_EOF && !l->f->is_old && !point_equal(l->at, l->f->to)) {
+        rc = l->at.revision == l->f->to.revision ? ERR_CHANGED : ERR_TORN;
+    }
+    l->rc = !is_about_content(rc)
+                ? depot_read_failed(l->depot, l->f->name, rc, &l->why)
+                : errmsg_text(&l->why, rc,
+                              "%s/%s is damaged or incomplete after revision "
+                              "%" PRIu64,
+                              l->depot->location, l->f->name, l->at.revision);
+    return false;
+}
+
+/* Take the text of the next line. */
+static bool next_text(struct file_lines *l, struct bytes *out)
+{
+    while (l->rc == 0 && l->left.len == 0) {
+        buf_reset(&l->part);
+        int rc = gzip_read_part(&l->gzip, &l->part);
+
+        l->left = buf_bytes(&l->part);
+        if (rc < 0 ||
+            (l->left.len > 0 && l->left.data[l->left.len - 1] != '\n')) {
+            return end_file(l, rc < 0 ? rc : ERR_DAMAGED);
+        }
+    }
+    if (l->rc == 0) {
+        *out = text_cut(&l->left, '\n');
+    }
+    return l->rc == 0;
+}
+
+bool file_lines_head(struct file_lines *l, struct file_head *out)
+{
+    struct bytes text;
+
+    return next_text(l, &text) && file_head_is(text) &&
+           file_head_parse(text, out);
+}
+
+/* Return whether a line can come after the previous ones. In the old form, a
+ * restored cluster skips revisions, and users may repeat an earlier one. */
+static bool may_follow(const struct file_lines *l, const struct line *line)
+{
+    if (l->f->is_old) {
+        return line_is_change(line) ? line->revision > l->at.revision &&
+                                          line->revision >= l->begun
+                                    : line->revision <= l->at.revision;
+    }
+    if (line_is_change(line)) {
+        return line->revision == l->at.revision + 1 &&
+               line->revision <= l->f->to.revision;
+    }
+    return line->revision == l->at.revision && l->begun <= l->at.revision &&
+           (line->kind == LINE_USERS) == (line->sum != 0);
+}
+
+bool file_lines_next(struct file_lines *l, struct line *out)
+{
+    struct bytes text;
+
+    do {
+        if (!next_text(l, &text)) {
+            return false;
+        }
+    } while (file_head_is(text));
+    if (!line_parse(text, &l->text, out) || !may_follow(l, out)) {
+        return end_file(l, ERR_DAMAGED);
+    }
+    if (l->f->is_old) {
+        out->sum = 0;
+    } else if (out->kind == LINE_USERS) {
+        l->at.sum = out->sum;
+    } else if (line_is_change(out)) {
+        l->added +=
+            change_sum(out->revision, out->kind == LINE_DELETION, &out->pair);
+    }
+    if (line_is_change(out)) {
+        l->begun = out->revision;
+        if (!out->is_followed) {
+            l->at = (struct point){out->revision, l->at.sum + l->added};
+            l->added = 0;
+        }
+    }
+    return true;
+}
+
+/* --- the ends of a file of the old form --- */
+
+/* Return the offset of the last gzip header that begins before `end`, or 0. */
+static uint64_t find_stream(struct vfs_file *file, uint64_t end)
+{
+    /* The format, no flags, and no time. */
+    static const uint8_t start[] = {0x1f, 0x8b, 8, 0, 0, 0, 0, 0};
+    uint8_t *chunk = xmalloc(SEARCH_BYTES + sizeof(start));
+    uint64_t found = 0;
+
+    while (found == 0 && end > 0) {
+        uint64_t at = end - min_u64(end, SEARCH_BYTES);
+        size_t len = (size_t)(end - at);
+        int64_t n = vfs_pread(file, chunk, len + sizeof(start) - 1, at);
+
+        for (size_t i = len; i-- > 0 && found == 0;) {
+            if (n >= (int64_t)(i + sizeof(start)) &&
+                memcmp(chunk + i, start, sizeof(start)) == 0) {
+                found = at + i;
+            }
+        }
+        end = at;
+    }
+    xfree(chunk);
+    return found;
+}
+
+/* Read the lines from the gzip stream at `offset` on. */
+static void read_last_lines(struct file_lines *l, uint64_t offset,
+                            struct archive_file *f, struct old_ends *out)
+{
+    struct bytes text;
+    struct line line;
+
+    gzip_reader_release(&l->gzip);
+    gzip_reader_init(&l->gzip, l->file);
+    l->gzip.at = offset;
+    l->left.len = 0;
+    l->rc = 0;
+    while (next_text(l, &text) && line_parse(text, &l->text, &line)) {
+        f->to.revision =
+            max_u64(f->to.revision,
+                    line.revision - (line.is_followed && line.revision > 0));
+        if (line.kind != LINE_BEGIN && line.kind != LINE_USERS) {
+            f->until = line.second > f->until ? line.second : f->until;
+            out->is_quiet = line.kind == LINE_MARK;
+        }
+    }
+    out->has_rest = l->rc != ERR_EOF;
+}
+
+int file_lines_measure(struct depot *d, struct archive_file *f,
+                       struct old_ends *out, struct errmsg *em)
+{
+    uint64_t offset = f->size > 0 ? (uint64_t)f->size : 0;
+    struct file_lines l;
+    struct line first;
+
+    *out = (struct old_ends){.has_rest = true};
+    file_lines_open(&l, d, f);
+    if (file_lines_next(&l, &first)) {
+        f->since = first.second;
+        out->begins = first.kind == LINE_BEGIN;
+    }
+    /* Read more and more of the end, until a line has a time. */
+    for (uint64_t back = 1; l.file != NULL && f->until == 0 && offset > 0 &&
+                            !file_lines_is_failure(d, l.rc);
+         back *= 16) {
+        offset = find_stream(l.file, offset - min_u64(offset, back - 1));
+        read_last_lines(&l, offset, f, out);
+    }
+    file_lines_close(&l);
+    return file_lines_is_failure(d, l.rc)
+               ? errmsg_text(em, l.rc, "%s", l.why.text)
+               : 0;
+}

@@ -1,0 +1,19 @@
+/* Finds the files of an archive that have been kept for long enough.
+ *
+ * The bases divide a history into sections. A section is deleted as a whole,
+ * once its end is older than the period that each of its writers has recorded.
+ * A cluster deletes only in its own history, its forks and its ancestors. */
+
+#ifndef SRC_ARCHIVE_OLD_FILES_H
+#define SRC_ARCHIVE_OLD_FILES_H
+
+#include "src/depot/depot.h"
+
+/* List the files that the process which writes `folder` may delete at the time
+ * `now`. `folder` is CLUSTER/FOLDER, and `keep_s` is the period of this
+ * process, or 0 for ever. Release *out in any case. */
+MUST_CHECK int archive_old_files(struct depot *d, const char *folder,
+                                 uint64_t keep_s, int64_t now,
+                                 struct depot_listing *out, struct errmsg *em);
+
+#endif /* SRC_ARCHIVE_OLD_FILES_H */
