@@ -2,7 +2,6 @@
  * archive in the format that these commands use for a node. */
 
 #include <errno.h>
-#include <inttypes.h>
 
 #include "httpapi/pair_json.h"
 #include "src/cli/archive_moment.h"
@@ -10,28 +9,24 @@
 #include "src/cli/commands.h"
 #include "src/cli/key_prefix.h"
 #include "src/kv/kvstore.h"
-#include "src/os/time_text.h"
 
 /* Flush the output, and print to stderr which revision was read. */
 static int finish(const struct command_line *c, const struct archive_state *s,
                   struct errmsg *em)
 {
-    char last[TIME_TEXT_SIZE];
     int rc = fflush(stdout) != 0 ? errmsg_set(em, -errno, "stdout") : 0;
+    struct buf b;
 
-    (void)fprintf(stderr, "raftexample %s: revision %" PRIu64, c->command->name,
-                  s->revision);
-    if (s->second != 0) {
-        time_text_print(s->second, last);
-        (void)fprintf(stderr, ", written at %s", last);
-    }
-    (void)fprintf(stderr, ", from %s%s%s\n", s->folder,
-                  s->name == NULL ? "" : " of the cluster ",
-                  s->name == NULL ? "" : s->name);
+    buf_init(&b, BUF_UNLIMITED);
+    archive_moment_describe(c, s, &b);
+    (void)fprintf(stderr, "raftexample %s: %s\n", c->command->name,
+                  buf_cstr(&b));
+    buf_release(&b);
     return rc;
 }
 
 struct printing {
+    struct archive_state state;
     struct key_prefix prefix;
     struct history_printer lines; /* only for changes */
     struct buf line;              /* only for export */
@@ -41,9 +36,9 @@ struct printing {
 };
 
 /* Pass the keys that may have the prefix to `cb`, until it returns false. */
-static void each_key(struct printing *p, const struct kvstore *store,
-                     kv_pair_cb *cb)
+static void each_key(struct printing *p, kv_pair_cb *cb)
 {
+    const struct kvstore *store = p->state.store;
     struct bytes after = {0};
 
     (void)kvstore_list(store, key_prefix_common(&p->prefix), &after,
@@ -56,10 +51,11 @@ static void print_change(void *arg, const struct kv_change *c, int64_t second,
                          struct bytes by)
 {
     struct printing *p = arg;
+    const struct revision_origin origin = {
+        .second = second, .author = by, .ends_lease = p->state.is_expired};
 
     if (p->rc == 0 && key_prefix_covers(&p->prefix, c->pair.key)) {
-        p->rc =
-            history_print_change(&p->lines, c, second, by, CHANGE_MADE, p->em);
+        p->rc = history_print_change(&p->lines, c, origin, CHANGE_MADE, p->em);
     }
 }
 
@@ -74,10 +70,8 @@ static bool note_key(void *arg, const struct kv_pair *pair)
 int changes_of_archive(const struct command_line *c, struct errmsg *em)
 {
     struct printing p = {.em = em};
-    struct archive_query q = {
-        .dir = c->words[0], .cb = print_change, .arg = &p};
+    struct archive_query q = archive_moment_query(c);
     struct history_period period;
-    struct archive_state state;
     int rc;
 
     if (c->follow) {
@@ -86,10 +80,12 @@ int changes_of_archive(const struct command_line *c, struct errmsg *em)
             "--follow needs the URL of a running cluster, not an archive");
     }
     rc = history_period(c, &period, em);
-    rc = rc < 0 ? rc : archive_moment_check(q.dir, period.filter.until, em);
+    rc = rc < 0 ? rc : archive_moment_check(q, period.filter.until, em);
     if (rc < 0) {
         return rc;
     }
+    q.cb = print_change;
+    q.arg = &p;
     q.since = archive_moment_of(period.since);
     if (q.since.second == 0 && q.since.revision == 0) {
         q.since.revision = 1; /* list all changes; 0 would list none */
@@ -97,15 +93,15 @@ int changes_of_archive(const struct command_line *c, struct errmsg *em)
     key_prefix_init(&p.prefix, history_prefix(c));
     history_printer_init(&p.lines, c->json, UINT64_MAX);
     p.lines.filter = &period.filter;
-    rc = archive_moment_read(c, "since", &q, &state, em);
+    rc = archive_moment_read(c, &q, &p.state, em);
     rc = rc < 0 ? rc : p.rc;
     if (rc == 0 && p.lines.n == 0) {
-        each_key(&p, state.store, note_key);
+        each_key(&p, note_key);
         history_explain_empty(&period.filter, history_prefix(c),
-                              p.has_keys || state.is_partial);
+                              p.has_keys || p.state.is_partial);
     }
-    rc = rc < 0 ? rc : finish(c, &state, em);
-    archive_state_release(&state);
+    rc = rc < 0 ? rc : finish(c, &p.state, em);
+    archive_state_release(&p.state);
     history_printer_release(&p.lines);
     key_prefix_release(&p.prefix);
     return rc == -EPIPE ? 0 : rc; /* the program that reads stdout has ended */
@@ -132,20 +128,18 @@ static bool print_pair(void *arg, const struct kv_pair *pair)
 
 int export_of_archive(const struct command_line *c, struct errmsg *em)
 {
-    struct archive_query q = {.dir = c->words[0],
-                              .at = archive_moment_of(c->at)};
+    struct archive_query q = archive_moment_query(c);
     struct printing p = {.em = em};
-    struct archive_state state;
-    int rc = archive_moment_read(c, "at", &q, &state, em);
+    int rc = archive_moment_read(c, &q, &p.state, em);
 
     key_prefix_init(&p.prefix, history_prefix(c));
     buf_init(&p.line, BUF_UNLIMITED);
     if (rc == 0) {
-        each_key(&p, state.store, print_pair);
+        each_key(&p, print_pair);
         history_explain_empty(NULL, history_prefix(c), p.has_keys);
-        rc = p.rc < 0 ? p.rc : finish(c, &state, em);
+        rc = p.rc < 0 ? p.rc : finish(c, &p.state, em);
     }
-    archive_state_release(&state);
+    archive_state_release(&p.state);
     buf_release(&p.line);
     key_prefix_release(&p.prefix);
     return rc == -EPIPE ? 0 : rc;

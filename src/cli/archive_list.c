@@ -1,18 +1,18 @@
-/* `raftexample archive DIR`: list what an archive has, and what can be restored
- * from it. Changes nothing. */
+/* `raftexample archive ARCHIVE`: list what an archive has, and what can be
+ * restored from it. Changes nothing. */
 
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "src/archive/base.h"
 #include "src/archive/query.h"
 #include "src/archive/spans.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/kv/kvstore.h"
-#include "src/os/time_text.h"
 #include "src/os/vfs.h"
+
+#define LOCAL ((struct time_zone){.is_local = true})
 
 struct listing {
     bool verifies;
@@ -27,56 +27,13 @@ struct entry {
     struct spans spans;
     struct archive_state last; /* last state of the history */
     bool has_last;
-    uint64_t bytes;
     struct buf problems; /* texts with newlines */
 };
 
-/* --- collecting the sizes and the problems of archive files --- */
-
-static void verify_changes(const struct folder *f, size_t i,
-                           struct buf *problems)
-{
-    const char *path = f->changes.items[i].path;
-    int64_t size = folder_file_size(f->fs, path);
-    struct record_reader lines;
-    struct line l;
-    int rc;
-
-    record_reader_open(&lines, f, i);
-    lines.end = i + 1;
-    while ((rc = record_reader_next(&lines, &l)) > 0) {
-    }
-    if (rc < 0) {
-        (void)buf_printf(problems, "%s: %s\n", path, err_str(rc));
-    } else if (lines.is_damaged || (int64_t)lines.whole < size) {
-        (void)buf_printf(problems,
-                         "%s: damaged or incomplete after revision %" PRIu64
-                         ", at byte %" PRIu64 "\n",
-                         path, lines.revision, lines.whole);
-    }
-    record_reader_close(&lines);
-}
-
-/* Append a line to `problems` for each file that cannot be read completely. */
-static void verify_folder(const struct folder *f, struct buf *problems)
-{
-    for (size_t i = 0; i < f->bases.n; i++) {
-        struct kvstore *store = kvstore_new(0);
-        struct errmsg em;
-
-        if (base_read(f->fs, f->bases.items[i].path, store, &em) < 0) {
-            (void)buf_printf(problems, "%s\n", em.text);
-        }
-        kvstore_free(store);
-    }
-    for (size_t i = 0; i < f->changes.n; i++) {
-        verify_changes(f, i, problems);
-    }
-}
-
 static void look(struct listing *l, size_t index, struct entry *e)
 {
-    struct archive_query q = {.fs = l->all.fs, .dir = l->all.items[index].dir};
+    struct archive_query q = {
+        .fs = vfs_posix(), .dir = l->all.items[index].dir, .zone = LOCAL};
     struct errmsg em;
 
     *e = (struct entry){.h = &l->all.items[index], .index = index};
@@ -86,18 +43,9 @@ static void look(struct listing *l, size_t index, struct entry *e)
     if (!e->has_last) {
         (void)buf_printf(&e->problems, "%s\n", em.text);
     }
-    for (size_t i = 0; i < l->all.n_folders; i++) {
-        const struct history_folder *f = &l->all.folders[i];
-
-        if (f->history != index) {
-            continue;
-        }
-        e->bytes += folder_size(&f->files);
-        if (l->verifies) {
-            verify_folder(&f->files, &e->problems);
-        }
-    }
-    if (!l->verifies) {
+    if (l->verifies) {
+        histories_verify(&l->all, index, &e->problems);
+    } else {
         (void)buf_append(&e->problems, e->last.notes.data, e->last.notes.len);
     }
     l->is_damaged |= e->problems.len > 0;
@@ -112,10 +60,10 @@ static void release(struct entry *e)
 
 /* --- description of an archive as text --- */
 
-static const char *print_time(int64_t second, char out[TIME_TEXT_SIZE])
+static const char *print_time(int64_t second, char out[TIME_TEXT_ZONE_SIZE])
 {
-    time_text_print(second, out);
-    return second == 0 ? "an unknown time" : out;
+    return second == 0 ? "an unknown time"
+                       : time_text_print_in(second, LOCAL, out);
 }
 
 static void put_moments(struct buf *b, const struct entry *e)
@@ -123,7 +71,7 @@ static void put_moments(struct buf *b, const struct entry *e)
     struct buf ranges;
 
     buf_init(&ranges, BUF_UNLIMITED);
-    spans_print(&e->spans, &ranges);
+    spans_print(&e->spans, LOCAL, &ranges);
     if (ranges.len > 0) {
         (void)buf_printf(b, "  any second from %s\n", buf_cstr(&ranges));
     }
@@ -134,16 +82,17 @@ static void put_text(struct buf *b, const struct listing *l,
                      const struct entry *e)
 {
     const struct archive_history *h = e->h;
-    char time[TIME_TEXT_SIZE];
+    char time[TIME_TEXT_ZONE_SIZE];
 
     (void)buf_printf(b, "%s%s%s", h->name == NULL ? "cluster" : h->name,
                      h->cluster[0] == '\0' ? "" : " ", h->cluster);
     histories_print_members(&l->all, e->index, b);
     (void)buf_append_byte(b, '\n');
     if (h->parent != NO_HISTORY) {
-        (void)buf_printf(b, "  made from %s, began at %s\n",
+        (void)buf_printf(b, "  made from %s, began at %s%s\n",
                          l->all.items[h->parent].dir,
-                         print_time(h->began, time));
+                         print_time(h->began, time),
+                         h->is_trial ? ", without writes since then" : "");
     }
     put_moments(b, e);
     if (e->has_last) {
@@ -152,7 +101,7 @@ static void put_text(struct buf *b, const struct listing *l,
             e->last.revision, print_time(e->last.second, time),
             kvstore_len(e->last.store));
     }
-    (void)buf_printf(b, "  %.1f MB\n", (double)e->bytes / 1e6);
+    (void)buf_printf(b, "  %.1f MB\n", (double)h->bytes / 1e6);
     for (struct bytes rest = buf_bytes(&e->problems); rest.len > 0;) {
         struct bytes line = text_cut(&rest, '\n');
 
@@ -188,13 +137,13 @@ static void put_time(struct buf *b, const char *name, int64_t second)
 
 static void put_urls(struct buf *b, const struct listing *l, size_t index)
 {
-    const struct history_folder *f = histories_next_member(&l->all, index, 0);
+    const struct file_head *f = histories_next_member(&l->all, index, 0);
 
     (void)buf_append_str(b, ",\"urls\":[");
     for (const char *comma = ""; f != NULL; comma = ",") {
         (void)buf_append_str(b, comma);
-        (void)json_put_text(b, f->about.urls);
-        f = histories_next_member(&l->all, index, f->about.member);
+        (void)json_put_text(b, f->urls);
+        f = histories_next_member(&l->all, index, f->member);
     }
     (void)buf_append_byte(b, ']');
 }
@@ -249,7 +198,7 @@ static void put_json(struct buf *b, const struct listing *l,
                          e->last.revision, kvstore_len(e->last.store));
         put_time(b, "time", e->last.second);
     }
-    (void)buf_printf(b, ",\"bytes\":%" PRIu64, e->bytes);
+    (void)buf_printf(b, ",\"bytes\":%" PRIu64, h->bytes);
     put_problems(b, &e->problems);
     (void)buf_append_str(b, "}\n");
 }
@@ -277,9 +226,9 @@ int archive_run(const struct command_line *c, struct errmsg *em)
 {
     const char *dir = c->words[0];
     struct listing l = {.verifies = c->verify};
-    int rc = histories_open(vfs_posix(), dir, &l.all);
+    int rc = histories_open(vfs_posix(), NULL, dir, &l.all, em);
 
-    for (size_t i = 0; i < l.all.n; i++) {
+    for (size_t i = 0; rc == 0 && i < l.all.n; i++) {
         struct entry e;
         struct buf b;
 
@@ -290,11 +239,10 @@ int archive_run(const struct command_line *c, struct errmsg *em)
         release(&e);
         buf_release(&b);
     }
-    if (l.all.n > 0) {
-        rc = l.verifies && l.is_damaged;
-    } else {
-        rc = rc < 0 ? errmsg_set(em, rc, "read %s", dir)
-                    : errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", dir);
+    if (rc == 0) {
+        rc = l.all.n > 0
+                 ? l.verifies && l.is_damaged
+                 : errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", dir);
     }
     (void)fprintf(stderr, "%s", buf_cstr(&l.all.notes));
     histories_release(&l.all);

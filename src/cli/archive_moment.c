@@ -7,7 +7,6 @@
 
 #include "src/base/text.h"
 #include "src/cli/command_line.h"
-#include "src/os/time_text.h"
 #include "src/os/vfs.h"
 
 struct archive_moment archive_moment_of(const char *text)
@@ -21,6 +20,27 @@ struct archive_moment archive_moment_of(const char *text)
     return m;
 }
 
+struct time_zone archive_moment_zone(const struct command_line *c)
+{
+    const char *typed = c->at != NULL       ? c->at
+                        : c->target != NULL ? c->target
+                        : c->since != NULL  ? c->since
+                                            : c->until;
+
+    return time_text_zone(text_bytes(typed == NULL ? "" : typed));
+}
+
+struct archive_query archive_moment_query(const struct command_line *c)
+{
+    return (struct archive_query){
+        .fs = vfs_posix(),
+        .dir = c->from != NULL ? c->from : c->words[0],
+        .at = archive_moment_of(c->at),
+        .now = (int64_t)time(NULL),
+        .zone = archive_moment_zone(c),
+    };
+}
+
 static void ignore_change(void *arg, const struct kv_change *c, int64_t second,
                           struct bytes by)
 {
@@ -30,15 +50,16 @@ static void ignore_change(void *arg, const struct kv_change *c, int64_t second,
     (void)by;
 }
 
-int archive_moment_check(const char *dir, struct archive_moment at,
+int archive_moment_check(struct archive_query q, struct archive_moment at,
                          struct errmsg *em)
 {
-    /* Unlike archive_query.at, `since` may be after the end of the archive. */
-    const struct archive_query q = {
-        .fs = vfs_posix(), .dir = dir, .since = at, .cb = ignore_change};
     struct archive_state state = {0};
-    int rc = at.second == 0 ? 0 : archive_read(&q, &state, em);
+    int rc;
 
+    /* Unlike q.at, q.since may be after the end of the archive. */
+    q.since = at;
+    q.cb = ignore_change;
+    rc = at.second == 0 ? 0 : archive_read(&q, &state, em);
     rc = state.is_uncertain ? rc : 0;
     archive_state_release(&state);
     return rc;
@@ -46,28 +67,17 @@ int archive_moment_check(const char *dir, struct archive_moment at,
 
 /* --- reading a state, and suggesting others --- */
 
-static void put_moment(const char *flag, const struct archive_moment *at,
-                       struct buf *b)
+void archive_moment_suggest(const struct command_line *c, const char *dir,
+                            struct archive_moment at, uint64_t id,
+                            struct buf *b)
 {
-    char time[TIME_TEXT_SIZE];
+    const char *flag = c->target != NULL                          ? "to"
+                       : strcmp(c->command->name, "changes") == 0 ? "since"
+                                                                  : "at";
+    char time[TIME_TEXT_ZONE_SIZE];
 
-    if (at->second != 0) {
-        time_text_print(at->second, time);
-        (void)buf_printf(b, " --%s %s", flag, time);
-    } else if (at->revision != 0) {
-        (void)buf_printf(b, " --%s %" PRIu64, flag, at->revision);
-    }
-}
-
-void archive_moment_suggest(const struct command_line *c, const char *flag,
-                            const char *dir, const struct archive_moment *at,
-                            uint64_t id, struct buf *b)
-{
-    struct buf line;
-
-    buf_init(&line, BUF_UNLIMITED);
-    text_put_shell_word(&line, c->argv[0]);
-    for (int i = 1; i < c->argc; i++) {
+    (void)buf_append_byte(b, ' ');
+    for (int i = 0; i < c->argc; i++) {
         struct bytes name;
         const char *value;
         bool is_flag = options_split(c->argv[i], &name, &value);
@@ -76,44 +86,71 @@ void archive_moment_suggest(const struct command_line *c, const char *flag,
             i += value == NULL;
         } else if (is_flag && text_is(name, "id") && id != 0) {
             i += value == NULL;
-            (void)buf_printf(&line, " --id %" PRIu64, id);
-        } else if (c->argv[i] == c->words[0]) {
-            text_put_shell_word(&line, dir);
-            put_moment(flag, at, &line);
+            (void)buf_printf(b, " --id %" PRIu64, id);
+        } else if (c->from != NULL ? is_flag && text_is(name, "from")
+                                   : c->argv[i] == c->words[0]) {
+            i += is_flag && value == NULL;
+            (void)buf_append_str(b, is_flag ? " --from" : "");
+            text_put_shell_word(b, dir);
+            if (at.second != 0) {
+                time_text_print_in(at.second, archive_moment_zone(c), time);
+                (void)buf_printf(b, " --%s %s", flag, time);
+            } else if (at.revision != 0) {
+                (void)buf_printf(b, " --%s %" PRIu64, flag, at.revision);
+            }
         } else {
-            text_put_shell_word(&line, c->argv[i]);
+            text_put_shell_word(b, c->argv[i]);
         }
     }
-    (void)buf_append(b, line.data, line.len);
-    buf_release(&line);
+    (void)buf_append_byte(b, '\n');
 }
 
-int archive_moment_read(const struct command_line *c, const char *flag,
-                        struct archive_query *q, struct archive_state *out,
-                        struct errmsg *em)
+int archive_moment_report(const struct command_line *c,
+                          const struct archive_state *s, int rc,
+                          struct errmsg *em)
 {
-    const char *command = c->command->name;
-    int rc;
+    struct buf b;
 
-    q->fs = vfs_posix();
-    q->now = (int64_t)time(NULL);
-    rc = archive_read(q, out, em);
-    archive_moment_print_notes(command, &out->notes);
-    if (rc == 0 || out->n_choices == 0) {
+    archive_moment_print_notes(c->command->name, &s->notes);
+    if (rc == 0 || s->n_choices == 0) {
         return rc;
     }
-    (void)fprintf(stderr, "raftexample %s: %s\n", command, em->text);
-    em->text[0] = '\0';
-    for (size_t i = 0; i < out->n_choices; i++) {
-        const struct archive_choice *choice = &out->choices[i];
-        struct buf line;
-
-        buf_init(&line, BUF_UNLIMITED);
-        archive_moment_suggest(c, flag, choice->dir, &choice->at, 0, &line);
-        (void)fprintf(stderr, "%s:\n  %s\n", choice->text, buf_cstr(&line));
-        buf_release(&line);
+    buf_init(&b, BUF_UNLIMITED);
+    for (size_t i = 0; i < s->n_choices; i++) {
+        (void)buf_printf(&b, "%s:\n", s->choices[i].text);
+        archive_moment_suggest(c, s->choices[i].dir, s->choices[i].at, 0, &b);
     }
+    (void)fprintf(stderr, "raftexample %s: %s\n%s", c->command->name, em->text,
+                  buf_cstr(&b));
+    buf_release(&b);
+    em->text[0] = '\0';
     return rc;
+}
+
+int archive_moment_read(const struct command_line *c,
+                        const struct archive_query *q,
+                        struct archive_state *out, struct errmsg *em)
+{
+    return archive_moment_report(c, out, archive_read(q, out, em), em);
+}
+
+void archive_moment_describe(const struct command_line *c,
+                             const struct archive_state *s, struct buf *b)
+{
+    char time[TIME_TEXT_ZONE_SIZE];
+
+    (void)buf_printf(b, "revision %" PRIu64, s->revision);
+    if (s->second != 0) {
+        (void)buf_printf(
+            b, ", written at %s",
+            time_text_print_in(s->second, archive_moment_zone(c), time));
+    }
+    if (s->folder != NULL) {
+        (void)buf_printf(b, ", from %s", s->folder);
+    }
+    if (s->name != NULL) {
+        (void)buf_printf(b, " of the cluster %s", s->name);
+    }
 }
 
 void archive_moment_print_notes(const char *command, const struct buf *notes)

@@ -1,7 +1,9 @@
 /* `raftexample undo --from ARCHIVE`.
  *
- * Finds the changed keys and their old values in the archive. Never
- * overwrites a change that the archive lacks. */
+ * Finds the changed keys and their old values in the cluster's own history, and
+ * treats them as a node does (kv_undo_of). Unlike a node, it keeps only two old
+ * versions of each key, because the changes of a month may not fit into memory.
+ * Never overwrites a change that the archive lacks. */
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -17,13 +19,14 @@
 #include "src/cli/key_prefix.h"
 #include "src/cli/undo.h"
 #include "src/client/cluster_calls.h"
+#include "src/client/json_field.h"
+#include "src/client/survey.h"
 #include "src/kv/difference.h"
 #include "src/kv/revision_times.h"
-#include "src/os/vfs.h"
 
-/* Wait up to 4.5 seconds for the newest changes. Members archive them within 3
- * seconds. */
-#define TRIES    4
+/* Wait up to 9 seconds for the newest changes, which is more than a member
+ * needs to archive them. */
+#define TRIES    7
 #define PAUSE_MS 1500
 
 /* A version of a key. */
@@ -165,74 +168,70 @@ static void forget(struct archive_undo *u)
     u->state = (struct archive_state){0};
 }
 
-/* Find the directory of the cluster in the archive. Its name begins with the
- * cluster id of etcd's API. */
-static int find_cluster(const char *archive, uint64_t id, char **out,
-                        struct errmsg *em)
+/* Return the current point of the member at `to`. Its sum is 0 if the member
+ * has no --archive, or runs an earlier release. */
+static struct point ask_point(const struct endpoint *to)
 {
-    struct vfs_names names = {0};
-    char begin[17];
-    int rc = vfs_list_sorted(vfs_posix(), archive, &names);
+    struct point p = {0};
+    struct survey s;
+    struct errmsg em;
+    char sum[20];
 
-    (void)snprintf(begin, sizeof(begin), "%016" PRIx64, id);
-    *out = NULL;
-    for (size_t i = 0; rc == 0 && i < names.n && *out == NULL; i++) {
-        if (strncmp(names.names[i], begin, 16) == 0) {
-            *out = vfs_join(archive, names.names[i]);
-        }
+    if (survey_take(to, 0, &s, &em) == 0) {
+        struct bytes v =
+            json_field(json_field(buf_bytes(&s.own->json), "archive"), "point");
+
+        json_field_shown(v, "sum", sum, sizeof(sum));
+        p.revision = json_field_u64(v, "revision");
+        p.sum = text_get_hex(text_bytes(sum), &p.sum) ? p.sum : 0;
     }
-    vfs_names_release(&names);
-    if (rc < 0) {
-        return errmsg_set(em, rc, "%s", archive);
-    }
-    return *out != NULL
-               ? 0
-               : errmsg_text(em, ERR_NOT_FOUND,
-                             "%s has no archive of this cluster, whose "
-                             "directory would begin with %s",
-                             archive, begin);
+    survey_release(&s);
+    return p;
 }
 
-/* Read the changes after --to. Retries while the archive lacks `revision` or a
- * complete backup. */
-static int read_changes(struct archive_undo *u, const char *dir,
+/* Read the changes after --to. Retries while the archive lacks the cluster's
+ * `revision` or point, or a base. */
+static int read_changes(struct archive_undo *u, const char *cluster,
                         uint64_t revision, struct errmsg *em)
 {
-    struct archive_query q = {.fs = vfs_posix(),
-                              .dir = dir,
-                              .since = archive_moment_of(u->undo.period.since),
-                              .cb = take_change,
-                              .arg = u,
-                              .skips_lost = true};
-    int rc = archive_moment_check(dir, u->undo.period.filter.until, em);
+    const struct archive_state *s = &u->state;
+    struct archive_query q = archive_moment_query(u->undo.c);
+    bool is_behind = true;
+    int rc = 0;
 
-    for (int i = 0; rc == 0 && i < TRIES; i++) {
-        if (i > 0) {
-            uv_sleep(PAUSE_MS);
-        }
+    q.own = (struct archive_own){cluster, ask_point(&u->undo.c->to)};
+    q.since = archive_moment_of(u->undo.period.since);
+    q.cb = take_change;
+    q.arg = u;
+    q.skips_lost = true;
+    for (int i = 0; i < TRIES && (is_behind || s->is_partial); i++) {
+        uv_sleep(i == 0 ? 0 : PAUSE_MS);
         forget(u);
         rc = archive_read(&q, &u->state, em);
-        if (rc == 0 && u->state.revision >= revision && !u->state.is_partial) {
-            return u->unknown == 0
-                       ? 0
-                       : errmsg_text(em, ERR_NOT_FOUND,
-                                     "%s does not have all values of this "
-                                     "moment; the first complete state is "
-                                     "--to %" PRIu64,
-                                     dir, u->unknown);
-        }
+        is_behind = s->is_behind || (rc == 0 && s->revision < revision);
     }
-    return rc < 0 ? rc
-           : u->state.is_partial
-               ? errmsg_text(em, ERR_NOT_FOUND,
-                             "%s has no backup of all keys yet: try again in a "
-                             "minute",
-                             dir)
-               : errmsg_text(em, ERR_NOT_FOUND,
-                             "%s ends at revision %" PRIu64
-                             ", and the cluster is at %" PRIu64
-                             ": /status of its members has the reason",
-                             dir, u->state.revision, revision);
+    if (rc < 0) {
+        return archive_moment_report(u->undo.c, s, rc, em);
+    }
+    if (is_behind) {
+        return errmsg_text(em, ERR_NOT_FOUND,
+                           "%s ends at revision %" PRIu64
+                           ", and the cluster is at %" PRIu64
+                           ": /status of its members has the reason",
+                           q.dir, s->revision, revision);
+    }
+    if (s->is_partial) {
+        return errmsg_text(
+            em, ERR_NOT_FOUND,
+            "%s has no backup of all keys yet: try again in a minute", q.dir);
+    }
+    return u->unknown == 0
+               ? archive_moment_check(q, u->undo.period.filter.until, em)
+               : errmsg_text(
+                     em, ERR_NOT_FOUND,
+                     "%s does not have this moment with all values; the "
+                     "first complete state is --to %" PRIu64,
+                     q.dir, u->unknown);
 }
 
 static int compare_keys(const void *a, const void *b)
@@ -244,21 +243,19 @@ static int compare_keys(const void *a, const void *b)
 static int read_archive(struct archive_undo *u, struct errmsg *em)
 {
     Etcd__StatusResponse *st;
-    char *dir = NULL;
+    char cluster[17]; /* the id in the archive begins with that of the API */
     int rc = cluster_status(&u->undo.c->to, &st, em);
 
     if (rc < 0) {
         return rc;
     }
+    (void)snprintf(cluster, sizeof(cluster), "%016" PRIx64,
+                   st->header->cluster_id);
     rc = u->undo.period.filter.until.revision > (uint64_t)st->header->revision
              ? errmsg_text(em, ERR_NOT_FOUND,
                            "--until: this revision is still to come")
-             : find_cluster(u->undo.c->from, st->header->cluster_id, &dir, em);
-    if (rc == 0) {
-        rc = read_changes(u, dir, (uint64_t)st->header->revision, em);
-    }
+             : read_changes(u, cluster, (uint64_t)st->header->revision, em);
     cluster_free(st);
-    xfree(dir);
     if (rc == 0 && u->n > 0) {
         qsort(u->keys, u->n, sizeof(struct changed_key *), compare_keys);
     }
@@ -290,7 +287,9 @@ static int each_key(struct archive_undo *u, struct history_printer *p,
                             : KV_UNDO_IGNORE;
         if (t != KV_UNDO_IGNORE) {
             rc = history_print_change(
-                p, &c, k->second, (struct bytes){k->by, k->by_len},
+                p, &c,
+                (struct revision_origin){.second = k->second,
+                                         .author = {k->by, k->by_len}},
                 t == KV_UNDO_KEEP ? CHANGE_KEPT : CHANGE_UNDONE, em);
         }
         if (rc == 0 && b != NULL && t == KV_UNDO_RESTORE) {

@@ -217,16 +217,14 @@ int history_print(void *printer, struct bytes line, struct errmsg *em)
 }
 
 int history_print_change(struct history_printer *p, const struct kv_change *c,
-                         int64_t second, struct bytes by, enum change_view view,
+                         struct revision_origin origin, enum change_view view,
                          struct errmsg *em)
 {
     struct buf line;
     int rc;
 
     buf_init(&line, BUF_UNLIMITED);
-    change_json_put(&line, NULL, c,
-                    (struct revision_origin){.second = second, .author = by},
-                    view);
+    change_json_put(&line, NULL, c, origin, view);
     rc = history_print(p, (struct bytes){line.data, line.len - 1}, em);
     buf_release(&line);
     return rc;

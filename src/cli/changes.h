@@ -92,9 +92,9 @@ MUST_CHECK int history_print(void *printer, struct bytes line,
 
 /* Print a change from an archive as if a member had sent it. */
 MUST_CHECK int history_print_change(struct history_printer *p,
-                                    const struct kv_change *c, int64_t second,
-                                    struct bytes by, enum change_view view,
-                                    struct errmsg *em);
+                                    const struct kv_change *c,
+                                    struct revision_origin origin,
+                                    enum change_view view, struct errmsg *em);
 
 /* Without --json, `raftexample undo` prints at most this many keys. */
 #define HISTORY_SHOWN_MAX 50

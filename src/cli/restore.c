@@ -6,10 +6,11 @@
 #include "src/archive/base.h"
 #include "src/backup/new_cluster.h"
 #include "src/backup/restore.h"
+#include "src/base/alloc.h"
+#include "src/base/text.h"
 #include "src/cli/archive_moment.h"
 #include "src/cli/commands.h"
-#include "src/kv/kvstore.h"
-#include "src/os/time_text.h"
+#include "src/kv/users.h"
 #include "src/os/vfs.h"
 
 /* Return whether a file is compressed. Returns false for pipes, which cannot be
@@ -31,27 +32,59 @@ static bool is_compressed(const char *path)
 
 /* --- creating a member from an archive --- */
 
-/* Describe the restored state: its time, revision, folder and cluster. */
-static void describe(const struct archive_state *s,
-                     const struct archive_moment *at, struct buf *out)
+/* Append a duration such as "45 seconds" or "3.5 hours". */
+static void put_age(struct buf *b, int64_t s)
 {
-    char time[TIME_TEXT_SIZE];
+    if (s < 120) {
+        (void)buf_printf(b, "%d second%s", s < 0 ? 0 : (int)s,
+                         s == 1 ? "" : "s");
+    } else if (s < 120 * 60) {
+        (void)buf_printf(b, "%d minutes", (int)(s / 60));
+    } else if (s < 48 * 3600) {
+        (void)buf_printf(b, "%.1f hours", (double)s / 3600);
+    } else {
+        (void)buf_printf(b, "%.1f days", (double)s / 86400);
+    }
+}
 
-    if (at->second != 0) {
-        time_text_print(at->second, time);
-        (void)buf_printf(out, "as of %s: ", time);
+/* Describe the restored state, its age, and the changes that it lacks. */
+static void describe(const struct archive_state *s,
+                     const struct archive_query *q,
+                     const struct command_line *typed, struct buf *out)
+{
+    const struct archive_later *later = &s->later;
+    int64_t second = q->at.second != 0 ? q->at.second
+                     : s->until != 0   ? s->until
+                                       : s->second;
+    char time[TIME_TEXT_ZONE_SIZE];
+
+    archive_moment_describe(typed, s, out);
+    if (second == 0) {
+        (void)buf_append_str(out, "\nthe age of this state is unknown");
+    } else {
+        (void)buf_printf(out, "\nthis is the state as of %s, ",
+                         time_text_print_in(second, q->zone, time));
+        put_age(out, q->now - second);
+        (void)buf_append_str(out, " ago");
     }
-    (void)buf_printf(out, "revision %" PRIu64, s->revision);
-    if (s->second != 0) {
-        time_text_print(s->second, time);
-        (void)buf_printf(out, ", written at %s", time);
+    if (later->n_revisions == 0) {
+        (void)buf_append_str(out, s->dir == NULL || s->is_damaged
+                                      ? "\nall later changes are left out"
+                                      : "\nthe archive has no newer changes: "
+                                        "any writes after this time are lost");
+        return;
     }
-    if (s->folder != NULL) {
-        (void)buf_printf(out, ", from %s", s->folder);
+    (void)buf_printf(out,
+                     "\nleft out: %" PRIu64 " later revision%s, up to %" PRIu64,
+                     later->n_revisions, later->n_revisions == 1 ? "" : "s",
+                     later->revision);
+    if (later->second != 0) {
+        (void)buf_printf(out, " and %s",
+                         time_text_print_in(later->second, q->zone, time));
     }
-    if (s->name != NULL) {
-        (void)buf_printf(out, " of the cluster %s", s->name);
-    }
+    (void)buf_append_str(out, ". To list them: raftexample changes");
+    text_put_shell_word(out, later->dir);
+    (void)buf_printf(out, " --since %" PRIu64, s->revision);
 }
 
 /* Print the commands that create the other members from the same state. --at
@@ -67,10 +100,7 @@ static void propose(const struct archive_state *s,
     (void)buf_append_str(out, "next: on the machines of the other members:\n");
     for (size_t i = 0; i < o->n_cluster; i++) {
         if (o->cluster[i].id != o->id) {
-            (void)buf_append_str(out, "  ");
-            archive_moment_suggest(typed, "at", s->dir, &same, o->cluster[i].id,
-                                   out);
-            (void)buf_append_byte(out, '\n');
+            archive_moment_suggest(typed, s->dir, same, o->cluster[i].id, out);
         }
     }
     (void)buf_append_str(out, "then start each with the flags that it was made "
@@ -87,7 +117,7 @@ static void set_parent(const struct archive_state *s, struct new_cluster *c)
 }
 
 static int write_member(const struct archive_state *s,
-                        const struct archive_moment *at,
+                        const struct archive_query *q,
                         const struct command_line *typed,
                         const struct options *o, struct errmsg *em)
 {
@@ -103,11 +133,14 @@ static int write_member(const struct archive_state *s,
 
     buf_init(&moment, BUF_UNLIMITED);
     buf_init(&next, BUF_UNLIMITED);
-    describe(s, at, &moment);
+    if (typed->without_users) {
+        (void)kvstore_load_users(s->store, (struct bytes){0});
+    }
+    describe(s, q, typed, &moment);
     c.moment = buf_cstr(&moment);
     if (s->dir != NULL) {
         set_parent(s, &c);
-        propose(s, at, typed, o, &next);
+        propose(s, &q->at, typed, o, &next);
         c.next = buf_cstr(&next);
     }
     rc = new_cluster_write(&c, o, &command_logger, em);
@@ -134,20 +167,16 @@ static int read_base(const char *path, struct archive_state *out,
 static int restore_archive(const struct command_line *c,
                            const struct options *o, struct errmsg *em)
 {
-    struct archive_query q = {
-        .dir = c->words[0],
-        .at = archive_moment_of(c->at),
-    };
+    struct archive_query q = archive_moment_query(c);
     struct archive_state state = {0};
     int rc = new_cluster_check(o, em);
 
     if (rc == 0) {
-        rc = is_compressed(q.dir)
-                 ? read_base(q.dir, &state, em)
-                 : archive_moment_read(c, "at", &q, &state, em);
+        rc = is_compressed(q.dir) ? read_base(q.dir, &state, em)
+                                  : archive_moment_read(c, &q, &state, em);
     }
     if (rc == 0) {
-        rc = write_member(&state, &q.at, c, o, em);
+        rc = write_member(&state, &q, c, o, em);
     }
     archive_state_release(&state);
     return rc;
@@ -155,14 +184,38 @@ static int restore_archive(const struct command_line *c,
 
 /* --- the command "restore" --- */
 
+/* Return whether `url` is that of a single file in a bucket. Any other URL is
+ * read as an archive, which also reports the errors of the bucket. */
+static bool is_object(const char *url)
+{
+    const char *name = strrchr(url, '/') + 1;
+    char *folder = xasprintf("%.*s", (int)(name - 1 - url), url);
+    struct depot *d = NULL;
+    struct vfs_file *file = NULL;
+    struct errmsg em;
+    uint8_t byte;
+    bool is = *name != '\0' && depot_is_url(folder) &&
+              depot_open(folder, vfs_posix(), NULL, &d, &em) == 0 &&
+              depot_read(d, name, &file, &em) == 0 &&
+              vfs_pread(file, &byte, 1, 0) == 1;
+
+    (void)vfs_close(file);
+    depot_close(d);
+    xfree(folder);
+    return is;
+}
+
 static int restore(const struct command_line *c, const struct options *o,
                    struct errmsg *em)
 {
     const struct restore r = {
         .from = c->words[0], .o = o, .skips_users = c->without_users};
+    bool is_archive =
+        depot_is_url(r.from)
+            ? !is_object(r.from)
+            : archive_exists(vfs_posix(), r.from) || is_compressed(r.from);
 
-    return c->at != NULL || archive_exists(vfs_posix(), r.from) ||
-                   is_compressed(r.from)
+    return c->at != NULL || is_archive
                ? restore_archive(c, o, em)
                : restore_backup(&r, &command_logger, em);
 }

@@ -16,7 +16,7 @@
                      "do it even if too few voters for writes remain connected")
 
 #define ABOUT_KEY "\nType the key without percent-encoding. Its first slash is a part of its name."
-#define ABOUT_ARCHIVE "ARCHIVE is the directory of --archive."
+#define ABOUT_ARCHIVE "ARCHIVE is the directory or s3:// URL of --archive."
 #define ABOUT_NEW_MEMBER                                                       \
     "--id N is the member to create, --cluster lists the peer URLs of all members,\n" \
     "and --data-dir DIR says where to create it. Run this command for each member,\n" \
@@ -174,7 +174,7 @@ const struct cli_command cli_commands[] = {
         .arguments = "FILE|ARCHIVE|- --id N --cluster ID=URL,...",
         .summary = "create a member of a new cluster from a backup or archive",
         .example = "backup.db --id 1 --cluster 1=http://127.0.0.1:9021",
-        .details = "FILE is a backup of raftexample or etcd. " ABOUT_ARCHIVE "\n" ABOUT_NEW_MEMBER,
+        .details = "FILE is a backup of raftexample or etcd.\n" ABOUT_ARCHIVE "\n" ABOUT_NEW_MEMBER,
         .flags = FLAGS(
             MOMENT("at", at, "restore the archive to this moment (the latest state)"),
             SWITCH("without-users", without_users, "leave out etcd's users: all clients can then use all keys")),
@@ -197,10 +197,10 @@ const struct cli_command cli_commands[] = {
     },
     {
         .name = "archive",
-        .arguments = "DIR",
+        .arguments = "ARCHIVE",
         .summary = "list the clusters in an archive, and what can be restored",
         .example = "./archive --verify",
-        .details = "DIR is the directory of --archive, or of one cluster in it. Nothing is changed.",
+        .details = ABOUT_ARCHIVE " It is only read.",
         .flags = FLAGS(
             SWITCH("verify", verify, "read all files, and list the damaged ones"),
             JSON),
@@ -211,8 +211,8 @@ const struct cli_command cli_commands[] = {
         .arguments = "ARCHIVE",
         .summary = "look into an archive with a browser, curl or etcdctl",
         .example = "./archive --port 12390",
-        .details = ABOUT_ARCHIVE " It is only read. Everybody who can\n"
-                   "connect can read all keys, without a login.",
+        .details = ABOUT_ARCHIVE " It is only read.\n"
+                   "Everybody who can connect can read all keys, without a login.",
         .flags = FLAGS(
             MOMENT("at", at, "show the state at this moment (the latest state)"),
             WORD("port", "PORT", port, "port to open (12390)"),

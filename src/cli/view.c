@@ -16,8 +16,6 @@
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
 #include "src/os/memory.h"
-#include "src/os/time_text.h"
-#include "src/os/vfs.h"
 #include "src/server/module.h"
 #include "src/server/server_fixed.h"
 
@@ -29,8 +27,8 @@
 
 struct view {
     struct server_fixed node;
-    const char *dir;
-    struct archive_moment moment;
+    const struct command_line *c;
+    struct archive_query q;
     struct archive_state state; /* the requested state */
     uint32_t sum;               /* checksum of the requested state */
     struct timeline timeline;   /* the whole history */
@@ -76,7 +74,7 @@ static bool has_state(const struct view *v)
 static void set_data(const struct view *v, struct kvstore *store,
                      struct fixed_data *out)
 {
-    const struct archive_moment *at = &v->moment;
+    const struct archive_moment *at = &v->q.at;
 
     (void)kvstore_load_users(store, (struct bytes){0});
     out->store = store;
@@ -90,9 +88,10 @@ static bool read_timeline(struct server_fixed *node, struct fixed_data *out)
 {
     struct view *v = container_of(node, struct view, node);
     struct timeline_query q = {
-        .fs = vfs_posix(),
-        .dir = v->dir,
-        .folder = v->state.folder,
+        .fs = v->q.fs,
+        .dir = v->q.dir,
+        .history = v->state.dir,
+        .now = v->q.now,
         .revision = v->state.revision,
         .bytes_max = memory_available("") / 2,
     };
@@ -123,58 +122,40 @@ static void print_notes(struct server_fixed *node)
 
 /* --- serving the data of an archive --- */
 
-static void put_moment(const struct view *v, struct buf *b)
-{
-    char time[TIME_TEXT_SIZE];
-
-    if (v->moment.second != 0) {
-        time_text_print(v->moment.second, time);
-        (void)buf_append_str(b, time);
-    } else {
-        (void)buf_printf(b, "%" PRIu64, v->state.revision);
-    }
-}
-
 /* Print the URL, the moment, and the command that restores this state. */
 static void on_open(struct server_fixed *node, const char *url)
 {
     const struct view *v = container_of(node, struct view, node);
-    char written[TIME_TEXT_SIZE];
+    char at[TIME_TEXT_ZONE_SIZE];
     struct buf b;
 
     buf_init(&b, BUF_UNLIMITED);
     (void)buf_printf(&b, "%s/ shows ", url);
-    if (v->moment.second != 0) {
-        put_moment(v, &b);
-        (void)buf_append_str(&b, ", ");
+    if (v->q.at.second != 0) {
+        (void)buf_printf(&b, "%s, ",
+                         time_text_print_in(v->q.at.second, v->q.zone, at));
+    } else {
+        (void)snprintf(at, sizeof(at), "%" PRIu64, v->state.revision);
     }
-    (void)buf_printf(&b, "revision %" PRIu64, v->state.revision);
-    if (v->state.second != 0) {
-        time_text_print(v->state.second, written);
-        (void)buf_printf(&b, ", written at %s", written);
-    }
+    archive_moment_describe(v->c, &v->state, &b);
     (void)buf_append_str(&b, ". To restore this state: raftexample restore");
     text_put_shell_word(&b, v->state.dir);
-    (void)buf_append_str(&b, " --at ");
-    put_moment(v, &b);
-    (void)buf_append_str(&b, " --id N --cluster ID=URL,...");
+    (void)buf_printf(&b, " --at %s --id N --cluster ID=URL,...", at);
     (void)puts(buf_cstr(&b));
     (void)fflush(stdout);
     buf_release(&b);
 }
 
 /* Read the requested state, and also the history if the archive is small. */
-static int read_data(struct view *v, const struct command_line *c,
-                     struct errmsg *em)
+static int read_data(struct view *v, struct errmsg *em)
 {
-    struct archive_query q = {.dir = v->dir, .at = v->moment};
-    int rc = archive_moment_read(c, "at", &q, &v->state, em);
+    int rc = archive_moment_read(v->c, &v->q, &v->state, em);
 
     if (rc < 0) {
         return rc;
     }
     v->sum = sum_of(v->state.store, v->state.revision);
-    if (timeline_size(vfs_posix(), v->dir) > SMALL_BYTES) {
+    if (timeline_size(v->q.fs, v->q.dir) > SMALL_BYTES) {
         v->node.read_more = read_timeline;
         v->node.on_more = print_notes;
     } else {
@@ -199,14 +180,14 @@ int view_run(const struct command_line *c, struct errmsg *em)
     struct options o;
     int rc = ERR_USAGE;
 
-    v.dir = c->words[0];
-    v.moment = archive_moment_of(c->at);
+    v.c = c;
+    v.q = archive_moment_query(c);
     if (server_fixed_options(c->host == NULL ? "127.0.0.1" : c->host,
                              c->port == NULL ? "12390" : c->port, &o,
                              em) == 0) {
         server_begin_start();
         v.node.on_open = on_open;
-        rc = read_data(&v, c, em);
+        rc = read_data(&v, em);
     }
     if (rc == 0) {
         o.cluster_name = v.state.name;

@@ -567,9 +567,13 @@ int seat_dir_restore(struct seat_dir *d, const char *url,
                             .stage = CLUSTER_FORMING,
                             .parent.second = s->second};
 
-    time_text_print(s->second, time);
+    time_text_print(s->until != 0 ? s->until : s->second, time);
     log_warn(d->cfg.lg, "restoring the state of %s; later writes are lost",
              time);
+    if (s->later.n_revisions > 0) {
+        log_warn(d->cfg.lg, "%" PRIu64 " later revisions in %s are left out",
+                 s->later.n_revisions, s->later.dir);
+    }
     memcpy(c.parent.cluster, s->cluster, sizeof(s->cluster));
     c.parent.folder = s->folder == NULL ? NULL : strrchr(s->folder, '/');
     c.parent.folder = c.parent.folder == NULL ? NULL : c.parent.folder + 1;

@@ -9,23 +9,29 @@
 /* Look for our members in `dir`, which is the archive or a part of it. */
 static enum old_cluster_result look(struct old_cluster *o, const char *dir)
 {
-    struct histories all = {0};
-    int rc = histories_open(o->fs, dir, &all);
-    bool is_unread = (rc < 0 && rc != -ENOENT) || all.unread != NULL;
+    struct histories all;
+    struct errmsg em;
+    int rc = histories_open_folders(o->fs, NULL, dir, &all, &em);
     bool has = false;
 
+    /* A node creates a missing directory, but not a missing bucket. */
+    if (rc == -ENOENT && !depot_is_url(dir)) {
+        rc = 0;
+    } else if (rc == 0 && all.unread != NULL) {
+        rc = errmsg_text(&em, ERR_DAMAGED, "%s", all.unread);
+    }
     for (size_t i = 0; i < all.n_folders; i++) {
         const struct history_folder *f = &all.folders[i];
 
-        has |= f->is_named && (f->about.urls == NULL ||
-                               seat_list_find(o->list, f->about.urls) != NULL);
+        has |= f->is_named && (f->head.urls == NULL ||
+                               seat_list_find(o->list, f->head.urls) != NULL);
     }
     histories_release(&all);
-    if (is_unread) {
+    if (rc < 0) {
         (void)errmsg_text(&o->why, 0,
                           "the archive may have the data of these members, and "
                           "cannot be read: %s",
-                          dir);
+                          em.text);
         return OLD_CLUSTER_UNKNOWN;
     }
     (void)errmsg_text(&o->why, 0,
@@ -39,7 +45,7 @@ static enum old_cluster_result look(struct old_cluster *o, const char *dir)
 static enum old_cluster_result read_state(struct old_cluster *o)
 {
     const struct archive_query q = {.fs = o->fs, .dir = o->archive};
-    struct errmsg em = {"its last changes are damaged, or of other members"};
+    struct errmsg em;
     int rc = archive_read(&q, &o->state, &em);
 
     if (rc == 0 && !o->state.is_damaged &&
@@ -52,7 +58,9 @@ static enum old_cluster_result read_state(struct old_cluster *o)
         "the archive %s is not restored: %.200s. Choose a state with "
         "raftexample archive, stop this node, and run raftexample restore "
         "ARCHIVE --id 1 --cluster 1=%s --data-dir DIR",
-        o->archive, em.text, o->url);
+        o->archive,
+        rc < 0 ? em.text : "its last changes are damaged, or of other members",
+        o->url);
     return OLD_CLUSTER_UNUSABLE;
 }
 
