@@ -22,6 +22,7 @@ struct grouping {
     struct history_file **files;
     size_t n;
     struct history_file **starts; /* the same files, sorted by `from` */
+    size_t first; /* index of the first history of the cluster */
 };
 
 static size_t home_of(const struct histories *all, const struct history_file *f)
@@ -174,18 +175,24 @@ static void add_to_history(struct histories *all, struct history_file *f,
 }
 
 /* Find the history that continues `f` by the names. At a fork, this is the one
- * that was written first. */
+ * of the same process, or else the one that was written first. */
 static size_t find_by_name(const struct grouping *g,
                            const struct history_file *f)
 {
+    size_t found = NO_HISTORY;
+
     for (size_t i = history_files_find(g->starts, g->n, f->f.to.revision);
          i < g->n && g->starts[i]->f.from.revision == f->f.to.revision; i++) {
-        if (g->starts[i]->history != NO_HISTORY &&
-            g->starts[i]->f.from.sum == f->f.to.sum) {
-            return g->starts[i]->history;
+        const struct history_file *next = g->starts[i];
+
+        if (next->history != NO_HISTORY && next->f.from.sum == f->f.to.sum) {
+            if (next->folder == f->folder) {
+                return next->history;
+            }
+            found = found == NO_HISTORY ? next->history : found;
         }
     }
-    return NO_HISTORY;
+    return found;
 }
 
 /* Find the history of the files of changes that a process wrote around its
@@ -216,54 +223,115 @@ static bool may_precede(const struct history_file *f,
     const struct archive_file *next = &h->first->f;
 
     return !point_is_first(next->from) &&
-           f->f.to.revision <= next->from.revision &&
+           f->f.to.revision <
+               next->from.revision + (f->f.is_old || next->from.sum == 0 ||
+                                      f->folder == h->first->folder) &&
            (f->folder == h->first->folder || next->until == 0 ||
             f->f.until <= next->until + HISTORY_OVERLAP_S);
 }
 
-/* Find the history of `f` among those from `first` on. */
+/* Find the history that has the last point of `f`, or that ends within `f`. */
 static size_t find_by_content(const struct grouping *g,
-                              const struct history_file *f, size_t first)
+                              const struct history_file *f)
 {
     struct histories *all = g->all;
-    size_t found = NO_HISTORY;
 
-    for (size_t i = first; i < all->n; i++) {
-        const struct archive_history *h = &all->items[i];
-        enum answer a = find_point(all, g->starts, g->n, i, f->f.to);
+    for (size_t i = g->first; i < all->n; i++) {
+        struct point last = all->items[i].last->f.to;
 
-        if (a == ANSWER_YES) {
+        if (find_point(all, g->starts, g->n, i, f->f.to) == ANSWER_YES) {
             return i;
         }
-        if (h->last->f.to.revision == f->f.to.revision &&
-            leads_through(all, &f->f, h->last->f.to) == ANSWER_YES) {
+        if (last.revision == f->f.to.revision &&
+            leads_through(all, &f->f, last) == ANSWER_YES) {
             all->items[i].last = f; /* it has further steps */
             return i;
         }
-        /* If the files with this revision are damaged, `f` replaces them. */
-        if (a == ANSWER_UNKNOWN &&
-            (may_precede(f, h) ||
-             h->first->f.from.revision < f->f.to.revision) &&
-            (found == NO_HISTORY ||
-             h->first->f.from.revision <
-                 all->items[found].first->f.from.revision)) {
+    }
+    return NO_HISTORY;
+}
+
+/* Find the nearest history that does not contradict `f`, because its files with
+ * this revision are missing or damaged. Otherwise begin a new history. */
+static size_t find_after_gap(const struct grouping *g,
+                             const struct history_file *f)
+{
+    struct histories *all = g->all;
+    uint64_t nearest = UINT64_MAX;
+    size_t found = NO_HISTORY;
+
+    for (size_t i = g->first; i < all->n; i++) {
+        uint64_t first = all->items[i].first->f.from.revision;
+
+        if (first < nearest &&
+            (may_precede(f, &all->items[i]) || first < f->f.to.revision) &&
+            find_point(all, g->starts, g->n, i, f->f.to) == ANSWER_UNKNOWN) {
+            nearest = first;
             found = i;
         }
     }
-    return found;
+    return found != NO_HISTORY ? found : add_history(all, f);
+}
+
+typedef size_t history_finder(const struct grouping *g,
+                              const struct history_file *f);
+
+/* Give a history to those of the files [first, end) for which `find` knows one.
+ * Returns whether there was any. */
+static bool assign_files(const struct grouping *g, size_t first, size_t end,
+                         history_finder *find)
+{
+    bool has_found = false;
+
+    for (size_t i = first; i < end; i++) {
+        struct history_file *f = g->files[i];
+        const struct history_file *twin = g->files[i - (i > first)];
+
+        if (f->history != NO_HISTORY) {
+            continue;
+        }
+        /* A quiet cluster has many files with the same point. */
+        size_t h = twin != f && twin->folder == f->folder &&
+                           point_equal(twin->f.to, f->f.to)
+                       ? twin->history
+                       : find(g, f);
+
+        if (h != NO_HISTORY) {
+            add_to_history(g->all, f, h);
+            has_found = true;
+        }
+    }
+    return has_found;
+}
+
+/* Group the files [first, end), which end at the same revision. Their names do
+ * not show the order of the steps there, so each file waits until the others
+ * have shown all that they can. */
+static void group_revision(const struct grouping *g, size_t first, size_t end)
+{
+    if (g->files[first]->f.is_base) {
+        (void)assign_files(g, first, end, find_by_folder);
+    }
+    while (first < end) {
+        if (g->files[first]->history != NO_HISTORY) {
+            first++;
+        } else if (!assign_files(g, first, end, find_by_name) &&
+                   !assign_files(g, first, end, find_by_content)) {
+            (void)assign_files(g, first, first + 1, find_after_gap);
+        }
+    }
 }
 
 static void group_new_files(const struct grouping *g)
 {
-    size_t first = g->all->n;
+    for (size_t first = 0, i = 1; i <= g->n; i++) {
+        const struct archive_file *f = &g->files[first]->f;
 
-    for (size_t i = 0; i < g->n; i++) {
-        struct history_file *f = g->files[i];
-        size_t h = f->f.is_base ? find_by_folder(g, f) : NO_HISTORY;
-
-        h = h != NO_HISTORY ? h : find_by_name(g, f);
-        h = h != NO_HISTORY ? h : find_by_content(g, f, first);
-        add_to_history(g->all, f, h != NO_HISTORY ? h : add_history(g->all, f));
+        if (i == g->n || g->files[i]->f.to.revision != f->to.revision ||
+            g->files[i]->f.is_base != f->is_base) {
+            group_revision(g, first, i);
+            first = i;
+        }
     }
 }
 
@@ -343,15 +411,14 @@ static bool continues_old(struct histories *all, size_t history,
     return sum_between(all, a, from, to) == sum_between(all, b, from, to);
 }
 
-/* `first` is the first history that has files of this cluster. */
-static void group_old_files(const struct grouping *g, size_t first)
+static void group_old_files(const struct grouping *g)
 {
     struct histories *all = g->all;
     size_t *of_folder = xcalloc(all->n_folders, sizeof(*of_folder));
     bool is_split = has_several_pasts(g);
     size_t history = NO_HISTORY;
 
-    for (size_t i = all->n; !is_split && g->n > 0 && i-- > first;) {
+    for (size_t i = all->n; !is_split && g->n > 0 && i-- > g->first;) {
         history = history == NO_HISTORY && continues_old(all, i, g->files[0])
                       ? i
                       : history;
@@ -392,13 +459,12 @@ void histories_group(struct histories *all)
                          .starts = xcalloc(all->n_files + 1, sizeof(*g.files))};
 
     for (size_t home = 0; home < all->n_folders; home++) {
-        size_t first = all->n;
-
         if (all->folders[home].home == home) {
+            g.first = all->n;
             select_files(&g, home, false);
             group_new_files(&g);
             select_files(&g, home, true);
-            group_old_files(&g, first);
+            group_old_files(&g);
         }
     }
     for (size_t i = 0; i < all->n; i++) {

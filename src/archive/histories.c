@@ -127,13 +127,14 @@ bool history_begins_empty(const struct archive_history *h)
                                      : point_equal(f->from, POINT_OF_NOTHING));
 }
 
-bool history_joins_parent(const struct archive_history *h)
+bool history_joins_parent(const struct archive_history *h, bool with_users)
 {
     struct point first = h->first->f.from;
 
     return h->parent != NO_HISTORY && h->shared.revision != 0 &&
            (point_equal(first, h->shared) ||
-            (!h->is_fork && point_is_first(first)));
+            (!h->is_fork && point_is_first(first) &&
+             (h->shared.sum != 0 || !with_users)));
 }
 
 static bool has_folder_named(const struct histories *all,
@@ -250,9 +251,12 @@ bool histories_are_in_turn(const struct histories *all, size_t h, size_t next)
     const struct archive_history *x = &all->items[oldest_ancestor(all, h)];
     const struct archive_history *y = &all->items[oldest_ancestor(all, next)];
 
-    /* The old form does not show whether a folder without a parent is later. */
-    return (x == y || (!y->last->f.is_old && x->cluster[0] != '\0' &&
-                       strcmp(x->cluster, y->cluster) == 0)) &&
+    /* An old folder only shows that its machine has left its own parent. */
+    if (b->last->f.is_old && (b->is_fork ? b->parent != h : x != y)) {
+        return false;
+    }
+    return (x == y ||
+            (x->cluster[0] != '\0' && strcmp(x->cluster, y->cluster) == 0)) &&
            b->alive > a->alive && a->seen <= b->alive + HISTORY_OVERLAP_S;
 }
 

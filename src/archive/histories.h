@@ -128,8 +128,8 @@ bool histories_have_point(struct histories *all, size_t history,
                           struct point p);
 
 /* Return whether the state at the first point of `h` is known to be that of its
- * parent at h->shared. */
-bool history_joins_parent(const struct archive_history *h);
+ * parent at h->shared. Without a checksum, this is only known of the keys. */
+bool history_joins_parent(const struct archive_history *h, bool with_users);
 
 /* Return whether `h` begins with the empty store. */
 bool history_begins_empty(const struct archive_history *h);

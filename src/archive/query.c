@@ -10,21 +10,17 @@
 
 /* --- the histories that have a moment --- */
 
-/* Return whether `at` is before the history began. */
-static bool is_earlier(const struct archive_history *h,
-                       const struct archive_moment *at)
+/* Return whether r->at is before the history began. A fork shares its first
+ * revision with its parent. */
+static bool is_earlier(const struct reading *r, const struct archive_history *h)
 {
-    if (at->second != 0) {
-        return at->second <= h->began;
+    if (r->at.second != 0) {
+        return r->at.second <= h->began;
     }
-    return at->revision != 0 && h->parent != NO_HISTORY &&
-           at->revision < h->first->f.from.revision + h->is_fork;
-}
-
-static bool may_have(const struct archive_history *h,
-                     const struct archive_moment *at)
-{
-    return !is_earlier(h, at) && at->revision <= h->last->f.to.revision;
+    return r->at.revision != 0 && h->parent != NO_HISTORY &&
+           r->at.revision <
+               h->first->f.from.revision +
+                   (h->is_fork && r->all->items[h->parent].is_named);
 }
 
 /* Return whether the history `j` is meant rather than `i`. A history replaces
@@ -53,7 +49,8 @@ static size_t pick(const struct reading *r, const bool *from, bool trials,
 
     for (size_t i = 0; i < r->all->n; i++) {
         fits[i] = from[i] && items[i].is_trial == trials &&
-                  may_have(&items[i], &r->at);
+                  !is_earlier(r, &items[i]) &&
+                  r->at.revision <= items[i].last->f.to.revision;
     }
     for (size_t i = 0; i < r->all->n; i++) {
         may[i] = fits[i];
@@ -89,7 +86,7 @@ static bool go_up(const struct reading *r, bool *from)
     for (size_t i = 0; i < r->all->n; i++) {
         const struct archive_history *h = &r->all->items[i];
 
-        if (from[i] && h->parent != NO_HISTORY && is_earlier(h, &r->at)) {
+        if (from[i] && h->parent != NO_HISTORY && is_earlier(r, h)) {
             parents[h->parent] = has = true;
         }
     }

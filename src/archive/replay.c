@@ -176,8 +176,7 @@ bool reading_restore(const struct reading *r, size_t history,
 }
 
 /* Return the state at the first point of r->history, from the files of its
- * parent, or NULL. Without a checksum, its users are not certain, so it only
- * serves to list changes. */
+ * parent, or NULL. */
 static struct kvstore *state_of_parent(const struct reading *r)
 {
     const struct archive_history *h = reading_history(r);
@@ -185,7 +184,7 @@ static struct kvstore *state_of_parent(const struct reading *r)
     struct kvstore *store = NULL;
     struct archive_state parent;
 
-    if (!history_joins_parent(h) || (h->shared.sum == 0 && r->q->cb == NULL)) {
+    if (!history_joins_parent(h, r->q->cb == NULL)) {
         return NULL;
     }
     if (reading_restore(r, h->parent, &at, h->shared, &parent) &&

@@ -12,23 +12,23 @@
 
 /* --- spans of time --- */
 
-void spans_release(struct spans *s)
+void spans_release(struct archive_spans *s)
 {
     xfree(s->items);
-    *s = (struct spans){0};
+    *s = (struct archive_spans){0};
 }
 
 /* Add the span of the files from the i-th on, up to the next gap. Returns the
  * index of the file after the gap. */
 static size_t add_span(const struct archive_history *h, size_t i,
-                       struct spans *out)
+                       struct archive_spans *out)
 {
-    struct span span = {.last = h->files[i]->f.from.revision};
+    struct archive_span span = {.last = h->files[i]->f.from.revision};
 
     /* Only the first state is known without a base. */
-    if (i == 0 && (history_begins_empty(h) ||
-                   (history_joins_parent(h) && h->shared.sum != 0))) {
-        span = (struct span){max_u64(span.last, 1), span.last, h->began, 0};
+    if (i == 0 && (history_begins_empty(h) || history_joins_parent(h, true))) {
+        span = (struct archive_span){max_u64(span.last, 1), span.last, h->began,
+                                     0};
     }
     for (; i < h->n_files && h->files[i]->f.from.revision <= span.last; i++) {
         const struct archive_file *f = &h->files[i]->f;
@@ -50,17 +50,19 @@ static size_t add_span(const struct archive_history *h, size_t i,
     return i;
 }
 
-void spans_find(const struct histories *all, size_t history, struct spans *out)
+void spans_find(const struct histories *all, size_t history,
+                struct archive_spans *out)
 {
     const struct archive_history *h = &all->items[history];
 
-    *out = (struct spans){0};
+    *out = (struct archive_spans){0};
     for (size_t i = 0; i < h->n_files;) {
         i = add_span(h, i, out);
     }
 }
 
-void spans_print(const struct spans *s, struct time_zone zone, struct buf *b)
+void spans_print(const struct archive_spans *s, struct time_zone zone,
+                 struct buf *b)
 {
     for (size_t i = 0; i < s->n; i++) {
         char from[TIME_TEXT_ZONE_SIZE];

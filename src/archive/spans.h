@@ -7,26 +7,28 @@
 
 /* A time span that can be restored. `first` and `last` are revisions, `from`
  * and `to` are times. */
-struct span {
+struct archive_span {
     uint64_t first;
     uint64_t last;
     int64_t from; /* 0 if the times of the revisions are unknown */
     int64_t to;
 };
 
-struct spans {
-    struct span *items; /* sorted */
+struct archive_spans {
+    struct archive_span *items; /* sorted */
     size_t n;
     size_t cap;
 };
 
 /* Find the time spans that can be restored. Uses only the names of the files,
  * and therefore misses damage. */
-void spans_find(const struct histories *all, size_t history, struct spans *out);
-void spans_release(struct spans *s);
+void spans_find(const struct histories *all, size_t history,
+                struct archive_spans *out);
+void spans_release(struct archive_spans *s);
 
 /* Append "FROM to TO" for each span of time. */
-void spans_print(const struct spans *s, struct time_zone zone, struct buf *b);
+void spans_print(const struct archive_spans *s, struct time_zone zone,
+                 struct buf *b);
 
 /* Return the head of the member with the lowest id above `id`, or NULL. Skips
  * members without a known URL. */

@@ -36,7 +36,7 @@ static void add_history(const struct reading *r, size_t history,
 /* Suggest another state to the user, because the requested one is missing: the
  * last state before it, or the first one in the archive. If r->history has no
  * state, suggest the last one of its parent. */
-static void propose(const struct reading *r, const struct spans *spans)
+static void propose(const struct reading *r, const struct archive_spans *spans)
 {
     const struct archive_history *h = reading_history(r);
     struct archive_moment at = {.revision = r->out->revision};
@@ -65,7 +65,7 @@ static void propose(const struct reading *r, const struct spans *spans)
 
 int reading_refuse_moment(const struct reading *r, struct errmsg *em)
 {
-    struct spans spans;
+    struct archive_spans spans;
     struct buf text;
     int rc;
 

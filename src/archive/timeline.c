@@ -337,7 +337,7 @@ static void load_history(struct loading *l, size_t history, uint64_t last)
 
         kvstore_begin_revisions(empty);
         begin_again(l, history, empty, h->first->f.from, h->began);
-    } else if (l->out->store != NULL && history_joins_parent(h) &&
+    } else if (l->out->store != NULL && history_joins_parent(h, false) &&
                l->revision == h->shared.revision) {
         enter_child(l, history, h->first->f.from);
     } else {

@@ -24,7 +24,7 @@ struct listing {
 struct entry {
     const struct archive_history *h;
     size_t index;
-    struct spans spans;
+    struct archive_spans spans;
     struct archive_state last; /* last state of the history */
     bool has_last;
     struct buf problems; /* texts with newlines */
@@ -148,11 +148,11 @@ static void put_urls(struct buf *b, const struct listing *l, size_t index)
     (void)buf_append_byte(b, ']');
 }
 
-static void put_spans(struct buf *b, const struct spans *spans)
+static void put_spans(struct buf *b, const struct archive_spans *spans)
 {
     (void)buf_append_str(b, ",\"spans\":[");
     for (size_t i = 0; i < spans->n; i++) {
-        const struct span *s = &spans->items[i];
+        const struct archive_span *s = &spans->items[i];
 
         (void)buf_printf(
             b, "%s{\"first_revision\":%" PRIu64 ",\"last_revision\":%" PRIu64,

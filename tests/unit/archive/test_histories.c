@@ -306,7 +306,7 @@ TEST(test_a_gap)
 {
     struct process *p = found();
     struct histories all;
-    struct spans spans;
+    struct archive_spans spans;
 
     put(p, 20, "2");
     finish(p, 22);

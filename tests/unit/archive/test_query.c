@@ -1,6 +1,6 @@
 /* Goal: a moment is read from the history that was alive then, whichever
  * folders have it. If several histories may be meant, none is read. Method: the
- * files of small archives are written directly. */
+ * files of small archives of the old form are written directly. */
 
 #include "src/archive/query.h"
 
@@ -171,8 +171,8 @@ TEST(test_two_clusters_are_a_choice)
     CHANGES("ar/" BANK "/1", true, AT(1, 500), PUT(2, 600, "/a", "bank", 1, 2),
             PUT(3, 700, "/b", "1", 1, 3), AT(3, 800));
     refuse("ar", last, 2);
-    assert_string_equal(got.choices[0].dir, "ar/" BANK);
-    assert_string_equal(got.choices[1].dir, "ar/" SHOP);
+    assert_string_equal(got.choices[0].dir, "ar/" SHOP);
+    assert_string_equal(got.choices[1].dir, "ar/" BANK);
     refuse("ar", at_second(750), 2);
     refuse("ar", at_second(900), 2);
     expect("ar", at_second(300), "shop"); /* the other one had not begun */
@@ -190,7 +190,7 @@ TEST(test_the_folder_of_a_dead_member)
     CHANGES("ar/" BANK "/2", true, AT(1, 10), PUT(2, 20, "/a", "old", 1, 2),
             PUT(3, 30, "/a", "new", 2, 2));
     refuse("ar", last, 2);
-    assert_string_equal(got.choices[0].dir, "ar/" BANK);
+    assert_string_equal(got.choices[1].dir, "ar/" BANK);
     expect("ar/" BANK, last, "new");
     assert_string_equal(got.folder, "ar/" BANK "/2");
 }
@@ -536,7 +536,7 @@ static void expect_before(const char *want)
 }
 
 /* The restored cluster changes a key before its first backup of all keys. The
- * previous value is in the archive of the older cluster. */
+ * old form does not prove that the older cluster has the previous value. */
 TEST(test_values_from_before_a_restore)
 {
     put_shop();
@@ -544,56 +544,8 @@ TEST(test_values_from_before_a_restore)
             PUT(1001, 2010, "/a", "restored", 2, 2), AT(1001, 3000));
     put_text("ar/" BANK "/1", "about.json",
              text_bytes(CHILD("2", "2026-12-22T14:33:20Z")));
-    expect_before("shop -> restored\n");
-    assert_false(got.is_partial);
-}
-
-/* The restored cluster began its archive late. Its first backup has a key that
- * was written before, so the older cluster may have other values, too. */
-TEST(test_values_from_before_a_late_archive)
-{
-    struct kvstore *s = kvstore_new(1);
-
-    put_shop();
-    kvstore_begin_revisions(s);
-    kvstore_go_on_at(s, 998);
-    (void)kvstore_set(s, text_bytes("/b"), text_bytes("1"));
-    (void)kvstore_set(s, text_bytes("/a"), text_bytes("x"));
-    CHANGES("ar/" BANK "/1", true, AT(999, 0), PUT(1000, 2010, "/a", "x", 3, 2),
-            AT(1000, 3000));
-    archive_base_write(sim_vfs_base(disk), "ar/" BANK "/1", s, BEGIN + 2020);
-    kvstore_free(s);
-    put_text("ar/" BANK "/1", "about.json",
-             text_bytes(CHILD("2", "2026-12-22T14:33:20Z")));
-    expect_before(" -> x\n");
-}
-
-/* The restored cluster deleted a key before its archive began, and created it
- * again later. */
-TEST(test_a_key_that_was_deleted_before_a_late_archive)
-{
-    put_shop();
-    CHANGES("ar/" BANK "/1", true, AT(1000, 0),
-            PUT(1001, 2010, "/a", "new", 1, 1001),
-            PUT(1002, 2020, "/a", "next", 2, 1001), AT(1002, 3000));
-    put_text("ar/" BANK "/1", "about.json",
-             text_bytes(CHILD("2", "2026-12-22T14:33:20Z")));
-    expect_before(" -> new\nnew -> next\n");
-}
-
-/* The restored cluster began its archive late: the first change in it shows
- * that an earlier one is missing. So the older cluster may also have another
- * value of the key that is deleted next. */
-TEST(test_a_deletion_after_missing_changes)
-{
-    CHANGES("ar/" SHOP "/1", true, AT(1, 10), PUT(2, 20, "/a", "1", 1, 2),
-            PUT(3, 30, "/b", "1", 1, 3), AT(3, 1000));
-    CHANGES("ar/" BANK "/1", true, AT(1000, 0),
-            PUT(1001, 2010, "/a", "3", 3, 2), PUT(1002, 2020, "/b", NULL, 0, 0),
-            PUT(1003, 2030, "/b", "4", 1, 1003), AT(1003, 3000));
-    put_text("ar/" BANK "/1", "about.json",
-             text_bytes(CHILD("3", "2026-12-22T14:33:20Z")));
-    expect_before(" -> 3\n -> \n -> 4\n");
+    expect_before(" -> restored\n");
+    assert_true(got.is_partial);
 }
 
 /* A restored cluster was lost before its first backup of all keys. */
@@ -832,17 +784,18 @@ TEST(test_times_that_were_corrected)
 
 /* --- the end --- */
 
-/* The last change was at 20. Nobody can be sure about the seconds after it, but
- * a member would have written later changes within some seconds, and a mark
- * within a minute. */
+/* The last change was at 20. If the cluster was quiet after it, a member would
+ * have written later changes within some seconds, and a mark within a
+ * minute. */
 TEST(test_the_last_quiet_minute)
 {
     CHANGES("ar/" SHOP "/1", true, AT(1, 10), PUT(2, 20, "/a", "1", 1, 2));
+    assert_int_equal(read_at("ar", at_second(22), 1000), ERR_NOT_FOUND);
+    CHANGES("ar/" SHOP "/1", false, AT(2, 23));
     assert_int_equal(read_at("ar", at_second(30), 0), ERR_NOT_FOUND);
     assert_int_equal(read_at("ar", at_second(30), 1000), 0);
     assert_non_null(strstr(buf_cstr(&got.notes), "nothing was archived"));
     assert_int_equal(read_at("ar", at_second(30), 31), ERR_NOT_FOUND);
-    assert_int_equal(read_at("ar", at_second(22), 1000), ERR_NOT_FOUND);
     assert_int_equal(read_at("ar", at_second(200), 1000), ERR_NOT_FOUND);
     assert_int_equal(got.n_choices, 1);
     assert_int_equal(got.choices[0].at.revision, 2);
