@@ -354,10 +354,16 @@ static int find_histories(struct histories *all, struct errmsg *em)
     for (size_t i = 0; i < all->n; i++) {
         struct archive_history *h = &all->items[i];
 
-        h->is_trial =
-            h->parent != NO_HISTORY && !h->is_fork &&
-            all->items[h->parent].last->f.to.revision > h->shared.revision &&
-            h->shared.revision != 0 && !has_writes(all, h);
+        if (h->shared.revision == 0) {
+            continue;
+        }
+        const struct archive_history *parent = &all->items[h->parent];
+
+        if (parent->last->f.to.revision > h->shared.revision) {
+            h->is_trial = !h->is_fork && !has_writes(all, h);
+        } else if (h->is_fork) { /* there is no other past */
+            h->began = earlier_time(h->began, parent->until);
+        }
     }
     mark_named(all);
     return all->rc < 0 ? errmsg_text(em, all->rc, "%s", all->why.text) : 0;
