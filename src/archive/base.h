@@ -8,16 +8,8 @@
 #include "src/base/err.h"
 
 struct kvstore;
-struct raft_snapshot;
 struct vfs;
 struct vfs_file;
-
-/* Write the snapshot of a node to a new base in `dir`. All data in the snapshot
- * was written by the time `second`. *size is the size of the file in bytes.
- * `owner` is as for folder_info_check_owner. */
-MUST_CHECK int base_write(struct vfs *fs, const char *dir, uint64_t owner,
-                          const struct raft_snapshot *snap, int64_t second,
-                          uint64_t *size, struct errmsg *em);
 
 /* Check the whole file, then read it into `store`, which must be empty. Returns
  * an error of reading, or ERR_DAMAGED. */
