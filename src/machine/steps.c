@@ -164,7 +164,8 @@ void steps_tick(struct kv_machine *m)
         return;
     }
     steps_count(m);
-    while (n < k->n && k->items[n].from.revision < kvstore_oldest(m->store)) {
+    while (n < k->n &&
+           k->items[n].from.revision + 1 < kvstore_oldest(m->store)) {
         n++;
     }
     drop_steps(k, n);

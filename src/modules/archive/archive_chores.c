@@ -293,10 +293,10 @@ static void prune(void *arg)
     int rc = shelf_note_passed(&job->shelf, a->noted, &job->em);
 
     a->n_deleted = 0;
-    job->rc = a->prunes_at == 0
+    job->rc = a->prunes_in == NULL
                   ? 0
-                  : shelf_prune(&job->shelf, a->o.keep_s, a->prunes_at,
-                                &a->n_deleted, &job->em);
+                  : shelf_prune(&job->shelf, a->prunes_in, a->o.keep_s,
+                                a->prunes_at, &a->n_deleted, &job->em);
     job->rc = job->rc < 0 ? job->rc : rc;
 }
 
@@ -325,7 +325,11 @@ static void begin_prune(struct archive *a)
                          ? PRUNE_MAX_MS
                          : max_u64(a->o.keep_s * 100, PRUNE_MIN_MS));
     a->noted = a->passed;
-    a->prunes_at = a->stands_by ? 0 : now < a->passed ? now : a->passed;
+    a->prunes_at = now < a->passed ? now : a->passed;
+    /* On a full disk, this process may have no folder yet. */
+    a->prunes_in = a->stands_by     ? NULL
+                   : a->n_files > 0 ? a->folder
+                                    : a->continued;
     archive_begin_job(a, &a->chores, prune, on_pruned);
 }
 
@@ -338,8 +342,6 @@ void archive_maybe_do_chore(struct archive *a)
     } else {
         end_base(a);
     }
-    /* The head of the first file shows which clusters are ancestors. But a
-     * full disk must not prevent deletions. */
     if (!a->chores.is_busy && a->now_ms >= a->prune_ms &&
         (a->n_files > 0 || a->n_failures > 0 || a->stands_by)) {
         begin_prune(a);

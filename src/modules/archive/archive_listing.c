@@ -36,6 +36,11 @@ static bool is_of_member(const struct archive_file *f, uint64_t id)
     return !f->is_old && folder != NULL && strtoull(folder + 1, NULL, 10) == id;
 }
 
+static char *folder_of(const char *name)
+{
+    return xasprintf("%.*s", (int)archive_folder_len(name), name);
+}
+
 static bool is_in_folder(const struct archive_file *f, const char *name,
                          size_t len)
 {
@@ -119,6 +124,9 @@ static void place_feed(struct archive *a, const struct archive_files *files)
     const struct archive_file *end = find_end(a, files);
     uint64_t reached = 0;
 
+    if (end != NULL && a->continued == NULL) {
+        a->continued = folder_of(end->name);
+    }
     if (end != NULL) {
         go_on_at(a, end->to, end->until);
         return;
@@ -322,7 +330,7 @@ static void sweep(struct archive *a)
         const char *name = a->listing.items[i].name;
 
         if (archive_file_parse(name, &f) && is_of_twin(a, &f)) {
-            folder = xasprintf("%.*s", (int)archive_folder_len(name), name);
+            folder = folder_of(name);
         }
     }
     if (folder != NULL) {

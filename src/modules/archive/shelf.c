@@ -6,6 +6,7 @@
 
 #include "proto/raftpb.h"
 #include "src/archive/gzip.h"
+#include "src/archive/old_files.h"
 #include "src/archive/record.h"
 #include "src/backup/backup.h"
 #include "src/base/alloc.h"
@@ -369,14 +370,12 @@ int shelf_delete(const struct shelf *s, const struct own_file *file,
     return rc;
 }
 
-int shelf_prune(const struct shelf *s, uint64_t keep_s, int64_t now, size_t *n,
-                struct errmsg *em)
+int shelf_prune(const struct shelf *s, const char *folder, uint64_t keep_s,
+                int64_t now, size_t *n, struct errmsg *em)
 {
-    struct depot_listing old = {0}; /* no file is old yet */
-    int rc = 0;
+    struct depot_listing old;
+    int rc = archive_old_files(s->depot, folder, keep_s, now, &old, em);
 
-    (void)keep_s;
-    (void)now;
     for (size_t i = 0; rc == 0 && i < old.n; i++) {
         rc = depot_delete(s->depot, old.items[i].name, em);
         *n += rc == 0;

@@ -76,8 +76,10 @@ MUST_CHECK int shelf_put_base(const struct shelf *s, struct own_file *file,
 MUST_CHECK int shelf_delete(const struct shelf *s, const struct own_file *file,
                             struct errmsg *em);
 
-/* Delete the files that are too old at the time `now`, and count them in *n. */
-MUST_CHECK int shelf_prune(const struct shelf *s, uint64_t keep_s, int64_t now,
-                           size_t *n, struct errmsg *em);
+/* Delete the files that the history of `folder` no longer needs at the time
+ * `now` (archive_old_files), and count them in *n. */
+MUST_CHECK int shelf_prune(const struct shelf *s, const char *folder,
+                           uint64_t keep_s, int64_t now, size_t *n,
+                           struct errmsg *em);
 
 #endif /* SRC_MODULES_ARCHIVE_SHELF_H */
