@@ -83,347 +83,189 @@ void line_print(struct buf *b, const struct line *l)
                                                   : "}\n");
 }
 
-/* Fields of a JSON line that contain text. While a line is parsed, they are
- * stored as offsets in `b`, because `b` may move. */
-enum part {
-    PART_KEY,
-    PART_VALUE,
-    PART_BY,
-    PART_USERS,
-    N_PARTS
-};
+/* --- parsing of archive lines ---
+ *
+ * A restore spends most of its time here. Strings without escapes are therefore
+ * not copied. */
 
 struct parsing {
+    struct json_reader r;
     struct line *l;
-    struct buf *b;
-    struct {
-        size_t at;
-        size_t len;
-        bool is_there;
-    } parts[N_PARTS];
-    bool ok;
+    struct buf *b; /* has enough room, so that it does not move */
+    bool has_key;
+    bool has_value;
+    bool has_by;
+    bool has_users;
 };
 
-/* Take a JSON field that contains text: "key", "value", "by" or "users". The
- * text may be in base64. Returns false for other fields. */
-static bool take_part(struct parsing *p, const struct json_member *m)
+static bool take_char(struct json_reader *r, char c)
 {
-    static const char *const names[N_PARTS] = {"key", "value", "by", "users"};
-    static const char in_base64[] = "_base64";
-
-    for (size_t i = 0; i < N_PARTS; i++) {
-        size_t len = strlen(names[i]);
-        size_t at = p->b->len;
-
-        if (!m->is_string || !text_starts_with(m->name, names[i])) {
-            continue;
-        }
-        if (m->name.len == len) {
-            (void)buf_append(p->b, m->value.data, m->value.len);
-        } else if (text_is(
-                       (struct bytes){m->name.data + len, m->name.len - len},
-                       in_base64)) {
-            p->ok = text_get_base64(p->b, m->value) && p->ok;
-        } else {
-            continue;
-        }
-        p->ok = p->ok && !p->parts[i].is_there;
-        p->parts[i].is_there = true;
-        p->parts[i].at = at;
-        p->parts[i].len = p->b->len - at;
+    if (r->p < r->end && *r->p == (uint8_t)c) {
+        r->p++;
         return true;
     }
-    return false;
+    json_skip_space(r);
+    return json_take(r, c);
 }
 
-static bool take_number(struct line *l, const struct json_member *m)
+/* Take a string. *out refers to the line, or to r->text if it has escapes. */
+static bool take_string(struct json_reader *r, struct bytes *out)
 {
-    struct kv_numbers *n = &l->pair.numbers;
-    uint64_t *to = text_is(m->name, "revision")  ? &l->revision
-                   : text_is(m->name, "created") ? &n->created
-                   : text_is(m->name, "version") ? &n->version
-                   : text_is(m->name, "ttl")     ? &l->pair.ttl
-                                                 : NULL;
+    if (!take_char(r, '"')) {
+        return false;
+    }
+    struct bytes rest = {r->p, (size_t)(r->end - r->p)};
 
-    return to == NULL || text_get_u64(m->value, ARCHIVE_REVISION_MAX, to);
+    *out = (struct bytes){r->p, json_plain_len(rest)};
+    if (out->len < rest.len && rest.data[out->len] == '"') {
+        r->p += out->len + 1;
+        return true;
+    }
+    r->p--;
+    bool ok = json_take_string(r) == 0;
+
+    *out = buf_bytes(&r->text);
+    return ok;
 }
 
-/* Take a field of the JSON object. Unknown fields are skipped, because later
- * releases may add some. */
-static void take_member(void *ctx, const struct json_member *m)
+/* Take a key, a value, an author or users, which may appear only once. */
+static bool take_bytes(struct parsing *p, bool is_base64, struct bytes *out,
+                       bool *is_there)
 {
-    struct parsing *p = ctx;
+    size_t at = p->b->len;
+
+    if (*is_there || !take_string(&p->r, out)) {
+        return false;
+    }
+    *is_there = true;
+    if (is_base64 || out->data == p->r.text.data) {
+        if (is_base64 ? !text_get_base64(p->b, *out)
+                      : buf_append(p->b, out->data, out->len) < 0) {
+            return false;
+        }
+        *out = (struct bytes){p->b->data + at, p->b->len - at};
+    }
+    return true;
+}
+
+static bool take_number(struct json_reader *r, uint64_t *out)
+{
+    json_skip_space(r);
+    struct bytes rest = {r->p, (size_t)(r->end - r->p)};
+    bool ok = text_take_u64(&rest, ARCHIVE_REVISION_MAX, out);
+
+    r->p = rest.data;
+    return ok;
+}
+
+static bool take_hex(struct json_reader *r, uint64_t *out)
+{
+    struct bytes text;
+
+    return take_string(r, &text) && text_get_hex(text, out);
+}
+
+static bool take_time(struct json_reader *r, int64_t *out)
+{
+    struct bytes text;
+
+    return take_string(r, &text) && time_text_parse(text, 0, out);
+}
+
+static bool take_flag(struct json_reader *r, bool *out)
+{
+    json_skip_space(r);
+    *out = json_take_word(r, "true");
+    return *out || json_skip_value(r, NULL) == 0;
+}
+
+/* Like text_is, but the compiler compares the constants in place. */
+#define IS(name, word)                                                         \
+    ((name).len == sizeof(word) - 1 &&                                         \
+     memcmp((name).data, word, sizeof(word) - 1) == 0)
+
+/* Take the value of a field. Unknown fields are skipped, because later releases
+ * may add some. */
+static bool take_field(struct parsing *p, struct bytes name)
+{
+    struct json_reader *r = &p->r;
     struct line *l = p->l;
-    uint64_t lease = 0;
+    struct kv_numbers *n = &l->pair.numbers;
 
-    if (take_part(p, m)) {
-        return;
+    if (IS(name, "key") || IS(name, "key_base64")) {
+        return take_bytes(p, !IS(name, "key"), &l->pair.key, &p->has_key);
     }
-    if (text_is(m->name, "time")) {
-        p->ok = time_text_parse(m->value, 0, &l->second) && p->ok;
-    } else if (text_is(m->name, "latest")) {
-        p->ok = time_text_parse(m->value, 0, &l->latest) && p->ok;
-    } else if (text_is(m->name, "lease")) {
-        p->ok = text_get_hex(m->value, &lease) && p->ok;
-        l->pair.numbers.lease = (int64_t)lease;
-    } else if (text_is(m->name, "sum")) {
-        p->ok = text_get_hex(m->value, &l->sum) && p->ok;
-    } else if (text_is(m->name, "expired")) {
-        l->is_expired = text_is(m->value, "true");
-    } else if (text_is(m->name, "more")) {
-        l->is_followed = text_is(m->value, "true");
-    } else if (text_is(m->name, "begins")) {
+    if (IS(name, "value") || IS(name, "value_base64")) {
+        return take_bytes(p, !IS(name, "value"), &l->pair.value, &p->has_value);
+    }
+    if (IS(name, "by") || IS(name, "by_base64")) {
+        return take_bytes(p, !IS(name, "by"), &l->by, &p->has_by);
+    }
+    if (IS(name, "begins")) {
         l->kind = LINE_BEGIN;
-    } else {
-        p->ok = take_number(l, m) && p->ok;
     }
+    return IS(name, "time")       ? take_time(r, &l->second)
+           : IS(name, "revision") ? take_number(r, &l->revision)
+           : IS(name, "created")  ? take_number(r, &n->created)
+           : IS(name, "version")  ? take_number(r, &n->version)
+           : IS(name, "lease")    ? take_hex(r, (uint64_t *)&n->lease)
+           : IS(name, "ttl")      ? take_number(r, &l->pair.ttl)
+           : IS(name, "latest")   ? take_time(r, &l->latest)
+           : IS(name, "more")     ? take_flag(r, &l->is_followed)
+           : IS(name, "expired")  ? take_flag(r, &l->is_expired)
+           : IS(name, "sum")      ? take_hex(r, &l->sum)
+           : IS(name, "users_base64")
+               ? take_bytes(p, true, &l->users, &p->has_users)
+               : json_skip_value(r, NULL) == 0;
 }
 
-static struct bytes part_of(const struct parsing *p, enum part i)
+static bool take_object(struct parsing *p)
 {
-    struct bytes v = {0};
+    struct bytes name;
+    bool ok = take_char(&p->r, '{');
 
-    if (p->parts[i].len > 0) {
-        v = (struct bytes){p->b->data + p->parts[i].at, p->parts[i].len};
-    }
-    return v;
+    do {
+        ok = ok && take_string(&p->r, &name) && take_char(&p->r, ':') &&
+             take_field(p, name);
+    } while (ok && take_char(&p->r, ','));
+    return ok && take_char(&p->r, '}') && json_take_end(&p->r) == 0;
 }
 
-/* Set the key's revisions and version. The archive leaves them out if the
- * change has created the key. */
-static void complete_put(struct line *l)
+/* Set the numbers that a line leaves out, and return whether the change is
+ * valid. */
+static bool complete_change(struct line *l)
 {
     struct kv_numbers *n = &l->pair.numbers;
 
-    n->mod = l->revision;
-    if (n->created == 0) {
-        n->created = l->revision;
-        n->version = 1;
+    if (l->kind == LINE_PUT) {
+        n->mod = l->revision;
+        n->version = n->created == 0 ? 1 : n->version;
+        n->created = n->created == 0 ? l->revision : n->created;
     }
-}
-
-/* Return whether the change is valid. */
-static bool is_possible(const struct line *l)
-{
-    const struct kv_numbers *n = &l->pair.numbers;
-
     return l->pair.key.len > 0 && l->pair.key.len < KEY_LEN_LIMIT &&
            l->pair.value.len <= VALUE_SIZE_LIMIT && n->created <= n->mod &&
            (l->kind == LINE_DELETION || n->version > 0);
 }
 
-/* Parse a line that parse_usual rejects. */
-static bool parse_any(struct bytes text, struct buf *b, struct line *out)
-{
-    struct parsing p = {.l = out, .b = b, .ok = true};
-
-    *out = (struct line){.kind = LINE_MARK};
-    buf_reset(b);
-    if (json_read_members(text, take_member, &p) < 0 || !p.ok || b->failed) {
-        return false;
-    }
-    out->pair.key = part_of(&p, PART_KEY);
-    out->pair.value = part_of(&p, PART_VALUE);
-    out->by = part_of(&p, PART_BY);
-    out->users = part_of(&p, PART_USERS);
-    if (p.parts[PART_USERS].is_there) {
-        out->kind = LINE_USERS;
-    } else if (p.parts[PART_KEY].is_there) {
-        out->kind = p.parts[PART_VALUE].is_there ? LINE_PUT : LINE_DELETION;
-    }
-    return true;
-}
-
-/* --- fast parsing of archive lines in their usual form ---
- *
- * Nearly all lines are marks and changes exactly as line_print writes them.
- * These functions parse them several times faster, and reject everything else.
- * `in` is the rest of the line. */
-
-static bool take_word(struct bytes *in, const char *word)
-{
-    size_t len = strlen(word);
-
-    if (in->len < len || memcmp(in->data, word, len) != 0) {
-        return false;
-    }
-    *in = (struct bytes){in->data + len, in->len - len};
-    return true;
-}
-
-/* Take the character after a backslash. */
-static bool take_escaped(struct bytes *in, struct buf *b)
-{
-    static const char from[] = "\"\\nrt";
-    static const char to[] = "\"\\\n\r\t";
-    const char *at =
-        in->len == 0 ? NULL : memchr(from, *in->data, sizeof(from) - 1);
-
-    if (at == NULL) {
-        return false;
-    }
-    *in = (struct bytes){in->data + 1, in->len - 1};
-    return buf_append_byte(b, (uint8_t)to[at - from]) == 0;
-}
-
-/* Take the rest of a string and its final quote. *out refers to the line, or to
- * `b` if the string has escapes. */
-static bool take_text(struct bytes *in, struct buf *b, struct bytes *out)
-{
-    size_t at = b->len;
-    size_t n;
-
-    while ((n = json_plain_len(*in)) < in->len) {
-        struct bytes plain = {in->data, n};
-        bool is_end = in->data[n] == '"';
-
-        *in = (struct bytes){in->data + n + 1, in->len - n - 1};
-        if (is_end && b->len == at) {
-            *out = plain;
-            return true;
-        }
-        (void)buf_append(b, plain.data, plain.len);
-        if (is_end) {
-            *out = (struct bytes){b->data + at, b->len - at};
-            return true;
-        }
-        if (plain.data[n] != '\\' || !take_escaped(in, b)) {
-            return false;
-        }
-    }
-    return false;
-}
-
-/* Take a string in base64 and its final quote. */
-static bool take_base64(struct bytes *in, struct buf *b, struct bytes *out)
-{
-    size_t at = b->len;
-    struct bytes text;
-
-    if (!take_text(in, b, &text) || b->len > at || !text_get_base64(b, text)) {
-        return false;
-    }
-    *out = (struct bytes){b->data + at, b->len - at};
-    return true;
-}
-
-/* If the next JSON field is `name`, take its text, which may be in base64.
- * Returns false if the text is invalid. */
-static bool take_bytes(struct bytes *in, const char *name, struct buf *b,
-                       struct bytes *out, bool *is_there)
-{
-    struct bytes rest = *in;
-    bool ok = true;
-
-    *is_there = take_word(&rest, name);
-    if (*is_there) {
-        ok = take_word(&rest, "\":\"")          ? take_text(&rest, b, out)
-             : take_word(&rest, "_base64\":\"") ? take_base64(&rest, b, out)
-                                                : false;
-        *in = rest;
-        out->data = out->len == 0 ? NULL : out->data;
-    }
-    return ok;
-}
-
-/* Take the numbers that put_numbers has written. */
-static bool take_numbers(struct bytes *in, struct line *l)
-{
-    struct kv_numbers *n = &l->pair.numbers;
-    const uint8_t *quote;
-    uint64_t lease;
-
-    if (take_word(in, ",\"created\":") &&
-        (!text_take_u64(in, ARCHIVE_REVISION_MAX, &n->created) ||
-         !take_word(in, ",\"version\":") ||
-         !text_take_u64(in, ARCHIVE_REVISION_MAX, &n->version))) {
-        return false;
-    }
-    if (!take_word(in, ",\"lease\":\"")) {
-        return true;
-    }
-    quote = text_find(*in, '"');
-    if (quote == NULL ||
-        !text_get_hex((struct bytes){in->data, (size_t)(quote - in->data)},
-                      &lease)) {
-        return false;
-    }
-    n->lease = (int64_t)lease;
-    *in = (struct bytes){quote, in->len - (size_t)(quote - in->data)};
-    return take_word(in, "\",\"ttl\":") &&
-           text_take_u64(in, ARCHIVE_REVISION_MAX, &l->pair.ttl);
-}
-
-/* Take a time and its final quote. */
-static bool take_time(struct bytes *in, int64_t *out)
-{
-    struct bytes time = {in->data, TIME_TEXT_SIZE - 1};
-
-    if (in->len < time.len || json_plain_len(time) < time.len ||
-        !time_text_parse(time, 0, out)) {
-        return false;
-    }
-    *in = (struct bytes){in->data + time.len, in->len - time.len};
-    return take_word(in, "\"");
-}
-
-/* Take the time and the revision. */
-static bool take_moment(struct bytes *in, struct line *l)
-{
-    if (take_word(in, "{\"time\":\"")) {
-        if (!take_time(in, &l->second) || !take_word(in, ",\"revision\":")) {
-            return false;
-        }
-    } else if (!take_word(in, "{\"revision\":")) {
-        return false;
-    }
-    return text_take_u64(in, ARCHIVE_REVISION_MAX, &l->revision);
-}
-
-static bool parse_usual(struct bytes in, struct buf *b, struct line *out)
-{
-    bool has_key;
-    bool has_value = false;
-    bool has_author;
-
-    *out = (struct line){.kind = LINE_MARK};
-    buf_reset(b);
-    /* Text does not get longer when it is decoded, so `b` will not move. */
-    if (buf_reserve(b, in.len + BASE64_ROOM) == NULL ||
-        !take_moment(&in, out) ||
-        !take_bytes(&in, ",\"key", b, &out->pair.key, &has_key)) {
-        return false;
-    }
-    if (has_key) {
-        if (!take_bytes(&in, ",\"value", b, &out->pair.value, &has_value) ||
-            !take_bytes(&in, ",\"by", b, &out->by, &has_author) ||
-            (has_value && !take_numbers(&in, out))) {
-            return false;
-        }
-        out->kind = has_value ? LINE_PUT : LINE_DELETION;
-    }
-    if (take_word(&in, ",\"latest\":\"") && !take_time(&in, &out->latest)) {
-        return false;
-    }
-    out->is_expired = take_word(&in, ",\"expired\":true");
-    out->is_followed = take_word(&in, ",\"more\":true");
-    return text_is(in, "}");
-}
-
-/* --- parsing of archive lines --- */
-
 bool line_parse(struct bytes text, struct buf *b, struct line *out)
 {
-    if (!parse_usual(text, b, out) && !parse_any(text, b, out)) {
-        return false;
-    }
-    if (out->kind == LINE_PUT) {
-        complete_put(out);
-    }
+    struct parsing p = {.l = out, .b = b};
+
+    *out = (struct line){.kind = LINE_MARK};
+    buf_reset(b);
+    json_init(&p.r, text, NULL);
+    /* Text does not get longer when it is decoded. */
+    bool ok = buf_reserve(b, text.len + BASE64_ROOM) != NULL && take_object(&p);
+
+    json_release(&p.r);
+    out->kind = p.has_users   ? LINE_USERS
+                : !p.has_key  ? out->kind
+                : p.has_value ? LINE_PUT
+                              : LINE_DELETION;
     if (out->kind != LINE_MARK && out->latest < out->second) {
         out->latest = out->second;
     }
-    return !line_is_change(out) || is_possible(out);
+    return ok && (!line_is_change(out) || complete_change(out));
 }
 
 /* --- archive line as bytes: the struct, then what it refers to --- */

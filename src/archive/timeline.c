@@ -111,18 +111,6 @@ static void load_lines(struct loading *l, uint64_t last)
 
 /* --- loading bases --- */
 
-/* Return whether a file of changes begins directly after `revision`. */
-static bool has_file(const struct archive_history *h, uint64_t revision)
-{
-    for (size_t i = history_files_find(h->files, h->n_files, revision);
-         i < h->n_files && h->files[i]->f.from.revision == revision; i++) {
-        if (!h->files[i]->f.is_base) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void close_lines(struct loading *l)
 {
     if (l->playback.store != NULL) {
@@ -177,87 +165,6 @@ static void enter_child(struct loading *l, size_t history, struct point from)
     open_lines(l, history, from);
 }
 
-struct comparison {
-    const struct kvstore *other;
-    size_t n; /* number of keys that are the same in both stores */
-    bool differs;
-};
-
-static bool compare_pair(void *arg, const struct kv_pair *pair)
-{
-    struct comparison *c = arg;
-    struct kv_pair now;
-
-    c->differs = !kvstore_get_pair(c->other, pair->key, &now) ||
-                 now.numbers.mod != pair->numbers.mod;
-    c->n += !c->differs;
-    return !c->differs;
-}
-
-/* Return whether the state of `s` at `revision` equals the latest state of
- * `other`. */
-static bool was_same(const struct kvstore *s, uint64_t revision,
-                     const struct kvstore *other)
-{
-    struct comparison c = {.other = other};
-    struct bytes after = {0};
-
-    while (!c.differs && kvstore_list(s, (struct bytes){0}, &after, revision,
-                                      LINES_PER_CHECK, compare_pair, &c)) {
-    }
-    return !c.differs && c.n == kvstore_len(other);
-}
-
-/* Copy the changes after l->revision from a base. Their times are unknown. */
-static void copy_changes(struct loading *l, const struct kvstore *from)
-{
-    struct kvstore *to = l->out->store;
-    uint64_t since = max_u64(l->revision, kvstore_compacted(from));
-    uint64_t end = kvstore_end_place(from);
-
-    for (uint64_t i = kvstore_place_of(from, since + 1); i < end; i++) {
-        struct kv_change c;
-        uint64_t ttl;
-
-        kvstore_change_at(from, i, &c);
-        if (c.pair.numbers.lease != 0 &&
-            !kvstore_lease_ttl(to, c.pair.numbers.lease, &ttl)) {
-            (void)kvstore_grant(to, c.pair.numbers.lease,
-                                max_u64(c.pair.ttl, 1));
-        }
-        set_time(l, 0, 0);
-        add_origin(l, c.revision, (struct bytes){0});
-        kvstore_load(to, &c);
-    }
-}
-
-/* Continue the history with the base `b`, whose state is in `store`. Returns
- * false if changes before the base are missing.
- *
- * A base also contains recent changes, which must follow the loaded ones. Only
- * a restored cluster may begin at a higher revision (restored_revision.c). */
-static bool join(struct loading *l, size_t history,
-                 const struct archive_file *b, const struct kvstore *store,
-                 bool is_child)
-{
-    const struct archive_history *h = &l->all.items[history];
-    uint64_t since = max_u64(l->revision, kvstore_compacted(store));
-    bool begins = is_child && has_file(h, since);
-
-    if (l->out->store == NULL || (since > l->revision && !begins) ||
-        !was_same(store, since, l->out->store)) {
-        return false;
-    }
-    if (begins) {
-        enter_child(l, history, (struct point){.revision = since});
-    } else {
-        copy_changes(l, store);
-        set_time(l, b->until, b->until);
-        open_lines(l, history, b->to);
-    }
-    return true;
-}
-
 /* End the history, because later changes are missing. */
 static void end_history(struct loading *l)
 {
@@ -292,19 +199,14 @@ static const struct archive_file *read_next_base(struct loading *l,
     return NULL;
 }
 
-/* Continue with the next readable base after the revision `after`. If changes
- * before the base are missing, keeps only the part of the history that has
- * q->revision. Returns false at the end of the history. */
-static bool go_on(struct loading *l, size_t history, uint64_t after,
-                  bool is_child)
+/* Begin again with the next readable base after the revision `after`, unless
+ * the loaded part of the history has q->revision. Returns false at the end of
+ * the history. */
+static bool go_on(struct loading *l, size_t history, uint64_t after)
 {
     struct kvstore *store = kvstore_new(0);
     const struct archive_file *b = read_next_base(l, history, after, store);
 
-    if (b != NULL && join(l, history, b, store, is_child)) {
-        kvstore_free(store);
-        return true;
-    }
     if (b == NULL || (l->out->store != NULL && l->revision >= l->q->revision)) {
         kvstore_free(store);
         if (b != NULL) {
@@ -341,12 +243,12 @@ static void load_history(struct loading *l, size_t history, uint64_t last)
                l->revision == h->shared.revision) {
         enter_child(l, history, h->first->f.from);
     } else {
-        is_open = go_on(l, history, 0, l->out->store != NULL);
+        is_open = go_on(l, history, 0);
     }
     while (is_open) {
         load_lines(l, last);
-        is_open = !l->is_over && l->revision < end &&
-                  go_on(l, history, l->revision, false);
+        is_open =
+            !l->is_over && l->revision < end && go_on(l, history, l->revision);
     }
 }
 

@@ -203,8 +203,7 @@ static void damage(struct property *p, struct buf *text)
     text->len -= n;
 }
 
-/* Lines are parsed in a faster way if they have no space between the members.
- * The result must not depend on it. */
+/* A line is accepted or refused alike, with and without a space. */
 PROPERTY(test_space_changes_nothing)
 {
     struct content content;
