@@ -181,7 +181,8 @@ static int fetch_part(struct download *f, uint64_t at, struct errmsg *em)
         buf_reset(&x.answer);
         size = 0;
         rc = 0;
-    } else if (x.status == 206) { /* "bytes FIRST-LAST/SIZE" */
+    } else if (x.status == 206 || given.len > 0) {
+        /* "bytes FIRST-LAST/SIZE". rclone sends it with the status 200. */
         (void)text_cut(&given, ' ');
         is_valid = text_get_u64(text_cut(&given, '-'), at, &first) &&
                    text_cut(&given, '/').len > 0 &&

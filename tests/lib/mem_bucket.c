@@ -273,7 +273,7 @@ static void get_range(struct mem_bucket *b, struct s3_exchange *x,
         return;
     }
     last = min_u64(last, o->content.len - 1);
-    x->status = 206;
+    x->status = b->n_gets % 2 == 0 ? 206 : 200; /* rclone responds 200 */
     (void)buf_printf(&x->head,
                      "Content-Range: bytes %" PRIu64 "-%" PRIu64 "/%zu\n",
                      first, last, o->content.len);
