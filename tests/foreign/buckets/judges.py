@@ -1,0 +1,165 @@
+"""Servers of S3 that others wrote, on loopback ports, and a record of writes to compare
+restored states with."""
+
+import json
+import os
+import random
+import shutil
+import subprocess
+import tempfile
+import threading
+import time
+import unittest
+
+from bucket import KEY, SECRET, settings
+from cluster import (BINARY, Closed, Cluster, KeepAlive, Process, free_port, make_certificates,
+                     wait_for)
+
+INSTALLED = os.path.join(os.path.dirname(BINARY), "tests", "buckets")
+os.environ["PATH"] += ":" + INSTALLED + "/bin"
+
+
+def prepare():
+    if not (shutil.which("rclone") and shutil.which("weed")) and shutil.which("micromamba"):
+        subprocess.run(["micromamba", "create", "-y", "-q", "-p", INSTALLED, "-c", "conda-forge",
+                        "rclone", "seaweedfs"], check=True)
+
+
+def need(*programs):
+    for program in programs:
+        if not shutil.which(program):
+            raise unittest.SkipTest(program + " is missing")
+
+
+class Server(Process):
+    """A running server with the bucket "judge". `env` leads a program to it."""
+
+    def __init__(self):
+        need("rclone", self.program)
+        self.dir = tempfile.mkdtemp(prefix="raftexample-test-")
+        super().__init__(self.dir + "/server.log")
+        os.mkdir(self.dir + "/data")
+        self.start(free_port())
+        try:
+            self.wait(lambda: self.rclone("mkdir", "s3:judge").returncode == 0 == self.rclone(
+                "copy", __file__, "s3:judge/ready").returncode, "the bucket", 120)
+        except BaseException:
+            self.close()
+            raise
+
+    def client_env(self):
+        """Return the variables with which rclone has this server as the remote "s3:"."""
+        remote = {"TYPE": "s3", "PROVIDER": "Other", "ENDPOINT": self.env["AWS_ENDPOINT_URL"],
+                  "ACCESS_KEY_ID": KEY, "SECRET_ACCESS_KEY": SECRET}
+        return {**self.env, "AWS_CA_BUNDLE": "", "SSL_CERT_FILE": self.env.get("AWS_CA_BUNDLE", ""),
+                **{"RCLONE_CONFIG_S3_" + name: value for name, value in remote.items()}}
+
+    def rclone(self, *args):
+        return subprocess.run(
+            ["rclone", "--config", "", "--retries=1", "--low-level-retries=1", *args],
+            capture_output=True, text=True, env={**os.environ, **self.client_env()}, timeout=300)
+
+    def files(self, prefix):
+        return json.loads(self.rclone("lsjson", "-R", "--files-only", "--no-modtime",
+                                      "--no-mimetype", "s3:judge/" + prefix).stdout)
+
+    def close(self):
+        self.kill()
+        shutil.rmtree(self.dir)
+
+
+class Rclone(Server):
+    program = "rclone"
+
+    def start(self, port):
+        certs = self.dir + "/certs"
+        make_certificates(certs)
+        self.env = {**settings("https://127.0.0.1:%d" % port), "AWS_CA_BUNDLE": certs + "/ca.pem"}
+        self.spawn(["rclone", "--config", "", "serve", "s3", self.dir + "/data",
+                    "--addr", "127.0.0.1:%d" % port, "--auth-key", KEY + "," + SECRET,
+                    "--cert", certs + "/node.pem", "--key", certs + "/node.key"])
+
+
+class Seaweed(Server):
+    program = "weed"
+
+    def start(self, port):
+        self.env = settings("http://127.0.0.1:%d" % port)
+        with open(self.dir + "/keys.json", "w") as f:
+            json.dump({"identities": [{"name": "test", "actions": ["Admin"], "credentials": [
+                {"accessKey": KEY, "secretKey": SECRET}]}]}, f)
+        ports = ["master.port", "volume.port", "filer.port"]
+        ports += [name + ".grpc" for name in [*ports, "s3.port"]]
+        self.spawn(["weed", "-logtostderr", "server", "-dir=data", "-ip=127.0.0.1",
+                    "-master.telemetry=false", "-master.volumeSizeLimitMB=200", "-volume.max=40",
+                    "-volume.minFreeSpace=0", "-filer.localSocket=filer.sock",
+                    "-s3", "-s3.config=keys.json", "-s3.port=%d" % port, "-s3.port.iceberg=0",
+                    "-s3.localSocket=s3.sock", *("-%s=%d" % (name, free_port()) for name in ports)],
+                   self.dir, {**self.env, "AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": ""})
+
+
+class Recorder(threading.Thread):
+    """Writes and deletes its own keys one after the other, and repeats each change until it
+    is acknowledged."""
+
+    def __init__(self, cluster, name):
+        super().__init__(daemon=True)
+        self.cluster = cluster
+        self.keys = ["/%s/%d" % (name, i) for i in range(50)]
+        self.changes = []  # key, value or None, time of sending, time of acknowledgement
+        self.halt = threading.Event()
+        self.start()
+
+    def run(self):
+        while not self.halt.wait(0.005):
+            value = random.randbytes(random.randint(8, 200)) if random.random() < 0.8 else None
+            change = [random.choice(self.keys), value, time.time(), float("inf")]
+            self.changes.append(change)
+            while not self.halt.is_set() and not self.send(*change[:2]):
+                time.sleep(0.01)
+            change[3] = float("inf") if self.halt.is_set() else time.time()
+
+    def send(self, key, value):
+        try:
+            return random.choice(self.cluster.running()).http(
+                "DELETE" if value is None else "PUT", key, value).status in (204, 404)
+        except (OSError, Closed, IndexError):
+            return False
+
+    def read(self, node):
+        with KeepAlive(node) as c:
+            responses = c.get_many(self.keys)
+        assert {r.status for r in responses} <= {200, 404}, responses
+        return {key: r.body for key, r in zip(self.keys, responses) if r.status == 200}
+
+    def span_of(self, found):
+        """Return the first and the last time at which the keys can have been `found`."""
+        state, fitting = {}, []
+        for i, (key, value, _, _) in enumerate(self.changes):
+            state[key] = value
+            if value is None:
+                del state[key]
+            if state == found:
+                fitting.append(i)
+        assert fitting, "the keys never had this state: %r" % found
+        following = self.changes[fitting[-1] + 1:]
+        return self.changes[fitting[0]][2], following[0][3] if following else float("inf")
+
+
+def restored_spans(archive, recorders, env, second=None):
+    """Restore a node, and return the result of span_of for each recorder."""
+    at = [time.strftime("--at=%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))] if second else []
+    with Cluster(1, start=False) as new:
+        r = subprocess.run([BINARY, "restore", archive, *at, "--id", "1", "--cluster", new[1].url,
+                            "--data-dir", new.data], capture_output=True, text=True,
+                           env={**os.environ, **env}, timeout=300)
+        assert r.returncode == 0, r.stderr
+        new.start()
+        return [recorder.span_of(recorder.read(new[1])) for recorder in recorders]
+
+
+def wait_archived(cluster):
+    """Wait until a member reports that the archive has all acknowledged writes."""
+    revision = int(cluster.wait_leader().put("/mark", "1").headers["x-revision"])
+    wait_for(lambda: any(n.status()["archive"]["revision"] >= revision for n in cluster.running()),
+             "the archive to have revision %d" % revision)

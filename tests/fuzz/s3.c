@@ -1,0 +1,101 @@
+/* Goal: no response of a bucket, and no setting, crashes the client or makes it
+ * loop, and each error has a message of one line. Method: the lines of the
+ * input are the URL, the endpoint, the profile and then the responses, which
+ * all operations of a depot get in turn. A tab stands for a line break. */
+
+#include "src/depot/depot.h"
+
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "tests/fuzz/lib/fuzz.h"
+#include "tests/lib/mem_bucket.h"
+#include "tests/lib/sim_vfs.h"
+
+static struct bytes input;
+
+static void put_lines(struct buf *out, struct bytes text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        (void)buf_append_byte(out, text.data[i] == '\t' ? '\n' : text.data[i]);
+    }
+}
+
+/* Respond with the next line, which is STATUS|FIELDS|BODY. */
+static int respond(void *ctx, struct s3_exchange *x, struct errmsg *em)
+{
+    struct bytes line = text_cut(&input, '\n');
+    uint64_t status;
+
+    (void)ctx;
+    ASSERT(strpbrk(x->target, " \r\n") == NULL);
+    if (!text_get_u64(text_cut(&line, '|'), 999, &status)) {
+        return errmsg_set(em, ERR_REFUSED, "connect");
+    }
+    x->status = (int)status;
+    put_lines(&x->head, text_cut(&line, '|'));
+    put_lines(&x->answer, line);
+    return 0;
+}
+
+static void check(int rc, const struct errmsg *em)
+{
+    ASSERT(rc == 0 || (rc < 0 && em->text[0] != '\0'));
+    ASSERT(rc == 0 || strpbrk(em->text, "\r\n") == NULL);
+}
+
+static void use(struct depot *d)
+{
+    struct errmsg em = {{0}};
+    struct depot_listing l;
+    struct buf content;
+
+    buf_init(&content, 4096);
+    check(depot_list(d, "a", &l, &em), &em);
+    check(depot_get(d, "a/f", &content, &em), &em);
+    check(depot_put(d, "a/f", text_bytes("two parts"), &em), &em);
+    check(depot_sweep(d, "a", &em), &em);
+    check(depot_delete(d, "a/f", &em), &em);
+    depot_listing_release(&l);
+    buf_release(&content);
+}
+
+static char *take_setting(const char *name)
+{
+    struct bytes value = text_cut(&input, '\n');
+
+    return xasprintf("%s%.*s", name, (int)value.len,
+                     value.len == 0 ? "" : (const char *)value.data);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
+{
+    input = (struct bytes){data, len};
+    char *url = take_setting("s3://");
+    char *endpoint = take_setting("AWS_ENDPOINT_URL=");
+    const char *variables[] = {
+        endpoint, "AWS_ACCESS_KEY_ID=", "AWS_CONFIG_FILE=file",
+        len % 2 ? "AWS_WEB_IDENTITY_TOKEN_FILE=file" : NULL, NULL};
+    struct sim_vfs *disk = sim_vfs_new();
+    struct mem_bucket bucket;
+    struct mem_link way;
+    struct buf profile;
+    struct depot *d;
+
+    buf_init(&profile, BUF_UNLIMITED);
+    put_lines(&profile, text_cut(&input, '\n'));
+    sim_vfs_put(disk, "file", buf_bytes(&profile));
+    mem_bucket_init(&bucket);
+    mem_link_init(&way, &bucket);
+    way.variables = variables;
+    way.system.exchange = respond;
+    way.system.part_bytes = 8;
+    if (depot_open(url, sim_vfs_base(disk), &way.system, &d, NULL) == 0) {
+        use(d);
+        depot_close(d);
+    }
+    sim_vfs_free(disk);
+    buf_release(&profile);
+    xfree(endpoint);
+    xfree(url);
+    return 0;
+}
