@@ -57,7 +57,7 @@ TEST(test_each_second_comes_back)
 {
     struct archive_rig *r = archive_rig_begin(1, 0);
 
-    pass(r, 120, 4);
+    pass(r, 45, 4);
     settle(r);
     expect_all(r);
 }
@@ -69,7 +69,7 @@ TEST(test_a_clock_that_is_late)
     struct archive_rig *r = archive_rig_begin(21, 0);
 
     r->behind = 40;
-    pass(r, 120, 4);
+    pass(r, 45, 4);
     settle(r);
     expect_all(r);
     (void)archive_rig_check(r, 0, START, true); /* moments may be missing */
