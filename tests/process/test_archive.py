@@ -3,6 +3,7 @@ second. Clients record when each write began and ended. MOMENTS is the number of
 that are compared."""
 
 import datetime
+import glob
 import json
 import os
 import random
@@ -73,6 +74,32 @@ def revision_of(answer):
     return int(answer.headers["etag"].strip('"'))
 
 
+def bases_in(archive):
+    return glob.glob(os.path.join(archive, "*", "*", "base-*.gz"))
+
+
+def folder_of(archive, member):
+    """Return the folder of a member that has been started once."""
+    folder, = glob.glob(os.path.join(archive, "*", "%d-*" % member))
+    return folder
+
+
+def wait_archived(node):
+    """Write a key, and wait until the archive has it. Returns its revision."""
+    revision = revision_of(node.put("/end", ""))
+    node.cluster.hurry_until(lambda: all(n.status()["archive"]["revision"] >= revision
+                                         for n in node.cluster.nodes), "the archive")
+    return revision
+
+
+def replace_data(c, archive, *args):
+    """Restore the stopped member of `c`, and return what the command prints."""
+    shutil.rmtree(c.data)
+    os.mkdir(c.data)
+    return command("restore", archive, *args, "--id", 1, "--cluster", c[1].url, "--data-dir", c.data,
+                   env={**c.clock_env(), "TZ": "JST-9"})
+
+
 class Archive(unittest.TestCase):
     def write_for(self, cluster, seconds):
         clients = [Client(cluster, "/k%d" % i) for i in range(KEYS)]
@@ -114,8 +141,7 @@ class Archive(unittest.TestCase):
             archive = os.path.join(c.dir, "archive")
             c.flags["archive"] = archive
             c.start()
-            c.hurry_until(lambda: sum("base-" in n for _, _, names in os.walk(archive) for n in names)
-                          == 3, "bases")
+            c.hurry_until(lambda: len(bases_in(archive)) == 3, "the bases")
             c.pass_time(1.1)  # a moment begins with its second
             begin = int(c.now()) + 1
             clients = self.write_for(c, 4 + max(MOMENTS, 10))
@@ -124,9 +150,7 @@ class Archive(unittest.TestCase):
             for client in clients:
                 last[client.key] = client.writes[-1][2]
 
-            revision = int(c[1].put("/end", "").headers["etag"].strip('"'))
-            c.hurry_until(lambda: all(n.status()["archive"]["revision"] >= revision for n in c.nodes),
-                          "the archive")
+            wait_archived(c[1])
             for node in c.nodes:
                 node.kill()
             shutil.rmtree(c.data)
@@ -136,9 +160,8 @@ class Archive(unittest.TestCase):
             self.check_commands(archive, clients, begin, end)
 
             os.mkdir(c.data)
-            cluster, = os.listdir(archive)
             for node in c.nodes:  # all folders contain the same state
-                command("restore", os.path.join(archive, cluster, str(node.id)), "--id", node.id,
+                command("restore", folder_of(archive, node.id), "--id", node.id,
                         "--cluster", ",".join(node.urls), "--data-dir", c.data)
             c.start()
             for key, value in last.items():
@@ -154,15 +177,12 @@ class Archive(unittest.TestCase):
             c.flags["archive"] = archive
             c.start()
             self.assertEqual(c[1].put("/a", "").status, 204)
-            c.hurry_until(lambda: sum(any("base-" in n for n in names)
-                                      for _, _, names in os.walk(archive)) == 3, "the bases")
+            c.hurry_until(lambda: len(bases_in(archive)) == 3, "the bases")
             middle = c.now() + 10
             for i in range(20):
                 self.assertEqual(c[1].put("/a", b"%d" % i).status, 204)
                 c.pass_time(1, 1000)
-            last = int(c[1].put("/end", "").headers["etag"].strip('"'))
-            c.hurry_until(lambda: all(n.status()["archive"]["revision"] >= last for n in c.nodes),
-                          "the archive")
+            wait_archived(c[1])
             for node in c.nodes:
                 node.kill()
             shutil.rmtree(c.data)
@@ -190,8 +210,7 @@ class Archive(unittest.TestCase):
             archive = os.path.join(c.dir, "archive")
             c.flags["archive"] = archive
             c.start()
-            c.hurry_until(lambda: any("base-" in n for _, _, names in os.walk(archive) for n in names),
-                          "a base")
+            c.hurry_until(lambda: bases_in(archive), "a base")
             for key in ("/a", "/b", "/c"):
                 good = revision_of(c[1].put(key, b"good"))
             for key in ("/a", "/b", "/c"):
@@ -199,14 +218,10 @@ class Archive(unittest.TestCase):
             last = revision_of(c[1].put("/c", b"lost"))
             c.hurry_until(lambda: c[1].status()["archive"]["revision"] >= last, "the archive")
             self.assertEqual(c[1].stop(), 0)
-            shutil.rmtree(c.data)
-            os.mkdir(c.data)
-            command("restore", archive, "--at", restored, "--id", 1, "--cluster",
-                    ",".join(c[1].urls), "--data-dir", c.data)
+            replace_data(c, archive, "--at", restored)
             c.start()
             self.check_young_cluster(c)
-            c.hurry_until(lambda: len({path for path, _, names in os.walk(archive)
-                                       if any("base-" in n for n in names)}) == 2, "a new base")
+            c.hurry_until(lambda: len(bases_in(archive)) == 2, "a new base")
             c[1].put("/b", b"worse")
             last = revision_of(c[1].put("/new", b"1"))
             c.hurry_until(lambda: c[1].status()["archive"].get("revision", 0) >= last, "the archive")
@@ -215,6 +230,59 @@ class Archive(unittest.TestCase):
             for key in ("/a", "/b", "/c"):
                 self.assertEqual(c[1].get(key).body, b"good")
             self.assertEqual(c[1].get("/new").status, 404)
+
+    def test_trial_restore(self):
+        """Each restore says what it leaves out. A restored cluster is the newest history
+        only after a write."""
+        with TimedCluster(1, start=False, back_s=3600) as c:
+            archive = c.flags["archive"] = os.path.join(c.dir, "archive")
+            c.start()
+            early = wait_archived(c[1])
+            for key in ("/a", "/b"):
+                c[1].put(key, b"late")
+            last = wait_archived(c[1])
+            self.assertEqual(c[1].stop(), 0)
+            for writes, keys in ((False, 3), (True, 2)):
+                said = replace_data(c, archive, "--at", early)
+                self.assertRegex(said, r"as of \S+\+09:00, \d+ seconds? ago")
+                self.assertIn("left out: 3 later revisions, up to %d" % last, said)
+                words = re.search(r"To list them: raftexample (.*)", said)[1].split()
+                self.assertEqual(command(*words).count("new: late"), 2)
+                n = len(bases_in(archive))
+                c.start()
+                c.hurry_until(lambda: len(bases_in(archive)) > n, "a new base")
+                if writes:
+                    c[1].put("/new", b"")
+                    wait_archived(c[1])
+                self.assertEqual(c[1].stop(), 0)
+                said = replace_data(c, archive)
+                self.assertIn("has %d keys" % keys, said)
+                self.assertEqual("left out: 3 later" in said, writes, said)
+
+    def test_undo_beside_a_copy(self):
+        """A machine was set back, so the archive has two pasts with the same revisions.
+        An undo reads that of the running member."""
+        with TimedCluster(1, start=False, back_s=3600) as c:
+            archive = c.flags["archive"] = os.path.join(c.dir, "archive")
+            c.start()
+            wait_archived(c[1])
+            self.assertEqual(c[1].stop(), 0)
+            disks = [shutil.copytree(c.data, c.data + name) for name in ("-a", "-b")]
+
+            def run_on(disk):
+                c.data = disk
+                c.start()
+            for disk in disks:
+                run_on(disk)
+                good = revision_of(c[1].put("/k", disk.encode()))
+                c[1].put("/k", b"bad")
+                wait_archived(c[1])
+                self.assertEqual(c[1].stop(), 0)
+            for disk in disks:
+                run_on(disk)
+                command("undo", client_url(c[1]), "/k", "--to", good, "--from", archive, "--yes")
+                self.assertEqual(c[1].get("/k").body, disk.encode())
+                self.assertEqual(c[1].stop(), 0)
 
     def check_young_cluster(self, c):
         """A restored cluster lists the changes that it has, unless the user asks for
@@ -243,19 +311,18 @@ class Archive(unittest.TestCase):
             c.flags["archive"] = archive
             c.start()
             c[1].put("/a", b"3")
-            c.hurry_until(lambda: any("base-" in n for _, _, names in os.walk(archive) for n in names),
-                          "a base")
+            c.hurry_until(lambda: bases_in(archive), "a base")
             last = revision_of(c[1].put("/a", b"4"))
             c.hurry_until(lambda: c[1].status()["archive"]["revision"] >= last, "the archive")
             args = ("undo", client_url(c[1]), "/", "--from", archive, "--yes")
             said = command(*args, "--to", "2h", status=1)
-            self.assertIn("does not have all values of this moment", said)
+            self.assertIn("does not have this moment with all values", said)
             command(*args, "--to", re.search(r"--to (\d+)$", said, re.M)[1])
             self.assertIn(c[1].get("/a").body, (b"2", b"3"))
 
     def check_list(self, archive, cluster):
         """The list has the cluster, and finds a damaged file."""
-        folder = os.path.join(archive, cluster, "1")
+        folder = min(glob.glob(os.path.join(archive, cluster, "1-*")))
         base = next(os.path.join(folder, n) for n in os.listdir(folder) if "base-" in n)
         line = command("archive", os.path.dirname(folder), "--json", "--verify")
         self.assertEqual(json.loads(line)["keys"], 2)
@@ -288,13 +355,10 @@ class Archive(unittest.TestCase):
                              [l.get("value") for l in lines[:-1]])
 
     def check_torn(self, archive, clients, begin, end):
-        """The last file of a member is cut at a random byte. Each second must be
+        """A file of a member is cut at a random byte. Each second must be
         restored correctly, or be reported as missing."""
-        cluster, = os.listdir(archive)
-        copy = archive + "-torn"
-        shutil.copytree(os.path.join(archive, cluster, "2"), copy)
-        name = max(n for n in os.listdir(copy) if n.startswith("changes-"))
-        path = os.path.join(copy, name)
+        copy = shutil.copytree(folder_of(archive, 2), archive + "-torn")
+        path = rng.choice(sorted(glob.glob(os.path.join(copy, "changes-*.gz"))))
         size = os.path.getsize(path)
         os.truncate(path, rng.randint(size // 3, size))
         found = [self.check_moment(copy, clients, s)

@@ -3,6 +3,7 @@ archive alike."""
 
 import base64
 import glob
+import gzip
 import hashlib
 import json
 import os
@@ -247,11 +248,16 @@ class Periods(WithArchive):
 
     def test_until_an_uncertain_time(self):
         """The copy of the archive records that the clock was wrong for all changes."""
-        copy = shutil.copytree(self.archive, self.archive + "-copy")
-        folder, = glob.glob(copy + "/*/1")
-        with open(os.path.join(folder, "times.json"), "w", encoding="utf-8") as f:
-            f.write('{"revision":%d,"after":"2001-01-01T00:00:00Z","until":"2099-01-01T00:00:00Z"}\n'
-                    % self.revision)
+        copy = shutil.copytree(self.archive, self.archive + "-copy",
+                               ignore=shutil.ignore_patterns("*.part"))
+        doubt = {"revision": self.revision, "after": "2001-01-01T00:00:00Z",
+                 "until": "2099-01-01T00:00:00Z"}
+        for path in glob.glob(copy + "/*/*/changes-*.gz"):
+            with gzip.open(path) as f:
+                head, lines = json.loads(f.readline()), f.read()
+            head = json.dumps({**head, "corrections": [doubt]}, separators=(",", ":"))
+            with open(path, "wb") as f:
+                f.write(gzip.compress(head.encode() + b"\n") + gzip.compress(lines))
         for words in (["changes", copy, "--since"], ["undo", self.url, "/p/", "--yes", "--from", copy, "--to"]):
             r = self.command(*words, self.since, "--until", self.time)
             self.assertEqual((r.returncode, r.stdout), (1, ""))

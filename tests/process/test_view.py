@@ -1,7 +1,6 @@
 """raftexample view: look into an archive before a restore."""
 
 import base64
-import glob
 import hashlib
 import json
 import os
@@ -14,7 +13,7 @@ import browser
 import clock
 from clock import TimedCluster
 from cluster import BINARY, Cluster, Process, free_port, http, wait_for
-from test_archive import text_of
+from test_archive import bases_in, text_of, wait_archived
 from test_commands import command
 
 prepare = clock.prepare
@@ -78,13 +77,7 @@ class View(Process):
 
 def wait_bases(archive, n):
     """Wait until the archive has this number of backups of all keys."""
-    wait_for(lambda: sum("base-" in name for _, _, names in os.walk(archive)
-                         for name in names) == n, "%d bases" % n)
-
-
-def wait_archived(node):
-    revision = int(node.put("/end", "").headers["etag"].strip('"'))
-    node.cluster.hurry_until(lambda: node.status()["archive"]["revision"] >= revision, "the archive")
+    wait_for(lambda: len(bases_in(archive)) == n, "%d bases" % n)
 
 
 class Small(unittest.TestCase):
@@ -105,11 +98,17 @@ class Small(unittest.TestCase):
         cls.middle = c.next_second()
         c[1].put("/a", "3")
         c[1].put("/new", "y")
+        kept = wait_archived(c[1])
+        c.next_second()
+        c[1].put("/a", "lost")
+        cls.lost = c.next_second()
         wait_archived(c[1])
+        c.pass_time(3, 1000)
         c[1].kill()
         shutil.rmtree(c.data)
         os.mkdir(c.data)
-        command("restore", cls.archive, "--id", 1, "--cluster", c[1].url, "--data-dir", c.data)
+        command("restore", cls.archive, "--at", kept, "--id", 1, "--cluster", c[1].url,
+                "--data-dir", c.data)
         c[1].start()
         wait_bases(cls.archive, 2)
         c[1].put("/a", "4")
@@ -148,6 +147,23 @@ class Small(unittest.TestCase):
             values = [json.loads(line).get("value") for line in v.http(
                 "GET", "/a", headers={**NDJSON, "X-Since": "1"}).body.splitlines()]
             self.assertEqual(values, ["1", "2", "3", "4", "5"])
+
+    def test_agrees_with_export(self):
+        """At each second, a view has the keys that export prints, or refuses. It refuses
+        what export refuses, and the changes that the restore has left out."""
+        def exported(source, second):
+            r = subprocess.run([BINARY, "export", source, "--at", text_of(second)],
+                               capture_output=True, text=True, check=False)
+            return r.stdout if r.returncode == 0 else None
+        with self.view() as v:
+            url = "http://127.0.0.1:%d" % v.port
+            for second in (self.early - 600, self.early, self.middle, self.late, self.late + 600):
+                self.assertEqual(exported(url, second), exported(self.archive, second), second)
+            self.assertIn('"lost"', exported(self.archive, self.lost))
+            self.assertIsNone(exported(url, self.lost))
+            self.assertIn("4 -> 5", command("changes", url))
+        with self.view("--at", text_of(self.lost)) as v:
+            self.assertEqual(v.value("/a"), b"lost")
 
     def test_printed_command(self):
         """The printed command restores the state that the view shows."""
@@ -272,8 +288,7 @@ class Large(unittest.TestCase):
             c.flags["archive"] = archive
             c.start()
             # Without a backup of all keys, moments before the first one are missing.
-            wait_for(lambda: glob.glob(os.path.join(archive, "*", "*", "base-*")),
-                     "the first backup")
+            wait_bases(archive, 1)
             for i in range(24):
                 self.assertEqual(c[1].put("/large", os.urandom(1 << 20)).status, 204)
                 c[1].put("/a", str(i))
