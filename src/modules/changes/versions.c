@@ -47,11 +47,8 @@ static int begin(struct versions *v)
 {
     const struct kvstore *store = machine_store(v->rn);
     uint64_t revision = 0;
-    int rc = moment_find(&v->at, v->rn, &revision);
+    int rc = moment_find_state(&v->at, v->rn, &revision);
 
-    if (revision == 0) {
-        revision = machine_shown_revision(v->rn);
-    }
     if (rc == 0) {
         rc =
             key_versions_open(store, choose_key(v, store), revision, &v->chain);
