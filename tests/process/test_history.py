@@ -313,8 +313,7 @@ class Authors(unittest.TestCase):
         self.assertEqual(r.status, 200)
         args = ("undo", self.url, "/a/", "--to", revision, "--by", "deploy", "--yes")
         self.assertIn("an archive may have it", self.run_as_ben(*args, status=1))
-        self.assertIn("has no archive of this cluster",
-                      self.run_as_ben(*args, "--from", self.c.dir, status=1))
+        self.assertIn("has no archive", self.run_as_ben(*args, "--from", self.c.dir, status=1))
         out = self.run_as_ben(*args, "--from", self.archive)
         self.assertIn("kept: /a/2 was written by ben at ", out)
         self.assertIn("the changes of deploy in 4 keys are undone", out)

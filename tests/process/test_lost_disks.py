@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import unittest
 
+from bucket import Bucket
 from cluster import BINARY, PATIENCE, Cluster, wait_for
 
 
@@ -41,8 +42,9 @@ def wipe(nodes):
         shutil.rmtree(data_of(node))
 
 
-def run(*args):
-    done = subprocess.run([BINARY, *args], capture_output=True, text=True, timeout=60 * PATIENCE)
+def run(*args, env=None):
+    done = subprocess.run([BINARY, *args], capture_output=True, text=True, timeout=60 * PATIENCE,
+                          env={**os.environ, **(env or {})})
     return done.returncode, done.stdout + done.stderr
 
 
@@ -88,19 +90,34 @@ class LostDisks(unittest.TestCase):
             self.assertEqual(len(os.listdir(os.path.join(data_of(c[3]), "before-recover"))), 2)
 
     def test_archive_is_restored_only_on_request(self):
-        with Cluster(2, start=False) as c:
-            archive = os.path.join(c.dir, "archive")
-            start(c.nodes, archive=archive)
+        """The archive is in a bucket. While that refuses, the nodes found no cluster."""
+        archive = "s3://b/prod"
+        with Bucket() as bucket, Cluster(2, start=False) as c:
+            flags = {"env": bucket.env, "archive": archive}
+
+            def command(*args):
+                return run(*args, env=bucket.env)
+            start(c.nodes, **flags)
             wait_ready(c.nodes)
             put(c[1], "/k")
-            check(c.nodes, "/k")
-            wait_for(lambda: "/k" in run("changes", archive, "--since", "1h")[1], "the archive")
+            wait_for(lambda: "/k" in command("changes", archive)[1], "the archive")
+            self.assertIn("0 created and 1 deleted", command(
+                "undo", "127.0.0.1:%d" % c[1].port, "/", "--to", "1", "--from", archive, "--dry-run")[1])
             wipe(c.nodes)
-            start(c.nodes, archive=archive)
+            self.assertIn('"kept"', command("export", archive, "/k")[1])
+            self.assertIn("raftexample restore s3://b/prod/", command("archive", archive, "--verify")[1])
+            restore = ("restore", archive, "--id", "1", "--cluster", c[1].url, "--data-dir", c.data)
+            self.assertIn("has 1 keys", command(*restore)[1])
+
+            bucket.refusal = (404, "NoSuchBucket")
+            self.assertIn("NoSuchBucket", command("export", archive)[1])
+            start(c.nodes, **flags)
+            c[1].wait_said("NoSuchBucket")
+            bucket.refusal = None
             c[1].wait_said("--if-empty restore")
             self.assertEqual(c[1].get("/k").status, 503)
             for node in c.nodes:
                 node.stop()
-            start(c.nodes, archive=archive, if_empty="restore")
+            start(c.nodes, **flags, if_empty="restore")
             wait_ready(c.nodes)
             check(c.nodes, "/k")
