@@ -159,13 +159,13 @@ TEST(test_users_are_enabled)
     archive_state_release(&got);
 }
 
-/* Users change after the last backup of all keys, without a change of a key.
- * Then a new file of changes begins. */
+/* Users change while a base is written, without a change of a key. */
 TEST(test_users_between_a_base_and_its_file)
 {
     struct archive_rig *r = archive_rig_begin(23, 0);
 
-    pass(r, 5, 1);
+    pass(r, 3, 1);
+    pass(r, 9, 0);
     r->a.needs_base = true;
     r->is_hung = true;
     pass(r, 3, 0);
