@@ -1,4 +1,4 @@
-"""Save backups in a bucket and restore them, directly and through a proxy."""
+"""Keep backups and an archive in a bucket, directly and through a proxy."""
 
 import base64
 import os
@@ -9,7 +9,7 @@ from bucket import SECRET, Bucket
 from cluster import BINARY, NO_SYSTEM_CAS, Cluster, free_port, make_certificates
 
 
-class Backups(unittest.TestCase):
+class Buckets(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cluster = Cluster(1)
@@ -55,6 +55,22 @@ class Backups(unittest.TestCase):
             self.assertEqual(self.cluster[1].put("/k", str(i)).status, 204)
             names.append(self.backup("s3://b/p/", "--keep", "2").split(": ")[0][len("s3://b/"):])
         self.assertEqual(set(self.bucket.objects), {"p/other", *names[1:]})
+
+    def test_node_names_a_refusal_and_shows_no_secret(self):
+        self.bucket.refusal = (403, "InvalidAccessKeyId")
+        with Cluster(1, start=False) as c:
+            node = c[1].start({**self.bucket.env, "AWS_SESSION_TOKEN": SECRET}, archive="s3://b/p")
+            node.wait_said("403 InvalidAccessKeyId")
+            self.assertEqual(node.put("/a", "1").status, 204)
+            self.assertFalse(node.status()["archive"]["ok"])
+            self.assertIn("InvalidAccessKeyId", node.status()["archive"]["reason"])
+            self.assertNotIn(SECRET, node.log() + "".join(
+                node.page(path).body.decode() for path in ("/", "/status", "/metrics")))
+            node.kill()
+            node.start(self.bucket.env, wait=False, archive="s3://key:%s@b/p" % SECRET)
+            self.assertNotEqual(node.wait_exit(), 0)
+            self.assertIn("s3://BUCKET/PREFIX", node.log())
+            self.assertNotIn(SECRET, node.log())
 
     def test_wrong_secret(self):
         self.assertIn("403 SignatureDoesNotMatch: correct the secret key",
