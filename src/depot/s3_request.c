@@ -104,10 +104,11 @@ char *s3_xml_text(struct bytes xml, const char *tag)
 
 /* --- explaining a refusal --- */
 
-/* Append the element `tag` of a response as printable text. It ends before a
- * word that may be a secret, because some servers quote the request. */
+/* Append `before` and the element `tag` of a response as printable text. It
+ * ends before a word that may be a secret, because some servers quote the
+ * request. */
 static void put_quoted(const struct s3 *s, const struct s3_exchange *x,
-                       const char *tag, struct buf *out)
+                       const char *before, const char *tag, struct buf *out)
 {
     char *text = s3_xml_text(buf_bytes(&x->answer), tag);
     const char *secrets[] = {s->keys.secret, s->keys.token};
@@ -126,7 +127,7 @@ static void put_quoted(const struct s3 *s, const struct s3_exchange *x,
         if (strcspn(at, " ") > WORD_MAX) {
             break;
         }
-        (void)buf_append_byte(out, ' ');
+        (void)buf_append_str(out, at == text ? before : " ");
         text_put_shown(out, text_cut(&rest, ' '));
     }
     xfree(text);
@@ -176,8 +177,10 @@ static int explain_refusal(const struct s3 *s, const struct s3_exchange *x,
     }
     buf_init(&text, BUF_UNLIMITED);
     (void)buf_printf(&text, "%s responds %d", x->to.host, status);
-    put_quoted(s, x, "Code", &text);
-    put_quoted(s, x, "Message", &text);
+    put_quoted(s, x, " ", "Code", &text);
+    if (advice == NULL || strcmp(code, "AccessDenied") == 0) {
+        put_quoted(s, x, ", ", "Message", &text); /* it may name the policy */
+    }
     region = region.len > 0 ? region : s3_xml_next(&xml, "Region");
     if (region.len > 0 && region.len <= WORD_MAX &&
         !text_is(region, s->region) && status < 403) {

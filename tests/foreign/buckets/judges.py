@@ -132,22 +132,23 @@ class Recorder(threading.Thread):
         assert {r.status for r in responses} <= {200, 404}, responses
         return {key: r.body for key, r in zip(self.keys, responses) if r.status == 200}
 
-    def span_of(self, found):
-        """Return the first and the last time at which the keys can have been `found`."""
-        state, fitting = {}, []
-        for i, (key, value, _, _) in enumerate(self.changes):
+    def spans_of(self, found):
+        """Return the times at which the keys can have been `found`, as a sorted list of
+        pairs of begin and end."""
+        state, spans = {}, []
+        ends = [change[3] for change in self.changes[1:]] + [float("inf")]
+        for (key, value, sent, _), end in zip(self.changes, ends):
             state[key] = value
             if value is None:
                 del state[key]
             if state == found:
-                fitting.append(i)
-        assert fitting, "the keys never had this state: %r" % found
-        following = self.changes[fitting[-1] + 1:]
-        return self.changes[fitting[0]][2], following[0][3] if following else float("inf")
+                spans.append((sent, end))
+        assert spans, "the keys never had this state: %r" % found
+        return spans
 
 
 def restored_spans(archive, recorders, env, second=None):
-    """Restore a node, and return the result of span_of for each recorder."""
+    """Restore a node, and return the result of spans_of for each recorder."""
     at = [time.strftime("--at=%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))] if second else []
     with Cluster(1, start=False) as new:
         r = subprocess.run([BINARY, "restore", archive, *at, "--id", "1", "--cluster", new[1].url,
@@ -155,11 +156,11 @@ def restored_spans(archive, recorders, env, second=None):
                            env={**os.environ, **env}, timeout=300)
         assert r.returncode == 0, r.stderr
         new.start()
-        return [recorder.span_of(recorder.read(new[1])) for recorder in recorders]
+        return [recorder.spans_of(recorder.read(new[1])) for recorder in recorders]
 
 
 def wait_archived(cluster):
     """Wait until a member reports that the archive has all acknowledged writes."""
-    revision = int(cluster.wait_leader().put("/mark", "1").headers["x-revision"])
+    revision = int(cluster.wait_leader().put("/mark", "1").headers["etag"].strip('"'))
     wait_for(lambda: any(n.status()["archive"]["revision"] >= revision for n in cluster.running()),
              "the archive to have revision %d" % revision)

@@ -47,12 +47,12 @@ def kill_all(cluster, recorders):
 
 def check_moments(test, archive, recorders, env, began, ended):
     """Restore random seconds, and the last state. Returns the time of the latter."""
-    last = min(end for _, end in restored_spans(archive, recorders, env))
+    last = min(spans[-1][1] for spans in restored_spans(archive, recorders, env))
     seconds = range(int(began) + 2, int(min(last, ended)) - 1)
     test.assertGreater(len(seconds), (ended - began) / 3)
     for second in random.sample(seconds, min(N_MOMENTS, len(seconds))):
-        for first, end in restored_spans(archive, recorders, env, second):
-            test.assertTrue(first <= second <= end, (first, second, end))
+        for spans in restored_spans(archive, recorders, env, second):
+            test.assertTrue(any(first <= second <= end for first, end in spans), (second, spans))
     print("%d changes in %.0f s; %d random seconds are right; the last %.1f s are lost" % (
         sum(len(r.changes) for r in recorders), ended - began, min(N_MOMENTS, len(seconds)),
         max(ended - last, 0)))
@@ -137,7 +137,7 @@ class WithServer:
                 node.start(self.server.env, wait=False, **flags)
             c.wait_ready()
             for node in c.nodes:
-                self.assertGreater(recorder.span_of(recorder.read(node))[1], acknowledged)
+                self.assertGreater(recorder.spans_of(recorder.read(node))[-1][1], acknowledged)
             wait_archived(c)
 
 

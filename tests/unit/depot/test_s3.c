@@ -290,8 +290,8 @@ TEST(test_message_of_server_shows_no_secret)
     for (size_t i = 0; i < ARRAY_LEN(answers); i++) {
         fixed_answer = answers[i];
         assert_int_equal(put("f"), -EIO);
-        assert_string_equal(em.text,
-                            "PUT s3://b/p/f: 127.0.0.1 responds 400 Odd a\\nb");
+        assert_string_equal(
+            em.text, "PUT s3://b/p/f: 127.0.0.1 responds 400 Odd, a\\nb");
     }
 }
 
