@@ -93,6 +93,29 @@ TEST(test_leader_respects_the_window_of_a_follower)
     sim_expect_equal_maps(c);
 }
 
+static void forward_to_1(struct sim_cluster *c, struct raft_entry *e)
+{
+    struct raft_message m = {.type = RAFT_MSG_PROP, .from = 2, .to = 1};
+
+    raft_entries_take(&m.entries, e);
+    assert_int_equal(raftnode_step(node_of(c, 1), &m), 0);
+    raft_message_release(&m);
+}
+
+/* Both messages arrive before the next Ready counts the log. */
+TEST(test_forwarded_membership_change_counts_for_the_window)
+{
+    struct sim_cluster *c = led_by_1(CLUSTER(.n = 3, .window_bytes = {0, 1}));
+    struct conf_change cc = {.type = CONF_CHANGE_UPDATE_NODE, .node_id = 2};
+    uint64_t last = rawnode_last_entry_id(node_of(c, 1)->raw).index;
+
+    forward_to_1(c, sim_change_entry(&cc));
+    forward_to_1(c, sim_put_entry("/k", "value", 1));
+    assert_int_equal(rawnode_last_entry_id(node_of(c, 1)->raw).index, last + 1);
+    sim_settle(c);
+    assert_true(sim_in_a_log(c, "value"));
+}
+
 /* Forwarded writes wait like those of the leader's own clients, and keep their
  * order. */
 TEST(test_writes_wait_for_room_in_the_log)
