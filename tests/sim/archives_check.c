@@ -3,41 +3,18 @@
 
 #include "tests/sim/archiving.h"
 
-#include <errno.h>
 #include <inttypes.h>
 
-#include "src/archive/query.h"
 #include "src/machine/machine.h"
 #include "src/machine/times.h"
+#include "src/members/members.h"
 #include "tests/sim/world.h"
 
-#define WELL_US (30 * SIM_S) /* time to complete all archives */
-#define READS   4            /* reads of each disk at the end */
+#define WELL_US  (90 * SIM_S) /* time to complete all archives */
+#define RETRY_MS 60000        /* longest pause after a failure */
+#define READS    4            /* reads of each place at the end */
 
-/* --- expected content --- */
-
-static bool is_missing(const struct archiving *g, uint64_t from, uint64_t to)
-{
-    for (size_t i = 0; i < g->n_gaps; i++) {
-        if (max_u64(from, g->gaps[i].from) < min_u64(to, g->gaps[i].to)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool has_moment(const struct archiving *g, uint64_t revision)
-{
-    for (size_t i = 0; i < g->n_bases; i++) {
-        uint64_t base = g->bases[i].revision;
-
-        if (base == revision || (base < revision && revision <= g->durable &&
-                                 !is_missing(g, base, revision))) {
-            return true;
-        }
-    }
-    return false;
-}
+static const struct selection present = {.fates = FATE_PRESENT};
 
 /* --- reading --- */
 
@@ -60,39 +37,6 @@ static uint64_t sum_of(const struct kvstore *store)
     return sum;
 }
 
-/* Return whether an archive on this disk must have the revision. */
-static bool is_due(const struct sim *s, const struct sim_vfs *disk,
-                   uint64_t revision)
-{
-    for (uint64_t id = 1; id <= SIM_NODES_MAX; id++) {
-        const struct archiving *g = s->machines[id].archive;
-
-        if (g != NULL && g->disk == disk && has_moment(g, revision)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Return the first revision whose users and roles an archive on this disk may
- * return for `revision`. */
-static uint64_t first_users(const struct archiving *by, uint64_t revision)
-{
-    uint64_t first = revision;
-
-    for (uint64_t id = 1; id <= SIM_NODES_MAX; id++) {
-        const struct archiving *g = by->s->machines[id].archive;
-
-        for (size_t i = 0; g != NULL && g->disk == by->disk && i < g->n_late;
-             i++) {
-            if (g->late[i].from <= revision && revision <= g->late[i].to) {
-                first = min_u64(first, g->late[i].from);
-            }
-        }
-    }
-    return first;
-}
-
 /* Read a moment, and compare its state with that of `revision`, or with that of
  * the revision found if it is 0. Returns the revision found, or 0. Fails the
  * run if `is_due` and the moment cannot be read. */
@@ -100,11 +44,10 @@ static uint64_t check_moment(struct archiving *g, struct archive_moment at,
                              uint64_t revision, bool is_due)
 {
     struct sim *s = g->s;
-    struct archive_query q = {
-        .fs = sim_vfs_base(g->disk), .dir = ARCHIVING_DIR, .at = at};
+    struct place *p = g->archivist.place;
     struct archive_state got;
     struct errmsg em = {{0}};
-    int rc = archive_read(&q, &got, &em);
+    int rc = place_read(p, &(struct archive_query){.at = at}, &got, &em);
     uint64_t found = rc == 0 ? got.revision : 0;
     struct state_users users;
 
@@ -120,15 +63,14 @@ static uint64_t check_moment(struct archiving *g, struct archive_moment at,
     }
     if (rc == 0) {
         users = state_users_of(got.store);
-        if (!state_had_users(checker_state(s->checker),
-                             first_users(g, revision), revision, &users)) {
+        if (!state_had_users(checker_state(s->checker), revision, &users)) {
             checker_fail(s->checker, "I43",
                          "revision %" PRIu64 " of the archive has users or "
                          "roles that the cluster did not have then",
                          revision);
         }
     }
-    if (rc < 0 && (is_due || (rc != ERR_NOT_FOUND && rc != -ENOENT))) {
+    if (rc < 0 && !p->is_failing && (is_due || !place_may_refuse(p, rc))) {
         checker_fail(s->checker, "I43",
                      "revision %" PRIu64 " of the archive cannot be read: %s",
                      revision, em.text);
@@ -147,7 +89,7 @@ static void check_revision(struct archiving *g)
         at.revision =
             last - choose(&g->s->choices, SITE_VICTIM, (uint32_t)last);
         (void)check_moment(g, at, at.revision,
-                           is_due(g->s, g->disk, at.revision));
+                           place_has(g->archivist.place, &present, &at));
     }
 }
 
@@ -191,36 +133,51 @@ static void check_any_second(struct archiving *g)
     }
 }
 
+static void check_last(struct archiving *g)
+{
+    struct archive_moment at = {0};
+    const struct place_file *last =
+        place_reach(g->archivist.place, &present, &at);
+    uint64_t found = check_moment(g, at, 0, last != NULL);
+
+    if (last != NULL && found != 0 && found < last->f.to.revision) {
+        checker_fail(g->s->checker, "I43",
+                     "the archive has %s, but returns revision %" PRIu64
+                     " as its last state",
+                     last->name, found);
+    }
+}
+
 void archiving_check(struct archiving *g)
 {
-    check_revision(g);
-    check_any_second(g);
+    switch (choose(&g->s->choices, SITE_VICTIM, 3)) {
+    case 0:
+        check_revision(g);
+        break;
+    case 1:
+        check_any_second(g);
+        break;
+    default:
+        check_last(g);
+        break;
+    }
 }
 
 /* --- the end of a run --- */
 
-/* Return whether the archive has no problem, except that its member has begun a
- * new folder, which is reported for some minutes. */
-static bool has_no_problem(const struct archive *a)
+static bool is_well(const struct sim *s, struct archiving *g)
 {
-    for (int i = 0; i < N_ARCHIVE_TROUBLES; i++) {
-        if (i != ARCHIVE_COPY && a->problems[i].text[0] != '\0') {
-            return false;
-        }
-    }
-    return a->state == ARCHIVE_RUNNING;
-}
+    struct archive_moment last = {0};
 
-static bool is_well(const struct sim *s, const struct archiving *g)
-{
-    uint64_t last;
-
-    if (g == NULL || !g->is_up || !sim_is_member(s, g->m->n.id) ||
-        g->a.state == ARCHIVE_WAITING) {
+    if (g == NULL || !g->archivist.is_up || !sim_is_member(s, g->m->n.id) ||
+        !kvstore_has_revisions(machine_store(g->m->n.node)) ||
+        !cluster_identity_has_id(members_identity(g->m->n.node))) {
         return true;
     }
-    last = kvstore_revision(machine_store(g->m->n.node));
-    return has_no_problem(&g->a) && has_moment(g, last);
+    archivist_follow_advice(&g->archivist);
+    last.revision = kvstore_revision(machine_store(g->m->n.node));
+    return archive_problem(&g->archivist.a) == NULL &&
+           place_has(g->archivist.place, &present, &last);
 }
 
 static const struct archiving *find_ill(const struct sim *s)
@@ -231,23 +188,6 @@ static const struct archiving *find_ill(const struct sim *s)
         }
     }
     return NULL;
-}
-
-static void check_last(struct archiving *g)
-{
-    uint64_t last = checker_state(g->s->checker)->revision;
-    uint64_t found;
-
-    while (last > 0 && !is_due(g->s, g->disk, last)) {
-        last--;
-    }
-    found = check_moment(g, (struct archive_moment){0}, 0, last > 0);
-    if (found < last) {
-        checker_fail(g->s->checker, "I43",
-                     "the archive has revision %" PRIu64
-                     ", but returns %" PRIu64 " as its last state",
-                     last, found);
-    }
 }
 
 static void check_all(struct archiving *g, const struct raftnode *rn)
@@ -267,22 +207,33 @@ void archives_end(struct sim *s)
     const struct archiving *ill;
     const struct host *leader;
 
-    while ((ill = find_ill(s)) != NULL) {
-        if (s->now > end) {
-            checker_fail(
-                s->checker, "I43",
-                "the archive of node %d ends at revision %" PRIu64 ": %s",
-                (int)ill->m->n.id, ill->durable,
-                archive_problem(&ill->a) == NULL ? "it is not open"
-                                                 : archive_problem(&ill->a));
+    for (uint64_t id = 1; id <= SIM_NODES_MAX; id++) {
+        struct archiving *g = s->machines[id].archive;
+
+        if (g != NULL) {
+            g->skipped_ms += g->archivist.place->has_lost_files
+                                 ? PLACE_NOTICED_S * 1000
+                                 : RETRY_MS;
         }
-        sim_step(s);
+    }
+    while ((ill = find_ill(s)) != NULL) {
+        const char *problem = archive_problem(&ill->archivist.a);
+
+        if (s->now > end) {
+            checker_fail(s->checker, "I43",
+                         "the archive of node %d lacks the last revision: %s",
+                         (int)ill->m->n.id,
+                         problem == NULL ? "it reports no problem" : problem);
+        }
+        for (uint64_t until = s->now + SIM_S / 2; s->now < until;) {
+            sim_step(s);
+        }
     }
     leader = sim_leader(s);
     for (uint64_t id = 1; id <= SIM_NODES_MAX; id++) {
         struct archiving *g = s->machines[id].archive;
 
-        if (g != NULL && g->owns_disk && leader != NULL) {
+        if (g != NULL && g->owns_place && leader != NULL) {
             check_all(g, leader->n.node);
         }
     }

@@ -1,22 +1,22 @@
-/* Simulates clusters that keep their archives in one directory, while their
- * histories branch:
+/* Simulates clusters that keep their archives in one directory or bucket, while
+ * their histories branch:
  *
  * - a copy of a whole machine runs with the settings of the original;
  * - a machine is set back to an earlier image of its disk;
- * - a new cluster is restored from the archive, archived, and restored again;
- * - clusters that have nothing in common are founded;
- * - the disk of the archive is replaced by an empty one or by an older copy,
- * and returns later.
+ * - a new cluster is restored from the archive, to use it or only as a trial;
+ * - clusters that have nothing in common are founded, with other periods;
+ * - members are lost, and return after keys and users have changed;
+ * - the place fails and loses files (mishaps.c), or is copied;
+ * - minutes or an hour pass, so that files are joined and deleted.
  *
  * Meanwhile random moments are read. Each result must be right, or a refusal
- * (I46). */
+ * of a moment that the files do not have (I46). */
 
 #include "tests/sim/branches.h"
 
-#include <errno.h>
+#include <inttypes.h>
 
 #include "src/base/alloc.h"
-#include "src/kv/kvstore.h"
 #include "tests/sim/judge.h"
 #include "tests/sim/tenants.h"
 #include "tests/sim/world.h"
@@ -26,13 +26,13 @@
 #define TICKS   4 /* ticks of a node in each second */
 #define WRITES  3 /* writes of a client in each second */
 
-/* The last seconds, without faults. At the end of them, the archives must be
- * complete, and have the writes of the last seconds. */
-#define CALM_S 25
-#define LAST_S 8
+/* The last seconds, without faults. At the end of them, the archives must have
+ * all but the last LATE_S of these. */
+#define CALM_S 22
+#define LATE_S 8
 
-/* Longest time for which an archive waits before it tries something again. */
-#define WAIT_MS 60000
+/* A copy of the archive may take this time without missing a change. */
+#define COPY_S (14 * 60)
 
 #define BEGIN INT64_C(1797948000) /* 2026-12-22T14:00:00Z */
 
@@ -41,14 +41,22 @@ struct branching {
     struct tenant_world w;
     struct judge judge;
     struct tenant *tenants[TENANTS];
-    struct record **records;
-    size_t n_records;
-    size_t records_cap;
+    bool has_copies; /* kinds of faults in this run */
+    bool has_images;
+    bool has_failures;
+    bool has_losses;
+    struct place copy;  /* a copy of the archive that is being made */
+    int64_t copy_began; /* 0: there is none */
 };
 
 static uint32_t pick(struct branching *b, uint32_t n)
 {
     return choose(&b->s->choices, SITE_FAULT, n);
+}
+
+static int64_t now_of(const struct branching *b)
+{
+    return b->w.place.bucket.now_s;
 }
 
 static void note(struct branching *b, const char *what, uint64_t x)
@@ -59,23 +67,25 @@ static void note(struct branching *b, const char *what, uint64_t x)
 
 /* --- clusters --- */
 
-static struct record *new_record(struct branching *b, struct record *parent,
-                                 uint64_t common, bool is_fork)
+static struct record *new_record(struct branching *b)
 {
+    struct judge *j = &b->judge;
     struct record *r = xcalloc(1, sizeof(*r));
 
-    r->parent = parent;
-    r->common = common;
-    r->is_fork = is_fork;
-    r->began = b->w.wall_s;
-    b->records = xgrow(b->records, &b->records_cap, b->n_records + 1,
+    r->founded = now_of(b);
+    j->records = xgrow(j->records, &j->records_cap, j->n_records + 1,
                        sizeof(struct record *));
-    b->records[b->n_records++] = r;
+    j->records[j->n_records++] = r;
     return r;
 }
 
-/* Return the index of a free place, or TENANTS. */
-static size_t find_place(const struct branching *b)
+static uint64_t pick_size(struct branching *b)
+{
+    return pick(b, b->w.place.is_bucket ? 3 : 5) == 1 ? TENANT_MEMBERS : 1;
+}
+
+/* Return the index of a free seat, or TENANTS. */
+static size_t find_seat(const struct branching *b)
 {
     size_t i = 0;
 
@@ -85,14 +95,14 @@ static size_t find_place(const struct branching *b)
     return i;
 }
 
-static struct tenant *pick_tenant(struct branching *b, size_t *place)
+static struct tenant *pick_tenant(struct branching *b, size_t *seat)
 {
     size_t first = pick(b, TENANTS);
 
     for (size_t i = 0; i < TENANTS; i++) {
-        *place = (first + i) % TENANTS;
-        if (b->tenants[*place] != NULL) {
-            return b->tenants[*place];
+        *seat = (first + i) % TENANTS;
+        if (b->tenants[*seat] != NULL) {
+            return b->tenants[*seat];
         }
     }
     return NULL;
@@ -100,24 +110,22 @@ static struct tenant *pick_tenant(struct branching *b, size_t *place)
 
 static void found(struct branching *b)
 {
-    size_t place = find_place(b);
+    size_t seat = find_seat(b);
 
-    if (place < TENANTS) {
-        note(b, "a new cluster", place);
-        b->tenants[place] =
-            tenant_new(&b->w, pick(b, 5) == 1 ? TENANT_MEMBERS : 1,
-                       new_record(b, NULL, 0, false), NULL);
+    if (seat < TENANTS) {
+        note(b, "a new cluster", seat);
+        b->tenants[seat] = tenant_new(&b->w, pick_size(b), new_record(b), NULL);
     }
 }
 
-static void end(struct branching *b, size_t place)
+static void end(struct branching *b, size_t seat)
 {
-    struct tenant *t = b->tenants[place];
+    struct tenant *t = b->tenants[seat];
 
-    note(b, "a cluster ends", place);
+    note(b, "a cluster ends", seat);
     tenant_stop(t, pick(b, 2) == 1);
     tenant_free(t);
-    b->tenants[place] = NULL;
+    b->tenants[seat] = NULL;
 }
 
 static void restart(struct branching *b, struct tenant *t)
@@ -127,57 +135,81 @@ static void restart(struct branching *b, struct tenant *t)
     tenant_start(t);
 }
 
+/* Stop one of several members, or start the one that is down. */
+static void toggle_member(struct branching *b, struct tenant *t)
+{
+    if (pick(b, 3) == 0) {
+        note(b, "all members run", 0);
+        tenant_start(t);
+    } else {
+        note(b, "a member is lost", 0);
+        tenant_lose_member(t, pick(b, 2) == 1);
+    }
+}
+
 static void copy(struct branching *b, struct tenant *t)
 {
-    size_t place = find_place(b);
+    size_t seat = find_seat(b);
     struct record *r;
 
-    if (place < TENANTS) {
-        note(b, "is copied", place);
-        r = new_record(b, t->record, record_last(t->record), true);
-        b->tenants[place] = tenant_copy(t, r);
+    if (seat < TENANTS) {
+        note(b, "is copied", seat);
+        r = new_record(b);
+        record_fork(r, t->record, t->record->n_states);
+        b->tenants[seat] = tenant_copy(t, r);
     }
 }
 
 static void set_back(struct branching *b, struct tenant *t)
 {
+    struct record *r;
+
     if (t->members[1].image == NULL) {
         note(b, "an image is made", 0);
         tenant_keep_image(t);
         return;
     }
-    note(b, "is set back", t->image_revision);
+    note(b, "is set back", t->record->states[t->n_imaged - 1].point.revision);
     tenant_stop(t, pick(b, 2) == 1);
-    tenant_set_back(t, new_record(b, t->record, t->image_revision, true));
+    r = new_record(b);
+    record_fork(r, t->record, t->n_imaged);
+    tenant_set_back(t, r);
     tenant_start(t);
 }
 
 /* --- reading --- */
 
-static const struct media_folder *pick_folder(struct branching *b)
+/* Choose a file that stands for its folder. May return NULL. */
+static const struct place_file *pick_file(struct branching *b,
+                                          const struct medium *v)
 {
-    const struct medium *m = &b->w.media.items[0];
+    size_t i = v->n == 0 ? 0 : pick(b, (uint32_t)v->n);
 
-    return m->n == 0 ? NULL : &m->folders[pick(b, (uint32_t)m->n)];
+    while (i < v->n && v->files[i].fate != FATE_PRESENT) {
+        i++;
+    }
+    return i < v->n ? &v->files[i] : NULL;
 }
 
-/* Choose a revision or a second of any cluster, or the last state. */
-static struct archive_moment pick_moment(struct branching *b)
+/* Choose a revision or a second, or the last state. It is mostly one of the
+ * cluster of `f`, which may be NULL. */
+static struct archive_moment pick_moment(struct branching *b,
+                                         const struct place_file *f)
 {
-    const struct record *r = b->records[pick(b, (uint32_t)b->n_records)];
+    const struct judge *j = &b->judge;
+    const struct record *r = f != NULL && pick(b, 3) > 0
+                                 ? f->record
+                                 : j->records[pick(b, (uint32_t)j->n_records)];
+    const struct record_state *state =
+        &r->states[r->n_states - 1 - pick(b, (uint32_t)r->n_states)];
     struct archive_moment at = {0};
-    const struct record_state *state;
 
-    if (r->n_states == 0) {
-        return at;
-    }
-    state = &r->states[r->n_states - 1 - pick(b, (uint32_t)r->n_states)];
     switch (pick(b, 5)) {
     case 0:
         break;
     case 1:
     case 2:
-        at.revision = state->revision;
+        at.revision = state->point.revision;
         break;
     default:
         at.second = state->second + pick(b, 3);
@@ -186,95 +218,139 @@ static struct archive_moment pick_moment(struct branching *b)
     return at;
 }
 
-static bool read_some(struct branching *b, struct archive_state *out)
+static struct judge_state read_some(struct branching *b, struct place *p,
+                                    struct archive_state *out)
 {
-    struct archive_moment at = pick_moment(b);
+    const struct place_file *f = pick(b, 3) == 0 ? NULL : pick_file(b, &p->v);
+    struct archive_moment at = pick_moment(b, f);
 
-    return judge_read(&b->judge, pick(b, 2) == 0 ? NULL : pick_folder(b), &at,
-                      out);
+    return judge_read(&b->judge, p, f, &at, out);
+}
+
+static void read_moment(struct branching *b, struct place *p)
+{
+    struct archive_state got;
+
+    (void)read_some(b, p, &got);
+    archive_state_release(&got);
+}
+
+/* Return whether a cluster with the id of `t` has existed before. */
+static bool mark_copies(struct branching *b, const struct tenant *t)
+{
+    bool has = false;
+
+    for (size_t i = 0; i < TENANTS; i++) {
+        struct tenant *other = b->tenants[i];
+
+        if (other != NULL && other != t &&
+            strcmp(other->record->cluster, t->record->cluster) == 0) {
+            has = other->has_copy = true;
+        }
+    }
+    return has;
+}
+
+static struct tenant *new_from(struct branching *b, struct judge_state state,
+                               const struct archive_state *got)
+{
+    struct tenant_source from = {.store = got->store};
+    struct record_sum sum = record_sum_of(got->store);
+    struct record *r = new_record(b);
+    uint64_t n = pick_size(b);
+    struct tenant *t;
+
+    r->parent = state.record;
+    r->restored = state.i;
+    memcpy(from.parent.cluster, got->cluster, sizeof(from.parent.cluster));
+    from.parent.point = (struct point){got->revision, got->sum};
+    /* The id of a cluster is a hash of its first state, so a trial and the real
+     * restore can have the same one. Avoid that if old files are deleted,
+     * because only these show that such clusters differ. */
+    from.number = b->w.has_periods ? (uint64_t)b->judge.n_records << 32 | n
+                                   : sum.keys + sum.users + got->sum + n;
+    kvstore_go_on_at(got->store, kvstore_revision(got->store) + 1000000000);
+    t = tenant_new(&b->w, n, r, &from);
+    t->has_copy = mark_copies(b, t);
+    t->is_trial = pick(b, 3) == 2;
+    return t;
 }
 
 /* Found a new cluster from the archive. Often, the old one has ended. */
 static void restore(struct branching *b)
 {
-    size_t place;
+    size_t seat;
+    struct tenant *old = pick_tenant(b, &seat);
     struct archive_state got;
-    struct tenant *old = pick_tenant(b, &place);
+    struct judge_state state;
 
-    if (old != NULL && (pick(b, 3) > 0 || find_place(b) == TENANTS)) {
-        end(b, place);
+    if (old != NULL && (pick(b, 3) > 0 || find_seat(b) == TENANTS)) {
+        end(b, seat);
     }
-    place = find_place(b);
-    if (place < TENANTS && read_some(b, &got)) {
-        struct tenant_source from = {.store = got.store};
-        struct record *parent = media_find(&b->w.media, got.folder)->record;
-        struct record *r = new_record(b, parent, got.revision, false);
-        uint64_t n = pick(b, 5) == 1 ? TENANT_MEMBERS : 1;
-
+    state = read_some(b, &b->w.place, &got);
+    if (state.record != NULL) {
         note(b, "restored", got.revision);
-        memcpy(from.parent.cluster, got.cluster, sizeof(from.parent.cluster));
-        from.parent.folder = strrchr(got.folder, '/') + 1;
-        from.parent.revision = kvstore_revision(got.store);
-        from.parent.second = got.second;
-        /* The id of a cluster is a hash of its first state. Avoid equal ids if
-         * old folders are deleted, because only these folders show that such
-         * clusters differ. */
-        from.number = record_sum_of(got.store).keys + got.revision + n;
-        if (b->w.trouble == TROUBLE_DISKS) {
-            from.number = (uint64_t)b->n_records << 32 | n;
-        }
-        kvstore_go_on_at(got.store, kvstore_revision(got.store) + 1000000000);
-        b->tenants[place] = tenant_new(&b->w, n, r, &from);
-        archive_state_release(&got);
-    } else if (place < TENANTS) {
-        archive_state_release(&got);
+        b->tenants[find_seat(b)] = new_from(b, state, &got);
     }
+    archive_state_release(&got);
 }
 
-/* --- the disk of the archives --- */
+/* --- the place of the archives --- */
 
-static void heal(struct branching *b)
+static void end_copy(struct branching *b)
 {
-    b->w.is_hung = false;
-    sim_vfs_heal(b->w.media.disk);
-    sim_vfs_set_capacity(b->w.media.disk, UINT64_MAX);
-}
-
-static void strike_disk(struct branching *b)
-{
-    struct sim_vfs *disk = b->w.media.disk;
-    uint32_t what = pick(b, 8);
-
-    if (what >= 2 && what <= 4 && b->w.trouble != TROUBLE_DISKS) {
+    if (b->copy_began == 0) {
         return;
     }
-    note(b, "archive disk", what);
-    switch (what) {
-    case 0:
-    case 1:
-        heal(b);
-        break;
-    case 2:
-        media_copy(&b->w.media, 1 + pick(b, MEDIA_MAX - 1));
-        break;
-    case 3:
-    case 4:
-        media_swap(&b->w.media, 1 + pick(b, MEDIA_MAX - 1));
-        break;
-    case 5:
-        b->w.is_hung = true;
-        break;
-    case 6:
-        rng_seed(&b->s->crash_rng, pick(b, 1 << 20));
-        sim_vfs_crash(disk, SIM_CRASH_SECTORS, &b->s->crash_rng);
-        break;
-    default:
-        sim_vfs_fail(disk, (struct sim_fault){.ops = SIM_CALLS_CHANGE,
-                                              .after = pick(b, 20),
-                                              .rc = -EIO,
-                                              .forever = pick(b, 2) == 1,
-                                              .half = true});
-        break;
+    if (!b->w.place.has_lost_files) {
+        note(b, "the copy of the archive is read", 0);
+        place_end_copy(&b->w.place, &b->copy);
+        read_moment(b, &b->copy);
+    }
+    place_release(&b->copy);
+    b->copy_began = 0;
+}
+
+static void toggle_copy(struct branching *b)
+{
+    if (b->copy_began != 0) {
+        end_copy(b);
+    } else if (!b->w.place.has_lost_files) {
+        note(b, "the archive is listed for a copy", 0);
+        place_begin_copy(&b->w.place, &b->copy);
+        b->copy_began = now_of(b);
+    }
+}
+
+/* Let time pass in which no process does anything. */
+static void skip(struct branching *b, int64_t seconds)
+{
+    if (now_of(b) + seconds + SECONDS > b->copy_began + COPY_S) {
+        end_copy(b);
+    }
+    note(b, "seconds pass", (uint64_t)seconds);
+    b->w.place.bucket.now_s += seconds;
+    b->w.now_ms += (uint64_t)seconds * 1000;
+    b->w.troubled_ms = b->w.now_ms;
+}
+
+static void strike_place(struct branching *b)
+{
+    static const int64_t pauses[] = {70, 11 * 60, 11 * 60, 5 * 60, 61 * 60};
+    struct place *p = &b->w.place;
+    uint32_t what = pick(b, 8);
+
+    if (what <= 1) {
+        note(b, "the archive works", 0);
+        place_heal(p);
+    } else if (what <= 3 && b->has_failures) {
+        note(b, place_fail(p), 0);
+    } else if (what == 4 && b->has_losses) {
+        note(b, place_harm(p), 0);
+    } else if (what == 5) {
+        toggle_copy(b);
+    } else if (what >= 6) {
+        skip(b, pauses[pick(b, ARRAY_LEN(pauses))]);
     }
 }
 
@@ -282,36 +358,42 @@ static void strike_disk(struct branching *b)
 
 static void strike(struct branching *b)
 {
-    size_t place;
-    struct tenant *t = pick_tenant(b, &place);
-    uint32_t what = pick(b, 20);
+    size_t seat;
+    struct tenant *t = pick_tenant(b, &seat);
+    uint32_t what = pick(b, 24);
 
     if (t == NULL || what == 1) {
         found(b);
     } else if (what == 2 || what == 3) {
         restore(b);
-    } else if (what == 4 && b->w.trouble == TROUBLE_COPIES) {
+    } else if (what == 4 && b->has_copies) {
         copy(b, t);
-    } else if ((what == 5 || what == 6) && b->w.trouble == TROUBLE_IMAGES) {
+    } else if ((what == 5 || what == 6) && b->has_images) {
         set_back(b, t);
     } else if (what == 7) {
         restart(b, t);
-    } else if (what == 8 || what == 9) {
-        strike_disk(b);
+    } else if (what >= 8 && what <= 10 && t->n > 1) {
+        toggle_member(b, t);
+    } else if (what >= 16) {
+        strike_place(b);
     }
 }
 
 static void pass_second(struct branching *b, bool is_calm)
 {
+    struct place *p = &b->w.place;
     bool writes[TENANTS];
 
     b->s->now += SIM_S;
-    b->w.wall_s++;
+    p->bucket.now_s++;
     for (size_t i = 0; i < TENANTS; i++) {
-        writes[i] = is_calm || pick(b, 4) > 0;
+        writes[i] = pick(b, 4) > (is_calm ? 2 : 0);
     }
     for (int k = 0; k < TICKS; k++) {
         b->w.now_ms += 1000 / TICKS;
+        if (p->is_failing || p->is_hung) {
+            b->w.troubled_ms = b->w.now_ms;
+        }
         for (size_t i = 0; i < TENANTS; i++) {
             if (b->tenants[i] != NULL) {
                 tenant_tick(b->tenants[i], writes[i] && k < WRITES);
@@ -320,48 +402,59 @@ static void pass_second(struct branching *b, bool is_calm)
     }
 }
 
-static void read_moment(struct branching *b)
+static void follow_advice(struct tenant *t)
 {
-    struct archive_state got;
-
-    if (!b->w.is_hung) {
-        (void)read_some(b, &got);
-        archive_state_release(&got);
+    for (uint64_t id = 1; t != NULL && id <= t->n; id++) {
+        if (t->members[id].archivist.is_up) {
+            archivist_follow_advice(&t->members[id].archivist);
+        }
     }
 }
 
-/* Check that the archive of a member has each of the last seconds. */
-static void check_member(struct branching *b, const struct tenant_member *m)
+/* Check that the archive has the state that the cluster had some seconds ago,
+ * and read its last state. */
+static void check_recent(struct branching *b, const struct tenant *t)
 {
-    struct archive_moment at = {.second =
-                                    b->w.wall_s - 4 - pick(b, LAST_S - 4)};
-    const struct archive *a = &m->a;
-    const struct media_folder *f =
-        a->writer.dir == NULL ? NULL : media_find(&b->w.media, a->writer.dir);
+    struct selection s = t->members[1].archivist.history;
+    const struct record *r = t->record;
+    struct archive_moment at = {0};
+    const struct place_file *last;
+    struct archive_state got;
+    size_t i = r->n_states - 1;
 
-    if (a->state != ARCHIVE_RUNNING || f == NULL || a->lacks_base) {
-        checker_fail(
-            b->s->checker, "I46",
-            "the archive of node %d does not work again: %s", (int)m->id,
-            archive_problem(a) == NULL ? "it is not open" : archive_problem(a));
+    while (i > 0 && r->states[i].second > now_of(b) - LATE_S) {
+        i--;
     }
-    judge_must_have(&b->judge, f, &at);
+    s.fates = FATE_PRESENT;
+    last = place_reach(&b->w.place, &s, &at);
+    if (last == NULL || last->state < i) {
+        checker_fail(b->s->checker, "I46",
+                     "the archive of cluster %s does not work again, and lacks "
+                     "revision %" PRIu64,
+                     r->cluster, r->states[i].point.revision);
+    }
+    (void)judge_read(&b->judge, &b->w.place, last, &at, &got);
+    archive_state_release(&got);
 }
 
 static void finish(struct branching *b)
 {
-    heal(b);
-    for (int i = 0; i < CALM_S; i++) {
-        if (i % 4 == 0 && i + LAST_S < CALM_S) {
-            b->w.now_ms += WAIT_MS;
-        }
-        pass_second(b, i + LAST_S >= CALM_S);
-    }
-    for (size_t i = 0; i < TENANTS; i++) {
-        struct tenant *t = b->tenants[i];
+    struct place *p = &b->w.place;
 
-        if (t != NULL) {
-            check_member(b, &t->members[1 + pick(b, (uint32_t)t->n)]);
+    place_heal(p);
+    for (int i = 0; i < CALM_S; i++) {
+        if (p->has_lost_files && i < 8 && i % 2 == 0) {
+            skip(b, i == 0 || i == 6 ? PLACE_NOTICED_S : 60);
+        }
+        pass_second(b, true);
+        for (size_t k = 0; k < TENANTS; k++) {
+            follow_advice(b->tenants[k]);
+        }
+    }
+    end_copy(b);
+    for (size_t i = 0; i < TENANTS; i++) {
+        if (b->tenants[i] != NULL) {
+            check_recent(b, b->tenants[i]);
         }
     }
 }
@@ -373,29 +466,38 @@ static void release(struct branching *b)
             tenant_free(b->tenants[i]);
         }
     }
-    for (size_t i = 0; i < b->n_records; i++) {
-        record_release(b->records[i]);
+    for (size_t i = 0; i < b->judge.n_records; i++) {
+        record_release(b->judge.records[i]);
     }
-    xfree(b->records);
-    media_release(&b->w.media);
+    xfree(b->judge.records);
+    place_release(&b->w.place);
+}
+
+static bool coin(struct sim *s)
+{
+    return choose(&s->choices, SITE_SWARM, 2) == 1;
 }
 
 void branches_run(struct sim *s)
 {
-    struct branching b = {.s = s,
-                          .w = {.choices = &s->choices, .wall_s = BEGIN}};
+    struct branching b = {.s = s, .w = {.choices = &s->choices}};
 
-    media_init(&b.w.media);
-    b.w.trouble = (enum tenant_trouble)choose(&s->choices, SITE_SWARM, 3);
-    b.judge = (struct judge){.checker = s->checker, .media = &b.w.media};
+    place_init(&b.w.place, s->checker, &s->choices, coin(s));
+    b.w.place.bucket.now_s = BEGIN;
+    b.w.drops_history = coin(s);
+    b.w.has_periods = coin(s);
+    b.has_copies = coin(s);
+    b.has_images = coin(s);
+    b.has_failures = coin(s);
+    b.has_losses = coin(s);
     found(&b);
     for (int i = 0; i < SECONDS; i++) {
         pass_second(&b, false);
-        if (pick(&b, 2) == 1) {
+        if (coin(s)) {
             strike(&b);
         }
-        if (pick(&b, 2) == 1) {
-            read_moment(&b);
+        if (pick(&b, 3) == 1) {
+            read_moment(&b, &b.w.place);
         }
     }
     finish(&b);

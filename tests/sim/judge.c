@@ -2,260 +2,332 @@
 
 #include "tests/sim/judge.h"
 
-#include <errno.h>
 #include <inttypes.h>
 
-#include "src/kv/kvstore.h"
+#include "src/base/alloc.h"
 
 /* Times of one cluster may be wrong by this at its beginning and its end. */
 #define OVERLAP_S 3
 
-static int read_archive(const struct judge *j, const char *dir,
-                        const struct archive_moment *at,
-                        struct archive_state *out, struct errmsg *em)
-{
-    struct archive_query q = {
-        .fs = sim_vfs_base(j->media->disk), .dir = dir, .at = *at};
+/* One read, and its result. */
+struct reading {
+    const struct judge *j;
+    struct place *place;
+    const struct archive_moment *at;
+    char *dir; /* folder that is read, or NULL; owned */
+    const struct archive_state *got;
+    struct record_sum sum; /* of got->store */
+};
 
-    return archive_read(&q, out, em);
-}
-
-NORETURN static void fail(const struct judge *j, const char *dir,
-                          const struct archive_moment *at,
-                          const struct archive_state *got, const char *why)
+NORETURN static void fail(const struct reading *r, const char *why,
+                          const char *detail)
 {
-    checker_fail(j->checker, "I46",
+    checker_fail(r->place->checker, "I46",
                  "%s, revision %" PRIu64 ", second %" PRIi64
-                 ": the state of %s at revision %" PRIu64 " %s",
-                 dir, at->revision, at->second,
-                 got->folder == NULL ? "no folder" : got->folder, got->revision,
-                 why);
+                 ": the state of %s at revision %" PRIu64 " %s%s",
+                 r->dir == NULL ? "the archive" : r->dir, r->at->revision,
+                 r->at->second,
+                 r->got->folder == NULL ? "no folder" : r->got->folder,
+                 r->got->revision, why, detail);
 }
 
-/* --- one folder --- */
-
-/* Return what the cluster had at this moment, or NULL. `last` is the revision
- * that counts as the last one. */
-static const struct record_state *find_state(const struct record *r,
-                                             const struct archive_moment *at,
-                                             uint64_t last)
+static bool is_last(const struct archive_moment *at)
 {
-    return at->second != 0     ? record_before(r, at->second)
-           : at->revision != 0 ? record_at(r, at->revision)
-                               : record_at(r, last);
+    return at->second == 0 && at->revision == 0;
 }
 
-/* Return what the archive must have for a moment of the cluster `r`, or NULL.
- * If this machine was set back, and nothing was archived of what it had written
- * before, the archive has only the state to which it was set back. */
-static const struct record_state *
-state_in_archive(const struct judge *j, const struct archive_moment *at,
-                 uint64_t last, const struct record *r)
+static char *folder_of(const struct place_file *f)
 {
-    const struct medium *m = &j->media->items[0];
-    bool is_lost = at->second != 0;
-
-    while (at->second != 0 && r->is_fork && r->parent->is_fork &&
-           at->second <= r->parent->began) {
-        r = r->parent; /* it was set back several times since that moment */
-    }
-    is_lost &= r->is_fork && at->second <= r->began;
-    for (size_t i = 0; i < m->n; i++) {
-        is_lost &= m->folders[i].record != r->parent ||
-                   m->folders[i].revision <= r->common;
-    }
-    return is_lost ? record_at(r, r->common) : find_state(r, at, last);
+    return xasprintf("%.*s", (int)archive_folder_len(f->name), f->name);
 }
 
-/* Return whether the archive may return these users and roles for the state
- * `want` of the cluster of `r`. `f` is the folder that was read last. */
-static bool has_users(const struct archive_moment *at,
-                      const struct record_state *want, const struct record *r,
-                      const struct media_folder *f, uint32_t sum)
-{
-    struct record_moment moment = {.state = want, .second = at->second};
-    int64_t second = at->second != 0 ? at->second : want->second;
+/* --- the files of a history --- */
 
-    if (f != NULL) {
-        moment.users_until = f->users_until;
-        moment.users_since = f->users_since;
-    }
-    /* If a copy has only changed users, the archive does not show that they are
-     * not those of this cluster. */
-    return record_has_users(r, &moment, sum) ||
-           (f != NULL && f->before != NULL && second > f->users_until &&
-            second <= f->users_since &&
-            record_has_users(f->before, &moment, sum));
+static bool is_of_record(const void *record, const struct place_file *f)
+{
+    return record_has(record, f->record, f->state);
 }
 
-/* Return what is wrong with a result if it is of the cluster of `r`, or NULL.
- */
-static const char *compare(const struct judge *j,
-                           const struct archive_moment *at,
-                           const struct archive_state *got,
-                           const struct record *r)
+/* Return the file that goes furthest in the folder of `f`, which is present. */
+static const struct place_file *end_of(const struct place *p,
+                                       const struct place_file *f)
 {
-    const struct media_folder *read = media_find(j->media, got->folder);
-    const struct record_state *want = find_state(r, at, got->revision);
-    struct record_sum sum = record_sum_of(got->store);
+    for (size_t i = 0; i < p->v.n; i++) {
+        const struct place_file *other = &p->v.files[i];
 
-    if (want != NULL && !record_is_same(&sum, &want->sum)) {
-        want = state_in_archive(j, at, got->revision, r);
-    }
-    return want == NULL ? "has never existed"
-           : !record_is_same(&sum, &want->sum)
-               ? "has other keys or leases than its cluster had"
-           : !has_users(at, want, r, read, record_users_of(got->store))
-               ? "has other users or roles than its cluster had"
-               : NULL;
-}
-
-/* Return whether the cluster of `r` has everything that is in the folder `f`.
- * The archive cannot show then that it is another cluster. */
-static bool has_all_of(const struct record *r, const struct media_folder *f)
-{
-    return record_at(r, f->revision) == record_at(f->record, f->revision);
-}
-
-/* Return whether the moment is before the cluster of `r` was copied, set back
- * or restored from its parent. Both have the same revisions up to r->common. */
-static bool is_of_parent(const struct record *r,
-                         const struct archive_moment *at)
-{
-    return r->parent != NULL &&
-           (at->second != 0 ? at->second <= r->began
-                            : at->revision != 0 && at->revision <= r->common);
-}
-
-/* Return the record of the cluster that existed at this moment, before it was
- * copied, set back or restored as `r`. */
-static const struct record *record_then(const struct record *r,
-                                        const struct archive_moment *at)
-{
-    while (is_of_parent(r, at)) {
-        r = r->parent;
-    }
-    return r;
-}
-
-/* Return whether a user who names the folder `f` may mean the cluster of `r`.
- * Before a machine was copied or set back, it may be any of the copies. */
-static bool may_be_meant(const struct media_folder *f,
-                         const struct archive_moment *at,
-                         const struct record *r)
-{
-    return record_then(r, at) == record_then(f->record, at) || has_all_of(r, f);
-}
-
-/* Check that a result is the state of a cluster that may be meant. Returns a
- * folder of that cluster. */
-static const struct media_folder *check_state(const struct judge *j,
-                                              const struct media_folder *f,
-                                              const struct archive_moment *at,
-                                              const struct archive_state *got)
-{
-    const struct media_folder *own = media_find(j->media, got->folder);
-    const struct medium *m = &j->media->items[0];
-    const char *wrong = own == NULL
-                            ? "is from a folder that no cluster has written"
-                            : "is that of another cluster";
-
-    if (own != NULL && (f == NULL || may_be_meant(f, at, own->record))) {
-        wrong = compare(j, at, got, own->record);
-    }
-    for (size_t i = 0; i < m->n && wrong != NULL; i++) {
-        own = &m->folders[i];
-        if ((f == NULL || may_be_meant(f, at, own->record)) &&
-            compare(j, at, got, own->record) == NULL) {
-            wrong = NULL;
+        if (other->record == f->record && other->fate == FATE_PRESENT &&
+            (other->state > f->state ||
+             (other->state == f->state && other > f)) &&
+            place_same_folder(other, f)) {
+            f = other;
         }
     }
-    if (wrong != NULL) {
-        fail(j, f == NULL ? MEDIA_DIR : f->path, at, got, wrong);
+    return f;
+}
+
+/* Return whether the archive has changes that only `a` has, and changes that
+ * only `b` has, and all of the former have lower revisions. It then looks like
+ * one history with a gap. */
+static bool is_before_gap(const struct place *p, const struct record *a,
+                          const struct record *b)
+{
+    uint64_t end = 0;
+    uint64_t begin = UINT64_MAX;
+
+    for (size_t i = 0; i < p->v.n && strcmp(a->cluster, b->cluster) == 0; i++) {
+        const struct place_file *f = &p->v.files[i];
+
+        if (f->fate != FATE_PRESENT ||
+            is_of_record(a, f) == is_of_record(b, f)) {
+            continue;
+        }
+        if (is_of_record(a, f)) {
+            end = max_u64(end, f->f.to.revision);
+        } else {
+            begin = min_u64(begin, f->f.from.revision);
+        }
     }
-    return own;
+    return end != 0 && begin != UINT64_MAX && end < begin;
+}
+
+/* --- the right answers --- */
+
+static struct judge_state find_answer(const struct reading *r,
+                                      struct judge_state anchor);
+
+/* Return whether the state `i` of `of` is that of the moment. */
+static bool is_at_moment(const struct reading *r, const struct record *of,
+                         size_t i)
+{
+    const struct archive_moment *at = r->at;
+    const struct record_state *s = &of->states[i];
+
+    if (at->second != 0) {
+        return (s->second < at->second || (i == 0 && of->parent == NULL)) &&
+               (i + 1 == of->n_states || s[1].second >= at->second);
+    }
+    return s->point.revision == (is_last(at) ? r->got->revision : at->revision);
+}
+
+/* Return the state of `of`, or of its ancestors, that is equal to the result
+ * and right for the moment. */
+static struct judge_state answer_of(const struct reading *r,
+                                    const struct record *of)
+{
+    const struct archive_moment *at = r->at;
+
+    for (size_t i = of->n_states; i-- > 0;) {
+        if (is_at_moment(r, of, i) &&
+            record_is_same(&r->sum, &of->states[i].sum)) {
+            return (struct judge_state){of, i};
+        }
+    }
+    if (of->parent != NULL && !is_last(at) &&
+        (at->second != 0 ? at->second <= of->founded
+                         : at->revision < of->states[0].point.revision)) {
+        return find_answer(r, (struct judge_state){of->parent, of->restored});
+    }
+    return (struct judge_state){0};
+}
+
+/* Like answer_of, for all histories that have the state `anchor`. */
+static struct judge_state find_answer(const struct reading *r,
+                                      struct judge_state anchor)
+{
+    struct judge_state found = answer_of(r, anchor.record);
+
+    for (size_t i = 0; i < r->j->n_records && found.record == NULL; i++) {
+        const struct record *other = r->j->records[i];
+
+        if (other != anchor.record &&
+            (record_has(other, anchor.record, anchor.i) ||
+             is_before_gap(r->place, anchor.record, other) ||
+             is_before_gap(r->place, other, anchor.record))) {
+            found = answer_of(r, other);
+        }
+    }
+    return found;
+}
+
+/* Check that the result is right for the folder of `f`, or for any cluster. */
+static struct judge_state check_state(const struct reading *r,
+                                      const struct place_file *f)
+{
+    struct judge_state found = {0};
+
+    if (f != NULL) {
+        found = find_answer(r, (struct judge_state){f->record, f->state});
+    }
+    for (size_t i = r->j->n_records; f == NULL && i-- > 0;) {
+        if (found.record == NULL &&
+            strcmp(r->j->records[i]->cluster, r->got->cluster) == 0) {
+            found = answer_of(r, r->j->records[i]);
+        }
+    }
+    if (found.record == NULL) {
+        fail(r, "has other keys, leases, users or roles than its cluster had",
+             "");
+    }
+    return found;
+}
+
+/* Check that no files of the history `of` lead further than the result. */
+static void check_newest(const struct reading *r, const struct record *of,
+                         size_t i)
+{
+    struct selection s = {FATE_PRESENT, is_of_record, of};
+    const struct place_file *last = place_reach(r->place, &s, r->at);
+
+    if (last != NULL && last->state > i) {
+        fail(r, "is older than ", last->name);
+    }
 }
 
 /* --- the whole archive --- */
 
-/* Return whether the archive shows that the cluster that writes `f` ran beside
- * the one that writes `own`. A copy of a machine does not appear in the archive
- * until its process is started. */
-static bool runs_beside(const struct media_folder *f,
-                        const struct media_folder *own)
+/* Return the time of the last write of a client up to the state `i`, or 0. */
+static int64_t last_write(const struct record *of, size_t i)
 {
-    const struct record_state *last = record_at(f->record, f->revision);
-    int64_t began = own->since > f->since ? own->since : f->since;
+    while (i > 0 && !of->states[i].is_written) {
+        i--;
+    }
+    return i == 0 ? 0 : of->states[i].second;
+}
 
-    return last != NULL && !has_all_of(own->record, f) &&
-           last->second > began + OVERLAP_S;
+/* Return the time at which the first file of `of` was written that is still
+ * there. A copy of a machine does not appear in the archive before. */
+static int64_t first_seen(const struct place *p, const struct record *of)
+{
+    for (size_t i = 0; i < p->v.n; i++) {
+        if (p->v.files[i].record == of && p->v.files[i].fate == FATE_PRESENT) {
+            return p->v.files[i].written_s;
+        }
+    }
+    return INT64_MAX - OVERLAP_S;
+}
+
+/* Return whether the archive shows that clients wrote to the cluster of `f`
+ * while that of `own` ran, too. */
+static bool runs_beside(const struct place *p, const struct place_file *f,
+                        const struct record *own)
+{
+    return f->fate == FATE_PRESENT && !is_of_record(own, f) &&
+           last_write(f->record, f->state) > first_seen(p, own) + OVERLAP_S &&
+           end_of(p, f) == f;
+}
+
+/* Return whether the folder of `f` has another answer than the result. */
+static bool has_other_answer(const struct reading *r,
+                             const struct place_file *f)
+{
+    char *dir = folder_of(f);
+    struct archive_state other;
+    bool has =
+        place_read(r->place, &(struct archive_query){.dir = dir, .at = *r->at},
+                   &other, NULL) == 0 &&
+        record_sum_of(other.store).keys != r->sum.keys;
+
+    archive_state_release(&other);
+    xfree(dir);
+    return has;
 }
 
 /* Check that the result is not from one of several clusters that may be
  * meant. */
-static void check_choice(const struct judge *j, const struct archive_moment *at,
-                         const struct archive_state *got,
-                         const struct media_folder *own)
+static void check_choice(const struct reading *r, const struct record *own)
 {
-    const struct medium *m = &j->media->items[0];
-    bool is_last = at->second == 0 && at->revision == 0;
-    struct record_sum sum = record_sum_of(got->store);
+    for (size_t i = 0; i < r->place->v.n; i++) {
+        const struct place_file *f = &r->place->v.files[i];
 
-    for (size_t i = 0; i < m->n; i++) {
-        struct archive_state other;
-        struct record_sum its;
+        if (runs_beside(r->place, f, own) && has_other_answer(r, f)) {
+            fail(r, "was chosen, although there is another one in ", f->name);
+        }
+    }
+}
 
-        if (!runs_beside(&m->folders[i], own)) {
-            continue;
-        }
-        if (read_archive(j, m->folders[i].path, at, &other, NULL) == 0) {
-            its = record_sum_of(other.store);
-            if (is_last || its.keys != sum.keys) {
-                fail(j, MEDIA_DIR, at, got,
-                     "was chosen, although another cluster has another one");
-            }
-        }
-        archive_state_release(&other);
+/* Check that the last state is not that of a restored cluster without writes,
+ * if clients have written to its parent after the restored state. */
+static void check_trial(const struct reading *r, struct judge_state found)
+{
+    const struct record *parent = found.record->parent;
+    struct selection s = {FATE_PRESENT, is_of_record, parent};
+    const struct place_file *last;
+
+    if (parent == NULL || last_write(found.record, found.i) != 0) {
+        return;
+    }
+    last = place_reach(r->place, &s, r->at);
+    if (last != NULL && last_write(parent, last->state) >
+                            parent->states[found.record->restored].second) {
+        fail(r, "is that of a trial, and older than ", last->name);
+    }
+}
+
+/* --- refusals --- */
+
+/* Return whether the history of the folder that ends with `f` must return the
+ * moment. A moment after the end of the folder may be in several histories. */
+static bool is_due(const struct reading *r, const struct place_file *f)
+{
+    const struct archive_moment *at = r->at;
+    struct selection s = {FATE_PRESENT, is_of_record, f->record};
+
+    if (at->second > f->f.until || at->revision > f->f.to.revision) {
+        return false;
+    }
+    /* Writers must not delete what a moment in their period needs. */
+    if (!r->place->has_lost_files &&
+        (f->keep_s == 0 ||
+         at->second > r->place->bucket.now_s - (int64_t)f->keep_s + 1)) {
+        s.fates |= FATE_DELETED;
+    }
+    return place_has(r->place, &s, at);
+}
+
+static void check_refusal(const struct reading *r, const struct place_file *f,
+                          int rc, const struct errmsg *em)
+{
+    if (!r->place->is_failing &&
+        (!place_may_refuse(r->place, rc) || (f != NULL && is_due(r, f)))) {
+        fail(r, "is refused: ", em->text);
     }
 }
 
 /* --- reading --- */
 
-bool judge_read(struct judge *j, const struct media_folder *f,
-                const struct archive_moment *at, struct archive_state *out)
+struct judge_state judge_read(struct judge *j, struct place *p,
+                              const struct place_file *f,
+                              const struct archive_moment *at,
+                              struct archive_state *out)
 {
-    const char *dir = f == NULL ? MEDIA_DIR : f->path;
+    struct reading r = {.j = j, .place = p, .at = at, .got = out};
+    struct judge_state found = {0};
     struct errmsg em = {{0}};
-    int rc = read_archive(j, dir, at, out, &em);
-    const struct media_folder *own;
+    int rc;
 
-    if (rc < 0 || out->is_damaged) { /* a note lists what is missing */
-        if (rc < 0 && rc != ERR_NOT_FOUND && rc != -ENOENT) {
-            checker_fail(j->checker, "I46", "%s cannot be read: %s", dir,
-                         em.text);
-        }
-        return false;
+    if (f != NULL) {
+        f = end_of(p, f);
+        r.dir = folder_of(f);
     }
-    own = check_state(j, f, at, out);
-    if (f == NULL) {
-        check_choice(j, at, out, own);
+    rc = place_read(p, &(struct archive_query){.dir = r.dir, .at = *at}, out,
+                    &em);
+    if (rc < 0) {
+        check_refusal(&r, f, rc, &em);
+        xfree(r.dir);
+        return found;
+    }
+    r.sum = record_sum_of(out->store);
+    found = check_state(&r, f);
+    if (is_last(at)) {
+        check_newest(&r, found.record, found.i);
+    }
+    if (f == NULL && !p->is_failing) {
+        check_choice(&r, found.record);
+    }
+    if (f == NULL && is_last(at)) {
+        check_trial(&r, found);
     }
     j->n_returned++;
-    return true;
-}
-
-void judge_must_have(struct judge *j, const struct media_folder *f,
-                     const struct archive_moment *at)
-{
-    struct archive_state out;
-    struct errmsg em = {{0}};
-
-    if (!judge_read(j, f, at, &out)) {
-        archive_state_release(&out);
-        (void)read_archive(j, f->path, at, &out, &em);
-        checker_fail(j->checker, "I46",
-                     "%s has had revision %" PRIu64 ", second %" PRIi64 ": %s",
-                     f->path, at->revision, at->second, em.text);
-    }
-    archive_state_release(&out);
+    xfree(r.dir);
+    return found;
 }

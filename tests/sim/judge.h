@@ -4,25 +4,35 @@
 #ifndef TESTS_SIM_JUDGE_H
 #define TESTS_SIM_JUDGE_H
 
-#include "src/archive/query.h"
-#include "tests/sim/check.h"
-#include "tests/sim/media.h"
+#include "tests/sim/places.h"
+#include "tests/sim/record.h"
 
 struct judge {
-    struct checker *checker; /* borrowed, like the fields below */
-    const struct media *media;
+    struct record **records; /* of all clusters that have existed; owned */
+    size_t n_records;
+    size_t records_cap;
     uint64_t n_returned; /* moments that were returned, and right */
 };
 
-/* Read the moment `at` from the folder `f`, or from the whole archive if it is
- * NULL. Fails the run if the result is wrong, or if it is from one of several
- * clusters that may be meant. Otherwise, *out is the result, and must be
- * released. Returns false if the moment was refused. */
-bool judge_read(struct judge *j, const struct media_folder *f,
-                const struct archive_moment *at, struct archive_state *out);
+/* A state in a record. */
+struct judge_state {
+    const struct record *record;
+    size_t i;
+};
 
-/* Like judge_read, but fails the run if the moment is refused. */
-void judge_must_have(struct judge *j, const struct media_folder *f,
-                     const struct archive_moment *at);
+/* Read the moment `at` from the folder of `f`, or from the whole archive if `f`
+ * is NULL. Fails the run in these cases:
+ *
+ * - The keys, leases, users or roles are not those of that moment.
+ * - The result is from one of several clusters that may be meant.
+ * - The last state is requested, and files lead further than the result.
+ * - The moment is refused, although files of the folder's history have it.
+ *
+ * Returns the state of the result, whose `record` is NULL after a refusal. *out
+ * must be released. */
+struct judge_state judge_read(struct judge *j, struct place *p,
+                              const struct place_file *f,
+                              const struct archive_moment *at,
+                              struct archive_state *out);
 
 #endif /* TESTS_SIM_JUDGE_H */

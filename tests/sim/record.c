@@ -7,16 +7,28 @@
 #include "src/base/crc32c.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
+#include "src/machine/machine.h"
+#include "src/machine/steps.h"
+#include "src/members/members.h"
 #include "tests/sim/state.h"
 
 /* Must be equal to the constant in src/archive/playback.c. No client of
  * these clusters requests this TTL. */
 #define LOST_TTL 600
 
+void record_fork(struct record *r, const struct record *from, size_t n)
+{
+    *r = *from;
+    r->n_states = r->states_cap = n;
+    r->states = xrealloc_array(NULL, n, sizeof(*r->states));
+    memcpy(r->states, from->states, n * sizeof(*r->states));
+    r->leases = NULL;
+    r->n_leases = r->leases_cap = 0;
+}
+
 void record_release(struct record *r)
 {
     xfree(r->states);
-    xfree(r->users);
     xfree(r->leases);
     xfree(r);
 }
@@ -63,12 +75,7 @@ static struct record_sum sum_at(const struct kvstore *store, uint64_t revision,
     return s.sum;
 }
 
-struct record_sum record_sum_of(const struct kvstore *store)
-{
-    return sum_at(store, kvstore_revision(store), NULL);
-}
-
-uint32_t record_users_of(const struct kvstore *store)
+static uint32_t users_of(const struct kvstore *store)
 {
     struct buf b;
     uint32_t sum;
@@ -80,9 +87,17 @@ uint32_t record_users_of(const struct kvstore *store)
     return sum;
 }
 
+struct record_sum record_sum_of(const struct kvstore *store)
+{
+    struct record_sum sum = sum_at(store, kvstore_revision(store), NULL);
+
+    sum.users = users_of(store);
+    return sum;
+}
+
 bool record_is_same(const struct record_sum *got, const struct record_sum *want)
 {
-    return got->keys == want->keys &&
+    return got->keys == want->keys && got->users == want->users &&
            (got->has_unknown_ttl || got->with_ttls == want->with_ttls);
 }
 
@@ -107,171 +122,87 @@ static bool note_lease(void *arg, const struct kv_pair *pair)
     return true;
 }
 
-static void add_state(struct record *r, const struct kvstore *store,
-                      uint64_t revision, int64_t second)
+static struct record_state *add_state(struct record *r,
+                                      const struct kvstore *store,
+                                      uint64_t revision, int64_t second)
 {
+    struct record_state *state;
+
     r->states =
         xgrow(r->states, &r->states_cap, r->n_states + 1, sizeof(*r->states));
-    r->states[r->n_states++] =
-        (struct record_state){revision, second, sum_at(store, revision, r)};
+    state = &r->states[r->n_states++];
+    *state = (struct record_state){.point = {.revision = revision},
+                                   .second = second,
+                                   .sum = sum_at(store, revision, r)};
+    state->sum.users = r->n_states > 1 ? state[-1].sum.users : 0;
+    return state;
 }
 
-static void look_at_users(struct record *r, const struct kvstore *store,
-                          int64_t second)
+void record_look(struct record *r, const struct raftnode *rn, int64_t second,
+                 bool is_written)
 {
-    uint64_t revision = kvstore_auth_revision(store);
-
-    if (revision != r->auth_revision) {
-        r->auth_revision = revision;
-        r->users =
-            xgrow(r->users, &r->users_cap, r->n_users + 1, sizeof(*r->users));
-        r->users[r->n_users++] =
-            (struct record_users){.revision = kvstore_revision(store),
-                                  .second = second,
-                                  .sum = record_users_of(store),
-                                  .is_start = r->is_starting};
-        r->is_starting = false;
-    }
-}
-
-void record_look(struct record *r, const struct kvstore *store, int64_t second)
-{
-    uint64_t last = kvstore_revision(store);
-    uint64_t next = record_last(r) + 1;
+    const struct kvstore *store = machine_store(rn);
+    struct point now = {kvstore_revision(store), machine_point(rn).sum};
+    struct point last =
+        r->n_states == 0 ? (struct point){0} : r->states[r->n_states - 1].point;
+    uint64_t next = max_u64(last.revision + 1, kvstore_compacted(store));
+    struct record_state *state;
     struct bytes after = {0};
-    bool more = kvstore_list(store, (struct bytes){0}, &after, last, SIZE_MAX,
-                             note_lease, r);
+    bool more = kvstore_list(store, (struct bytes){0}, &after, now.revision,
+                             SIZE_MAX, note_lease, r);
 
     ASSERT(!more);
-    next = max_u64(next, kvstore_compacted(store));
-    for (; next <= last; next++) {
-        add_state(r, store, next, second);
+    if (r->cluster[0] == '\0' &&
+        cluster_identity_has_id(members_identity(rn))) {
+        cluster_id_print(members_identity(rn), r->cluster);
     }
-    look_at_users(r, store, second);
-}
-
-uint64_t record_last(const struct record *r)
-{
-    return r->n_states > 0 ? r->states[r->n_states - 1].revision
-           : r->is_fork    ? r->common
-                           : 0;
+    ASSERT(now.revision >= last.revision);
+    if (point_equal(now, last) &&
+        (!is_written ||
+         users_of(store) == r->states[r->n_states - 1].sum.users)) {
+        return;
+    }
+    for (; next < now.revision; next++) {
+        (void)add_state(r, store, next, second);
+    }
+    state = add_state(r, store, now.revision, second);
+    state->point = now;
+    state->sum.users = users_of(store);
+    state->is_written = is_written;
 }
 
 /* --- looking up --- */
 
-const struct record_state *record_at(const struct record *r, uint64_t revision)
+size_t record_find(const struct record *r, struct point p)
 {
-    const struct record_state *found = NULL;
+    size_t first = 0;
 
-    if (r->is_fork && revision <= r->common) {
-        return record_at(r->parent, revision);
+    while (first < r->n_states &&
+           r->states[first].point.revision < p.revision) {
+        first++;
     }
-    if (r->n_states == 0 || revision > record_last(r)) {
-        return NULL;
-    }
-    for (size_t i = 0; i < r->n_states && r->states[i].revision <= revision;
-         i++) {
-        found = &r->states[i];
-    }
-    return found != NULL || r->parent == NULL ? found
-                                              : record_at(r->parent, revision);
-}
-
-const struct record_state *record_before(const struct record *r, int64_t second)
-{
-    const struct record_state *found = NULL;
-
-    if (second <= r->began) {
-        return r->parent == NULL ? NULL : record_before(r->parent, second);
-    }
-    for (size_t i = 0; i < r->n_states && r->states[i].second < second; i++) {
-        found = &r->states[i];
-    }
-    return found != NULL || !r->is_fork ? found
-                                        : record_at(r->parent, r->common);
-}
-
-/* Return whether the moment is before `r` began. */
-static bool is_earlier(const struct record *r, const struct record_moment *at)
-{
-    uint64_t revision = at->state->revision;
-
-    return r->parent != NULL &&
-           (at->second != 0 ? at->second <= r->began
-            : r->is_fork    ? revision <= r->common
-                            : revision < r->states[0].revision);
-}
-
-/* Return whether an archive may return these users and roles instead of the
- * n-th element of r->users. This is so for that element, and for an earlier one
- * if the archive may lack all elements after it. */
-static bool may_have(const struct record *r, size_t n,
-                     const struct record_moment *at, uint32_t sum)
-{
-    for (; n > 0; n--) {
-        const struct record_users *u = &r->users[n - 1];
-
-        if (u->sum == sum) {
-            return true;
-        }
-        if (u->is_archived &&
-            (u->second <= at->users_until || u->second >= at->users_since)) {
-            return false;
+    ASSERT(first < r->n_states);
+    for (size_t i = first; i < r->n_states; i++) {
+        if (point_equal(r->states[i].point, p)) {
+            return i;
         }
     }
-    if (r->parent == NULL) {
-        return false;
-    }
-    n = r->parent->n_users;
-    while (n > 0 && r->parent->users[n - 1].second > r->began) {
-        n--;
-    }
-    return may_have(r->parent, n, at, sum);
+    return first;
 }
 
-bool record_has_users(const struct record *r, const struct record_moment *at,
-                      uint32_t sum)
+bool record_has(const struct record *r, const struct record *other, size_t i)
 {
-    uint64_t revision = at->state->revision;
-    size_t n = 0;
-
-    if (is_earlier(r, at)) {
-        if (record_has_users(r->parent, at, sum)) {
-            return true;
-        }
-        if (at->second != 0 || revision != r->common) {
-            return false;
-        }
-    }
-    while (n < r->n_users &&
-           (at->second != 0 ? r->users[n].second < at->second
-                            : r->users[n].revision < revision)) {
-        n++;
-    }
-    if (may_have(r, n, at, sum)) {
-        return true;
-    }
-    /* Users can change several times at one revision. */
-    while (at->second == 0 && n < r->n_users &&
-           r->users[n].revision == revision && r->users[n].sum != sum) {
-        n++;
-    }
-    return at->second == 0 && n < r->n_users &&
-           r->users[n].revision == revision;
+    return r == other ||
+           (i < r->n_states &&
+            point_equal(r->states[i].point, other->states[i].point) &&
+            record_is_same(&r->states[i].sum, &other->states[i].sum) &&
+            strcmp(r->cluster, other->cluster) == 0);
 }
 
-void record_archived(struct record *r)
+bool record_descends(const struct record *r, const struct record *other)
 {
-    bool is_start = false;
-
-    for (size_t i = r->n_users; i > 0 && !is_start; i--) {
-        r->users[i - 1].is_archived = true;
-        is_start = r->users[i - 1].is_start;
+    while (r != NULL && strcmp(r->cluster, other->cluster) != 0) {
+        r = r->parent;
     }
-}
-
-void record_start(struct record *r)
-{
-    r->auth_revision = 0;
-    r->is_starting = true;
+    return r != NULL;
 }

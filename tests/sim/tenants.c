@@ -19,72 +19,111 @@
 #define N_LEASES 3
 #define LONG_TTL 3600
 
-/* The clock of the machine whose archive is running. */
-static int64_t wall_s;
+/* Time after a fault from which a cluster counts as healthy. */
+#define HEALTHY_MS 14000
 
-static uint64_t now_s(void)
+static int64_t wall_of(const struct tenant *t)
 {
-    return (uint64_t)wall_s;
+    return t->w->place.bucket.now_s;
 }
 
-/* --- jobs of the archives --- */
-
-/* Keep a job until the next tick, so that the node continues meanwhile. */
-static void hold(void *ctx, bool brief, void (*work)(void *arg),
-                 void (*done)(void *arg), void *arg)
+static struct tenant *tenant_of(struct archivist *g)
 {
-    struct sim_work *held = ctx;
-
-    (void)brief;
-    ASSERT(held->work == NULL);
-    *held = (struct sim_work){work, done, arg};
+    return container_of(g, struct tenant_member, archivist)->tenant;
 }
 
-static bool run_jobs(struct tenant_member *m)
+/* --- checks of the archives --- */
+
+static bool is_healthy(const struct tenant *t)
 {
-    bool has_run = false;
+    return !t->has_copy && !t->w->place.has_lost_files &&
+           t->w->now_ms >=
+               max_u64(t->troubled_ms, t->w->troubled_ms) + HEALTHY_MS;
+}
 
-    for (size_t i = 0; i < ARRAY_LEN(m->held); i++) {
-        struct sim_work job = m->held[i];
+static bool is_of_history(const void *tenant, const struct place_file *f)
+{
+    const struct tenant *t = tenant;
 
-        m->held[i] = (struct sim_work){0};
-        if (job.work != NULL) {
-            job.work(job.arg);
-            job.done(job.arg);
-            has_run = true;
+    return record_has(t->record, f->record, f->state);
+}
+
+/* Check that no other member has uploaded the newest change of `f`. */
+static void check_once(const struct tenant *t, const struct place_file *f)
+{
+    const struct place *p = &t->w->place;
+    const struct place_file *other = NULL;
+
+    for (const struct place_file *it = p->v.files; it < f; it++) {
+        if (!it->f.is_base && it->record == f->record &&
+            it->state >= f->state) {
+            if (place_same_folder(it, f)) {
+                return; /* `f` is joined from earlier files */
+            }
+            other = it;
         }
     }
-    return has_run;
+    if (other != NULL) {
+        checker_fail(p->checker, "I46", "a healthy cluster uploads %s after %s",
+                     f->name, other->name);
+    }
 }
 
-static void on_line(void *ctx, enum log_level level, const char *line)
+static void on_put(struct archivist *g, struct place_file *f)
 {
-    const struct tenant_member *m = ctx;
+    const struct tenant *t = tenant_of(g);
 
-    if (getenv("SIM_LOG") != NULL) {
-        (void)printf("%" PRIi64 " s, archive of node %d: %s %s\n",
-                     m->tenant->w->wall_s, (int)m->id, log_level_name(level),
-                     line);
+    f->record = t->record;
+    f->state = record_find(t->record, f->f.to);
+    if (g->place->is_bucket && is_healthy(t) &&
+        !point_equal(f->f.from, f->f.to)) {
+        check_once(t, f);
+    }
+}
+
+static void on_expired(struct archivist *g, const struct place_file *f)
+{
+    const struct tenant *t = tenant_of(g);
+
+    if (!record_descends(t->record, f->record)) {
+        checker_fail(g->place->checker, "I46",
+                     "cluster %s deletes %s, although it does not descend from "
+                     "that cluster",
+                     t->record->cluster, f->name);
+    }
+    if (f->f.until + (int64_t)f->keep_s > wall_of(t)) {
+        checker_fail(g->place->checker, "I46",
+                     "%s is deleted at %" PRIi64
+                     ", but is to be kept for %" PRIu64 " s",
+                     f->name, wall_of(t), f->keep_s);
+    }
+}
+
+static void check_no_alarm(const struct tenant *t, const struct archivist *g)
+{
+    if (is_healthy(t) && archive_problem(&g->a) != NULL) {
+        checker_fail(g->place->checker, "I46",
+                     "node %d of the healthy cluster %s reports: %s",
+                     (int)g->n->id, t->record->cluster, archive_problem(&g->a));
     }
 }
 
 /* --- life --- */
 
-static struct sim_cluster *cluster_of(struct tenant *t)
+static bool is_up(const struct tenant *t, uint64_t id)
 {
-    return &t->c;
+    return t->c.nodes[id].node != NULL;
 }
 
 static void set_clocks(struct tenant *t)
 {
     for (uint64_t id = 1; id <= t->n; id++) {
-        t->c.nodes[id].wall_s = (uint64_t)t->w->wall_s;
+        t->c.nodes[id].wall_s = (uint64_t)wall_of(t);
     }
-    wall_s = t->w->wall_s;
 }
 
 static struct tenant *new_tenant(struct tenant_world *w, uint64_t n,
-                                 struct record *record)
+                                 struct record *record, uint64_t keep_s)
 {
     struct tenant *t = xcalloc(1, sizeof(*t));
     struct sim_options o = {
@@ -93,64 +132,79 @@ static struct tenant *new_tenant(struct tenant_world *w, uint64_t n,
         .level = 3,
         .tick_ms = TICK_MS,
         .snapshot_count = choose(w->choices, SITE_SWARM, 2) == 1 ? 50 : 0,
-        .history_ticks = choose(w->choices, SITE_SWARM, 3) == 1 &&
-                                 w->trouble == TROUBLE_DISKS
-                             ? 20
-                             : 0,
+        .history_ticks =
+            choose(w->choices, SITE_SWARM, 3) == 1 && w->drops_history ? 20 : 0,
         .is_stopped = true,
     };
 
     t->w = w;
     t->n = n;
     t->record = record;
-    t->keep_s =
-        choose(w->choices, SITE_SWARM, 2) == 1 && w->trouble == TROUBLE_DISKS
-            ? 30
-            : 0;
-    sim_cluster_init(cluster_of(t), &o);
+    sim_cluster_init(&t->c, &o);
+    for (uint64_t id = 1; id <= n; id++) {
+        t->members[id].tenant = t;
+        t->members[id].archivist = (struct archivist){
+            .place = &w->place,
+            .n = &t->c.nodes[id],
+            .keep_s = keep_s,
+            .history = {.has = is_of_history, .arg = t},
+            .on_put = on_put,
+            .on_expired = on_expired,
+        };
+    }
     return t;
+}
+
+/* Restore a member, with the note that `restore` leaves for the archive. */
+static void restore(struct tenant *t, uint64_t id,
+                    const struct tenant_source *from)
+{
+    struct sim_backup b = {.store = from->store,
+                           .index = max_u64(from->parent.point.revision, 1),
+                           .term = 1,
+                           .cluster = from->number};
+    struct buf note;
+
+    sim_restore(&t->c.nodes[id], &b, t->n, (uint64_t)wall_of(t) * 1000000);
+    buf_init(&note, BUF_UNLIMITED);
+    file_head_print(&note, &(struct file_head){.parent = from->parent});
+    sim_vfs_put(t->c.nodes[id].disk, "snap/archive.json", buf_bytes(&note));
+    buf_release(&note);
 }
 
 struct tenant *tenant_new(struct tenant_world *w, uint64_t n,
                           struct record *record,
                           const struct tenant_source *from)
 {
-    struct tenant *t = new_tenant(w, n, record);
+    static const uint64_t periods[] = {0, 30, 1200};
+    uint32_t period = choose(w->choices, SITE_SWARM, ARRAY_LEN(periods));
+    struct tenant *t =
+        new_tenant(w, n, record, w->has_periods ? periods[period] : 0);
 
     for (uint64_t id = 1; from != NULL && id <= n; id++) {
-        struct sim_backup b = {.store = from->store,
-                               .index = max_u64(from->parent.revision, 1),
-                               .term = 1,
-                               .cluster = from->number};
-        struct folder_info about = {.parent = from->parent};
-        int rc;
-
-        sim_restore(&t->c.nodes[id], &b, n, (uint64_t)w->wall_s * 1000000);
-        rc = folder_info_write(sim_vfs_base(t->c.nodes[id].disk),
-                               "snap/" ABOUT_MEMORY, &about, NULL);
-        ASSERT(rc == 0);
+        restore(t, id, from);
     }
     tenant_start(t);
     return t;
 }
 
-struct tenant *tenant_copy(const struct tenant *from, struct record *record)
+struct tenant *tenant_copy(struct tenant *from, struct record *record)
 {
-    struct tenant *t = new_tenant(from->w, from->n, record);
+    struct tenant *t =
+        new_tenant(from->w, from->n, record, from->members[1].archivist.keep_s);
 
     for (uint64_t id = 1; id <= t->n; id++) {
         sim_vfs_free(t->c.nodes[id].disk);
         t->c.nodes[id].disk = sim_vfs_clone(from->c.nodes[id].disk);
     }
+    t->has_copy = from->has_copy = true;
     tenant_start(t);
     return t;
 }
 
 void tenant_free(struct tenant *t)
 {
-    if (t->is_up) {
-        tenant_stop(t, true);
-    }
+    tenant_stop(t, true);
     for (uint64_t id = 1; id <= t->n; id++) {
         sim_vfs_free(t->members[id].image);
     }
@@ -158,56 +212,35 @@ void tenant_free(struct tenant *t)
     xfree(t);
 }
 
-static void start_archive(struct tenant *t, uint64_t id)
+/* Return the member that has applied most. */
+static struct raftnode *foremost(const struct tenant *t)
 {
-    struct tenant_member *m = &t->members[id];
-    struct sim_node *n = &t->c.nodes[id];
-    struct archive_options o = {
-        .fs = sim_vfs_base(t->w->media.disk),
-        .dir = MEDIA_DIR,
-        .keep_s = t->keep_s,
-        .id = id,
-        .data_fs = sim_vfs_base(n->disk),
-        .data_dir = "snap",
-        .seed = choose_seed(t->w->choices),
-        .node = n->node,
-        .lg = &m->lg,
-        .changes_worker = {&m->held[0], hold},
-        .bases_worker = {&m->held[1], hold},
-        .now_s = now_s,
-    };
+    struct raftnode *best = NULL;
 
-    m->tenant = t;
-    m->id = id;
-    m->durable = UINT64_MAX;
-    m->lg = (struct logger){LOG_WARN, on_line, m};
-    archive_init(&m->a, &o);
-}
+    for (uint64_t id = 1; id <= t->n; id++) {
+        struct raftnode *rn = t->c.nodes[id].node;
 
-const struct kvstore *tenant_store(const struct tenant *t)
-{
-    const struct raftnode *best = t->c.nodes[1].node;
-
-    for (uint64_t id = 2; id <= t->n; id++) {
-        const struct raftnode *rn = t->c.nodes[id].node;
-
-        best = rn->applied > best->applied ? rn : best;
+        if (rn != NULL && (best == NULL || rn->applied > best->applied)) {
+            best = rn;
+        }
     }
-    return machine_store(best);
+    return best;
 }
 
-static void look(struct tenant *t)
+static void look(struct tenant *t, bool is_written)
 {
-    record_look(t->record, tenant_store(t), t->w->wall_s);
+    record_look(t->record, foremost(t), wall_of(t), is_written);
 }
 
 static void turn(struct tenant *t)
 {
     for (uint64_t id = 1; id <= t->n; id++) {
-        while (watch_hub_turn(machine_watches(t->c.nodes[id].node),
-                              t->w->now_ms)) {
+        if (is_up(t, id)) {
+            while (watch_hub_turn(machine_watches(t->c.nodes[id].node),
+                                  t->w->now_ms)) {
+            }
+            archivist_turn(&t->members[id].archivist);
         }
-        archive_turn(&t->members[id].a);
     }
 }
 
@@ -215,85 +248,58 @@ void tenant_start(struct tenant *t)
 {
     set_clocks(t);
     for (uint64_t id = 1; id <= t->n; id++) {
-        sim_start_now(&t->c, id, false);
-        start_archive(t, id);
+        if (!is_up(t, id)) {
+            sim_start_now(&t->c, id, false);
+            archivist_start(&t->members[id].archivist, id,
+                            choose_seed(t->w->choices));
+            t->troubled_ms = t->w->now_ms;
+        }
     }
-    t->is_up = true;
-    t->started = t->w->wall_s;
     (void)sim_elect(&t->c);
-    record_start(t->record);
-    look(t);
+    look(t, false);
     turn(t);
 }
 
-/* Record that the member has written its folder up to `revision`. */
-static void note_folder(struct tenant_member *m, uint64_t revision)
+/* Stop a member as the daemon does, or kill it. */
+static void stop_member(struct tenant *t, uint64_t id, bool is_crash)
 {
-    if (revision != m->durable) {
-        m->durable = revision;
-        media_note(&m->tenant->w->media, m->a.writer.dir, m->tenant->record,
-                   revision, m->tenant->started);
-    }
-}
+    struct archivist *g = &t->members[id].archivist;
 
-/* Return whether everything is on disk that the archive has taken from the
- * store. */
-static bool is_complete(const struct archive *a)
-{
-    return !a->changes.is_busy && a->changes.rc == 0 && a->lines.len == 0 &&
-           a->users_put == a->users.len;
-}
-
-/* Stop an archive as its module does, or let it end with its process. Returns
- * whether everything was written. */
-static bool stop_archive(struct tenant_member *m, bool is_crash)
-{
-    bool is_running = false;
-    bool has_all;
-
-    if (!is_crash) {
-        while (run_jobs(m)) {
-        }
-        is_running = m->a.state == ARCHIVE_RUNNING;
-        archive_close(&m->a);
-        while (run_jobs(m)) {
-        }
-        if (is_running && m->a.changes.rc == 0) {
-            note_folder(m, m->a.writer.revision);
-        }
+    t->troubled_ms = t->w->now_ms;
+    if (is_crash) {
+        archivist_end(g, choose(t->w->choices, SITE_CRASH, 4));
+        sim_crash(&t->c, id, SIM_CRASH_SECTORS);
+        return;
     }
-    has_all = is_running && is_complete(&m->a);
-    if (m->a.is_mark_pending) {
-        raftnode_cancel(m->a.o.node, &m->a.mark.base);
-    }
-    watcher_stop(&m->a.watcher);
-    archive_release(&m->a);
-    memset(m->held, 0, sizeof(m->held));
-    return has_all;
+    archive_stop(&g->a);
+    sim_settle(&t->c);
+    look(t, false);
+    turn(t);
+    archivist_close(g);
+    archivist_end(g, 0);
+    sim_stop(&t->c, id);
 }
 
 void tenant_stop(struct tenant *t, bool is_crash)
 {
-    bool has_all = true;
-
     set_clocks(t);
-    for (uint64_t id = 1; id <= t->n && !is_crash; id++) {
-        archive_stop(&t->members[id].a);
-    }
-    look(t);
-    turn(t);
     for (uint64_t id = 1; id <= t->n; id++) {
-        has_all &= stop_archive(&t->members[id], is_crash);
-        if (is_crash) {
-            sim_crash(&t->c, id, SIM_CRASH_SECTORS);
-        } else {
-            sim_stop(&t->c, id);
+        if (is_up(t, id)) {
+            stop_member(t, id, is_crash);
         }
     }
-    if (has_all) {
-        record_archived(t->record);
+}
+
+void tenant_lose_member(struct tenant *t, bool is_crash)
+{
+    uint64_t id = choose(t->w->choices, SITE_VICTIM, 3) == 2
+                      ? choose_between(t->w->choices, SITE_VICTIM, 1, 3)
+                      : raftnode_leader(foremost(t));
+
+    if (id != 0 && is_up(t, 1) && is_up(t, 2) && is_up(t, 3)) {
+        set_clocks(t);
+        stop_member(t, id, is_crash);
     }
-    t->is_up = false;
 }
 
 void tenant_keep_image(struct tenant *t)
@@ -302,16 +308,17 @@ void tenant_keep_image(struct tenant *t)
         sim_vfs_free(t->members[id].image);
         t->members[id].image = sim_vfs_clone(t->c.nodes[id].disk);
     }
-    t->image_revision = record_last(t->record);
+    t->n_imaged = t->record->n_states;
 }
 
 void tenant_set_back(struct tenant *t, struct record *record)
 {
-    ASSERT(!t->is_up);
+    ASSERT(foremost(t) == NULL);
     for (uint64_t id = 1; id <= t->n; id++) {
         sim_vfs_free(t->c.nodes[id].disk);
         t->c.nodes[id].disk = t->members[id].image;
         t->members[id].image = NULL;
+        t->members[id].archivist.knows_share = false;
     }
     t->record = record;
 }
@@ -330,13 +337,16 @@ static void send(struct tenant *t, struct command *c)
         t->c.nodes[1 + choose(t->w->choices, SITE_CLIENT, (uint32_t)t->n)].node;
     struct kv_request req;
 
+    if (rn == NULL) {
+        return;
+    }
     kv_request_command(rn, &req, c, on_done);
     raftnode_submit(rn, &req.base);
     sim_settle(&t->c);
     if (req.base.stage != REQUEST_IDLE) { /* there is no leader */
         raftnode_cancel(rn, &req.base);
     }
-    look(t);
+    look(t, true);
 }
 
 /* Write or delete up to three keys in one revision. */
@@ -415,11 +425,11 @@ static void change_users(struct tenant *t)
 static void compact(struct tenant *t)
 {
     struct command command = {.kind = COMMAND_COMPACTION};
-    uint64_t last = kvstore_revision(tenant_store(t));
+    uint64_t last = kvstore_revision(machine_store(foremost(t)));
 
     command.compact_to =
         last - min_u64(last, choose(t->w->choices, SITE_CLIENT, 20));
-    if (t->w->trouble == TROUBLE_DISKS) {
+    if (t->w->drops_history) {
         send(t, &command);
     }
 }
@@ -448,28 +458,20 @@ static void act(struct tenant *t)
 
 void tenant_tick(struct tenant *t, bool writes)
 {
-    bool has_all = true;
-
     set_clocks(t);
     sim_run(&t->c, 1);
-    look(t);
-    if (writes) {
+    look(t, false);
+    if (writes && !t->is_trial) {
         act(t);
     }
     turn(t);
     for (uint64_t id = 1; id <= t->n; id++) {
-        struct tenant_member *m = &t->members[id];
+        struct archivist *g = &t->members[id].archivist;
 
-        if (!t->w->is_hung) {
-            (void)run_jobs(m);
+        if (is_up(t, id)) {
+            (void)archivist_work(g);
+            archivist_tick(g, t->w->now_ms);
+            check_no_alarm(t, g);
         }
-        archive_tick(&m->a, t->w->now_ms);
-        if (m->a.state == ARCHIVE_RUNNING) {
-            note_folder(m, m->a.durable);
-        }
-        has_all &= m->a.state == ARCHIVE_RUNNING && is_complete(&m->a);
-    }
-    if (has_all) {
-        record_archived(t->record);
     }
 }

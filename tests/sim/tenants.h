@@ -1,13 +1,11 @@
-/* A small cluster whose members have archives, in one directory that several
+/* A small cluster whose members have archives, in one place that several
  * clusters share. */
 
 #ifndef TESTS_SIM_TENANTS_H
 #define TESTS_SIM_TENANTS_H
 
-#include "src/modules/archive/archive.h"
 #include "tests/lib/sim_cluster.h"
-#include "tests/sim/choice.h"
-#include "tests/sim/media.h"
+#include "tests/sim/archivist.h"
 #include "tests/sim/record.h"
 
 #define TENANT_MEMBERS 3
@@ -15,32 +13,19 @@
 struct tenant;
 
 struct tenant_member {
+    struct archivist archivist;
     struct tenant *tenant;
-    uint64_t id;
-    struct archive a;
-    struct logger lg;
-    struct sim_work held[2]; /* jobs of the archive */
-    struct sim_vfs *image;   /* earlier copy of the disk, or NULL */
-    uint64_t durable;        /* last revision that was durable */
-};
-
-enum tenant_trouble {
-    TROUBLE_DISKS,  /* the disk of the archives is replaced */
-    TROUBLE_COPIES, /* machines are copied */
-    TROUBLE_IMAGES, /* machines are set back */
+    struct sim_vfs *image; /* earlier copy of the disk, or NULL */
 };
 
 /* Things that all clusters share. */
 struct tenant_world {
     struct choices *choices; /* borrowed */
-    struct media media;
-    int64_t wall_s;
+    struct place place;      /* has the time of the wall clocks */
     uint64_t now_ms;
-    bool is_hung; /* the disk of the archives does not respond */
-    /* Kind of faults in this run. Several kinds together can leave an archive
-     * that does not show what happened: for example, a machine is set back to a
-     * time at which it wrote another folder. */
-    enum tenant_trouble trouble;
+    uint64_t troubled_ms; /* last fault of the place, or jump of the time */
+    bool drops_history;   /* stores may drop changes that are not archived */
+    bool has_periods;     /* some clusters have --archive-for */
 };
 
 struct tenant {
@@ -49,16 +34,16 @@ struct tenant {
     struct record *record;
     struct tenant_member members[TENANT_MEMBERS + 1]; /* indexed by id */
     uint64_t n;
-    uint64_t keep_s; /* --archive-for */
-    bool is_up;
-    int64_t started; /* time of the last start */
-    uint64_t image_revision;
+    bool is_trial;        /* restored only to look at it, so nobody writes */
+    bool has_copy;        /* another cluster has or had the same id */
+    uint64_t troubled_ms; /* last start or stop of a member */
+    size_t n_imaged;      /* states of the record that the images have */
 };
 
 /* The state from which a new cluster is made. */
 struct tenant_source {
     struct kvstore *store; /* borrowed */
-    struct archive_parent parent;
+    struct head_parent parent;
     uint64_t number; /* determines the id of the cluster */
 };
 
@@ -69,13 +54,18 @@ struct tenant *tenant_new(struct tenant_world *w, uint64_t n,
                           const struct tenant_source *from);
 
 /* Create a cluster whose members have copies of the disks of `from`. */
-struct tenant *tenant_copy(const struct tenant *from, struct record *record);
+struct tenant *tenant_copy(struct tenant *from, struct record *record);
 void tenant_free(struct tenant *t);
 
+/* Start the members that are down. */
 void tenant_start(struct tenant *t);
 
 /* Stop all members in order, or kill their processes. */
 void tenant_stop(struct tenant *t, bool is_crash);
+
+/* Stop or kill one member, usually the leader, if the others have a majority.
+ */
+void tenant_lose_member(struct tenant *t, bool is_crash);
 
 /* Keep copies of the disks, and replace the disks by these copies later. The
  * members must be down for the latter. */
@@ -85,8 +75,5 @@ void tenant_set_back(struct tenant *t, struct record *record);
 /* Let a quarter of a second pass. `writes` determines whether a client sends a
  * command. */
 void tenant_tick(struct tenant *t, bool writes);
-
-/* Return the store of the member that has applied most. */
-const struct kvstore *tenant_store(const struct tenant *t);
 
 #endif /* TESTS_SIM_TENANTS_H */

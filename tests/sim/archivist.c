@@ -1,0 +1,320 @@
+/* The archive of one member. See archivist.h. */
+
+#include "tests/sim/archivist.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "src/machine/machine.h"
+#include "src/machine/steps.h"
+#include "src/node/state.h"
+
+/* Longest time for which a change may wait without an alarm. */
+#define SILENT_MS        6000
+#define BUCKET_SILENT_MS 32000
+
+/* The clock of the machine whose archive is running. */
+static uint64_t wall_s;
+
+static uint64_t now_s(void)
+{
+    return wall_s;
+}
+
+/* Print what happens if the variable SIM_LOG is set. */
+static void tell(const struct archivist *g, const char *what, const char *text)
+{
+    if (getenv("SIM_LOG") != NULL) {
+        (void)printf("%" PRIi64 " s, archive of node %d: %s %s\n",
+                     g->place->bucket.now_s, (int)g->n->id, what, text);
+    }
+}
+
+static void on_line(void *ctx, enum log_level level, const char *line)
+{
+    const struct archivist *g = ctx;
+
+    tell(g, log_level_name(level), line);
+    if (strstr(line, "SECRET") != NULL) {
+        checker_fail(g->place->checker, "I43", "the log has a secret: %s",
+                     line);
+    }
+}
+
+static struct selection with_fates(const struct archivist *g, unsigned fates)
+{
+    struct selection s = g->history;
+
+    s.fates = fates;
+    return s;
+}
+
+/* --- files that are put and deleted --- */
+
+/* Check that `f` continues an earlier file, if the store can do so. */
+static void check_gap(const struct archivist *g, const struct place_file *f)
+{
+    struct selection s = with_fates(g, FATE_PRESENT);
+    const struct place_file *last = NULL;
+    const struct medium *v = &g->place->v;
+
+    for (const struct place_file *it = v->files; it < f; it++) {
+        if (!it->f.is_base && selection_has(&s, it) &&
+            (last == NULL || spot_is_before(&last->to, &it->to))) {
+            last = it;
+        }
+    }
+    if (last != NULL && spot_is_before(&last->to, &f->from) &&
+        !g->a.is_closed && machine_has_point(g->n->node, last->f.to)) {
+        checker_fail(g->place->checker, "I43",
+                     "%s leaves a gap after %s, although the store has the "
+                     "changes between them",
+                     f->name, last->name);
+    }
+}
+
+/* Check that `f` is not the first file of its cluster below a mount point. A
+ * member that has never seen the share cannot know that it is missing. */
+static void check_share(const struct archivist *g, const struct place_file *f)
+{
+    const struct place_file *first = g->place->v.files;
+
+    while (!place_same_cluster(first, f)) {
+        first++;
+    }
+    if (first == f && g->knows_share && !g->place->is_failing) {
+        checker_fail(g->place->checker, "I43",
+                     "%s is written while the share is away", f->name);
+    }
+}
+
+static void on_put(struct access *a, struct place_file *f)
+{
+    struct archivist *g = container_of(a, struct archivist, access);
+
+    tell(g, "puts", f->name);
+    f->keep_s = g->keep_s;
+    if (g->on_put != NULL) {
+        g->on_put(g, f);
+    }
+    if (g->place->away.disk != NULL) {
+        check_share(g, f);
+    } else {
+        g->knows_share = true;
+    }
+    if (!f->f.is_base && !g->place->has_lost_files) {
+        check_gap(g, f);
+    }
+}
+
+static bool was_joined(const struct medium *v, const struct place_file *f)
+{
+    for (const struct place_file *it = f + 1; it < v->files + v->n; it++) {
+        if (!f->f.is_base && !it->f.is_base && place_same_folder(it, f) &&
+            (it->fate & (FATE_DELETED | FATE_UNSYNCED)) == 0 &&
+            !spot_is_before(&f->from, &it->from) &&
+            !spot_is_before(&it->to, &f->to) && it->f.until >= f->f.until) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void on_delete(struct access *a, struct place_file *f)
+{
+    struct archivist *g = container_of(a, struct archivist, access);
+
+    tell(g, "deletes", f->name);
+    if (was_joined(&g->place->v, f)) {
+        return;
+    }
+    if (f->keep_s == 0) {
+        checker_fail(g->place->checker, "I43",
+                     "node %d deletes %s, which is to be kept for ever",
+                     (int)g->n->id, f->name);
+    }
+    if (g->on_expired != NULL) {
+        g->on_expired(g, f);
+    }
+}
+
+/* --- what the archive reports --- */
+
+static void check_durable(struct archivist *g)
+{
+    struct selection s = with_fates(g, ~(unsigned)FATE_UNSYNCED);
+    const struct medium *v = &g->place->v;
+    bool is_put = g->a.durable <= 1;
+
+    for (size_t i = v->n; !is_put && i-- > 0;) {
+        is_put = v->files[i].f.to.revision >= g->a.durable &&
+                 selection_has(&s, &v->files[i]);
+    }
+    if (!is_put && !g->place->has_lost_files) {
+        checker_fail(g->place->checker, "I43",
+                     "node %d reports revision %" PRIu64
+                     " as archived, but no file has it",
+                     (int)g->n->id, g->a.durable);
+    }
+    g->checked = g->a.durable;
+}
+
+/* Destroyed files count, because a writer needs time to notice them. The end of
+ * a run checks that it does. */
+static void update_restorable(struct archivist *g)
+{
+    struct selection s = with_fates(g, FATE_PRESENT | FATE_DESTROYED);
+    const struct place_file *last =
+        place_reach(g->place, &s, &(struct archive_moment){0});
+
+    if (last != NULL) {
+        g->restorable = max_u64(g->restorable, last->f.to.revision);
+    }
+}
+
+static void check_alarm(struct archivist *g, uint64_t passed_ms)
+{
+    uint64_t silent_ms = g->place->is_bucket ? BUCKET_SILENT_MS : SILENT_MS;
+
+    /* A process that was paused needs its ticks to notice a delay. */
+    g->waited_ms += min_u64(passed_ms, 1000);
+    if (g->waited_ms > silent_ms / 2 && g->aim > g->restorable &&
+        g->version != g->place->version) {
+        g->version = g->place->version;
+        update_restorable(g);
+    }
+    if (g->aim <= g->restorable || !archive_is_ok(&g->a)) {
+        g->aim = kvstore_revision(machine_store(g->n->node));
+        g->waited_ms = 0;
+    } else if (g->waited_ms > silent_ms && !g->place->has_lost_files) {
+        checker_fail(g->place->checker, "I43",
+                     "node %d has had revision %" PRIu64 " for %" PRIu64
+                     " ms, and reports no problem, but only revision %" PRIu64
+                     " can be restored",
+                     (int)g->n->id, g->aim, g->waited_ms, g->restorable);
+    }
+}
+
+/* --- the life of a process --- */
+
+static void hold(void *ctx, bool brief, void (*work)(void *arg),
+                 void (*done)(void *arg), void *arg)
+{
+    struct sim_work *held = ctx;
+
+    (void)brief;
+    ASSERT(held->work == NULL);
+    *held = (struct sim_work){work, done, arg};
+}
+
+void archivist_start(struct archivist *g, uint64_t id, uint64_t seed)
+{
+    struct archive_options o = {
+        .fs = &g->access.fs,
+        .s3 = &g->access.s3,
+        .dir = place_location(g->place),
+        .keep_s = g->keep_s,
+        .id = id,
+        .data_fs = sim_vfs_base(g->n->disk),
+        .data_dir = "snap",
+        .seed = seed,
+        .node = g->n->node,
+        .lg = &g->lg,
+        .changes_worker = {&g->held[0], hold},
+        .bases_worker = {&g->held[1], hold},
+        .now_s = now_s,
+    };
+
+    tell(g, "starts", "");
+    access_init(&g->access, g->place);
+    g->access.on_put = on_put;
+    g->access.on_delete = on_delete;
+    g->lg = (struct logger){LOG_INFO, on_line, g};
+    g->aim = g->waited_ms = g->version = g->restorable = g->checked = 0;
+    g->is_up = true;
+    archive_init(&g->a, &o);
+}
+
+/* Prepare a call of the archive. */
+static void enter(struct archivist *g)
+{
+    wall_s = g->n->wall_s;
+    /* Requests are signed by the clock of the machine. */
+    g->access.link.skew_s = (int64_t)wall_s - g->place->bucket.now_s;
+    place_see(g->place, machine_point(g->n->node), g->n->node->applied);
+}
+
+bool archivist_work(struct archivist *g)
+{
+    bool has_run = false;
+
+    for (size_t i = 0; i < ARRAY_LEN(g->held) && !g->place->is_hung; i++) {
+        struct sim_work job = g->held[i];
+
+        g->held[i] = (struct sim_work){0};
+        if (job.work != NULL) {
+            enter(g);
+            job.work(job.arg);
+            job.done(job.arg);
+            has_run = true;
+        }
+    }
+    return has_run;
+}
+
+void archivist_tick(struct archivist *g, uint64_t now_ms)
+{
+    uint64_t passed_ms = now_ms - g->a.now_ms;
+
+    enter(g);
+    archive_tick(&g->a, now_ms);
+    if (g->a.durable != g->checked || g->place->has_failed) {
+        check_durable(g);
+    }
+    check_alarm(g, passed_ms);
+}
+
+void archivist_turn(struct archivist *g)
+{
+    enter(g);
+    archive_turn(&g->a);
+}
+
+void archivist_close(struct archivist *g)
+{
+    enter(g);
+    archive_close(&g->a);
+    while (archivist_work(g)) {
+    }
+}
+
+void archivist_end(struct archivist *g, uint64_t n_calls)
+{
+    tell(g, "ends", "");
+    g->access.n_left = n_calls + 1;
+    for (size_t i = 0; i < ARRAY_LEN(g->held); i++) {
+        if (g->held[i].work != NULL && n_calls > 0 && !g->place->is_hung) {
+            g->held[i].work(g->held[i].arg);
+        }
+        g->held[i] = (struct sim_work){0};
+    }
+    if (g->a.is_mark_pending) {
+        raftnode_cancel(g->n->node, &g->a.mark.base);
+    }
+    feed_stop(&g->a.feed);
+    archive_release(&g->a);
+    g->is_up = false;
+}
+
+void archivist_follow_advice(struct archivist *g)
+{
+    const char *problem = archive_problem(&g->a);
+
+    if (problem != NULL && strstr(problem, "mkdir -p " PLACE_DIR "/") != NULL) {
+        if (!g->place->has_failed) {
+            checker_fail(g->place->checker, "I43", "a false alarm: %s",
+                         problem);
+        }
+        place_make_folder(g->place, strrchr(problem, '/') + 1);
+    }
+}

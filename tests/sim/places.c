@@ -1,0 +1,445 @@
+/* The place of an archive, and the list of its files. See places.h. */
+
+#include "tests/sim/places.h"
+
+#include <errno.h>
+
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+
+#define BUCKET "bucket"
+
+void place_init(struct place *p, struct checker *checker, struct choices *c,
+                bool is_bucket)
+{
+    static const char *const web_identity[] = {
+        "AWS_ACCESS_KEY_ID=", "AWS_SECRET_ACCESS_KEY=", "AWS_ROLE_ARN=role",
+        "AWS_WEB_IDENTITY_TOKEN_FILE=token", NULL};
+
+    *p = (struct place){.checker = checker,
+                        .choices = c,
+                        .is_bucket = is_bucket,
+                        .v.disk = sim_vfs_new()};
+    mem_bucket_init(&p->bucket);
+    if (is_bucket && choose(c, SITE_SWARM, 2) == 1) {
+        p->bucket.page_size = choose_between(c, SITE_SWARM, 5, 30);
+    }
+    if (is_bucket && choose(c, SITE_SWARM, 3) == 2) {
+        p->has_logins = true;
+        p->vars = web_identity;
+        p->bucket.token = "first";
+        p->bucket.web_token = "pod";
+        sim_vfs_put(p->v.disk, "token", text_bytes("pod"));
+    }
+}
+
+void medium_release(struct medium *v)
+{
+    for (size_t i = 0; i < v->n; i++) {
+        xfree(v->files[i].name);
+        buf_release(&v->files[i].content);
+    }
+    xfree(v->files);
+    sim_vfs_free(v->disk);
+    *v = (struct medium){0};
+}
+
+void place_release(struct place *p)
+{
+    medium_release(&p->v);
+    medium_release(&p->away);
+    mem_bucket_release(&p->bucket);
+    xfree(p->spots);
+}
+
+const char *place_location(const struct place *p)
+{
+    return p->is_bucket ? "s3://" BUCKET "/" PLACE_DIR : PLACE_DIR;
+}
+
+/* --- direct access --- */
+
+bool place_get(struct place *p, const char *name, struct buf *out)
+{
+    char *path = vfs_join(PLACE_DIR, name);
+    const struct mem_object *o = mem_bucket_find(&p->bucket, path);
+    bool exists = o != NULL || sim_vfs_size(p->v.disk, path) >= 0;
+
+    if (o != NULL) {
+        (void)buf_append(out, o->content.data, o->content.len);
+    } else if (exists) {
+        size_t len;
+        uint8_t *content = sim_vfs_get(p->v.disk, path, &len);
+
+        (void)buf_append(out, content, len);
+        xfree(content);
+    }
+    xfree(path);
+    return exists;
+}
+
+void place_set(struct place *p, const char *name, struct bytes content)
+{
+    char *path = vfs_join(PLACE_DIR, name);
+
+    if (p->is_bucket) {
+        mem_bucket_put(&p->bucket, path, content);
+    } else {
+        sim_vfs_put(p->v.disk, path, content);
+    }
+    xfree(path);
+}
+
+void place_remove(struct place *p, const char *name)
+{
+    char *path = vfs_join(PLACE_DIR, name);
+
+    if (p->is_bucket) {
+        mem_bucket_remove(&p->bucket, path);
+    } else {
+        sim_vfs_remove(p->v.disk, path);
+    }
+    xfree(path);
+}
+
+/* --- the order of points --- */
+
+static struct spot spot_of(const struct place *p, struct point point)
+{
+    for (size_t i = p->n_spots; i-- > 0;) {
+        if (point_equal(p->spots[i].point, point)) {
+            return p->spots[i];
+        }
+    }
+    return (struct spot){.point = point};
+}
+
+void place_see(struct place *p, struct point point, uint64_t index)
+{
+    if (point.sum != 0 &&
+        (p->n_spots == 0 ||
+         !point_equal(p->spots[p->n_spots - 1].point, point))) {
+        p->spots =
+            xgrow(p->spots, &p->spots_cap, p->n_spots + 1, sizeof(*p->spots));
+        p->spots[p->n_spots++] = (struct spot){point, index};
+    }
+}
+
+bool spot_is_before(const struct spot *a, const struct spot *b)
+{
+    return a->point.revision != b->point.revision
+               ? a->point.revision < b->point.revision
+               : a->point.sum != b->point.sum && a->rank < b->rank;
+}
+
+/* --- watching the writers --- */
+
+static struct place_file *find(struct medium *v, const char *name)
+{
+    for (size_t i = v->n; i-- > 0;) {
+        if (strcmp(v->files[i].name, name) == 0) {
+            return &v->files[i];
+        }
+    }
+    return NULL;
+}
+
+/* Add a file to the list. Takes ownership of `content`. */
+static struct place_file *add(struct place *p, const char *name,
+                              struct buf content)
+{
+    struct medium *v = &p->v;
+    struct place_file *f;
+
+    v->files = xgrow(v->files, &v->cap, v->n + 1, sizeof(*v->files));
+    f = &v->files[v->n++];
+    *f = (struct place_file){.name = xstrdup(name),
+                             .content = content,
+                             .fate = FATE_PRESENT,
+                             .written_s = p->bucket.now_s};
+    if (!archive_file_parse(f->name, &f->f) || f->f.is_old) {
+        checker_fail(p->checker, "I43", "an archive has the file %s", name);
+    }
+    f->from = spot_of(p, f->f.from);
+    f->to = spot_of(p, f->f.to);
+    return f;
+}
+
+/* Compare a file with the list, after a process may have changed it. */
+static void notice(struct access *a, const char *path)
+{
+    const char *name = path + strlen(PLACE_DIR "/");
+    struct place *p = a->place;
+    struct place_file *f;
+    struct buf content;
+
+    if (!text_starts_with(text_bytes(path), PLACE_DIR "/") ||
+        text_ends_in(path, ".part")) {
+        return;
+    }
+    f = find(&p->v, name);
+    p->version++;
+    buf_init(&content, BUF_UNLIMITED);
+    if (!place_get(p, name, &content)) {
+        if (f != NULL && f->fate == FATE_PRESENT) {
+            f->fate = FATE_DELETED;
+            a->on_delete(a, f);
+        }
+    } else if (f == NULL) {
+        a->on_put(a, add(p, name, content));
+        return;
+    } else if (key_compare(buf_bytes(&content), buf_bytes(&f->content)) == 0) {
+        f->fate = FATE_PRESENT;
+    } else if (f->fate != FATE_DESTROYED) {
+        checker_fail(p->checker, "I43", "%s gets another content", name);
+    }
+    buf_release(&content);
+}
+
+/* Count a call that changes something. Returns whether the process was killed
+ * before. */
+static bool is_killed(struct access *a)
+{
+    if (a->on_put == NULL) {
+        checker_fail(a->place->checker, "I43", "a reader changes an archive");
+    }
+    return a->n_left == 0 || --a->n_left == 0;
+}
+
+static struct access *access_of(struct vfs *fs)
+{
+    return container_of(fs, struct access, fs);
+}
+
+static struct vfs *disk_of(struct vfs *fs)
+{
+    return sim_vfs_base(access_of(fs)->place->v.disk);
+}
+
+static int open_file(struct vfs *fs, const char *path, int flags,
+                     struct vfs_file **out)
+{
+    if ((flags & VFS_WRITE) != 0 && !text_ends_in(path, ".part")) {
+        checker_fail(access_of(fs)->place->checker, "I43",
+                     "%s is opened for writing", path);
+    }
+    return (flags & VFS_WRITE) != 0 && is_killed(access_of(fs))
+               ? -EIO
+               : vfs_open(disk_of(fs), path, flags, out);
+}
+
+static int stat_file(struct vfs *fs, const char *path, enum vfs_kind *kind)
+{
+    return vfs_stat(disk_of(fs), path, kind);
+}
+
+static int rename_file(struct vfs *fs, const char *from, const char *to)
+{
+    int rc =
+        is_killed(access_of(fs)) ? -EIO : vfs_rename(disk_of(fs), from, to);
+
+    notice(access_of(fs), to);
+    return rc;
+}
+
+static int unlink_file(struct vfs *fs, const char *path)
+{
+    int rc = is_killed(access_of(fs)) ? -EIO : vfs_unlink(disk_of(fs), path);
+
+    notice(access_of(fs), path);
+    return rc;
+}
+
+static int make_dir(struct vfs *fs, const char *path)
+{
+    return is_killed(access_of(fs)) ? -EIO : vfs_mkdir(disk_of(fs), path);
+}
+
+static int remove_dir(struct vfs *fs, const char *path)
+{
+    return is_killed(access_of(fs)) ? -EIO : vfs_rmdir(disk_of(fs), path);
+}
+
+static int sync_dir(struct vfs *fs, const char *path)
+{
+    return is_killed(access_of(fs)) ? -EIO : vfs_sync_dir(disk_of(fs), path);
+}
+
+static int list_dir(struct vfs *fs, const char *path, vfs_list_cb *cb,
+                    void *arg)
+{
+    return vfs_list(disk_of(fs), path, cb, arg);
+}
+
+static enum mem_fault choose_fault(void *ctx, const struct s3_exchange *x)
+{
+    struct access *a = ctx;
+    struct place *p = a->place;
+
+    if (strstr(x->target, PLACE_DIR "/") != NULL &&
+        strcmp(x->method, "GET") != 0 && is_killed(a)) {
+        return MEM_LOSE_REQUEST;
+    }
+    return p->fault != MEM_NO_FAULT &&
+                   choose_percent(p->choices, SITE_FAULT, p->fault_percent)
+               ? p->fault
+               : MEM_NO_FAULT;
+}
+
+static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
+{
+    struct access *a = container_of(ctx, struct access, link);
+    int rc = a->link.system.exchange(ctx, x, em);
+
+    if (strcmp(x->method, "GET") != 0 &&
+        text_starts_with(text_bytes(x->target), "/" BUCKET "/")) {
+        char *path = xstrdup(x->target + strlen("/" BUCKET "/"));
+
+        path[strcspn(path, "?")] = '\0';
+        notice(a, path);
+        xfree(path);
+    }
+    return rc;
+}
+
+void access_init(struct access *a, struct place *p)
+{
+    static const struct vfs_ops ops = {
+        .open = open_file,
+        .stat = stat_file,
+        .rename = rename_file,
+        .unlink = unlink_file,
+        .mkdir = make_dir,
+        .rmdir = remove_dir,
+        .sync_dir = sync_dir,
+        .list = list_dir,
+    };
+
+    *a = (struct access){.fs = {&ops}, .place = p, .n_left = UINT64_MAX};
+    mem_link_init(&a->link, &p->bucket);
+    a->link.variables = p->vars;
+    a->link.fault = choose_fault;
+    a->link.ctx = a;
+    a->s3 = a->link.system;
+    a->s3.exchange = exchange;
+    a->s3.part_bytes = 1024; /* larger files are sent in parts */
+}
+
+int place_read(struct place *p, const struct archive_query *q,
+               struct archive_state *out, struct errmsg *em)
+{
+    struct archive_query whole = *q;
+    char *dir = q->dir == NULL ? xstrdup(place_location(p))
+                               : vfs_join(place_location(p), q->dir);
+    struct access a;
+    int rc;
+
+    access_init(&a, p);
+    a.s3.part_bytes *= 4;
+    whole.fs = &a.fs;
+    whole.s3 = &a.s3;
+    whole.dir = dir;
+    rc = archive_read(&whole, out, em);
+    xfree(dir);
+    return rc;
+}
+
+bool place_may_refuse(const struct place *p, int rc)
+{
+    return rc == ERR_NOT_FOUND || rc == -ENOENT ||
+           (rc == ERR_DAMAGED && p->has_lost_files);
+}
+
+/* --- what the files have --- */
+
+bool selection_has(const struct selection *s, const struct place_file *f)
+{
+    return (s->fates & f->fate) != 0 && (s->has == NULL || s->has(s->arg, f));
+}
+
+bool place_same_folder(const struct place_file *a, const struct place_file *b)
+{
+    return strncmp(a->name, b->name, archive_folder_len(a->name) + 1) == 0;
+}
+
+bool place_same_cluster(const struct place_file *a, const struct place_file *b)
+{
+    return strncmp(a->name, b->name, strcspn(a->name, "/") + 1) == 0;
+}
+
+static bool contains(const struct place_file *f, const struct spot *at)
+{
+    return point_equal(f->from.point, at->point) ||
+           point_equal(f->to.point, at->point) ||
+           (spot_is_before(&f->from, at) && spot_is_before(at, &f->to));
+}
+
+static bool goes_further(const struct place_file *f,
+                         const struct place_file *than)
+{
+    return than == NULL || spot_is_before(&than->to, &f->to) ||
+           (point_equal(than->to.point, f->to.point) &&
+            than->f.until < f->f.until);
+}
+
+/* Return the furthest file to which the selected ones lead from `at`. */
+static const struct place_file *
+follow(const struct medium *v, const struct selection *s, const struct spot *at)
+{
+    const struct place_file *last = NULL;
+    const struct place_file *before;
+
+    do {
+        before = last;
+        for (size_t i = 0; i < v->n; i++) {
+            const struct place_file *f = &v->files[i];
+
+            if (!f->f.is_base && goes_further(f, last) && contains(f, at) &&
+                selection_has(s, f)) {
+                last = f;
+                at = &f->to;
+            }
+        }
+    } while (last != before);
+    return last;
+}
+
+/* Return whether a restore of the moment can begin with this file. */
+static bool begins(const struct place_file *f, const struct archive_moment *at)
+{
+    int64_t second = f->f.is_base ? f->f.until : f->f.since;
+
+    if (!f->f.is_base && !point_equal(f->f.from, POINT_OF_NOTHING)) {
+        return false;
+    }
+    return at->second != 0
+               ? second != 0 && second < at->second
+               : at->revision == 0 || f->f.from.revision <= at->revision;
+}
+
+const struct place_file *place_reach(const struct place *p,
+                                     const struct selection *s,
+                                     const struct archive_moment *at)
+{
+    const struct place_file *best = NULL;
+
+    for (size_t i = 0; i < p->v.n; i++) {
+        const struct place_file *f = &p->v.files[i];
+
+        if (begins(f, at) && selection_has(s, f)) {
+            const struct place_file *last = follow(&p->v, s, &f->from);
+
+            best = last != NULL && goes_further(last, best) ? last : best;
+        }
+    }
+    return best;
+}
+
+bool place_has(const struct place *p, const struct selection *s,
+               const struct archive_moment *at)
+{
+    const struct place_file *last = place_reach(p, s, at);
+
+    return last != NULL && last->f.until >= at->second &&
+           last->f.to.revision >= at->revision;
+}
