@@ -11,6 +11,7 @@
 
 #include <uv.h>
 
+#include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/archive_moment.h"
 #include "src/cli/change_line.h"
@@ -52,6 +53,22 @@ static struct times get_times(const struct endpoint *to)
     return t;
 }
 
+/* Return whether the member accepts an age such as 10m. While its time is
+ * uncertain, it does so only if all possible moments have the same state. */
+static bool accepts_age(const struct endpoint *to, const char *age)
+{
+    char *fields = xasprintf("X-Revision: %s\r\n", age);
+    const struct http_call call = {
+        .method = "GET", .target = "/-", .fields = fields};
+    struct http_answer a;
+    bool ok = http_call(to, &call, &a, NULL) == 0 &&
+              (a.status == 200 || a.status == 404);
+
+    http_answer_release(&a);
+    xfree(fields);
+    return ok;
+}
+
 /* Parse a time that depends on the current one, such as 10m or 14:02. *second
  * is unchanged if the member has no current time. The clock of a view stands
  * still, and a time must mean the same there as in its archive. */
@@ -69,7 +86,8 @@ static int relative_moment(const struct endpoint *to, const char *flag,
     (void)time_text_parse(text_bytes(text), (int64_t)t.now, second);
     (void)time_text_parse(text_bytes(text),
                           (int64_t)(t.latest == 0 ? t.now : t.latest), &last);
-    return last == *second || is_since
+    bool is_age = (uint64_t)(last - *second) == t.latest - t.now;
+    return last == *second || is_since || (is_age && accepts_age(to, text))
                ? 0
                : errmsg_text(em, ERR_INVALID,
                              "%s %s: the clocks of the members differ, so this "

@@ -6,10 +6,12 @@ import os
 import pty
 import subprocess
 import threading
+import time
 import unittest
 import unittest.mock
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
+import clock
 from cluster import BINARY, Cluster, Writer, free_port, wait_for
 from test_commands import client_url, command
 
@@ -157,6 +159,8 @@ class OtherClock(EarlierRelease):
     def do_GET(self):
         if self.path == "/times":
             self.answer(200, json.dumps(dict(self.times, revision=1, oldest=0, rows=[[1, 2]])))
+        elif self.headers["X-Revision"] == "10m":
+            self.answer(409, "a clock was wrong\n")
         else:
             self.do_POST()
 
@@ -193,6 +197,36 @@ class Clock(unittest.TestCase):
                          ("export", self.url, "--at", "10m")):
                 self.assertIn("the clocks of the members differ", command(*args, status=1))
             self.assertEqual(len(OtherClock.seen), n)
+
+
+def prepare():
+    clock.prepare()
+
+
+class Step(unittest.TestCase):
+    def test_step_of_the_only_clock(self):
+        """After a step of 2 s, only the moments just after a write are refused."""
+        with clock.TimedCluster(1, back_s=7200) as c:
+            url = client_url(c[1])
+            self.assertEqual(c[1].put("/k", "good").status, 204)
+            c.pass_time(3600, 3600000)
+            self.assertEqual(c[1].put("/k", "later").status, 204)
+            c.shared[clock.BACK_MS] -= 2000
+            c.pass_time(3)
+
+            def times():
+                return json.loads(c[1].http("GET", "/times").body)
+            wait_for(lambda: "uncertain" in times(), "the step to be in the log")
+            second = times()["rows"][-1][0]
+            self.assertEqual(times()["uncertain"][-1], [second, second + 2])
+            self.assertIn('"good"', command("export", url, "--at", "30m"))
+            self.assertIn('"good"', command("export", url, "--at", time_text(second)))
+            self.assertIn("a clock was wrong",
+                          command("export", url, "--at", time_text(second + 1), status=1))
+
+
+def time_text(second):
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))
 
 
 class Releases(unittest.TestCase):

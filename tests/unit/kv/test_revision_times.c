@@ -338,7 +338,7 @@ TEST(test_wrong_clocks)
          "???..",
          {ONE(1, 90), ONE(1, 91), STEP(1, 92, 102), ONE(2, 103), ONE(2, 104)}},
         {"the only clock was ahead",
-         ".????",
+         ".???.",
          {ONE(1, 110), ONE(1, 111), BACK(1, 112, 102), MOVED_BACK(1, 113, 103),
           ONE(1, 104)}},
         {"the clock has passed the time at which it was wrong",
