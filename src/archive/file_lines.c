@@ -21,7 +21,7 @@ void file_lines_open(struct file_lines *l, struct depot *d,
 {
     *l = (struct file_lines){.depot = d, .f = f, .at = f->from};
     buf_init(&l->part, PART_MAX);
-    buf_init(&l->text, PART_MAX);
+    buf_init(&l->memory.text, PART_MAX);
     l->rc = depot_read(d, f->name, &l->file, &l->why);
     if (l->rc < 0) {
         l->file = NULL;
@@ -38,7 +38,7 @@ void file_lines_close(struct file_lines *l)
         l->file = NULL;
     }
     buf_release(&l->part);
-    buf_release(&l->text);
+    buf_release(&l->memory.text);
 }
 
 static bool is_about_content(int rc)
@@ -121,7 +121,7 @@ bool file_lines_next(struct file_lines *l, struct line *out)
             return false;
         }
     } while (file_head_is(text));
-    if (!line_parse(text, &l->text, out) || !may_follow(l, out)) {
+    if (!line_parse(text, &l->memory, out) || !may_follow(l, out)) {
         return end_file(l, ERR_DAMAGED);
     }
     if (l->f->is_old) {
@@ -181,7 +181,7 @@ static void read_last_lines(struct file_lines *l, uint64_t offset,
     l->gzip.at = offset;
     l->left.len = 0;
     l->rc = 0;
-    while (next_text(l, &text) && line_parse(text, &l->text, &line)) {
+    while (next_text(l, &text) && line_parse(text, &l->memory, &line)) {
         f->to.revision =
             max_u64(f->to.revision,
                     line.revision - (line.is_followed && line.revision > 0));

@@ -19,7 +19,7 @@ struct file_lines {
     struct gzip_reader gzip;
     struct buf part;   /* a decompressed gzip stream */
     struct bytes left; /* lines in `part` that were not returned yet */
-    struct buf text;   /* memory for decoded values of the last line */
+    struct line_memory memory;
     /* The point after the last complete revision or step. Its sum is 0 in the
      * old form. */
     struct point at;

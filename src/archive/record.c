@@ -91,20 +91,19 @@ void line_print(struct buf *b, const struct line *l)
 struct parsing {
     struct json_reader r;
     struct line *l;
-    struct buf *b; /* has enough room, so that it does not move */
+    struct line_memory *m; /* its text has enough room, and does not move */
     bool has_key;
     bool has_value;
     bool has_by;
     bool has_users;
 };
 
-static bool take_char(struct json_reader *r, char c)
+static inline bool take_char(struct json_reader *r, char c)
 {
     if (r->p < r->end && *r->p == (uint8_t)c) {
         r->p++;
         return true;
     }
-    json_skip_space(r);
     return json_take(r, c);
 }
 
@@ -132,18 +131,19 @@ static bool take_string(struct json_reader *r, struct bytes *out)
 static bool take_bytes(struct parsing *p, bool is_base64, struct bytes *out,
                        bool *is_there)
 {
-    size_t at = p->b->len;
+    struct buf *b = &p->m->text;
+    size_t at = b->len;
 
     if (*is_there || !take_string(&p->r, out)) {
         return false;
     }
     *is_there = true;
     if (is_base64 || out->data == p->r.text.data) {
-        if (is_base64 ? !text_get_base64(p->b, *out)
-                      : buf_append(p->b, out->data, out->len) < 0) {
+        if (is_base64 ? !text_get_base64(b, *out)
+                      : buf_append(b, out->data, out->len) < 0) {
             return false;
         }
-        *out = (struct bytes){p->b->data + at, p->b->len - at};
+        *out = (struct bytes){b->data + at, b->len - at};
     }
     return true;
 }
@@ -165,16 +165,29 @@ static bool take_hex(struct json_reader *r, uint64_t *out)
     return take_string(r, &text) && text_get_hex(text, out);
 }
 
-static bool take_time(struct json_reader *r, int64_t *out)
+static bool take_time(struct parsing *p, int64_t *out)
 {
+    struct line_memory *m = p->m;
+    const uint8_t *start = p->r.p;
     struct bytes text;
 
-    return take_string(r, &text) && time_text_parse(text, 0, out);
+    if (m->second != 0 && (size_t)(p->r.end - start) >= sizeof(m->time) &&
+        memcmp(start, m->time, sizeof(m->time)) == 0) {
+        p->r.p += sizeof(m->time);
+        *out = m->second;
+        return true;
+    }
+    bool ok = take_string(&p->r, &text) && time_text_parse(text, 0, out);
+
+    if (ok && (size_t)(p->r.p - start) == sizeof(m->time)) {
+        memcpy(m->time, start, sizeof(m->time));
+        m->second = *out;
+    }
+    return ok;
 }
 
 static bool take_flag(struct json_reader *r, bool *out)
 {
-    json_skip_space(r);
     *out = json_take_word(r, "true");
     return *out || json_skip_value(r, NULL) == 0;
 }
@@ -204,13 +217,13 @@ static bool take_field(struct parsing *p, struct bytes name)
     if (IS(name, "begins")) {
         l->kind = LINE_BEGIN;
     }
-    return IS(name, "time")       ? take_time(r, &l->second)
+    return IS(name, "time")       ? take_time(p, &l->second)
            : IS(name, "revision") ? take_number(r, &l->revision)
            : IS(name, "created")  ? take_number(r, &n->created)
            : IS(name, "version")  ? take_number(r, &n->version)
            : IS(name, "lease")    ? take_hex(r, (uint64_t *)&n->lease)
            : IS(name, "ttl")      ? take_number(r, &l->pair.ttl)
-           : IS(name, "latest")   ? take_time(r, &l->latest)
+           : IS(name, "latest")   ? take_time(p, &l->latest)
            : IS(name, "more")     ? take_flag(r, &l->is_followed)
            : IS(name, "expired")  ? take_flag(r, &l->is_expired)
            : IS(name, "sum")      ? take_hex(r, &l->sum)
@@ -247,9 +260,10 @@ static bool complete_change(struct line *l)
            (l->kind == LINE_DELETION || n->version > 0);
 }
 
-bool line_parse(struct bytes text, struct buf *b, struct line *out)
+bool line_parse(struct bytes text, struct line_memory *m, struct line *out)
 {
-    struct parsing p = {.l = out, .b = b};
+    struct parsing p = {.l = out, .m = m};
+    struct buf *b = &m->text;
 
     *out = (struct line){.kind = LINE_MARK};
     buf_reset(b);

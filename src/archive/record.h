@@ -4,7 +4,7 @@
 #ifndef SRC_ARCHIVE_RECORD_H
 #define SRC_ARCHIVE_RECORD_H
 
-#include "src/base/err.h"
+#include "src/base/buf.h"
 #include "src/kv/kvstore.h"
 
 /* The revision of a cluster before its first write. */
@@ -41,9 +41,18 @@ static inline bool line_is_change(const struct line *l)
 /* Append the line as JSON, with a newline. */
 void line_print(struct buf *b, const struct line *l);
 
+/* What line_parse keeps from line to line. Begin with zeros, and with an
+ * initialized buffer. */
+struct line_memory {
+    struct buf text; /* decoded parts of the last line */
+    /* The last time, in its quotes. Most lines repeat it. */
+    uint8_t time[sizeof("\"2026-12-22T14:02:07Z\"") - 1];
+    int64_t second;
+};
+
 /* Parse a line of an archive, without its newline. *out refers to `text`, and
- * to `b` for decoded parts. Returns false if the text has another format. */
-bool line_parse(struct bytes text, struct buf *b, struct line *out);
+ * to `m` for decoded parts. Returns false if the text has another format. */
+bool line_parse(struct bytes text, struct line_memory *m, struct line *out);
 
 /* Convert a line of an archive to bytes and back, to pass it to another thread.
  * line_unpack removes the first line from `in`, or returns false if there is

@@ -63,18 +63,18 @@ TEST(test_what_is_no_line)
         "{\"revision\":1,\"key\":\"a\",\"value\":\"b\",\"lease\":\"x\"}",
     };
     struct line l;
-    struct buf b;
+    struct line_memory m = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
+    buf_init(&m.text, BUF_UNLIMITED);
     for_each_row (i, cases) {
-        assert_false(line_parse(text_bytes(cases[i]), &b, &l));
+        assert_false(line_parse(text_bytes(cases[i]), &m, &l));
     }
     /* A later release may add fields. */
     assert_true(
-        line_parse(text_bytes("{\"revision\":7,\"colour\":\"red\"}"), &b, &l));
+        line_parse(text_bytes("{\"revision\":7,\"colour\":\"red\"}"), &m, &l));
     assert_int_equal(l.kind, LINE_MARK);
     assert_int_equal(l.revision, 7);
-    buf_release(&b);
+    buf_release(&m.text);
 }
 
 static struct bytes random_bytes(struct property *p, uint8_t *out, size_t max)
@@ -158,29 +158,29 @@ PROPERTY(test_there_and_back)
     struct bytes in;
     struct line got;
     struct buf text;
-    struct buf b;
+    struct line_memory m = {0};
 
     buf_init(&text, BUF_UNLIMITED);
-    buf_init(&b, BUF_UNLIMITED);
+    buf_init(&m.text, BUF_UNLIMITED);
     line_print(&text, &l);
     property_note(p, "%s", buf_cstr(&text));
     PROPERTY_CHECK(p, memchr(text.data, '\n', text.len) ==
                           text.data + text.len - 1);
     PROPERTY_CHECK(
-        p, line_parse((struct bytes){text.data, text.len - 1}, &b, &got));
+        p, line_parse((struct bytes){text.data, text.len - 1}, &m, &got));
     compare(p, &got, &l);
 
-    buf_reset(&b);
-    line_pack(&b, &l);
-    line_pack(&b, &l);
-    in = buf_bytes(&b);
+    buf_reset(&m.text);
+    line_pack(&m.text, &l);
+    line_pack(&m.text, &l);
+    in = buf_bytes(&m.text);
     for (int i = 0; i < 2; i++) {
         PROPERTY_CHECK(p, line_unpack(&in, &got));
         compare(p, &got, &l);
     }
     PROPERTY_CHECK(p, !line_unpack(&in, &got));
     buf_release(&text);
-    buf_release(&b);
+    buf_release(&m.text);
 }
 
 /* Change a byte after the first one to one that matters in JSON, or remove a
@@ -210,12 +210,12 @@ PROPERTY(test_space_changes_nothing)
     struct line l = random_line(p, &content);
     struct line got[2];
     struct buf text[2];
-    struct buf b[2];
+    struct line_memory m[2] = {0};
     bool ok[2];
 
     for (int i = 0; i < 2; i++) {
         buf_init(&text[i], BUF_UNLIMITED);
-        buf_init(&b[i], BUF_UNLIMITED);
+        buf_init(&m[i].text, BUF_UNLIMITED);
     }
     line_print(&text[0], &l);
     text[0].len--; /* the newline */
@@ -226,7 +226,7 @@ PROPERTY(test_space_changes_nothing)
     (void)buf_append_str(&text[1], "{ ");
     (void)buf_append(&text[1], text[0].data + 1, text[0].len - 1);
     for (int i = 0; i < 2; i++) {
-        ok[i] = line_parse(buf_bytes(&text[i]), &b[i], &got[i]);
+        ok[i] = line_parse(buf_bytes(&text[i]), &m[i], &got[i]);
     }
     PROPERTY_EQ(p, ok[0], ok[1]);
     if (ok[0]) {
@@ -234,6 +234,6 @@ PROPERTY(test_space_changes_nothing)
     }
     for (int i = 0; i < 2; i++) {
         buf_release(&text[i]);
-        buf_release(&b[i]);
+        buf_release(&m[i].text);
     }
 }
