@@ -68,16 +68,21 @@ static void count_lost(struct archive *a, uint64_t after, uint64_t last,
 
 /* --- where the feed continues --- */
 
-void archive_begin_anew(struct archive *a)
+/* Return the point from which the history of the store can be archived. */
+static struct point first_point(const struct archive *a)
 {
     const struct kvstore *s = archive_store(a);
     uint64_t n = kvstore_end_place(s) - kvstore_place_of(s, kvstore_oldest(s));
-    struct point p = {0};
+    struct point p = n > OLD_CHANGES_MAX ? (struct point){0}
+                                         : machine_oldest_point(a->o.node);
 
-    if (n <= OLD_CHANGES_MAX) {
-        p = machine_oldest_point(a->o.node);
-    }
-    feed_start(&a->feed, p.sum != 0 ? p : machine_point(a->o.node), 0);
+    return p.sum != 0 ? p : machine_point(a->o.node);
+}
+
+void archive_begin_anew(struct archive *a)
+{
+    archive_drop_draft(a);
+    feed_start(&a->feed, first_point(a), 0);
 }
 
 static void go_on_at(struct archive *a, struct point p, int64_t since)
@@ -132,7 +137,6 @@ static void place_feed(struct archive *a, const struct archive_files *files)
         return;
     }
     if (a->feed.is_lost && (a->feed.whole == 0 || a->is_placed)) {
-        archive_drop_draft(a);
         archive_begin_anew(a);
     }
     for (size_t i = 0; i < files->n; i++) {
@@ -281,6 +285,7 @@ static void check_uploader(struct archive *a, const struct archive_files *files)
 
 static void check_base(struct archive *a, const struct archive_files *files)
 {
+    struct point written = archive_written(a);
     const struct archive_file *base = NULL;
     uint64_t bytes = 0;
     int64_t age;
@@ -294,11 +299,16 @@ static void check_base(struct archive *a, const struct archive_files *files)
             base = f;
         }
     }
-    a->needs_base = a->lacks_base =
-        base == NULL || !archive_files_have_base(files, archive_written(a));
-    if (base == NULL) {
+    if (base == NULL || !archive_files_have_base(files, written)) {
+        /* The store may still have what is missing in the files of others. */
+        if (!a->needs_base && first_point(a).revision < written.revision &&
+            machine_has_point(a->o.node, written)) {
+            archive_begin_anew(a);
+        }
+        a->needs_base = a->lacks_base = true;
         return;
     }
+    a->lacks_base &= a->needs_base;
     for (size_t i = 0; i < files->n; i++) {
         const struct archive_file *f = &files->items[i];
 
@@ -312,33 +322,30 @@ static void check_base(struct archive *a, const struct archive_files *files)
     a->needs_base |= (age >= BASE_DAY_S && (bytes > 0 || a->is_bucket)) ||
                      (age >= BASE_HOUR_S &&
                       bytes >= max_u64(BASE_MIN, (uint64_t)base->size));
-    if (!a->needs_base) {
-        archive_report(a, ARCHIVE_BASES, NULL);
-    }
 }
 
 /* --- the job that lists --- */
 
-/* Delete the unfinished uploads of the process that has written before this
- * one. They do no harm, so errors are ignored. */
-static void sweep(struct archive *a)
+/* Look at what the process before this one has left. In a directory, a crash
+ * may have damaged its last files. */
+static void take_stock(struct archive *a)
 {
-    char *folder = a->is_bucket ? xstrdup(a->head.cluster) : NULL;
     struct archive_file f;
 
-    for (size_t i = a->listing.n; folder == NULL && i-- > 0;) {
-        const char *name = a->listing.items[i].name;
+    for (size_t i = a->listing.n; !a->is_bucket && i-- > 0;) {
+        if (archive_file_parse(a->listing.items[i].name, &f) &&
+            is_of_twin(a, &f)) {
+            char *folder = folder_of(f.name);
 
-        if (archive_file_parse(name, &f) && is_of_twin(a, &f)) {
-            folder = folder_of(name);
+            shelf_check_last(&a->changes.shelf, &a->listing, i);
+            shelf_sweep(&a->changes.shelf, folder);
+            xfree(folder);
+            return;
         }
     }
-    if (folder != NULL) {
-        int ignored = depot_sweep(a->changes.shelf.depot, folder, NULL);
-
-        (void)ignored;
+    if (a->is_bucket) {
+        shelf_sweep(&a->changes.shelf, a->head.cluster);
     }
-    xfree(folder);
 }
 
 static void list_files(void *arg)
@@ -352,7 +359,7 @@ static void list_files(void *arg)
         job->rc = shelf_list(&job->shelf, &a->listing, &job->em);
     }
     if (job->rc == 0 && a->must_sweep) {
-        sweep(a);
+        take_stock(a);
     }
 }
 

@@ -76,6 +76,7 @@ static void stand_by(struct archive *a, uint64_t id)
     log_info(a->o.lg, "archive: member %" PRI_MEMBER " uploads to %s now", id,
              a->o.dir);
     a->stands_by = true;
+    a->needs_base = false;
     a->must_list = archive_has(a, ARCHIVE_CHANGES); /* may end the alarm */
     a->problems[ARCHIVE_BASES].text[0] = '\0';
     archive_drop_draft(a);

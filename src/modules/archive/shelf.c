@@ -5,9 +5,8 @@
 #include <errno.h>
 
 #include "proto/raftpb.h"
-#include "src/archive/gzip.h"
+#include "src/archive/file_lines.h"
 #include "src/archive/old_files.h"
-#include "src/archive/record.h"
 #include "src/backup/backup.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
@@ -20,6 +19,7 @@
 #define NOTE_PASSED "archive-passed" /* shelf_notes.passed */
 
 #define CHUNK_BYTES (256 * KiB)
+#define LAST_FILES  16 /* files that shelf_check_last reads */
 
 /* Size of the text in one gzip member. Readers keep a member in memory. */
 #define MEMBER_BYTES MiB
@@ -153,6 +153,32 @@ int shelf_list(struct shelf *s, struct depot_listing *out, struct errmsg *em)
         depot_listing_release(out);
     }
     return rc;
+}
+
+void shelf_check_last(const struct shelf *s, struct depot_listing *l,
+                      size_t last)
+{
+    for (size_t i = last - min_size(last, LAST_FILES - 1); i <= last; i++) {
+        struct archive_file f;
+        struct file_lines lines;
+        struct line line;
+
+        if (archive_file_parse(l->items[i].name, &f) && !f.is_base &&
+            !f.is_old) {
+            file_lines_open(&lines, s->depot, &f);
+            while (file_lines_next(&lines, &line)) {
+            }
+            l->items[i].size = lines.rc == ERR_EOF ? l->items[i].size : 0;
+            file_lines_close(&lines);
+        }
+    }
+}
+
+void shelf_sweep(const struct shelf *s, const char *folder)
+{
+    int ignored = depot_sweep(s->depot, folder, NULL);
+
+    (void)ignored;
 }
 
 /* --- files of changes --- */

@@ -53,6 +53,14 @@ MUST_CHECK int shelf_note_passed(const struct shelf *s, int64_t passed,
 MUST_CHECK int shelf_list(struct shelf *s, struct depot_listing *out,
                           struct errmsg *em);
 
+/* Read the last files of changes up to the entry `last`, and set the sizes of
+ * damaged ones to 0. */
+void shelf_check_last(const struct shelf *s, struct depot_listing *l,
+                      size_t last);
+
+/* Delete unfinished uploads. They do no harm, so errors are ignored. */
+void shelf_sweep(const struct shelf *s, const char *folder);
+
 /* Append the lines from line_pack to `body`, as compressed JSON. */
 void shelf_compress(struct buf *body, struct bytes lines);
 

@@ -245,6 +245,29 @@ TEST(test_files_that_disappear_are_replaced)
     }
 }
 
+/* A file of the process before is cut while the node is down, or is deleted
+ * later. */
+TEST(test_files_of_an_earlier_process_are_replaced)
+{
+    for (int i = 0; i < 2; i++) {
+        struct archive_rig *r = archive_rig_begin(11, 0);
+        char *path;
+
+        pass(r, 9, 2);
+        path = xstrdup(archive_rig_file(r, false, 3));
+        if (i == 0) {
+            sim_vfs_cut(r->disk, path, r->a.files[0].head_len);
+        }
+        archive_rig_restart(r, false);
+        pass(r, 3, 2);
+        if (i == 1) {
+            sim_vfs_remove(r->disk, path);
+        }
+        expect_all(r);
+        xfree(path);
+    }
+}
+
 /* The store no longer has the changes of the file. */
 TEST(test_a_file_that_cannot_be_replaced)
 {
