@@ -59,7 +59,7 @@ MUST_CHECK int depot_open_parent(const char *url, struct depot **out,
 void depot_close(struct depot *d);
 
 /* Make the running call and all later ones fail with ERR_STOPPED. Any thread
- * may call this. It cannot interrupt a system call on a share that hangs. */
+ * may call this. It cannot interrupt a share or a name server that hangs. */
 void depot_cancel(struct depot *d);
 
 /* --- writing a file --- */

@@ -15,8 +15,7 @@ struct s3_endpoint {
 struct s3_keys {
     char *id;
     char *secret;
-    char *token;        /* session token, or NULL */
-    const char *source; /* where they are from, for messages; static */
+    char *token; /* session token, or NULL */
 };
 
 /* All strings are owned. */

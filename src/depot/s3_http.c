@@ -60,9 +60,10 @@ static void on_s3_end(void *ctx, int rc, const char *why)
 
 static void on_s3_body(void *ctx, struct bytes piece)
 {
-    if (buf_append(&((struct s3_http *)ctx)->x->answer, piece.data, piece.len) <
-        0) {
-        on_s3_end(ctx, ERR_TOO_LARGE, "the response is too long");
+    struct s3_http *h = ctx;
+
+    if (buf_append(&h->x->answer, piece.data, piece.len) < 0) {
+        on_s3_end(h, ERR_TOO_LARGE, "the response is too long");
     }
 }
 
@@ -227,6 +228,12 @@ static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
                                .has_body = x->method[0] == 'P', /* PUT, POST */
                                .read_timeout_ms = SILENCE_MS});
     (void)uv_run(&h->loop, UV_RUN_DEFAULT); /* until on_s3_end */
+    /* A lookup cannot be cancelled. Wait for it on this thread, which a process
+     * can leave behind, and not in s3_http_close. */
+    (void)uv_run(&h->loop, UV_RUN_NOWAIT);
+    while (http_net_only_resolves(h->net)) {
+        (void)uv_run(&h->loop, UV_RUN_ONCE);
+    }
     addr_print_url(&x->to, url);
     return h->rc < 0 ? errmsg_text(em, h->rc, "%s: %s", url, h->why.text) : 0;
 }

@@ -23,7 +23,8 @@
  * that the keys are unknown or have expired. */
 
 #define SKEW_MAX_S 120 /* stores accept signatures within 5 to 15 minutes */
-#define WORD_MAX   36  /* a longer word of a server may be a token */
+#define QUOTE_MAX  140
+#define WORD_MAX   36 /* a longer word of a server may be a token */
 
 /* --- URLs, header fields and XML --- */
 
@@ -104,9 +105,8 @@ char *s3_xml_text(struct bytes xml, const char *tag)
 
 /* --- explaining a refusal --- */
 
-/* Append `before` and the element `tag` of a response as printable text. It
- * ends before a word that may be a secret, because some servers quote the
- * request. */
+/* Append `before` and the element `tag` of a response as printable text. Leave
+ * out what may be a secret, because some servers quote the request. */
 static void put_quoted(const struct s3 *s, const struct s3_exchange *x,
                        const char *before, const char *tag, struct buf *out)
 {
@@ -120,15 +120,14 @@ static void put_quoted(const struct s3 *s, const struct s3_exchange *x,
 
         *(at != NULL ? at : text + strlen(text)) = '\0';
     }
-    for (struct bytes rest = {(uint8_t *)text, min_size(strlen(text), 140)};
-         rest.len > 0;) {
-        const char *at = (const char *)rest.data;
+    size_t end = out->len + QUOTE_MAX;
 
-        if (strcspn(at, " ") > WORD_MAX) {
-            break;
-        }
-        (void)buf_append_str(out, at == text ? before : " ");
-        text_put_shown(out, text_cut(&rest, ' '));
+    for (struct bytes rest = text_bytes(text); rest.len > 0 && out->len < end;
+         before = " ") {
+        struct bytes word = text_cut(&rest, ' ');
+
+        (void)buf_append_str(out, before);
+        text_put_shown(out, word.len > WORD_MAX ? text_bytes("...") : word);
     }
     xfree(text);
 }
@@ -165,7 +164,7 @@ static int explain_refusal(const struct s3 *s, const struct s3_exchange *x,
                  : -EIO;
     const char *advice =
         code[0] == '\0' && status != 416 && status < 500
-            ? "this is not a response of S3: check AWS_ENDPOINT_URL"
+            ? "check AWS_ENDPOINT_URL and the proxy: this is not S3"
             : NULL;
     struct buf text;
 

@@ -136,7 +136,10 @@ static int set_endpoint(const struct s3 *s, const struct buf *profile,
              : url == NULL && bucket[strspn(bucket, NAME_CHARS)] == '\0');
     struct bytes path;
 
-    if (url == NULL) {
+    /* Do not send to AWS what is meant for the endpoint of such a section. */
+    if (url == NULL && s3_field(buf_bytes(profile), "services").len > 0) {
+        url = xstrdup("");
+    } else if (url == NULL) {
         url = xasprintf("https://%s.%s.amazonaws.com%s", is_s3 ? "s3" : "sts",
                         s->region,
                         strncmp(s->region, "cn-", 3) == 0 ? ".cn" : "");
@@ -154,11 +157,10 @@ static int set_endpoint(const struct s3 *s, const struct buf *profile,
                           bucket[0] != '\0' ? "/" : "", bucket);
     xfree(url);
     xfree(style);
-    return is_valid
-               ? 0
-               : errmsg_text(em, ERR_INVALID,
-                             "the endpoint in AWS_ENDPOINT_URL or in the "
-                             "profile is not of the form https://HOST[:PORT]");
+    return is_valid ? 0
+                    : errmsg_text(em, ERR_INVALID,
+                                  "set AWS_ENDPOINT_URL to a URL of the form "
+                                  "https://HOST[:PORT]");
 }
 
 int s3_configure(struct s3 *s, const char *url, struct errmsg *em)
@@ -221,9 +223,8 @@ static int take_keys(struct s3 *s, struct s3_keys k, struct errmsg *em)
         strpbrk(either(k.token, ""), "\r\n") != NULL) {
         s3_keys_release(&k);
         return errmsg_text(em, -EACCES,
-                           "no credentials in %s: set AWS_ACCESS_KEY_ID and "
-                           "AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or " TOKEN_FILE,
-                           k.source);
+                           "no credentials: set AWS_ACCESS_KEY_ID and "
+                           "AWS_SECRET_ACCESS_KEY, or AWS_PROFILE");
     }
     s3_keys_release(&s->keys);
     s->keys = k;
@@ -264,22 +265,20 @@ static int assume_role(struct s3 *s, struct errmsg *em)
         .body = buf_bytes(&body)};
 
     rc = s3_send(s, &x, "</Credentials>", em);
-    rc = rc < 0 ? errmsg_prefix(em, rc == -ENOENT ? -EACCES : rc,
-                                "exchange the token in " TOKEN_FILE)
-                : take_keys(
-                      s,
-                      (struct s3_keys){
-                          s3_xml_text(buf_bytes(&x.answer), "AccessKeyId"),
-                          s3_xml_text(buf_bytes(&x.answer), "SecretAccessKey"),
-                          s3_xml_text(buf_bytes(&x.answer), "SessionToken"),
-                          "the response of STS"},
-                      em);
+    if (rc == 0) {
+        struct bytes xml = buf_bytes(&x.answer);
+        struct s3_keys k = {s3_xml_text(xml, "AccessKeyId"),
+                            s3_xml_text(xml, "SecretAccessKey"),
+                            s3_xml_text(xml, "SessionToken")};
+
+        rc = take_keys(s, k, em);
+    }
     s3_exchange_release(&x);
     buf_release(&body);
     xfree(target);
     xfree(token);
     xfree(data);
-    return rc;
+    return rc < 0 ? errmsg_prefix(em, rc, "log in with " TOKEN_FILE) : 0;
 }
 
 int s3_find_keys(struct s3 *s, struct errmsg *em)
@@ -290,8 +289,7 @@ int s3_find_keys(struct s3 *s, struct errmsg *em)
     int rc = 0;
 
     if (id == NULL && variable(s, TOKEN_FILE) != NULL) {
-        /* The old keys remain in use while STS fails, until they are refused.
-         */
+        /* While STS fails, use the old keys until they are refused. */
         bool has_keys = s->renew_at != 0;
 
         if (!has_keys || now >= s->renew_at) {
@@ -302,22 +300,19 @@ int s3_find_keys(struct s3 *s, struct errmsg *em)
         }
         return has_keys ? 0 : rc;
     }
-    /* Read the files for each request, because other programs renew the keys.
-     */
-    if (id == NULL && read_profiles(s, &p, em) < 0) {
-        buf_release(&p);
-        return -EACCES;
-    }
-    rc = take_keys(
-        s,
-        (struct s3_keys){
-            setting(id, &p, "aws_access_key_id"),
-            setting(id == NULL ? NULL : variable(s, "AWS_SECRET_ACCESS_KEY"),
-                    &p, "aws_secret_access_key"),
-            setting(id == NULL ? NULL : variable(s, "AWS_SESSION_TOKEN"), &p,
-                    "aws_session_token"),
-            id != NULL ? "the environment" : "the shared credentials file"},
-        em);
+    /* Read the files each time, because other programs renew the keys. */
+    rc = id == NULL ? read_profiles(s, &p, em) : 0;
+    const char *secret =
+        id == NULL ? NULL : variable(s, "AWS_SECRET_ACCESS_KEY");
+    const char *token = id == NULL ? NULL : variable(s, "AWS_SESSION_TOKEN");
+
+    rc = rc < 0 ? -EACCES
+                : take_keys(s,
+                            (struct s3_keys){
+                                setting(id, &p, "aws_access_key_id"),
+                                setting(secret, &p, "aws_secret_access_key"),
+                                setting(token, &p, "aws_session_token")},
+                            em);
     buf_release(&p);
     return rc;
 }

@@ -72,9 +72,14 @@ class Buckets(unittest.TestCase):
             self.assertIn("s3://BUCKET/PREFIX", node.log())
             self.assertNotIn(SECRET, node.log())
 
-    def test_wrong_secret(self):
+    def test_credentials(self):
         self.assertIn("403 SignatureDoesNotMatch: correct the secret key",
-                      self.backup("s3://b/", status=1, AWS_SECRET_ACCESS_KEY="wrong"))
+                      self.backup("s3://b/f", status=1, AWS_SECRET_ACCESS_KEY="wrong"))
+        with Bucket() as sts, open(self.certs + "/token", "w") as token:
+            print("WEB", file=token, flush=True)
+            self.backup("s3://b/f", AWS_ACCESS_KEY_ID="", AWS_WEB_IDENTITY_TOKEN_FILE=token.name,
+                        AWS_ROLE_ARN="arn:aws:iam::1:role/a", AWS_ENDPOINT_URL_STS=sts.url)
+        self.assertEqual((list(self.bucket.objects), sts.objects), (["f"], {}))
 
     def test_proxy(self):
         # No server listens at the endpoint, so only the proxy can answer.

@@ -1,7 +1,7 @@
 """A bucket of S3 in memory, served on a loopback port, for tests with real processes.
 
 It has PUT, GET, DELETE and listings, but no uploads in parts, so files must be smaller than
-8 MiB. It checks signatures. It can also act as the HTTP proxy in front of itself.
+8 MiB. It checks signatures. It can also act as STS, and as the HTTP proxy in front of itself.
 """
 
 import hashlib
@@ -75,6 +75,14 @@ class Handler(BaseHTTPRequestHandler):
             with self.server.tls.wrap_socket(self.request, server_side=True) as tunnel:
                 Handler(tunnel, self.client_address, self.server)
         self.close_connection = True
+
+    def do_POST(self):
+        """Exchange the web identity token "WEB" for the keys."""
+        form = urllib.parse.parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())
+        if form["WebIdentityToken"] != ["WEB"] or form["Action"] != ["AssumeRoleWithWebIdentity"]:
+            return self.refuse(400, "InvalidIdentityToken")
+        self.respond(200, "<Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>%s"
+                     "</SecretAccessKey><SessionToken>a+b=</SessionToken></Credentials>" % (KEY, SECRET))
 
     def serve(self):
         url = urllib.parse.urlsplit(self.path)

@@ -276,22 +276,22 @@ TEST(test_odd_responses_are_never_a_success)
 
 TEST(test_message_of_server_shows_no_secret)
 {
-    static const char *const answers[] = {
-        "<Code>Odd</Code><Message>a\nb SECRET</Message>",
-        "<Code>Odd</Code><Message>a\nb SESSION is bad</Message>",
-        "<Code>Odd</Code><Message>a\nb "
-        "eyJhbGciOiJSUzI1NiIsImtpZCI6IjEyMzQ1Njc4OTAifQ</Message>",
-    };
+    static const char *const secrets[] = {
+        "SECRET", "SESSION", "eyJhbGciOiJSUzI1NiIsImtpZCI6IjEyMzQ1Njc4OTAifQ"};
+    static char answer[128];
 
     way.system.exchange = respond_alike;
     way.variables = VARIABLES("AWS_SESSION_TOKEN=SESSION");
     assert_int_equal(reopen("s3://b/p"), 0);
     fixed_status = 400;
-    for (size_t i = 0; i < ARRAY_LEN(answers); i++) {
-        fixed_answer = answers[i];
+    fixed_answer = answer;
+    for (size_t i = 0; i < ARRAY_LEN(secrets); i++) {
+        (void)snprintf(answer, sizeof(answer),
+                       "<Code>Odd</Code><Message>a\nb %s</Message>",
+                       secrets[i]);
         assert_int_equal(put("f"), -EIO);
-        assert_string_equal(
-            em.text, "PUT s3://b/p/f: 127.0.0.1 responds 400 Odd, a\\nb");
+        expect_message("PUT s3://b/p/f: 127.0.0.1 responds 400 Odd, a\\nb");
+        assert_null(strstr(em.text, secrets[i]));
     }
 }
 
@@ -367,6 +367,9 @@ TEST(test_wrong_settings_are_refused_without_repeating_them)
         assert_int_equal(reopen("s3://b"), ERR_INVALID);
         assert_null(strstr(em.text, "SECRET"));
     }
+    sim_vfs_put(disk, "config", text_bytes("[default]\nservices = own"));
+    way.variables = VARIABLES("AWS_ENDPOINT_URL=", "AWS_CONFIG_FILE=config");
+    assert_int_equal(reopen("s3://b"), ERR_INVALID);
 }
 
 TEST(test_nothing_is_contacted_without_credentials)
