@@ -194,6 +194,7 @@ void check_opened(struct computer *c, bool is_new)
                             .cluster = d->cluster,
                             .directory = ++c->world->last_directory,
                             .founders = c->given.seats,
+                            .is_diverged = d->is_diverged,
                             .may_found = d->saw_all_empty};
         count(c->world, FACT_SEAT);
     }

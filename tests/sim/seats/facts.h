@@ -47,6 +47,8 @@
     X(CLONE_SAME_NAME, "clone: with the name of the original")                 \
     X(CLONE_OWN_NAME, "clone: with a name of its own")                         \
     X(CLONE_NAME_MOVES, "clone: the name of a member leads to a new process")  \
+    X(CLONE_RESTART, "clone: the original restarts, and keeps its seat")       \
+    X(CLONE_WINS, "clone: the original restarts, and waits for it to stop")    \
     X(IMAGE_LEADER, "image: the leader remembers")                             \
     X(IMAGE_FOLLOWER, "image: only a follower remembers")                      \
     X(IMAGE_LIMIT, "image: nobody remembers, and writes are lost")             \
@@ -79,6 +81,8 @@
     X(SIZE_WIPE, "size: a wipe during a change")                               \
     X(SIZE_NEW_LEADER, "size: a new leader during a change")                   \
     X(LISTS_SELF, "lists: each member lists only itself")                      \
+    X(LISTS_CALLED, "lists: an empty list of one is called, and returns")      \
+    X(LISTS_LIMIT, "lists: an empty list of one founds, and is stopped")       \
     X(LISTS_GUEST_DATA, "lists: a removed machine with data is a guest")       \
     X(LISTS_GUEST_EMPTY, "lists: a removed machine without data is a guest")   \
     X(ROLL_DISKS, "rolling: with disks")                                       \

@@ -100,6 +100,39 @@ static void list_only_oneself(struct world *w)
     count(w, FACT_LISTS_SELF);
 }
 
+/* A wiped member lists only itself. It returns if the others call it. Otherwise
+ * it founds a cluster, which is a limit of the design. That cluster must stop
+ * once the list is corrected. */
+static void start_empty_alone(struct world *w)
+{
+    unsigned all = found(w, 3);
+    struct computer *c = pick(w, all);
+    const struct cluster *first = w->clusters;
+
+    w->is_calm = true;
+    drive_wipe(c);
+    c->flags.seats = SEAT(c->number);
+    if (chance(w, 50)) {
+        process_start(c);
+        settle(w, all);
+        EXPECT(w, w->clusters == first);
+        count(w, FACT_LISTS_CALLED);
+        return;
+    }
+    c->drive->is_diverged = true;
+    cut_off(w, SEAT(c->number));
+    process_start(c);
+    AWAIT(w, w->clusters != first && process_is_ready(c, false), PATIENCE_MS);
+    heal_cuts(w);
+    restart(c, all);
+    AWAIT(w, c->node == NULL && waits_for(c, "cluster"), 15000);
+    KEEP(w, c->node == NULL && !c->drive->has_left, 8000);
+    count(w, FACT_LISTS_LIMIT);
+    drive_wipe(c);
+    process_start(c);
+    settle(w, all);
+}
+
 /* Nobody is removed by a wrong list, and a removed machine gets no vote. */
 void scene_lists(struct world *w)
 {
@@ -108,6 +141,10 @@ void scene_lists(struct world *w)
     bool has_data = chance(w, 50);
     uint64_t n_changes;
 
+    if (chance(w, 30)) {
+        start_empty_alone(w);
+        return;
+    }
     if (chance(w, 35)) {
         list_only_oneself(w);
         return;

@@ -221,6 +221,24 @@ void scene_volume(struct world *w)
     settle(w, all);
 }
 
+/* While the original is down, the others may take its clone for it. Either way,
+ * one of the two keeps the seat, until a person stops the clone. */
+static void restart_beside(struct world *w, unsigned all, struct computer *c,
+                           struct computer *twin)
+{
+    uint64_t n_changes;
+
+    run_ms(w, draw(w, 0, 2000));
+    process_crash(c);
+    run_ms(w, 15000);
+    n_changes = w->confirming->n_changes;
+    KEEP(w, w->confirming->n_changes == n_changes, 10000);
+    EXPECT(w, process_is_ready(c, false) != process_is_ready(twin, false));
+    count(w, process_is_ready(c, false) ? FACT_CLONE_RESTART : FACT_CLONE_WINS);
+    process_stop(twin);
+    settle(w, all);
+}
+
 /* A second machine has a copy of a member's volume, or takes over its name. */
 void scene_clone(struct world *w)
 {
@@ -246,6 +264,10 @@ void scene_clone(struct world *w)
     }
     accident(w, twin, kind);
     process_start(twin);
+    if (kind == FACT_CLONE_SAME_NAME && chance(w, 50)) {
+        restart_beside(w, all, c, twin);
+        return;
+    }
     KEEP(w, c->node != NULL && w->confirming->n_changes == n_changes, 15000);
     await_writes(w, 2);
     if (kind == FACT_CLONE_OWN_NAME) {

@@ -153,6 +153,7 @@ void settle(struct world *w, unsigned seats)
 {
     uint64_t end = w->now + PATIENCE_MS * MS;
     size_t n_writes = SIZE_MAX;
+    bool was_calm = w->is_calm;
 
     trace(w, NULL, "** the seats %04x must settle", seats);
     /* The losses continue for a while, so that they hit the healing. */
@@ -168,7 +169,7 @@ void settle(struct world *w, unsigned seats)
             fail(w, "expected", "the seats %04x do not settle", seats);
         }
     }
-    w->is_calm = false;
+    w->is_calm = was_calm;
 }
 
 unsigned found(struct world *w, unsigned n)

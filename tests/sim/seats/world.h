@@ -57,7 +57,7 @@ struct drive {
     bool has_lost_log; /* an accident has left only its snapshots */
     bool has_left;     /* the directory has left its place */
     bool is_copy;      /* the original is still in use elsewhere */
-    bool is_diverged;  /* has writes that the cluster has lost */
+    bool is_diverged;  /* has data that a limit of the design excuses */
 };
 
 /* The far end of a stream, which is closed once the life of that node ends. */
