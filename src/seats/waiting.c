@@ -408,9 +408,10 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
 
         w->replaced = w->replaced == 0 && holder ? holder->id : w->replaced;
         say(w, w->reply.is_held ? "holder" : "seat",
-            "%s; asking %s for a seat%s%s", w->problem.text, leader->name,
+            "%s; asking %s for a seat%s%s%s", w->problem.text, leader->name,
             w->reply.refusal ? ": " : "",
-            w->reply.refusal ? w->reply.refusal : "");
+            w->reply.refusal ? w->reply.refusal : "",
+            w->reply.is_held ? ". If two processes have it, stop one" : "");
         if (w->post == 0 && w->all.now % (timeouts(w, 1) / 10 + 1) == 0) {
             buf_init(&post, SEAT_REPORT_MAX);
             seat_report_encode(w->self, &post);
