@@ -234,6 +234,7 @@ void scene_rolling(struct world *w)
     enum fact kind = (enum fact)draw(w, FACT_ROLL_DISKS, FACT_ROLL_BACK);
     bool is_old =
         kind == FACT_ROLL_FROM_CLUSTER || kind == FACT_ROLL_FROM_RELEASE;
+    unsigned wiped;
 
     set_lists(w, all, all);
     if (is_old) {
@@ -252,10 +253,10 @@ void scene_rolling(struct world *w)
                 kind == FACT_ROLL_BACK ? PROGRAM_CLUSTER : PROGRAM_MEMBERS);
     /* Only a leader with --members grants seats, so in a mix only the last
      * machine can do without its disk. */
-    roll(w, all,
-         kind == FACT_ROLL_EMPTY   ? all
-         : is_old && chance(w, 50) ? SEAT(1)
-                                   : 0,
+    wiped = kind == FACT_ROLL_EMPTY   ? all
+            : is_old && chance(w, 50) ? SEAT(1)
+                                      : 0;
+    roll(w, all, wiped,
          kind == FACT_ROLL_ORDERED ||
              (kind != FACT_ROLL_BACK && chance(w, 30)));
     if (is_old) { /* from now on, the cluster heals itself */

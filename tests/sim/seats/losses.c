@@ -424,10 +424,12 @@ void scene_damage(struct world *w)
         }
     }
     if (kind == 1 || kind == 2) {
-        size_t n_writes = w->n_writes;
+        struct computer *survivor = pick(w, all & ~damaged);
 
+        /* One of two members has every confirmed write. */
+        EXPECT(w, kind != 2 || survivor->drive->revision >=
+                                   w->writes[w->n_writes - 1].revision);
         (void)recover_any(w, all & ~damaged, false);
-        EXPECT(w, kind != 2 || w->n_writes >= n_writes);
     }
     if (all != damaged) {
         settle(w, all);

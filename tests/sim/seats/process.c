@@ -166,7 +166,7 @@ static int new_node(struct computer *c, struct raftnode_recovered *found,
     struct machine_config machine = {
         .seed = rng_next(&w->rng),
         .started_at = wall_us(c),
-        .chance = rng_next(&w->rng),
+        .chance = c->process,
         .history_ticks = 100,
         .history_bytes = MiB,
         .clock_ms = wall_ms,

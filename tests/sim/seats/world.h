@@ -384,7 +384,8 @@ void check_files(struct computer *c);
 /* The node has confirmed a write. */
 void check_confirmed(struct computer *c, struct write write);
 
-/* Return whether the store of the node has all confirmed writes. */
+/* Return whether the store of the node has all confirmed writes. Fails if it
+ * lacks one although it has reached its revision. */
 bool check_has_all(struct computer *c);
 
 bool check_is_member(const struct cluster *cl, uint64_t id);
