@@ -102,6 +102,44 @@ TEST(test_member_that_is_down_is_not_awaited_for_long)
     assert_false(startup_awaits(c->nodes[3].node, STARTUP_MEMBERS));
 }
 
+TEST(test_behind_until_it_has_caught_up)
+{
+    struct sim_cluster *c = CLUSTER(.n = 3, .level = 3);
+    uint64_t leader = sim_elect(c);
+    uint64_t id = sim_other(leader);
+
+    sim_crash(c, id, SIM_CRASH_KEEP);
+    assert_int_equal(sim_put_now(c, leader, "/a", "1"), 0);
+    c->lost = RAFT_MSG_APP;
+    c->lost_to = id;
+    sim_start_now(c, id, false);
+    struct raftnode *rn = c->nodes[id].node;
+
+    assert_true(startup_is_behind(rn));
+    sim_run(c, 100);
+    assert_true(startup_is_behind(rn));
+    /* A member that never catches up must be able to report why. */
+    rn->cfg.tick_ms *= 30;
+    assert_false(startup_is_behind(rn));
+    rn->cfg.tick_ms /= 30;
+    c->lost = 0;
+    sim_run(c, 60);
+    assert_false(startup_is_behind(rn));
+}
+
+TEST(test_not_behind_for_long_without_a_leader)
+{
+    struct sim_cluster *c = restart_two();
+
+    sim_crash(c, 2, SIM_CRASH_KEEP);
+    sim_run(c, 10);
+    assert_true(startup_is_behind(c->nodes[3].node));
+    sim_run(c, 10);
+    assert_false(startup_is_behind(c->nodes[3].node));
+    c->nodes[3].node->applying.recovered++;
+    assert_true(startup_is_behind(c->nodes[3].node));
+}
+
 TEST(test_deadline_without_a_leader)
 {
     struct sim_cluster *c = CLUSTER(.n = 3, .level = 3, .is_stopped = true);
