@@ -8,6 +8,7 @@
 /* Time to wait for other members. It is shorter than the usual deadline of
  * clients, so that they still receive the reason for a refusal. */
 #define PATIENCE_MS 2000
+#define CATCH_UP_MS 300000 /* longest time that counts as catching up */
 
 static bool is_patient(const struct raftnode *rn, uint64_t since)
 {
@@ -90,6 +91,15 @@ bool startup_awaits_clocks(const struct raftnode *rn, uint64_t since)
 {
     return is_patient(rn, since) && rn->now - since < rn->cfg.election_ticks &&
            lacks_step(rn, STARTUP_CLOCKS);
+}
+
+bool startup_is_behind(const struct raftnode *rn)
+{
+    return rn->applied < rn->applying.recovered ||
+           (rn->soft.lead == RAFT_NONE
+                ? is_patient(rn, 0)
+                : !comparison_is_good(rn) &&
+                      rn->now * rn->cfg.tick_ms < CATCH_UP_MS);
 }
 
 void startup_hold(struct raftnode *rn, struct request *req, unsigned needs,

@@ -48,6 +48,10 @@ void startup_hold(struct raftnode *rn, struct request *req, unsigned needs,
  * of writes. */
 bool startup_awaits_clocks(const struct raftnode *rn, uint64_t since);
 
+/* Return whether the node still applies its log, or catches up with a leader.
+ * Requests would then wait longer than at other members. */
+bool startup_is_behind(const struct raftnode *rn);
+
 /* Finish the held requests that need not wait any longer. Call this in each
  * step of the Ready loop, until the start is over and no request is held. */
 void startup_step(struct raftnode *rn);

@@ -3,6 +3,7 @@
 import hashlib
 import json
 import os
+import time
 import unittest
 
 from cluster import Cluster, free_port, request_bytes, wait_for
@@ -106,6 +107,34 @@ class EarlyRequests(unittest.TestCase):
                 node.start()
             r = c[1].http("POST", "/v3/auth/role/add", json.dumps({"name": "r"}))
             self.assertIn(b"member 3 is not connected", r.body)
+
+
+def takes_http2(node):
+    with node.conn() as conn:
+        conn.send(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+        return conn.sock.recv(1) == b"\0"  # the length of a frame, and no status line
+
+
+class LongStart(unittest.TestCase):
+    def test_grpc_is_refused_until_it_has_caught_up(self):
+        with Cluster(3, NO_TIMEOUTS) as c:
+            leader, node = c.wait_leader(), c.followers()[0]
+            for i in range(65):
+                self.assertEqual(node.put("/%d" % i, bytes(1 << 20)).status, 204)
+            node.kill()
+            self.assertEqual(leader.put("/last", "v").status, 204)
+            for other in c.others(node):
+                other.pause()
+            # Without a leader, the node accepts gRPC from its first tick on.
+            first_tick = time.monotonic() + 10
+            node.start(wait=False, tick_ms=10000)
+            node.wait(lambda: "log" not in (pending(node) or ["log"]), "the log to be applied")
+            self.assertEqual(node.http("GET", "/livez").status, 200)
+            self.assertTrue(not takes_http2(node) or time.monotonic() > first_tick)
+            for other in c.others(node):
+                other.resume()
+            node.wait(lambda: takes_http2(node), "HTTP/2")
+            self.assertEqual(node.get("/last").body, b"v")
 
 
 class Log(unittest.TestCase):

@@ -122,16 +122,6 @@ static void on_member_request(void *ctx, struct http_exchange *x,
     }
 }
 
-/* Clients of gRPC spread their calls over all members that accept HTTP/2, and
- * do not repeat a write. So it is refused while other members may serve. */
-static void on_http2(void *ctx, struct http_conn *c,
-                     const struct http_listener_options *o)
-{
-    if (!o->http2_unoffered) {
-        http2_accept(ctx, c, o);
-    }
-}
-
 int lobby_open(struct seating *g, struct http_net *net,
                struct http_listener_options ports[3], struct errmsg *em)
 {
@@ -139,6 +129,7 @@ int lobby_open(struct seating *g, struct http_net *net,
         {.on_request = on_member_request}, {.on_request = on_request}};
     int rc = 0;
 
+    g->refuses_http2 = true;
     g->http2 = http2_new(&(struct rpc_services){
         .ctx = g, .elsewhere = reason, .is_waiting = true});
     for (size_t i = 0; i < 3 && rc == 0 && addr_is_set(&ports[i].addr); i++) {
@@ -146,12 +137,13 @@ int lobby_open(struct seating *g, struct http_net *net,
 
         o->what = "waiting";
         o->listens_later = o->binds_later = false;
-        o->evicts = o->http2_unoffered = true;
+        o->evicts = true;
         o->conns_max = PEER_CONNS_MAX;
         o->header_timeout_ms = o->body_timeout_ms = HTTP_HEADER_TIMEOUT_MS;
         o->ops = &ops[i > 0];
         o->ctx = g;
-        o->http2 = on_http2;
+        o->http2 = i == 1 ? http2_accept : NULL;
+        o->refuses_http2 = &g->refuses_http2;
         o->http2_ctx = g->http2;
         rc = http_listener_open(net, o, &g->ports[i], em);
         g->n_ports += rc == 0;

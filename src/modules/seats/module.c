@@ -95,7 +95,7 @@ static void on_tick(uv_timer_t *t)
     if (s == &lobby.s) {
         notify_ready();
         tls_module.tick(lobby.tls);
-        http_listener_offer_http2(g.ports[1], g.status->is_leaderless);
+        g.refuses_http2 = !g.status->is_leaderless;
     }
 }
 
@@ -217,7 +217,7 @@ static int prepare(struct options *o, const struct logger *lg,
         return errmsg_text(em, ERR_STOPPED, "%s", g.status->reason.text);
     }
     options_set_id(o, dir.id);
-    http_listener_offer_http2(g.ports[1], false);
+    g.refuses_http2 = true;
     lobby.has_thread = true;
     rc = uv_thread_create(&lobby.thread, run_lobby, &lobby.s.loop);
     return rc < 0 ? errmsg_set(em, rc, "start a thread") : 0;

@@ -34,6 +34,7 @@ struct seating {
     struct http_listener *ports[3]; /* for members, clients and metrics */
     size_t n_ports;
     struct http2 *http2;
+    bool refuses_http2; /* set while other members may serve */
 };
 
 /* self.c: set g->url to this node's seat, and wait for a host to resolve. */
