@@ -162,7 +162,16 @@ spec:
               containerPort: 12380
             - name: metrics
               containerPort: 12381
-          # The probes use the port for metrics, which needs no certificate.
+          # A pod gets a new address, but name servers keep the old one for up to 30 s. This
+          # probe calls the pod by its name, RAFTEXAMPLE_URL. Otherwise an update would
+          # go on while the new pods cannot reach each other.
+          startupProbe:
+            exec:
+              command: [/raftexample, health, --alive]
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 300
+          # These probes use the port for metrics, which needs no certificate.
           livenessProbe:
             httpGet:
               path: /livez

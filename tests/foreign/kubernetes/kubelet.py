@@ -17,6 +17,7 @@ import shlex
 import signal
 import socket
 import struct
+import subprocess
 import threading
 import time
 import traceback
@@ -27,7 +28,6 @@ from machines import Namespace
 
 NAMESPACE = "shop"
 GATEWAY = "10.77.0.254"  # the bridge of machines.py
-DNS_LAG_S = 1  # a name leads to the previous pod for so long, as after a cache
 
 DOCKERFILE = pathlib.Path(ROOT, "Dockerfile").read_text()
 IMAGE_ENV = dict(v.split("=") for v in re.search(r"^ENV (.*)", DOCKERFILE, re.M)[1].split())
@@ -129,9 +129,9 @@ class Pod(Process):
         self.spawn(self.network.command(
             "unshare", "--mount", "--uts", "--pid", "--kill-child", "sh", "-ec",
             "\n".join(shlex.join(map(str, step)) for step in steps)))
-        self.failures = {"livenessProbe": 0, "readinessProbe": 0}
-        self.due = {kind: time.monotonic() + self.container[kind].get("initialDelaySeconds", 0)
-                    for kind in self.failures}
+        self.failures = {"startupProbe": 0, "livenessProbe": 0, "readinessProbe": 0}
+        self.due = dict.fromkeys(self.failures, time.monotonic() + 0.5)
+        self.is_started = "startupProbe" not in self.container
 
     def pid(self):
         """Return the id of the container's first process, or None."""
@@ -143,7 +143,7 @@ class Pod(Process):
 
     def exec_command(self, *words):
         """Return a command that has the effect of kubectl exec."""
-        return ["nsenter", "--target=%d" % self.pid(), "--mount", "--uts", "--net", "--pid",
+        return ["nsenter", "--target=%s" % self.pid(), "--mount", "--uts", "--net", "--pid",
                 *self.command(*words)]
 
     def end(self, grace_s):
@@ -160,26 +160,38 @@ class Pod(Process):
 
     # --- probes ---
 
-    def has_failed(self, kind):
-        """Run a probe if it is due. Returns whether it has failed too often in a row, or None
-        if the verdict stays as it was."""
-        probe = self.container[kind]
-        if time.monotonic() < self.due[kind]:
-            return None
-        self.due[kind] += probe["periodSeconds"]
+    def passes(self, probe):
+        if "exec" in probe:
+            try:
+                return self.pid() is not None and subprocess.run(
+                    self.exec_command(*probe["exec"]["command"]), timeout=probe["timeoutSeconds"],
+                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False).returncode == 0
+            except subprocess.TimeoutExpired:
+                return False
         ports = {p["name"]: p["containerPort"] for p in self.container["ports"]}
         get = probe["httpGet"]
         c = http.client.HTTPConnection(self.address, ports.get(get["port"], get["port"]),
                                        timeout=probe["timeoutSeconds"])
         try:
             c.request("GET", get["path"], headers={"User-Agent": "kube-probe/1", "Accept": "*/*"})
-            is_good = 200 <= c.getresponse().status < 400
+            return 200 <= c.getresponse().status < 400
         except (OSError, http.client.HTTPException):
-            is_good = False
+            return False
         finally:
             c.close()
-        self.failures[kind] = 0 if is_good else self.failures[kind] + 1
-        return False if is_good else self.failures[kind] >= probe["failureThreshold"] or None
+
+    def verdict(self, kind):
+        """Run a probe if it is due. Returns True if it passes, False if it has failed too
+        often in a row, and otherwise None."""
+        probe = self.container[kind]
+        if time.monotonic() < self.due[kind]:
+            return None
+        self.due[kind] = time.monotonic() + probe["periodSeconds"]
+        if self.passes(probe):
+            self.failures[kind] = 0
+            return True
+        self.failures[kind] += 1
+        return False if self.failures[kind] >= probe["failureThreshold"] else None
 
     def report(self, is_ready, phase="Running"):
         self.is_ready = is_ready
@@ -191,7 +203,9 @@ class Pod(Process):
     # --- the life of a pod ---
 
     def supervise(self):
-        if self.has_failed("livenessProbe"):
+        is_alive = self.verdict("livenessProbe" if self.is_started else "startupProbe")
+        self.is_started |= is_alive is True
+        if is_alive is False:
             self.end(self.spec["terminationGracePeriodSeconds"])
         if not self.is_running():
             self.kubelet.restarts.append(self.name)
@@ -199,7 +213,7 @@ class Pod(Process):
             self.kubelet.is_over.wait(10 if self.restarts > 0 else 0)
             self.restarts += 1
             self.start()
-        if self.has_failed("readinessProbe") == self.is_ready:
+        if self.is_started and self.verdict("readinessProbe") is (not self.is_ready):
             self.report(not self.is_ready)
 
     def live(self):
@@ -237,6 +251,7 @@ class Kubelet:
         self.pods = {}  # the latest pod of each name that the API server still lists
         self.claims, self.services = {}, {}
         self.records = [(0, {})]  # the times at which the names changed, with their addresses
+        self.names_lag_s = 1  # a name leads to the previous pod for so long, as with a cache
         self.restarts = []  # names of the pods whose process has ended by itself or by a probe
         self.errors = []
         self.threads = []
@@ -327,7 +342,7 @@ class Kubelet:
                  for name, service in self.services.items() if service["spec"]["clusterIP"] == "None"
                  for p in self.endpoints(name) if p.spec["subdomain"] == name}
         if names != self.records[-1][1]:
-            self.records.append((time.monotonic() + DNS_LAG_S, names))
+            self.records.append((time.monotonic() + self.names_lag_s, names))
 
     def serve_names(self):
         """Answer queries of DNS [RFC 1035 4.1]."""

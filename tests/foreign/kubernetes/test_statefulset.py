@@ -109,11 +109,14 @@ class Rendering(unittest.TestCase):
 
 
 class StatefulSet(unittest.TestCase):
+    def run(self, result=None):
+        """Stop all processes even after Ctrl-C, when unittest calls no cleanup."""
+        with contextlib.ExitStack() as self.stack:
+            return super().run(result)
+
     def setUp(self):
         if why := machines.missing(("unshare", "nsenter", "ip", "setpriv", "chroot")):
             self.skipTest(why)
-        self.stack = contextlib.ExitStack()
-        self.addCleanup(self.stack.close)
         network = self.stack.enter_context(machines.Machines(0, None)).network
         network.enter()
         store = self.stack.enter_context(Cluster(1))
@@ -248,8 +251,10 @@ class StatefulSet(unittest.TestCase):
         self.delete_with_volume(self.leader())
         self.damage(self.leader())
         self.evict()
-        with self.accident("roll an update"), self.rolling():
+        self.kubelet.names_lag_s = 15  # longer than the update of two pods
+        with self.accident("roll an update, with slow names"), self.rolling():
             set_image("raftexample:next")
+        self.kubelet.names_lag_s = 1
         with self.accident("scale from 3 to 5"), self.rolling():
             self.size = 5
             grow(5)
