@@ -445,7 +445,8 @@ class Users(unittest.TestCase):
             self.set_up(c)
 
     def etcdctl(self, c, *args, user=None):
-        command = ["etcdctl", "--endpoints=" + ",".join("127.0.0.1:%d" % n.port for n in c.nodes)]
+        command = ["etcdctl", "--command-timeout=50s",
+                   "--endpoints=" + ",".join("127.0.0.1:%d" % n.port for n in c.nodes)]
         r = subprocess.run(command + (["--user=" + user] if user else []) + list(args),
                            env=dict(os.environ, ETCDCTL_API="3"), stdin=subprocess.DEVNULL,
                            capture_output=True, text=True, timeout=60, check=False)
