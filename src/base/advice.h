@@ -53,8 +53,9 @@ enum situation {
     SITUATION_JOINING_WITHOUT_LEADER, /* the node has found no leader */
     SITUATION_JOINING_WITHOUT_VOTE,   /* another member needs its vote */
 
-    /* A membership change was refused, because it would stop all writes. */
-    SITUATION_WRITES_WOULD_STOP,
+    /* A membership change was refused, because it would stop all writes, or
+     * because the removed member would return. */
+    SITUATION_CHANGE_NEEDS_FORCE,
     SITUATION_TWO_VOTERS, /* the loss of either voter stops all writes */
     /* A member does not accept level 3 (proto/cluster_identity.h). */
     SITUATION_LEVEL_3_REFUSED,

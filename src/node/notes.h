@@ -12,6 +12,10 @@
 
 struct vfs;
 
+/* Name of the file with the time at which this member was restored from a
+ * backup (src/machine/restored_revision.c). */
+#define NOTE_RESTORED "restored"
+
 /* Read the number in the file `name`. *value is 0 if the file or `dir` does not
  * exist. Returns 0 or -errno. */
 MUST_CHECK int note_read(struct vfs *fs, const char *dir, const char *name,

@@ -5,7 +5,6 @@
 
 #include <errno.h>
 
-#include "src/machine/machine.h"
 #include "src/node/notes.h"
 #include "src/os/vfs.h"
 #include "src/server/options.h"
@@ -111,7 +110,7 @@ static const char *const endings[] = {
     [SITUATION_JOINING_WITHOUT_VOTE] =
         ": check --data-dir. If a majority of the members has lost its data "
         "for good, run raftexample recover",
-    [SITUATION_WRITES_WOULD_STOP] =
+    [SITUATION_CHANGE_NEEDS_FORCE] =
         ", or force the change: --force, or X-Force: true with curl",
     [SITUATION_TWO_VOTERS] = ", or keep one as a copy without a vote: "
                              "raftexample member demote URL ID",
@@ -195,7 +194,7 @@ static void complete_text(void *ctx, enum situation s, int rc,
     /* With --members, nobody has to edit lists or replace members. */
     if (o->given.members != NULL && s != SITUATION_STORAGE_ERROR &&
         s != SITUATION_SNAPSHOT_ERROR && s != SITUATION_DISK_HANGS &&
-        s != SITUATION_LOG_MOVED && s != SITUATION_WRITES_WOULD_STOP &&
+        s != SITUATION_LOG_MOVED && s != SITUATION_CHANGE_NEEDS_FORCE &&
         s != SITUATION_TLS_DIFFERS && s != SITUATION_TWO_VOTERS) {
         return;
     }

@@ -5,6 +5,7 @@
 #include "src/base/alloc.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
+#include "src/node/notes.h"
 #include "src/node/persist.h"
 
 static int write_content(void *ctx, int (*sink)(void *arg, struct bytes piece),
