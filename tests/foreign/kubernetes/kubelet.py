@@ -258,6 +258,9 @@ class Kubelet:
         self.is_over = threading.Event()
 
     def __enter__(self):
+        # Otherwise a bridge takes the lowest address of its links. When that changes with a
+        # new pod, the others do not reach the name server until their ARP entries expire.
+        self.network.run("ip", "link", "set", "br0", "address", "02:00:00:00:00:01")
         self.names = socket.socket(type=socket.SOCK_DGRAM)
         self.names.bind((GATEWAY, 53))
         self.names.settimeout(0.2)
