@@ -52,6 +52,10 @@ bool startup_awaits_clocks(const struct raftnode *rn, uint64_t since);
  * writes have to wait for the clocks of the members. */
 bool startup_holds_writes(const struct raftnode *rn);
 
+/* Return whether the node still applies its log, or catches up with a leader.
+ * Requests would then wait longer than at other members. */
+bool startup_is_behind(const struct raftnode *rn);
+
 /* Finish the held requests that need not wait any longer. Call this in each
  * step of the Ready loop, until the start is over and no request is held. */
 void startup_step(struct raftnode *rn);

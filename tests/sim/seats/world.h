@@ -57,7 +57,7 @@ struct drive {
     bool has_lost_log; /* an accident has left only its snapshots */
     bool has_left;     /* the directory has left its place */
     bool is_copy;      /* the original is still in use elsewhere */
-    bool is_diverged;  /* has writes that the cluster has lost */
+    bool is_diverged;  /* has data that a limit of the design excuses */
 };
 
 /* The far end of a stream, which is closed once the life of that node ends. */
@@ -384,7 +384,8 @@ void check_files(struct computer *c);
 /* The node has confirmed a write. */
 void check_confirmed(struct computer *c, struct write write);
 
-/* Return whether the store of the node has all confirmed writes. */
+/* Return whether the store of the node has all confirmed writes. Fails if it
+ * lacks one although it has reached its revision. */
 bool check_has_all(struct computer *c);
 
 bool check_is_member(const struct cluster *cl, uint64_t id);
