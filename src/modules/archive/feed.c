@@ -7,7 +7,7 @@
 #include "src/machine/steps.h"
 #include "src/machine/times.h"
 
-#define LINES_MAX    (4 * MiB) /* size of the lines at which the feed is full */
+#define LINES_MAX    (6 * MiB) /* size of the lines at which the feed is full */
 #define TAKE_CHANGES 1024      /* maximum number of changes read in one turn */
 
 static bool is_full(const struct feed *f)

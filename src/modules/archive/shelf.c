@@ -26,8 +26,8 @@
 
 /* Sizes of waiting lines from which compression is quicker, or is left out, so
  * that the archive keeps up with the cluster. */
-#define QUICK_BYTES  (5 * MiB / 4)
-#define STORED_BYTES (3 * MiB)
+#define QUICK_BYTES  (4 * MiB)
+#define STORED_BYTES (6 * MiB)
 
 /* --- the notes, and the share of the archive --- */
 
@@ -213,14 +213,14 @@ static void put_member(struct buf *out, struct bytes text,
     (void)gzip_end(&gzip);
 }
 
-void shelf_compress(struct buf *body, struct bytes lines)
+void shelf_compress(const struct shelf *s, struct buf *body, struct bytes lines)
 {
-    /* A body that has begun belongs to a large revision, and stays in memory
-     * until its end. */
-    enum gzip_effort effort = lines.len < QUICK_BYTES || body->len > 0
-                                  ? GZIP_SMALL
-                              : lines.len < STORED_BYTES ? GZIP_QUICK
-                                                         : GZIP_STORED;
+    /* Lines wait for a bucket because its network is slow. A body that has
+     * begun stays in memory until the end of its revision. */
+    bool is_tight = depot_is_url(s->depot->location) || body->len > 0;
+    enum gzip_effort effort = is_tight || lines.len < QUICK_BYTES ? GZIP_SMALL
+                              : lines.len < STORED_BYTES          ? GZIP_QUICK
+                                                                  : GZIP_STORED;
     struct buf text;
     struct line l;
 

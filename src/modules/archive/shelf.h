@@ -62,7 +62,8 @@ void shelf_check_last(const struct shelf *s, struct depot_listing *l,
 void shelf_sweep(const struct shelf *s, const char *folder);
 
 /* Append the lines from line_pack to `body`, as compressed JSON. */
-void shelf_compress(struct buf *body, struct bytes lines);
+void shelf_compress(const struct shelf *s, struct buf *body,
+                    struct bytes lines);
 
 /* Write a file of changes from the text of its head and the result of
  * shelf_compress. Sets the sizes and the checksum in *file, like the two

@@ -214,7 +214,7 @@ TEST(test_a_large_revision)
 {
     struct archive_rig *r = archive_rig_begin(28, 0);
     uint8_t *value = xcalloc(1, MiB);
-    struct txn_op ops[6];
+    struct txn_op ops[7];
     struct command c = {.kind = COMMAND_TXN,
                         .txn.success = {ops, ARRAY_LEN(ops)}};
     uint64_t before;
@@ -222,7 +222,7 @@ TEST(test_a_large_revision)
     for (size_t i = 0; i < ARRAY_LEN(ops); i++) {
         ops[i] =
             (struct txn_op){.kind = TXN_OP_PUT,
-                            .put = {.key = {(const uint8_t *)"/abcdef", i + 2},
+                            .put = {.key = {(const uint8_t *)"/abcdefg", i + 2},
                                     .value = {value, MiB}}};
     }
     pass(r, 8, 0);
@@ -693,6 +693,37 @@ static size_t count_files(const struct archive_rig *r)
     vfs_names_release(&names);
     xfree(folder);
     return n;
+}
+
+/* A program copies the archive while it is written, each file only once, as
+ * rclone does. The copy has every state. */
+TEST(test_a_copy_of_a_live_archive)
+{
+    struct archive_rig *r = archive_rig_begin(32, 0);
+    struct sim_vfs *copy = sim_vfs_new();
+    struct sim_vfs *disk = r->disk;
+    size_t n_copied[2] = {0, 0};
+    const char *path;
+
+    for (int i = 0; i < 12; i++) {
+        pass(r, 1, i < 9 ? 2 : 0);
+        for (size_t is_base = 0; is_base < 2; is_base++) {
+            while ((path = archive_rig_file(r, is_base, n_copied[is_base]))) {
+                size_t len;
+                uint8_t *content = sim_vfs_get(disk, path, &len);
+
+                sim_vfs_put(copy, path, (struct bytes){content, len});
+                xfree(content);
+                n_copied[is_base]++;
+            }
+        }
+    }
+    assert_int_equal(sim_vfs_hash(copy, "archive"),
+                     sim_vfs_hash(disk, "archive"));
+    r->disk = copy;
+    assert_int_equal(archive_rig_check(r, START, r->n, false), r->n - START);
+    r->disk = disk;
+    sim_vfs_free(copy);
 }
 
 /* The parts of a joined file remain for a while, for those who copy them. */

@@ -160,9 +160,9 @@ static struct sim_vfs *restored_disk(void)
     sim_node_init(&n, 1, &(struct sim_node_hooks){0});
     sim_restore(&n, &b, 1, RIG_BEGIN * UINT64_C(1000000));
     disk = sim_vfs_clone(n.disk);
-    sim_vfs_put(disk, "snap/archive.json",
-                text_bytes("{\"parent\":{\"cluster\":\"" SHOP
-                           "\",\"revision\":7}}\n"));
+    sim_vfs_put(
+        disk, "snap/archive.json",
+        text_bytes("{\"parent\":{\"cluster\":\"" SHOP "\",\"revision\":7}}\n"));
     sim_node_release(&n);
     kvstore_free(b.store);
     return disk;
