@@ -214,7 +214,7 @@ TEST(test_a_large_revision)
 {
     struct archive_rig *r = archive_rig_begin(28, 0);
     uint8_t *value = xcalloc(1, MiB);
-    struct txn_op ops[7];
+    struct txn_op ops[10];
     struct command c = {.kind = COMMAND_TXN,
                         .txn.success = {ops, ARRAY_LEN(ops)}};
     uint64_t before;
@@ -222,7 +222,7 @@ TEST(test_a_large_revision)
     for (size_t i = 0; i < ARRAY_LEN(ops); i++) {
         ops[i] =
             (struct txn_op){.kind = TXN_OP_PUT,
-                            .put = {.key = {(const uint8_t *)"/abcdefg", i + 2},
+                            .put = {.key = {(const uint8_t *)"/abcdefghij", i + 2},
                                     .value = {value, MiB}}};
     }
     pass(r, 8, 0);
