@@ -201,6 +201,9 @@ static void check_own(struct archive *a, struct archive_files *files)
         const struct archive_file *f = &own.f;
         struct archive_file *found = find_own(a, files, &own);
 
+        if (found != NULL && found->size != f->size) {
+            found->size = 0; /* also if its deletion has failed */
+        }
         if (own.delete_ms != 0 || own.n_listings == a->n_listings ||
             (found != NULL && found->size == f->size)) {
             has_older |= own.delete_ms == 0 && !f->is_base;
@@ -208,7 +211,6 @@ static void check_own(struct archive *a, struct archive_files *files)
             continue;
         }
         if (found != NULL) {
-            found->size = 0;
             own.delete_ms = a->now_ms + 1;
             a->files[n++] = own;
         }
