@@ -70,7 +70,8 @@ static uint64_t check_moment(struct archiving *g, struct archive_moment at,
                          revision);
         }
     }
-    if (rc < 0 && !p->is_failing && (is_due || !place_may_refuse(p, rc))) {
+    if (rc < 0 && !p->is_failing &&
+        ((is_due && !place_offers(p, &at, &got)) || !place_may_refuse(p, rc))) {
         checker_fail(s->checker, "I43",
                      "revision %" PRIu64 " of the archive cannot be read: %s",
                      revision, em.text);
@@ -211,6 +212,7 @@ void archives_end(struct sim *s)
         struct archiving *g = s->machines[id].archive;
 
         if (g != NULL) {
+            place_clean_up(g->archivist.place);
             g->skipped_ms += g->archivist.place->has_lost_files
                                  ? PLACE_NOTICED_S * 1000
                                  : RETRY_MS;

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "src/base/text.h"
 #include "src/machine/machine.h"
 #include "src/machine/steps.h"
 #include "src/node/state.h"
@@ -290,6 +291,9 @@ void archivist_close(struct archivist *g)
 
 void archivist_end(struct archivist *g, uint64_t n_calls)
 {
+    struct medium *v =
+        g->place->away.disk != NULL ? &g->place->away : &g->place->v;
+
     tell(g, "ends", "");
     g->access.n_left = n_calls + 1;
     for (size_t i = 0; i < ARRAY_LEN(g->held); i++) {
@@ -297,6 +301,10 @@ void archivist_end(struct archivist *g, uint64_t n_calls)
             g->held[i].work(g->held[i].arg);
         }
         g->held[i] = (struct sim_work){0};
+    }
+    for (size_t i = 0; i < v->n && g->a.folder != NULL; i++) {
+        v->files[i].is_orphan |=
+            text_starts_with(text_bytes(v->files[i].name), g->a.folder);
     }
     if (g->a.is_mark_pending) {
         raftnode_cancel(g->n->node, &g->a.mark.base);

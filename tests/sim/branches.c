@@ -442,6 +442,7 @@ static void finish(struct branching *b)
     struct place *p = &b->w.place;
 
     place_heal(p);
+    place_clean_up(p);
     for (int i = 0; i < CALM_S; i++) {
         if (p->has_lost_files && i < 8 && i % 2 == 0) {
             skip(b, i == 0 || i == 6 ? PLACE_NOTICED_S : 60);

@@ -90,6 +90,24 @@ static bool is_before_gap(const struct place *p, const struct record *a,
     return end != 0 && begin != UINT64_MAX && end < begin;
 }
 
+/* Return the earliest time in the names of the files of a history. The archive
+ * cannot know that it was restored before. */
+static int64_t first_time(const struct place *p, const struct record *of)
+{
+    int64_t first = INT64_MAX;
+
+    for (size_t i = 0; i < p->v.n; i++) {
+        const struct place_file *f = &p->v.files[i];
+        int64_t since = f->f.since != 0 ? f->f.since : f->f.until;
+
+        if (f->fate == FATE_PRESENT && since != 0 && since < first &&
+            is_of_record(of, f)) {
+            first = since;
+        }
+    }
+    return first == INT64_MAX || first < of->founded ? of->founded : first;
+}
+
 /* --- the right answers --- */
 
 static struct judge_state find_answer(const struct reading *r,
@@ -123,7 +141,7 @@ static struct judge_state answer_of(const struct reading *r,
         }
     }
     if (of->parent != NULL && !is_last(at) &&
-        (at->second != 0 ? at->second <= of->founded
+        (at->second != 0 ? at->second <= first_time(r->place, of)
                          : at->revision < of->states[0].point.revision)) {
         return find_answer(r, (struct judge_state){of->parent, of->restored});
     }
@@ -287,8 +305,9 @@ static bool is_due(const struct reading *r, const struct place_file *f)
 static void check_refusal(const struct reading *r, const struct place_file *f,
                           int rc, const struct errmsg *em)
 {
-    if (!r->place->is_failing &&
-        (!place_may_refuse(r->place, rc) || (f != NULL && is_due(r, f)))) {
+    if (!r->place->is_failing && (!place_may_refuse(r->place, rc) ||
+                                  (f != NULL && is_due(r, f) &&
+                                   !place_offers(r->place, r->at, r->got)))) {
         fail(r, "is refused: ", em->text);
     }
 }

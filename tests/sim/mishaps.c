@@ -183,6 +183,21 @@ const char *place_harm(struct place *p)
     }
 }
 
+void place_clean_up(struct place *p)
+{
+    for (size_t i = 0; i < p->v.n; i++) {
+        const struct place_file *f = &p->v.files[i];
+        struct buf rest;
+
+        buf_init(&rest, BUF_UNLIMITED);
+        if (f->fate == FATE_DESTROYED && (f->is_orphan || p->is_bucket) &&
+            place_get(p, f->name, &rest)) {
+            place_remove(p, f->name);
+        }
+        buf_release(&rest);
+    }
+}
+
 void place_make_folder(struct place *p, const char *cluster)
 {
     char *path = vfs_join(PLACE_DIR, cluster);

@@ -344,6 +344,24 @@ int place_read(struct place *p, const struct archive_query *q,
     return rc;
 }
 
+bool place_offers(struct place *p, const struct archive_moment *at,
+                  const struct archive_state *refusal)
+{
+    bool has = false;
+
+    for (size_t i = 0; i < refusal->n_choices && p->has_lost_files && !has;
+         i++) {
+        const char *dir = refusal->choices[i].dir + strlen(place_location(p));
+        struct archive_query q = {.dir = *dir == '/' ? dir + 1 : NULL,
+                                  .at = *at};
+        struct archive_state got;
+
+        has = place_read(p, &q, &got, NULL) == 0;
+        archive_state_release(&got);
+    }
+    return has;
+}
+
 bool place_may_refuse(const struct place *p, int rc)
 {
     return rc == ERR_NOT_FOUND || rc == -ENOENT ||

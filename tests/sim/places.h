@@ -42,6 +42,7 @@ struct place_file {
     struct spot to;
     struct buf content;
     enum fate fate;
+    bool is_orphan; /* the process that wrote it has ended */
     int64_t written_s;
     uint64_t keep_s;             /* --archive-for of its writer */
     const struct record *record; /* of its cluster; only in branches.c */
@@ -142,6 +143,11 @@ void place_remove(struct place *p, const char *name);
 MUST_CHECK int place_read(struct place *p, const struct archive_query *q,
                           struct archive_state *out, struct errmsg *em);
 
+/* Return whether a refusal offers a path that has the moment, and may do so
+ * because lost files no longer show which folders belong together. */
+bool place_offers(struct place *p, const struct archive_moment *at,
+                  const struct archive_state *refusal);
+
 /* Return whether a place that works may refuse a moment with this error. */
 bool place_may_refuse(const struct place *p, int rc);
 
@@ -156,6 +162,11 @@ const char *place_harm(struct place *p);
 
 /* End the faults. Destroyed files do not return, but the share does. */
 void place_heal(struct place *p);
+
+/* Remove the shortened files that no process checks any more, as an operator
+ * does after `raftexample archive` has reported them. Only its writer knows the
+ * size of a file, and in a bucket it may have handed over its work. */
+void place_clean_up(struct place *p);
 
 /* Do what the alarm of a member asks for if the share is lost for good. */
 void place_make_folder(struct place *p, const char *cluster);

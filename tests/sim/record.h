@@ -40,6 +40,7 @@ struct record {
     const struct record *parent; /* borrowed; NULL unless it was restored */
     size_t restored;             /* index of the state in `parent` */
     int64_t founded;             /* time of the founding or the restore */
+    bool is_running;
     struct record_state *states;
     size_t n_states;
     size_t states_cap;

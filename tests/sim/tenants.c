@@ -81,6 +81,20 @@ static void on_put(struct archivist *g, struct place_file *f)
     }
 }
 
+/* Return whether the cluster of `f` has written nothing for its period. */
+static bool seems_ended(const struct place *p, const struct place_file *f)
+{
+    for (size_t i = 0; i < p->v.n; i++) {
+        const struct place_file *it = &p->v.files[i];
+
+        if (it->record == f->record && it->fate == FATE_PRESENT &&
+            it->f.until + (int64_t)f->keep_s >= p->bucket.now_s) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void on_expired(struct archivist *g, const struct place_file *f)
 {
     const struct tenant *t = tenant_of(g);
@@ -96,6 +110,11 @@ static void on_expired(struct archivist *g, const struct place_file *f)
                      "%s is deleted at %" PRIi64
                      ", but is to be kept for %" PRIu64 " s",
                      f->name, wall_of(t), f->keep_s);
+    }
+    /* Such a cluster loses its last base, and must notice that. */
+    if (f->record != t->record && f->record->is_running &&
+        seems_ended(g->place, f)) {
+        g->place->has_failed = g->place->has_lost_files = true;
     }
 }
 
@@ -247,6 +266,7 @@ static void turn(struct tenant *t)
 void tenant_start(struct tenant *t)
 {
     set_clocks(t);
+    t->record->is_running = true;
     for (uint64_t id = 1; id <= t->n; id++) {
         if (!is_up(t, id)) {
             sim_start_now(&t->c, id, false);
@@ -288,6 +308,7 @@ void tenant_stop(struct tenant *t, bool is_crash)
             stop_member(t, id, is_crash);
         }
     }
+    t->record->is_running = false;
 }
 
 void tenant_lose_member(struct tenant *t, bool is_crash)
