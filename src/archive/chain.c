@@ -163,7 +163,6 @@ static void pass_line(struct chain *c, struct line *l)
         c->users = (struct line){.revision = l->revision, .second = l->second};
     }
     c->before = c->at;
-    c->source = c->h->files[c->index];
     if (c->is_joined && l->kind != LINE_MARK && !l->is_followed) {
         c->at = c->lines.at;
         c->is_wrong = false;

@@ -17,10 +17,9 @@ struct chain {
     uint8_t *marks; /* for each file of `h`: how far it was used; owned */
     size_t index;   /* index of the open file in `h`, or SIZE_MAX */
     struct file_lines lines;
-    bool is_joined;                    /* the open file has reached `at` */
-    const struct history_file *source; /* file of the last line, or NULL */
-    struct line users;                 /* time and revision of the last users */
-    size_t users_folder;               /* folder of `users` */
+    bool is_joined;      /* the open file has reached `at` */
+    struct line users;   /* time and revision of the last users */
+    size_t users_folder; /* folder of `users` */
 
     struct errmsg damage; /* about the first file that was damaged, or empty */
     /* The lines contradict a checksum or the store, and no other file has

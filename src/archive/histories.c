@@ -45,7 +45,7 @@ static void choose_times(const struct histories *all, struct archive_history *h)
         if ((in->has_head || f->is_old) &&
             (*best == NULL || f->to.revision > ends[f->is_old] ||
              (f->to.revision == ends[f->is_old] &&
-              age_of_list(c) > age_of_list(*best)))) {
+              age_of_list(c) >= age_of_list(*best)))) {
             *best = c;
             ends[f->is_old] = f->to.revision;
         }
@@ -212,8 +212,10 @@ static void link_parent(struct histories *all, size_t child)
 /* Return whether a client may have written to the cluster since its restore. */
 static bool has_writes(struct histories *all, const struct archive_history *h)
 {
-    bool has = h->first->f.is_old ? !h->first->ends.begins
-                                  : !point_is_first(h->first->f.from);
+    /* The first revision of a restored cluster had no time in the old form. */
+    bool has = h->first->f.is_old
+                   ? !h->first->ends.begins || h->first->f.since != 0
+                   : !point_is_first(h->first->f.from);
     uint64_t read = h->first->f.from.revision;
 
     for (size_t i = 0; !has && i < h->n_files; i++) {

@@ -228,7 +228,7 @@ static bool load_base(struct reading *r, struct history_file *b)
         kvstore_free(store);
         return false;
     }
-    r->base = b;
+    r->source = r->base = b;
     use_store(r, store, b->f.to, false);
     return true;
 }
@@ -249,6 +249,7 @@ static bool load_first(struct reading *r)
         kvstore_begin_revisions(store);
     }
     r->base = NULL;
+    r->source = h->first;
     use_store(r, store, h->first->f.from, is_partial);
     return true;
 }
@@ -283,6 +284,7 @@ static void apply_event(struct reading *r, const struct line *l,
         chain_reject(&r->lines);
         return;
     }
+    r->source = reading_history(r)->files[r->lines.index];
     if (is_doubtful) {
         add_doubt(&r->at_doubt, l);
     } else if (order == BEFORE) {
@@ -343,10 +345,6 @@ static void apply_lines(struct reading *r, uint64_t limit)
  * last, and whether a file was damaged. */
 static void end_lines(struct reading *r)
 {
-    const struct history_file *last = r->lines.source != NULL ? r->lines.source
-                                      : r->base != NULL
-                                          ? r->base
-                                          : reading_history(r)->first;
     struct archive_state *out = r->out;
 
     playback_end(&r->playback);
@@ -358,7 +356,8 @@ static void end_lines(struct reading *r)
         (void)buf_printf(&out->notes, "%s\n", r->lines.damage.text);
     }
     xfree(out->folder);
-    out->folder = histories_path(r->all, r->all->folders[last->folder].name);
+    out->folder =
+        histories_path(r->all, r->all->folders[r->source->folder].name);
 }
 
 /* --- the end of the archive --- */

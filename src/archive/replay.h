@@ -29,6 +29,7 @@ struct reading {
     struct archive_state *out;
 
     struct history_file *base; /* from which out->store was made, or NULL */
+    const struct history_file *source; /* the last file that was applied */
     struct chain lines;
     struct playback playback;
     bool is_reached;       /* there is a change after `at` */

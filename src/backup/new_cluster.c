@@ -20,14 +20,12 @@
 #include "src/backup/progress_bar.h"
 #include "src/base/alloc.h"
 #include "src/base/endian.h"
-#include "src/base/json.h"
 #include "src/base/log.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
 #include "src/members/members.h"
 #include "src/node/notes.h"
 #include "src/node/persist.h"
-#include "src/os/time_text.h"
 #include "src/os/vfs.h"
 #include "src/server/advice.h"
 #include "wal/inspect.h"
@@ -260,29 +258,17 @@ static int note_parent(const struct new_cluster *c, const struct options *o,
 {
     const struct new_cluster_parent *p = &c->parent;
     char *path = vfs_join(o->snap_dir, "archive.json");
-    char time[TIME_TEXT_SIZE];
-    struct buf text;
-    int rc;
+    char *text =
+        xasprintf("{\"parent\":{\"cluster\":\"%s\",\"revision\":%" PRIu64
+                  ",\"sum\":\"%016" PRIx64 "\"}}\n",
+                  p->cluster, kvstore_revision(c->store), p->sum);
+    int rc = vfs_unlink(c->fs, path);
 
-    buf_init(&text, BUF_UNLIMITED);
-    (void)buf_printf(&text,
-                     "{\"parent\":{\"cluster\":\"%s\",\"revision\":%" PRIu64,
-                     p->cluster, kvstore_revision(c->store));
-    if (p->folder != NULL) {
-        (void)buf_append_str(&text, ",\"folder\":");
-        (void)json_put_text(&text, p->folder);
-    }
-    if (p->second != 0) {
-        time_text_print(p->second, time);
-        (void)buf_printf(&text, ",\"time\":\"%s\"", time);
-    }
-    (void)buf_append_str(&text, "}}\n");
-    rc = vfs_unlink(c->fs, path);
     if (p->cluster[0] != '\0' && (rc == 0 || rc == -ENOENT)) {
-        rc = note_write_text(c->fs, path, buf_cstr(&text), true);
+        rc = note_write_text(c->fs, path, text, true);
     }
     rc = rc < 0 && rc != -ENOENT ? errmsg_set(em, rc, "write %s", path) : 0;
-    buf_release(&text);
+    xfree(text);
     xfree(path);
     return rc;
 }

@@ -15,8 +15,9 @@ struct vfs;
 /* The old cluster whose data a new cluster has received. */
 struct new_cluster_parent {
     char cluster[CLUSTER_ID_TEXT_SIZE]; /* empty if it is unknown */
-    const char *folder; /* folder of the archive that was restored, or NULL */
-    int64_t second;     /* time of the last change, or 0 */
+    /* Checksum of the point whose keys and users the new cluster has
+     * (src/kv/point.h), or 0. */
+    uint64_t sum;
 };
 
 struct new_cluster {

@@ -107,15 +107,6 @@ static void propose(const struct archive_state *s,
                               "with");
 }
 
-static void set_parent(const struct archive_state *s, struct new_cluster *c)
-{
-    const char *name = s->folder == NULL ? NULL : strrchr(s->folder, '/');
-
-    memcpy(c->parent.cluster, s->cluster, sizeof(c->parent.cluster));
-    c->parent.folder = name == NULL ? NULL : name + 1;
-    c->parent.second = s->second;
-}
-
 static int write_member(const struct archive_state *s,
                         const struct archive_query *q,
                         const struct command_line *typed,
@@ -139,7 +130,8 @@ static int write_member(const struct archive_state *s,
     describe(s, q, typed, &moment);
     c.moment = buf_cstr(&moment);
     if (s->dir != NULL) {
-        set_parent(s, &c);
+        memcpy(c.parent.cluster, s->cluster, sizeof(c.parent.cluster));
+        c.parent.sum = typed->without_users ? 0 : s->sum;
         propose(s, &q->at, typed, o, &next);
         c.next = buf_cstr(&next);
     }

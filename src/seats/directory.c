@@ -565,7 +565,7 @@ int seat_dir_restore(struct seat_dir *d, const char *url,
                             .index = max_u64(s->revision, 1),
                             .term = 1,
                             .stage = CLUSTER_FORMING,
-                            .parent.second = s->second};
+                            .parent.sum = s->sum};
 
     time_text_print(s->until != 0 ? s->until : s->second, time);
     log_warn(d->cfg.lg, "restoring the state of %s; later writes are lost",
@@ -575,8 +575,6 @@ int seat_dir_restore(struct seat_dir *d, const char *url,
                  s->later.n_revisions, s->later.dir);
     }
     memcpy(c.parent.cluster, s->cluster, sizeof(s->cluster));
-    c.parent.folder = s->folder == NULL ? NULL : strrchr(s->folder, '/');
-    c.parent.folder = c.parent.folder == NULL ? NULL : c.parent.folder + 1;
     return begin_with(d, &c, 1, &(struct cluster_identity){0},
                       &(struct raftnode_peer){1, url}, 1, em);
 }
