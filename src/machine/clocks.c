@@ -24,6 +24,7 @@
  * time. */
 #define START_MS 30000
 
+/* The only member waits this long for its clock to return after a step. */
 #define STEP_MS 600000
 
 /* Clocks that differ by at most this much still give a certain time. */
