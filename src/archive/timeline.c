@@ -41,10 +41,12 @@ static void set_time(struct loading *l, int64_t earliest, int64_t latest)
     revision_times_set_time(o, clock_time_pack(&t), TERM, l->last_origin);
 }
 
-static void add_origin(struct loading *l, uint64_t revision, struct bytes by)
+static void add_origin(struct loading *l, uint64_t revision,
+                       const struct line *line)
 {
     if (l->out->origins.second != 0 && revision > l->last_origin) {
-        revision_times_add(&l->out->origins, revision, by, false);
+        revision_times_add(&l->out->origins, revision, line->by,
+                           line->is_expired);
         l->last_origin = revision;
     }
 }
@@ -56,7 +58,7 @@ static void on_change(void *arg, const struct kv_change *c,
     struct loading *l = arg;
 
     set_time(l, line->second, line->latest);
-    add_origin(l, c->revision, line->by);
+    add_origin(l, c->revision, line);
 }
 
 /* Limit the memory of the store. Before q->revision is loaded, forgets old
@@ -146,7 +148,7 @@ static void begin_again(struct loading *l, size_t history,
     l->last_origin = 0;
     if (second != 0) {
         set_time(l, second, second);
-        add_origin(l, from.revision, (struct bytes){0});
+        add_origin(l, from.revision, &(struct line){0});
     }
     open_lines(l, history, from);
 }
@@ -160,7 +162,7 @@ static void enter_child(struct loading *l, size_t history, struct point from)
 
     if (l->until != 0) {
         set_time(l, l->until, began > l->until ? began : l->until);
-        add_origin(l, from.revision, (struct bytes){0});
+        add_origin(l, from.revision, &(struct line){0});
     }
     open_lines(l, history, from);
 }

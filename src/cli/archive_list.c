@@ -14,14 +14,9 @@
 
 #define LOCAL ((struct time_zone){.is_local = true})
 
-struct listing {
-    bool verifies;
-    bool is_damaged;
-    struct histories all;
-};
-
 /* What `raftexample archive` prints about one history of changes. */
 struct entry {
+    const struct histories *all;
     const struct archive_history *h;
     size_t index;
     struct archive_spans spans;
@@ -29,34 +24,6 @@ struct entry {
     bool has_last;
     struct buf problems; /* texts with newlines */
 };
-
-static void look(struct listing *l, size_t index, struct entry *e)
-{
-    struct archive_query q = {
-        .fs = vfs_posix(), .dir = l->all.items[index].dir, .zone = LOCAL};
-    struct errmsg em;
-
-    *e = (struct entry){.h = &l->all.items[index], .index = index};
-    buf_init(&e->problems, BUF_UNLIMITED);
-    spans_find(&l->all, index, &e->spans);
-    e->has_last = archive_read(&q, &e->last, &em) == 0;
-    if (!e->has_last) {
-        (void)buf_printf(&e->problems, "%s\n", em.text);
-    }
-    if (l->verifies) {
-        histories_verify(&l->all, index, &e->problems);
-    } else {
-        (void)buf_append(&e->problems, e->last.notes.data, e->last.notes.len);
-    }
-    l->is_damaged |= e->problems.len > 0;
-}
-
-static void release(struct entry *e)
-{
-    spans_release(&e->spans);
-    archive_state_release(&e->last);
-    buf_release(&e->problems);
-}
 
 /* --- description of an archive as text --- */
 
@@ -66,35 +33,28 @@ static const char *print_time(int64_t second, char out[TIME_TEXT_ZONE_SIZE])
                        : time_text_print_in(second, LOCAL, out);
 }
 
-static void put_moments(struct buf *b, const struct entry *e)
-{
-    struct buf ranges;
-
-    buf_init(&ranges, BUF_UNLIMITED);
-    spans_print(&e->spans, LOCAL, &ranges);
-    if (ranges.len > 0) {
-        (void)buf_printf(b, "  any second from %s\n", buf_cstr(&ranges));
-    }
-    buf_release(&ranges);
-}
-
-static void put_text(struct buf *b, const struct listing *l,
-                     const struct entry *e)
+static void put_text(struct buf *b, const struct entry *e)
 {
     const struct archive_history *h = e->h;
     char time[TIME_TEXT_ZONE_SIZE];
+    struct buf times;
 
     (void)buf_printf(b, "%s%s%s", h->name == NULL ? "cluster" : h->name,
                      h->cluster[0] == '\0' ? "" : " ", h->cluster);
-    histories_print_members(&l->all, e->index, b);
+    histories_print_members(e->all, e->index, b);
     (void)buf_append_byte(b, '\n');
     if (h->parent != NO_HISTORY) {
         (void)buf_printf(b, "  made from %s, began at %s%s\n",
-                         l->all.items[h->parent].dir,
+                         e->all->items[h->parent].dir,
                          print_time(h->began, time),
                          h->is_trial ? ", without writes since then" : "");
     }
-    put_moments(b, e);
+    buf_init(&times, BUF_UNLIMITED);
+    spans_print(&e->spans, LOCAL, &times);
+    if (times.len > 0) {
+        (void)buf_printf(b, "  any second from %s\n", buf_cstr(&times));
+    }
+    buf_release(&times);
     if (e->has_last) {
         (void)buf_printf(
             b, "  last state: revision %" PRIu64 ", written at %s, %zu keys\n",
@@ -135,15 +95,15 @@ static void put_time(struct buf *b, const char *name, int64_t second)
     }
 }
 
-static void put_urls(struct buf *b, const struct listing *l, size_t index)
+static void put_urls(struct buf *b, const struct entry *e)
 {
-    const struct file_head *f = histories_next_member(&l->all, index, 0);
+    const struct file_head *f = histories_next_member(e->all, e->index, 0);
 
     (void)buf_append_str(b, ",\"urls\":[");
     for (const char *comma = ""; f != NULL; comma = ",") {
         (void)buf_append_str(b, comma);
         (void)json_put_text(b, f->urls);
-        f = histories_next_member(&l->all, index, f->member);
+        f = histories_next_member(e->all, e->index, f->member);
     }
     (void)buf_append_byte(b, ']');
 }
@@ -178,8 +138,7 @@ static void put_problems(struct buf *b, const struct buf *problems)
     (void)buf_append_byte(b, ']');
 }
 
-static void put_json(struct buf *b, const struct listing *l,
-                     const struct entry *e)
+static void put_json(struct buf *b, const struct entry *e)
 {
     const struct archive_history *h = e->h;
 
@@ -187,9 +146,9 @@ static void put_json(struct buf *b, const struct listing *l,
     (void)json_put_text(b, h->dir);
     put_member(b, "cluster", h->cluster);
     put_member(b, "name", h->name);
-    put_urls(b, l, e->index);
+    put_urls(b, e);
     if (h->parent != NO_HISTORY) {
-        put_member(b, "parent", l->all.items[h->parent].dir);
+        put_member(b, "parent", e->all->items[h->parent].dir);
     }
     put_time(b, "began", h->began);
     put_spans(b, &e->spans);
@@ -222,29 +181,51 @@ static size_t nth_begun(const struct histories *all, size_t n)
     return 0;
 }
 
+/* Print a history, and return whether it has problems. */
+static bool print_history(const struct command_line *c, struct histories *all,
+                          size_t index)
+{
+    struct entry e = {.all = all, .h = &all->items[index], .index = index};
+    const struct archive_query q = {
+        .fs = vfs_posix(), .dir = e.h->dir, .zone = LOCAL};
+    struct errmsg em;
+    struct buf b;
+
+    buf_init(&b, BUF_UNLIMITED);
+    buf_init(&e.problems, BUF_UNLIMITED);
+    spans_find(all, index, &e.spans);
+    e.has_last = archive_read(&q, &e.last, &em) == 0;
+    if (!e.has_last) {
+        (void)buf_printf(&e.problems, "%s\n", em.text);
+    }
+    if (c->verify) {
+        histories_verify(all, index, &e.problems);
+    } else {
+        (void)buf_append(&e.problems, e.last.notes.data, e.last.notes.len);
+    }
+    bool has_problems = e.problems.len > 0;
+
+    (c->json ? put_json : put_text)(&b, &e);
+    (void)fwrite(b.data, 1, b.len, stdout);
+    spans_release(&e.spans);
+    archive_state_release(&e.last);
+    buf_release(&e.problems);
+    buf_release(&b);
+    return has_problems;
+}
+
 int archive_run(const struct command_line *c, struct errmsg *em)
 {
-    const char *dir = c->words[0];
-    struct listing l = {.verifies = c->verify};
-    int rc = histories_open(vfs_posix(), NULL, dir, &l.all, em);
+    struct histories all;
+    int rc = histories_open(vfs_posix(), NULL, c->words[0], &all, em);
 
-    for (size_t i = 0; rc == 0 && i < l.all.n; i++) {
-        struct entry e;
-        struct buf b;
-
-        buf_init(&b, BUF_UNLIMITED);
-        look(&l, nth_begun(&l.all, i), &e);
-        (c->json ? put_json : put_text)(&b, &l, &e);
-        (void)fwrite(b.data, 1, b.len, stdout);
-        release(&e);
-        buf_release(&b);
+    if (rc == 0 && all.n == 0) {
+        rc = errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", c->words[0]);
     }
-    if (rc == 0) {
-        rc = l.all.n > 0
-                 ? l.verifies && l.is_damaged
-                 : errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", dir);
+    for (size_t i = 0; rc >= 0 && i < all.n; i++) {
+        rc |= print_history(c, &all, nth_begun(&all, i)) && c->verify;
     }
-    (void)fprintf(stderr, "%s", buf_cstr(&l.all.notes));
-    histories_release(&l.all);
+    (void)fprintf(stderr, "%s", buf_cstr(&all.notes));
+    histories_release(&all);
     return rc;
 }

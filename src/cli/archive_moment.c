@@ -127,13 +127,6 @@ int archive_moment_report(const struct command_line *c,
     return rc;
 }
 
-int archive_moment_read(const struct command_line *c,
-                        const struct archive_query *q,
-                        struct archive_state *out, struct errmsg *em)
-{
-    return archive_moment_report(c, out, archive_read(q, out, em), em);
-}
-
 void archive_moment_describe(const struct command_line *c,
                              const struct archive_state *s, struct buf *b)
 {

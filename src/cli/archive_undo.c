@@ -86,13 +86,6 @@ static void set_version(struct version *v, const struct kv_pair *pair)
 
 /* --- finding the changed keys in an archive --- */
 
-/* Return whether the archive lacks the previous value of a changed key. Its
- * first changes may be older than its first backup of all keys. */
-static bool lacks_value(const struct kv_change *c)
-{
-    return !c->has_before && (c->is_deletion || c->pair.numbers.version > 1);
-}
-
 static struct changed_key *find_key(struct archive_undo *u,
                                     const struct kv_change *c)
 {
@@ -134,7 +127,10 @@ static void take_change(void *arg, const struct kv_change *c, int64_t second,
     if (!key_prefix_covers(&u->prefix, c->pair.key)) {
         return;
     }
-    u->unknown = lacks_value(c) ? c->revision : u->unknown;
+    /* The first changes of an archive may be older than its first base. */
+    if (!c->has_before && (c->is_deletion || c->pair.numbers.version > 1)) {
+        u->unknown = c->revision;
+    }
     k = find_key(u, c);
     k->ends_selected = is_selected(&u->undo.period.filter, k, c, second, by);
     k->has_selected |= k->ends_selected;
@@ -165,7 +161,6 @@ static void forget(struct archive_undo *u)
     map_release(&u->map);
     map_init(&u->map, key_of, 0);
     archive_state_release(&u->state);
-    u->state = (struct archive_state){0};
 }
 
 /* Return the current point of the member at `to`. Its sum is 0 if the member
@@ -210,8 +205,8 @@ static int read_changes(struct archive_undo *u, const char *cluster,
         rc = archive_read(&q, &u->state, em);
         is_behind = s->is_behind || (rc == 0 && s->revision < revision);
     }
-    if (rc < 0) {
-        return archive_moment_report(u->undo.c, s, rc, em);
+    if (archive_moment_report(u->undo.c, s, rc, em) < 0) {
+        return rc;
     }
     if (is_behind) {
         return errmsg_text(em, ERR_NOT_FOUND,

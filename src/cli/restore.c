@@ -74,12 +74,10 @@ static void describe(const struct archive_state *s,
                                         "any writes after this time are lost");
         return;
     }
-    (void)buf_printf(out,
-                     "\nleft out: %" PRIu64 " later revision%s, up to %" PRIu64,
-                     later->n_revisions, later->n_revisions == 1 ? "" : "s",
-                     later->revision);
+    (void)buf_printf(out, "\nleft out: %" PRIu64 " later revision%s",
+                     later->n_revisions, later->n_revisions == 1 ? "" : "s");
     if (later->second != 0) {
-        (void)buf_printf(out, " and %s",
+        (void)buf_printf(out, ", the last one at %s",
                          time_text_print_in(later->second, q->zone, time));
     }
     (void)buf_append_str(out, ". To list them: raftexample changes");
@@ -164,8 +162,10 @@ static int restore_archive(const struct command_line *c,
     int rc = new_cluster_check(o, em);
 
     if (rc == 0) {
-        rc = is_compressed(q.dir) ? read_base(q.dir, &state, em)
-                                  : archive_moment_read(c, &q, &state, em);
+        rc = is_compressed(q.dir)
+                 ? read_base(q.dir, &state, em)
+                 : archive_moment_report(c, &state,
+                                         archive_read(&q, &state, em), em);
     }
     if (rc == 0) {
         rc = write_member(&state, &q, c, o, em);

@@ -240,12 +240,12 @@ class Archive(unittest.TestCase):
             early = wait_archived(c[1])
             for key in ("/a", "/b"):
                 c[1].put(key, b"late")
-            last = wait_archived(c[1])
+            wait_archived(c[1])
             self.assertEqual(c[1].stop(), 0)
             for writes, keys in ((False, 3), (True, 2)):
                 said = replace_data(c, archive, "--at", early)
                 self.assertRegex(said, r"as of \S+\+09:00, \d+ seconds? ago")
-                self.assertIn("left out: 3 later revisions, up to %d" % last, said)
+                self.assertIn("left out: 3 later revisions, the last one at 20", said)
                 words = re.search(r"To list them: raftexample (.*)", said)[1].split()
                 self.assertEqual(command(*words).count("new: late"), 2)
                 n = len(bases_in(archive))
