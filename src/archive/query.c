@@ -177,6 +177,9 @@ static int read_parents(struct reading *r, struct errmsg *em)
         r->stop = h->shared;
     }
     rc = rc < 0 ? rc : reading_run(r, em);
+    if (r->out->revision < r->at.revision) {
+        r->out->missing = h->first->f.from.revision;
+    }
     r->history = child;
     (void)buf_printf(&r->out->notes, "from %s on: %s, which was made from %s\n",
                      time_text_print_in(h->began, r->q->zone, began), h->dir,

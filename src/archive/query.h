@@ -73,6 +73,9 @@ struct archive_state {
     /* Valid during a call of archive_query.cb: the change is a deletion by the
      * end of a lease. The old form does not record this. */
     bool is_expired;
+    /* Last revision whose changes archive_query.cb should have received, and
+     * that the archive lacks; or 0. */
+    uint64_t missing;
     struct archive_later later;
 
     char *dir; /* path to restore this state from; owned */

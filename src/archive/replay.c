@@ -442,6 +442,7 @@ int reading_check_end(struct reading *r, struct errmsg *em)
 static void note_gap(struct reading *r, uint64_t from, uint64_t to)
 {
     if (to > from) {
+        r->out->missing = to;
         (void)buf_printf(&r->out->notes,
                          "the changes after revision %" PRIu64
                          " and up to %" PRIu64 " are missing\n",
@@ -456,6 +457,7 @@ static void note_beginning(struct reading *r)
         reading_history(r)->parent == NO_HISTORY &&
         !is_before(r->base == NULL ? INT64_MAX : r->base->f.until,
                    r->out->revision, &r->q->since)) {
+        r->out->missing = r->out->revision;
         (void)buf_printf(&r->out->notes,
                          "the archive begins after revision %" PRIu64
                          ": earlier changes are missing\n",

@@ -62,7 +62,7 @@ struct archive_undo {
     size_t cap;
     struct archive_state state;
     bool is_read;
-    uint64_t unknown; /* last change whose previous value is unknown, or 0 */
+    uint64_t unknown; /* last revision that cannot be undone, or 0 */
 };
 
 static struct bytes key_of(const void *item)
@@ -220,6 +220,7 @@ static int read_changes(struct archive_undo *u, const char *cluster,
             em, ERR_NOT_FOUND,
             "%s has no backup of all keys yet: try again in a minute", q.dir);
     }
+    u->unknown = max_u64(u->unknown, s->missing);
     return u->unknown == 0
                ? archive_moment_check(q, u->undo.period.filter.until, em)
                : errmsg_text(

@@ -295,30 +295,31 @@ class Archive(unittest.TestCase):
             self.assertIn(zone + " or revision", said)
 
     def test_undo_without_all_values(self):
-        """The archive begins after a key was created, so it lacks the first value. An
-        undo to that moment is refused, because it would delete the key."""
+        """The member runs for a while without --archive, at first and later again. An undo
+        of that time is refused, because it would miss the key /b."""
         with TimedCluster(1, start=False, back_s=3600) as c:
             archive = os.path.join(c.dir, "archive")
             c.flags["history"] = "1s"
-            c.start()
-            first = revision_of(c[1].put("/a", b"1"))
+            for value in (b"1", b"2"):
+                c.start()
+                first = revision_of(c[1].put("/b", value))
 
-            def is_forgotten():
-                c[1].put("/a", b"2")
-                return c[1].get("/a", headers={"X-Revision": str(first)}).status != 200
-            c.hurry_until(is_forgotten, "the first value to be forgotten")
-            self.assertEqual(c[1].stop(), 0)
-            c.flags["archive"] = archive
-            c.start()
-            c[1].put("/a", b"3")
-            c.hurry_until(lambda: bases_in(archive), "a base")
-            last = revision_of(c[1].put("/a", b"4"))
-            c.hurry_until(lambda: c[1].status()["archive"]["revision"] >= last, "the archive")
-            args = ("undo", client_url(c[1]), "/", "--from", archive, "--yes")
-            said = command(*args, "--to", "2h", status=1)
-            self.assertIn("does not have this moment with all values", said)
-            command(*args, "--to", re.search(r"--to (\d+)$", said, re.M)[1])
-            self.assertIn(c[1].get("/a").body, (b"2", b"3"))
+                def is_forgotten():
+                    c[1].put("/a", b"early")
+                    return c[1].get("/a", headers={"X-Revision": str(first)}).status == 410
+                c.hurry_until(is_forgotten, "the first value to be forgotten")
+                self.assertEqual(c[1].stop(), 0)
+                n = len(bases_in(archive))
+                c[1].start(archive=archive)
+                c.hurry_until(lambda: len(bases_in(archive)) > n, "a base")
+                c[1].put("/a", b"late")
+                wait_archived(c[1])
+                args = ("undo", client_url(c[1]), "/", "--from", archive, "--yes")
+                said = command(*args, "--to", first - 1, status=1)
+                self.assertIn("does not have this moment with all values", said)
+                command(*args, "--to", re.search(r"--to (\d+)$", said, re.M)[1])
+                self.assertEqual(c[1].get("/a").body, b"early")
+                self.assertEqual(c[1].stop(), 0)
 
     def check_list(self, archive, cluster):
         """The list has the cluster, and finds a damaged file."""
