@@ -38,11 +38,10 @@ struct printing {
 /* Pass the keys that may have the prefix to `cb`, until it returns false. */
 static void each_key(struct printing *p, kv_pair_cb *cb)
 {
-    const struct kvstore *store = p->state.store;
     struct bytes after = {0};
 
-    (void)kvstore_list(store, key_prefix_common(&p->prefix), &after,
-                       kvstore_revision(store), SIZE_MAX, cb, p);
+    (void)kvstore_list(p->state.store, key_prefix_common(&p->prefix), &after,
+                       kvstore_revision(p->state.store), SIZE_MAX, cb, p);
 }
 
 /* --- changes --- */

@@ -95,19 +95,6 @@ static void put_time(struct buf *b, const char *name, int64_t second)
     }
 }
 
-static void put_urls(struct buf *b, const struct entry *e)
-{
-    const struct file_head *f = histories_next_member(e->all, e->index, 0);
-
-    (void)buf_append_str(b, ",\"urls\":[");
-    for (const char *comma = ""; f != NULL; comma = ",") {
-        (void)buf_append_str(b, comma);
-        (void)json_put_text(b, f->urls);
-        f = histories_next_member(e->all, e->index, f->member);
-    }
-    (void)buf_append_byte(b, ']');
-}
-
 static void put_spans(struct buf *b, const struct archive_spans *spans)
 {
     (void)buf_append_str(b, ",\"spans\":[");
@@ -141,12 +128,19 @@ static void put_problems(struct buf *b, const struct buf *problems)
 static void put_json(struct buf *b, const struct entry *e)
 {
     const struct archive_history *h = e->h;
+    const struct file_head *f = histories_next_member(e->all, e->index, 0);
 
     (void)buf_append_str(b, "{\"dir\":");
     (void)json_put_text(b, h->dir);
     put_member(b, "cluster", h->cluster);
     put_member(b, "name", h->name);
-    put_urls(b, e);
+    (void)buf_append_str(b, ",\"urls\":[");
+    for (const char *comma = ""; f != NULL; comma = ",") {
+        (void)buf_append_str(b, comma);
+        (void)json_put_text(b, f->urls);
+        f = histories_next_member(e->all, e->index, f->member);
+    }
+    (void)buf_append_byte(b, ']');
     if (h->parent != NO_HISTORY) {
         put_member(b, "parent", e->all->items[h->parent].dir);
     }

@@ -9,11 +9,10 @@
 
 #include "src/archive/timeline.h"
 #include "src/base/bounds.h"
-#include "src/base/crc32c.h"
 #include "src/base/text.h"
 #include "src/cli/archive_moment.h"
 #include "src/cli/commands.h"
-#include "src/kv/kvstore.h"
+#include "src/kv/point.h"
 #include "src/kv/users.h"
 #include "src/os/memory.h"
 #include "src/server/module.h"
@@ -23,40 +22,30 @@
  * This takes a second or two. */
 #define SMALL_BYTES (16 * MiB)
 
-#define LIST_KEYS 4096 /* number of keys read from a store at once */
-
 struct view {
     struct server_fixed node;
     const struct command_line *c;
     struct archive_query q;
     struct archive_state state; /* the requested state */
-    uint32_t sum;               /* checksum of the requested state */
+    uint64_t sum;               /* checksum of the requested state */
     struct timeline timeline;   /* the whole history */
 };
 
 /* --- loading the history of an archive --- */
 
-static bool add_pair(void *arg, const struct kv_pair *pair)
+static bool add_pair(void *sum, const struct kv_pair *pair)
 {
-    const struct kv_numbers *n = &pair->numbers;
-    const uint64_t numbers[] = {n->mod, n->created, n->version, pair->key.len};
-    uint32_t *sum = arg;
-
-    *sum = crc32c(*sum, numbers, sizeof(numbers));
-    *sum = crc32c(*sum, pair->key.data, pair->key.len);
-    *sum = crc32c(*sum, pair->value.data, pair->value.len);
+    *(uint64_t *)sum += change_sum(pair->numbers.mod, false, pair);
     return true;
 }
 
 /* Return a checksum of all keys and values at a revision. */
-static uint32_t sum_of(const struct kvstore *s, uint64_t revision)
+static uint64_t sum_of(const struct kvstore *s, uint64_t revision)
 {
-    struct bytes after = {0};
-    uint32_t sum = 0;
+    struct bytes all = {0};
+    uint64_t sum = 0;
 
-    while (kvstore_list(s, (struct bytes){0}, &after, revision, LIST_KEYS,
-                        add_pair, &sum)) {
-    }
+    (void)kvstore_list(s, all, &all, revision, SIZE_MAX, add_pair, &sum);
     return sum;
 }
 
@@ -74,12 +63,12 @@ static bool has_state(const struct view *v)
 static void set_data(const struct view *v, struct kvstore *store,
                      struct fixed_data *out)
 {
-    const struct archive_moment *at = &v->q.at;
+    int64_t at = v->q.at.second;
 
     (void)kvstore_load_users(store, (struct bytes){0});
     out->store = store;
-    out->shown = (struct shown_moment){
-        v->state.revision, at->second != 0 ? at->second : v->state.second + 1};
+    out->shown = (struct shown_moment){v->state.revision,
+                                       at != 0 ? at : v->state.second + 1};
     out->second = out->shown.second;
 }
 

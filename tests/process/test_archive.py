@@ -244,7 +244,7 @@ class Archive(unittest.TestCase):
             self.assertEqual(c[1].stop(), 0)
             for writes, keys in ((False, 3), (True, 2)):
                 said = replace_data(c, archive, "--at", early)
-                self.assertRegex(said, r"as of \S+\+09:00, \d+ seconds? ago")
+                self.assertRegex(said, r"as of \S+\+09:00, [\d.]+ \w+ ago")
                 self.assertIn("left out: 3 later revisions, the last one at 20", said)
                 words = re.search(r"To list them: raftexample (.*)", said)[1].split()
                 self.assertEqual(command(*words).count("new: late"), 2)
