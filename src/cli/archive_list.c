@@ -2,14 +2,12 @@
  * restored from it. Changes nothing. */
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "src/archive/query.h"
 #include "src/archive/spans.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
-#include "src/kv/kvstore.h"
 #include "src/os/vfs.h"
 
 #define LOCAL ((struct time_zone){.is_local = true})

@@ -61,7 +61,6 @@ struct archive_undo {
     size_t n;
     size_t cap;
     struct archive_state state;
-    bool is_read;
     uint64_t unknown; /* last revision that cannot be undone, or 0 */
 };
 
@@ -255,7 +254,6 @@ static int read_archive(struct archive_undo *u, struct errmsg *em)
     if (rc == 0 && u->n > 0) {
         qsort(u->keys, u->n, sizeof(struct changed_key *), compare_keys);
     }
-    u->is_read = rc == 0;
     return rc;
 }
 
@@ -304,7 +302,7 @@ static int request(struct undo *undo, bool is_dry, struct history_printer *p,
 {
     struct archive_undo *u = container_of(undo, struct archive_undo, undo);
     struct import_batch b;
-    int rc = u->is_read ? 0 : read_archive(u, em);
+    int rc = u->state.store != NULL ? 0 : read_archive(u, em);
 
     if (rc < 0 || is_dry) {
         undo->revision = u->state.revision;
