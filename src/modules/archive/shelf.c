@@ -39,7 +39,7 @@ static uint64_t place_sum(const struct shelf *s)
            crc32c(crc32c(0, dir, strlen(dir)), s->cluster, strlen(s->cluster));
 }
 
-static int read_parent(const struct shelf *s, struct head_parent *out,
+static int read_parent(struct shelf *s, struct head_parent *out,
                        struct errmsg *em)
 {
     char *path = vfs_join(s->data_dir, NOTE_PARENT);
@@ -52,7 +52,11 @@ static int read_parent(const struct shelf *s, struct head_parent *out,
     if (rc < 0) {
         return rc == -ENOENT ? 0 : rc;
     }
-    /* Earlier releases also name a former folder of the same cluster there. */
+    /* Earlier releases also name the folder that they have written, and a
+     * former folder of the same cluster. */
+    path = xasprintf("\"%s/%s/", s->depot->location, s->cluster);
+    s->was_there = memmem(text, len, path, strlen(path)) != NULL;
+    xfree(path);
     if (file_head_parse((struct bytes){text, len}, &head) &&
         strcmp(head.parent.cluster, s->cluster) != 0) {
         *out = head.parent;
@@ -93,7 +97,7 @@ int shelf_read_notes(struct shelf *s, struct shelf_notes *out,
     rc = rc < 0 ? rc
                 : note_read(s->data_fs, s->data_dir, NOTE_PASSED, &passed, em);
     if (rc == 0) {
-        s->was_there = place == place_sum(s);
+        s->was_there |= place == place_sum(s);
         out->passed = passed > 1 && passed < UINT32_MAX ? (int64_t)passed
                                                         : newest_time(s);
     }

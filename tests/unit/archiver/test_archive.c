@@ -220,10 +220,10 @@ TEST(test_a_large_revision)
     uint64_t before;
 
     for (size_t i = 0; i < ARRAY_LEN(ops); i++) {
-        ops[i] =
-            (struct txn_op){.kind = TXN_OP_PUT,
-                            .put = {.key = {(const uint8_t *)"/abcdefghij", i + 2},
-                                    .value = {value, MiB}}};
+        ops[i] = (struct txn_op){
+            .kind = TXN_OP_PUT,
+            .put = {.key = {(const uint8_t *)"/abcdefghij", i + 2},
+                    .value = {value, MiB}}};
     }
     pass(r, 8, 0);
     before = r->a.durable;

@@ -212,6 +212,23 @@ TEST(test_nothing_is_written_below_a_mount_point)
     }
 }
 
+/* The share is missing at the first start after an upgrade. */
+TEST(test_the_share_of_an_earlier_release_is_missing)
+{
+    struct archive_rig *r = archive_rig_begin(12, 0);
+    char *note;
+
+    pass(r, 3, 1);
+    note = xasprintf("{\"folder\":\"archive/%s/1\"}\n", r->a.head.cluster);
+    sim_vfs_put(r->c->nodes[1].disk, "snap/archive.json", text_bytes(note));
+    sim_vfs_remove(r->c->nodes[1].disk, "snap/archive-place");
+    xfree(note);
+    sim_vfs_move(r->disk, "archive", "share");
+    archive_rig_restart(r, false);
+    pass(r, 3, 1);
+    assert_contains(archive_problem(&r->a), "mount its disk again");
+}
+
 /* The operator follows the advice in the alarm. */
 TEST(test_an_archive_that_is_lost_for_good)
 {
