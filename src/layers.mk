@@ -35,7 +35,7 @@ USES_rpc       := $(ESSENTIAL)
 USES_depot     := $(ESSENTIAL) tls
 USES_backup    := $(ESSENTIAL) depot
 USES_archive   := $(ESSENTIAL) backup depot
-USES_seats     := $(ESSENTIAL) backup archive
+USES_seats     := $(ESSENTIAL) backup archive depot
 USES_client    := $(ESSENTIAL) rpc tls
 
 # Modules of the server.

@@ -69,5 +69,5 @@ void old_cluster_find(void *old_cluster)
     struct old_cluster *o = old_cluster;
 
     o->result = o->needs_state ? read_state(o) : look(o, o->archive);
-    atomic_store(&o->is_done, true);
+    __atomic_store_n(&o->is_done, true, __ATOMIC_RELEASE);
 }

@@ -5,8 +5,6 @@
 #ifndef SRC_SEATS_OLD_CLUSTER_H
 #define SRC_SEATS_OLD_CLUSTER_H
 
-#include <stdatomic.h>
-
 #include "src/archive/query.h"
 
 struct seat_list;
@@ -26,8 +24,8 @@ struct old_cluster {
     const char *url; /* this node's seat */
     bool needs_state;
 
-    /* The other fields may be read once this is true. */
-    atomic_bool is_done;
+    /* The other fields may be read once this is true. Access is atomic. */
+    bool is_done;
     enum old_cluster_result result;
     struct errmsg why; /* for the operator, unless OLD_CLUSTER_NONE */
     /* Has a store only with needs_state and OLD_CLUSTER_FOUND. The caller

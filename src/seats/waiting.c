@@ -264,7 +264,7 @@ static void poll_archive(struct waiting *w)
 {
     const struct old_cluster *o = &w->old;
 
-    if (w->is_looking && atomic_load(&o->is_done)) {
+    if (w->is_looking && __atomic_load_n(&o->is_done, __ATOMIC_ACQUIRE)) {
         bool is_unusable = o->result == OLD_CLUSTER_UNUSABLE;
 
         w->is_looking = false;

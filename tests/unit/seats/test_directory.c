@@ -567,11 +567,14 @@ TEST(test_damaged_archive_is_not_restored)
     struct histories all;
 
     make_archive();
-    assert_ok(histories_open(archive_fs, "archive", &all));
-    const struct folder_files *changes = &all.folders[0].files.changes;
-    const char *path = changes->items[changes->n - 1].path;
-    sim_vfs_flip(rig->disk, path, (uint64_t)sim_vfs_size(rig->disk, path) / 2,
-                 1);
+    assert_ok(histories_open(archive_fs, NULL, "archive", &all, &em));
+    for (size_t i = 0; i < all.n_files; i++) {
+        const struct archive_file *f = &all.files[i].f;
+        char *path = histories_path(&all, f->name);
+
+        sim_vfs_flip(rig->disk, path, (uint64_t)f->size - 12, 1);
+        xfree(path);
+    }
     histories_release(&all);
     assert_int_equal(find_old("archive", 1, false), OLD_CLUSTER_FOUND);
     assert_int_equal(find_old("archive", 1, true), OLD_CLUSTER_UNUSABLE);
