@@ -286,7 +286,11 @@ static void close_node(struct computer *c)
     raftnode_stop(c->node);
     finish_all_work(c);
     if (c->given.has_archive) {
-        watcher_stop(&c->archive.watcher);
+        /* Unlike archive_close, this writes no last file. */
+        if (c->archive.is_mark_pending) {
+            raftnode_cancel(c->node, &c->archive.mark.base);
+        }
+        feed_stop(&c->archive.feed);
         archive_release(&c->archive);
     }
     if (c->waiting != NULL) {
