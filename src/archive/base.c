@@ -27,23 +27,11 @@ static int find_size(struct vfs_file *file, uint64_t *size)
     return 0;
 }
 
-static int load_backup(struct vfs_file *file, const char *path,
-                       struct kvstore *store, struct errmsg *em)
-{
-    struct backup_file b;
-    struct entry_id at;
-    int rc = backup_file_check(file, path, &b, em);
-
-    if (rc < 0) {
-        return rc;
-    }
-    rc = backup_file_load(file, &b, store, &at, em);
-    return rc < 0 ? errmsg_prefix(em, rc, "%s", path) : 0;
-}
-
 int base_load(struct vfs_file *file, const char *path, struct kvstore *store,
               struct errmsg *em)
 {
+    struct backup_file b;
+    struct entry_id at;
     uint64_t size;
     int rc = find_size(file, &size);
 
@@ -52,21 +40,10 @@ int base_load(struct vfs_file *file, const char *path, struct kvstore *store,
     }
     struct vfs_file *view = gzip_view(file, size);
 
-    rc = load_backup(view, path, store, em);
-    (void)vfs_close(view);
-    return rc;
-}
-
-int base_read(struct vfs *fs, const char *path, struct kvstore *store,
-              struct errmsg *em)
-{
-    struct vfs_file *file;
-    int rc = vfs_open(fs, path, VFS_READ, &file);
-
-    if (rc < 0) {
-        return errmsg_set(em, rc, "open %s", path);
+    rc = backup_file_check(view, path, &b, em);
+    if (rc == 0 && (rc = backup_file_load(view, &b, store, &at, em)) < 0) {
+        (void)errmsg_prefix(em, rc, "%s", path);
     }
-    rc = base_load(file, path, store, em);
-    (void)vfs_close(file);
+    (void)vfs_close(view);
     return rc;
 }

@@ -8,15 +8,10 @@
 #include "src/base/err.h"
 
 struct kvstore;
-struct vfs;
 struct vfs_file;
 
 /* Check the whole file, then read it into `store`, which must be empty. Returns
- * an error of reading, or ERR_DAMAGED. */
-MUST_CHECK int base_read(struct vfs *fs, const char *path,
-                         struct kvstore *store, struct errmsg *em);
-
-/* Like base_read, for an open file. `path` is for messages. */
+ * an error of reading, or ERR_DAMAGED. `path` is for messages. */
 MUST_CHECK int base_load(struct vfs_file *file, const char *path,
                          struct kvstore *store, struct errmsg *em);
 

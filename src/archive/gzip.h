@@ -64,13 +64,6 @@ void gzip_reader_release(struct gzip_reader *r);
  *   -errno */
 MUST_CHECK int64_t gzip_read(struct gzip_reader *r, uint8_t *p, size_t len);
 
-/* Return the file offset of the next gzip stream. Only valid after gzip_read
- * has returned 0. */
-static inline uint64_t gzip_reader_at(const struct gzip_reader *r)
-{
-    return r->at - r->z.avail_in;
-}
-
 /* Uncompress the next gzip stream, and append it to `b`. Returns ERR_TOO_LARGE
  * if it does not fit, or the errors of gzip_read. Appends nothing after an
  * error. */

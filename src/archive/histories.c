@@ -264,22 +264,6 @@ bool histories_are_in_turn(const struct histories *all, size_t h, size_t next)
 
 /* --- the path of a history --- */
 
-/* Return the history that a path selects: that of the last file below it. */
-static size_t last_in_folder(const struct histories *all, size_t folder)
-{
-    const struct history_file *last = NULL;
-
-    for (size_t i = 0; i < all->n_files; i++) {
-        const struct history_file *f = &all->files[i];
-
-        if (f->folder == folder &&
-            (last == NULL || f->f.to.revision >= last->f.to.revision)) {
-            last = f;
-        }
-    }
-    return last == NULL ? NO_HISTORY : last->history;
-}
-
 /* Return the shortest path that selects only this history: its cluster, the
  * folder of its last file, or this file. */
 static char *path_of_history(const struct histories *all, size_t history)
@@ -315,16 +299,23 @@ static char *path_of_history(const struct histories *all, size_t history)
  * that continues the files there. */
 static void mark_named(struct histories *all)
 {
+    const struct history_file *last = NULL;
     bool has = false;
 
-    for (size_t i = 0; i < all->n; i++) {
-        all->items[i].is_named = all->items[i].last->is_named;
-        has |= all->items[i].is_named;
-    }
-    for (size_t i = 0; !has && i < all->n_folders; i++) {
-        if (all->folders[i].is_named) {
-            all->items[last_in_folder(all, i)].is_named = true;
+    for (size_t i = 0; i < all->n_files; i++) {
+        const struct history_file *f = &all->files[i];
+        struct archive_history *h = &all->items[f->history];
+
+        if (f->is_named) {
+            h->is_named |= f == h->last;
+            has |= f == h->last;
+            last = last == NULL || f->f.to.revision >= last->f.to.revision
+                       ? f
+                       : last;
         }
+    }
+    if (!has && last != NULL) {
+        all->items[last->history].is_named = true;
     }
 }
 

@@ -243,6 +243,7 @@ static void describe(const struct reading *r)
     (void)snprintf(out->cluster, sizeof(out->cluster), "%s", h->cluster);
     leave_out(&out->later, h, out->revision);
     for (size_t i = 0; i < r->all->n; i++) {
+        out->bytes += items[i].bytes;
         if (items[i].parent != r->history) {
             continue;
         }

@@ -77,6 +77,7 @@ struct archive_state {
      * that the archive lacks; or 0. */
     uint64_t missing;
     struct archive_later later;
+    uint64_t bytes; /* size of all histories that were found */
 
     char *dir; /* path to restore this state from; owned */
     char cluster[CLUSTER_ID_TEXT_SIZE]; /* id of the cluster, or empty */

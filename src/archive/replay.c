@@ -439,17 +439,6 @@ int reading_check_end(struct reading *r, struct errmsg *em)
 
 /* --- reading one history of an archive --- */
 
-static void note_gap(struct reading *r, uint64_t from, uint64_t to)
-{
-    if (to > from) {
-        r->out->missing = to;
-        (void)buf_printf(&r->out->notes,
-                         "the changes after revision %" PRIu64
-                         " and up to %" PRIu64 " are missing\n",
-                         from, to);
-    }
-}
-
 /* Warn about requested changes that are older than the archive. */
 static void note_beginning(struct reading *r)
 {
@@ -495,7 +484,12 @@ static bool go_on(struct reading *r)
 
     while ((b = oldest_base(r, revision + !r->playback.is_partial)) != NULL) {
         if (load_base(r, b)) {
-            note_gap(r, revision, r->out->revision);
+            if (r->out->revision > revision) {
+                (void)buf_printf(&r->out->notes,
+                                 "the changes after revision %" PRIu64
+                                 " and up to %" PRIu64 " are missing\n",
+                                 revision, r->out->revision);
+            }
             return true;
         }
     }

@@ -27,6 +27,16 @@ struct loading {
     bool is_cut;          /* the beginning is left out, to save memory */
 };
 
+/* Tell the user that the changes "after" or "up to" a revision are left out. */
+static void note_left_out(struct loading *l, const char *side,
+                          uint64_t revision, const char *why)
+{
+    (void)buf_printf(&l->out->notes,
+                     "the changes %s revision %" PRIu64
+                     " are left out, because %s\n",
+                     side, revision, why);
+}
+
 /* --- loading archived changes --- */
 
 /* Set the earliest and latest time of the next changes, or 0 if unknown. */
@@ -74,10 +84,7 @@ static bool has_room(struct loading *l)
         return true;
     }
     if (!is_before) {
-        (void)buf_printf(&l->out->notes,
-                         "the changes after revision %" PRIu64
-                         " are left out, because they need too much memory\n",
-                         l->revision);
+        note_left_out(l, "after", l->revision, "they need too much memory");
         l->is_over = true;
         return false;
     }
@@ -167,17 +174,6 @@ static void enter_child(struct loading *l, size_t history, struct point from)
     open_lines(l, history, from);
 }
 
-/* End the history, because later changes are missing. */
-static void end_history(struct loading *l)
-{
-    (void)buf_printf(&l->out->notes,
-                     "the changes after revision %" PRIu64
-                     " are left out, because some of them are missing in the "
-                     "archive\n",
-                     l->revision);
-    l->is_over = true;
-}
-
 /* Read the first readable base after `revision` into `store`. Returns NULL if
  * there is none. */
 static const struct archive_file *read_next_base(struct loading *l,
@@ -212,16 +208,15 @@ static bool go_on(struct loading *l, size_t history, uint64_t after)
     if (b == NULL || (l->out->store != NULL && l->revision >= l->q->revision)) {
         kvstore_free(store);
         if (b != NULL) {
-            end_history(l);
+            note_left_out(l, "after", l->revision,
+                          "some of them are missing in the archive");
+            l->is_over = true;
         }
         return false;
     }
     if (l->out->store != NULL) {
-        (void)buf_printf(&l->out->notes,
-                         "the changes up to revision %" PRIu64
-                         " are left out, because later ones are missing in the "
-                         "archive\n",
-                         l->revision);
+        note_left_out(l, "up to", l->revision,
+                      "later ones are missing in the archive");
     }
     begin_again(l, history, store, b->to, b->until);
     return true;
@@ -327,25 +322,8 @@ void timeline_read(const struct timeline_query *q, struct timeline *out)
                          rc < 0 ? em.text : l.all.why.text);
     }
     if (l.is_cut && out->store != NULL) {
-        (void)buf_printf(&out->notes,
-                         "the changes up to revision %" PRIu64
-                         " are left out, because they need too much memory\n",
-                         kvstore_compacted(out->store));
+        note_left_out(&l, "up to", kvstore_compacted(out->store),
+                      "they need too much memory");
     }
     histories_release(&l.all);
-}
-
-uint64_t timeline_size(struct vfs *fs, const char *dir)
-{
-    struct histories all;
-    struct errmsg em;
-    uint64_t sum = 0;
-
-    if (histories_open_folders(fs, NULL, dir, &all, &em) == 0) {
-        for (size_t i = 0; i < all.n_files; i++) {
-            sum += all.files[i].f.size > 0 ? (uint64_t)all.files[i].f.size : 0;
-        }
-    }
-    histories_release(&all);
-    return sum;
 }

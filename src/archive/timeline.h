@@ -35,9 +35,6 @@ struct timeline {
     struct buf notes; /* what is left out, each with a newline */
 };
 
-/* Return the size of all files in the archive, in bytes. */
-uint64_t timeline_size(struct vfs *fs, const char *dir);
-
 /* Read the history around q->revision. The caller must check that the result
  * has this revision, and owns the fields of *out. */
 void timeline_read(const struct timeline_query *q, struct timeline *out);

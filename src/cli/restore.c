@@ -146,10 +146,15 @@ static int write_member(const struct archive_state *s,
 static int read_base(const char *path, struct archive_state *out,
                      struct errmsg *em)
 {
-    int rc;
+    struct vfs_file *file;
+    int rc = vfs_open(vfs_posix(), path, VFS_READ, &file);
 
+    if (rc < 0) {
+        return errmsg_set(em, rc, "open %s", path);
+    }
     out->store = kvstore_new(0);
-    rc = base_read(vfs_posix(), path, out->store, em);
+    rc = base_load(file, path, out->store, em);
+    (void)vfs_close(file);
     out->revision = kvstore_revision(out->store);
     return rc;
 }
@@ -159,10 +164,12 @@ static int restore_archive(const struct command_line *c,
 {
     struct archive_query q = archive_moment_query(c);
     struct archive_state state = {0};
+    struct archive_file f; /* a file of changes selects its history */
     int rc = new_cluster_check(o, em);
 
     if (rc == 0) {
-        rc = is_compressed(q.dir)
+        rc = is_compressed(q.dir) &&
+                     (!archive_file_parse(q.dir, &f) || f.is_base)
                  ? read_base(q.dir, &state, em)
                  : archive_moment_report(c, &state,
                                          archive_read(&q, &state, em), em);

@@ -145,7 +145,7 @@ static int read_data(struct view *v, struct errmsg *em)
         return rc;
     }
     v->sum = sum_of(v->state.store, v->state.revision);
-    if (timeline_size(v->q.fs, v->q.dir) > SMALL_BYTES) {
+    if (v->state.bytes > SMALL_BYTES) {
         v->node.read_more = read_timeline;
         v->node.on_more = print_notes;
     } else {
