@@ -216,16 +216,15 @@ static size_t find_by_folder(const struct grouping *g,
     return found;
 }
 
-/* Return whether `f` can be from before the first file of `h`. */
+/* Return whether `f` can be from before the first file of `h`. A gap may be
+ * within one revision, for example a seed that no member has written. */
 static bool may_precede(const struct history_file *f,
                         const struct archive_history *h)
 {
     const struct archive_file *next = &h->first->f;
 
     return !point_is_first(next->from) &&
-           f->f.to.revision <
-               next->from.revision + (f->f.is_old || next->from.sum == 0 ||
-                                      f->folder == h->first->folder) &&
+           f->f.to.revision <= next->from.revision &&
            (f->folder == h->first->folder || next->until == 0 ||
             f->f.until <= next->until + HISTORY_OVERLAP_S);
 }
@@ -251,6 +250,23 @@ static size_t find_by_content(const struct grouping *g,
     return NO_HISTORY;
 }
 
+/* Return whether a file of another history has the first point of this one. No
+ * gap can then precede it. */
+static bool begins_in_other(const struct grouping *g, size_t history)
+{
+    struct point first = g->all->items[history].first->f.from;
+
+    for (size_t i = 0; i < g->n; i++) {
+        const struct history_file *f = g->files[i];
+
+        if (f->history != history && !f->f.is_base &&
+            leads_through(g->all, &f->f, first) == ANSWER_YES) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Find the nearest history that does not contradict `f`, because its files with
  * this revision are missing or damaged. Otherwise begin a new history. */
 static size_t find_after_gap(const struct grouping *g,
@@ -264,7 +280,8 @@ static size_t find_after_gap(const struct grouping *g,
         uint64_t first = all->items[i].first->f.from.revision;
 
         if (first < nearest &&
-            (may_precede(f, &all->items[i]) || first < f->f.to.revision) &&
+            (first < f->f.to.revision ||
+             (may_precede(f, &all->items[i]) && !begins_in_other(g, i))) &&
             find_point(all, g->starts, g->n, i, f->f.to) == ANSWER_UNKNOWN) {
             nearest = first;
             found = i;
