@@ -3,7 +3,6 @@
 #include "tests/sim/archivist.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "src/base/text.h"
 #include "src/machine/machine.h"
@@ -22,13 +21,9 @@ static uint64_t now_s(void)
     return wall_s;
 }
 
-/* Print what happens if the variable SIM_LOG is set. */
 static void tell(const struct archivist *g, const char *what, const char *text)
 {
-    if (getenv("SIM_LOG") != NULL) {
-        (void)printf("%" PRIi64 " s, archive of node %d: %s %s\n",
-                     g->place->bucket.now_s, (int)g->n->id, what, text);
-    }
+    place_tell(g->place, g->n->id, what, text);
 }
 
 static void on_line(void *ctx, enum log_level level, const char *line)

@@ -299,6 +299,11 @@ static bool is_due(const struct reading *r, const struct place_file *f)
          at->second > r->place->bucket.now_s - (int64_t)f->keep_s + 1)) {
         s.fates |= FATE_DELETED;
     }
+    if (is_last(at)) {
+        const struct place_file *last = place_reach(r->place, &s, at);
+
+        return last != NULL && last->state >= f->state;
+    }
     return place_has(r->place, &s, at);
 }
 

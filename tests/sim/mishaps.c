@@ -110,6 +110,12 @@ const char *place_fail(struct place *p)
 
 /* --- files that are lost --- */
 
+static void destroy(const struct place *p, struct place_file *f)
+{
+    f->fate = FATE_DESTROYED;
+    place_tell(p, 0, "loses", f->name);
+}
+
 /* Remove the files that were written from the second `from` until `to`. */
 static void remove_files(struct place *p, int64_t from, int64_t to)
 {
@@ -119,7 +125,7 @@ static void remove_files(struct place *p, int64_t from, int64_t to)
         if (f->fate == FATE_PRESENT && f->written_s >= from &&
             f->written_s < to) {
             place_remove(p, f->name);
-            f->fate = FATE_DESTROYED;
+            destroy(p, f);
         }
     }
 }
@@ -130,7 +136,7 @@ static void shorten(struct place *p, struct place_file *f)
         size_t len = pick(p, (uint32_t)f->content.len);
 
         place_set(p, f->name, (struct bytes){f->content.data, len});
-        f->fate = FATE_DESTROYED;
+        destroy(p, f);
     }
 }
 

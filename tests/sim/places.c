@@ -3,6 +3,8 @@
 #include "tests/sim/places.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
@@ -55,6 +57,15 @@ void place_release(struct place *p)
 const char *place_location(const struct place *p)
 {
     return p->is_bucket ? "s3://" BUCKET "/" PLACE_DIR : PLACE_DIR;
+}
+
+void place_tell(const struct place *p, uint64_t id, const char *what,
+                const char *text)
+{
+    if (getenv("SIM_LOG") != NULL) {
+        (void)printf("%" PRIi64 " s, archive of node %d: %s %s\n",
+                     p->bucket.now_s, (int)id, what, text);
+    }
 }
 
 /* --- direct access --- */

@@ -110,6 +110,11 @@ void medium_release(struct medium *v);
 /* Return the path or the URL of the archive. */
 const char *place_location(const struct place *p);
 
+/* Print what happens to a member, or to the place if `id` is 0. Does nothing
+ * unless the variable SIM_LOG is set. */
+void place_tell(const struct place *p, uint64_t id, const char *what,
+                const char *text);
+
 void access_init(struct access *a, struct place *p);
 
 /* Record that a member has this point after the log entry `index`. */
