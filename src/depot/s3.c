@@ -363,9 +363,10 @@ static int abort_uploads(struct depot *d, const char *folder, struct errmsg *em)
         char *key = s3_xml_text(item, "Key");
         char *upload = upload_query(item);
 
-        /* Without an id, the request would delete the object. */
+        /* Without an id, the request would delete the object. No file of this
+         * program has a line break in its name. */
         if (text_starts_with(text_bytes(key), prefix) &&
-            !text_ends_in(upload, "=")) {
+            strpbrk(key, "\r\n") == NULL && !text_ends_in(upload, "=")) {
             rc = execute(s,
                          &(struct s3_request){"DELETE", key + strlen(s->prefix),
                                               .query = upload},

@@ -173,8 +173,9 @@ int s3_configure(struct s3 *s, const char *url, struct errmsg *em)
         name[len] == '/' ? xasprintf("%s/", name + len + 1) : xstrdup("");
     char *path = xasprintf("/%.*s/%s", len, name, s->prefix);
     bool is_valid = (name[len] == '/' || name[len] == '\0') &&
-                    strchr(name, '?') == NULL && strstr(path, "//") == NULL &&
-                    strstr(path, "/./") == NULL && strstr(path, "/../") == NULL;
+                    strpbrk(name, "?\r\n") == NULL &&
+                    strstr(path, "//") == NULL && strstr(path, "/./") == NULL &&
+                    strstr(path, "/../") == NULL;
 
     xfree(path);
     if (!is_valid) { /* the message omits the URL, which may contain keys */

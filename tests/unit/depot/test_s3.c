@@ -351,6 +351,7 @@ TEST(test_wrong_settings_are_refused_without_repeating_them)
                                        "s3://KEY:SECRET@b/p",
                                        "s3://b/p?key=SECRET",
                                        "s3://b//p",
+                                       "s3://b/p\r",
                                        "s3://b/p/..",
                                        "s3://b:9000/p"};
     static const char *const variables[] = {
