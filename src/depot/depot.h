@@ -28,7 +28,7 @@
 struct depot_ops;
 struct s3_system;
 
-/* Listings of directories go no deeper than this number of folders. */
+/* A listing of a directory enters at most this number of levels. */
 #define DEPOT_DEPTH_MAX 3
 
 /* An implementation has this struct as a member. */
@@ -37,7 +37,6 @@ struct depot {
     char *location;           /* path or URL, without "/" at the end; owned */
     bool is_cancelled;        /* access is atomic */
     struct errmsg read_error; /* cause of the last failed read, or empty */
-    uint64_t n_requests;      /* requests that were sent to a bucket */
 };
 
 /* Return whether `location` is a URL such as s3://BUCKET/PREFIX, not a path. */

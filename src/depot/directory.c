@@ -44,53 +44,42 @@ int depot_sync_result(int rc)
 
 /* --- writing a file --- */
 
-/* Create a directory and its missing parents. `is_list` is for vfs_share. */
-static int make_path(struct depot *d, const char *path, bool is_list,
-                     struct errmsg *em)
+/* Create a directory and its missing parents. `is_list` is for vfs_share. The
+ * names inside the depot are always synced, because another process may have
+ * created them just now. */
+static int make_path(struct depot *d, const char *path, bool is_list)
 {
-    char *parent = vfs_parent(path);
-    int rc = vfs_mkdir(fs_of(d), path);
-
-    if (rc == -ENOENT && strcmp(parent, path) != 0) {
-        rc = make_path(d, parent, true, em);
-        if (rc < 0) {
-            xfree(parent);
-            return rc;
-        }
-        rc = vfs_mkdir(fs_of(d), path);
-    }
-    bool is_new = rc == 0;
     bool is_inside = strlen(path) > strlen(d->location);
+    enum vfs_kind kind;
+    int rc = vfs_stat(fs_of(d), path, &kind);
+    char *parent = vfs_parent(path);
 
-    if (is_new && is_inside) {
-        vfs_share(fs_of(d), path, is_list);
-    }
-    /* Another process may have created the directory, but not synced it yet. */
-    if (is_new || (rc == -EEXIST && is_inside)) {
-        rc = depot_sync_result(vfs_sync_dir(fs_of(d), parent));
-    }
-    if (rc < 0 && is_new) {
-        (void)vfs_rmdir(fs_of(d), path); /* so that the next call syncs again */
+    if ((rc == -ENOENT || (rc == 0 && is_inside)) &&
+        strcmp(parent, path) != 0) {
+        rc = make_path(d, parent, true);
+        rc = rc < 0 ? rc : vfs_mkdir(fs_of(d), path);
+        bool is_new = rc == 0;
+
+        if (is_new && is_inside) {
+            vfs_share(fs_of(d), path, is_list);
+        }
+        if (is_new || rc == -EEXIST) {
+            rc = depot_sync_result(vfs_sync_dir(fs_of(d), parent));
+        }
+        if (rc < 0 && is_new) { /* so that the next call syncs again */
+            (void)vfs_rmdir(fs_of(d), path);
+        }
     }
     xfree(parent);
-    return rc < 0 && rc != -EEXIST
-               ? errmsg_set(em, rc, "make directory %s", path)
-               : 0;
+    return rc;
 }
 
 static int make_folder(struct depot *d, const char *folder, struct errmsg *em)
 {
     char *path = path_of(d, folder);
-    size_t len = strlen(path);
-    int rc = 0;
+    int rc = make_path(d, path, false);
 
-    for (size_t i = strlen(d->location); rc == 0 && i <= len; i++) {
-        if (i == len || path[i] == '/') {
-            path[i] = '\0';
-            rc = make_path(d, path, i < len, em);
-            path[i] = '/';
-        }
-    }
+    rc = rc < 0 ? errmsg_set(em, rc, "make directory %s", path) : 0;
     xfree(path);
     return rc;
 }
@@ -196,7 +185,8 @@ struct walk {
     struct errmsg *em;
 };
 
-/* List the file or folder `name`, which is inside `depth` folders. */
+/* List the file or folder `name`, which is `depth` levels below the listed one.
+ */
 static int visit(const struct walk *w, const char *name, size_t depth)
 {
     struct vfs *fs = fs_of(w->depot);
@@ -239,13 +229,8 @@ static int visit(const struct walk *w, const char *name, size_t depth)
 static int list_files(struct depot *d, const char *folder,
                       struct depot_listing *out, struct errmsg *em)
 {
-    size_t depth = folder[0] != '\0';
-
-    for (const char *c = folder; *c != '\0'; c++) {
-        depth += *c == '/';
-    }
     return vfs_exists(fs_of(d), d->location)
-               ? visit(&(struct walk){d, false, out, em}, folder, depth)
+               ? visit(&(struct walk){d, false, out, em}, folder, 0)
                : errmsg_set(em, -ENOENT, "read %s", d->location);
 }
 

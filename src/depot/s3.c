@@ -12,44 +12,20 @@
 #include "src/depot/s3_client.h"
 
 #define PART_BYTES (8 * MiB) /* 10,000 parts allow files of 78 GiB */
-#define PAGES_MAX  100000    /* ends a listing whose pages form a circle */
+#define PAGES_MAX  10000     /* ends a listing whose pages form a circle */
 
 static struct s3 *s3_of(struct depot *d)
 {
     return container_of(d, struct s3, depot);
 }
 
-/* Send a request whose response is not needed. */
-static int execute(struct s3 *s, const struct s3_request *r, struct errmsg *em)
-{
-    struct s3_exchange x;
-    int rc = s3_call(s, r, &x, em);
-
-    s3_exchange_release(&x);
-    return rc;
-}
-
-/* Return `before`, the escaped `value`, and `after`. Owned by the caller. */
-static char *make_query(const char *before, const char *value,
-                        const char *after)
-{
-    struct buf query;
-
-    buf_init(&query, BUF_UNLIMITED);
-    (void)buf_append_str(&query, before);
-    s3_escape(&query, value, "");
-    (void)buf_append(&query, after, strlen(after) + 1);
-    return (char *)buf_detach(&query, &(size_t){0});
-}
-
-/* Return the query for the upload in `xml`, owned by the caller. */
-static char *upload_query(struct bytes xml)
+/* Append the query for the upload in `xml`. */
+static void put_upload_query(struct buf *out, struct bytes xml)
 {
     char *id = s3_xml_text(xml, "UploadId");
-    char *query = make_query("uploadId=", id, "");
 
+    s3_escape(out, "uploadId=", id, "");
     xfree(id);
-    return query;
 }
 
 /* --- writing a file --- */
@@ -57,9 +33,9 @@ static char *upload_query(struct bytes xml)
 struct s3_upload {
     struct depot_upload upload;
     char *name;
-    char *query;     /* "uploadId=ID"; NULL before the first part */
-    struct buf part; /* bytes that are not sent yet */
-    struct buf sent; /* body of the request that completes the upload */
+    struct buf query; /* "uploadId=ID"; empty before the first part */
+    struct buf part;  /* bytes that are not sent yet */
+    struct buf sent;  /* body of the request that completes the upload */
     unsigned n_parts;
 };
 
@@ -69,6 +45,7 @@ static struct depot_upload *create_upload(struct depot *d, const char *name)
 
     u->name = xstrdup(name);
     buf_init(&u->part, s3_of(d)->system.part_bytes);
+    buf_init(&u->query, BUF_UNLIMITED);
     buf_init(&u->sent, BUF_UNLIMITED);
     (void)buf_append_str(&u->sent, "<CompleteMultipartUpload>");
     return &u->upload;
@@ -77,33 +54,26 @@ static struct depot_upload *create_upload(struct depot *d, const char *name)
 static int send_part(struct s3_upload *u)
 {
     struct s3 *s = s3_of(u->upload.depot);
-    struct s3_exchange x;
-    int rc = 0;
+    struct s3_request r = {"POST", u->name, "uploads=", .end = "</UploadId>"};
+    int rc = u->n_parts > 0 ? 0 : s3_call(s, r, &u->upload.why);
 
-    if (u->query == NULL) {
-        rc = s3_call(s,
-                     &(struct s3_request){"POST", u->name,
-                                          "uploads=", .end = "</UploadId>"},
-                     &x, &u->upload.why);
-        u->query = rc < 0 ? NULL : upload_query(buf_bytes(&x.answer));
-        s3_exchange_release(&x);
-    }
     if (rc < 0) {
         return rc;
     }
-    char *query = xasprintf("partNumber=%u&%s", ++u->n_parts, u->query);
+    if (++u->n_parts == 1) {
+        put_upload_query(&u->query, buf_bytes(&s->x.answer));
+    }
+    char *query =
+        xasprintf("partNumber=%u&%s", u->n_parts, buf_cstr(&u->query));
 
-    rc = s3_call(s,
-                 &(struct s3_request){"PUT", u->name, query,
-                                      .body = buf_bytes(&u->part)},
-                 &x, &u->upload.why);
-    struct bytes tag = s3_field(buf_bytes(&x.head), "etag");
+    r = (struct s3_request){"PUT", u->name, query, .body = buf_bytes(&u->part)};
+    rc = s3_call(s, r, &u->upload.why);
+    struct bytes tag = s3_field(buf_bytes(&s->x.head), "etag");
 
     (void)buf_printf(
         &u->sent, "<Part><PartNumber>%u</PartNumber><ETag>%.*s</ETag></Part>",
         u->n_parts, (int)tag.len, tag.data);
     buf_reset(&u->part);
-    s3_exchange_release(&x);
     xfree(query);
     return rc;
 }
@@ -126,28 +96,27 @@ static int commit_upload(struct depot_upload *upload)
     struct s3_request r = {"PUT", u->name, .body = buf_bytes(&u->part)};
     int rc = 0;
 
-    if (u->query != NULL) {
+    if (u->n_parts > 0) {
         rc = send_part(u);
         (void)buf_append_str(&u->sent, "</CompleteMultipartUpload>");
-        r = (struct s3_request){"POST", u->name, u->query,
+        r = (struct s3_request){"POST", u->name, buf_cstr(&u->query),
                                 .end = "</CompleteMultipartUploadResult>",
                                 .body = buf_bytes(&u->sent)};
     }
-    return rc < 0 ? rc : execute(s3_of(upload->depot), &r, &upload->why);
+    return rc < 0 ? rc : s3_call(s3_of(upload->depot), r, &upload->why);
 }
 
 static void release_upload(struct depot_upload *upload)
 {
     struct s3_upload *u = container_of(upload, struct s3_upload, upload);
+    struct s3_request r = {"DELETE", u->name, .query = buf_cstr(&u->query)};
 
-    if (upload->rc < 0 && u->query != NULL) { /* or depot_sweep does it later */
-        (void)execute(
-            s3_of(upload->depot),
-            &(struct s3_request){"DELETE", u->name, .query = u->query}, NULL);
+    if (upload->rc < 0 && u->n_parts > 0) { /* or depot_sweep does it later */
+        upload->rc = s3_call(s3_of(upload->depot), r, NULL);
     }
     buf_release(&u->part);
     buf_release(&u->sent);
-    xfree(u->query);
+    buf_release(&u->query);
     xfree(u->name);
     xfree(u);
 }
@@ -158,54 +127,49 @@ struct download {
     struct vfs_file file;
     struct s3 *s;
     char *name;
-    int64_t size;    /* -1 before the first response */
+    uint64_t size;   /* 0 before the first response */
     uint64_t at;     /* offset of `part` */
     struct buf part; /* the last part that was received */
 };
 
 static int fetch_part(struct download *f, uint64_t at, struct errmsg *em)
 {
-    struct s3_exchange x;
+    struct s3_exchange *x = &f->s->x;
     char range[64];
     uint64_t first = 0;
 
     (void)snprintf(range, sizeof(range), "bytes=%" PRIu64 "-%" PRIu64, at,
                    at + f->s->system.part_bytes - 1);
-    int rc = s3_call(f->s, &(struct s3_request){"GET", f->name, .range = range},
-                     &x, em);
-    struct bytes given = s3_field(buf_bytes(&x.head), "content-range");
-    uint64_t size = x.answer.len;
+    int rc =
+        s3_call(f->s, (struct s3_request){"GET", f->name, .range = range}, em);
+    struct bytes given = s3_field(buf_bytes(&x->head), "content-range");
+    uint64_t size = x->answer.len;
     bool is_valid = true;
 
-    if (x.status == 416 && f->size < 0) { /* an empty file has no first byte */
-        buf_reset(&x.answer);
-        size = 0;
-        rc = 0;
-    } else if (x.status == 206 || given.len > 0) {
+    if (rc < 0) { /* 416: an empty file has no first byte */
+        return x->status == 416 && at == 0 && f->size == 0 ? 0 : rc;
+    }
+    if (x->status == 206 || given.len > 0) {
         /* "bytes FIRST-LAST/SIZE". rclone sends it with the status 200. */
         (void)text_cut(&given, ' ');
         is_valid = text_get_u64(text_cut(&given, '-'), at, &first) &&
                    text_cut(&given, '/').len > 0 &&
                    text_get_u64(given, INT64_MAX, &size);
     }
-    if (rc == 0 && (!is_valid || (f->size >= 0 && (uint64_t)f->size != size) ||
-                    first + x.answer.len > size ||
-                    (size > 0 && first + x.answer.len <= at))) {
-        rc = errmsg_text(
+    if (!is_valid || (f->size > 0 && f->size != size) ||
+        first + x->answer.len > size ||
+        (size > 0 && first + x->answer.len <= at)) {
+        return errmsg_text(
             em, -EIO,
             "GET %s/%s: the response lacks the %s, or the file was replaced",
             f->s->depot.location, f->name, range);
     }
-    if (rc == 0) {
-        struct buf old = f->part;
-
-        f->part = x.answer;
-        x.answer = old;
-        f->at = first;
-        f->size = (int64_t)size;
-    }
-    s3_exchange_release(&x);
-    return rc;
+    buf_release(&f->part);
+    f->part = x->answer;
+    buf_init(&x->answer, f->part.limit);
+    f->at = first;
+    f->size = size;
+    return 0;
 }
 
 static int64_t read_download(struct vfs_file *file, void *p, size_t len,
@@ -214,7 +178,7 @@ static int64_t read_download(struct vfs_file *file, void *p, size_t len,
     struct download *f = container_of(file, struct download, file);
     size_t done = 0;
 
-    while (done < len && off + done < (uint64_t)f->size) {
+    while (done < len && off + done < f->size) {
         uint64_t at = off + done;
 
         if (at < f->at || at >= f->at + f->part.len) {
@@ -234,7 +198,7 @@ static int64_t read_download(struct vfs_file *file, void *p, size_t len,
 
 static int64_t download_size(struct vfs_file *file)
 {
-    return container_of(file, struct download, file)->size;
+    return (int64_t)container_of(file, struct download, file)->size;
 }
 
 static int close_download(struct vfs_file *file)
@@ -254,7 +218,7 @@ static int open_download(struct depot *d, const char *name,
         .close = close_download, .pread = read_download, .size = download_size};
     struct download *f = xmalloc(sizeof(*f));
 
-    *f = (struct download){{&ops}, s3_of(d), xstrdup(name), .size = -1};
+    *f = (struct download){{&ops}, s3_of(d), xstrdup(name), .size = 0};
     int rc = fetch_part(f, 0, em);
 
     if (rc < 0) {
@@ -266,12 +230,6 @@ static int open_download(struct depot *d, const char *name,
 }
 
 /* --- listing and deleting files --- */
-
-/* Return the beginning of the keys in a folder, owned by the caller. */
-static char *folder_prefix(const struct s3 *s, const char *folder)
-{
-    return xasprintf("%s%s%s", s->prefix, folder, folder[0] == '\0' ? "" : "/");
-}
 
 /* Add the files of a page. Returns false if it is malformed. */
 static bool add_page(const struct s3 *s, const char *prefix, struct bytes xml,
@@ -302,48 +260,46 @@ static int list_objects(struct depot *d, const char *folder,
                         struct depot_listing *out, struct errmsg *em)
 {
     struct s3 *s = s3_of(d);
-    char *prefix = folder_prefix(s, folder);
-    char *rest = make_query("&list-type=2&prefix=", prefix, "");
-    char *query = xstrdup(rest + 1);
+    char *prefix = xasprintf("%s%s%s", s->prefix, folder, *folder ? "/" : "");
+    struct buf query = {.limit = BUF_UNLIMITED};
+    struct s3_request r = {"GET", .end = "</ListBucketResult>"};
+    char *token = xstrdup("");
+    bool has_more = true;
     int rc = 0;
 
-    for (size_t n = 0; query != NULL; n++) {
-        struct s3_exchange x;
+    for (size_t n = 0; rc == 0 && has_more; n++) {
+        s3_escape(&query,
+                  n == 0 ? "list-type=2&prefix=" : "&list-type=2&prefix=",
+                  prefix, "");
+        r.query = buf_cstr(&query);
+        rc = s3_call(s, r, em);
+        struct bytes xml = buf_bytes(&s->x.answer);
+        char *next = s3_xml_text(xml, "NextContinuationToken");
+        bool is_valid = rc == 0 && add_page(s, prefix, xml, out);
 
-        rc = s3_call(s,
-                     &(struct s3_request){"GET", NULL, query,
-                                          .end = "</ListBucketResult>"},
-                     &x, em);
-        struct bytes xml = buf_bytes(&x.answer);
-        char *token = s3_xml_text(xml, "NextContinuationToken");
-        char *next = make_query("continuation-token=", token, rest);
-        bool is_valid = rc < 0 || add_page(s, prefix, xml, out);
-        bool has_more =
-            rc == 0 && text_alike(s3_xml_next(&xml, "IsTruncated"), "true");
-
-        if (!is_valid ||
-            (has_more && (token[0] == '\0' || strcmp(next, query) == 0 ||
-                          n == PAGES_MAX))) {
+        has_more = text_alike(s3_xml_next(&xml, "IsTruncated"), "true");
+        if (rc == 0 && (!is_valid || (has_more && (next[0] == '\0' ||
+                                                   strcmp(next, token) == 0 ||
+                                                   n == PAGES_MAX)))) {
             rc = errmsg_text(em, -EIO,
                              "LIST %s: the response is not a listing of the "
                              "form ListObjectsV2",
                              d->location);
         }
-        xfree(query);
-        query = rc == 0 && has_more ? xstrdup(next) : NULL;
-        s3_exchange_release(&x);
+        buf_reset(&query);
+        s3_escape(&query, "continuation-token=", next, "");
         xfree(token);
-        xfree(next);
+        token = next;
     }
+    xfree(token);
+    buf_release(&query);
     xfree(prefix);
-    xfree(rest);
     return rc;
 }
 
 static int delete_object(struct depot *d, const char *name, struct errmsg *em)
 {
-    int rc =
-        execute(s3_of(d), &(struct s3_request){"DELETE", .name = name}, em);
+    int rc = s3_call(s3_of(d), (struct s3_request){"DELETE", .name = name}, em);
 
     return rc == -ENOENT ? 0 : rc;
 }
@@ -352,32 +308,38 @@ static int delete_object(struct depot *d, const char *name, struct errmsg *em)
 static int abort_uploads(struct depot *d, const char *folder, struct errmsg *em)
 {
     struct s3 *s = s3_of(d);
-    char *prefix = folder_prefix(s, folder);
-    char *query = make_query("prefix=", prefix, "&uploads=");
-    struct s3_exchange x;
-    int rc = s3_call(s, &(struct s3_request){"GET", .query = query}, &x, em);
-    struct bytes xml = buf_bytes(&x.answer);
+    char *prefix = xasprintf("%s%s%s", s->prefix, folder, *folder ? "/" : "");
+    struct buf query = {.limit = BUF_UNLIMITED};
+    struct bytes xml;
     struct bytes item;
 
+    s3_escape(&query, "prefix=", prefix, "");
+    (void)buf_append_str(&query, "&uploads=");
+    int rc =
+        s3_call(s, (struct s3_request){"GET", .query = buf_cstr(&query)}, em);
+    uint8_t *listing = buf_detach(&s->x.answer, &xml.len);
+
+    xml.data = listing;
     while (rc == 0 && (item = s3_xml_next(&xml, "Upload")).data != NULL) {
         char *key = s3_xml_text(item, "Key");
-        char *upload = upload_query(item);
 
+        buf_reset(&query);
+        put_upload_query(&query, item);
         /* Without an id, the request would delete the object. No file of this
          * program has a line break in its name. */
         if (text_starts_with(text_bytes(key), prefix) &&
-            strpbrk(key, "\r\n") == NULL && !text_ends_in(upload, "=")) {
-            rc = execute(s,
-                         &(struct s3_request){"DELETE", key + strlen(s->prefix),
-                                              .query = upload},
+            strpbrk(key, "\r\n") == NULL &&
+            !text_ends_in(buf_cstr(&query), "=")) {
+            rc = s3_call(s,
+                         (struct s3_request){"DELETE", key + strlen(s->prefix),
+                                             .query = buf_cstr(&query)},
                          em);
         }
         xfree(key);
-        xfree(upload);
     }
-    s3_exchange_release(&x);
+    buf_release(&query);
+    xfree(listing);
     xfree(prefix);
-    xfree(query);
     return rc;
 }
 
@@ -387,6 +349,8 @@ static void close_bucket(struct depot *d)
 
     s3_http_close(&s->system);
     s3_keys_release(&s->keys);
+    buf_release(&s->x.head);
+    buf_release(&s->x.answer);
     xfree(s->prefix);
     xfree(s->region);
     xfree(s->bucket.path);
@@ -416,6 +380,8 @@ int s3_open(const char *url, struct vfs *fs, const struct s3_system *system,
     s->system = system != NULL ? *system : s3_http_open(s);
     s->system.part_bytes =
         s->system.part_bytes == 0 ? PART_BYTES : s->system.part_bytes;
+    buf_init(&s->x.head, BUF_UNLIMITED);
+    buf_init(&s->x.answer, s->system.part_bytes + 8 * MiB);
     int rc = s3_configure(s, url, em);
 
     if (rc < 0) {

@@ -29,7 +29,7 @@ struct s3_system {
     void (*sleep_ms)(void *ctx, unsigned ms);
     /* Send the request, and receive the whole response. Returns 0 for any HTTP
      * status. After an error, the server may have executed the request. The
-     * errors ERR_INVALID, ERR_REFUSED and ERR_TOO_LARGE are not repeated. */
+     * request is repeated unless the error is ERR_REFUSED or ERR_STOPPED. */
     int (*exchange)(void *ctx, struct s3_exchange *x, struct errmsg *em);
     /* Size of the parts of uploads and downloads in bytes; 0 selects 8 MiB. */
     size_t part_bytes;

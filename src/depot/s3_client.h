@@ -29,6 +29,7 @@ struct s3 {
     struct s3_endpoint bucket;
     struct s3_endpoint sts; /* only set with a web identity */
     struct s3_keys keys;
+    struct s3_exchange x; /* has the last response */
     int64_t renew_at; /* time at which the keys of a web identity are renewed */
     int64_t skew_s;   /* clock of the server minus the local clock */
 };
@@ -57,18 +58,17 @@ struct s3_request {
 };
 
 /* Send a request, and repeat it after errors that may pass. Returns 0 for a
- * status 2xx, otherwise -errno or ERR_STOPPED. Release *x in both cases. */
-MUST_CHECK int s3_call(struct s3 *s, const struct s3_request *r,
-                       struct s3_exchange *x, struct errmsg *em);
+ * status 2xx, otherwise -errno or ERR_STOPPED. The response is in s->x. */
+MUST_CHECK int s3_call(struct s3 *s, struct s3_request r, struct errmsg *em);
 
-/* Exchange *x once, without a signature. Errors are those of s3_call. `end` is
- * as in struct s3_request. */
-MUST_CHECK int s3_send(struct s3 *s, struct s3_exchange *x, const char *end,
+/* Send the request in `x` once, as it is. `end` is as in struct s3_request. */
+MUST_CHECK int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
                        struct errmsg *em);
-void s3_exchange_release(struct s3_exchange *x);
 
-/* Append `text` with percent escapes, except for the characters in `kept`. */
-void s3_escape(struct buf *out, const char *text, const char *kept);
+/* Append `before`, and then `text` with percent escapes, except for the
+ * characters in `kept`. */
+void s3_escape(struct buf *out, const char *before, const char *text,
+               const char *kept);
 
 /* Return the value of the first line "name: value", or empty bytes. */
 struct bytes s3_field(struct bytes lines, const char *name);

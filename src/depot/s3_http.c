@@ -26,7 +26,7 @@ struct s3_http {
     struct addr to;        /* server of `client` */
     struct s3_exchange *x; /* the running exchange, or NULL */
     int rc;                /* result of the last exchange */
-    struct errmsg why;
+    struct errmsg *em;
 };
 
 static void on_s3_head(void *ctx, const struct http_head *head)
@@ -46,13 +46,13 @@ static void on_s3_end(void *ctx, int rc, const char *why)
     struct s3_http *h = ctx;
     bool is_distrusted = strstr(why, "certificate") != NULL;
 
-    h->rc = errmsg_text(&h->why, is_distrusted ? ERR_REFUSED : rc, "%s%s", why,
-                        is_distrusted
-                            ? "; if the store has its own CA, set AWS_CA_BUNDLE"
-                            : "");
+    h->rc = is_distrusted ? ERR_REFUSED : rc;
     h->x = NULL;
     uv_stop(&h->loop);
     if (rc < 0) {
+        errmsg_text(h->em, rc, "%s:%u: %s%s", h->to.host, h->to.port, why,
+                    is_distrusted ? "; for a private CA, set AWS_CA_BUNDLE"
+                                  : "");
         http_client_close(h->client);
         h->client = NULL;
     }
@@ -63,7 +63,7 @@ static void on_s3_body(void *ctx, struct bytes piece)
     struct s3_http *h = ctx;
 
     if (buf_append(&h->x->answer, piece.data, piece.len) < 0) {
-        on_s3_end(h, ERR_TOO_LARGE, "the response is too long");
+        on_s3_end(h, ERR_REFUSED, "the response is too long");
     }
 }
 
@@ -116,8 +116,8 @@ static int set_proxy(struct http_client_options *o, struct errmsg *em)
     struct bytes url = o->addr.is_tls
                            ? proxy_variable("https_proxy", "HTTPS_PROXY")
                            : proxy_variable("http_proxy", "HTTP_PROXY");
-    struct buf login;
-    struct buf field;
+    struct buf login = {.limit = BUF_UNLIMITED};
+    struct buf field = {.limit = BUF_UNLIMITED};
     uint64_t c;
 
     if (url.len == 0 || is_direct(&o->addr)) {
@@ -132,8 +132,6 @@ static int set_proxy(struct http_client_options *o, struct errmsg *em)
     char *plain = xasprintf("http://%.*s", (int)url.len, url.data);
     bool is_valid = is_http && s3_parse_url(text_bytes(plain), &o->proxy, &url);
 
-    buf_init(&login, BUF_UNLIMITED);
-    buf_init(&field, BUF_UNLIMITED);
     for (size_t i = 0; i < user.len; i++) {
         bool is_escape = user.data[i] == '%' && i + 2 < user.len &&
                          text_get_hex((struct bytes){user.data + i + 1, 2}, &c);
@@ -189,7 +187,7 @@ static int open_client(struct s3_http *h, const struct addr *to,
         (to->is_tls && h->tls == NULL &&
          tls_new(&(struct tls_options){.ca = find_cas(h->s), .lg = &silent},
                  &h->tls, em) < 0)) {
-        return ERR_INVALID;
+        return ERR_REFUSED;
     }
     (void)tls_refresh(h->tls);
     o.filter = tls_filter(h->tls);
@@ -202,13 +200,13 @@ static int open_client(struct s3_http *h, const struct addr *to,
 static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
 {
     struct s3_http *h = ctx;
-    char url[ADDR_URL_MAX];
-    int rc = h->net != NULL ? 0 : uv_loop_init(&h->loop);
 
-    if (rc < 0) {
-        return errmsg_set(em, rc, "set up the event loop");
-    }
     if (h->net == NULL) {
+        int rc = uv_loop_init(&h->loop);
+
+        if (rc < 0) {
+            return errmsg_set(em, rc, "set up the event loop");
+        }
         h->net = http_net_new(&h->loop, &silent);
         (void)uv_timer_init(&h->loop, &h->poll);
         (void)uv_timer_start(&h->poll, on_poll, POLL_MS, POLL_MS);
@@ -219,9 +217,10 @@ static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
     (void)uv_run(&h->loop, UV_RUN_NOWAIT);
     if ((h->client == NULL || !addr_equal(&h->to, &x->to)) &&
         open_client(h, &x->to, em) < 0) {
-        return ERR_INVALID;
+        return ERR_REFUSED;
     }
     h->x = x;
+    h->em = em;
     http_client_request(
         h->client,
         &(struct http_request){x->method, x->target, x->fields, x->body,
@@ -234,8 +233,7 @@ static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
     while (http_net_only_resolves(h->net)) {
         (void)uv_run(&h->loop, UV_RUN_ONCE);
     }
-    addr_print_url(&x->to, url);
-    return h->rc < 0 ? errmsg_text(em, h->rc, "%s: %s", url, h->why.text) : 0;
+    return h->rc;
 }
 
 static const char *get_variable(void *ctx, const char *name)

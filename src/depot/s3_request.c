@@ -11,7 +11,6 @@
 #include <openssl/sha.h>
 
 #include "src/base/alloc.h"
-#include "src/base/bounds.h"
 #include "src/depot/s3_client.h"
 
 /* A request is repeated with doubling pauses, which add up to 4 s. */
@@ -28,8 +27,10 @@
 
 /* --- URLs, header fields and XML --- */
 
-void s3_escape(struct buf *out, const char *text, const char *kept)
+void s3_escape(struct buf *out, const char *before, const char *text,
+               const char *kept)
 {
+    (void)buf_append_str(out, before);
     for (const uint8_t *c = (const uint8_t *)text; *c != '\0'; c++) {
         bool is_kept = (*c < 128 && isalnum(*c)) ||
                        strchr("-._~", *c) != NULL || strchr(kept, *c) != NULL;
@@ -79,9 +80,8 @@ struct bytes s3_xml_next(struct bytes *xml, const char *tag)
 char *s3_xml_text(struct bytes xml, const char *tag)
 {
     static const char *const names[] = {"amp", "lt", "gt", "quot", "apos"};
-    struct buf out;
+    struct buf out = {.limit = BUF_UNLIMITED};
 
-    buf_init(&out, BUF_UNLIMITED);
     for (struct bytes rest = s3_xml_next(&xml, tag); rest.len > 0;) {
         struct bytes plain = text_cut(&rest, '&');
         struct bytes entity = text_cut(&rest, ';');
@@ -107,10 +107,10 @@ char *s3_xml_text(struct bytes xml, const char *tag)
 
 /* Append `before` and the element `tag` of a response as printable text. Leave
  * out what may be a secret, because some servers quote the request. */
-static void put_quoted(const struct s3 *s, const struct s3_exchange *x,
-                       const char *before, const char *tag, struct buf *out)
+static void put_quoted(const struct s3 *s, const char *before, const char *tag,
+                       struct buf *out)
 {
-    char *text = s3_xml_text(buf_bytes(&x->answer), tag);
+    char *text = s3_xml_text(buf_bytes(&s->x.answer), tag);
     const char *secrets[] = {s->keys.secret, s->keys.token};
 
     for (size_t i = 0; i < ARRAY_LEN(secrets); i++) {
@@ -132,8 +132,7 @@ static void put_quoted(const struct s3 *s, const struct s3_exchange *x,
     xfree(text);
 }
 
-static int explain_refusal(const struct s3 *s, const struct s3_exchange *x,
-                           struct errmsg *em)
+static int explain_refusal(const struct s3 *s, struct errmsg *em)
 {
     static const struct {
         const char *code; /* a part of the code in the response */
@@ -153,10 +152,11 @@ static int explain_refusal(const struct s3 *s, const struct s3_exchange *x,
         {"RequestTimeout", -EAGAIN, NULL},
         {"BadDigest", -EAGAIN, NULL},
     };
-    struct bytes xml = buf_bytes(&x->answer);
+    struct bytes xml = buf_bytes(&s->x.answer);
     char *code = s3_xml_text(xml, "Code");
-    struct bytes region = s3_field(buf_bytes(&x->head), "x-amz-bucket-region");
-    int status = x->status;
+    struct bytes region =
+        s3_field(buf_bytes(&s->x.head), "x-amz-bucket-region");
+    int status = s->x.status;
     int rc = status == 401 || status == 403 || status == 405 ? -EACCES
              : status < 300 || status == 408 || status == 429 ||
                      (status >= 500 && status != 501)
@@ -166,7 +166,7 @@ static int explain_refusal(const struct s3 *s, const struct s3_exchange *x,
         code[0] == '\0' && status != 416 && status < 500
             ? "check AWS_ENDPOINT_URL and the proxy: this is not S3"
             : NULL;
-    struct buf text;
+    struct buf text = {.limit = BUF_UNLIMITED};
 
     for (size_t i = ARRAY_LEN(known); i-- > 0;) {
         if (strstr(code, known[i].code) != NULL) {
@@ -174,11 +174,10 @@ static int explain_refusal(const struct s3 *s, const struct s3_exchange *x,
             advice = known[i].advice;
         }
     }
-    buf_init(&text, BUF_UNLIMITED);
-    (void)buf_printf(&text, "%s responds %d", x->to.host, status);
-    put_quoted(s, x, " ", "Code", &text);
+    (void)buf_printf(&text, "%s responds %d", s->x.to.host, status);
+    put_quoted(s, " ", "Code", &text);
     if (advice == NULL || strcmp(code, "AccessDenied") == 0) {
-        put_quoted(s, x, ", ", "Message", &text); /* it may name the policy */
+        put_quoted(s, ", ", "Message", &text); /* it may name the policy */
     }
     region = region.len > 0 ? region : s3_xml_next(&xml, "Region");
     if (region.len > 0 && region.len <= WORD_MAX &&
@@ -195,34 +194,28 @@ static int explain_refusal(const struct s3 *s, const struct s3_exchange *x,
     return rc;
 }
 
-int s3_send(struct s3 *s, struct s3_exchange *x, const char *end,
+int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
             struct errmsg *em)
 {
-    buf_init(&x->head, BUF_UNLIMITED);
-    buf_init(&x->answer, s->system.part_bytes + 8 * MiB);
-    s->depot.n_requests++;
-    int rc = s->system.exchange(s->system.ctx, x, em);
-    struct bytes answer = buf_bytes(&x->answer);
+    buf_release(&s->x.head);
+    buf_release(&s->x.answer);
+    x.head = s->x.head;
+    x.answer = s->x.answer;
+    s->x = x;
+    int rc = s->system.exchange(s->system.ctx, &s->x, em);
+    struct bytes answer = buf_bytes(&s->x.answer);
 
     if (rc < 0) {
-        x->status = 0;
-        return rc == ERR_INVALID || rc == ERR_TOO_LARGE || rc == ERR_REFUSED
-                   ? -EIO
-                   : -EAGAIN;
+        s->x.status = 0;
+        return rc == ERR_STOPPED ? rc : rc == ERR_REFUSED ? -EIO : -EAGAIN;
     }
     /* S3 sends some errors after the status 200, and other servers accept a PUT
      * without storing anything. */
-    return x->status / 100 == 2 && (end == NULL || skip_past(&answer, end)) &&
-                   (strcmp(x->method, "PUT") != 0 ||
-                    s3_field(buf_bytes(&x->head), "etag").len > 0)
-               ? 0
-               : explain_refusal(s, x, em);
-}
+    bool is_whole = strcmp(s->x.method, "PUT") == 0
+                        ? s3_field(buf_bytes(&s->x.head), "etag").len > 0
+                        : end == NULL || skip_past(&answer, end);
 
-void s3_exchange_release(struct s3_exchange *x)
-{
-    buf_release(&x->head);
-    buf_release(&x->answer);
+    return s->x.status / 100 == 2 && is_whole ? 0 : explain_refusal(s, em);
 }
 
 /* --- signing and repeating a request --- */
@@ -293,19 +286,18 @@ static void sign(const struct s3 *s, const struct s3_request *r,
 }
 
 static int try_request(struct s3 *s, const struct s3_request *r,
-                       struct s3_exchange *x, struct errmsg *em)
+                       struct errmsg *em)
 {
+    struct buf target = {.limit = BUF_UNLIMITED};
+    struct buf fields = {.limit = BUF_UNLIMITED};
     uint8_t md5[16];
-    struct buf target;
-    struct buf fields;
 
-    buf_init(&target, BUF_UNLIMITED);
-    buf_init(&fields, BUF_UNLIMITED);
-    (void)buf_printf(&target, "%s%s", s->bucket.path,
-                     r->name != NULL || s->bucket.path[0] == '\0' ? "/" : "");
+    (void)buf_append_str(&target, s->bucket.path);
     if (r->name != NULL) {
-        s3_escape(&target, s->prefix, "/");
-        s3_escape(&target, r->name, "/");
+        s3_escape(&target, "/", s->prefix, "/");
+        s3_escape(&target, "", r->name, "/");
+    } else if (target.len == 0) {
+        (void)buf_append_byte(&target, '/');
     }
     sign(s, r, buf_cstr(&target), &fields);
     if (r->query != NULL) {
@@ -320,8 +312,8 @@ static int try_request(struct s3 *s, const struct s3_request *r,
         text_put_base64(&fields, (struct bytes){md5, sizeof(md5)});
         (void)buf_append_str(&fields, "\r\n");
     }
-    *x = (struct s3_exchange){s->bucket.addr, r->method, buf_cstr(&target),
-                              buf_cstr(&fields), .body = r->body};
+    struct s3_exchange x = {s->bucket.addr, r->method, buf_cstr(&target),
+                            buf_cstr(&fields), .body = r->body};
     int rc = s3_send(s, x, r->end, em);
 
     buf_release(&target);
@@ -331,9 +323,9 @@ static int try_request(struct s3 *s, const struct s3_request *r,
 
 /* Sign with the time of the server from now on, if that differs. Returns
  * whether it does. */
-static bool adopt_clock(struct s3 *s, struct s3_exchange *x)
+static bool adopt_clock(struct s3 *s)
 {
-    struct bytes date = s3_field(buf_bytes(&x->head), "date");
+    struct bytes date = s3_field(buf_bytes(&s->x.head), "date");
     char text[32];
     struct tm tm = {0};
 
@@ -348,41 +340,36 @@ static bool adopt_clock(struct s3 *s, struct s3_exchange *x)
     return differs;
 }
 
-int s3_call(struct s3 *s, const struct s3_request *r, struct s3_exchange *x,
-            struct errmsg *em)
+int s3_call(struct s3 *s, struct s3_request r, struct errmsg *em)
 {
-    int64_t began = s->system.now_s(s->system.ctx);
+    int64_t give_up = s->system.now_s(s->system.ctx) + GIVE_UP_S;
     bool has_renewed = false;
-    int rc = -EAGAIN;
+    int rc;
 
-    *x = (struct s3_exchange){0};
-    for (unsigned i = 0;
-         rc == -EAGAIN && i < TRIES &&
-         (i == 0 || s->system.now_s(s->system.ctx) < began + GIVE_UP_S);
-         i++) {
-        if (i > 0) {
-            s->system.sleep_ms(s->system.ctx, FIRST_PAUSE_MS << (i - 1));
+    for (unsigned i = 1;; i++) {
+        s->x.status = 0;
+        if (depot_check(&s->depot, em) < 0) {
+            return ERR_STOPPED;
         }
-        s3_exchange_release(x);
-        x->status = 0;
-        rc = depot_check(&s->depot, em);
-        rc = rc < 0 ? rc : s3_find_keys(s, em);
-        rc = rc < 0 ? rc : try_request(s, r, x, em);
-        if (x->status >= 400 && x->status <= 403 && adopt_clock(s, x)) {
+        rc = s3_find_keys(s, em);
+        rc = rc < 0 ? rc : try_request(s, &r, em);
+        if (s->x.status >= 400 && s->x.status <= 403 && adopt_clock(s)) {
             rc = -EAGAIN;
         } else if (rc == ERR_REFUSED && s->renew_at != 0 && !has_renewed) {
             s->renew_at = 0;
             has_renewed = true;
             rc = -EAGAIN;
         }
+        if (rc != -EAGAIN || i == TRIES ||
+            s->system.now_s(s->system.ctx) >= give_up) {
+            break;
+        }
+        s->system.sleep_ms(s->system.ctx, FIRST_PAUSE_MS << (i - 1));
     }
-    if (rc == 0 || depot_check(&s->depot, em) < 0) {
-        return rc == 0 ? 0 : ERR_STOPPED;
-    }
-    return errmsg_prefix(em,
-                         rc == ERR_REFUSED ? -EACCES
-                         : rc == -EAGAIN   ? -EIO
-                                           : rc,
-                         "%s %s/%s", r->name == NULL ? "LIST" : r->method,
-                         s->depot.location, r->name == NULL ? "" : r->name);
+    rc = rc == ERR_REFUSED ? -EACCES : rc == -EAGAIN ? -EIO : rc;
+    return rc == 0
+               ? 0
+               : errmsg_prefix(em, rc, "%s %s/%s",
+                               r.name == NULL ? "LIST" : r.method,
+                               s->depot.location, r.name == NULL ? "" : r.name);
 }

@@ -10,6 +10,7 @@
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyz0123456789-"
 #define TOKEN_FILE "AWS_WEB_IDENTITY_TOKEN_FILE"
+#define FORM_TYPE  "Content-Type: application/x-www-form-urlencoded\r\n"
 #define RENEW_S    1800 /* half of the default duration of a session */
 #define RETRY_S    60
 
@@ -236,7 +237,8 @@ static int take_keys(struct s3 *s, struct s3_keys k, struct errmsg *em)
  * read each time, because Kubernetes replaces it. */
 static int assume_role(struct s3 *s, struct errmsg *em)
 {
-    struct buf body;
+    struct buf body = {.limit = BUF_UNLIMITED};
+    const char *session = variable(s, "AWS_ROLE_SESSION_NAME");
     uint8_t *data;
     size_t len;
     int rc =
@@ -248,33 +250,26 @@ static int assume_role(struct s3 *s, struct errmsg *em)
     char *token = copy_trimmed((struct bytes){data, len});
     char *target = xasprintf("%s/", s->sts.path);
 
-    buf_init(&body, BUF_UNLIMITED);
-    (void)buf_append_str(
+    s3_escape(
         &body,
-        "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleSessionName=");
-    s3_escape(&body,
-              either(variable(s, "AWS_ROLE_SESSION_NAME"), "raftexample"), "");
+        "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&WebIdentityToken=",
+        either(token, ""), "");
+    s3_escape(&body, "&RoleSessionName=", either(session, "raftexample"), "");
     if (variable(s, "AWS_ROLE_ARN") != NULL) { /* MinIO needs no role */
-        (void)buf_append_str(&body, "&RoleArn=");
-        s3_escape(&body, variable(s, "AWS_ROLE_ARN"), "");
+        s3_escape(&body, "&RoleArn=", variable(s, "AWS_ROLE_ARN"), "");
     }
-    (void)buf_append_str(&body, "&WebIdentityToken=");
-    s3_escape(&body, either(token, ""), "");
-    struct s3_exchange x = {
-        s->sts.addr, "POST", target,
-        "Content-Type: application/x-www-form-urlencoded\r\n",
-        .body = buf_bytes(&body)};
+    struct s3_exchange x = {s->sts.addr, "POST", target, FORM_TYPE,
+                            .body = buf_bytes(&body)};
 
-    rc = s3_send(s, &x, "</Credentials>", em);
+    rc = s3_send(s, x, "</Credentials>", em);
     if (rc == 0) {
-        struct bytes xml = buf_bytes(&x.answer);
+        struct bytes xml = buf_bytes(&s->x.answer);
         struct s3_keys k = {s3_xml_text(xml, "AccessKeyId"),
                             s3_xml_text(xml, "SecretAccessKey"),
                             s3_xml_text(xml, "SessionToken")};
 
         rc = take_keys(s, k, em);
     }
-    s3_exchange_release(&x);
     buf_release(&body);
     xfree(target);
     xfree(token);

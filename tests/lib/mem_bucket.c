@@ -368,6 +368,7 @@ static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
     (void)strftime(date, sizeof(date), "%a, %d %b %Y %H:%M:%S GMT",
                    gmtime_r(&now, &tm));
     (void)buf_printf(&x->head, "Date: %s\n", date);
+    l->n_requests++;
     x->status = 200;
     if (fault == MEM_SLOW_DOWN) {
         refuse(x, 503, "SlowDown");

@@ -78,6 +78,7 @@ struct mem_link {
     /* Choose the fault of a request. May be NULL. */
     enum mem_fault (*fault)(void *ctx, const struct s3_exchange *x);
     void *ctx;
+    uint64_t n_requests;
     uint64_t slept_ms;
     char last_url[512]; /* URL of the last request */
 };

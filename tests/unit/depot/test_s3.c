@@ -235,7 +235,7 @@ TEST(test_wrong_clock_costs_one_request)
     way.skew_s = -86400;
     assert_int_equal(put("f"), 0);
     assert_int_equal(put("g"), 0);
-    assert_int_equal(depot->n_requests, 3);
+    assert_int_equal(way.n_requests, 3);
     way.skew_s = 0;
     assert_int_equal(put("h"), 0);
 }
@@ -378,7 +378,7 @@ TEST(test_nothing_is_contacted_without_credentials)
     way.variables = VARIABLES("AWS_ACCESS_KEY_ID=");
     assert_int_equal(put("f"), -EACCES);
     expect_message("no credentials");
-    assert_int_equal(depot->n_requests, 0);
+    assert_int_equal(way.n_requests, 0);
 }
 
 TEST(test_shared_file_is_read_again_after_its_keys_were_replaced)
