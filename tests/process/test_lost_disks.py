@@ -32,7 +32,8 @@ def start(nodes, **flags):
 
 def wait_ready(nodes):
     for node in nodes:
-        node.wait(lambda: node.page("/readyz").status == 200, "readiness")
+        # The port is closed for a moment when a node starts over.
+        node.wait(lambda: (page := node.page("/readyz")) and page.status == 200, "readiness")
 
 
 def wipe(nodes):
