@@ -61,7 +61,8 @@ static int compress_input(struct gzip_writer *w, int flush)
         ASSERT(rc != Z_STREAM_ERROR);
         n = CHUNK_BYTES - w->z.avail_out;
         if (n > 0 && w->rc == 0) {
-            w->rc = vfs_pwrite(w->file, w->out, n, w->at);
+            w->rc = w->file == NULL ? buf_append(w->memory, w->out, n)
+                                    : vfs_pwrite(w->file, w->out, n, w->at);
             w->at += n;
         }
     } while (w->z.avail_out == 0 && rc != Z_STREAM_END && w->rc == 0);
@@ -90,6 +91,16 @@ int gzip_end(struct gzip_writer *w)
     xfree(w->out);
     w->out = NULL;
     return w->rc;
+}
+
+void gzip_append(struct buf *b, struct bytes text, enum gzip_effort effort)
+{
+    struct gzip_writer w;
+
+    gzip_begin(&w, NULL, 0, effort);
+    w.memory = b;
+    (void)gzip_put(&w, text);
+    (void)gzip_end(&w);
 }
 
 /* --- reading gzip files --- */

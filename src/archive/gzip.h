@@ -16,6 +16,7 @@ struct vfs_file;
 
 struct gzip_writer {
     struct vfs_file *file; /* borrowed */
+    struct buf *memory;    /* gets the output if `file` is NULL */
     uint64_t at;           /* offset of the next write */
     /* First error of the file; later calls return it, too. */
     int rc;
@@ -41,6 +42,9 @@ int gzip_put(struct gzip_writer *w, struct bytes piece);
 /* Write the end of the gzip stream, and free the memory. Does not sync the
  * file. Returns 0, or the first error since gzip_begin. */
 int gzip_end(struct gzip_writer *w);
+
+/* Append `text` to `b` as one gzip stream. */
+void gzip_append(struct buf *b, struct bytes text, enum gzip_effort effort);
 
 /* --- reading gzip files --- */
 

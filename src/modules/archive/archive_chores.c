@@ -133,16 +133,6 @@ static void add_part(struct archive *a, const struct own_file *part)
     a->parts[a->n_parts++] = *part;
 }
 
-/* Return the index of a part in a->files, from `at` on, or a->n_files. */
-static size_t find_part(const struct archive *a, size_t part, size_t at)
-{
-    while (at < a->n_files &&
-           a->files[at].f.number != a->parts[part].f.number) {
-        at++;
-    }
-    return at;
-}
-
 static void join_parts(void *arg)
 {
     struct archive *a = arg;
@@ -159,13 +149,16 @@ static void on_joined(void *arg)
 
     a->chores.is_busy = false;
     for (size_t i = 0; i < a->n_parts; i++) {
-        size_t at = find_part(a, i, 0);
+        for (size_t at = 0; at < a->n_files; at++) {
+            struct own_file *own = &a->files[at];
 
-        if (at < a->n_files && a->chores.rc == 0) {
-            a->files[at].delete_ms = a->now_ms + PARTS_MS;
-            last = at;
-        } else if (at < a->n_files) {
-            a->files[at].f.size = a->parts[i].f.size; /* 0 if it is damaged */
+            if (own->f.number == a->parts[i].f.number) {
+                own->f.size = a->parts[i].f.size; /* 0 if it is damaged */
+                if (a->chores.rc == 0) {
+                    own->delete_ms = a->now_ms + PARTS_MS;
+                }
+                last = at;
+            }
         }
     }
     if (a->chores.rc == 0) {
@@ -229,94 +222,52 @@ static void maybe_join(struct archive *a)
 
 /* --- deleting files --- */
 
-static void end_deletion(struct archive *a)
+static bool is_due_at(const struct own_file *own, uint64_t ms)
 {
+    return own->delete_ms != 0 && own->delete_ms <= ms;
+}
+
+static void delete_files(void *arg)
+{
+    struct archive *a = arg;
+
+    a->chores.rc = shelf_delete(&a->chores.shelf, a->parts, a->n_parts,
+                                &a->expiry, &a->chores.em);
+}
+
+static void on_deleted(void *arg)
+{
+    struct archive *a = arg;
+    int rc = a->chores.rc;
+    size_t n = 0;
+
     a->chores.is_busy = false;
-    if (a->chores.rc < 0) {
-        warn_of_chore(a, a->chores.rc == -EACCES
-                             ? "files are neither deleted nor joined while "
-                               "deleting is forbidden"
-                             : "old files are deleted later");
-    }
-    a->is_append_only =
-        a->chores.rc == -EACCES || (a->is_append_only && a->n_deleted == 0);
-}
-
-static void delete_parts(void *arg)
-{
-    struct archive *a = arg;
-    struct archive_job *job = &a->chores;
-
-    job->rc = 0;
-    for (a->n_deleted = 0; job->rc == 0 && a->n_deleted < a->n_parts;) {
-        job->rc = shelf_delete(&job->shelf, &a->parts[a->n_deleted], &job->em);
-        a->n_deleted += job->rc == 0;
-    }
-}
-
-static void on_parts_deleted(void *arg)
-{
-    struct archive *a = arg;
-    size_t at = 0;
-
-    for (size_t i = 0; i < a->n_deleted; i++) {
-        size_t found = find_part(a, i, at);
-
-        if (found < a->n_files) {
-            at = found;
-            memmove(a->files + at, a->files + at + 1,
-                    (--a->n_files - at) * sizeof(*a->files));
-        }
-    }
-    end_deletion(a);
-}
-
-static void maybe_delete_parts(struct archive *a)
-{
-    a->n_parts = 0;
-    for (size_t i = 0; i < a->n_files; i++) {
-        if (a->files[i].delete_ms != 0 && a->now_ms >= a->files[i].delete_ms) {
-            add_part(a, &a->files[i]);
-        }
-    }
-    if (a->n_parts > 0) {
-        archive_begin_job(a, &a->chores, delete_parts, on_parts_deleted);
-    }
-}
-
-/* Old files are deleted even if the note fails, because the disk may be full.
- */
-static void prune(void *arg)
-{
-    struct archive *a = arg;
-    struct archive_job *job = &a->chores;
-    int rc = shelf_note_passed(&job->shelf, a->noted, &job->em);
-
-    a->n_deleted = 0;
-    job->rc = a->prunes_in == NULL
-                  ? 0
-                  : shelf_prune(&job->shelf, a->prunes_in, a->o.keep_s,
-                                a->prunes_at, &a->n_deleted, &job->em);
-    job->rc = job->rc < 0 ? job->rc : rc;
-}
-
-static void on_pruned(void *arg)
-{
-    struct archive *a = arg;
-
-    if (a->n_deleted > 0) {
+    if (a->expiry.n_deleted > 0) {
         log_info(
             a->o.lg,
             "archive: %zu files in %s were deleted, because they are older "
             "than --archive-for",
-            a->n_deleted, a->o.dir);
+            a->expiry.n_deleted, a->o.dir);
     }
-    end_deletion(a);
+    if (rc < 0) {
+        warn_of_chore(a, rc == -EACCES ? "files are neither deleted nor joined "
+                                         "while deleting is forbidden"
+                                       : "old files are deleted later");
+    }
+    if (rc == -EACCES || a->n_parts + a->expiry.n_deleted > 0) {
+        a->is_append_only = rc == -EACCES;
+    }
+    for (size_t i = 0; i < a->n_files; i++) {
+        if (rc < 0 || !is_due_at(&a->files[i], a->chores.began_ms)) {
+            a->files[n++] = a->files[i];
+        }
+    }
+    a->n_files = n;
 }
 
-/* The times in the archive come from the clocks of the cluster. If these are
- * behind, more files are kept. */
-static void begin_prune(struct archive *a)
+/* Let the job also look for old files. Their times come from the clocks of the
+ * cluster. If these are behind, more files are kept. */
+static void plan_expiry(struct archive *a)
 {
     int64_t now = archive_bound_of_now(a);
 
@@ -324,32 +275,47 @@ static void begin_prune(struct archive *a)
         a->now_ms + (a->o.keep_s == 0 || a->o.keep_s > PRUNE_MAX_MS / 100
                          ? PRUNE_MAX_MS
                          : max_u64(a->o.keep_s * 100, PRUNE_MIN_MS));
-    a->noted = a->passed;
-    a->prunes_at = now < a->passed ? now : a->passed;
-    /* On a full disk, this process may have no folder yet. */
-    a->prunes_in = a->stands_by     ? NULL
-                   : a->n_files > 0 ? a->folder
-                                    : a->continued;
-    archive_begin_job(a, &a->chores, prune, on_pruned);
+    a->expiry = (struct shelf_expiry){
+        .passed = a->passed,
+        /* On a full disk, this process may have no folder yet. */
+        .folder = a->stands_by     ? NULL
+                  : a->n_files > 0 ? a->folder
+                                   : a->continued,
+        .keep_s = a->o.keep_s,
+        .now = now < a->passed ? now : a->passed,
+    };
 }
 
 void archive_maybe_do_chore(struct archive *a)
 {
     bool is_well = !archive_has(a, ARCHIVE_CHANGES);
+    bool tidies = is_well && a->now_ms >= a->tidy_ms;
 
     if (a->needs_base && is_well && !a->stands_by && !a->must_list) {
         maybe_begin_base(a);
     } else {
         end_base(a);
     }
-    if (!a->chores.is_busy && a->now_ms >= a->prune_ms &&
+    if (a->chores.is_busy) {
+        return;
+    }
+    a->expiry = (struct shelf_expiry){0};
+    if (a->now_ms >= a->prune_ms &&
         (a->n_files > 0 || a->n_failures > 0 || a->stands_by)) {
-        begin_prune(a);
-    } else if (!a->chores.is_busy && is_well && a->now_ms >= a->tidy_ms) {
-        a->tidy_ms = a->now_ms + 1000;
-        maybe_delete_parts(a);
-        if (!a->chores.is_busy && !a->is_append_only) {
-            maybe_join(a);
+        plan_expiry(a);
+    } else if (!tidies) {
+        return;
+    }
+    a->tidy_ms = max_u64(a->tidy_ms, a->now_ms + 1000);
+    a->n_parts = 0;
+    for (size_t i = 0; i < a->n_files; i++) {
+        if (is_due_at(&a->files[i], a->now_ms)) {
+            add_part(a, &a->files[i]);
         }
+    }
+    if (a->n_parts > 0 || a->expiry.passed != 0) {
+        archive_begin_job(a, &a->chores, delete_files, on_deleted);
+    } else if (!a->is_append_only) {
+        maybe_join(a);
     }
 }

@@ -127,6 +127,9 @@ static const struct archive_file *find_end(const struct archive *a,
 static void place_feed(struct archive *a, const struct archive_files *files)
 {
     const struct archive_file *end = find_end(a, files);
+    /* A member that is new in a directory leaves no gap: the others write on.
+     */
+    bool has_written = a->is_bucket;
     uint64_t reached = 0;
 
     if (end != NULL && a->continued == NULL) {
@@ -142,9 +145,11 @@ static void place_feed(struct archive *a, const struct archive_files *files)
     for (size_t i = 0; i < files->n; i++) {
         if (!files->items[i].is_old) {
             reached = max_u64(reached, files->items[i].to.revision);
+            has_written |= is_of_member(&files->items[i], a->o.id);
         }
     }
-    if (reached != 0 && reached < a->feed.from.revision && !a->stands_by) {
+    if (has_written && reached != 0 && reached < a->feed.from.revision &&
+        !a->stands_by) {
         a->gap = a->feed.from.revision;
         count_lost(a, reached, a->gap, "the store no longer has them");
     }
@@ -246,25 +251,14 @@ static void check_own(struct archive *a, struct archive_files *files)
  * since the last listing. */
 static void check_twins(struct archive *a, const struct archive_files *files)
 {
-    uint64_t sum = 0;
-    uint64_t highest = 0;
-
     for (size_t i = 0; i < files->n; i++) {
         const struct archive_file *f = &files->items[i];
 
-        if (i > 0 &&
-            !is_in_folder(f - 1, f->name, archive_folder_len(f->name))) {
-            highest = 0;
-        }
-        if (is_of_twin(a, f) && f->number > highest) {
-            sum += f->number - highest;
-            highest = f->number;
+        if (is_of_twin(a, f) && f->until > a->twin_second) {
+            a->twin_second = f->until;
+            a->copy_ms = a->is_placed ? a->now_ms : 0;
         }
     }
-    if (a->is_placed && sum > a->n_copied) {
-        a->copy_ms = a->now_ms;
-    }
-    a->n_copied = sum;
 }
 
 /* Check that the files of the member that uploads arrive in this bucket. The
@@ -339,14 +333,13 @@ static void take_stock(struct archive *a)
             is_of_twin(a, &f)) {
             char *folder = folder_of(f.name);
 
-            shelf_check_last(&a->changes.shelf, &a->listing, i);
-            shelf_sweep(&a->changes.shelf, folder);
+            shelf_take_stock(&a->changes.shelf, folder, &a->listing, i + 1);
             xfree(folder);
             return;
         }
     }
     if (a->is_bucket) {
-        shelf_sweep(&a->changes.shelf, a->head.cluster);
+        shelf_take_stock(&a->changes.shelf, a->head.cluster, &a->listing, 0);
     }
 }
 

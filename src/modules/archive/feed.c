@@ -110,7 +110,7 @@ void feed_start(struct feed *f, struct point from, int64_t since)
 
     feed_stop(f);
     feed_release(f);
-    feed_init(f, f->node);
+    f->whole = 0;
     f->from = f->to = from;
     f->sum = from.sum;
     f->since = since;

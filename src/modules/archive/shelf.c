@@ -19,7 +19,7 @@
 #define NOTE_PASSED "archive-passed" /* shelf_notes.passed */
 
 #define CHUNK_BYTES (256 * KiB)
-#define LAST_FILES  16 /* files that shelf_check_last reads */
+#define LAST_FILES  16 /* files that shelf_take_stock reads */
 
 /* Size of the text in one gzip member. Readers keep a member in memory. */
 #define MEMBER_BYTES MiB
@@ -104,12 +104,6 @@ int shelf_read_notes(struct shelf *s, struct shelf_notes *out,
     return rc;
 }
 
-int shelf_note_passed(const struct shelf *s, int64_t passed, struct errmsg *em)
-{
-    return note_write(s->data_fs, s->data_dir, NOTE_PASSED, (uint64_t)passed,
-                      em);
-}
-
 /* Fail if the folder of the cluster has disappeared from a directory. */
 static int check_share(const struct shelf *s, struct errmsg *em)
 {
@@ -159,10 +153,13 @@ int shelf_list(struct shelf *s, struct depot_listing *out, struct errmsg *em)
     return rc;
 }
 
-void shelf_check_last(const struct shelf *s, struct depot_listing *l,
-                      size_t last)
+void shelf_take_stock(const struct shelf *s, const char *folder,
+                      struct depot_listing *l, size_t end)
 {
-    for (size_t i = last - min_size(last, LAST_FILES - 1); i <= last; i++) {
+    int ignored = depot_sweep(s->depot, folder, NULL); /* they do no harm */
+
+    (void)ignored;
+    for (size_t i = end - min_size(end, LAST_FILES); i < end; i++) {
         struct archive_file f;
         struct file_lines lines;
         struct line line;
@@ -178,44 +175,7 @@ void shelf_check_last(const struct shelf *s, struct depot_listing *l,
     }
 }
 
-void shelf_sweep(const struct shelf *s, const char *folder)
-{
-    int ignored = depot_sweep(s->depot, folder, NULL);
-
-    (void)ignored;
-}
-
 /* --- files of changes --- */
-
-/* A file for gzip_begin that appends to a buffer. */
-struct memory_file {
-    struct vfs_file file;
-    struct buf *out;
-};
-
-static int append_to_memory(struct vfs_file *f, const struct iovec *iov,
-                            size_t n_iov, uint64_t off)
-{
-    struct memory_file *m = container_of(f, struct memory_file, file);
-
-    (void)off;
-    for (size_t i = 0; i < n_iov; i++) {
-        (void)buf_append(m->out, iov[i].iov_base, iov[i].iov_len);
-    }
-    return 0;
-}
-
-static void put_member(struct buf *out, struct bytes text,
-                       enum gzip_effort effort)
-{
-    static const struct vfs_file_ops ops = {.pwritev = append_to_memory};
-    struct memory_file m = {{&ops}, out};
-    struct gzip_writer gzip;
-
-    gzip_begin(&gzip, &m.file, 0, effort);
-    (void)gzip_put(&gzip, text);
-    (void)gzip_end(&gzip);
-}
 
 void shelf_compress(const struct shelf *s, struct buf *body, struct bytes lines)
 {
@@ -235,7 +195,7 @@ void shelf_compress(const struct shelf *s, struct buf *body, struct bytes lines)
             line_print(&text, &l);
         }
         if (text.len >= MEMBER_BYTES || (lines.len == 0 && text.len > 0)) {
-            put_member(body, buf_bytes(&text), effort);
+            gzip_append(body, buf_bytes(&text), effort);
             buf_reset(&text);
         }
     }
@@ -269,7 +229,7 @@ begin_changes(const struct shelf *s, struct own_file *file, struct bytes head)
     struct buf member;
 
     buf_init(&member, BUF_UNLIMITED);
-    put_member(&member, head, GZIP_SMALL);
+    gzip_append(&member, head, GZIP_SMALL);
     append(u, file, buf_bytes(&member));
     file->head_len = member.len;
     file->crc = 0;
@@ -390,26 +350,32 @@ int shelf_put_base(const struct shelf *s, struct own_file *file,
 
 /* --- deleting files --- */
 
-int shelf_delete(const struct shelf *s, const struct own_file *file,
-                 struct errmsg *em)
+int shelf_delete(const struct shelf *s, const struct own_file *files, size_t n,
+                 struct shelf_expiry *x, struct errmsg *em)
 {
-    char *name = archive_file_name(s->folder, &file->f);
-    int rc = depot_delete(s->depot, name, em);
+    struct depot_listing old = {0};
+    int rc = 0;
+    /* An error of the note prevents no deletion, because the disk may be full.
+     */
+    int noted = x->passed == 0
+                    ? 0
+                    : note_write(s->data_fs, s->data_dir, NOTE_PASSED,
+                                 (uint64_t)x->passed, em);
 
-    xfree(name);
-    return rc;
-}
-
-int shelf_prune(const struct shelf *s, const char *folder, uint64_t keep_s,
-                int64_t now, size_t *n, struct errmsg *em)
-{
-    struct depot_listing old;
-    int rc = archive_old_files(s->depot, folder, keep_s, now, &old, em);
-
+    if (x->folder != NULL) {
+        rc =
+            archive_old_files(s->depot, x->folder, x->keep_s, x->now, &old, em);
+    }
     for (size_t i = 0; rc == 0 && i < old.n; i++) {
         rc = depot_delete(s->depot, old.items[i].name, em);
-        *n += rc == 0;
+        x->n_deleted += rc == 0;
+    }
+    for (size_t i = 0; rc == 0 && i < n; i++) {
+        char *name = archive_file_name(s->folder, &files[i].f);
+
+        rc = depot_delete(s->depot, name, em);
+        xfree(name);
     }
     depot_listing_release(&old);
-    return rc;
+    return rc < 0 ? rc : noted;
 }

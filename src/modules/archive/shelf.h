@@ -46,20 +46,16 @@ struct shelf_notes {
  * newest one in the depot. */
 MUST_CHECK int shelf_read_notes(struct shelf *s, struct shelf_notes *out,
                                 struct errmsg *em);
-MUST_CHECK int shelf_note_passed(const struct shelf *s, int64_t passed,
-                                 struct errmsg *em);
 
 /* List the files of the cluster. Fails if the share is missing. */
 MUST_CHECK int shelf_list(struct shelf *s, struct depot_listing *out,
                           struct errmsg *em);
 
-/* Read the last files of changes up to the entry `last`, and set the sizes of
- * damaged ones to 0. */
-void shelf_check_last(const struct shelf *s, struct depot_listing *l,
-                      size_t last);
-
-/* Delete unfinished uploads. They do no harm, so errors are ignored. */
-void shelf_sweep(const struct shelf *s, const char *folder);
+/* Delete the unfinished uploads in `folder`, and read its last files of
+ * changes, which precede the entry `end`. Sets the sizes of damaged ones to 0.
+ */
+void shelf_take_stock(const struct shelf *s, const char *folder,
+                      struct depot_listing *l, size_t end);
 
 /* Append the lines from line_pack to `body`, as compressed JSON. */
 void shelf_compress(const struct shelf *s, struct buf *body,
@@ -82,13 +78,18 @@ MUST_CHECK int shelf_put_base(const struct shelf *s, struct own_file *file,
                               const struct raft_snapshot *snap,
                               struct errmsg *em);
 
-MUST_CHECK int shelf_delete(const struct shelf *s, const struct own_file *file,
-                            struct errmsg *em);
+/* A search for old files (archive_old_files). */
+struct shelf_expiry {
+    int64_t passed;     /* new value for shelf_notes; 0: no search */
+    const char *folder; /* NULL: only store `passed` */
+    uint64_t keep_s;
+    int64_t now;
+    size_t n_deleted; /* result */
+};
 
-/* Delete the files that the history of `folder` no longer needs at the time
- * `now` (archive_old_files), and count them in *n. */
-MUST_CHECK int shelf_prune(const struct shelf *s, const char *folder,
-                           uint64_t keep_s, int64_t now, size_t *n,
-                           struct errmsg *em);
+/* Delete `n` files of this process, and the old files that `x` describes. */
+MUST_CHECK int shelf_delete(const struct shelf *s, const struct own_file *files,
+                            size_t n, struct shelf_expiry *x,
+                            struct errmsg *em);
 
 #endif /* SRC_MODULES_ARCHIVE_SHELF_H */
