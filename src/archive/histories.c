@@ -191,6 +191,31 @@ static void link_to(struct histories *all, size_t child,
     }
 }
 
+static bool has_base_at(const struct archive_history *h, struct point p)
+{
+    for (size_t i = 0; i < h->n_files; i++) {
+        if (h->files[i]->f.is_base && point_equal(h->files[i]->f.to, p)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Return whether a restored cluster has forked before its first change, and the
+ * other history has the base that both need. */
+static bool shares_base(const struct histories *all,
+                        const struct archive_history *h)
+{
+    struct point p = h->first->f.from;
+    bool shares = false;
+
+    for (size_t i = 0; i < all->n; i++) {
+        shares |= strcmp(all->items[i].cluster, h->cluster) == 0 &&
+                  has_base_at(&all->items[i], p);
+    }
+    return shares && !history_begins_empty(h) && !has_base_at(h, p);
+}
+
 /* Find the history from which `child` has forked, or else the one that a head
  * names as its parent. */
 static void link_parent(struct histories *all, size_t child)
@@ -198,7 +223,8 @@ static void link_parent(struct histories *all, size_t child)
     struct archive_history *h = &all->items[child];
     struct head_parent fork = {.point = h->first->f.from};
 
-    if (fork.point.sum != 0 && !point_is_first(fork.point)) {
+    if (fork.point.sum != 0 &&
+        (!point_is_first(fork.point) || shares_base(all, h))) {
         memcpy(fork.cluster, h->cluster, sizeof(fork.cluster));
         link_to(all, child, &fork);
     }
