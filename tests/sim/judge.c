@@ -257,7 +257,10 @@ static void check_choice(const struct reading *r, const struct record *own)
     for (size_t i = 0; i < r->place->v.n; i++) {
         const struct place_file *f = &r->place->v.files[i];
 
-        if (runs_beside(r->place, f, own) && has_other_answer(r, f)) {
+        if (runs_beside(r->place, f, own) &&
+            (r->at->second == 0 ||
+             r->at->second > first_seen(r->place, f->record)) &&
+            has_other_answer(r, f)) {
             fail(r, "was chosen, although there is another one in ", f->name);
         }
     }
@@ -348,7 +351,7 @@ struct judge_state judge_read(struct judge *j, struct place *p,
     if (f == NULL && !p->is_failing) {
         check_choice(&r, found.record);
     }
-    if (f == NULL && is_last(at)) {
+    if (f == NULL && is_last(at) && !out->is_damaged) {
         check_trial(&r, found);
     }
     j->n_returned++;
