@@ -6,7 +6,7 @@
 
 enum chain_mark {
     FILE_UNUSED,
-    FILE_SEARCHED, /* it lacked the point that was current then */
+    FILE_SEARCHED, /* it lacked the current point */
     FILE_USED,
 };
 
@@ -24,12 +24,20 @@ void chain_open(struct chain *c, struct histories *all, size_t history,
 
 static void leave_file(struct chain *c)
 {
-    if (c->index != SIZE_MAX) {
-        c->marks[c->index] =
-            c->is_joined || c->lines.rc < 0 ? FILE_USED : FILE_SEARCHED;
-        histories_close_file(c->all, &c->lines);
-        c->index = SIZE_MAX;
+    if (c->index == SIZE_MAX) {
+        return;
     }
+    bool is_used = c->is_joined || (c->lines.rc < 0 && c->lines.rc != ERR_EOF);
+
+    /* A file that has begun at a later step may have the new point. */
+    for (size_t i = 0; c->is_joined && c->has_searched && i < c->h->n_files;
+         i++) {
+        c->marks[i] = c->marks[i] == FILE_SEARCHED ? FILE_UNUSED : c->marks[i];
+    }
+    c->has_searched = !c->is_joined;
+    c->marks[c->index] = is_used ? FILE_USED : FILE_SEARCHED;
+    histories_close_file(c->all, &c->lines);
+    c->index = SIZE_MAX;
 }
 
 void chain_close(struct chain *c)

@@ -14,8 +14,9 @@ struct chain {
     struct point before; /* value of `at` before the last line */
     int64_t second;      /* latest time of a returned line, or 0 */
 
-    uint8_t *marks; /* for each file of `h`: how far it was used; owned */
-    size_t index;   /* index of the open file in `h`, or SIZE_MAX */
+    uint8_t *marks;    /* for each file of `h`: how far it was used; owned */
+    size_t index;      /* index of the open file in `h`, or SIZE_MAX */
+    bool has_searched; /* the previous file lacked `at` */
     struct file_lines lines;
     bool is_joined;      /* the open file has reached `at` */
     struct line users;   /* time and revision of the last users */

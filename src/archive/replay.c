@@ -341,12 +341,46 @@ static void apply_lines(struct reading *r, uint64_t limit)
     }
 }
 
+/* Users of the old form have the time at which a member noticed them, which is
+ * too late if it was down. Take the newest that any member had before r->at. */
+static void take_users_of_others(struct reading *r)
+{
+    const struct archive_history *h = reading_history(r);
+    struct kvstore *other = kvstore_new(0);
+    uint64_t revision = r->out->revision;
+
+    for (size_t i = 0; i < h->n_files; i++) {
+        const struct archive_file *f = &h->files[i]->f;
+        struct file_lines lines;
+        struct line l;
+
+        if (f->is_base || f->from.revision > revision ||
+            f->to.revision < revision) {
+            continue;
+        }
+        file_lines_open(&lines, r->all->depot, f);
+        while (file_lines_next(&lines, &l) && l.revision <= revision) {
+            if (l.kind == LINE_USERS && order_of(&l, &r->at) == BEFORE &&
+                kvstore_load_users(other, l.users) &&
+                kvstore_users_version(other) >
+                    kvstore_users_version(r->out->store)) {
+                (void)kvstore_load_users(r->out->store, l.users);
+            }
+        }
+        histories_close_file(r->all, &lines);
+    }
+    kvstore_free(other);
+}
+
 /* Finish the restored store after its last change. Record which folder was read
  * last, and whether a file was damaged. */
 static void end_lines(struct reading *r)
 {
     struct archive_state *out = r->out;
 
+    if (r->users.len > 0 && r->q->cb == NULL) {
+        take_users_of_others(r);
+    }
     playback_end(&r->playback);
     out->is_partial = r->playback.is_partial;
     if (out->until == 0) {

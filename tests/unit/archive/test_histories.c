@@ -425,6 +425,63 @@ TEST(test_a_copy_that_differs_in_one_change)
     }
 }
 
+/* Two members of each of two forks write files that end at random points. Each
+ * revision is read from the right fork, by the point of its last state. */
+TEST(test_forks_with_several_members)
+{
+    for (uint64_t seed = 1; seed <= 40; seed++) {
+        int64_t fork = 1 + (int64_t)(seed % 11);
+        char value[2] = "";
+        struct rng rng;
+
+        tear_down(state);
+        set_up(state);
+        rng_seed(&rng, seed);
+        for (size_t i = 0; i < 4; i++) {
+            struct process *p = start(SHOP, NULL);
+            int64_t first =
+                i == 0 ? 1 : 1 + (int64_t)rng_below(&rng, (uint64_t)fork);
+            int64_t end =
+                i < 2
+                    ? 12
+                    : first + (int64_t)rng_below(&rng, (uint64_t)(13 - first));
+
+            for (int64_t t = 1; t <= end; t++) {
+                if (t == first) {
+                    buf_reset(&p->lines);
+                    p->file.from = p->at;
+                }
+                value[0] = (char)((t >= fork && i % 2 == 1 ? 'A' : 'a') + t);
+                if (t % 3 == 1) {
+                    put(p, t, value);
+                } else {
+                    change_user(p, t,
+                                t % 3 == 2 ? AUTH_USER_ADD : AUTH_USER_DELETE);
+                }
+                uint64_t choice = t == end ? 0 : rng_below(&rng, 6);
+
+                if (t >= first && choice < 3) {
+                    (choice < 2 ? finish : write_file)(p, t + 1);
+                } else if (t >= first && choice == 3) {
+                    write_base(p, t);
+                }
+            }
+        }
+        for (int64_t i = 0; i < 8; i++) {
+            int64_t t = 1 + 3 * (i / 2);
+            struct archive_query q = {.dir = "ar",
+                                      .at.revision = 2 + (uint64_t)i / 2,
+                                      .own = {SHOP, processes[i % 2].at}};
+
+            test_row("seed %d, fork %d, second %d", (int)seed, (int)(i % 2),
+                     (int)t);
+            assert_int_equal(read_query(q, LAST), 0);
+            value[0] = (char)((t >= fork && i % 2 == 1 ? 'A' : 'a') + t);
+            expect_value(value);
+        }
+    }
+}
+
 TEST(test_a_copy_of_the_memory_shares_the_folder)
 {
     struct process *p = found();

@@ -679,6 +679,30 @@ TEST(test_users_that_arrived_late)
     kvstore_free(s);
 }
 
+/* One member was down when anna was deleted, and goes furthest. */
+TEST(test_users_that_another_member_has_noticed_in_time)
+{
+    for (int i = 0; i < 2; i++) {
+        struct kvstore *s = kvstore_new(0);
+        struct buf text;
+
+        buf_init(&text, BUF_UNLIMITED);
+        kvstore_begin_revisions(s);
+        print_put(&text, 2, 20, "1");
+        put_users(&text, s, AUTH_USER_ADD, "anna", 2, 30);
+        put_users(&text, s, AUTH_USER_DELETE, "anna", 2, i == 0 ? 100 : 40);
+        if (i == 0) {
+            print_put(&text, 3, 110, "2");
+        }
+        put_file(i == 0 ? "ar/" SHOP "/1" : "ar/" SHOP "/2", 1, &text);
+        kvstore_free(s);
+    }
+    assert_int_equal(read_at("ar", at_second(35), 0), 0);
+    assert_true(has_user("anna"));
+    assert_int_equal(read_at("ar", at_second(50), 0), 0);
+    assert_false(has_user("anna"));
+}
+
 /* Both members have the same users, but the clock of the second one is an hour
  * ahead, and its folder ends earlier. */
 TEST(test_users_and_a_wrong_clock)
