@@ -266,6 +266,7 @@ static void check_twins(struct archive *a, const struct archive_files *files)
 static void check_uploader(struct archive *a, const struct archive_files *files)
 {
     if (a->announced == 0) {
+        a->uploader = a->confirmed; /* list again when another one announces */
         return;
     }
     a->confirmed = 0;

@@ -240,6 +240,24 @@ TEST(test_nobody_can_upload)
     assert_int_equal(count_uploaders(), 1);
 }
 
+/* A member can list the bucket only while the leader cannot upload. */
+TEST(test_the_uploader_is_confirmed_late)
+{
+    uint64_t leader = begin(0);
+    uint64_t other = sim_other(leader);
+
+    w.is_denied[other] = true;
+    pass(5, leader);
+    w.is_denied[leader] = true;
+    pass(5, leader);
+    w.is_denied[other] = false;
+    pass(15, leader);
+    w.is_denied[leader] = false;
+    pass(20, leader);
+    expect_all();
+    assert_int_equal(count_uploaders(), 1);
+}
+
 /* The same URL leads to another store at one member. Both get everything. */
 TEST(test_two_buckets_with_one_name)
 {
