@@ -106,12 +106,11 @@ static bool is_related(const struct ageing *a, size_t history)
                         : !point_is_first(h->first->f.from)));
 }
 
-/* Return whether the own history needs no other one for the states of its
+/* Return whether a history needs no other one for the states of its
  * period: it has a base that is old enough. */
-static bool stands_alone(const struct ageing *a)
+static bool stands_alone(const struct ageing *a,
+                         const struct archive_history *h)
 {
-    const struct archive_history *h = &a->all.items[a->own];
-
     for (size_t i = 0; i < h->n_files; i++) {
         if (h->files[i]->f.is_base && h->files[i]->f.size > 0 &&
             (!h->is_fork ||
@@ -122,16 +121,31 @@ static bool stands_alone(const struct ageing *a)
     return false;
 }
 
+/* Return whether a fork is read through this history for its period. */
+static bool is_needed(const struct ageing *a, size_t history)
+{
+    for (size_t i = 0; i < a->all.n; i++) {
+        const struct archive_history *h = &a->all.items[i];
+
+        if (i != history && h->is_fork &&
+            histories_is_ancestor(&a->all, history, i) && !stands_alone(a, h) &&
+            !has_passed(a, h->seen, period_of(a, h->last))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void judge_all(struct ageing *a)
 {
-    bool is_alone = stands_alone(a);
+    bool is_alone = stands_alone(a, &a->all.items[a->own]);
 
     a->left = xcalloc(a->all.n_folders, sizeof(*a->left));
     for (size_t i = 0; i < a->all.n_files; i++) {
         a->left[a->all.files[i].folder]++;
     }
     for (size_t i = 0; i < a->all.n; i++) {
-        if (i == a->own || (is_alone && is_related(a, i))) {
+        if (i == a->own || (is_alone && is_related(a, i) && !is_needed(a, i))) {
             judge_history(a, i);
         }
     }

@@ -488,6 +488,25 @@ static void note_beginning(struct reading *r)
     }
 }
 
+/* Begin with a base that another history of the cluster has written before the
+ * two have forked. */
+static bool borrow_base(struct reading *r)
+{
+    const char *cluster = reading_history(r)->cluster;
+
+    for (size_t i = r->all->n_files; i-- > 0;) {
+        struct history_file *b = &r->all->files[i];
+
+        if (is_base_before(r, b, &r->at) &&
+            strcmp(r->all->items[b->history].cluster, cluster) == 0 &&
+            histories_have_point(r->all, r->history, b->f.to) &&
+            load_base(r, b)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Begin with the newest base from before `before` that can be read, or else at
  * the first point. */
 static bool begin(struct reading *r, const struct archive_moment *before)
@@ -506,7 +525,7 @@ static bool begin(struct reading *r, const struct archive_moment *before)
             return true;
         }
     }
-    return load_first(r);
+    return load_first(r) || (r->q->cb == NULL && borrow_base(r));
 }
 
 /* Load the next readable base, after a gap or to replace a store that lacks
