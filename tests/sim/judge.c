@@ -231,6 +231,8 @@ static bool runs_beside(const struct place *p, const struct place_file *f,
 {
     return f->fate == FATE_PRESENT && !is_of_record(own, f) &&
            last_write(f->record, f->state) > first_seen(p, own) + OVERLAP_S &&
+           last_write(f->record, f->state) >
+               first_seen(p, f->record) + OVERLAP_S &&
            end_of(p, f) == f;
 }
 
@@ -286,6 +288,16 @@ static void check_trial(const struct reading *r, struct judge_state found)
 
 /* --- refusals --- */
 
+static bool has_forks(const struct judge *j, const struct record *of)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < j->n_records; i++) {
+        n += strcmp(j->records[i]->cluster, of->cluster) == 0;
+    }
+    return n > 1;
+}
+
 /* Return whether the history of the folder that ends with `f` must return the
  * moment. A moment after the end of the folder may be in several histories. */
 static bool is_due(const struct reading *r, const struct place_file *f)
@@ -302,10 +314,13 @@ static bool is_due(const struct reading *r, const struct place_file *f)
          at->second > r->place->bucket.now_s - (int64_t)f->keep_s + 1)) {
         s.fates |= FATE_DELETED;
     }
-    if (is_last(at)) {
+    /* The files before a gap do not show which fork follows them. */
+    if (is_last(at) ||
+        (r->place->has_lost_files && has_forks(r->j, f->record))) {
         const struct place_file *last = place_reach(r->place, &s, at);
 
-        return last != NULL && last->state >= f->state;
+        return last != NULL && last->state >= f->state &&
+               last->f.until >= at->second;
     }
     return place_has(r->place, &s, at);
 }
