@@ -34,12 +34,15 @@ static void expect(struct archive_moment at, uint64_t id, const char *want)
     char *argv[] = {"raftexample", "restore", archive,     "--at=10m",
                     "--id",        "1",       "--cluster", "http://a:1",
                     "--data-dir",  "ar",      "it's"};
-    const struct command_line c = {
-        .argv = argv, .argc = ARRAY_LEN(argv), .words = {archive}};
+    const struct command_line c = {.command =
+                                       &(struct cli_command){.name = "restore"},
+                                   .argv = argv,
+                                   .argc = ARRAY_LEN(argv),
+                                   .words = {archive}};
     struct buf b;
 
     buf_init(&b, BUF_UNLIMITED);
-    archive_moment_suggest(&c, "at", "ar/my cluster", &at, id, &b);
+    archive_moment_suggest(&c, "ar/my cluster", at, id, &b);
     assert_string_equal(buf_cstr(&b), want);
     buf_release(&b);
 }
