@@ -14,7 +14,7 @@ import subprocess
 import tempfile
 import time
 
-from cluster import PATIENCE
+from cluster import PATIENCE, wait_for
 
 PROGRAM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser",
                                                "google-chrome"))), None)
@@ -120,6 +120,19 @@ class Browser:
 
     def open(self, url):
         self.call("Page.navigate", url=url)
+
+    def follow(self, selector):
+        """Click a link, and wait until its page has replaced this one. The browser
+        refuses a script that arrives between the two."""
+        def has_arrived():
+            try:
+                return self.run("!window.isLeft && document.readyState === 'complete'")
+            except AssertionError as error:
+                if "navigated" not in str(error):
+                    raise
+                return False
+        self.run("window.isLeft = true; document.querySelector('%s').click()" % selector)
+        wait_for(has_arrived, "the page behind " + selector)
 
     def run(self, script):
         """Return the value of a JavaScript expression in the page."""

@@ -553,7 +553,7 @@ class BelowAPath(Page):
         self.wait_text("#command", "curl '%sk'" % url)
         self.click("#link")
         self.wait_text("#command", "%s#key=/k" % url)
-        self.click("#members-page")
+        self.browser.follow("#members-page")
         self.wait_text(".member .role", "Leader")
         self.click("#keys")
         self.wait_value("two")

@@ -263,7 +263,7 @@ class ClientPort(Page):
         self.browser.open("https://127.0.0.1:%d/#key=/metrics" % self.node.port)
         self.wait_value("a key")
         self.wait_text("#verdict", "All 3 members are up")
-        self.click("#members-page")
+        self.browser.follow("#members-page")
         self.wait_text(".member[data-role=leader] h3", "raftexample%d" % c.leader().id)
         self.wait_text("#verdict", "All 3 members are up")
         wait_for(lambda: self.node.put("/k", "v") and self.text("#latency") != "\u2013", "a latency")
@@ -281,7 +281,7 @@ class ClientPort(Page):
         self.wait_text("#verdict", "This node does not answer")
         self.node.start()
         self.wait_text("#verdict", "All 3 members are up")
-        self.click("#keys")
+        self.browser.follow("#keys")
         self.wait_value("a key")
 
 
