@@ -555,5 +555,5 @@ class BelowAPath(Page):
         self.wait_text("#command", "%s#key=/k" % url)
         self.browser.follow("#members-page")
         self.wait_text(".member .role", "Leader")
-        self.click("#keys")
+        self.browser.follow("#keys")
         self.wait_value("two")
