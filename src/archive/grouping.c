@@ -16,6 +16,10 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 
+/* Number of files of a folder that are compared with a history whose own files
+ * cannot decide. */
+#define ENDS_MAX 16
+
 /* The files of one cluster and form, in the order in which they are taken. */
 struct grouping {
     struct histories *all;
@@ -267,8 +271,47 @@ static bool begins_in_other(const struct grouping *g, size_t history)
     return false;
 }
 
-/* Find the nearest history that does not contradict `f`, because its files with
- * this revision are missing or damaged. Otherwise begin a new history. */
+static bool has_folder(const struct grouping *g, size_t history, size_t folder)
+{
+    for (size_t i = 0; i < g->n; i++) {
+        if (g->files[i]->history == history && g->files[i]->folder == folder) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Return whether a process that has written a history had other changes than
+ * the process of `f`, at the end of one of its last files. */
+static bool has_diverged(const struct grouping *g, const struct history_file *f,
+                         size_t history)
+{
+    size_t n_tried = 0;
+
+    for (size_t i = 0; i < g->n && n_tried < ENDS_MAX; i++) {
+        struct point end = g->files[i]->f.to;
+
+        if (g->files[i]->folder != f->folder) {
+            continue;
+        }
+        n_tried++;
+        for (size_t k = 0; k < g->n; k++) {
+            const struct history_file *other = g->files[k];
+
+            if (other->f.from.revision < end.revision &&
+                end.revision < other->f.to.revision &&
+                has_folder(g, history, other->folder) &&
+                leads_through(g->all, &other->f, end) == ANSWER_NO) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Find a history that does not contradict `f`, because its files with this
+ * revision are missing or damaged: that of the same process, or else the
+ * nearest one. Otherwise begin a new history. */
 static size_t find_after_gap(const struct grouping *g,
                              const struct history_file *f)
 {
@@ -279,10 +322,15 @@ static size_t find_after_gap(const struct grouping *g,
     for (size_t i = g->first; i < all->n; i++) {
         uint64_t first = all->items[i].first->f.from.revision;
 
-        if (first < nearest &&
-            (first < f->f.to.revision ||
-             (may_precede(f, &all->items[i]) && !begins_in_other(g, i))) &&
-            find_point(all, g->starts, g->n, i, f->f.to) == ANSWER_UNKNOWN) {
+        if (find_point(all, g->starts, g->n, i, f->f.to) != ANSWER_UNKNOWN ||
+            (first >= f->f.to.revision &&
+             (!may_precede(f, &all->items[i]) || begins_in_other(g, i)))) {
+            continue;
+        }
+        if (has_folder(g, i, f->folder)) {
+            return i;
+        }
+        if (first < nearest && !has_diverged(g, f, i)) {
             nearest = first;
             found = i;
         }

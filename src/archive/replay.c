@@ -123,18 +123,28 @@ static bool is_base_before(const struct reading *r,
             point_equal(b->f.to, r->stop));
 }
 
-/* Find the newest base before `at`, or return NULL. */
+/* Find the newest base before `at`, or return NULL. It may be in another
+ * history of the cluster, if it is from before the two have forked. */
 static struct history_file *newest_base(const struct reading *r,
                                         const struct archive_moment *at)
 {
     const struct archive_history *h = reading_history(r);
+    struct history_file *best = NULL;
 
-    for (size_t i = h->n_files; i-- > 0;) {
-        if (is_base_before(r, h->files[i], at)) {
-            return h->files[i];
+    for (size_t i = h->n_files; best == NULL && i-- > 0;) {
+        best = is_base_before(r, h->files[i], at) ? h->files[i] : NULL;
+    }
+    for (size_t i = r->all->n_files; r->q->cb == NULL && i-- > 0;) {
+        struct history_file *b = &r->all->files[i];
+
+        if (b->history != r->history && is_base_before(r, b, at) &&
+            (best == NULL || b->f.to.revision > best->f.to.revision) &&
+            strcmp(r->all->items[b->history].cluster, h->cluster) == 0 &&
+            histories_have_point(r->all, r->history, b->f.to)) {
+            best = b;
         }
     }
-    return NULL;
+    return best;
 }
 
 /* Find the oldest base from `revision` on and before r->at, or return NULL. */
@@ -488,25 +498,6 @@ static void note_beginning(struct reading *r)
     }
 }
 
-/* Begin with a base that another history of the cluster has written before the
- * two have forked. */
-static bool borrow_base(struct reading *r)
-{
-    const char *cluster = reading_history(r)->cluster;
-
-    for (size_t i = r->all->n_files; i-- > 0;) {
-        struct history_file *b = &r->all->files[i];
-
-        if (is_base_before(r, b, &r->at) &&
-            strcmp(r->all->items[b->history].cluster, cluster) == 0 &&
-            histories_have_point(r->all, r->history, b->f.to) &&
-            load_base(r, b)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Begin with the newest base from before `before` that can be read, or else at
  * the first point. */
 static bool begin(struct reading *r, const struct archive_moment *before)
@@ -525,7 +516,7 @@ static bool begin(struct reading *r, const struct archive_moment *before)
             return true;
         }
     }
-    return load_first(r) || (r->q->cb == NULL && borrow_base(r));
+    return load_first(r);
 }
 
 /* Load the next readable base, after a gap or to replace a store that lacks
