@@ -529,6 +529,7 @@ static bool go_on(struct reading *r)
     while ((b = oldest_base(r, revision + !r->playback.is_partial)) != NULL) {
         if (load_base(r, b)) {
             if (r->out->revision > revision) {
+                r->out->missing = r->out->revision;
                 (void)buf_printf(&r->out->notes,
                                  "the changes after revision %" PRIu64
                                  " and up to %" PRIu64 " are missing\n",
