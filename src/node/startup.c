@@ -95,9 +95,15 @@ bool startup_awaits_clocks(const struct raftnode *rn, uint64_t since)
 
 bool startup_holds_writes(const struct raftnode *rn)
 {
-    return raftnode_is_leader(rn) &&
-           startup_awaits_clocks(rn, rn->startup.had_leader ? rn->startup.led_at
-                                                            : rn->now);
+    const struct startup *s = &rn->startup;
+
+    if (!raftnode_is_leader(rn)) {
+        return false;
+    }
+    return s->first_leader == RAFT_NONE
+               ? startup_awaits_clocks(rn, rn->now)
+               : s->first_leader == rn->id &&
+                     startup_awaits_clocks(rn, s->led_at);
 }
 
 bool startup_is_behind(const struct raftnode *rn)
@@ -124,11 +130,11 @@ void startup_step(struct raftnode *rn)
     struct list held;
     struct list *it;
 
-    if (!s->had_leader && rn->soft.lead != RAFT_NONE) {
-        s->had_leader = true;
+    if (s->first_leader == RAFT_NONE) {
+        s->first_leader = rn->soft.lead;
         s->led_at = rn->now;
     }
-    if (s->had_leader && !s->is_over) {
+    if (s->first_leader != RAFT_NONE && !s->is_over) {
         s->is_over = !is_patient(rn, s->led_at) ||
                      lacks_of(rn, STARTUP_LOG | STARTUP_LEADER |
                                       STARTUP_MEMBERS | STARTUP_CLOCKS) == 0;

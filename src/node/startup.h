@@ -48,8 +48,9 @@ void startup_hold(struct raftnode *rn, struct request *req, unsigned needs,
  * of writes. */
 bool startup_awaits_clocks(const struct raftnode *rn, uint64_t since);
 
-/* Return whether this node has become the leader so soon after its start that
- * writes have to wait for the clocks of the members. */
+/* Return whether writes have to wait for the clocks of the members, because
+ * this node is the first leader since its start. A failover never waits for
+ * them. */
 bool startup_holds_writes(const struct raftnode *rn);
 
 /* Return whether the node still applies its log, or catches up with a leader.
