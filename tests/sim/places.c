@@ -8,6 +8,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
+#include "tests/sim/record.h"
 
 #define BUCKET "bucket"
 
@@ -418,6 +419,22 @@ static bool goes_further(const struct place_file *f,
             than->f.until < f->f.until);
 }
 
+/* Return whether a file of another history leads from `at` to the beginning of
+ * `f`. The two histories then fork within that file. */
+static bool is_bridged(const struct medium *v, unsigned fates,
+                       const struct spot *at, const struct place_file *f)
+{
+    for (const struct place_file *it = v->files; it < v->files + v->n; it++) {
+        if (it->record != f->record && (it->fate & fates) != 0 &&
+            !it->f.is_base && contains(it, at) && contains(it, &f->from) &&
+            place_same_cluster(it, f) &&
+            record_has_point(it->record, f->f.from)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Return the furthest file to which the selected ones lead from `at`. */
 static const struct place_file *
 follow(const struct medium *v, const struct selection *s, const struct spot *at)
@@ -430,8 +447,10 @@ follow(const struct medium *v, const struct selection *s, const struct spot *at)
         for (size_t i = 0; i < v->n; i++) {
             const struct place_file *f = &v->files[i];
 
-            if (!f->f.is_base && goes_further(f, last) && contains(f, at) &&
-                selection_has(s, f)) {
+            if (!f->f.is_base && goes_further(f, last) && selection_has(s, f) &&
+                (contains(f, at) ||
+                 (f->record != NULL && spot_is_before(at, &f->from) &&
+                  is_bridged(v, s->fates, at, f)))) {
                 last = f;
                 at = &f->to;
             }

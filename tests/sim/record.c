@@ -190,6 +190,12 @@ size_t record_find(const struct record *r, struct point p)
     return first;
 }
 
+bool record_has_point(const struct record *r, struct point p)
+{
+    return p.revision <= r->states[r->n_states - 1].point.revision &&
+           point_equal(r->states[record_find(r, p)].point, p);
+}
+
 bool record_has(const struct record *r, const struct record *other, size_t i)
 {
     return r == other ||

@@ -61,6 +61,8 @@ void record_look(struct record *r, const struct raftnode *rn, int64_t second,
 /* Return the index of the state with this point. */
 size_t record_find(const struct record *r, struct point p);
 
+bool record_has_point(const struct record *r, struct point p);
+
 /* Return whether the state `i` of `other` is also one of `r`. */
 bool record_has(const struct record *r, const struct record *other, size_t i);
 
