@@ -164,6 +164,8 @@ void steps_tick(struct kv_machine *m)
         return;
     }
     steps_count(m);
+    /* The store still has the changes of its oldest revision, so the steps just
+     * before these stay, too. */
     while (n < k->n &&
            k->items[n].from.revision + 1 < kvstore_oldest(m->store)) {
         n++;

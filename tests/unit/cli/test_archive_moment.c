@@ -49,13 +49,14 @@ static void expect(struct archive_moment at, uint64_t id, const char *want)
 
 TEST(test_a_command_for_another_member)
 {
-    expect((struct archive_moment){.second = 1797948000}, 2,
-           "raftexample restore 'ar/my cluster' --at 2026-12-22T14:00:00Z --id "
-           "2 --cluster http://a:1 --data-dir ar 'it'\\''s'");
+    expect(
+        (struct archive_moment){.second = 1797948000}, 2,
+        "  raftexample restore 'ar/my cluster' --at 2026-12-22T14:00:00Z --id "
+        "2 --cluster http://a:1 --data-dir ar 'it'\\''s'\n");
     expect((struct archive_moment){.revision = 7}, 0,
-           "raftexample restore 'ar/my cluster' --at 7 --id 1 --cluster "
-           "http://a:1 --data-dir ar 'it'\\''s'");
+           "  raftexample restore 'ar/my cluster' --at 7 --id 1 --cluster "
+           "http://a:1 --data-dir ar 'it'\\''s'\n");
     expect((struct archive_moment){0}, 0,
-           "raftexample restore 'ar/my cluster' --id 1 --cluster http://a:1 "
-           "--data-dir ar 'it'\\''s'");
+           "  raftexample restore 'ar/my cluster' --id 1 --cluster http://a:1 "
+           "--data-dir ar 'it'\\''s'\n");
 }

@@ -21,8 +21,9 @@ TEST(test_moments)
     } cases[] = {
         {"0", "0"},
         {"18446744073709551615", "18446744073709551615"},
-        {"2026-12-21 14:02", "2026-12-21T13:02:00Z"},
-        {"2026-12-21T14:02:30+03:00", "2026-12-21T11:02:30Z"},
+        {"2026-12-21 14:02", "2026-12-21T14:02:00+01:00"},
+        {"2026-12-21T14:02:30+03:00", "2026-12-21T14:02:30+03:00"},
+        {"2026-12-21T14:02:30Z", "2026-12-21T14:02:30Z"},
     };
     char out[HISTORY_MOMENT_SIZE];
 
@@ -42,8 +43,10 @@ TEST(test_ages_become_times)
 {
     char out[HISTORY_MOMENT_SIZE];
 
+    (void)setenv("TZ", "CET-1", 1);
+    tzset();
     assert_int_equal(history_moment(&nowhere, "--since", "10m", out, NULL), 0);
-    assert_int_equal(strlen(out), strlen("2026-12-21T13:02:00Z"));
+    assert_int_equal(strlen(out), strlen("2026-12-21T14:02:00+01:00"));
     assert_int_equal(out[10], 'T');
 }
 

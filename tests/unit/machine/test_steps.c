@@ -168,6 +168,7 @@ TEST(test_compaction)
     struct point kept;
 
     add_role(c, leader, "a");
+    (void)put(c, leader);
     kept = put(c, leader);
     (void)put(c, leader);
     submit(c, leader,
