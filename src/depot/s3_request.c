@@ -32,10 +32,12 @@ void s3_escape(struct buf *out, const char *before, const char *text,
 {
     (void)buf_append_str(out, before);
     for (const uint8_t *c = (const uint8_t *)text; *c != '\0'; c++) {
-        bool is_kept = (*c < 128 && isalnum(*c)) ||
-                       strchr("-._~", *c) != NULL || strchr(kept, *c) != NULL;
-
-        (void)buf_printf(out, is_kept ? "%c" : "%%%02X", *c);
+        if ((*c < 128 && isalnum(*c)) || strchr("-._~", *c) != NULL ||
+            strchr(kept, *c) != NULL) {
+            (void)buf_append_byte(out, *c);
+        } else {
+            (void)buf_printf(out, "%%%02X", *c);
+        }
     }
 }
 
@@ -224,9 +226,10 @@ int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
 
 static void print_hash(const uint8_t *hash, char out[HEX_SIZE])
 {
-    for (size_t i = 0; i < SHA256_DIGEST_LENGTH; i++) {
-        (void)snprintf(out + 2 * i, 3, "%02x", hash[i]);
+    for (size_t i = 0; i < HEX_SIZE - 1; i++) {
+        out[i] = "0123456789abcdef"[hash[i / 2] >> (i % 2 == 0 ? 4 : 0) & 15];
     }
+    out[HEX_SIZE - 1] = '\0';
 }
 
 /* Append the header fields of a request for `path`, with their signature. */
@@ -271,8 +274,10 @@ static void sign(const struct s3 *s, const struct s3_request *r,
         key = (struct bytes){memcpy(hash, next, sizeof(hash)), sizeof(hash)};
     }
     print_hash(hash, hex);
-    for (const char *c = fields; *c != '\0'; c++) {
-        (void)buf_printf(out, *c == '\n' ? "\r%c" : "%c", *c);
+    for (struct bytes rest = text_bytes(fields); rest.len > 0;) {
+        struct bytes line = text_cut(&rest, '\n');
+
+        (void)buf_printf(out, "%.*s\r\n", (int)line.len, line.data);
     }
     (void)buf_printf(out,
                      "Authorization: AWS4-HMAC-SHA256 Credential=%s/%s, "

@@ -153,8 +153,9 @@ static void put_element(struct buf *out, const char *tag, const char *text)
 {
     (void)buf_printf(out, "<%s>", tag);
     for (; *text != '\0'; text++) {
-        (void)buf_printf(out, strchr("&<>\"", *text) != NULL ? "&#%d;" : "%c",
-                         *text);
+        (void)(strchr("&<>\"", *text) != NULL
+                   ? buf_printf(out, "&#%d;", *text)
+                   : buf_append_byte(out, (uint8_t)*text));
     }
     (void)buf_printf(out, "</%s>", tag);
 }
