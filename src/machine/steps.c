@@ -149,7 +149,7 @@ bool steps_ask(struct kv_machine *m)
         !kvstore_has_revisions(m->store)) {
         return true;
     }
-    c.revoke.seed = (m->chance + m->rn->applied * 2) | 1;
+    c.revoke.seed = m->chance | 1;
     m->steps.retry_at = m->rn->now + m->rn->cfg.election_ticks;
     return times_propose(m, &c);
 }
