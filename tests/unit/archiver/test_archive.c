@@ -319,6 +319,7 @@ TEST(test_a_disk_that_is_away_for_long)
     settle(r);
     for (size_t i = START; i < r->n; i += r->n / 5) {
         assert_int_equal(archive_rig_check(r, i, i + 1, false), 1);
+        assert_int_equal(archive_rig_check(r, i, i + 1, true), 1);
     }
 }
 
