@@ -54,7 +54,7 @@ static void take_over(struct archive *a, const char *why)
 {
     log_info(a->o.lg, "archive: this member uploads to %s, because %s",
              a->o.dir, why);
-    a->stands_by = false;
+    a->stands_by = a->has_put = false;
     a->took_over_at = kvstore_revision(archive_store(a));
     a->must_list = a->must_sweep = a->needs_file = true;
     a->retry_ms = 0;
@@ -82,7 +82,8 @@ static void stand_by(struct archive *a, uint64_t id)
     archive_drop_draft(a);
 }
 
-/* Announce revision 0 while the archive cannot be restored yet. */
+/* Announce revision 0 while the archive cannot be restored yet, or the others
+ * would not find a file of this member. */
 static void announce(const struct archive *a)
 {
     struct hello_upload own = {0};
@@ -90,8 +91,9 @@ static void announce(const struct archive *a)
     if (!a->stands_by && !archive_has(a, ARCHIVE_CHANGES) &&
         !archive_has(a, ARCHIVE_BASES) && a->durable <= HELLO_NUMBER_MAX &&
         a->gap <= HELLO_NUMBER_MAX) {
-        own = (struct hello_upload){bucket_sum(a),
-                                    a->lacks_base ? 0 : a->durable, a->gap};
+        own = (struct hello_upload){
+            bucket_sum(a), a->lacks_base || !a->has_put ? 0 : a->durable,
+            a->gap};
     }
     members_announce_upload(a->o.node, &own);
 }

@@ -118,6 +118,7 @@ TEST(test_a_running_copy_is_reported)
 
     pass(r, 5, 1);
     f = r->a.files[0].f;
+    f.until = r->seconds[r->n - 1];
     folder = archive_folder_name(r->a.head.cluster, 1, RIG_BEGIN, 7);
     name = archive_file_name(folder, &f);
     path = vfs_join("archive", name);
