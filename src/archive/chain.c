@@ -61,7 +61,9 @@ static int rank_of(const struct chain *c, size_t i)
         return 0;
     }
     if (f->is_old) { /* its end may have users */
-        return c->at.sum == 0 ? 4 : f->to.revision > c->at.revision;
+        return c->marks[i] == FILE_SEARCHED ? 0
+               : c->at.sum == 0             ? 4
+                                            : f->to.revision > c->at.revision;
     }
     if (point_equal(f->to, c->at)) {
         return 0;
@@ -210,12 +212,16 @@ void chain_reject(struct chain *c)
 
 int64_t chain_until(const struct chain *c)
 {
+    /* Before a gap, another process may have stayed at this point because its
+     * machine is a copy. */
+    bool is_end = c->at.sum == 0 || point_equal(c->at, c->h->last->f.to);
     int64_t until = c->second;
 
     for (size_t i = 0; i < c->h->n_files; i++) {
         const struct archive_file *f = &c->h->files[i]->f;
 
         if (!f->is_base && f->until > until &&
+            (is_end || !c->h->is_named || c->h->files[i]->is_named) &&
             (point_equal(f->to, c->at) ||
              (f->is_old && f->to.revision == c->at.revision))) {
             until = f->until;

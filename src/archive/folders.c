@@ -162,7 +162,8 @@ static void add_folder(struct histories *all, size_t first, size_t end,
 
     for (size_t i = first; i < end; i++) {
         struct history_file file = {.folder = all->n_folders,
-                                    .history = NO_HISTORY};
+                                    .history = NO_HISTORY,
+                                    .piece = all->n_files};
 
         if (archive_file_parse(entries[i].name, &file.f) &&
             file.f.is_old == is_old) {

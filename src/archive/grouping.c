@@ -3,8 +3,8 @@
  * The files are taken from the last revision to the first. A file belongs to a
  * history if a file of that history has its last point. Usually the names show
  * this, and otherwise one file is read. If no history has its last revision,
- * the file may lie before a gap. In all other cases it ends a history of its
- * own.
+ * the file may lie before a gap. No checksum proves that, so it begins a new
+ * piece of the history. In all other cases it ends a history of its own.
  *
  * Files of the old form have no checksums. The folders of the members are one
  * history. But if a member has several folders, a machine may have been copied
@@ -15,10 +15,6 @@
 #include "src/archive/histories.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-
-/* Number of files of a folder that are compared with a history whose own files
- * cannot decide. */
-#define ENDS_MAX 16
 
 /* The files of one cluster and form, in the order in which they are taken. */
 struct grouping {
@@ -113,14 +109,17 @@ static enum answer leads_through(struct histories *all,
                : ANSWER_UNKNOWN;
 }
 
-/* Return whether the files of a history lead through `p`. */
+/* Return whether the files of a history lead through `p`. If so, *via is the
+ * one that does. */
 static enum answer find_point(struct histories *all,
                               struct history_file *const *files, size_t n,
-                              size_t history, struct point p)
+                              size_t history, struct point p,
+                              const struct history_file **via)
 {
     enum answer found = ANSWER_UNKNOWN;
 
     for (size_t i = 0; i < n && p.sum != 0; i++) {
+        *via = files[i];
         if (files[i]->history == history && (point_equal(files[i]->f.from, p) ||
                                              point_equal(files[i]->f.to, p))) {
             return ANSWER_YES;
@@ -132,6 +131,7 @@ static enum answer find_point(struct histories *all,
         enum answer a = files[i]->history == history ? leads_through(all, f, p)
                                                      : ANSWER_UNKNOWN;
 
+        *via = files[i];
         if (a == ANSWER_YES ||
             (a == ANSWER_NO && f->to.revision > p.revision)) {
             return a;
@@ -144,11 +144,45 @@ static enum answer find_point(struct histories *all,
 bool histories_have_point(struct histories *all, size_t history, struct point p)
 {
     const struct archive_history *h = &all->items[history];
+    const struct history_file *via;
 
-    return find_point(all, h->files, h->n_files, history, p) == ANSWER_YES;
+    return find_point(all, h->files, h->n_files, history, p, &via) ==
+           ANSWER_YES;
 }
 
-/* --- files of the new form --- */
+bool histories_prove_point(struct histories *all, size_t history,
+                           struct point p)
+{
+    const struct archive_history *h = &all->items[history];
+    struct history_file **proven = xcalloc(h->n_files, sizeof(*proven));
+    bool *counts = xcalloc(all->n_files, sizeof(*counts)); /* by piece */
+    const struct history_file *last = NULL;
+    size_t n = 0;
+
+    /* What follows an earlier named file may be from a copy of its machine. */
+    for (size_t i = 0; i < h->n_files; i++) {
+        const struct history_file *f = h->files[i];
+
+        if (f->is_named) {
+            counts[f->piece] |= p.revision <= f->f.to.revision;
+            last = last == NULL || f->f.to.revision >= last->f.to.revision
+                       ? f
+                       : last;
+        }
+    }
+    for (size_t i = 0; i < h->n_files; i++) {
+        proven[n] = h->files[i];
+        n += counts[proven[n]->piece] || proven[n]->piece == last->piece;
+    }
+    bool is = n == h->n_files ||
+              find_point(all, proven, n, history, p, &last) == ANSWER_YES;
+
+    xfree(counts);
+    xfree(proven);
+    return is;
+}
+
+/* --- files that continue each other --- */
 
 static size_t add_history(struct histories *all, const struct history_file *f)
 {
@@ -178,12 +212,17 @@ static void add_to_history(struct histories *all, struct history_file *f,
     }
 }
 
-/* Find the history that continues `f` by the names. At a fork, this is the one
- * of the same process, or else the one that was written first. */
-static size_t find_by_name(const struct grouping *g,
-                           const struct history_file *f)
+/* Finds a file that has a history, and is proven to be of the same one as `f`.
+ * Returns NULL if there is none. */
+typedef const struct history_file *proof_finder(const struct grouping *g,
+                                                const struct history_file *f);
+
+/* Find the file that continues `f` by the names. At a fork, this is the one of
+ * the same process, or else the one that was written first. */
+static const struct history_file *find_by_name(const struct grouping *g,
+                                               const struct history_file *f)
 {
-    size_t found = NO_HISTORY;
+    const struct history_file *found = NULL;
 
     for (size_t i = history_files_find(g->starts, g->n, f->f.to.revision);
          i < g->n && g->starts[i]->f.from.revision == f->f.to.revision; i++) {
@@ -191,71 +230,82 @@ static size_t find_by_name(const struct grouping *g,
 
         if (next->history != NO_HISTORY && next->f.from.sum == f->f.to.sum) {
             if (next->folder == f->folder) {
-                return next->history;
+                return next;
             }
-            found = found == NO_HISTORY ? next->history : found;
+            found = found == NULL ? next : found;
         }
     }
     return found;
 }
 
-/* Find the history of the files of changes that a process wrote around its
- * base. They differ if the memory of a running machine was copied. */
-static size_t find_by_folder(const struct grouping *g,
-                             const struct history_file *base)
+/* Find one of the files of changes that a process wrote around its base. Their
+ * histories differ if the memory of a running machine was copied. */
+static const struct history_file *
+find_by_folder(const struct grouping *g, const struct history_file *base)
 {
-    size_t found = NO_HISTORY;
+    const struct history_file *found = NULL;
 
     for (size_t i = 0; i < g->n && g->files[i] != base; i++) {
         const struct history_file *f = g->files[i];
 
         if (f->folder == base->folder && !f->f.is_base &&
             f->f.from.revision <= base->f.to.revision) {
-            if (found != NO_HISTORY && found != f->history) {
-                return NO_HISTORY;
+            if (found != NULL && found->history != f->history) {
+                return NULL;
             }
-            found = f->history;
+            found = f;
         }
     }
     return found;
 }
 
-/* Return whether `f` can be from before the first file of `h`. A gap may be
- * within one revision, for example a seed that no member has written. */
-static bool may_precede(const struct history_file *f,
-                        const struct archive_history *h)
-{
-    const struct archive_file *next = &h->first->f;
-
-    return !point_is_first(next->from) &&
-           f->f.to.revision <= next->from.revision &&
-           (f->folder == h->first->folder || next->until == 0 ||
-            f->f.until <= next->until + HISTORY_OVERLAP_S);
-}
-
-/* Find the history that has the last point of `f`, or that ends within `f`. */
-static size_t find_by_content(const struct grouping *g,
-                              const struct history_file *f)
+/* Find a file that has the last point of `f`, or that ends a history within
+ * `f`. */
+static const struct history_file *find_by_content(const struct grouping *g,
+                                                  const struct history_file *f)
 {
     struct histories *all = g->all;
+    const struct history_file *via;
 
     for (size_t i = g->first; i < all->n; i++) {
-        struct point last = all->items[i].last->f.to;
-
-        if (find_point(all, g->starts, g->n, i, f->f.to) == ANSWER_YES) {
-            return i;
+        if (find_point(all, g->starts, g->n, i, f->f.to, &via) == ANSWER_YES) {
+            return via;
         }
-        if (last.revision == f->f.to.revision &&
-            leads_through(all, &f->f, last) == ANSWER_YES) {
+        via = all->items[i].last;
+        if (via->f.to.revision == f->f.to.revision &&
+            leads_through(all, &f->f, via->f.to) == ANSWER_YES) {
             all->items[i].last = f; /* it has further steps */
-            return i;
+            return via;
         }
     }
-    return NO_HISTORY;
+    return NULL;
 }
 
-/* Return whether a file of another history has the first point of this one. No
- * gap can then precede it. */
+/* --- files before a gap --- */
+
+/* Return whether `f` can be from before the first file of a history. A gap may
+ * be within one revision, for example a seed that no member has written. While
+ * clocks disagree, names have the earliest possible time, so the latest one at
+ * the first revision counts. */
+static bool may_precede(const struct histories *all,
+                        const struct history_file *f, size_t history)
+{
+    const struct history_file *first = all->items[history].first;
+    bool may = first->f.until == 0;
+
+    for (size_t i = 0; !may && i < all->n_files; i++) {
+        const struct history_file *next = &all->files[i];
+
+        may = next->history == history &&
+              next->f.from.revision == first->f.from.revision &&
+              f->f.until <= next->f.until + HISTORY_OVERLAP_S;
+    }
+    return may && !point_is_first(first->f.from) &&
+           f->f.to.revision <= first->f.from.revision;
+}
+
+/* Return whether a file of another history leads to the first point of this
+ * one. No gap can then precede it. */
 static bool begins_in_other(const struct grouping *g, size_t history)
 {
     struct point first = g->all->items[history].first->f.from;
@@ -264,6 +314,7 @@ static bool begins_in_other(const struct grouping *g, size_t history)
         const struct history_file *f = g->files[i];
 
         if (f->history != history && !f->f.is_base &&
+            !point_equal(f->f.from, first) &&
             leads_through(g->all, &f->f, first) == ANSWER_YES) {
             return true;
         }
@@ -271,98 +322,140 @@ static bool begins_in_other(const struct grouping *g, size_t history)
     return false;
 }
 
-static bool has_folder(const struct grouping *g, size_t history, size_t folder)
+/* Return a file of the history in this folder, or NULL. */
+static const struct history_file *file_in(const struct grouping *g,
+                                          size_t history, size_t folder)
 {
-    for (size_t i = 0; i < g->n; i++) {
+    for (size_t i = g->n; i-- > 0;) {
         if (g->files[i]->history == history && g->files[i]->folder == folder) {
-            return true;
+            return g->files[i];
         }
     }
-    return false;
+    return NULL;
 }
 
-/* Return whether a process that has written a history had other changes than
- * the process of `f`, at the end of one of its last files. */
-static bool has_diverged(const struct grouping *g, const struct history_file *f,
-                         size_t history)
-{
-    size_t n_tried = 0;
-
-    for (size_t i = 0; i < g->n && n_tried < ENDS_MAX; i++) {
-        struct point end = g->files[i]->f.to;
-
-        if (g->files[i]->folder != f->folder) {
-            continue;
-        }
-        n_tried++;
-        for (size_t k = 0; k < g->n; k++) {
-            const struct history_file *other = g->files[k];
-
-            if (other->f.from.revision < end.revision &&
-                end.revision < other->f.to.revision &&
-                has_folder(g, history, other->folder) &&
-                leads_through(g->all, &other->f, end) == ANSWER_NO) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-/* Find a history that does not contradict `f`, because its files with this
- * revision are missing or damaged: that of the same process, or else the
- * nearest one. Otherwise begin a new history. */
-static size_t find_after_gap(const struct grouping *g,
-                             const struct history_file *f)
+/* Begin a history with `f`. If later files of its process were taken for a
+ * piece before a gap, that has turned out to be wrong, and they follow `f`. */
+static size_t begin_history(const struct grouping *g, struct history_file *f)
 {
     struct histories *all = g->all;
+    const struct history_file *own = NULL;
+
+    for (size_t i = g->first; own == NULL && i < all->n; i++) {
+        own = file_in(g, i, f->folder);
+        own =
+            own != NULL && own->piece != all->items[i].last->piece ? own : NULL;
+    }
+    if (own == NULL) {
+        return add_history(all, f);
+    }
+    size_t old = own->history;
+    size_t history = add_history(all, own);
+
+    f->piece = own->piece;
+    all->items[old].first = all->items[old].last;
+    for (size_t i = 0; i < g->n; i++) {
+        if (g->files[i]->history == old) {
+            add_to_history(all, g->files[i],
+                           g->files[i]->piece == f->piece ? history : old);
+        }
+    }
+    return history;
+}
+
+/* Return whether no base and no file with lines has the point of `f`. It then
+ * only shows that a process has run, and is no reason for another history. */
+static bool is_isolated(const struct grouping *g, const struct history_file *f)
+{
+    for (size_t i = 0; i < g->n; i++) {
+        const struct archive_file *other = &g->files[i]->f;
+
+        if ((other->is_base || !point_equal(other->from, other->to)) &&
+            (point_equal(other->from, f->f.to) ||
+             point_equal(other->to, f->f.to))) {
+            return false;
+        }
+    }
+    return !point_is_first(f->f.to);
+}
+
+/* Add `f` to a history that does not contradict it, because its files with this
+ * revision are missing or damaged: that of the same process, or else the
+ * nearest one. Otherwise begin a new history. */
+static void add_before_gap(const struct grouping *g, struct history_file *f)
+{
+    struct histories *all = g->all;
+    const struct history_file *own;
     uint64_t nearest = UINT64_MAX;
     size_t found = NO_HISTORY;
 
     for (size_t i = g->first; i < all->n; i++) {
         uint64_t first = all->items[i].first->f.from.revision;
 
-        if (find_point(all, g->starts, g->n, i, f->f.to) != ANSWER_UNKNOWN ||
-            (first >= f->f.to.revision &&
-             (!may_precede(f, &all->items[i]) || begins_in_other(g, i)))) {
+        if (find_point(all, g->starts, g->n, i, f->f.to, &own) !=
+            ANSWER_UNKNOWN) {
             continue;
         }
-        if (has_folder(g, i, f->folder)) {
-            return i;
+        if ((own = file_in(g, i, f->folder)) != NULL) {
+            f->piece = own->piece;
+            found = i;
+            break;
         }
-        if (first < nearest && !has_diverged(g, f, i)) {
+        if (first < nearest &&
+            (first < f->f.to.revision ||
+             (may_precede(all, f, i) && !begins_in_other(g, i)))) {
             nearest = first;
             found = i;
         }
     }
-    return found != NO_HISTORY ? found : add_history(all, f);
+    if (found == NO_HISTORY) {
+        found = all->n > g->first && is_isolated(g, f) ? g->first
+                                                       : begin_history(g, f);
+    }
+    add_to_history(all, f, found);
 }
 
-typedef size_t history_finder(const struct grouping *g,
-                              const struct history_file *f);
+/* --- all files of the new form --- */
 
-/* Give a history to those of the files [first, end) for which `find` knows one.
- * Returns whether there was any. */
+/* Return whether the process of `f` has continued it with steps, in a file that
+ * has no history yet. */
+static bool has_to_wait(const struct grouping *g, const struct history_file *f)
+{
+    for (size_t i = history_files_find(g->starts, g->n, f->f.to.revision);
+         i < g->n && g->starts[i]->f.from.revision == f->f.to.revision; i++) {
+        const struct history_file *next = g->starts[i];
+
+        if (next->history == NO_HISTORY && next->folder == f->folder &&
+            point_equal(next->f.from, f->f.to) &&
+            !point_equal(next->f.to, f->f.to)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Give a history to those of the files [first, end) for which `find` has a
+ * proof. Returns whether there was any. */
 static bool assign_files(const struct grouping *g, size_t first, size_t end,
-                         history_finder *find)
+                         proof_finder *find)
 {
     bool has_found = false;
 
     for (size_t i = first; i < end; i++) {
         struct history_file *f = g->files[i];
-        const struct history_file *twin = g->files[i - (i > first)];
+        const struct history_file *via = g->files[i - (i > first)];
 
         if (f->history != NO_HISTORY) {
             continue;
         }
         /* A quiet cluster has many files with the same point. */
-        size_t h = twin != f && twin->folder == f->folder &&
-                           point_equal(twin->f.to, f->f.to)
-                       ? twin->history
-                       : find(g, f);
-
-        if (h != NO_HISTORY) {
-            add_to_history(g->all, f, h);
+        if (via == f || via->folder != f->folder ||
+            !point_equal(via->f.to, f->f.to)) {
+            via = has_to_wait(g, f) ? NULL : find(g, f);
+        }
+        if (via != NULL && via->history != NO_HISTORY) {
+            f->piece = via->piece;
+            add_to_history(g->all, f, via->history);
             has_found = true;
         }
     }
@@ -382,7 +475,7 @@ static void group_revision(const struct grouping *g, size_t first, size_t end)
             first++;
         } else if (!assign_files(g, first, end, find_by_name) &&
                    !assign_files(g, first, end, find_by_content)) {
-            (void)assign_files(g, first, first + 1, find_after_gap);
+            add_before_gap(g, g->files[first]);
         }
     }
 }
@@ -468,7 +561,7 @@ static bool continues_old(struct histories *all, size_t history,
 
     if (a == NULL || b == NULL) {
         /* One of the forms has no change at this revision. */
-        return may_precede(last, h) ||
+        return may_precede(all, last, history) ||
                last->f.to.revision == h->last->f.to.revision;
     }
     uint64_t from = max_u64(a->from.revision, b->from.revision);

@@ -216,6 +216,21 @@ static bool shares_base(const struct histories *all,
     return shares && !history_begins_empty(h) && !has_base_at(h, p);
 }
 
+/* Copies of a new cluster were founded at the same time, although only one of
+ * them may have files from before the first change. */
+static void share_founding(const struct histories *all,
+                           struct archive_history *h)
+{
+    for (const struct archive_history *it = all->items;
+         it < all->items + all->n; it++) {
+        if (point_equal(h->first->f.from, POINT_OF_NOTHING) &&
+            point_equal(it->first->f.from, POINT_OF_NOTHING) &&
+            strcmp(it->cluster, h->cluster) == 0) {
+            h->began = earlier_time(h->began, it->began);
+        }
+    }
+}
+
 /* Find the history from which `child` has forked, or else the one that a head
  * names as its parent. */
 static void link_parent(struct histories *all, size_t child)
@@ -368,6 +383,7 @@ static int find_histories(struct histories *all, struct errmsg *em)
         h->dir = path_of_history(all, i);
     }
     for (size_t i = 0; i < all->n; i++) {
+        share_founding(all, &all->items[i]);
         link_parent(all, i);
     }
     for (size_t i = 0; i < all->n; i++) {
@@ -377,8 +393,11 @@ static int find_histories(struct histories *all, struct errmsg *em)
             continue;
         }
         const struct archive_history *parent = &all->items[h->parent];
+        struct point last = parent->last->f.to;
 
-        if (parent->last->f.to.revision > h->shared.revision) {
+        if (last.revision > h->shared.revision ||
+            (last.sum != 0 && h->shared.sum != 0 &&
+             last.sum != h->shared.sum)) {
             h->is_trial = !h->is_fork && !has_writes(all, h);
         } else if (h->is_fork) { /* there is no other past */
             h->began = earlier_time(h->began, parent->until);

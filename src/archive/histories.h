@@ -46,6 +46,9 @@ struct history_file {
     bool is_bad;    /* a base that cannot be used */
     size_t folder;  /* index in histories.folders */
     size_t history; /* index in histories.items */
+    /* Files with the same number are proven to have one history, by checksums
+     * or by their folder. A gap separates the pieces of a history. */
+    size_t piece;
 };
 
 struct archive_history {
@@ -126,6 +129,11 @@ bool histories_is_ancestor(const struct histories *all, size_t h, size_t other);
 /* Return whether a file of the history leads through the point `p`. */
 bool histories_have_point(struct histories *all, size_t history,
                           struct point p);
+
+/* Like histories_have_point, but the file must be in one piece with a file
+ * below the opened path. The history must have such a file. */
+bool histories_prove_point(struct histories *all, size_t history,
+                           struct point p);
 
 /* Return whether the state at the first point of `h` is known to be that of its
  * parent at h->shared. Without a checksum, this is only known of the keys. */

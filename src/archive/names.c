@@ -200,7 +200,20 @@ static size_t first_ending(const struct archive_files *sorted,
     return low;
 }
 
-/* Return whether the process that wrote `f` also wrote a base within it. */
+static bool has_changes_up_to(const struct archive_files *sorted,
+                              struct point p)
+{
+    bool has = false;
+
+    for (size_t i = first_ending(sorted, p.revision);
+         i < sorted->n && sorted->items[i].to.revision == p.revision; i++) {
+        has |= !sorted->items[i].is_base && sorted->items[i].to.sum == p.sum;
+    }
+    return has;
+}
+
+/* Return whether the process that wrote `f` also wrote a base within it. A base
+ * at its first revision is before it, if another file ends there. */
 static bool has_base_within(const struct archive_files *sorted,
                             const struct archive_file *f)
 {
@@ -209,7 +222,9 @@ static bool has_base_within(const struct archive_files *sorted,
         const struct archive_file *b = &sorted->items[i];
 
         if (b->is_base &&
-            strncmp(b->name, f->name, archive_folder_len(f->name) + 1) == 0) {
+            strncmp(b->name, f->name, archive_folder_len(f->name) + 1) == 0 &&
+            (b->to.revision > f->from.revision ||
+             !has_changes_up_to(sorted, b->to))) {
             return true;
         }
     }

@@ -59,7 +59,13 @@ static void judge_section(const struct ageing *a,
 
     for (size_t i = 0; i < h->n_files; i++) {
         if (is_in_section(h->files[i], from, end)) {
+            const struct archive_file *f = &h->files[i]->f;
+
             period = max_u64(period, period_of(a, h->files[i]));
+            /* A copy of a machine may have stayed in this section. */
+            if (second != 0 && f->to.revision < end && f->until > second) {
+                second = f->until;
+            }
         }
     }
     for (size_t i = 0; i < h->n_files; i++) {
@@ -68,15 +74,55 @@ static void judge_section(const struct ageing *a,
     }
 }
 
+/* Return whether a history needs no other one for the states of its
+ * period: it has a base that is old enough. */
+static bool stands_alone(const struct ageing *a,
+                         const struct archive_history *h)
+{
+    for (size_t i = 0; i < h->n_files; i++) {
+        if (h->files[i]->f.is_base && h->files[i]->f.size > 0 &&
+            (!h->is_fork ||
+             has_passed(a, h->files[i]->f.until, period_of(a, h->first)))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Return up to which revision forks are read through a history, or 0. */
+static uint64_t needed_up_to(const struct ageing *a, size_t history)
+{
+    const struct archive_history *items = a->all.items;
+    uint64_t needed = 0;
+
+    for (size_t i = 0; i < a->all.n; i++) {
+        const struct archive_history *h = &items[i];
+
+        if (i == history || !h->is_fork ||
+            !histories_is_ancestor(&a->all, history, i) || stands_alone(a, h) ||
+            has_passed(a, h->seen, period_of(a, h->last))) {
+            continue;
+        }
+        while (h->parent != history) {
+            h = &items[h->parent];
+        }
+        needed = max_u64(needed, h->shared.revision == 0 ? UINT64_MAX
+                                                         : h->shared.revision);
+    }
+    return needed;
+}
+
 static void judge_history(struct ageing *a, size_t history)
 {
     const struct archive_history *h = &a->all.items[history];
     bool *stays = xcalloc(h->n_files, sizeof(*stays));
+    uint64_t needed = needed_up_to(a, history);
     uint64_t from = 0;
 
     for (size_t i = 0; i < h->n_files; i++) {
         const struct archive_file *f = &h->files[i]->f;
 
+        stays[i] |= needed != 0 && f->from.revision <= needed;
         if (f->is_base && f->size > 0 && f->to.revision > from) {
             judge_section(a, h, from, f->to.revision, f->until, stays);
             from = f->to.revision;
@@ -85,8 +131,12 @@ static void judge_history(struct ageing *a, size_t history)
     judge_section(a, h, from, UINT64_MAX, history == a->own ? 0 : h->seen,
                   stays);
     for (size_t i = 0; i < h->n_files; i++) {
-        if (!stays[i]) {
-            add_old_name(a, xstrdup(h->files[i]->f.name), h->files[i]->f.size);
+        const struct archive_file *f = &h->files[i]->f;
+
+        /* A base from before a fork serves both histories. */
+        if (!stays[i] && (history == a->own || !f->is_base ||
+                          !histories_have_point(&a->all, a->own, f->to))) {
+            add_old_name(a, xstrdup(f->name), f->size);
             a->left[h->files[i]->folder]--;
         }
     }
@@ -106,36 +156,6 @@ static bool is_related(const struct ageing *a, size_t history)
                         : !point_is_first(h->first->f.from)));
 }
 
-/* Return whether a history needs no other one for the states of its
- * period: it has a base that is old enough. */
-static bool stands_alone(const struct ageing *a,
-                         const struct archive_history *h)
-{
-    for (size_t i = 0; i < h->n_files; i++) {
-        if (h->files[i]->f.is_base && h->files[i]->f.size > 0 &&
-            (!h->is_fork ||
-             has_passed(a, h->files[i]->f.until, period_of(a, h->first)))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Return whether a fork is read through this history for its period. */
-static bool is_needed(const struct ageing *a, size_t history)
-{
-    for (size_t i = 0; i < a->all.n; i++) {
-        const struct archive_history *h = &a->all.items[i];
-
-        if (i != history && h->is_fork &&
-            histories_is_ancestor(&a->all, history, i) && !stands_alone(a, h) &&
-            !has_passed(a, h->seen, period_of(a, h->last))) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void judge_all(struct ageing *a)
 {
     bool is_alone = stands_alone(a, &a->all.items[a->own]);
@@ -145,7 +165,7 @@ static void judge_all(struct ageing *a)
         a->left[a->all.files[i].folder]++;
     }
     for (size_t i = 0; i < a->all.n; i++) {
-        if (i == a->own || (is_alone && is_related(a, i) && !is_needed(a, i))) {
+        if (i == a->own || (is_alone && is_related(a, i))) {
             judge_history(a, i);
         }
     }

@@ -24,18 +24,19 @@ static bool is_earlier(const struct reading *r, const struct archive_history *h)
 }
 
 /* Return whether the history `j` is meant rather than `i`. A history replaces
- * the one before it. But a fork also has the time in which its machine was set
- * back, and its parent has what happened then. */
+ * the one before it, from the end of that one on. A fork also has the time in
+ * which its machine was set back, but the earlier history has what happened
+ * then. Neither is preferred for a time at which both were written. */
 static bool is_preferred(const struct reading *r, size_t j, size_t i)
 {
     const struct archive_history *items = r->all->items;
     bool is_later = histories_are_in_turn(r->all, i, j);
-    bool is_before = r->at.second != 0 &&
-                     strcmp(items[i].cluster, items[j].cluster) == 0 &&
-                     r->at.second <= items[is_later ? i : j].until;
+    bool is_before =
+        r->at.second != 0 && r->at.second <= items[is_later ? i : j].until;
 
     return is_later ? !is_before
-                    : is_before && histories_are_in_turn(r->all, j, i);
+                    : is_before && r->at.second <= items[i].alive &&
+                          histories_are_in_turn(r->all, j, i);
 }
 
 /* Set may[i] for the histories in `from` that may be meant, and return their
@@ -187,16 +188,23 @@ static int read_parents(struct reading *r, struct errmsg *em)
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* If the user has named a fork, and the time is before the fork began, check
- * that its machine had the state that was read. */
+/* If the user has named a folder, check that its machine had the state that was
+ * read. That is unknown across a gap, and before a fork began. */
 static int check_past(const struct reading *r, struct errmsg *em)
 {
     const struct archive_history *items = r->all->items;
+    struct point p = {r->out->revision, r->out->sum};
 
-    if (reading_history(r)->is_named || r->at.second == 0 || r->q->cb != NULL) {
+    if (r->q->cb != NULL) {
         return 0;
     }
-    for (size_t i = 0; i < r->all->n; i++) {
+    if (reading_history(r)->is_named) {
+        return p.sum == 0 || r->q->own.cluster != NULL ||
+                       histories_prove_point(r->all, r->history, p)
+                   ? 0
+                   : reading_refuse_gap(r, em);
+    }
+    for (size_t i = 0; r->at.second != 0 && i < r->all->n; i++) {
         size_t next = items[i].is_named ? i : NO_HISTORY;
 
         while (next != NO_HISTORY && items[next].parent != r->history) {
@@ -262,9 +270,31 @@ static void describe(const struct reading *r)
     }
 }
 
+/* Return the point at which the named folder was at the requested time, if it
+ * had no changes then. A copy of its machine may have had some. */
+static struct point quiet_point(const struct reading *r)
+{
+    const struct archive_history *h = reading_history(r);
+    struct point p = {0};
+    bool has_others = false;
+
+    for (size_t i = 0; i < h->n_files && r->q->cb == NULL && r->at.second != 0;
+         i++) {
+        const struct archive_file *f = &h->files[i]->f;
+
+        has_others |= !h->files[i]->is_named;
+        if (h->files[i]->is_named && !f->is_base &&
+            point_equal(f->from, f->to) && f->since < r->at.second &&
+            r->at.second <= f->until) {
+            p = f->to;
+        }
+    }
+    return has_others ? p : (struct point){0};
+}
+
 static int read_history(struct reading *r, struct errmsg *em)
 {
-    struct point stop = r->stop;
+    struct point stop = r->stop.sum != 0 ? r->stop : quiet_point(r);
     int rc = read_parents(r, em);
 
     r->at = r->q->at;

@@ -112,15 +112,16 @@ static void on_change(void *arg, const struct kv_change *c,
 
 /* --- finding and loading bases --- */
 
-/* Return whether `b` is a usable base from before `at` and r->stop. */
+/* Return whether `b` is a usable base from before `at` and r->stop. Only
+ * reading shows whether a base at the revision of r->stop is. */
 static bool is_base_before(const struct reading *r,
                            const struct history_file *b,
                            const struct archive_moment *at)
 {
     return b->f.is_base && !b->is_bad &&
            is_before(b->f.until, b->f.to.revision, at) &&
-           (r->stop.sum == 0 || b->f.to.revision < r->stop.revision ||
-            point_equal(b->f.to, r->stop));
+           (r->stop.sum == 0 || point_equal(b->f.to, r->stop) ||
+            b->f.to.revision < r->stop.revision + (r->q->cb == NULL));
 }
 
 /* Find the newest base before `at`, or return NULL. It may be in another
@@ -551,6 +552,12 @@ static uint64_t limit_of(const struct reading *r)
     return b == NULL ? UINT64_MAX : b->f.to.revision;
 }
 
+static bool has_missed_stop(const struct reading *r)
+{
+    return r->stop.sum != 0 && r->base->f.to.revision == r->stop.revision &&
+           r->out->sum != r->stop.sum;
+}
+
 int reading_run(struct reading *r, struct errmsg *em)
 {
     bool lists = r->q->cb != NULL;
@@ -561,7 +568,8 @@ int reading_run(struct reading *r, struct errmsg *em)
             apply_lines(r, limit_of(r));
             end_lines(r);
         } while (!r->is_reached && lists && go_on(r));
-        if (!r->lines.is_wrong || lists || r->base == NULL) {
+        if (lists || r->base == NULL ||
+            !(r->lines.is_wrong || has_missed_stop(r))) {
             return 0;
         }
         r->base->is_bad = true;

@@ -9,7 +9,7 @@
 #include "src/base/alloc.h"
 
 /* Add a choice to r->out, which then owns `text`. */
-static void add_choice(const struct reading *r, const struct archive_history *h,
+static void add_choice(const struct reading *r, const char *dir,
                        struct archive_moment at, char *text)
 {
     struct archive_state *out = r->out;
@@ -17,7 +17,7 @@ static void add_choice(const struct reading *r, const struct archive_history *h,
     out->choices =
         xrealloc_array(out->choices, out->n_choices + 1, sizeof(*out->choices));
     out->choices[out->n_choices++] =
-        (struct archive_choice){.dir = xstrdup(h->dir), .at = at, .text = text};
+        (struct archive_choice){.dir = xstrdup(dir), .at = at, .text = text};
 }
 
 /* Add a whole history as a choice. `more` follows its description. */
@@ -28,7 +28,7 @@ static void add_history(const struct reading *r, size_t history,
 
     buf_init(&text, BUF_UNLIMITED);
     histories_print(r->all, history, r->q->zone, &text);
-    add_choice(r, &r->all->items[history], at,
+    add_choice(r, r->all->items[history].dir, at,
                xasprintf("%s%s", buf_cstr(&text), more));
     buf_release(&text);
 }
@@ -50,13 +50,13 @@ static void propose(const struct reading *r, const struct archive_spans *spans)
     }
     if (at.revision != 0) {
         add_choice(
-            r, h, at,
+            r, h->dir, at,
             xasprintf("%s, revision %" PRIu64,
                       is_after ? "the last state before it" : "the first state",
                       at.revision));
     } else if (h->parent != NO_HISTORY && h->shared.revision != 0) {
         at.revision = h->shared.revision;
-        add_choice(r, &r->all->items[h->parent], at,
+        add_choice(r, r->all->items[h->parent].dir, at,
                    xasprintf("the state from which this cluster was made, "
                              "revision %" PRIu64,
                              at.revision));
@@ -142,7 +142,7 @@ int reading_refuse_doubt(const struct reading *r, const struct doubt *d,
     for (size_t i = 0; i < ARRAY_LEN(revisions); i++) {
         struct archive_moment at = {.revision = revisions[i]};
 
-        add_choice(r, reading_history(r), at,
+        add_choice(r, reading_history(r)->dir, at,
                    xasprintf("the state %s these changes, revision %" PRIu64,
                              i == 0 ? "before" : "after", at.revision));
     }
@@ -193,11 +193,11 @@ int reading_refuse_past(const struct reading *r, size_t next, struct errmsg *em)
 
     if (own->shared.revision != 0) {
         add_choice(
-            r, own, common,
+            r, own->dir, common,
             xasprintf("the state without these changes, revision %" PRIu64,
                       own->shared.revision));
     }
-    add_choice(r, h, r->q->at,
+    add_choice(r, h->dir, r->q->at,
                xasprintf("the state with these changes, revision %" PRIu64,
                          r->out->revision));
     return errmsg_text(
@@ -206,6 +206,29 @@ int reading_refuse_past(const struct reading *r, size_t next, struct errmsg *em)
         " of %s: a copy of the machine may have made the changes "
         "after this revision",
         own->dir, own->shared.revision, h->dir);
+}
+
+int reading_refuse_gap(const struct reading *r, struct errmsg *em)
+{
+    const struct archive_history *h = reading_history(r);
+    struct archive_moment end = {0};
+
+    for (size_t i = 0; i < h->n_files; i++) {
+        if (h->files[i]->is_named) {
+            end.revision = max_u64(end.revision, h->files[i]->f.to.revision);
+        }
+    }
+    add_choice(r, r->q->dir, end,
+               xasprintf("the last state of this process, revision %" PRIu64,
+                         end.revision));
+    add_choice(r, r->out->folder, r->q->at,
+               xasprintf("the state of another process, revision %" PRIu64,
+                         r->out->revision));
+    return errmsg_text(
+        em, ERR_NOT_FOUND,
+        "%s does not have this moment; after a gap, it is unknown "
+        "whether %s has the same history",
+        r->q->dir, r->out->folder);
 }
 
 int reading_refuse_unread(const struct reading *r, struct errmsg *em)

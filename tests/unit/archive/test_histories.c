@@ -333,6 +333,58 @@ TEST(test_a_gap)
     histories_release(&all);
 }
 
+/* Nothing shows that the process after a gap is not that of a copy. */
+TEST(test_a_folder_does_not_reach_across_a_gap)
+{
+    struct process *p = found();
+
+    put(p, 20, "2");
+    struct process *next = start(SHOP, p);
+
+    write_base(next, 40);
+    finish(next, 50);
+    expect("ar", 11, "1");
+    expect("ar", LAST, "2");
+    expect(p->dir, 11, "1");
+    refuse(p->dir, LAST, 2);
+    assert_string_equal(got.choices[1].dir, next->dir);
+    refuse(next->dir, 5, 2);
+    assert_string_equal(got.choices[1].dir, p->dir);
+}
+
+/* The copy has changes while the original has none. */
+TEST(test_a_quiet_machine_and_its_copy)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    put(copy, 20, "copy");
+    finish(copy, 22);
+    finish(p, 60);
+    expect(copy->dir, 21, "copy");
+    expect(p->dir, 21, "1");
+    delete_last(copy);
+    put(copy, 70, "later");
+    finish(copy, 72);
+    assert_int_equal(read_query((struct archive_query){.dir = copy->dir}, 30),
+                     ERR_NOT_FOUND);
+}
+
+/* The original ends just after its copy has begun. */
+TEST(test_a_second_in_which_two_machines_wrote)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    put(p, 20, "original");
+    finish(p, 23);
+    put(copy, 20, "copy");
+    finish(copy, 21);
+    finish(copy, 60);
+    refuse("ar", 22, 2);
+    expect("ar", 30, "copy");
+}
+
 /* A file is cut at each length. Only a second member can replace it. */
 TEST(test_a_shortened_file)
 {
@@ -545,6 +597,18 @@ TEST(test_a_trial_is_not_the_newest_history)
     refuse("ar", 60, 1);
 }
 
+TEST(test_a_trial_does_not_hide_a_change_of_users)
+{
+    struct process *p = found();
+    struct process *trial = restore(BANK, p, 1000);
+
+    change_user(p, 20, AUTH_USER_ADD);
+    finish(p, 30);
+    finish(trial, 100);
+    expect("ar", LAST, "1");
+    assert_int_equal(got.sum, p->at.sum);
+}
+
 /* The parent has lost a change. No time after it leads to a wrong state. */
 TEST(test_the_timeline_of_a_restored_cluster)
 {
@@ -694,6 +758,26 @@ TEST(test_files_stay_for_the_period_of_their_writer)
     expect(p->dir, LAST, "3");
 }
 
+TEST(test_files_stay_while_a_copy_needs_them)
+{
+    struct process *p = start(SHOP, NULL);
+
+    p->head.keep_s = 50;
+    put(p, 10, "1");
+    finish(p, 12);
+    struct process *copy = start(SHOP, p);
+
+    put(p, 20, "2");
+    finish(p, 22);
+    put(p, 30, "3");
+    write_base(p, 31);
+    finish(p, 200);
+    put(copy, 190, "copy");
+    finish(copy, 200);
+    (void)delete_old(p, 200);
+    expect(copy->dir, LAST, "copy");
+}
+
 /* --- names and heads --- */
 
 static bool has_base(struct point p)
@@ -728,6 +812,20 @@ TEST(test_names_lead_to_a_base)
     put(p, 42, "4");
     finish(p, 50);
     assert_true(has_base(p->at));
+}
+
+/* A step is missing between the base and the file, at the same revision. */
+TEST(test_a_base_before_a_gap_leads_nowhere)
+{
+    struct process *p = found();
+
+    write_base(p, 13);
+    change_user(p, 20, AUTH_USER_ADD);
+    finish(p, 21);
+    delete_last(p);
+    put(p, 30, "2");
+    finish(p, 31);
+    assert_false(has_base(p->at));
 }
 
 /* Archives that users have must open in all later releases. */
