@@ -31,6 +31,10 @@
 #define CALM_S 22
 #define LATE_S 8
 
+/* After time was skipped, all clusters seem to have ended. None looks for old
+ * files until the others have had this time to write one. */
+#define WAKE_MS 11000
+
 /* A copy of the archive may take this time without missing a change. */
 #define COPY_S (14 * 60)
 
@@ -332,6 +336,7 @@ static void skip(struct branching *b, int64_t seconds)
     b->w.place.bucket.now_s += seconds;
     b->w.now_ms += (uint64_t)seconds * 1000;
     b->w.troubled_ms = b->w.now_ms;
+    b->w.prune_ms = b->w.now_ms + WAKE_MS;
 }
 
 static void strike_place(struct branching *b)

@@ -65,31 +65,6 @@ static const struct place_file *end_of(const struct place *p,
     return f;
 }
 
-/* Return whether the archive has changes that only `a` has, and changes that
- * only `b` has, and all of the former have lower revisions. It then looks like
- * one history with a gap. */
-static bool is_before_gap(const struct place *p, const struct record *a,
-                          const struct record *b)
-{
-    uint64_t end = 0;
-    uint64_t begin = UINT64_MAX;
-
-    for (size_t i = 0; i < p->v.n && strcmp(a->cluster, b->cluster) == 0; i++) {
-        const struct place_file *f = &p->v.files[i];
-
-        if (f->fate != FATE_PRESENT ||
-            is_of_record(a, f) == is_of_record(b, f)) {
-            continue;
-        }
-        if (is_of_record(a, f)) {
-            end = max_u64(end, f->f.to.revision);
-        } else {
-            begin = min_u64(begin, f->f.from.revision);
-        }
-    }
-    return end != 0 && begin != UINT64_MAX && end < begin;
-}
-
 /* Return the earliest time in the names of the files of a history. The archive
  * cannot know that it was restored before. */
 static int64_t first_time(const struct place *p, const struct record *of)
@@ -158,9 +133,7 @@ static struct judge_state find_answer(const struct reading *r,
         const struct record *other = r->j->records[i];
 
         if (other != anchor.record &&
-            (record_has(other, anchor.record, anchor.i) ||
-             is_before_gap(r->place, anchor.record, other) ||
-             is_before_gap(r->place, other, anchor.record))) {
+            record_has(other, anchor.record, anchor.i)) {
             found = answer_of(r, other);
         }
     }
@@ -196,7 +169,10 @@ static void check_newest(const struct reading *r, const struct record *of,
     struct selection s = {FATE_PRESENT, is_of_record, of};
     const struct place_file *last = place_reach(r->place, &s, r->at);
 
-    if (last != NULL && last->state > i) {
+    /* After a damaged file, nothing shows for how long a copy had the same
+     * changes. */
+    if (last != NULL && last->state > i &&
+        (last->record == of || !r->got->is_damaged)) {
         fail(r, "is older than ", last->name);
     }
 }
@@ -288,16 +264,6 @@ static void check_trial(const struct reading *r, struct judge_state found)
 
 /* --- refusals --- */
 
-static bool has_forks(const struct judge *j, const struct record *of)
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i < j->n_records; i++) {
-        n += strcmp(j->records[i]->cluster, of->cluster) == 0;
-    }
-    return n > 1;
-}
-
 /* Return whether the history of the folder that ends with `f` must return the
  * moment. A moment after the end of the folder may be in several histories. */
 static bool is_due(const struct reading *r, const struct place_file *f)
@@ -308,6 +274,15 @@ static bool is_due(const struct reading *r, const struct place_file *f)
     if (at->second > f->f.until || at->revision > f->f.to.revision) {
         return false;
     }
+    /* The last state may be behind a gap, and thus of another machine. */
+    if (is_last(at) && r->got->store != NULL &&
+        r->got->revision >= f->f.to.revision) {
+        struct point end = place_follow(r->place, &s, f)->f.to;
+
+        if (r->got->revision >= end.revision && r->got->sum != end.sum) {
+            return false;
+        }
+    }
     /* Writers must not delete what a moment in their period needs. */
     if (!r->place->has_lost_files &&
         (f->keep_s == 0 ||
@@ -315,14 +290,10 @@ static bool is_due(const struct reading *r, const struct place_file *f)
         s.fates |= FATE_DELETED;
     }
     /* The files before a gap do not show which fork follows them. */
-    if (is_last(at) ||
-        (r->place->has_lost_files && has_forks(r->j, f->record))) {
-        const struct place_file *last = place_reach(r->place, &s, at);
+    const struct place_file *last = place_reach(r->place, &s, at);
 
-        return last != NULL && last->state >= f->state &&
-               last->f.until >= at->second;
-    }
-    return place_has(r->place, &s, at);
+    return last != NULL && last->state >= f->state &&
+           last->f.until >= at->second;
 }
 
 static void check_refusal(const struct reading *r, const struct place_file *f,
@@ -360,7 +331,7 @@ struct judge_state judge_read(struct judge *j, struct place *p,
     }
     r.sum = record_sum_of(out->store);
     found = check_state(&r, f);
-    if (is_last(at)) {
+    if (is_last(at) && !(p->is_failing && out->is_damaged)) {
         check_newest(&r, found.record, found.i);
     }
     if (f == NULL && !p->is_failing) {

@@ -123,17 +123,18 @@ static struct spot spot_of(const struct place *p, struct point point)
             return p->spots[i];
         }
     }
-    return (struct spot){.point = point};
+    return (struct spot){point, point_is_first(point)};
 }
 
 void place_see(struct place *p, struct point point, uint64_t index)
 {
-    if (point.sum != 0 &&
+    /* Many clusters have the same first point, which has the rank 1. */
+    if (point.sum != 0 && !point_is_first(point) &&
         (p->n_spots == 0 ||
          !point_equal(p->spots[p->n_spots - 1].point, point))) {
         p->spots =
             xgrow(p->spots, &p->spots_cap, p->n_spots + 1, sizeof(*p->spots));
-        p->spots[p->n_spots++] = (struct spot){point, index};
+        p->spots[p->n_spots++] = (struct spot){point, index + 2};
     }
 }
 
@@ -141,7 +142,8 @@ bool spot_is_before(const struct spot *a, const struct spot *b)
 {
     return a->point.revision != b->point.revision
                ? a->point.revision < b->point.revision
-               : a->point.sum != b->point.sum && a->rank < b->rank;
+               : a->point.sum != b->point.sum && a->rank != 0 &&
+                     a->rank < b->rank;
 }
 
 /* --- watching the writers --- */
@@ -359,6 +361,9 @@ int place_read(struct place *p, const struct archive_query *q,
     whole.s3 = &a.s3;
     whole.dir = dir;
     rc = archive_read(&whole, out, em);
+    for (size_t i = 0; i < out->n_choices; i++) {
+        place_tell(p, 0, out->choices[i].dir, out->choices[i].text);
+    }
     xfree(dir);
     return rc;
 }
@@ -424,6 +429,16 @@ static bool goes_further(const struct place_file *f,
 static bool is_bridged(const struct medium *v, unsigned fates,
                        const struct spot *at, const struct place_file *f)
 {
+    for (const struct place_file *it = v->files; it < f; it++) {
+        if (it->record == f->record && spot_is_before(&it->from, &f->from)) {
+            return false; /* the history of `f` has forked earlier */
+        }
+        if (it->fate == FATE_DESTROYED && place_same_cluster(it, f) &&
+            spot_is_before(at, &it->to) &&
+            spot_is_before(&it->from, &f->from)) {
+            return false; /* readers do not replace it by a file of a fork */
+        }
+    }
     for (const struct place_file *it = v->files; it < v->files + v->n; it++) {
         if (it->record != f->record && (it->fate & fates) != 0 &&
             !it->f.is_base && contains(it, at) && contains(it, &f->from) &&
@@ -488,6 +503,15 @@ const struct place_file *place_reach(const struct place *p,
         }
     }
     return best;
+}
+
+const struct place_file *place_follow(const struct place *p,
+                                      const struct selection *s,
+                                      const struct place_file *f)
+{
+    const struct place_file *last = follow(&p->v, s, &f->to);
+
+    return last != NULL ? last : f;
 }
 
 bool place_has(const struct place *p, const struct selection *s,

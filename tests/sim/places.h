@@ -25,7 +25,7 @@ struct record;
 /* A point of a history, with its order among the points of its revision. */
 struct spot {
     struct point point;
-    uint64_t rank; /* a log index at which it was seen; 0: it was never seen */
+    uint64_t rank; /* grows with the log index; 0: it was never seen */
 };
 
 enum fate {
@@ -134,6 +134,11 @@ bool place_same_cluster(const struct place_file *a, const struct place_file *b);
 const struct place_file *place_reach(const struct place *p,
                                      const struct selection *s,
                                      const struct archive_moment *at);
+
+/* Return the furthest file to which the selected files lead from `f`. */
+const struct place_file *place_follow(const struct place *p,
+                                      const struct selection *s,
+                                      const struct place_file *f);
 
 /* Return whether the selected files have the moment. */
 bool place_has(const struct place *p, const struct selection *s,

@@ -111,10 +111,16 @@ static void on_expired(struct archivist *g, const struct place_file *f)
                      ", but is to be kept for %" PRIu64 " s",
                      f->name, wall_of(t), f->keep_s);
     }
-    /* Such a cluster loses its last base, and must notice that. */
-    if (f->record != t->record && f->record->is_running &&
-        seems_ended(g->place, f)) {
-        g->place->has_failed = g->place->has_lost_files = true;
+    /* A cluster that only seems to have ended loses its last base, and must
+     * notice that. */
+    for (size_t i = 0; i < g->place->v.n; i++) {
+        const struct place_file *it = &g->place->v.files[i];
+
+        if (it->record != t->record && it->record->is_running &&
+            record_has(it->record, f->record, f->state) &&
+            seems_ended(g->place, it)) {
+            g->place->has_failed = g->place->has_lost_files = true;
+        }
     }
 }
 
@@ -491,7 +497,13 @@ void tenant_tick(struct tenant *t, bool writes)
 
         if (is_up(t, id)) {
             (void)archivist_work(g);
+            g->a.prune_ms = max_u64(g->a.prune_ms, t->w->prune_ms);
             archivist_tick(g, t->w->now_ms);
+            /* The others fill a gap one after the other, which takes longer. */
+            if (g->a.lost_ms != 0) {
+                t->troubled_ms =
+                    max_u64(t->troubled_ms, g->a.lost_ms + HEALTHY_MS);
+            }
             check_no_alarm(t, g);
         }
     }

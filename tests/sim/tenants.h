@@ -24,6 +24,7 @@ struct tenant_world {
     struct place place;      /* has the time of the wall clocks */
     uint64_t now_ms;
     uint64_t troubled_ms; /* last fault of the place, or jump of the time */
+    uint64_t prune_ms;    /* no member looks for old files before this time */
     bool drops_history;   /* stores may drop changes that are not archived */
     bool has_periods;     /* some clusters have --archive-for */
 };
