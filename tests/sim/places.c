@@ -118,7 +118,8 @@ void place_remove(struct place *p, const char *name)
 
 static struct spot spot_of(const struct place *p, struct point point)
 {
-    for (size_t i = p->n_spots; i-- > 0;) {
+    /* The first sight counts, because a copy has indexes of its own later. */
+    for (size_t i = 0; i < p->n_spots; i++) {
         if (point_equal(p->spots[i].point, point)) {
             return p->spots[i];
         }
