@@ -57,7 +57,7 @@ USES_cli       := $(ESSENTIAL) archive backup client depot src/seats/directory.h
 # raftexample-dump, libetcdraft and libetcdraft-member.
 USES_dump      := $(USES_node) kv
 USES_library   := $(USES_node) node
-USES_member    := $(ESSENTIAL) src/modules/tls/tls.h src/modules/tls/http_tls.h
+USES_member    := $(ESSENTIAL) $(patsubst %,src/modules/tls/%.h,cert_watch http_tls tls)
 
 DIR_archiver := src/modules/archive
 DIR_seating  := src/modules/seats

@@ -24,11 +24,11 @@
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
 #include "src/members/members.h"
+#include "src/members/offline.h"
 #include "src/node/notes.h"
 #include "src/node/persist.h"
 #include "src/os/vfs.h"
 #include "src/server/advice.h"
-#include "wal/inspect.h"
 
 #define REVISIONS_SKIPPED UINT64_C(1000000000)
 
@@ -36,27 +36,9 @@
 
 /* --- protection of existing data --- */
 
-/* Return whether the log has content. An interrupted command may have left an
- * empty log. */
-static bool has_log(const char *dir)
-{
-    struct wal_options wo = {.fs = vfs_posix(), .dir = dir};
-    struct recovery rec;
-    bool has = recovery_inspect(&wo, NULL, &rec, NULL) < 0 ||
-               rec.replay.entries.len > 0 || rec.replay.n_snapshots > 0 ||
-               !hard_state_is_empty(&rec.replay.hs);
-
-    recovery_release(&rec);
-    return has;
-}
-
 int new_cluster_check(const struct options *o, struct errmsg *em)
 {
-    bool is_used = wal_exists(vfs_posix(), o->wal_dir)
-                       ? has_log(o->wal_dir)
-                       : persist_is_used(vfs_posix(), o->snap_dir);
-
-    return is_used
+    return offline_has_data(vfs_posix(), o->wal_dir, o->snap_dir)
                ? errmsg_text(
                      em, ERR_INVALID,
                      "member %" PRIu64
@@ -173,22 +155,6 @@ static struct raft_snapshot *new_snapshot(const struct new_cluster *c,
 
 /* --- data directory of a new member --- */
 
-struct outcome {
-    int rc;
-    struct errmsg em;
-};
-
-static void on_written(void *arg, int rc, bool fatal, const struct errmsg *em)
-{
-    struct outcome *out = arg;
-
-    (void)fatal;
-    out->rc = rc;
-    if (rc < 0) {
-        out->em = *em;
-    }
-}
-
 /* Return the time in microseconds since 1970, or 1 if the clock cannot be read.
  * Notes cannot store 0 (src/node/notes.h). */
 static uint64_t clock_us(void)
@@ -210,31 +176,6 @@ static uint64_t first_term(const struct new_cluster *c)
            1000;
 }
 
-/* Write the snapshot file, and then a log that begins after the snapshot. */
-static int write_snapshot(const struct new_cluster *c,
-                          struct raft_snapshot *snap, struct content *content,
-                          struct persist *disk, struct errmsg *em)
-{
-    struct raftnode_storage seam = persist_seam(disk);
-    struct raftnode_write marker = {.marker = snap, .must_sync = true};
-    struct raftnode_write commit = {
-        .hard_state = {.term = first_term(c), .commit = snap->index},
-        .must_sync = true,
-    };
-    struct outcome out = {.rc = 0};
-
-    seam.save_snapshot(seam.ctx, snap,
-                       &(struct snapshot_content){content, write_content},
-                       on_written, &out);
-    if (out.rc == 0) {
-        seam.submit(seam.ctx, &marker, on_written, &out);
-    }
-    if (out.rc == 0) { /* mark the snapshot as committed */
-        seam.submit(seam.ctx, &commit, on_written, &out);
-    }
-    return out.rc < 0 ? errmsg_text(em, out.rc, "%s", out.em.text) : 0;
-}
-
 static int write_state(const struct new_cluster *c, const struct options *o,
                        struct persist *disk, struct errmsg *em)
 {
@@ -244,7 +185,9 @@ static int write_state(const struct new_cluster *c, const struct options *o,
 
     progress_bar_begin(&content.shown, "writing the new directory");
     set_identity(&content, c, o, snap);
-    rc = write_snapshot(c, snap, &content, disk, em);
+    rc = offline_write(disk, snap,
+                       &(struct snapshot_content){&content, write_content},
+                       first_term(c), em);
     progress_bar_end(&content.shown);
     kv_view_free(content.view);
     raft_snapshot_unref(snap);
@@ -340,11 +283,9 @@ int new_cluster_replace(const struct new_cluster *given,
 int new_cluster_join(const struct options *o, const struct logger *lg,
                      struct errmsg *em)
 {
-    struct raftnode_write begin = {.hard_state = {.term = 1},
-                                   .must_sync = true};
     struct raftnode_storage seam;
-    struct outcome out = {.rc = 0};
     struct persist *disk;
+    int closed;
     int rc = new_cluster_open(o, lg, &disk, em);
 
     if (rc < 0) {
@@ -352,12 +293,9 @@ int new_cluster_join(const struct options *o, const struct logger *lg,
     }
     seam = persist_seam(disk);
     rc = seam.set_note(seam.ctx, NOTE_JOINING, clock_us(), em);
-    if (rc == 0) {
-        seam.submit(seam.ctx, &begin, on_written, &out);
-        rc = out.rc < 0 ? errmsg_text(em, out.rc, "%s", out.em.text) : 0;
-    }
-    out.rc = persist_close(disk, rc == 0 ? em : NULL);
-    return rc < 0 ? rc : out.rc;
+    rc = rc < 0 ? rc : offline_write(disk, NULL, NULL, 1, em);
+    closed = persist_close(disk, rc == 0 ? em : NULL);
+    return rc < 0 ? rc : closed;
 }
 
 /* --- data directories of new members, and their owner --- */

@@ -1,225 +1,34 @@
-/* Reading a stopped node. See offline_read.h.
- *
- * A temporary node without disk and network applies the log entries. */
+/* Reading the store of a stopped node. */
 
 #include "src/backup/offline_read.h"
-#include "src/members/members.h"
 
-#include <errno.h>
-
-#include "snap/snapshotter.h"
-#include "src/base/alloc.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
+#include "src/members/members.h"
+#include "src/members/offline.h"
 #include "src/node/state.h"
-#include "src/os/vfs.h"
-#include "wal/inspect.h"
-
-#define NO_MEMBER (RAFT_LOCAL_APPLY_THREAD - 1)
-
-/* --- reading the disk of a stopped node --- */
-
-/* If the newest snapshot is ahead of the log, use only this snapshot. This
- * happens if the end of the log was lost. */
-static void take_newer(struct snapshotter *s, struct raftnode_recovered *found)
-{
-    const struct raft_entries *e = &found->entries;
-    uint64_t last = e->len > 0                ? e->items[e->len - 1]->index
-                    : found->snapshot != NULL ? found->snapshot->index
-                                              : 0;
-    struct raft_snapshot *snap;
-    struct entry_id newest;
-
-    if (snapshotter_newest(s, &newest, NULL) < 0 || newest.index <= last ||
-        snapshotter_load(s, newest, &snap, NULL) < 0) {
-        return;
-    }
-    log_warn(s->lg,
-             "the log ends at index %" PRIu64
-             ", but the newest snapshot is at index %" PRIu64
-             ": files of the log are missing. Later writes are lost unless you "
-             "find these files, for example in another --wal-dir",
-             last, newest.index);
-    found->hard_state.term = max_u64(found->hard_state.term, snap->term);
-    found->hard_state.commit = snap->index;
-    raft_entries_release(&found->entries);
-    raft_snapshot_unref(found->snapshot);
-    found->snapshot = snap;
-}
-
-static int read_disk(struct vfs *fs, const struct logger *lg,
-                     const char *wal_dir, const char *snap_dir,
-                     struct raftnode_recovered *found, struct errmsg *em)
-{
-    struct wal_options wo = {.fs = fs, .lg = lg, .dir = wal_dir};
-    struct snapshotter snapshots;
-    struct wal_contents contents;
-    struct recovery rec;
-    int rc = recovery_inspect(&wo, NULL, &rec, em);
-
-    snapshotter_init(&snapshots, fs, snap_dir, lg);
-    snapshots.only_reads = true;
-    if (rc == 0) {
-        rc = replay_take(&rec.replay, snapshotter_load, &snapshots, &contents,
-                         em);
-        if (rc == ERR_DAMAGED) {
-            (void)errmsg_text(
-                em, rc,
-                "%s: the snapshot that the log needs is missing or damaged: "
-                "use the directory of another member, or a backup",
-                snap_dir);
-        }
-        found->snapshot = contents.snapshot;
-        found->hard_state = contents.hard_state;
-        found->entries = contents.entries;
-    }
-    if (rc == 0 || rc == ERR_WAL_NOT_FOUND || rc == -ENOENT) {
-        take_newer(&snapshots, found);
-        rc = found->snapshot != NULL ? 0 : rc;
-    }
-    snapshotter_release(&snapshots);
-    recovery_release(&rec);
-    return rc;
-}
-
-/* --- applying the log of a stopped node --- */
-
-static void ignore_messages(void *ctx, const struct raft_message *m, size_t n)
-{
-    (void)ctx;
-    (void)m;
-    (void)n;
-}
-
-static void ignore_url(void *ctx, uint64_t id, const char *url)
-{
-    (void)ctx;
-    (void)id;
-    (void)url;
-}
-
-static void ignore_id(void *ctx, uint64_t id)
-{
-    (void)ctx;
-    (void)id;
-}
-
-static char *keep_url(void *ctx, struct bytes url)
-{
-    (void)ctx;
-    return xasprintf("%.*s", (int)url.len, (const char *)url.data);
-}
-
-static enum url_relation compare_urls(void *ctx, const char *a, const char *b)
-{
-    (void)ctx;
-    return strcmp(a, b) == 0 ? URLS_SAME : URLS_DIFFERENT;
-}
-
-/* Remove the entries that the node did not know to be committed. With
- * `is_whole`, treat them as committed instead. Returns their number. */
-static uint64_t settle_end(struct raftnode_recovered *found, bool is_whole)
-{
-    struct raft_entries *e = &found->entries;
-    uint64_t *commit = &found->hard_state.commit;
-    uint64_t last = e->len == 0 ? 0 : e->items[e->len - 1]->index;
-    uint64_t n = last > *commit ? last - *commit : 0;
-
-    if (is_whole) {
-        *commit += n;
-    } else {
-        raft_entries_truncate(e, e->len - (size_t)n);
-    }
-    return n;
-}
-
-static int new_node(struct raftnode_recovered *found, const struct logger *lg,
-                    struct raftnode **out, struct errmsg *em)
-{
-    struct raftnode_config cfg = {
-        .id = NO_MEMBER,
-        .join = true,
-        .is_moved = true,
-        .election_ticks = 10,
-        .heartbeat_ticks = 1,
-        .snapshot_count = UINT64_MAX,
-        .turn_items = SIZE_MAX,
-        .level = 3,
-        .machine = machine_new(&(struct machine_config){
-            .history_ticks = UINT64_MAX, .history_bytes = UINT64_MAX}),
-        .lg = lg,
-        .members = members_new(),
-        .peers_seam = {.send = ignore_messages,
-                       .add = ignore_url,
-                       .remove = ignore_id,
-                       .update = ignore_url,
-                       .check_url = keep_url,
-                       .compare_urls = compare_urls},
-        .persist_seam = {.submit = raftnode_store_nothing},
-    };
-
-    return raftnode_new(&cfg, found, out, em);
-}
-
-static int apply_log(struct raftnode_recovered *found, const struct logger *lg,
-                     struct offline_state *out, struct errmsg *em)
-{
-    uint64_t commit = found->hard_state.commit;
-    struct raftnode *rn;
-    const char *why;
-    int rc;
-
-    out->term = found->hard_state.term;
-    rc = new_node(found, lg, &rn, em);
-    if (rc < 0) {
-        return rc;
-    }
-    while (raftnode_process(rn)) {
-    }
-    if (rn->applied < commit) {
-        (void)raftnode_get_condition(rn, &why);
-        rc = errmsg_text(em, ERR_DAMAGED,
-                         "the log cannot be applied beyond entry %" PRIu64
-                         ": %s",
-                         rn->applied, why);
-    } else {
-        out->index = rn->applied;
-        out->store = machine_take_store(rn);
-        out->roster = rn->roster;
-        out->identity = *members_identity(rn);
-        rn->roster = (struct roster){0};
-    }
-    raftnode_stop(rn);
-    raftnode_free(rn);
-    return rc;
-}
 
 int offline_read(struct vfs *fs, const struct logger *lg, const char *wal_dir,
                  const char *snap_dir, bool is_whole, struct offline_state *out,
                  struct errmsg *em)
 {
-    struct raftnode_recovered found = {0};
-    int rc;
+    struct machine machine = machine_new(&(struct machine_config){
+        .history_ticks = UINT64_MAX, .history_bytes = UINT64_MAX});
+    struct offline_node n;
+    int rc =
+        offline_replay(fs, lg, wal_dir, snap_dir, is_whole, machine, &n, em);
 
-    *out = (struct offline_state){0};
-    if (recovery_is_in_use(fs, wal_dir)) {
-        return errmsg_text(em, ERR_LOCKED,
-                           "a node is running on %s: stop it first", wal_dir);
+    *out = (struct offline_state){.term = n.term,
+                                  .n_uncommitted = n.n_uncommitted};
+    if (rc < 0) {
+        return rc;
     }
-    rc = read_disk(fs, lg, wal_dir, snap_dir, &found, em);
-    if (rc == 0 && found.hard_state.commit == 0) {
-        rc = errmsg_text(em, ERR_INVALID,
-                         "%s: the log has no committed entries: use the "
-                         "directory of another member, or a backup",
-                         wal_dir);
-    }
-    if (rc == 0) {
-        out->n_uncommitted = settle_end(&found, is_whole);
-        rc = apply_log(&found, lg, out, em);
-    }
-    raftnode_recovered_release(&found);
-    if (rc == 0) {
-        kvstore_tidy(out->store, SIZE_MAX);
-    }
-    return rc;
+    out->index = n.rn->applied;
+    out->store = machine_take_store(n.rn);
+    out->roster = n.rn->roster;
+    out->identity = *members_identity(n.rn);
+    n.rn->roster = (struct roster){0};
+    offline_release(&n);
+    kvstore_tidy(out->store, SIZE_MAX);
+    return 0;
 }

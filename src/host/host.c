@@ -2,7 +2,6 @@
 
 #include "src/host/host.h"
 
-#include "src/base/fatal.h"
 #include "src/host/fence.h"
 #include "src/members/members.h"
 #include "src/net/http.h"
@@ -54,7 +53,6 @@ void host_break(struct host *h, const char *why)
 
 bool host_guard(struct host *h, void (*fn)(void *arg), void *arg)
 {
-    unsigned n_before = h->n_inside;
     struct errmsg why;
 
     if (h->is_broken) {
@@ -64,19 +62,10 @@ bool host_guard(struct host *h, void (*fn)(void *arg), void *arg)
         fn(arg);
         return true;
     }
-    h->n_inside++;
     if (!fence_run(fn, arg, &why)) {
         host_break(h, why.text);
     }
-    h->n_inside = n_before; /* inner calls may have ended without returning */
     return !h->is_broken;
-}
-
-void host_check_return(const struct host *h)
-{
-    if (h->is_broken && h->n_inside > 0) {
-        fatal_handler_call("the node has ended");
-    }
 }
 
 void host_end_job(struct host *h, void (*fn)(void *arg), void *arg)
@@ -105,6 +94,7 @@ int host_open_threads(struct host *h, struct errmsg *em)
     h->log_worker.standby = NULL;
     h->log_worker.thread = &h->threads[0];
     h->log_worker.host = h;
+    http_net_avoid_pool(h->net);
     return 0;
 }
 

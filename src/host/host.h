@@ -49,6 +49,8 @@ struct host_user {
     /* Return the URL at which this node connects to a member whose URL in the
      * log is `url`. Borrowed. */
     const char *(*dialed_url)(struct host *h, uint64_t id, const char *url);
+    /* Submit requests, in each turn before the node works. */
+    void (*feed)(struct host *h);
     /* Work in each turn, after the node. Return whether the loop must continue
      * without waiting for input. `more` is true if the node has more to do. */
     bool (*turn)(struct host *h, bool more);
@@ -102,7 +104,6 @@ struct host {
     struct raftnode *node;       /* NULL before host_open_node */
     bool is_stopped;             /* host_stop was called, or is_broken is set */
     bool is_broken;              /* a fatal error has ended the node */
-    unsigned n_inside; /* calls of host_guard that have not returned */
 
     /* --- private to src/host --- */
 
@@ -209,11 +210,6 @@ void host_end_job(struct host *h, void (*fn)(void *arg), void *arg);
 
 /* End the node after the fatal error `why`. */
 void host_break(struct host *h, const char *why);
-
-/* Call this when a function of the program has returned that the node had
- * called. If the program has used the node in the meantime, and a fatal error
- * occurred, the functions of the node that are still running must end, too. */
-void host_check_return(const struct host *h);
 
 /* --- turns of the event loop, in turn.c --- */
 

@@ -2,6 +2,8 @@
 
 #include "src/host/job_thread.h"
 
+#include "src/net/http.h"
+
 static void run_jobs(void *arg)
 {
     struct job_thread *t = arg;
@@ -42,21 +44,6 @@ static void on_ended(uv_async_t *a)
     }
 }
 
-/* Start the thread without any signals, so that the handlers of the program run
- * on threads of the program. */
-static int start_without_signals(struct job_thread *t)
-{
-    sigset_t all;
-    sigset_t before;
-    int rc;
-
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    rc = uv_thread_create(&t->thread, run_jobs, t);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return rc;
-}
-
 int job_thread_open(struct job_thread *t, uv_loop_t *loop)
 {
     int rc = uv_mutex_init(&t->lock);
@@ -67,7 +54,7 @@ int job_thread_open(struct job_thread *t, uv_loop_t *loop)
     list_init(&t->waiting);
     list_init(&t->finished);
     t->must_end = false;
-    rc = start_without_signals(t);
+    rc = http_start_thread(&t->thread, run_jobs, t);
     if (rc < 0) {
         uv_cond_destroy(&t->changed);
         uv_mutex_destroy(&t->lock);

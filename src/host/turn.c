@@ -89,19 +89,34 @@ static void await_tick(struct host *h)
     }
 }
 
+/* Process the ticks that were missed while the node was idle. */
+static void make_up(void *arg)
+{
+    struct host *h = arg;
+
+    if (h->is_stopped) {
+        return;
+    }
+    if (uv_now(h->loop) > h->upkeep_ms) {
+        transport_check_time(h->transport);
+    }
+    raftnode_make_up(h->node, ticker_make_up(&h->ticker, uv_now(h->loop)));
+}
+
 /* Let the node and the program do their work. While there is more to do, the
  * loop does not wait for input. */
 static void do_work(struct host *h)
 {
+    if (h->user.feed != NULL) {
+        make_up(h);
+        h->user.feed(h);
+    }
     bool more = raftnode_process(h->node);
 
     if (h->user.turn != NULL) {
         more = h->user.turn(h, more);
     }
-    if (h->is_stopped) {
-        return;
-    }
-    if (more) {
+    if (more && !h->is_stopped) {
         (void)uv_idle_start(&h->idle, on_idle);
     } else {
         (void)uv_idle_stop(&h->idle);
@@ -145,6 +160,9 @@ static void on_prepare(uv_prepare_t *t)
     if (h->net != NULL) {
         host_turn(h);
     }
+    if (h->is_stopped) {
+        (void)uv_idle_stop(&h->idle);
+    }
     if (h->is_closing) {
         host_close_when_idle(h);
     }
@@ -154,20 +172,6 @@ void host_await_end(struct host *h)
 {
     (void)uv_idle_stop(&h->idle);
     (void)uv_prepare_start(&h->prepare, on_prepare);
-}
-
-/* Process the ticks that were missed while the node was idle. */
-static void make_up(void *arg)
-{
-    struct host *h = arg;
-
-    if (h->is_stopped) {
-        return;
-    }
-    if (uv_now(h->loop) > h->upkeep_ms) {
-        transport_check_time(h->transport);
-    }
-    raftnode_make_up(h->node, ticker_make_up(&h->ticker, uv_now(h->loop)));
 }
 
 static void on_input(void *ctx)

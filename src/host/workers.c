@@ -87,7 +87,7 @@ static void worker_run(void *ctx, bool brief, void (*work_fn)(void *arg),
     w->work = work_fn;
     w->done = done;
     w->arg = arg;
-    w->is_due = brief && w->standby != NULL;
+    w->is_due = brief && (w->standby != NULL || w->may_block);
     if (w->is_due) {
         uv_stop(w->loop);
     } else if (w->thread != NULL) {
@@ -145,5 +145,16 @@ bool worker_run_brief(struct worker *w)
         return false;
     }
     finish_worker_job(w);
+    return true;
+}
+
+bool worker_run_here(struct worker *w)
+{
+    if (!w->is_due) {
+        return false;
+    }
+    w->is_due = false;
+    run_own_job(w);
+    on_own_job_done(w);
     return true;
 }

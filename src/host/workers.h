@@ -37,6 +37,7 @@ struct worker {
     void (*work)(void *arg); /* NULL: there is no job */
     void (*done)(void *arg);
     void *arg;
+    bool may_block;   /* with `thread`: brief jobs wait for worker_run_here */
     bool is_due;      /* the job waits for worker_run_brief */
     bool may_be_left; /* the process may exit before the job ends */
 };
@@ -66,5 +67,9 @@ void worker_close_file(uv_loop_t *loop, struct vfs_file *file);
 /* Run the pending log write, if any. Call this when uv_run has returned.
  * Returns false if another thread has taken over the event loop (standby.h). */
 bool worker_run_brief(struct worker *w);
+
+/* Like worker_run_brief, with may_block instead of a standby. Returns whether
+ * there was a job. */
+bool worker_run_here(struct worker *w);
 
 #endif /* SRC_HOST_WORKERS_H */

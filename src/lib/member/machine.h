@@ -4,30 +4,74 @@
 #ifndef SRC_LIB_MEMBER_MACHINE_H
 #define SRC_LIB_MEMBER_MACHINE_H
 
+#include "src/base/buf.h"
 #include "src/lib/member/member.h"
 #include "src/node/raftnode.h"
 
-/* Result of a request, for its callback. */
-typedef void member_answer_fn(struct request *req, struct bytes answer);
-
 struct member_machine_options {
     const struct etcdraft_member_options *program; /* copied */
-    /* Gets the answer of a command before the request is finished. */
-    member_answer_fn *answer;
     /* A monotonic clock, so that slow commands do not block the event loop. If
      * it is NULL, only the number of commands is limited. */
     uint64_t (*now_ns)(void);
-    /* Optional. Called with `ctx` after each call of the program. */
-    void (*returned)(void *ctx);
-    void *ctx;
 };
 
 /* Return the state machine for raftnode_config.machine. */
 struct machine member_machine(const struct member_machine_options *o);
 
-/* Initialize a request that applies `command`, for raftnode_submit. The command
- * is copied. */
-void member_init_write(struct raftnode *rn, struct request *req,
-                       struct bytes command, request_cb *cb);
+/* Call the program's `batch`, if it has applied commands since the last call.
+ * Call this after each raftnode_process, before results are reported. */
+void member_end_batch(struct raftnode *rn);
+
+/* Return the node whose `apply` or `batch` the calling thread is in, or NULL.
+ */
+struct raftnode *member_caller(void);
+
+/* Return whether the calling thread is in the `apply` of this node. */
+bool member_is_applying(const struct raftnode *rn);
+
+/* Report that an exception has left the function that was called last. */
+void member_forget_caller(void);
+
+/* Like rn->machine.freeze, for a state that will not become a snapshot. */
+struct machine_image *member_copy_state(struct raftnode *rn);
+
+/* Return why rn->machine.write has failed for `image`, or NULL if the reason
+ * was its sink. Borrowed. */
+const char *member_explain_image(const struct machine_image *image);
+
+/* Return what is wrong with the state of the program, or NULL. Borrowed. */
+const char *member_problem(const struct raftnode *rn);
+
+/* --- writes --- */
+
+/* Result of a write that was applied, but whose answer this node has not seen.
+ */
+#define MEMBER_NO_ANSWER ERR_NOT_FOUND
+
+/* One write, with all its attempts. */
+struct member_write {
+    struct request req; /* the current attempt */
+    struct buf answer;
+    bool has_answer;
+    bool is_uncertain; /* an attempt has ended with an unknown outcome */
+    bool is_too_late;  /* further attempts would not find the outcome out */
+    /* With the option `once`; see struct once_tag. */
+    uint64_t number; /* 0 before the first attempt */
+    uint64_t since;
+    struct list link; /* in the list of writes that may be repeated */
+};
+
+void member_write_init(struct member_write *w);
+
+/* Initialize w->req for raftnode_submit. The command is copied. */
+void member_write_prepare(struct raftnode *rn, struct member_write *w,
+                          struct bytes command, request_cb *cb);
+
+/* Return the outcome of all attempts, after the last one has ended with `rc`.
+ */
+int member_write_outcome(struct member_write *w, int rc);
+
+/* Give the write up, and free its answer. May be called after raftnode_free. */
+void member_write_release(struct member_write *w);
 
 #endif /* SRC_LIB_MEMBER_MACHINE_H */

@@ -1,4 +1,4 @@
-/* Opening, running and closing a member.
+/* The life of a member: starting, running and closing it.
  *
  * A member ends by itself if it was removed or has failed. Its handles and
  * files stay open until the program calls etcdraft_member_close. Then:
@@ -13,25 +13,24 @@
  * A fatal error of the node calls on_broken. The node is then not used any
  * more, and its memory is not freed. */
 
+#include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <unistd.h>
 
 #include "src/base/alloc.h"
-#include "src/base/bounds.h"
+#include "src/base/fatal.h"
 #include "src/host/fence.h"
-#include "src/lib/member/machine.h"
 #include "src/lib/member/state.h"
 #include "src/net/http.h"
-#include "src/os/vfs.h"
+#include "src/node/state.h"
 
-#define ELECTION_TICKS   10
 #define LEAVE_MS         3000
 #define REMOVED_LEAVE_MS 300  /* replaces LEAVE_MS if the member was removed */
 #define REFRESH_MS       1000 /* interval for checking the files of TLS */
-/* Smallest id that the transport uses for the groups of this library.
- * raftexample uses 0x1000. */
-#define FIRST_GROUP 0x2000
+
+/* Number of calls of fork() that have led to this process. */
+static unsigned n_forks;
 
 static struct etcdraft_member *member_of(struct host *h)
 {
@@ -41,6 +40,25 @@ static struct etcdraft_member *member_of(struct host *h)
 static bool owns_loop(const struct etcdraft_member *m)
 {
     return m->host.loop == &m->own_loop;
+}
+
+bool member_is_inherited(const struct etcdraft_member *m)
+{
+    return m->n_forks != n_forks;
+}
+
+bool member_has_node(const struct etcdraft_member *m)
+{
+    return m->host.node != NULL && !m->host.is_broken &&
+           !member_is_inherited(m);
+}
+
+static void end_run(struct etcdraft_member *m)
+{
+    if (owns_loop(m)) {
+        m->must_return = true;
+        uv_stop(m->host.loop);
+    }
 }
 
 /* --- the end of a member --- */
@@ -66,11 +84,28 @@ static void check_condition(struct etcdraft_member *m)
                                           : ETCDRAFT_MEMBER_FAILED;
         (void)errmsg_text(&m->why, 0, "%s", why);
         log_warn(&m->lg, "%s", why);
-        if (owns_loop(m)) {
-            uv_stop(m->host.loop);
-        }
+        end_run(m);
+        (void)uv_async_send(&m->mail);
     }
-    report_end(m);
+    if (is == RAFTNODE_FAILED) {
+        host_stop(&m->host);
+    }
+}
+
+void etcdraft_member_fail(struct etcdraft_member *m, const char *why)
+{
+    struct raftnode *rn = m == NULL            ? member_caller()
+                          : member_has_node(m) ? m->host.node
+                                               : NULL;
+
+    if (rn != NULL) {
+        raftnode_fail(rn, RAFTNODE_FAILED, "%s",
+                      why == NULL || why[0] == '\0' ? "the program has failed"
+                                                    : why);
+    }
+    if (rn != NULL && m != NULL) {
+        host_wake(&m->host);
+    }
 }
 
 /* Free a member, unless a fatal error has ended it: its memory may then be in a
@@ -82,6 +117,7 @@ static void release(struct etcdraft_member *m)
     if (m->host.is_broken) {
         m->next_broken = atomic_exchange(&broken, m);
     } else {
+        uv_mutex_destroy(&m->lock);
         xfree(m);
     }
 }
@@ -95,7 +131,7 @@ static void free_parts(struct etcdraft_member *m)
     } else if (host_free(&m->host, &em) < 0) {
         log_error(&m->lg, "%s", em.text);
     }
-    member_report_finished(m);
+    member_report_rest(m);
     if (m->tls_ctx != NULL) {
         m->tls->close(m->tls_ctx);
     }
@@ -126,7 +162,11 @@ static void on_timer_closed(uv_handle_t *h)
 
 static void on_host_closed(struct host *h)
 {
-    uv_close((uv_handle_t *)&member_of(h)->timer, on_timer_closed);
+    struct etcdraft_member *m = member_of(h);
+
+    m->is_shut = true;
+    uv_close((uv_handle_t *)&m->mail, NULL);
+    uv_close((uv_handle_t *)&m->timer, on_timer_closed);
 }
 
 static void close_host(struct etcdraft_member *m)
@@ -135,6 +175,9 @@ static void close_host(struct etcdraft_member *m)
         return;
     }
     (void)uv_timer_stop(&m->timer);
+    if (m->backup.image != NULL) {
+        m->host.node->machine.stop(m->backup.image);
+    }
     host_stop(&m->host);
     http_net_flush(m->host.net);
     host_close(&m->host, on_host_closed);
@@ -147,7 +190,7 @@ static void on_timer(uv_timer_t *t)
     if (m->is_leaving) {
         close_host(m);
     } else {
-        uv_stop(m->host.loop);
+        end_run(m);
     }
 }
 
@@ -163,15 +206,30 @@ static void begin_to_leave(struct etcdraft_member *m)
     }
 }
 
+/* End the requests of a member that has no more turns. */
+static void refuse_requests(struct etcdraft_member *m)
+{
+    if (m->error != 0 || m->host.is_stopped) {
+        member_feed(m);
+        member_report_finished(m);
+    }
+}
+
+/* If the member runs, a turn follows, which reads the inbox. */
+static void on_mail(uv_async_t *a)
+{
+    refuse_requests(a->data);
+}
+
 static void on_wake(uv_async_t *a)
 {
     struct etcdraft_member *m = a->data;
 
-    member_report_finished(m);
+    refuse_requests(m);
     if (m->is_leaving) {
         begin_to_leave(m);
     } else if (owns_loop(m)) {
-        uv_stop(m->host.loop);
+        end_run(m);
     } else {
         report_end(m);
     }
@@ -179,16 +237,37 @@ static void on_wake(uv_async_t *a)
 
 /* --- functions of struct host_user --- */
 
+static void on_feed(struct host *h)
+{
+    member_feed(member_of(h));
+}
+
 static bool on_turn(struct host *h, bool more)
 {
     struct etcdraft_member *m = member_of(h);
 
+    member_end_batch(h->node);
     check_condition(m);
+    member_watch_group(m);
     member_report_finished(m);
-    if (m->is_leaving && host_is_drained(h)) {
+    report_end(m);
+    if (m->is_leaving && !m->has_mail && list_is_empty(&m->calls) &&
+        host_is_drained(h)) {
         close_host(m);
     }
-    return more;
+    return more || m->has_mail;
+}
+
+/* Requests that wait outside of the node need its ticks, too. */
+static bool needs_ticks(struct host *h)
+{
+    struct etcdraft_member *m = member_of(h);
+    bool has_calls;
+
+    uv_mutex_lock(&m->lock);
+    has_calls = !list_is_empty(&m->inbox) || !list_is_empty(&m->probing);
+    uv_mutex_unlock(&m->lock);
+    return has_calls;
 }
 
 static void on_broken(struct host *h, const char *why)
@@ -200,6 +279,7 @@ static void on_broken(struct host *h, const char *why)
         (void)errmsg_text(&m->why, 0, "%s", why);
     }
     log_error(&m->lg, "%s", why);
+    member_forget_caller();
     member_end_calls(m);
     (void)uv_async_send(&m->wake);
 }
@@ -226,105 +306,6 @@ static void on_line(void *ctx, enum log_level level, const char *line)
              line);
 }
 
-/* The port for other members has no web pages. */
-static int no_page(void *ctx, struct bytes path, struct buf *body,
-                   const char **content_type)
-{
-    (void)ctx;
-    (void)path;
-    (void)body;
-    (void)content_type;
-    return 404;
-}
-
-static int open_transport(struct etcdraft_member *m, struct errmsg *em)
-{
-    struct transport_options to = {
-        .cluster_id = FIRST_GROUP + m->o.group,
-        .advisor = member_advisor(),
-        .listener = {.addr = m->listen, .listens_later = true},
-        .handler = host_handler(&m->host),
-    };
-
-    to.handler.page = no_page;
-    if (m->o.tls != NULL) {
-        m->tls = m->o.tls();
-        m->tls_ctx = m->tls->open(m, em);
-        if (m->tls_ctx == NULL) {
-            return ERR_INVALID;
-        }
-        to.listener.filter = m->tls->filter(m->tls_ctx);
-    }
-    return host_open_transport(&m->host, &to, em);
-}
-
-static int open_data(struct etcdraft_member *m,
-                     struct raftnode_recovered *found, struct errmsg *em)
-{
-    char *wal = xasprintf("%s/wal", m->o.dir);
-    char *snap = xasprintf("%s/snap", m->o.dir);
-    struct persist_options so = {
-        .fs = vfs_posix(),
-        .advisor = member_advisor(),
-        .wal_dir = wal,
-        .snap_dir = snap,
-        .cluster_id = FIRST_GROUP + m->o.group,
-    };
-    int rc = host_open_data(&m->host, &so, found, em);
-
-    xfree(wal);
-    xfree(snap);
-    return rc;
-}
-
-static void on_returned(void *ctx)
-{
-    host_check_return(&((struct etcdraft_member *)ctx)->host);
-}
-
-static int open_node(struct etcdraft_member *m,
-                     struct raftnode_recovered *found, struct errmsg *em)
-{
-    uint64_t tick_ms = m->host.tick_ms;
-    struct raftnode_config cfg = {
-        .join = m->o.members == NULL || m->o.members[0] == '\0',
-        .advisor = member_advisor(),
-        .cluster = m->members,
-        .n_cluster = m->n_members,
-        .goes_by_data = true,
-        /* The first entries of a group have no URLs, and a member may have
-         * moved since. Therefore, each member adds its URL to the log. */
-        .is_moved = true,
-        .can_be_dialed = true,
-        .election_ticks = ELECTION_TICKS,
-        .heartbeat_ticks = 1,
-        .snapshot_count = m->o.save_every,
-        .snapshot_catchup_entries = m->o.save_every / 2,
-        .spare_log_bytes = SPARE_LOG_BYTES,
-        .request_timeout_ticks = (m->o.request_ms + tick_ms - 1) / tick_ms,
-        .machine = member_machine(&(struct member_machine_options){
-            .program = &m->o,
-            .answer = member_take_answer,
-            .now_ns = uv_hrtime,
-            .returned = on_returned,
-            .ctx = m,
-        }),
-    };
-
-    return host_open_node(&m->host, &cfg, found, em);
-}
-
-static int open_all(struct etcdraft_member *m, struct errmsg *em)
-{
-    struct raftnode_recovered found;
-    int rc = host_open_threads(&m->host, em);
-
-    rc = rc < 0 ? rc : open_transport(m, em);
-    rc = rc < 0 ? rc : open_data(m, &found, em);
-    rc = rc < 0 ? rc : open_node(m, &found, em);
-    return rc < 0 ? rc : http_net_listen(m->host.net, em);
-}
-
 /* Record why the member could not start. */
 static void fail_start(struct etcdraft_member *m)
 {
@@ -333,11 +314,17 @@ static void fail_start(struct etcdraft_member *m)
     etcdraft_member_wake(m); /* calls `ended`, if there is a loop */
 }
 
+struct start {
+    struct etcdraft_member *m;
+    struct origin from;
+};
+
 static void start_member(void *arg)
 {
-    struct etcdraft_member *m = arg;
+    const struct start *s = arg;
+    struct etcdraft_member *m = s->m;
 
-    if (open_all(m, &m->why) < 0) {
+    if (member_open_parts(m, s->from, &m->why) < 0) {
         fail_start(m);
     } else {
         host_start(&m->host);
@@ -346,16 +333,21 @@ static void start_member(void *arg)
 
 static void init_host(struct etcdraft_member *m)
 {
-    m->host.user = (struct host_user){
-        .turn = on_turn, .upkeep = on_upkeep, .broken = on_broken};
+    m->host.user = (struct host_user){.feed = on_feed,
+                                      .turn = on_turn,
+                                      .needs_ticks = needs_ticks,
+                                      .upkeep = on_upkeep,
+                                      .broken = on_broken};
     m->host.lg = &m->lg;
     m->host.id = m->o.id;
     m->host.level = CLUSTER_LEVEL_COMMANDS;
-    m->host.tick_ms = max_u64(m->o.election_ms / ELECTION_TICKS, 1);
     m->host.url = m->url;
     host_init(&m->host);
     (void)uv_timer_init(m->host.loop, &m->timer);
     (void)uv_async_init(m->host.loop, &m->wake, on_wake);
+    (void)uv_async_init(m->host.loop, &m->mail, on_mail);
+    m->is_shut = false;
+    m->mail.data = m;
     m->timer.data = m;
     m->wake.data = m;
 }
@@ -371,19 +363,45 @@ static void ignore_signal(int number)
     }
 }
 
-struct etcdraft_member *
-etcdraft_member_open(const struct etcdraft_member_options *o)
+static void count_fork(void)
 {
-    struct etcdraft_member *m = xcalloc(1, sizeof(*m));
-    int rc;
+    n_forks++;
+}
 
+static void watch_forks(void)
+{
+    (void)pthread_atfork(NULL, NULL, count_fork);
+}
+
+static struct etcdraft_member *
+new_member(const struct etcdraft_member_options *o)
+{
+    static uv_once_t once = UV_ONCE_INIT;
+    struct etcdraft_member *m = xcalloc(1, sizeof(*m));
+    int rc = uv_mutex_init(&m->lock);
+
+    ASSERT(rc == 0);
+    uv_once(&once, watch_forks);
+    m->n_forks = n_forks;
+    m->is_shut = true;
     m->o = *o;
     if (o->log != NULL) {
         m->lg = (struct logger){(enum log_level)(o->log_level + (int)LOG_INFO),
                                 on_line, m};
     }
+    list_init(&m->inbox);
     list_init(&m->calls);
+    list_init(&m->probing);
     list_init(&m->finished);
+    return m;
+}
+
+static struct etcdraft_member *
+open_member(const struct etcdraft_member_options *o, struct origin from)
+{
+    struct etcdraft_member *m = new_member(o);
+    int rc;
+
     if (o->loop == NULL && (rc = uv_loop_init(&m->own_loop)) < 0) {
         (void)errmsg_set(&m->why, rc, "the event loop cannot be created");
         fail_start(m);
@@ -397,41 +415,98 @@ etcdraft_member_open(const struct etcdraft_member_options *o)
     if (rc < 0) {
         fail_start(m);
     } else {
-        (void)host_guard(&m->host, start_member, m);
+        (void)host_guard(&m->host, start_member, &(struct start){m, from});
     }
     return m;
 }
 
-/* --- running and closing a member --- */
-
-struct loop_run {
-    struct etcdraft_member *m;
-    uv_run_mode mode;
-};
-
-static void run_loop(void *arg)
+struct etcdraft_member *
+etcdraft_member_open(const struct etcdraft_member_options *o)
 {
-    struct loop_run *r = arg;
-
-    (void)uv_run(r->m->host.loop, r->mode);
-    if (!r->m->is_leaving) {
-        host_turn(&r->m->host); /* process the last input */
-    }
+    return open_member(o, (struct origin){0});
 }
 
-/* Run the own loop of the member. A fatal error that is not in the node ends
- * the loop for ever. */
-static void run_own_loop(struct etcdraft_member *m, uv_run_mode mode)
+struct etcdraft_member *
+etcdraft_member_restore(const struct etcdraft_member_options *o,
+                        const char *path)
 {
-    struct loop_run r = {m, mode};
+    return open_member(o, (struct origin){.backup = path == NULL ? "" : path});
+}
+
+struct etcdraft_member *
+etcdraft_member_recover(const struct etcdraft_member_options *o)
+{
+    return open_member(o, (struct origin){.is_recovered = true});
+}
+
+/* --- running and closing a member --- */
+
+static void run_once(void *arg)
+{
+    struct etcdraft_member *m = arg;
+
+    (void)uv_run(m->host.loop, UV_RUN_NOWAIT);
+    host_turn(&m->host); /* process the last input */
+}
+
+/* The loop also stops for each small write of the log, which saves two switches
+ * between threads. */
+static void run_until_return(void *arg)
+{
+    struct etcdraft_member *m = arg;
+    struct worker *log = &m->host.log_worker;
+
+    m->must_return = false;
+    log->may_block = true;
+    while (!m->must_return) {
+        (void)uv_run(m->host.loop, UV_RUN_DEFAULT);
+        log->may_block = !m->must_return;
+        (void)worker_run_here(log);
+    }
+    log->may_block = false;
+    host_turn(&m->host);
+}
+
+static void run_to_end(void *arg)
+{
+    (void)uv_run(((struct etcdraft_member *)arg)->host.loop, UV_RUN_DEFAULT);
+}
+
+static void lose_loop(struct etcdraft_member *m, const char *why)
+{
+    m->is_loop_lost = true;
+    host_break(&m->host, why);
+}
+
+struct running {
+    struct etcdraft_member *m;
+    struct fatal_handler outer;
+    bool has_returned;
+};
+
+/* Also runs when an exception leaves a function of the program. */
+static void end_running(const struct running *r)
+{
+    (void)fatal_handler_set(r->outer);
+    if (!r->has_returned) {
+        lose_loop(r->m, "an exception has left a function of the program");
+    }
+    r->m->is_running = false;
+}
+
+/* Call run(m), which calls functions of the program. A fatal error that is not
+ * in the node ends the own loop for ever. */
+static void run_callbacks(struct etcdraft_member *m, void (*run)(void *m))
+{
+    struct running r __attribute__((cleanup(end_running))) = {
+        m, fatal_handler_set((struct fatal_handler){0}), false};
     struct errmsg why;
 
-    m->is_running = true;
-    if (!fence_run(run_loop, &r, &why)) {
-        m->is_loop_lost = true;
-        host_break(&m->host, why.text);
+    m->is_running = m->o.loop == NULL;
+    if (!fence_run(run, m, &why)) {
+        lose_loop(m, why.text);
     }
-    m->is_running = false;
+    r.has_returned = true;
 }
 
 /* Return whether the program has called `name` in a function that the member
@@ -445,8 +520,17 @@ static bool is_nested(const struct etcdraft_member *m, const char *name)
     return m->is_running;
 }
 
+static void report_after_end(void *arg)
+{
+    refuse_requests(arg);
+    report_end(arg);
+}
+
 int etcdraft_member_run(struct etcdraft_member *m, int ms)
 {
+    if (member_is_inherited(m)) {
+        return ETCDRAFT_MEMBER_FAILED;
+    }
     if (is_nested(m, "etcdraft_member_run")) {
         return ETCDRAFT_MEMBER_REFUSED;
     }
@@ -455,21 +539,18 @@ int etcdraft_member_run(struct etcdraft_member *m, int ms)
             uv_update_time(m->host.loop);
             (void)uv_timer_start(&m->timer, on_timer, (uint64_t)ms, 0);
         }
-        run_own_loop(m, ms == 0 ? UV_RUN_NOWAIT : UV_RUN_DEFAULT);
+        run_callbacks(m, ms == 0 ? run_once : run_until_return);
         (void)uv_timer_stop(&m->timer);
     }
     if (m->error != 0) {
-        m->is_running = m->o.loop == NULL; /* for is_nested() */
-        member_report_finished(m);
-        report_end(m);
-        m->is_running = false;
+        run_callbacks(m, report_after_end);
     }
     return m->error;
 }
 
 void etcdraft_member_wake(struct etcdraft_member *m)
 {
-    if (m->host.loop != NULL) {
+    if (m->host.loop != NULL && !member_is_inherited(m)) {
         (void)uv_async_send(&m->wake);
     }
 }
@@ -488,9 +569,12 @@ static void close_socket(uv_handle_t *h, void *arg)
 static void close_own_loop(struct etcdraft_member *m)
 {
     while (!m->is_closed && !m->is_loop_lost) {
-        run_own_loop(m, UV_RUN_DEFAULT);
+        run_callbacks(m, run_to_end);
     }
     if (m->is_loop_lost) {
+        m->is_shut = true;
+        m->host.log_worker.may_block = false;
+        (void)worker_run_here(&m->host.log_worker);
         uv_walk(m->host.loop, close_socket, NULL);
         free_parts(m);
         return;
@@ -502,12 +586,13 @@ static void close_own_loop(struct etcdraft_member *m)
 
 void etcdraft_member_close(struct etcdraft_member *m)
 {
-    if (m == NULL || is_nested(m, "etcdraft_member_close")) {
+    if (m == NULL || member_is_inherited(m) ||
+        is_nested(m, "etcdraft_member_close")) {
         return;
     }
     if (m->host.loop == NULL) {
-        member_report_finished(m);
-        xfree(m);
+        member_report_rest(m);
+        release(m);
         return;
     }
     m->is_leaving = true;
@@ -522,13 +607,21 @@ const char *etcdraft_member_why(struct etcdraft_member *m)
 {
     const char *why;
 
+    if (member_is_inherited(m)) {
+        return "the member belongs to the parent of this process: open it "
+               "after fork()";
+    }
     if (m->error != 0) {
         return m->why.text;
     }
     if (m->host.node == NULL) {
         return "the member is being closed";
     }
-    return raftnode_healthy(m->host.node, &why) ? "" : why;
+    if (!raftnode_healthy(m->host.node, &why)) {
+        return why;
+    }
+    why = member_problem(m->host.node);
+    return why == NULL ? "" : why;
 }
 
 int etcdraft_member_fd(const struct etcdraft_member *m)
@@ -538,7 +631,7 @@ int etcdraft_member_fd(const struct etcdraft_member *m)
 
 int etcdraft_member_wait_ms(struct etcdraft_member *m)
 {
-    if (m->error != 0) {
+    if (m->error != 0 || member_is_inherited(m)) {
         return 0;
     }
     uv_update_time(m->host.loop);

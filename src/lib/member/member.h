@@ -16,16 +16,24 @@
  * then apply it, in the same order. The group continues while a majority of its
  * members is running.
  *
- * Threads. Only one thread at a time may use a member. The functions of the
- * program are called on this thread, unless their comment names another one. A
- * process may have several members, on one thread or on several.
+ * Threads. Any thread may make requests, and call etcdraft_member_wake. All
+ * other functions belong to the thread that runs the member, one at a time. The
+ * functions of the program are called on that thread, unless their comment
+ * names another one. A process may have several members, on one thread or on
+ * several.
+ *
+ * Processes. A member stays in the process that has opened it. In a child of
+ * fork(), etcdraft_member_run fails, and requests and etcdraft_member_close do
+ * nothing. Relative paths keep their meaning after chdir().
  *
  * Errors. An error of a member does not end the process: etcdraft_member_run
  * then returns an error, and etcdraft_member_why the reason. Exceptions are a
  * lack of memory, and internal errors in the code for TLS or, if `loop` is set,
  * for the network. After an internal error, the memory of the member is never
- * freed. If the program has no handlers for the signals SIGPIPE and SIGXFSZ,
- * etcdraft_member_open lets the process ignore them.
+ * freed. An exception that leaves a function of the program through
+ * etcdraft_member_run counts as such an error. If the program has no handlers
+ * for the signals SIGPIPE and SIGXFSZ, etcdraft_member_open lets the process
+ * ignore them.
  *
  * Compatibility. Programs that were compiled with this header also run with
  * later releases of the library. */
@@ -50,9 +58,10 @@ struct uv_loop_s;               /* uv_loop_t of libuv */
 
 enum etcdraft_member_error {
     /* The request had no effect, for example because no leader is known.
-     * Repeat the request. */
+     * Repeat the request, for example with etcdraft_member_repeat. */
     ETCDRAFT_MEMBER_NOT_DONE = -20001,
-    /* The request may have an effect, now or later. */
+    /* The request may have an effect, now or later. With the option `once`,
+     * etcdraft_member_repeat finds out. */
     ETCDRAFT_MEMBER_UNKNOWN = -20002,
     /* The request had no effect and is not possible, for example because the
      * command is too large. */
@@ -65,6 +74,9 @@ enum etcdraft_member_error {
     /* This member could not start, or has ended because its disk or its state
      * cannot be trusted. */
     ETCDRAFT_MEMBER_FAILED = -20006,
+    /* A repeated command was applied once, but its answer is lost, because this
+     * member has loaded a later state instead of applying the command. */
+    ETCDRAFT_MEMBER_NO_ANSWER = -20007,
 };
 
 /* --- the state of the program --- */
@@ -112,6 +124,11 @@ struct etcdraft_member_options {
      * are running, or when a majority has waited for 30 times `election_ms`.
      * After the group has begun, a start needs no list if `address` is set.
      *
+     * The group begins with the state that these members have at their start.
+     * They compare what `save` writes, or else their `checksum`, and fail if it
+     * differs. If only one of them has data, list only that one, and add the
+     * others: a new member always loads the state of the group.
+     *
      * NULL or "" for a new member, which etcdraft_member_add adds to the
      * running group. A member that has lost its directory has forgotten its
      * votes: remove it, and add a new one with another id. */
@@ -127,13 +144,15 @@ struct etcdraft_member_options {
 
     /* Change the state as the command says, and answer. The result may depend
      * only on the state and the command, not on a clock or a random number,
-     * because each member calls this function itself. The library does not
-     * compare the states. Return within a fraction of `election_ms`, because
-     * the member does nothing else meanwhile. */
+     * because each member calls this function itself. For the same reason, it
+     * cannot make requests. Return within a fraction of `election_ms`, because
+     * the member does nothing else meanwhile. If the command cannot be applied
+     * here, call etcdraft_member_fail. */
     void (*apply)(void *ctx, const struct etcdraft_member_command *c);
 
     /* Write the whole state to `to`. Returns 0, or another number if that is
-     * not possible. The library then tries again later. */
+     * not possible. The library then tries again later, and after the third
+     * failure in a row, etcdraft_member_why reports it. */
     int (*save)(void *ctx, struct etcdraft_member_stream *to);
 
     /* Replace the whole state by one that `save` has written, and read it
@@ -147,7 +166,9 @@ struct etcdraft_member_options {
      * because the copy shares memory with the state. Returns NULL if that is
      * not possible; the library then tries again later. save() then gets the
      * copy instead of `ctx`, runs on another thread, and may be called twice
-     * for the same copy. Finally, thaw() frees the copy. */
+     * for the same copy. Finally, thaw() frees the copy. A copy must stay valid
+     * while `load` or `adopt` replaces the state, and a backup takes a second
+     * one. */
     void *(*freeze)(void *ctx);
     void (*thaw)(void *ctx, void *frozen);
 
@@ -163,7 +184,8 @@ struct etcdraft_member_options {
     /* For a state that is on disk itself: index of the last command whose
      * effect is in the state. The program must store it together with the
      * effect. The library then neither loads the state at the start nor repeats
-     * these commands. */
+     * these commands. The program need not sync its state, because the library
+     * repeats whatever a crash has taken back. */
     uint64_t applied;
 
     /* Receives the log lines of `log_level` and above. May be called on other
@@ -202,9 +224,34 @@ struct etcdraft_member_options {
     const char *tls_key;
     const char *tls_ca;
 
+    /* Version of the program, for ETCDRAFT_MEMBER_LOWEST_VERSION. */
+    uint32_t version;
+    /* If this is 1, a write that etcdraft_member_repeat sends again is applied
+     * only once. All members need release 0.6 of this library for it. */
+    uint32_t once;
+
+    /* Return a checksum of the state. All members call this after the same
+     * command, about every 10 times `election_ms`. A member whose result
+     * differs from that of a majority fails. It must take little time, so let
+     * `apply` keep the checksum of a large state up to date. */
+    uint64_t (*checksum)(void *ctx);
+    /* Called after one or more calls of `apply`, before their results are
+     * reported, and before the state is saved or replaced. A database can
+     * commit here, once for many commands. */
+    void (*batch)(void *ctx);
+    /* Called when another member leads, or with 0 when no leader is known. A
+     * member may learn late that it no longer leads, so this is no lock. */
+    void (*leader)(void *ctx, uint64_t id);
+
     /* Options of later releases. */
-    uint64_t reserved[24];
+    void *reserved_pointer;
+    uint64_t reserved[23 - sizeof(void *) / 2];
 };
+
+/* Return the size of the options, for bindings of other languages: allocate so
+ * many zeros, and declare only the first options. No other struct is allocated
+ * by the program. */
+size_t etcdraft_member_options_size(void);
 
 enum etcdraft_member_log_level {
     ETCDRAFT_MEMBER_LOG_DEBUG = -1,
@@ -219,10 +266,30 @@ enum etcdraft_member_log_level {
 struct etcdraft_member *
 etcdraft_member_open(const struct etcdraft_member_options *o);
 
+/* Like etcdraft_member_open, but begin a new group, with the state in a file of
+ * etcdraft_member_backup. The directory must be empty. This member is the only
+ * one, whatever `members` says, so add the others with empty directories. Later
+ * starts use etcdraft_member_open. */
+struct etcdraft_member *
+etcdraft_member_restore(const struct etcdraft_member_options *o,
+                        const char *path);
+
+/* Like etcdraft_member_restore, but with the directory of a member whose group
+ * has lost its majority for good. The new group has all commands that this
+ * member had received, even those that were not final, and lacks all others. It
+ * refuses the members of the old group. This function calls `apply`. */
+struct etcdraft_member *
+etcdraft_member_recover(const struct etcdraft_member_options *o);
+
 /* Let the member work for `ms` milliseconds, or without limit if `ms` is -1. If
  * `ms` is 0, do only what is possible without waiting. Returns 0, or
  * ETCDRAFT_MEMBER_REMOVED or ETCDRAFT_MEMBER_FAILED if the member has ended.
- * In a function that the member calls, only returns ETCDRAFT_MEMBER_REFUSED. */
+ * Each later call reports the results of further requests, and returns at once.
+ * In a function that the member calls, only returns ETCDRAFT_MEMBER_REFUSED.
+ *
+ * Unless `ms` is 0, this thread writes small commands to a quick disk itself,
+ * which saves time. If that disk hangs, so does the call, and the other members
+ * continue without this one. */
 int etcdraft_member_run(struct etcdraft_member *m, int ms);
 
 /* Let etcdraft_member_run return now, or at its next call. May be called on any
@@ -233,13 +300,24 @@ void etcdraft_member_wake(struct etcdraft_member *m);
  * Returns "" if it can. Valid until the next call with `m`. */
 const char *etcdraft_member_why(struct etcdraft_member *m);
 
+/* End the member with ETCDRAFT_MEMBER_FAILED and this reason, for example a
+ * full disk or a command of a newer version of the program. In `apply`, the
+ * command does not count as applied, and the next start passes it again. In
+ * `apply` and `batch`, `m` may be NULL. */
+void etcdraft_member_fail(struct etcdraft_member *m, const char *why);
+
 /* Let another member lead, complete the requests, and free the member. This
- * takes up to 3 s. Do not call this function in a function that the member
- * calls. A member of `loop` can be closed everywhere. The loop closes it later,
- * and then calls `closed`. Does nothing if `m` is NULL. */
+ * takes up to 3 s. Other threads must have ceased to use it. Do not call this
+ * function in a function that the member calls. A member of `loop` can be
+ * closed everywhere. The loop closes it later, and then calls `closed`. Does
+ * nothing if `m` is NULL. */
 void etcdraft_member_close(struct etcdraft_member *m);
 
-/* --- requests --- */
+/* --- requests ---
+ *
+ * A request waits for the next round of the member's loop, even if `done` has
+ * made it. A member takes up to 65,536 writes with 256 MiB in all, and 65,536
+ * reads. Further ones end with ETCDRAFT_MEMBER_NOT_DONE. */
 
 struct etcdraft_member_result {
     int error;        /* 0, or enum etcdraft_member_error */
@@ -249,10 +327,20 @@ struct etcdraft_member_result {
 };
 
 /* Receives the result of a request. Called exactly once for each request, but
- * never before the function returns that has made the request. `r` is valid
- * only during the call. */
+ * never inside of the function that has made the request. `r` is valid only
+ * during the call. Make no further request after ETCDRAFT_MEMBER_ENDED. */
 typedef void etcdraft_member_done(void *ctx,
                                   const struct etcdraft_member_result *r);
+
+/* In `done`, make the request of `r` again, so that `done` is called once more.
+ * Returns false, and does nothing, if that is useless or could apply a command
+ * twice: only ETCDRAFT_MEMBER_NOT_DONE and ETCDRAFT_MEMBER_UNKNOWN are
+ * repeated, and the latter for a write only with the option `once`.
+ *
+ * The library recognizes only these repetitions. If the process ends, or a
+ * client of the program turns to another member, the second write is a new one.
+ */
+bool etcdraft_member_repeat(const struct etcdraft_member_result *r);
 
 /* Apply a command of up to 64 MiB on all members. Any member accepts commands.
  * `data` is copied. `done` may be NULL. If the order of two commands matters,
@@ -266,11 +354,27 @@ void etcdraft_member_write(struct etcdraft_member *m, const void *data,
 void etcdraft_member_read(struct etcdraft_member *m, etcdraft_member_done *done,
                           void *ctx);
 
-/* Add a member to the group, or change the address of a member. A new member
- * gets a vote when it has caught up. */
+/* Write the state to the file `path`, with all commands that were final before
+ * this call. The file appears complete and durable, or not at all. */
+void etcdraft_member_backup(struct etcdraft_member *m, const char *path,
+                            etcdraft_member_done *done, void *ctx);
+
+/* Add a member to the group, or change the address of a member that is not
+ * running at its present one. A new member gets a vote when it has caught up.
+ * It is refused if it already runs in another group. */
 void etcdraft_member_add(struct etcdraft_member *m, uint64_t id,
                          const char *address, etcdraft_member_done *done,
                          void *ctx);
+
+/* Add a member that gets all commands and accepts requests, but has no vote, or
+ * take the vote of a member away. */
+void etcdraft_member_add_copy(struct etcdraft_member *m, uint64_t id,
+                              const char *address, etcdraft_member_done *done,
+                              void *ctx);
+
+/* Give such a member a vote, as soon as it has caught up. */
+void etcdraft_member_promote(struct etcdraft_member *m, uint64_t id,
+                             etcdraft_member_done *done, void *ctx);
 
 /* Remove a member from the group. It ends with ETCDRAFT_MEMBER_REMOVED. The
  * result is ETCDRAFT_MEMBER_NOT_DONE if fewer than a majority of the remaining
@@ -285,14 +389,39 @@ struct etcdraft_member_info {
     const char *address; /* "" if it is not known yet */
     bool leads;
     bool votes;
-    bool is_ready; /* connected, and the leader reports no missing commands */
-    bool may_stop; /* the others can continue without this member */
+    bool is_ready;    /* connected, and not far behind the group */
+    bool may_stop;    /* the others can continue without this member */
+    uint32_t version; /* its option when it was last connected, or 0 */
 };
 
 /* Return the member with this position in the list of members, from 0. Returns
  * NULL if there are fewer. Valid until the next call with `m`. */
 const struct etcdraft_member_info *
 etcdraft_member_list(struct etcdraft_member *m, size_t position);
+
+/* Begin to pass the lead to the voter `id`. Returns false unless this member
+ * leads. The option `leader` reports the success. */
+bool etcdraft_member_hand_over(struct etcdraft_member *m, uint64_t id);
+
+enum etcdraft_member_number {
+    ETCDRAFT_MEMBER_LEADER = 1, /* its id, or 0 */
+    ETCDRAFT_MEMBER_TERM = 2,   /* grows with each election */
+    /* Indexes of the last entry of the log that is final, that this member has
+     * applied, and that its saved state includes. */
+    ETCDRAFT_MEMBER_FINAL = 3,
+    ETCDRAFT_MEMBER_APPLIED = 4,
+    ETCDRAFT_MEMBER_SAVED = 5,
+    ETCDRAFT_MEMBER_PENDING = 6, /* requests that wait for the group */
+    /* Failures since the start. */
+    ETCDRAFT_MEMBER_FAILED_WRITES = 7,
+    ETCDRAFT_MEMBER_FAILED_SAVES = 8,
+    /* The lowest `version` in the list of members. Send a new kind of command
+     * only if all members can apply it. */
+    ETCDRAFT_MEMBER_LOWEST_VERSION = 9,
+};
+
+/* Return one of these numbers, or 0 if it is unknown. */
+uint64_t etcdraft_member_get_number(struct etcdraft_member *m, int which);
 
 /* --- other event loops --- */
 

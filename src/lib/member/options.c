@@ -6,6 +6,7 @@
 #include "src/base/text.h"
 #include "src/host/host.h"
 #include "src/lib/member/state.h"
+#include "src/os/vfs.h"
 
 #define ELECTION_MS 1000
 #define REQUEST_MS  5000
@@ -18,12 +19,25 @@ static_assert(sizeof(void *) != 8 ||
                   sizeof(struct etcdraft_member_options) == 408,
               "programs of earlier releases pass a struct of this size");
 
-char *member_url(const struct etcdraft_member *m, struct bytes address)
+size_t etcdraft_member_options_size(void)
+{
+    return sizeof(struct etcdraft_member_options);
+}
+
+char *member_url(const struct etcdraft_member *m, struct bytes address,
+                 const char **why)
 {
     char *text = xasprintf("%s://%.*s", m->o.tls == NULL ? "http" : "https",
                            (int)address.len, (const char *)address.data);
-    char *url = host_check_url(NULL, text_bytes(text));
+    char *url = NULL;
+    struct addr a;
 
+    if (addr_parse_url(text_bytes(text), &a, NULL) == 0 && addr_is_any(&a)) {
+        *why = "no other member can connect to this address: it belongs in the "
+               "option listen";
+    } else if ((url = host_check_url(NULL, text_bytes(text))) == NULL) {
+        *why = "the address does not have the form HOST:PORT";
+    }
     xfree(text);
     return url;
 }
@@ -51,17 +65,16 @@ static int read_member(struct etcdraft_member *m, struct bytes item,
 {
     struct bytes address = item;
     uint64_t id = 0;
+    const char *why = "it does not have the form ID=HOST:PORT";
     char *url = NULL;
 
     if (text_find(item, '=') != NULL &&
         text_get_u64(text_cut(&address, '='), UINT64_MAX, &id) && id > 0) {
-        url = member_url(m, address);
+        url = member_url(m, address, &why);
     }
     if (url == NULL) {
-        return errmsg_text(
-            em, ERR_INVALID,
-            "members: \"%.*s\" does not have the form ID=HOST:PORT",
-            (int)item.len, (const char *)item.data);
+        return errmsg_text(em, ERR_INVALID, "members: \"%.*s\": %s",
+                           (int)item.len, (const char *)item.data, why);
     }
     add_member(m, id, url);
     return 0;
@@ -110,17 +123,16 @@ static int check_addresses(const struct etcdraft_member *m, struct errmsg *em)
 static int read_address(struct etcdraft_member *m, struct errmsg *em)
 {
     struct raftnode_peer *own = NULL;
+    const char *why;
 
     for (size_t i = 0; i < m->n_members; i++) {
         own = m->members[i].id == m->o.id ? &m->members[i] : own;
     }
     if (m->o.address != NULL) {
-        m->url = member_url(m, text_bytes(m->o.address));
+        m->url = member_url(m, text_bytes(m->o.address), &why);
         if (m->url == NULL) {
-            return errmsg_text(em, ERR_INVALID,
-                               "address: \"%s\" does not have the form "
-                               "HOST:PORT",
-                               m->o.address);
+            return errmsg_text(em, ERR_INVALID, "address: \"%s\": %s",
+                               m->o.address, why);
         }
     } else if (own != NULL) {
         m->url = xstrdup(own->url);
@@ -187,16 +199,19 @@ static int check_functions(const struct etcdraft_member_options *o,
 static int check_reserved(const struct etcdraft_member_options *o,
                           struct errmsg *em)
 {
+    bool is_set = o->reserved_pointer != NULL || o->once > 1;
+
     for (size_t i = 0; i < ARRAY_LEN(o->reserved); i++) {
-        if (o->reserved[i] != 0) {
-            return errmsg_text(
-                em, ERR_INVALID,
-                "an option is set that this release of libetcdraft-member does "
-                "not have: set all options to 0 that are not needed, or "
-                "install a newer release");
-        }
+        is_set |= o->reserved[i] != 0;
     }
-    return 0;
+    return !is_set
+               ? 0
+               : errmsg_text(
+                     em, ERR_INVALID,
+                     "an option is set that this release of libetcdraft-member "
+                     "does "
+                     "not have: set all options to 0 that are not needed, or "
+                     "install a newer release");
 }
 
 static int check_required(const struct etcdraft_member_options *o,
@@ -233,6 +248,13 @@ int member_read_options(struct etcdraft_member *m, struct errmsg *em)
     rc = rc < 0 ? rc : read_address(m, em);
     rc = rc < 0 ? rc : check_addresses(m, em);
     rc = rc < 0 ? rc : read_listen(m, em);
+    if (rc == 0) {
+        char *dir = member_absolute(o->dir);
+
+        m->wal_dir = vfs_join(dir, "wal");
+        m->snap_dir = vfs_join(dir, "snap");
+        xfree(dir);
+    }
     o->election_ms = o->election_ms == 0 ? ELECTION_MS : o->election_ms;
     o->request_ms = o->request_ms == 0 ? REQUEST_MS : o->request_ms;
     o->save_every = o->save_every == 0 ? SAVE_EVERY : o->save_every;
@@ -246,4 +268,6 @@ void member_free_options(struct etcdraft_member *m)
     }
     xfree(m->members);
     xfree(m->url);
+    xfree(m->wal_dir);
+    xfree(m->snap_dir);
 }

@@ -1,77 +1,110 @@
-/* Requests of the program, and the list of members. */
+/* Requests of the program, and their results.
+ *
+ * Each request goes through the inbox, from whichever thread or callback it
+ * comes. The node is therefore never entered twice, and a callback that makes
+ * another request cannot keep the loop from its other work. */
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/base/text.h"
-#include "src/lib/member/machine.h"
 #include "src/lib/member/state.h"
 #include "src/members/members.h"
 #include "src/node/state.h"
 
-struct call {
-    struct request req;
-    struct etcdraft_member *m;
-    struct list link; /* link in `calls` or `finished` of the member */
-    etcdraft_member_done *done;
-    void *ctx;
-    struct bytes answer; /* valid while the request is being finished */
-    int rc;
-};
+/* A program that repeats requests although the member has ended gets only so
+ * many further results. */
+#define LAST_ROUNDS 16
+
+/* The call whose `done` this thread is in, or NULL. */
+static _Thread_local struct call *reporting;
 
 /* --- results --- */
 
+static bool is_write(const struct call *c)
+{
+    return c->w.req.kind == REQUEST_WRITE;
+}
+
 /* Return the error for the program. A member that has ended processes no
  * request, so the program must not repeat it. */
-static int public_error(const struct etcdraft_member *m, int rc)
+static int public_error(const struct call *c)
 {
-    if (rc == 0) {
+    if (c->rc == 0) {
         return 0;
     }
-    if (rc == ERR_OUTCOME_UNKNOWN) {
+    if (c->rc == ERR_OUTCOME_UNKNOWN) {
         return ETCDRAFT_MEMBER_UNKNOWN;
     }
-    if (rc == ERR_STOPPED || rc == ERR_SELF_REMOVED || m->error != 0) {
+    if (c->rc == MEMBER_NO_ANSWER && is_write(c)) {
+        return ETCDRAFT_MEMBER_NO_ANSWER;
+    }
+    if (c->rc == ERR_STOPPED || c->rc == ERR_SELF_REMOVED || c->m->error != 0) {
         return ETCDRAFT_MEMBER_ENDED;
     }
-    return request_was_not_possible(rc) || rc == ERR_LEVEL ||
-                   rc == ERR_UNHEALTHY
+    return request_was_not_possible(c->rc) || c->rc == ERR_LEVEL ||
+                   c->rc == ERR_UNHEALTHY
                ? ETCDRAFT_MEMBER_NOT_DONE
                : ETCDRAFT_MEMBER_REFUSED;
 }
 
-static const char *explain(const struct etcdraft_member *m, int rc)
+static const char *explain(const struct call *c)
 {
-    if (rc == 0) {
+    if (c->rc == 0) {
         return "";
     }
-    if (m->error != 0) {
-        return m->why.text;
+    if (c->rc == MEMBER_NO_ANSWER && is_write(c)) {
+        return "the command was applied, but its answer is lost";
     }
-    if (rc == ERR_INVALID) {
-        return "the id is 0 or too large, or the address does not have the "
-               "form HOST:PORT";
+    if (c->m->error != 0) {
+        return c->m->why.text;
     }
-    if (rc == ERR_UNHEALTHY && m->host.node != NULL) {
-        return members_explain_refusal(m->host.node);
+    if (c->rc == ERR_UNHEALTHY && c->m->host.node != NULL) {
+        return members_explain_refusal(c->m->host.node);
     }
-    return err_str(rc);
+    return c->why != NULL ? c->why : err_str(c->rc);
+}
+
+static void free_call(struct call *c)
+{
+    member_write_release(&c->w);
+    xfree(c);
+}
+
+/* Also runs when an exception leaves `done`. */
+static void end_report(struct call **outer)
+{
+    reporting = *outer;
+}
+
+static void call_done(struct call *c)
+{
+    struct call *outer __attribute__((cleanup(end_report))) = reporting;
+
+    reporting = c;
+    c->done(c->ctx, &c->result);
+    (void)outer;
 }
 
 static void report(struct call *c)
 {
-    const struct host *h = &c->m->host;
-    const struct etcdraft_member_result r = {
-        .error = public_error(c->m, c->rc),
-        .why = explain(c->m, c->rc),
-        .data = c->answer.data,
-        .len = c->answer.len,
-    };
-
-    if (c->done != NULL) {
-        c->done(c->ctx, &r);
+    if (is_write(c)) {
+        c->rc = member_write_outcome(&c->w, c->rc);
+    } else if (c->rc == 0 && c->w.req.kind == REQUEST_READ &&
+               c->m->error == ETCDRAFT_MEMBER_FAILED) {
+        c->rc = ERR_STOPPED; /* the state may have half a command */
     }
-    xfree(c);
-    host_check_return(h);
+    c->result = (struct etcdraft_member_result){
+        .error = public_error(c),
+        .why = explain(c),
+        .data = c->w.answer.data,
+        .len = c->w.answer.len,
+    };
+    c->is_repeated = false;
+    if (c->done != NULL) {
+        call_done(c);
+    }
+    if (!c->is_repeated) {
+        free_call(c);
+    }
 }
 
 void member_report_finished(struct etcdraft_member *m)
@@ -83,178 +116,184 @@ void member_report_finished(struct etcdraft_member *m)
     }
 }
 
+/* Without `batch`, `done` finds the state as its command has left it. */
+void member_finish(struct call *c, int rc)
+{
+    c->rc = rc;
+    list_remove(&c->link);
+    if (rc == 0 && c->m->o.batch == NULL) {
+        report(c);
+    } else {
+        list_push_back(&c->m->finished, &c->link);
+    }
+}
+
+void member_on_request_done(struct request *req, int rc)
+{
+    struct call *c = container_of(req, struct call, w.req);
+
+    if (rc == 0 && c->proceed != NULL) {
+        c->proceed(c);
+    } else {
+        member_finish(c, rc);
+    }
+}
+
 void member_end_calls(struct etcdraft_member *m)
 {
+    list_splice(&m->calls, &m->probing);
     list_for_each (it, &m->calls) {
         container_of(it, struct call, link)->rc = ERR_OUTCOME_UNKNOWN;
     }
     list_splice(&m->finished, &m->calls);
+    m->backup.call = NULL;
 }
 
-/* Report the result, but not inside of the function that has made the
- * request. */
-static void finish(struct call *c, int rc)
+void member_report_rest(struct etcdraft_member *m)
 {
-    c->rc = rc;
-    list_remove(&c->link);
-    if (c->m->is_requesting) {
-        list_push_back(&c->m->finished, &c->link);
-        if (c->m->error == 0) {
-            host_wake(&c->m->host);
-        } else {
-            etcdraft_member_wake(c->m);
-        }
-    } else {
-        report(c);
+    struct list *it;
+
+    member_end_calls(m);
+    for (unsigned i = 0; i < LAST_ROUNDS; i++) {
+        member_feed(m);
+        member_report_finished(m);
+    }
+    while ((it = list_pop_front(&m->inbox)) != NULL) {
+        free_call(container_of(it, struct call, link));
     }
 }
 
-static void on_request_done(struct request *req, int rc)
-{
-    finish(container_of(req, struct call, req), rc);
-}
+/* --- the inbox --- */
 
-void member_take_answer(struct request *req, struct bytes answer)
-{
-    container_of(req, struct call, req)->answer = answer;
-}
-
-/* --- requests --- */
-
-static struct call *new_call(struct etcdraft_member *m,
+struct call *member_new_call(struct etcdraft_member *m,
+                             int (*begin)(struct call *c), struct bytes data,
                              etcdraft_member_done *done, void *ctx)
 {
-    struct call *c = xcalloc(1, sizeof(*c));
+    struct call *c = xmalloc(sizeof(*c) + data.len);
 
-    c->m = m;
-    c->done = done;
-    c->ctx = ctx;
-    list_push_back(&m->calls, &c->link);
+    *c = (struct call){
+        .m = m, .begin = begin, .done = done, .ctx = ctx, .len = data.len};
+    member_write_init(&c->w);
+    if (data.len > 0) {
+        memcpy(c->data, data.data, data.len);
+    }
     return c;
 }
 
-static void submit_to_node(void *arg)
+static int refuse_in_apply(struct call *c)
 {
-    struct call *c = arg;
-
-    raftnode_submit(c->m->host.node, &c->req);
+    c->why = "apply cannot make requests, because each member calls it";
+    return ERR_INVALID;
 }
 
-/* Submit the request, or finish it with the error `rc`. */
-static void submit(struct call *c, int rc)
+void member_post(struct call *c)
 {
     struct etcdraft_member *m = c->m;
-    bool was_requesting = m->is_requesting;
+    /* A turn follows each `done` of a running member. */
+    bool is_seen = reporting != NULL && reporting->m == m &&
+                   !m->host.is_stopped && m->error == 0;
 
-    m->is_requesting = true;
-    if (rc < 0) {
-        finish(c, rc);
-    } else {
-        (void)host_guard(&m->host, submit_to_node, c);
-        host_wake(&m->host);
+    if (member_is_inherited(m)) {
+        xfree(c);
+        return;
     }
-    m->is_requesting = was_requesting;
+    if (member_caller() != NULL && member_is_applying(m->host.node)) {
+        c->begin = refuse_in_apply;
+    }
+    if (is_seen) {
+        /* After an error, the next tick is early enough. */
+        m->has_mail |= reporting->result.error == 0;
+    }
+    uv_mutex_lock(&m->lock);
+    list_push_back(&m->inbox, &c->link);
+    if (!is_seen && !m->is_shut) {
+        (void)uv_async_send(&m->mail);
+    }
+    uv_mutex_unlock(&m->lock);
 }
 
-/* Return an error if the member has no node that works. */
-static int check_node(const struct etcdraft_member *m)
+static void begin_call(struct call *c)
 {
-    return m->host.node == NULL || m->host.is_broken ? ERR_STOPPED : 0;
+    struct etcdraft_member *m = c->m;
+    int rc = ERR_STOPPED;
+
+    c->why = NULL;
+    if (member_has_node(m) && !m->host.is_stopped && m->error == 0) {
+        rc = c->w.has_answer ? ERR_PENDING : c->begin(c);
+    }
+    if (rc < 0) {
+        member_finish(c, rc);
+    } else {
+        raftnode_submit(m->host.node, &c->w.req);
+    }
+}
+
+void member_feed(struct etcdraft_member *m)
+{
+    struct list *last = m->calls.prev;
+
+    uv_mutex_lock(&m->lock);
+    list_splice(&m->calls, &m->inbox);
+    uv_mutex_unlock(&m->lock);
+    m->has_mail = false;
+    for (struct list *it = last->next, *next; it != &m->calls; it = next) {
+        next = it->next;
+        begin_call(container_of(it, struct call, link));
+    }
+}
+
+bool etcdraft_member_repeat(const struct etcdraft_member_result *r)
+{
+    struct call *c = reporting;
+
+    if (c == NULL || r != &c->result || c->is_repeated || c->m->error != 0 ||
+        c->m->is_leaving) {
+        return false;
+    }
+    c->is_repeated = r->error == ETCDRAFT_MEMBER_NOT_DONE ||
+                     (r->error == ETCDRAFT_MEMBER_UNKNOWN &&
+                      (!is_write(c) || (c->m->o.once && !c->w.is_too_late)));
+    if (c->is_repeated) {
+        member_post(c);
+    }
+    return c->is_repeated;
+}
+
+/* --- writes and reads --- */
+
+static int begin_write(struct call *c)
+{
+    member_write_prepare(c->m->host.node, &c->w,
+                         (struct bytes){c->data, c->len},
+                         member_on_request_done);
+    return 0;
+}
+
+static int refuse_size(struct call *c)
+{
+    (void)c;
+    return ERR_TOO_LARGE;
 }
 
 void etcdraft_member_write(struct etcdraft_member *m, const void *data,
                            size_t len, etcdraft_member_done *done, void *ctx)
 {
-    struct call *c = new_call(m, done, ctx);
-    int rc = check_node(m);
+    bool fits = len <= PAYLOAD_SIZE_MAX;
 
-    if (rc == 0 && len > PAYLOAD_SIZE_MAX) {
-        rc = ERR_TOO_LARGE;
-    }
-    if (rc == 0) {
-        member_init_write(m->host.node, &c->req, (struct bytes){data, len},
-                          on_request_done);
-    }
-    submit(c, rc);
+    member_post(member_new_call(m, fits ? begin_write : refuse_size,
+                                (struct bytes){data, fits ? len : 0}, done,
+                                ctx));
+}
+
+int member_begin_read(struct call *c)
+{
+    request_init(&c->w.req, REQUEST_READ, member_on_request_done);
+    return 0;
 }
 
 void etcdraft_member_read(struct etcdraft_member *m, etcdraft_member_done *done,
                           void *ctx)
 {
-    struct call *c = new_call(m, done, ctx);
-
-    request_init(&c->req, REQUEST_READ, on_request_done);
-    submit(c, check_node(m));
-}
-
-void etcdraft_member_add(struct etcdraft_member *m, uint64_t id,
-                         const char *address, etcdraft_member_done *done,
-                         void *ctx)
-{
-    struct call *c = new_call(m, done, ctx);
-    char *url = address == NULL ? NULL : member_url(m, text_bytes(address));
-    int rc = check_node(m);
-
-    if (rc == 0 && (id == 0 || id >= RAFT_LOCAL_APPLY_THREAD || url == NULL)) {
-        rc = ERR_INVALID;
-    }
-    if (rc == 0) {
-        raftnode_init_member(m->host.node, &c->req, REQUEST_ADD_MEMBER, id, url,
-                             on_request_done);
-    }
-    xfree(url);
-    submit(c, rc);
-}
-
-void etcdraft_member_remove(struct etcdraft_member *m, uint64_t id,
-                            etcdraft_member_done *done, void *ctx)
-{
-    struct call *c = new_call(m, done, ctx);
-    int rc = check_node(m);
-
-    if (rc == 0) {
-        raftnode_init_member(m->host.node, &c->req, REQUEST_REMOVE_MEMBER, id,
-                             NULL, on_request_done);
-    }
-    submit(c, rc);
-}
-
-/* --- the list of members --- */
-
-/* Return the state of the member, or NULL. */
-static const struct member_state *find_state(const struct members_state *st,
-                                             uint64_t id)
-{
-    for (size_t i = 0; i < st->n; i++) {
-        if (st->items[i].id == id) {
-            return &st->items[i];
-        }
-    }
-    return NULL;
-}
-
-const struct etcdraft_member_info *
-etcdraft_member_list(struct etcdraft_member *m, size_t position)
-{
-    const struct raftnode *rn = m->host.node;
-    const struct member_state *is;
-    struct members_state st;
-    struct roster_member r;
-
-    if (check_node(m) < 0 || position >= roster_size(raftnode_roster(rn))) {
-        return NULL;
-    }
-    r = roster_at(raftnode_roster(rn), position);
-    members_get_state(rn, &st);
-    is = find_state(&st, r.id);
-    m->info = (struct etcdraft_member_info){
-        .id = r.id,
-        .address = r.url == NULL ? "" : strstr(r.url, "://") + 3,
-        .leads = r.id == raftnode_leader(rn),
-        .votes = !raftnode_is_learner(rn, r.id),
-        .is_ready = is != NULL && is->lacks == MEMBER_LACKS_NOTHING,
-        .may_stop = is != NULL && is->may_restart,
-    };
-    members_state_release(&st);
-    return &m->info;
+    member_post(
+        member_new_call(m, member_begin_read, (struct bytes){0}, done, ctx));
 }

@@ -1,20 +1,67 @@
 /* State of a member of a program (member.h).
  *
- *   member.c     opens, runs and closes a member
+ *   member.c     runs and closes a member
+ *   open.c       opens its directory, its port and its node
  *   options.c    checks the options
- *   machine.c    applies commands, and saves and loads the state of the program
- *   requests.c   requests, and the list of members
+ *   requests.c   takes requests from any thread, and reports their results
+ *   group.c      changes and lists the members
+ *   rescue.c     backup, restore and recovery
+ *   program.h    the program as a state machine, without I/O
  *   advice.c     instructions in error messages
  *   tls.c        TLS, in a library of its own, because it needs OpenSSL */
 
 #ifndef SRC_LIB_MEMBER_STATE_H
 #define SRC_LIB_MEMBER_STATE_H
 
+#include <limits.h>
+#include <unistd.h>
+
+#include "src/base/alloc.h"
 #include "src/base/list.h"
 #include "src/base/log.h"
 #include "src/host/host.h"
-#include "src/lib/member/member.h"
+#include "src/lib/member/machine.h"
 #include "src/net/addr.h"
+
+/* One request of the program, with all its attempts. */
+struct call {
+    struct member_write w; /* other requests than writes use only w.req */
+    struct etcdraft_member *m;
+    struct list link;
+    /* Initialize w.req for the next attempt. Returns 0, or its result. */
+    int (*begin)(struct call *c);
+    /* Optional. Go on after w.req has succeeded, and call member_finish. */
+    void (*proceed)(struct call *c);
+    etcdraft_member_done *done;
+    void *ctx;
+    int rc;
+    const char *why; /* replaces the text of `rc`, or NULL */
+    struct etcdraft_member_result result;
+    bool is_repeated;
+
+    uint64_t id; /* of the member to change */
+    enum learner_wish role;
+    uint64_t until_ms; /* end of the time in `probing` */
+
+    size_t len;
+    uint8_t data[]; /* the command, or a text with its NUL */
+};
+
+struct backup_job {
+    struct raftnode_worker worker;
+    struct call *call;           /* NULL after a fatal error */
+    struct machine_image *image; /* NULL if no backup is being written */
+    uint64_t index;
+    char *path;
+    int rc;
+    struct errmsg why;
+};
+
+/* Where the state of a member comes from at its start. */
+struct origin {
+    const char *backup; /* etcdraft_member_restore */
+    bool is_recovered;  /* etcdraft_member_recover */
+};
 
 struct etcdraft_member {
     struct host host;
@@ -27,6 +74,8 @@ struct etcdraft_member {
     struct raftnode_peer *members;
     size_t n_members;
     struct addr listen;
+    char *wal_dir;
+    char *snap_dir;
 
     const struct etcdraft_member_tls_ops *tls; /* NULL without TLS */
     void *tls_ctx;
@@ -36,15 +85,25 @@ struct etcdraft_member {
     uv_async_t wake;
     /* Ends etcdraft_member_run, and later the wait for another leader. */
     uv_timer_t timer;
-    bool is_running; /* the own loop is running, or results are reported */
-    bool is_leaving; /* etcdraft_member_close was called */
-    bool is_closed;  /* the host and all handles are closed */
+    bool is_running;  /* the own loop is running, or results are reported */
+    bool must_return; /* from etcdraft_member_run */
+    bool is_leaving;  /* etcdraft_member_close was called */
+    bool is_closed;   /* the host and all handles are closed */
+    unsigned n_forks; /* when the member was opened; see member_is_inherited */
 
-    struct list calls; /* requests that are not finished */
-    /* Finished requests whose result is reported in the next iteration of the
-     * loop, because a callback must not run inside of the request. */
-    struct list finished;
-    bool is_requesting; /* inside of a function that makes a request */
+    /* A call is in one of these lists, which it passes in this order. */
+    struct list inbox;    /* made by any thread */
+    struct list calls;    /* passed to the node, or to a worker */
+    struct list probing;  /* additions that wait for the new member */
+    struct list finished; /* the result is not reported yet */
+    uv_mutex_t lock;      /* protects the inbox and is_shut */
+    uv_async_t mail;      /* the inbox is not empty */
+    bool is_shut;         /* `mail` does not exist */
+    bool has_mail;        /* `done` has made a request that should not wait */
+
+    struct backup_job backup;
+    uint64_t leader;    /* last argument of the program's `leader` */
+    uint64_t successor; /* argument of etcdraft_member_hand_over, or 0 */
 
     int error; /* 0 until the member has ended */
     struct errmsg why;
@@ -67,25 +126,85 @@ struct etcdraft_member_tls_ops {
     void (*close)(void *ctx);
 };
 
+/* --- functions in member.c --- */
+
+/* Return whether this process is a child of the one that has opened `m`. */
+bool member_is_inherited(const struct etcdraft_member *m);
+
+/* Return whether the member has a node that can be used. */
+bool member_has_node(const struct etcdraft_member *m);
+
+/* --- functions in options.c and advice.c --- */
+
 /* Check and convert the options `m->o`. */
 MUST_CHECK int member_read_options(struct etcdraft_member *m,
                                    struct errmsg *em);
 void member_free_options(struct etcdraft_member *m);
 
-/* Return the URL of "host:port", which the caller frees, or NULL if `address`
- * is malformed. */
-char *member_url(const struct etcdraft_member *m, struct bytes address);
+/* Return the URL of "host:port", which the caller frees. Returns NULL if no
+ * member can have this address, and sets *why to a static text. */
+char *member_url(const struct etcdraft_member *m, struct bytes address,
+                 const char **why);
+
+/* Return `path` as seen from the root, or NULL for NULL. The caller frees it.
+ * Both libraries have this function. */
+static inline char *member_absolute(const char *path)
+{
+    char here[PATH_MAX];
+
+    return path == NULL || path[0] == '/' || getcwd(here, sizeof(here)) == NULL
+               ? xstrdup(path)
+               : xasprintf("%s/%s", here, path);
+}
 
 /* Return the texts that tell users of this library what to do. */
 struct advisor member_advisor(void);
 
-/* Report the results of finished requests. */
+/* --- functions in open.c and rescue.c --- */
+
+MUST_CHECK int member_open_parts(struct etcdraft_member *m, struct origin from,
+                                 struct errmsg *em);
+
+/* Return the options for the directory of the member. */
+struct persist_options member_directory(const struct etcdraft_member *m);
+
+/* Let the directory be that of the only member of a new group. */
+MUST_CHECK int member_restore(struct etcdraft_member *m, const char *path,
+                              struct errmsg *em);
+MUST_CHECK int member_recover(struct etcdraft_member *m, struct errmsg *em);
+
+/* --- functions in requests.c --- */
+
+/* Return a call with a copy of `data`, for member_post. */
+struct call *member_new_call(struct etcdraft_member *m,
+                             int (*begin)(struct call *c), struct bytes data,
+                             etcdraft_member_done *done, void *ctx);
+
+/* Put the call into the inbox. Any thread may do that. */
+void member_post(struct call *c);
+
+/* Begin the calls in the inbox. Without a running node, they end at once. */
+void member_feed(struct etcdraft_member *m);
+
+/* For call.begin: wait until the state is up to date. */
+int member_begin_read(struct call *c);
+request_cb member_on_request_done;
+
+/* End the present attempt. */
+void member_finish(struct call *c, int rc);
+
+/* Report the results of finished calls. */
 void member_report_finished(struct etcdraft_member *m);
 
-/* Finish all requests after a fatal error. Their outcome is unknown. */
+/* Finish all calls after a fatal error. Their outcome is unknown. */
 void member_end_calls(struct etcdraft_member *m);
 
-/* Pass the answer of a command to its request. */
-void member_take_answer(struct request *req, struct bytes answer);
+/* Report the last results, before the member is freed. */
+void member_report_rest(struct etcdraft_member *m);
+
+/* --- functions in group.c --- */
+
+/* Continue additions, and report a new leader. Called in each turn. */
+void member_watch_group(struct etcdraft_member *m);
 
 #endif /* SRC_LIB_MEMBER_STATE_H */

@@ -2,13 +2,18 @@
 
 #include "src/modules/tls/tls.h"
 
+#include <time.h>
+
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/lib/member/state.h"
+#include "src/modules/tls/cert_watch.h"
 #include "src/modules/tls/http_tls.h"
 
 struct member_tls {
     struct tls *tls;
+    struct cert_watch ends;
+    const struct logger *lg;
     /* The names of the files, which are read again when the files change, and
      * the host of this member. */
     char *cert;
@@ -22,21 +27,28 @@ static void close_tls(void *ctx)
     struct member_tls *t = ctx;
 
     tls_free(t->tls);
+    cert_watch_release(&t->ends);
     xfree(t->cert);
     xfree(t->key);
     xfree(t->ca);
     xfree(t);
 }
 
-static int load_files(struct member_tls *t, const struct logger *lg,
-                      struct errmsg *em)
+static uint64_t now_s(void)
+{
+    return (uint64_t)time(NULL);
+}
+
+static int load_files(struct member_tls *t, struct errmsg *em)
 {
     const struct tls_options to = {
         .cert = t->cert,
         .key = t->key,
         .ca = t->ca,
         .what = "peer",
-        .lg = lg,
+        .lg = t->lg,
+        .now_s = now_s,
+        .ends = &t->ends,
         .member_host = t->own.host,
         .is_for_members = true,
     };
@@ -52,11 +64,12 @@ static void *open_tls(const struct etcdraft_member *m, struct errmsg *em)
 {
     struct member_tls *t = xcalloc(1, sizeof(*t));
 
-    t->cert = xstrdup(m->o.tls_cert);
-    t->key = xstrdup(m->o.tls_key);
-    t->ca = xstrdup(m->o.tls_ca);
+    t->lg = &m->lg;
+    t->cert = member_absolute(m->o.tls_cert);
+    t->key = member_absolute(m->o.tls_key);
+    t->ca = member_absolute(m->o.tls_ca);
     if (addr_parse_url(text_bytes(m->url), &t->own, em) < 0 ||
-        load_files(t, &m->lg, em) < 0) {
+        load_files(t, em) < 0) {
         close_tls(t);
         return NULL;
     }
@@ -73,7 +86,9 @@ static void refresh(void *ctx, struct http_net *net)
     struct member_tls *t = ctx;
 
     (void)tls_refresh(t->tls);
-    (void)http_tls_check(net, t->tls);
+    cert_watch_log(&t->ends, now_s(), t->lg);
+    while (http_tls_check(net, t->tls)) {
+    }
 }
 
 const struct etcdraft_member_tls_ops *etcdraft_member_tls(void)

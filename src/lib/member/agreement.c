@@ -1,0 +1,199 @@
+/* Checks that the members have the same state. See program.h.
+ *
+ * The log makes states equal only if they begin equal, and if each member
+ * applies commands in the same way. The members announce what is needed to
+ * check that in their hellos (proto/hello.h):
+ *
+ *   first     a checksum of the state with which a founder began
+ *   checked   the index of an entry without effect, which the leader writes now
+ * and sum       then, and the program's checksum there behind    the member
+ * applies commands too slowly, or lacks them */
+
+#include "proto/hello.h"
+#include "src/lib/member/program.h"
+#include "src/node/notes.h"
+#include "src/node/propose.h"
+#include "src/node/state.h"
+
+#define NOTE_FIRST "first-state"
+
+/* Times in election timeouts: between two comparisons with and without new
+ * commands, and until a member that lacks commands is behind. */
+#define CHECK       10
+#define CHECK_QUIET 600
+#define BEHIND      2
+
+/* Return a checksum that fits into a hello, and is not 0. */
+static uint64_t announced(uint64_t sum)
+{
+    return 1 + sum % UINT64_C(999999999999999999);
+}
+
+/* --- the first state --- */
+
+int agreement_start(struct program *p, const struct raftnode_recovered *found,
+                    struct errmsg *em)
+{
+    struct raftnode *rn = p->rn;
+    uint64_t *first = &rn->report.first_sum;
+
+    /* A new member that received the first entry would apply the commands to
+     * its own state. Without that entry, it gets a snapshot. */
+    rn->compaction.unfit = 1;
+    rn->compaction.is_due = true;
+    if (rn->disk.read_note == NULL) {
+        return 0;
+    }
+    if (found->is_new &&
+        rn->disk.read_note(rn->disk.ctx, NOTE_RESTORED, first, em) == 0 &&
+        *first != 0) {
+        return errmsg_text(
+            em, ERR_INVALID,
+            "etcdraft_member_restore was interrupted: repeat it");
+    }
+    p->is_founding = !rn->cfg.join && rn->cfg.n_cluster > 1 &&
+                     found->snapshot == NULL && p->o.applied == 0;
+    if (!p->is_founding) {
+        return rn->disk.read_note(rn->disk.ctx, NOTE_FIRST, first, em);
+    }
+    uint64_t sum =
+        p->o.checksum != NULL ? p->o.checksum(p->o.ctx) : saved_sum(p);
+
+    /* The lowest bit tells which of the two it is. */
+    *first = sum == 0 && p->o.checksum == NULL
+                 ? 0
+                 : (announced(sum) / 4 + 1) * 2 + (p->o.checksum != NULL);
+    return *first == 0
+               ? 0
+               : rn->disk.set_note(rn->disk.ctx, NOTE_FIRST, *first, em);
+}
+
+void agreement_turn(struct program *p)
+{
+    struct raftnode *rn = p->rn;
+    uint64_t own = rn->report.first_sum;
+    struct hello h;
+
+    for (size_t i = 0; i < rn->cfg.n_cluster && own != 0; i++) {
+        uint64_t id = rn->cfg.cluster[i].id;
+
+        if (id != rn->id && rn->peers.hello(rn->peers.ctx, id, &h) &&
+            h.first_sum != 0 && h.first_sum % 2 == own % 2 &&
+            h.first_sum != own) {
+            raftnode_fail(rn, RAFTNODE_FAILED,
+                          "this member and member %" PRI_MEMBER
+                          " begin with different states: "
+                          "start with empty directories, list only the member "
+                          "with the right "
+                          "state, and add the others. If the states are only "
+                          "saved differently, set checksum",
+                          id);
+            return;
+        }
+    }
+    p->is_founding = rn->newest.index == 0;
+}
+
+/* --- later states --- */
+
+void agreement_compare(void *program, uint64_t index)
+{
+    struct program *p = program;
+    struct raftnode *rn = p->rn;
+
+    /* A state on disk may be ahead of the entries that are applied again. */
+    if (p->o.checksum == NULL || index < p->o.applied ||
+        index <= rn->applying.recovered) {
+        return;
+    }
+    member_end_batch(rn);
+    rn->report.checked = index;
+    rn->report.sum = announced(p->o.checksum(p->o.ctx));
+    p->checked_last = p->last;
+}
+
+static void propose_check(struct program *p)
+{
+    struct raftnode *rn = p->rn;
+    uint64_t pause = p->last != p->checked_last || rn->report.checked == 0
+                         ? CHECK
+                         : CHECK_QUIET;
+    struct buf entry;
+
+    if (rn->now >= p->check_at + pause * rn->cfg.election_ticks &&
+        roster_size(&rn->roster) > 1 && may_propose_change(rn)) {
+        p->check_at = rn->now;
+        propose_begin_noop(rn, &entry);
+        int rc = conf_change_add_check(&entry);
+
+        ASSERT(rc == 0);
+        (void)propose_end(rn, &entry);
+    }
+}
+
+/* Return the checksum of the i-th voter at the entry of this node's, or 0. */
+static uint64_t sum_of_voter(const struct raftnode *rn, size_t i)
+{
+    uint64_t id = rn->conf_state.voters.ids[i];
+    struct hello h;
+
+    return id == rn->id ? rn->report.sum
+           : rn->peers.hello(rn->peers.ctx, id, &h) &&
+                   h.checked == rn->report.checked
+               ? h.sum
+               : 0;
+}
+
+static void judge_sums(struct program *p)
+{
+    struct raftnode *rn = p->rn;
+    size_t n = rn->conf_state.voters.n;
+    size_t n_known = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        uint64_t sum = sum_of_voter(rn, i);
+        size_t n_equal = 0;
+
+        n_known += sum != 0;
+        for (size_t k = 0; k < n && sum != 0; k++) {
+            n_equal += sum_of_voter(rn, k) == sum;
+        }
+        if (n_equal <= n / 2) {
+            continue;
+        }
+        p->is_split = false;
+        if (sum != rn->report.sum) {
+            raftnode_fail_with_advice(
+                rn, SITUATION_ENTRIES_DIFFER,
+                "after entry %" PRIu64
+                ", the state of this member differs from that of a majority",
+                rn->report.checked);
+        }
+        return;
+    }
+    if (n_known == n && !p->is_split) {
+        p->is_split = true;
+        log_error(rn->lg, "after entry %" PRIu64 ", %s", rn->report.checked,
+                  member_problem(rn));
+    }
+}
+
+void agreement_tick(void *program)
+{
+    struct program *p = program;
+    struct raftnode *rn = p->rn;
+
+    if (rn->soft.lead == RAFT_NONE ||
+        (rn->applied >= p->aim && comparison_is_good(rn))) {
+        p->aim = core_state(rn).hard.commit;
+        p->aim_at = rn->now;
+    }
+    rn->report.is_behind =
+        rn->now > p->aim_at + BEHIND * rn->cfg.election_ticks;
+    if (p->o.checksum != NULL && rn->condition == RAFTNODE_RUNNING) {
+        propose_check(p);
+        if (rn->report.checked != 0) {
+            judge_sums(p);
+        }
+    }
+}

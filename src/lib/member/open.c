@@ -1,0 +1,117 @@
+/* Opening the port, the directory and the node of a member. */
+
+#include "src/base/bounds.h"
+#include "src/lib/member/state.h"
+#include "src/net/http.h"
+#include "src/os/vfs.h"
+
+#define HEARTBEATS    10 /* in election_ms */
+#define REQUEST_TICKS 4  /* at least, in request_ms */
+/* Smallest id that the transport uses for the groups of this library.
+ * raftexample uses 0x1000. */
+#define FIRST_GROUP 0x2000
+
+/* The port for other members has no web pages. */
+static int no_page(void *ctx, struct bytes path, struct buf *body,
+                   const char **content_type)
+{
+    (void)ctx;
+    (void)path;
+    (void)body;
+    (void)content_type;
+    return 404;
+}
+
+static int open_transport(struct etcdraft_member *m, struct errmsg *em)
+{
+    struct transport_options to = {
+        .cluster_id = FIRST_GROUP + m->o.group,
+        .advisor = member_advisor(),
+        .listener = {.addr = m->listen, .listens_later = true},
+        .handler = host_handler(&m->host),
+    };
+
+    to.handler.page = no_page;
+    if (m->o.tls != NULL) {
+        m->tls = m->o.tls();
+        m->tls_ctx = m->tls->open(m, em);
+        if (m->tls_ctx == NULL) {
+            return ERR_INVALID;
+        }
+        to.listener.filter = m->tls->filter(m->tls_ctx);
+    }
+    return host_open_transport(&m->host, &to, em);
+}
+
+struct persist_options member_directory(const struct etcdraft_member *m)
+{
+    return (struct persist_options){
+        .fs = vfs_posix(),
+        .lg = &m->lg,
+        .advisor = member_advisor(),
+        .wal_dir = m->wal_dir,
+        .snap_dir = m->snap_dir,
+        .id = m->o.id,
+        .cluster_id = FIRST_GROUP + m->o.group,
+    };
+}
+
+/* Return the length of a tick: the time between two heartbeats, or a part of
+ * it, so that requests end on time. */
+static uint64_t choose_tick_ms(const struct etcdraft_member_options *o)
+{
+    uint64_t heartbeat_ms = o->election_ms / HEARTBEATS;
+    uint64_t parts =
+        (heartbeat_ms * REQUEST_TICKS + o->request_ms - 1) / o->request_ms;
+
+    return heartbeat_ms / parts;
+}
+
+static int open_node(struct etcdraft_member *m,
+                     struct raftnode_recovered *found, struct errmsg *em)
+{
+    uint64_t tick_ms = m->host.tick_ms;
+    uint64_t election_ticks = m->o.election_ms / tick_ms;
+    struct raftnode_config cfg = {
+        .join = m->o.members == NULL || m->o.members[0] == '\0',
+        .advisor = member_advisor(),
+        .cluster = m->members,
+        .n_cluster = m->n_members,
+        .goes_by_data = true,
+        /* The first entries of a group have no URLs, and a member may have
+         * moved since. Therefore, each member adds its URL to the log. */
+        .is_moved = true,
+        .can_be_dialed = true,
+        .election_ticks = election_ticks,
+        .heartbeat_ticks = (int)(election_ticks / HEARTBEATS),
+        .snapshot_count = m->o.save_every,
+        .snapshot_catchup_entries = m->o.save_every / 2,
+        .spare_log_bytes = SPARE_LOG_BYTES,
+        /* One more, because a request may begin just before a tick. */
+        .request_timeout_ticks = (m->o.request_ms + tick_ms - 1) / tick_ms + 1,
+        .machine = member_machine(&(struct member_machine_options){
+            .program = &m->o, .now_ns = uv_hrtime}),
+    };
+
+    return host_open_node(&m->host, &cfg, found, em);
+}
+
+int member_open_parts(struct etcdraft_member *m, struct origin from,
+                      struct errmsg *em)
+{
+    struct persist_options directory = member_directory(m);
+    struct raftnode_recovered found;
+    int rc = host_open_threads(&m->host, em);
+
+    m->host.tick_ms = choose_tick_ms(&m->o);
+    m->backup.worker = host_new_worker(&m->host, false);
+    rc = rc < 0 ? rc : open_transport(m, em);
+    if (rc == 0 && from.backup != NULL) {
+        rc = member_restore(m, from.backup, em);
+    } else if (rc == 0 && from.is_recovered) {
+        rc = member_recover(m, em);
+    }
+    rc = rc < 0 ? rc : host_open_data(&m->host, &directory, &found, em);
+    rc = rc < 0 ? rc : open_node(m, &found, em);
+    return rc < 0 ? rc : http_net_listen(m->host.net, em);
+}
