@@ -10,6 +10,7 @@
  * applies commands too slowly, or lacks them */
 
 #include "proto/hello.h"
+#include "src/lib/member/entry.h"
 #include "src/lib/member/program.h"
 #include "src/node/notes.h"
 #include "src/node/propose.h"
@@ -31,11 +32,34 @@ static uint64_t announced(uint64_t sum)
 
 /* --- the first state --- */
 
+/* Return a checksum of the present state, or 0 if it cannot be saved. Its
+ * lowest bit tells whether it is from checksum(), because only such ones are
+ * comparable with each other. */
+static uint64_t first_sum(struct program *p)
+{
+    bool has_own = p->o.checksum != NULL;
+    uint64_t sum = has_own ? p->o.checksum(p->o.ctx) : saved_sum(p);
+
+    return sum == 0 && !has_own ? 0 : (announced(sum) / 4 + 1) * 2 + has_own;
+}
+
+static bool has_commands(const struct raft_entries *log)
+{
+    for (size_t i = 0; i < log->len; i++) {
+        if (log->items[i]->type == RAFT_ENTRY_NORMAL &&
+            entry_mark_of(raft_entry_data(log->items[i])) != ENTRY_UNKNOWN) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int agreement_start(struct program *p, const struct raftnode_recovered *found,
                     struct errmsg *em)
 {
     struct raftnode *rn = p->rn;
     uint64_t *first = &rn->report.first_sum;
+    uint64_t is_restored = 0;
 
     /* A new member that received the first entry would apply the commands to
      * its own state. Without that entry, it gets a snapshot. */
@@ -45,36 +69,31 @@ int agreement_start(struct program *p, const struct raftnode_recovered *found,
         return 0;
     }
     if (found->is_new &&
-        rn->disk.read_note(rn->disk.ctx, NOTE_RESTORED, first, em) == 0 &&
-        *first != 0) {
+        raftnode_read_note(rn, NOTE_RESTORED, &is_restored, em) == 0 &&
+        is_restored) {
         return errmsg_text(
             em, ERR_INVALID,
             "etcdraft_member_restore was interrupted: repeat it");
     }
     p->is_founding = !rn->cfg.join && rn->cfg.n_cluster > 1 &&
-                     found->snapshot == NULL && p->o.applied == 0;
-    if (!p->is_founding) {
-        return rn->disk.read_note(rn->disk.ctx, NOTE_FIRST, first, em);
+                     p->o.applied == 0 && !has_commands(&found->entries);
+    if (!p->is_founding || found->snapshot != NULL) {
+        return raftnode_read_note(rn, NOTE_FIRST, first, em);
     }
-    uint64_t sum =
-        p->o.checksum != NULL ? p->o.checksum(p->o.ctx) : saved_sum(p);
-
-    /* The lowest bit tells which of the two it is. */
-    *first = sum == 0 && p->o.checksum == NULL
-                 ? 0
-                 : (announced(sum) / 4 + 1) * 2 + (p->o.checksum != NULL);
-    return *first == 0
-               ? 0
-               : rn->disk.set_note(rn->disk.ctx, NOTE_FIRST, *first, em);
+    *first = first_sum(p);
+    return raftnode_set_note(rn, NOTE_FIRST, *first, em);
 }
 
+/* A founder that has applied commands has agreed with a majority. It leaves the
+ * failure to one that comes later. */
 void agreement_turn(struct program *p)
 {
     struct raftnode *rn = p->rn;
     uint64_t own = rn->report.first_sum;
     struct hello h;
 
-    for (size_t i = 0; i < rn->cfg.n_cluster && own != 0; i++) {
+    p->is_founding = p->last == 0 && own != 0;
+    for (size_t i = 0; i < rn->cfg.n_cluster && p->is_founding; i++) {
         uint64_t id = rn->cfg.cluster[i].id;
 
         if (id != rn->id && rn->peers.hello(rn->peers.ctx, id, &h) &&
@@ -91,7 +110,6 @@ void agreement_turn(struct program *p)
             return;
         }
     }
-    p->is_founding = rn->newest.index == 0;
 }
 
 /* --- later states --- */

@@ -140,12 +140,17 @@ static void probe(struct call *c)
     }
 }
 
-/* --- the lead --- */
+/* --- news, and the lead --- */
 
 void member_watch_group(struct etcdraft_member *m)
 {
     uint64_t leader = m->error != 0 ? RAFT_NONE : raftnode_leader(m->host.node);
+    const struct machine_report *own = &m->host.node->report;
 
+    if (m->announced != own->checked * 2 + own->is_behind && m->error == 0) {
+        m->announced = own->checked * 2 + own->is_behind;
+        transport_announce(m->host.transport);
+    }
     for (struct list *it = m->probing.next, *next; it != &m->probing;
          it = next) {
         next = it->next;

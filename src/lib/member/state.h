@@ -103,6 +103,7 @@ struct etcdraft_member {
 
     struct backup_job backup;
     uint64_t leader;    /* last argument of the program's `leader` */
+    uint64_t announced; /* stands for the last news in this member's hello */
     uint64_t successor; /* argument of etcdraft_member_hand_over, or 0 */
 
     int error; /* 0 until the member has ended */
@@ -204,7 +205,8 @@ void member_report_rest(struct etcdraft_member *m);
 
 /* --- functions in group.c --- */
 
-/* Continue additions, and report a new leader. Called in each turn. */
+/* Continue additions, and pass news on to the other members and to the program.
+ * Called in each turn. */
 void member_watch_group(struct etcdraft_member *m);
 
 #endif /* SRC_LIB_MEMBER_STATE_H */

@@ -3,7 +3,8 @@
  * Method: a program with numbered registers runs on simulated members. They
  * crash and lose data that is not synced, they are cut off, added and removed,
  * and their disks hang or fail. Each member saves and loads its state in one of
- * the forms that member.h offers.
+ * the forms that member.h offers. New members begin with wrong states, commands
+ * fail, and in half of the groups, writes with an unknown outcome are repeated.
  *
  * SEED and CASES are as in tests/lib/property.h. SIM_LOG=1 prints the log lines
  * of the members. */
@@ -14,6 +15,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/crc32c.h"
+#include "src/lib/member/once.h"
 #include "src/members/members.h"
 #include "src/node/requests.h"
 #include "src/node/state.h"
@@ -50,15 +52,17 @@ struct program {
     bool has_disk;
     bool saves_copies; /* has freeze and thaw */
     bool loads_copies; /* has prepare, adopt and discard */
+    bool has_batch;    /* stores its state only at the end of a batch */
+    bool is_in_batch;
 };
 
 struct client {
-    struct request req;
-    uint64_t at; /* member that processes the request, or 0 */
-    size_t op;   /* number of the request in the history */
+    struct member_write w;
+    bool repeats; /* the write waits for its next attempt */
+    size_t len;   /* of the command */
+    uint64_t at;  /* member that processes the request, or 0 */
+    size_t op;    /* number of the request in the history */
     struct assignment cmd;
-    bool is_answered;
-    bool is_changed;          /* the answer */
     uint32_t seen[REGISTERS]; /* last values that the client has read */
 };
 
@@ -73,6 +77,10 @@ static struct run {
     bool may_fail[SIM_NODES_MAX + 1]; /* a call of the disk returns an error */
     bool is_member[SIM_NODES_MAX + 1];
     uint64_t n_ids;
+    bool is_once; /* the option `once` */
+    bool has_checksum;
+    bool has_faults;       /* commands may fail */
+    uint32_t first;        /* state of the founders at their start */
     bool is_starting;      /* a member is being started */
     uint64_t changed;      /* id of the member to add or remove, or 0 */
     struct request change; /* adds or removes this member */
@@ -82,6 +90,7 @@ static struct run {
 /* Numbers of events in all runs, which show that the runs are useful. */
 static struct {
     unsigned confirmed; /* commands */
+    unsigned repeated;  /* writes with an unknown outcome */
     unsigned restored;  /* saved states */
     unsigned crashes;
     unsigned changes;   /* added and removed members */
@@ -121,6 +130,7 @@ static void maybe_store(struct program *p)
 /* The program has replaced its state by a saved one. */
 static void check_restored(struct program *p)
 {
+    assert_false(p->is_in_batch);
     count.restored++;
     compare(&p->state);
     maybe_store(p);
@@ -137,6 +147,12 @@ static void apply(void *ctx, const struct etcdraft_member_command *c)
     assert_true(c->len >= sizeof(*cmd));
     assert_true(c->index > s->last);
     assert_false(s->is_done[cmd->number]);
+    if (r.has_faults && rng_below(&rng, 500) == 0) {
+        r.may_fail[p - programs] = true;
+        raftnode_fail(member_caller(), RAFTNODE_FAILED,
+                      "the command has failed");
+        return;
+    }
     is_changed = !cmd->is_cas || s->registers[cmd->place] == cmd->from;
     if (is_changed) {
         s->registers[cmd->place] = cmd->number;
@@ -145,8 +161,26 @@ static void apply(void *ctx, const struct etcdraft_member_command *c)
     s->last = c->index;
     s->crc = crc32c(s->crc, c->data, c->len);
     compare(s);
-    maybe_store(p);
+    p->is_in_batch = p->has_batch;
+    if (!p->has_batch) {
+        maybe_store(p);
+    }
     (void)etcdraft_member_put(c->answer, &is_changed, 1);
+}
+
+static void end_batch(void *ctx)
+{
+    struct program *p = ctx;
+
+    assert_true(p->is_in_batch);
+    p->is_in_batch = false;
+    maybe_store(p);
+}
+
+static uint64_t checksum(void *ctx)
+{
+    assert_false(((struct program *)ctx)->is_in_batch);
+    return ((struct program *)ctx)->state.crc;
 }
 
 /* Write the state in two pieces. Its address is also that of the program. */
@@ -171,6 +205,7 @@ static int load(void *ctx, struct etcdraft_member_stream *from)
 
 static void *freeze(void *ctx)
 {
+    assert_false(((struct program *)ctx)->is_in_batch);
     n_copies++;
     return xmemdup(ctx, sizeof(struct state));
 }
@@ -215,84 +250,110 @@ static struct bytes number_bytes(const uint32_t *n)
                    : (struct bytes){(const uint8_t *)n, sizeof(*n)};
 }
 
-static void take_answer(struct request *req, struct bytes answer)
+static void end_request(struct client *cl)
 {
-    struct client *cl = container_of(req, struct client, req);
-
-    assert_int_equal(answer.len, 1);
-    cl->is_answered = true;
-    cl->is_changed = answer.data[0];
+    member_write_release(&cl->w);
+    cl->at = 0;
+    cl->repeats = false;
 }
 
 static void on_read(struct request *req, int rc)
 {
-    struct client *cl = container_of(req, struct client, req);
+    struct client *cl = container_of(req, struct client, w.req);
     uint32_t *seen = &cl->seen[cl->cmd.place];
 
     if (rc == 0) {
         *seen = programs[cl->at].state.registers[cl->cmd.place];
         linear_return_value(r.history, cl->op, number_bytes(seen));
     }
-    cl->at = 0;
+    end_request(cl);
+}
+
+static void end_write(struct client *cl, int rc)
+{
+    if (rc == 0) {
+        assert_int_equal(cl->w.answer.len, 1);
+        (cl->w.answer.data[0] ? linear_return_done
+                              : linear_return_unequal)(r.history, cl->op);
+        count.confirmed++;
+    }
+    if (rc == 0 || rc == MEMBER_NO_ANSWER) {
+        r.is_confirmed[cl->cmd.number] = true;
+    } else if (rc != ERR_OUTCOME_UNKNOWN) {
+        r.is_refused[cl->cmd.number] = true;
+        linear_return_none(r.history, cl->op);
+    }
+    end_request(cl);
 }
 
 static void on_written(struct request *req, int rc)
 {
-    struct client *cl = container_of(req, struct client, req);
+    struct client *cl = container_of(req, struct client, w.req);
+    bool is_stopping =
+        r.c.nodes[cl->at].node == NULL || r.c.nodes[cl->at].node->is_stopped;
 
-    cl->at = 0;
-    if (rc == ERR_OUTCOME_UNKNOWN) {
-        return;
-    }
-    if (rc != 0) {
-        r.is_refused[cl->cmd.number] = true;
-        linear_return_none(r.history, cl->op);
-        return;
-    }
-    assert_true(cl->is_answered);
-    r.is_confirmed[cl->cmd.number] = true;
-    count.confirmed++;
-    if (cl->is_changed) {
-        linear_return_done(r.history, cl->op);
+    rc = member_write_outcome(&cl->w, rc);
+    if (rc == ERR_OUTCOME_UNKNOWN && r.is_once && !is_stopping && chance(90)) {
+        cl->repeats = true;
+        count.repeated++;
     } else {
-        linear_return_unequal(r.history, cl->op);
+        end_write(cl, rc);
+    }
+}
+
+static void submit_write(struct client *cl)
+{
+    struct raftnode *rn = r.c.nodes[cl->at].node;
+    uint8_t data[200] = {0};
+
+    memcpy(data, &cl->cmd, sizeof(cl->cmd));
+    member_write_prepare(rn, &cl->w, (struct bytes){data, cl->len}, on_written);
+    raftnode_submit(rn, &cl->w.req);
+}
+
+static void continue_write(struct client *cl)
+{
+    if (!cl->repeats) {
+        return;
+    }
+    cl->repeats = false;
+    if (cl->w.has_answer) {
+        end_write(cl, 0);
+    } else {
+        submit_write(cl);
     }
 }
 
 static void begin_read(struct client *cl, struct raftnode *rn, struct bytes key)
 {
     cl->op = linear_call_read(r.history, key);
-    request_init(&cl->req, REQUEST_READ, on_read);
-    raftnode_submit(rn, &cl->req);
+    request_init(&cl->w.req, REQUEST_READ, on_read);
+    raftnode_submit(rn, &cl->w.req);
 }
 
 /* Write a register. The length of the command varies. */
 static void begin_write(struct client *cl, struct raftnode *rn,
                         struct bytes key)
 {
-    uint8_t data[200] = {0};
     struct assignment *cmd = &cl->cmd;
 
     cmd->number = ++r.n_commands;
     assert_true(cmd->number < COMMANDS_MAX);
     cmd->is_cas = chance(40);
     cmd->from = cl->seen[cmd->place];
-    cl->is_answered = false;
     cl->op =
         cmd->is_cas
             ? linear_call_cas(r.history, key, number_bytes(&cmd->from),
                               number_bytes(&cmd->number))
             : linear_call_write(r.history, key, number_bytes(&cmd->number));
-    memcpy(data, cmd, sizeof(*cmd));
-    member_init_write(rn, &cl->req,
-                      (struct bytes){data, sizeof(*cmd) + rng_below(&rng, 100)},
-                      on_written);
-    raftnode_submit(rn, &cl->req);
+    cl->len = sizeof(*cmd) + rng_below(&rng, 100);
+    submit_write(cl);
 }
 
 static void begin_request(struct client *cl, uint64_t at)
 {
     cl->at = at;
+    member_write_init(&cl->w);
     cl->cmd.place = (uint32_t)rng_below(&rng, REGISTERS);
     (chance(40) ? begin_read : begin_write)(
         cl, r.c.nodes[at].node,
@@ -307,7 +368,14 @@ static struct machine new_machine(uint64_t id)
     struct etcdraft_member_options o = {
         .ctx = p, .apply = apply, .save = save, .load = load};
 
-    p->state = p->has_disk ? p->on_disk : (struct state){0};
+    p->state =
+        p->has_disk && p->on_disk.last > 0
+            ? p->on_disk
+            : (struct state){.crc = id > r.c.o.n ? (uint32_t)id : r.first};
+    p->is_in_batch = false;
+    o.batch = p->has_batch ? end_batch : NULL;
+    o.checksum = r.has_checksum ? checksum : NULL;
+    o.once = r.is_once;
     o.applied = p->state.last;
     if (p->saves_copies) {
         o.freeze = freeze;
@@ -318,8 +386,7 @@ static struct machine new_machine(uint64_t id)
         o.adopt = adopt;
         o.discard = thaw;
     }
-    return member_machine(
-        &(struct member_machine_options){.program = &o, .answer = take_answer});
+    return member_machine(&(struct member_machine_options){.program = &o});
 }
 
 /* Do not read a received state at once, but in sim_node_read. */
@@ -356,8 +423,10 @@ static void crash(uint64_t id)
 {
     for (size_t i = 0; i < CLIENTS; i++) {
         if (r.clients[i].at == id) {
-            raftnode_cancel(r.c.nodes[id].node, &r.clients[i].req);
-            r.clients[i].at = 0;
+            if (!r.clients[i].repeats) {
+                raftnode_cancel(r.c.nodes[id].node, &r.clients[i].w.req);
+            }
+            end_request(&r.clients[i]);
         }
     }
     if (r.change_at == id) {
@@ -369,6 +438,16 @@ static void crash(uint64_t id)
               (enum sim_crash_mode)rng_below(&rng, SIM_CRASH_SECTORS + 1));
     r.c.timer_ms[id] = 0;
     r.c.hung[id] = false;
+}
+
+static void stop(uint64_t id)
+{
+    sim_stop(&r.c, id);
+    for (size_t i = 0; i < CLIENTS; i++) {
+        if (r.clients[i].at == id) {
+            end_request(&r.clients[i]);
+        }
+    }
 }
 
 static void on_changed(struct request *req, int rc)
@@ -447,7 +526,7 @@ static void look_at(uint64_t id)
         break;
     case RAFTNODE_REMOVED:
         r.is_gone[id] = true;
-        sim_stop(&r.c, id);
+        stop(id);
         break;
     case RAFTNODE_FAILED:
         if (r.may_fail[id]) {
@@ -479,7 +558,7 @@ static void strike(void)
         crash(id);
         break;
     case 2:
-        sim_stop(&r.c, id);
+        stop(id);
         break;
     case 3:
         r.c.cut[id][1 + rng_below(&rng, r.n_ids)] = true;
@@ -545,19 +624,27 @@ static void begin_case(uint64_t seed)
                     .snapshot_count = 1 + rng_below(&sizes, 40),
                     .catchup_entries = rng_below(&sizes, 20),
                     .turn_items = 1 + rng_below(&sizes, 10),
+                    .request_timeout_ticks =
+                        2 + rng_below(&sizes, 2) * rng_below(&sizes, 50),
                 });
     for (uint64_t id = 1; id <= SIM_NODES_MAX; id++) {
         r.c.nodes[id].hooks.read = wait_for_reader;
         programs[id].has_disk = chance(30);
         programs[id].saves_copies = chance(50);
         programs[id].loads_copies = chance(50);
+        programs[id].has_batch = chance(50);
     }
+    r.is_once = chance(50);
+    r.has_checksum = chance(50);
+    r.first = chance(50) ? 1000 : 0;
+    r.has_faults = true;
     start();
 }
 
 static void step_member(uint64_t id)
 {
     if (is_up(id)) {
+        member_end_batch(r.c.nodes[id].node);
         look_at(id);
     } else if (!r.is_gone[id] && chance(3)) {
         start_member(id);
@@ -581,6 +668,7 @@ static void step(void)
     if (cl->at == 0 && at != 0 && is_up(at) && chance(40)) {
         begin_request(cl, at);
     }
+    continue_write(cl);
     continue_change();
     if (chance(2)) {
         strike();
@@ -612,6 +700,7 @@ static bool is_recovered(void)
  * members. */
 static void recover(void)
 {
+    r.has_faults = false;
     heal();
     for (unsigned i = 0; i < END_TICKS && !is_recovered(); i++) {
         for (uint64_t id = 1; id <= r.n_ids; id++) {
@@ -623,6 +712,9 @@ static void recover(void)
             }
         }
         continue_change();
+        for (size_t k = 0; k < CLIENTS; k++) {
+            continue_write(&r.clients[k]);
+        }
         uint64_t at = any_member();
         if (at != 0 && r.clients[0].at == 0 && i % 10 == 0) {
             begin_request(&r.clients[0], at);
@@ -657,6 +749,11 @@ static void judge(void)
 static void end(void)
 {
     sim_cluster_release(&r.c);
+    for (size_t i = 0; i < CLIENTS; i++) {
+        if (r.clients[i].at != 0) {
+            end_request(&r.clients[i]);
+        }
+    }
     linear_free(r.history);
     assert_int_equal(n_copies, 0);
 }
@@ -686,10 +783,33 @@ TEST(test_groups_with_faults)
         judge();
         end();
     }
-    (void)printf("%u commands, %u crashes, %u restored states, %u changes of "
+    (void)printf("%u commands, %u repetitions, %u crashes, %u restored states, "
+                 "%u changes of "
                  "the members, %u histories not decided\n",
-                 count.confirmed, count.crashes, count.restored, count.changes,
-                 count.undecided);
+                 count.confirmed, count.repeated, count.crashes, count.restored,
+                 count.changes, count.undecided);
+}
+
+/* Repetitions are recognized until so many other sessions have written that the
+ * table forgets the session. They are never applied twice. */
+TEST(test_table_that_forgets_a_session)
+{
+    const struct once_tag old = {.session = 1000, .number = 1, .floor = 1};
+    struct once_table t = {0};
+    uint64_t index = 1;
+
+    assert_int_equal(once_record(&t, &old, index++), ONCE_FIRST);
+    assert_int_equal(once_record(&t, &old, index++), ONCE_REPEATED);
+    for (uint64_t s = 1; s <= ONCE_SESSIONS_MAX; s++, index++) {
+        assert_int_equal(
+            once_record(&t, &(struct once_tag){s, 1, 1, index - 1}, index),
+            ONCE_FIRST);
+    }
+    assert_int_equal(once_record(&t, &old, index++), ONCE_TOO_LATE);
+    assert_int_equal(
+        once_record(&t, &(struct once_tag){1000, 2, 1, index - 1}, index),
+        ONCE_FIRST);
+    once_release(&t);
 }
 
 /* A program with a state on disk has commands that its node applies again after

@@ -1,0 +1,347 @@
+/* Goal: members never differ in silence, and a group survives its changes, its
+ * upgrades and the loss of its majority. Method: several members in this
+ * process. */
+
+#include "tests/unit/member/group.h"
+
+FIXTURE(set_up, tear_down);
+
+static const char *alone(int i)
+{
+    static char list[64];
+
+    (void)snprintf(list, sizeof(list), "%d=%s", i, addresses[i]);
+    return list;
+}
+
+static uint64_t number(int i, int which)
+{
+    return etcdraft_member_get_number(ones[i].m, which);
+}
+
+/* Return what member `by` knows about member `i`. */
+static struct etcdraft_member_info info(int by, int i)
+{
+    const struct etcdraft_member_info *m;
+
+    for (size_t k = 0; (m = etcdraft_member_list(ones[by].m, k)) != NULL; k++) {
+        if (m->id == (uint64_t)i) {
+            return *m;
+        }
+    }
+    return (struct etcdraft_member_info){0};
+}
+
+/* Make a request whose last arguments are `done` and its context. */
+#define await(request, ...)                                                    \
+    do {                                                                       \
+        bool is_done = false;                                                  \
+                                                                               \
+        etcdraft_member_##request(__VA_ARGS__, on_done, &is_done);             \
+        run_until(is_done);                                                    \
+    } while (0)
+
+static void expect_failure(int i, const char *text)
+{
+    run_until(ones[i].ended != 0);
+    assert_int_equal(ones[i].ended, ETCDRAFT_MEMBER_FAILED);
+    assert_contains(etcdraft_member_why(ones[i].m), text);
+}
+
+static void expect_refused(const char *text)
+{
+    assert_int_equal(result.error, ETCDRAFT_MEMBER_REFUSED);
+    assert_contains(why, text);
+}
+
+/* --- equal states --- */
+
+TEST(test_new_member_begins_with_the_state_of_the_group)
+{
+    ones[1].first = 1000;
+    ones[2].first = 55;
+    start(1, alone(1));
+    assert_int_equal(add(1, 1), 0);
+    start(2, NULL);
+    assert_int_equal(add_member(1, 2), 0);
+    run_until(add(2, 1) == 0);
+    assert_int_equal(answered, 1002);
+}
+
+TEST(test_founders_with_different_states)
+{
+    ones[2].first = 1000;
+    start_all();
+    expect_failure(2, "begin with different states");
+    assert_int_equal(ones[2].count, 1000);
+}
+
+TEST(test_founder_that_comes_late_with_another_state)
+{
+    start(1, members);
+    start(2, members);
+    run_until(add(1, 1) == 0);
+    ones[3].first = 1000;
+    start(3, members);
+    expect_failure(3, "begin with different states");
+    stop(3);
+    start(3, members);
+    expect_failure(3, "begin with different states");
+    assert_int_equal(add(1, 1), 0);
+    assert_int_equal(ones[1].ended + ones[2].ended, 0);
+}
+
+static uint64_t checksum(void *ctx)
+{
+    return ((struct one *)ctx)->count;
+}
+
+TEST(test_checksum_finds_the_member_that_differs)
+{
+    options.checksum = checksum;
+    start_all();
+    assert_int_equal(add(2, 1), 0);
+    ones[2].count += 100;
+    assert_int_equal(add(1, 1), 0);
+    expect_failure(2, "differs from that of a majority");
+    run_until(add(1, 1) == 0);
+    assert_int_equal(ones[1].ended + ones[3].ended, 0);
+}
+
+static int fail_to_save(void *ctx, struct etcdraft_member_stream *to)
+{
+    return 28;
+}
+
+TEST(test_save_that_always_fails)
+{
+    options.save = fail_to_save;
+    start(1, alone(1));
+    run_until(add(1, 1) == 0 && strstr(etcdraft_member_why(ones[1].m),
+                                       "the state is not saved") != NULL);
+    assert_true(number(1, ETCDRAFT_MEMBER_FAILED_SAVES) >= 3);
+}
+
+static void apply_slowly(void *ctx, const struct etcdraft_member_command *c)
+{
+    apply(ctx, c);
+    if (ctx == &ones[3]) {
+        uv_sleep(11);
+    }
+}
+
+TEST(test_member_that_is_far_behind_is_not_ready)
+{
+    options.apply = apply_slowly;
+    start_all();
+    run_until(add(1, 1) == 0 && info(1, 3).is_ready);
+    for (int i = 0; i < 200; i++) {
+        etcdraft_member_write(ones[1].m, "\1", 1, NULL, NULL);
+    }
+    run_until(!info(1, 3).is_ready && !info(3, 3).is_ready &&
+              *etcdraft_member_why(ones[3].m) != '\0');
+    run_until(info(1, 3).is_ready && *etcdraft_member_why(ones[3].m) == '\0');
+}
+
+/* --- upgrades --- */
+
+static uint8_t highest[N_MAX + 1]; /* command that each member knows */
+
+static void apply_known(void *ctx, const struct etcdraft_member_command *c)
+{
+    if (*(const uint8_t *)c->data > highest[(struct one *)ctx - ones]) {
+        etcdraft_member_fail(NULL, "a command of a newer version");
+    } else {
+        apply(ctx, c);
+    }
+}
+
+static void start_version(int i, uint8_t version)
+{
+    stop(i);
+    highest[i] = version;
+    options.version = version;
+    options.apply = apply_known;
+    start(i, members);
+}
+
+TEST(test_command_of_a_newer_version)
+{
+    start_version(1, 2);
+    start_version(2, 2);
+    start_version(3, 1);
+    assert_int_equal(add(1, 1), 0);
+    run_until(number(1, ETCDRAFT_MEMBER_LOWEST_VERSION) == 1);
+    assert_int_equal(add(1, 2), 0);
+    expect_failure(3, "newer version");
+    stop(3);
+    assert_int_equal(number(1, ETCDRAFT_MEMBER_LOWEST_VERSION), 1);
+    start_version(3, 2);
+    run_until(ones[3].count == 3 &&
+              number(1, ETCDRAFT_MEMBER_LOWEST_VERSION) == 2);
+}
+
+/* --- changes of the members --- */
+
+TEST(test_wrong_additions)
+{
+    start_all();
+    assert_int_equal(add(2, 1), 0);
+    run_until(info(1, 2).is_ready);
+    await(add, ones[1].m, 2, addresses[4]);
+    expect_refused("running at another address");
+    await(add, ones[1].m, 1, addresses[4]);
+    expect_refused("running at another address");
+    await(add, ones[1].m, 4, "0.0.0.0:7000");
+    expect_refused("no other member can connect");
+    await(add, ones[1].m, 0, addresses[4]);
+    expect_refused("the id is 0");
+    assert_int_equal(add_member(1, 2), 0);
+}
+
+TEST(test_addition_of_a_member_of_another_group)
+{
+    options.election_ms = 2000;
+    start(1, alone(1));
+    start(4, alone(4));
+    assert_int_equal(add(1, 1), 0);
+    assert_int_equal(add(4, 5), 0);
+    (void)add_member(1, 4);
+    expect_refused("another group");
+    assert_int_equal(info(1, 4).id, 0);
+    assert_int_equal(add(4, 5), 0);
+    assert_int_equal(answered, 10);
+}
+
+TEST(test_copy_gets_a_vote_only_when_it_is_promoted)
+{
+    start_all();
+    assert_int_equal(add(1, 1), 0);
+    start(4, NULL);
+    await(add_copy, ones[1].m, 4, addresses[4]);
+    assert_int_equal(result.error, 0);
+    run_until(add(4, 1) == 0);
+    run_for(500);
+    assert_false(info(1, 4).votes);
+    await(promote, ones[2].m, 4);
+    assert_int_equal(result.error, 0);
+    run_until(info(1, 4).votes);
+}
+
+static void on_leader(void *ctx, uint64_t id)
+{
+    assert_int_not_equal(id, ((struct one *)ctx)->leader);
+    ((struct one *)ctx)->leader = id;
+}
+
+TEST(test_hand_over)
+{
+    options.leader = on_leader;
+    start_all();
+    assert_int_equal(add(1, 1), 0);
+    uint64_t term = number(1, ETCDRAFT_MEMBER_TERM);
+    uint64_t next = ones[1].leader % 3 + 1;
+
+    assert_int_equal(ones[1].leader, number(1, ETCDRAFT_MEMBER_LEADER));
+    assert_false(etcdraft_member_hand_over(ones[ones[1].leader].m, 4));
+    assert_true(etcdraft_member_hand_over(ones[ones[1].leader].m, next));
+    run_until(ones[1].leader == next);
+    assert_false(etcdraft_member_hand_over(ones[next % 3 + 1].m, next));
+    assert_true(number(1, ETCDRAFT_MEMBER_TERM) > term);
+    assert_int_equal(number(1, 1000), 0);
+}
+
+/* --- backups and recovery --- */
+
+static char path[96];
+
+static struct etcdraft_member *restore(const struct etcdraft_member_options *o)
+{
+    return etcdraft_member_restore(o, path);
+}
+
+static void start_restored(int i)
+{
+    stop(i);
+    opener = restore;
+    start(i, members);
+}
+
+static void write_backup(void)
+{
+    (void)snprintf(path, sizeof(path), "%s/backup", dir);
+    start(4, alone(4));
+    assert_int_equal(add(4, 42), 0);
+    await(backup, ones[4].m, path);
+    assert_int_equal(result.error, 0);
+    assert_int_equal(add(4, 1), 0);
+}
+
+TEST(test_new_group_from_a_backup)
+{
+    options.once = 1;
+    write_backup();
+    start_restored(1);
+    assert_int_equal(add(1, 1), 0);
+    assert_int_equal(answered, 43);
+    start(2, NULL);
+    assert_int_equal(add_member(1, 2), 0);
+    run_until(info(1, 2).votes);
+    start_restored(1);
+    expect_failure(1, "has data already");
+    stop(1);
+    start(1, members);
+    run_until(add(2, 0) == 0);
+    assert_int_equal(answered, 43);
+}
+
+TEST(test_backups_that_cannot_be_written_or_read)
+{
+    write_backup();
+    await(backup, ones[4].m, "/dev/null/backup");
+    expect_refused("/dev/null/backup was not written");
+    assert_int_equal(truncate(path, 40), 0);
+    start_restored(1);
+    expect_failure(1, "damaged or incomplete");
+    assert_int_equal(truncate(path, 10), 0);
+    start_restored(1);
+    expect_failure(1, "is no file of etcdraft_member_backup");
+    assert_int_equal(unlink(path), 0);
+    start_restored(1);
+    expect_failure(1, path);
+}
+
+TEST(test_recovery_from_one_survivor)
+{
+    start_all();
+    for (int i = 0; i < 50; i++) {
+        assert_int_equal(add(2, 1), 0);
+    }
+    for (int i = 1; i <= N_FOUNDERS; i++) {
+        stop(i);
+    }
+    opener = etcdraft_member_recover;
+    start(2, members);
+    assert_int_equal(add(2, 1), 0);
+    assert_int_equal(answered, 51);
+
+    /* The old members return, and continue the old group. */
+    start(1, members);
+    start(3, members);
+    run_until(add(1, 0) == 0);
+    start(4, NULL);
+    assert_int_equal(add_member(2, 4), 0);
+    run_until(info(2, 4).votes);
+    stop(2);
+    start(2, members);
+    run_until(add(4, 0) == 0);
+    assert_int_equal(answered, 51);
+    assert_int_equal(ones[1].count, 50);
+}
+
+TEST(test_recovery_without_data)
+{
+    opener = etcdraft_member_recover;
+    start(1, members);
+    expect_failure(1, "/1/wal");
+}
