@@ -1,76 +1,151 @@
-/* An SQLite database that continues if one of three machines fails. Start these
- * in three terminals, and type SQL into any of them:
+/* A server for an SQLite database that continues if one of three machines
+ * fails. Each member has the database on its disk, and a thread for each
+ * client. Start these in three terminals:
  *
- *   cc replicated_sqlite.c \
+ *   cc -pthread replicated_sqlite.c \
  *       $(pkg-config --cflags --libs etcdraft-member sqlite3)
  *   ./a.out 1 data1 1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003
  *   ./a.out 2 data2 1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003
  *   ./a.out 3 data3 1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003
  *
- * To add a member, type `.add 4 127.0.0.1:7004`, and start it:
+ * Connect to any of them, as with `nc -U data1/socket`, and send lines:
  *
- *   ./a.out 4 data4 127.0.0.1:7004
+ *   SELECT ...             read the latest state
+ *   other SQL              change it: the whole line has an effect, or nothing
+ *   .next NAME             get the next number of a sequence (since version 2)
+ *   .backup FILE           write a backup
+ *   .add 4 127.0.0.1:7004  add a member: ./a.out 4 data4 127.0.0.1:7004
+ *   .remove 4              remove it
  *
- * `.remove 4` removes it. After each line, the program prints the result, and
- * then "ok" or an error. A line of SQL is one transaction.
+ * The answer has rows, which begin with "|", and then a line that begins with
+ * "ok", "error", "not done", "unknown", or "applied" if only the answer is
+ * lost. Clients must be trusted, because a statement that never ends stops all
+ * members.
  *
- * Each process has the database in memory. For a large one, set the options
- * `freeze` and `prepare` of the library, so that saving and loading it does not
- * stop the process. */
+ * If the majority is lost for good, begin a new group with a survivor or with a
+ * backup, and add new members. Leave the last words out at later starts:
+ *
+ *   ./a.out 1 data1 127.0.0.1:7001 recover
+ *   ./a.out 1 empty 127.0.0.1:7001 restore FILE */
 
 #include <etcdraft/member.h>
 #include <sqlite3.h>
 
-#include <poll.h>
+#include <pthread.h>
+#include <semaphore.h>
+#include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <time.h>
+#include <unistd.h>
 
-static sqlite3 *db;
+/* To try an upgrade, compile the earlier program with -DVERSION=1. */
+#ifndef VERSION
+#define VERSION 2
+#endif
+
+#define REPEAT_SECONDS 30
+
+static char *db_path;
+static sqlite3 *db;       /* only for the thread that runs the member */
+static uint64_t applied;  /* index of the last command in `db` */
+static atomic_int lowest; /* lowest version in the group */
+static atomic_bool must_stop;
+
+/* Clients hold the lock while they make a request, so that none of them uses a
+ * member that is being closed. */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct etcdraft_member *member;
-static char *line;     /* the last line of the input */
-static bool is_asking; /* its result is not there yet */
 
-static void run_sql(const char *sql)
+/* --- the database --- */
+
+static int run_sql(sqlite3 *in, const char *sql)
 {
-    if (sqlite3_exec(db, sql, NULL, NULL, NULL) != SQLITE_OK) {
-        fprintf(stderr, "%s: %s\n", sql, sqlite3_errmsg(db));
-        abort();
-    }
+    return sqlite3_exec(in, sql, NULL, NULL, NULL);
 }
 
-/* --- the same result on each member --- */
+/* End the member if it cannot use its database, as with a full disk. The others
+ * continue, and the next start repeats what was not committed. */
+static bool must_run(const char *sql)
+{
+    bool ok = run_sql(db, sql) == SQLITE_OK;
+
+    if (!ok) {
+        etcdraft_member_fail(member, sqlite3_errmsg(db));
+    }
+    return ok;
+}
+
+/* Return whether every member gets this result for the same statement. */
+static bool is_same_everywhere(int rc)
+{
+    return rc == SQLITE_OK || rc == SQLITE_ERROR || rc == SQLITE_CONSTRAINT ||
+           rc == SQLITE_MISMATCH || rc == SQLITE_TOOBIG || rc == SQLITE_AUTH;
+}
 
 static void refuse(sqlite3_context *ctx, int n, sqlite3_value **values)
 {
-    (void)n;
-    (void)values;
+    (void)n, (void)values;
     sqlite3_result_error(ctx, "this function differs between members", -1);
 }
 
-/* Return whether SQL of a client may do this. Each line is a transaction
- * already. */
+/* Keep clients from ending the transaction of a batch, from creating what
+ * save() would miss, and from changing the table `applied`. */
 static int may_do(void *ctx, int action, const char *a, const char *b,
-                  const char *c, const char *d)
+                  const char *schema, const char *trigger)
 {
-    (void)ctx, (void)a, (void)b, (void)c, (void)d;
-    switch (action) {
-    case SQLITE_TRANSACTION:
-    case SQLITE_SAVEPOINT:
-    case SQLITE_PRAGMA:
-    case SQLITE_ATTACH:
-    case SQLITE_DETACH:
-    case SQLITE_CREATE_TEMP_TABLE: /* save() has no temporary objects */
-    case SQLITE_CREATE_TEMP_INDEX:
-    case SQLITE_CREATE_TEMP_VIEW:
-    case SQLITE_CREATE_TEMP_TRIGGER:
+    bool is_second = action == SQLITE_ALTER_TABLE ||
+                     action == SQLITE_CREATE_TRIGGER ||
+                     action == SQLITE_CREATE_INDEX;
+    const char *table = is_second ? b : a;
+
+    (void)ctx, (void)trigger;
+    if (action == SQLITE_TRANSACTION || action == SQLITE_SAVEPOINT ||
+        action == SQLITE_PRAGMA || action == SQLITE_ATTACH ||
+        (action == SQLITE_INSERT && sqlite3_stricmp(schema, "temp") == 0) ||
+        (action != SQLITE_READ && sqlite3_stricmp(table, "applied") == 0)) {
         return SQLITE_DENY;
     }
     return SQLITE_OK;
 }
 
-static void open_database(void)
+static int add_row(void *out, int n, char **values, char **names)
+{
+    (void)names;
+    for (int i = 0; i < n; i++) {
+        sqlite3_str_appendf(out, "|%s", values[i] == NULL ? "NULL" : values[i]);
+    }
+    sqlite3_str_appendall(out, "\n");
+    return 0;
+}
+
+/* Run the SQL of a client, and append the answer to `out`. */
+static int run_for_client(sqlite3 *in, const char *sql, sqlite3_str *out)
+{
+    sqlite3_set_authorizer(in, may_do, NULL);
+    int rc = sqlite3_exec(in, sql, add_row, out, NULL);
+
+    sqlite3_str_appendf(out, rc == SQLITE_OK ? "ok\n" : "error: %s\n",
+                        sqlite3_errmsg(in));
+    sqlite3_set_authorizer(in, NULL, NULL);
+    return rc;
+}
+
+static int read_applied(void *ctx, int n, char **values, char **names)
+{
+    (void)ctx, (void)n, (void)names;
+    applied = strtoull(values[0], NULL, 10);
+    return 0;
+}
+
+/* A commit need not wait for the disk, because the library repeats the commands
+ * that a crash takes back. In the mode WAL, the file stays intact. */
+static bool open_database(void)
 {
     static const char *const differ[] = {
         "random",       "randomblob",        "current_date",
@@ -79,184 +154,396 @@ static void open_database(void)
         "strftime",     "unixepoch",         "timediff",
         "changes",      "total_changes",     "last_insert_rowid",
     };
+    int rc = sqlite3_open(db_path, &db);
 
-    sqlite3_close(db);
-    if (sqlite3_open(":memory:", &db) != SQLITE_OK) {
-        abort();
+    for (size_t i = 0; i < sizeof(differ) / sizeof(*differ) && rc == 0; i++) {
+        rc = sqlite3_create_function(db, differ[i], -1, SQLITE_UTF8, NULL,
+                                     refuse, NULL, NULL);
     }
-    for (size_t i = 0; i < sizeof(differ) / sizeof(*differ); i++) {
-        sqlite3_create_function(db, differ[i], -1, SQLITE_UTF8, NULL, refuse,
-                                NULL, NULL);
-    }
+    return rc == SQLITE_OK && sqlite3_busy_timeout(db, 1000) == SQLITE_OK &&
+           sqlite3_exec(db,
+                        "CREATE TABLE IF NOT EXISTS applied AS SELECT 0 AS n;"
+                        "SELECT n FROM applied",
+                        read_applied, NULL, NULL) == SQLITE_OK &&
+           run_sql(db, "PRAGMA journal_mode = WAL;"
+                       "PRAGMA synchronous = NORMAL") == SQLITE_OK;
 }
 
-/* --- functions that the library calls --- */
-
-static int put_row(void *to, int n, char **values, char **names)
+/* Return a connection that sees the present state until it is closed, whatever
+ * the member commits meanwhile. NULL if that is not possible. */
+static void *freeze(void *ctx)
 {
-    (void)names;
-    for (int i = 0; i < n; i++) {
-        const char *value = values[i] == NULL ? "NULL" : values[i];
+    sqlite3 *view;
 
-        etcdraft_member_put(to, value, strlen(value));
-        etcdraft_member_put(to, i == n - 1 ? "\n" : "|", 1);
+    (void)ctx;
+    if (sqlite3_open_v2(db_path, &view, SQLITE_OPEN_READONLY, NULL) != 0 ||
+        sqlite3_busy_timeout(view, 1000) != 0 ||
+        run_sql(view, "BEGIN; SELECT n FROM applied") != 0) {
+        sqlite3_close(view);
+        return NULL;
     }
-    return 0;
+    return view;
 }
 
+static void thaw(void *ctx, void *view)
+{
+    (void)ctx;
+    sqlite3_close(view);
+}
+
+/* --- commands and saved states --- */
+
+/* Return the SQL for a command, or NULL if only a later version has it. */
+static char *sql_of(const char *command)
+{
+    if (VERSION >= 2 && strncmp(command, ".next ", 6) == 0) {
+        return sqlite3_mprintf(
+            "CREATE TABLE IF NOT EXISTS sequences (name PRIMARY KEY, n);"
+            "INSERT INTO sequences VALUES (%Q, 1)"
+            "    ON CONFLICT (name) DO UPDATE SET n = n + 1 RETURNING n",
+            command + 6);
+    }
+    return command[0] == '.' ? NULL : sqlite3_mprintf("%s", command);
+}
+
+/* The commands of a batch share a transaction, and each has a savepoint. */
 static void apply(void *ctx, const struct etcdraft_member_command *c)
 {
-    char *why = NULL;
-    int rc;
+    char *sql = sql_of(c->data);
+    sqlite3_str *out = sqlite3_str_new(NULL);
 
     (void)ctx;
-    run_sql("BEGIN");
-    sqlite3_set_authorizer(db, may_do, NULL);
-    rc = sqlite3_exec(db, c->data, put_row, c->answer, &why);
-    sqlite3_set_authorizer(db, NULL, NULL);
-    if (rc == SQLITE_OK) {
-        run_sql("COMMIT");
-        etcdraft_member_put(c->answer, "ok\n", 3);
-    } else {
-        if (!sqlite3_get_autocommit(db)) { /* OR ROLLBACK has ended it */
-            run_sql("ROLLBACK");
+    if (sql == NULL) {
+        etcdraft_member_fail(member, "unknown command: upgrade this program");
+    } else if (must_run(sqlite3_get_autocommit(db) ? "BEGIN; SAVEPOINT command"
+                                                   : "SAVEPOINT command")) {
+        int rc = run_for_client(db, sql, out);
+
+        if (!is_same_everywhere(rc)) {
+            etcdraft_member_fail(member, sqlite3_errstr(rc));
+        } else if (must_run(rc == SQLITE_OK
+                                ? "RELEASE command"
+                                : "ROLLBACK TO command; RELEASE command")) {
+            etcdraft_member_put(c->answer, sqlite3_str_value(out),
+                                (size_t)sqlite3_str_length(out));
+            applied = c->index;
         }
-        etcdraft_member_put(c->answer, "error: ", 7);
-        etcdraft_member_put(c->answer, why, strlen(why));
-        etcdraft_member_put(c->answer, "\n", 1);
     }
-    sqlite3_free(why);
+    sqlite3_free(sqlite3_str_finish(out));
+    sqlite3_free(sql);
 }
 
-static int save(void *ctx, struct etcdraft_member_stream *to)
+/* Commit the index together with the effects, so that a restart neither repeats
+ * nor omits a command. */
+static void batch(void *ctx)
 {
-    sqlite3_int64 len = 0;
-    unsigned char *bytes = sqlite3_serialize(db, "main", &len, 0);
-    int rc = etcdraft_member_put(to, bytes, (size_t)len);
+    char sql[64];
 
     (void)ctx;
+    snprintf(sql, sizeof(sql), "UPDATE applied SET n = %llu; COMMIT",
+             (unsigned long long)applied);
+    must_run(sql);
+}
+
+static int save(void *view, struct etcdraft_member_stream *to)
+{
+    sqlite3_int64 len;
+    unsigned char *bytes = sqlite3_serialize(view, "main", &len, 0);
+    int rc = bytes == NULL ? 1 : etcdraft_member_put(to, bytes, (size_t)len);
+
     sqlite3_free(bytes);
     return rc;
 }
 
+/* SQLite's backup replaces the whole database in one transaction. */
 static int load(void *ctx, struct etcdraft_member_stream *from)
 {
-    uint64_t len = etcdraft_member_left(from);
-    unsigned char *bytes = sqlite3_malloc64(len + 1);
+    sqlite3_int64 len = (sqlite3_int64)etcdraft_member_left(from);
+    unsigned char *bytes = sqlite3_malloc64((sqlite3_uint64)len);
+    sqlite3 *saved = NULL;
+    sqlite3_backup *copy = NULL;
 
     (void)ctx;
-    open_database();
-    if (bytes == NULL || etcdraft_member_get(from, bytes, len) != 0) {
-        return 1;
+    if (bytes != NULL && len > 19 &&
+        etcdraft_member_get(from, bytes, (size_t)len) == 0 &&
+        sqlite3_open(":memory:", &saved) == SQLITE_OK) {
+        bytes[18] = bytes[19] = 1; /* a database in memory has no mode WAL */
+        if (sqlite3_deserialize(saved, "main", bytes, len, len, 0) == 0) {
+            copy = sqlite3_backup_init(db, "main", saved, "main");
+        }
     }
-    return len == 0 ? 0
-                    : sqlite3_deserialize(db, "main", bytes, (sqlite3_int64)len,
-                                          (sqlite3_int64)len,
-                                          SQLITE_DESERIALIZE_FREEONCLOSE |
-                                              SQLITE_DESERIALIZE_RESIZEABLE);
+    bool ok = copy != NULL && sqlite3_backup_step(copy, -1) == SQLITE_DONE;
+
+    sqlite3_backup_finish(copy);
+    sqlite3_close(saved);
+    sqlite3_free(bytes);
+    return ok ? 0 : 1;
 }
 
-/* --- the input --- */
-
-static int print_row(void *ctx, int n, char **values, char **names)
+/* Add the FNV-1a hash of a row to the sum, in which the order has no effect. */
+static int sum_row(void *sum, int n, char **values, char **names)
 {
-    (void)ctx, (void)names;
+    uint64_t hash = 0xcbf29ce484222325;
+
+    (void)names;
     for (int i = 0; i < n; i++) {
-        printf("%s%c", values[i] == NULL ? "NULL" : values[i],
-               i == n - 1 ? '\n' : '|');
+        const char *p = values[i] == NULL ? "NULL" : values[i];
+
+        do {
+            hash = (hash ^ (unsigned char)*p) * 0x100000001b3;
+        } while (*p++ != '\0');
     }
+    *(uint64_t *)sum += hash;
     return 0;
 }
 
+static int sum_table(void *sum, int n, char **values, char **names)
+{
+    sum_row(sum, n, values, names);
+    return !is_same_everywhere(sqlite3_exec(db, values[0], sum_row, sum, NULL));
+}
+
+/* This reads all rows, which is too slow for millions of them. A program that
+ * knows its tables would keep the sum up to date in apply(). */
+static uint64_t checksum(void *ctx)
+{
+    uint64_t sum = 0;
+
+    (void)ctx;
+    if (sqlite3_exec(db,
+                     "SELECT printf('SELECT * FROM \"%w\"', name)"
+                     "    FROM sqlite_master WHERE type = 'table'",
+                     sum_table, &sum, NULL) != SQLITE_OK) {
+        etcdraft_member_fail(member, "the database cannot be read");
+    }
+    return sum;
+}
+
+/* --- clients --- */
+
+struct request {
+    sqlite3_str *out; /* the answer */
+    time_t deadline;  /* for repetitions */
+    sem_t is_done;
+};
+
+/* Runs on the thread of the member, which must not wait for a client. */
 static void done(void *ctx, const struct etcdraft_member_result *r)
 {
-    (void)ctx;
+    struct request *req = ctx;
+
+    if (time(NULL) < req->deadline && etcdraft_member_repeat(r)) {
+        return;
+    }
     if (r->error != 0) {
-        printf("%s: %s\n",
-               r->error == ETCDRAFT_MEMBER_UNKNOWN ? "unknown" : "not done",
-               r->why);
-    } else if (r->len == 0) { /* .add, .remove or SELECT */
-        puts("ok");
-    } else {
-        printf("%.*s", (int)r->len, (const char *)r->data);
+        sqlite3_str_appendf(req->out, "%s: %s\n",
+                            r->error == ETCDRAFT_MEMBER_NO_ANSWER ? "applied"
+                            : r->error == ETCDRAFT_MEMBER_UNKNOWN ? "unknown"
+                            : r->error == ETCDRAFT_MEMBER_REFUSED ? "error"
+                                                                  : "not done",
+                            r->why);
+    } else if (r->len > 0) {
+        sqlite3_str_append(req->out, r->data, (int)r->len);
     }
-    is_asking = false;
+    sem_post(&req->is_done);
 }
 
-/* The state of this process is up to date. Let the query change nothing. */
-static void query(void *ctx, const struct etcdraft_member_result *r)
+static bool is_query(const char *line)
 {
-    char *why = NULL;
-
-    if (r->error == 0) {
-        run_sql("PRAGMA query_only = 1");
-        sqlite3_set_authorizer(db, may_do, NULL);
-        if (sqlite3_exec(db, line, print_row, NULL, &why) != SQLITE_OK) {
-            printf("error: %s\n", why);
-        }
-        sqlite3_set_authorizer(db, NULL, NULL);
-        run_sql("PRAGMA query_only = 0");
-    }
-    if (why == NULL) {
-        done(ctx, r);
-    }
-    is_asking = false;
-    sqlite3_free(why);
+    return sqlite3_strnicmp(line, "SELECT", 6) == 0;
 }
 
-static void ask(void)
+/* Make the request for a line. Returns NULL, or the answer if it is refused. */
+static const char *submit(const char *line, struct request *req)
 {
     char address[100];
     unsigned long long id;
+    bool is_next = VERSION >= 2 && strncmp(line, ".next ", 6) == 0;
 
-    is_asking = true;
-    if (sscanf(line, ".add %llu %99s", &id, address) == 2) {
-        etcdraft_member_add(member, id, address, done, NULL);
+    if (member == NULL) {
+        return "not done: the server is stopping\n";
+    } else if (sscanf(line, ".add %llu %99s", &id, address) == 2) {
+        etcdraft_member_add(member, id, address, done, req);
     } else if (sscanf(line, ".remove %llu", &id) == 1) {
-        etcdraft_member_remove(member, id, done, NULL);
-    } else if (strncasecmp(line, "SELECT", 6) == 0) {
-        etcdraft_member_read(member, query, NULL);
+        etcdraft_member_remove(member, id, done, req);
+    } else if (strncmp(line, ".backup ", 8) == 0) {
+        etcdraft_member_backup(member, line + 8, done, req);
+    } else if (is_query(line)) {
+        etcdraft_member_read(member, done, req);
+    } else if (is_next && lowest < 2) {
+        return "not done: not all members are known to have version 2\n";
+    } else if (!is_next && line[0] == '.') {
+        return "error: unknown command\n";
+    } else if (!is_next && sqlite3_strlike("%ROLLBACK%", line, 0) == 0) {
+        /* OR ROLLBACK would also undo the earlier commands of the batch. */
+        return "error: the word ROLLBACK is not allowed\n";
     } else {
-        etcdraft_member_write(member, line, strlen(line) + 1, done, NULL);
+        etcdraft_member_write(member, line, strlen(line) + 1, done, req);
     }
+    return NULL;
+}
+
+static void answer(const char *line, sqlite3_str *out)
+{
+    struct request req = {.out = out, .deadline = time(NULL) + REPEAT_SECONDS};
+
+    sem_init(&req.is_done, 0, 0);
+    pthread_mutex_lock(&lock);
+    const char *refusal = submit(line, &req);
+
+    pthread_mutex_unlock(&lock);
+    while (refusal == NULL && sem_wait(&req.is_done) != 0) {
+        /* A signal has interrupted the wait. */
+    }
+    sem_destroy(&req.is_done);
+    if (sqlite3_str_length(out) > 0) {
+        return;
+    }
+    if (refusal != NULL || !is_query(line)) {
+        sqlite3_str_appendall(out, refusal != NULL ? refusal : "ok\n");
+        return;
+    }
+    /* All earlier writes are committed here, so this thread can read them. */
+    sqlite3 *view = freeze(NULL);
+
+    if (view == NULL) {
+        sqlite3_str_appendall(out, "not done: the database cannot be read\n");
+    } else {
+        run_for_client(view, line, out);
+        thaw(NULL, view);
+    }
+}
+
+static void *serve(void *client)
+{
+    char *line = NULL;
+    size_t size = 0;
+
+    /* Ignore a last line without its end, which may be half a statement. */
+    while (getline(&line, &size, client) > 0 && strchr(line, '\n') != NULL) {
+        sqlite3_str *out = sqlite3_str_new(NULL);
+
+        line[strcspn(line, "\n")] = '\0';
+        answer(line, out);
+        dprintf(fileno(client), "%s",
+                sqlite3_str_errcode(out) == SQLITE_OK
+                    ? sqlite3_str_value(out)
+                    : "unknown: the answer is too large\n");
+        sqlite3_free(sqlite3_str_finish(out));
+    }
+    free(line);
+    fclose(client);
+    return NULL;
+}
+
+static void *accept_clients(void *listener)
+{
+    for (;;) {
+        int fd = accept(*(int *)listener, NULL, NULL);
+        FILE *client = fd < 0 ? NULL : fdopen(fd, "r");
+        pthread_t thread;
+
+        if (client == NULL) {
+            sleep(1); /* until a descriptor is free */
+        } else if (pthread_create(&thread, NULL, serve, client) == 0) {
+            pthread_detach(thread);
+        } else {
+            fclose(client);
+        }
+    }
+    return NULL;
+}
+
+static bool listen_in(const char *dir)
+{
+    static int fd;
+    struct sockaddr_un a = {.sun_family = AF_UNIX};
+    pthread_t thread;
+
+    if (snprintf(a.sun_path, sizeof(a.sun_path), "%s/socket", dir) >=
+        (int)sizeof(a.sun_path)) {
+        return false;
+    }
+    unlink(a.sun_path);
+    fd = socket(AF_UNIX, SOCK_STREAM, 0);
+    return bind(fd, (struct sockaddr *)&a, sizeof(a)) == 0 &&
+           listen(fd, SOMAXCONN) == 0 &&
+           pthread_create(&thread, NULL, accept_clients, &fd) == 0 &&
+           pthread_detach(thread) == 0;
+}
+
+/* --- the member --- */
+
+static void on_signal(int number)
+{
+    (void)number;
+    must_stop = true;
+}
+
+static void print_log(void *ctx, int level, const char *line)
+{
+    (void)ctx, (void)level;
+    fprintf(stderr, "%s\n", line);
 }
 
 int main(int argc, char **argv)
 {
-    bool is_new = argc == 4 && strchr(argv[3], '=') == NULL;
-    struct etcdraft_member_options o = {
-        .id = argc == 4 ? strtoull(argv[1], NULL, 10) : 0,
-        .dir = argc == 4 ? argv[2] : NULL,
-        .members = argc == 4 && !is_new ? argv[3] : NULL,
-        .address = is_new ? argv[3] : NULL,
-        .apply = apply,
-        .save = save,
-        .load = load,
-    };
-    size_t size = 0;
-    bool has_input = true;
+    bool recovers = argc == 5 && strcmp(argv[4], "recover") == 0;
+    bool restores = argc == 6 && strcmp(argv[4], "restore") == 0;
 
-    setvbuf(stdin, NULL, _IONBF, 0); /* so that poll() knows of each line */
-    open_database();
-    member = etcdraft_member_open(&o);
-    while (etcdraft_member_run(member, 0) == 0 && (has_input || is_asking)) {
-        struct pollfd fds[] = {
-            {.fd = etcdraft_member_fd(member), .events = POLLIN},
-            {.fd = is_asking ? -1 : 0, .events = POLLIN},
-        };
-
-        fflush(stdout);
-        poll(fds, 2, etcdraft_member_wait_ms(member));
-        if (fds[1].revents != 0) {
-            has_input = getline(&line, &size, stdin) > 0;
-            if (has_input) {
-                ask();
-            }
-        }
+    if (argc != 4 && !recovers && !restores) {
+        fprintf(stderr, "usage: %s ID DIR MEMBERS|ADDRESS %s\n", argv[0],
+                "[recover | restore FILE]");
+        return 2;
     }
-    fprintf(stderr, "%s\n", etcdraft_member_why(member));
-    etcdraft_member_close(member);
+    mkdir(argv[2], 0700);
+    db_path = sqlite3_mprintf("%s/database", argv[2]);
+    if (!open_database()) {
+        fprintf(stderr, "%s: %s\n", db_path, sqlite3_errmsg(db));
+        return 1;
+    }
+    bool is_list = strchr(argv[3], '=') != NULL;
+    struct etcdraft_member_options o = {
+        .id = strtoull(argv[1], NULL, 10),
+        .dir = argv[2],
+        .members = is_list ? argv[3] : NULL,
+        .address = is_list ? NULL : argv[3],
+        .apply = apply,
+        .batch = batch,
+        .applied = applied,
+        .freeze = freeze,
+        .save = save,
+        .thaw = thaw,
+        .load = load,
+        .checksum = checksum,
+        .version = VERSION,
+        .once = 1,
+        .log = print_log,
+        .log_level = ETCDRAFT_MEMBER_LOG_WARNING,
+    };
+    struct etcdraft_member *m = recovers ? etcdraft_member_recover(&o)
+                                : restores
+                                    ? etcdraft_member_restore(&o, argv[5])
+                                    : etcdraft_member_open(&o);
+
+    member = m;
+    signal(SIGINT, on_signal);
+    signal(SIGTERM, on_signal);
+    /* A member that runs has locked the directory, so the socket is ours. */
+    if (etcdraft_member_run(m, 0) == 0 && !listen_in(argv[2])) {
+        etcdraft_member_fail(m, "the socket for clients cannot be created");
+    }
+    while (!must_stop && etcdraft_member_run(m, 100) == 0) {
+        lowest =
+            (int)etcdraft_member_get_number(m, ETCDRAFT_MEMBER_LOWEST_VERSION);
+    }
+    if (!must_stop) {
+        fprintf(stderr, "%s\n", etcdraft_member_why(m));
+    }
+    pthread_mutex_lock(&lock);
+    member = NULL;
+    pthread_mutex_unlock(&lock);
+    etcdraft_member_close(m);
     sqlite3_close(db);
-    free(line);
-    return 0;
+    return must_stop ? 0 : 1;
 }
