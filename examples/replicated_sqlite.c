@@ -31,6 +31,7 @@
 #include <etcdraft/member.h>
 #include <sqlite3.h>
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <signal.h>
@@ -38,6 +39,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -480,6 +482,7 @@ static void on_signal(int number)
     must_stop = true;
 }
 
+/* The warnings include the reason why the member ends. */
 static void print_log(void *ctx, int level, const char *line)
 {
     (void)ctx, (void)level;
@@ -496,7 +499,13 @@ int main(int argc, char **argv)
                 "[recover | restore FILE]");
         return 2;
     }
+    /* The library's own lock comes too late: an earlier process could still
+     * apply commands after this one has read the index. */
     mkdir(argv[2], 0700);
+    if (flock(open(argv[2], O_RDONLY), LOCK_EX | LOCK_NB) != 0) {
+        fprintf(stderr, "%s is in use, or cannot be created\n", argv[2]);
+        return 1;
+    }
     db_path = sqlite3_mprintf("%s/database", argv[2]);
     if (!open_database()) {
         fprintf(stderr, "%s: %s\n", db_path, sqlite3_errmsg(db));
@@ -529,16 +538,12 @@ int main(int argc, char **argv)
     member = m;
     signal(SIGINT, on_signal);
     signal(SIGTERM, on_signal);
-    /* A member that runs has locked the directory, so the socket is ours. */
-    if (etcdraft_member_run(m, 0) == 0 && !listen_in(argv[2])) {
+    if (!listen_in(argv[2])) {
         etcdraft_member_fail(m, "the socket for clients cannot be created");
     }
     while (!must_stop && etcdraft_member_run(m, 100) == 0) {
         lowest =
             (int)etcdraft_member_get_number(m, ETCDRAFT_MEMBER_LOWEST_VERSION);
-    }
-    if (!must_stop) {
-        fprintf(stderr, "%s\n", etcdraft_member_why(m));
     }
     pthread_mutex_lock(&lock);
     member = NULL;
