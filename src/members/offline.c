@@ -36,7 +36,7 @@ static void take_newer(struct snapshotter *s, struct raftnode_recovered *found)
              "the log ends at index %" PRIu64
              ", but the newest snapshot is at index %" PRIu64
              ": files of the log are missing. Later writes are lost unless you "
-             "find these files, for example in another --wal-dir",
+             "find these files, which may be in another directory",
              last, newest.index);
     found->hard_state.term = max_u64(found->hard_state.term, snap->term);
     found->hard_state.commit = snap->index;

@@ -185,7 +185,8 @@ struct etcdraft_member_options {
      * effect is in the state. The program must store it together with the
      * effect. The library then neither loads the state at the start nor repeats
      * these commands. The program need not sync its state, because the library
-     * repeats whatever a crash has taken back. */
+     * repeats whatever a crash has taken back. Lock the state before you read
+     * the index, so that an earlier process cannot change it afterwards. */
     uint64_t applied;
 
     /* Receives the log lines of `log_level` and above. May be called on other
@@ -415,7 +416,7 @@ enum etcdraft_member_number {
     /* Failures since the start. */
     ETCDRAFT_MEMBER_FAILED_WRITES = 7,
     ETCDRAFT_MEMBER_FAILED_SAVES = 8,
-    /* The lowest `version` in the list of members. Send a new kind of command
+    /* The lowest `version` in the list of members. It is 0 until each of them was connected since this start. Send a new kind of command
      * only if all members can apply it. */
     ETCDRAFT_MEMBER_LOWEST_VERSION = 9,
 };

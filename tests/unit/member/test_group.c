@@ -343,5 +343,5 @@ TEST(test_recovery_without_data)
 {
     opener = etcdraft_member_recover;
     start(1, members);
-    expect_failure(1, "/1/wal");
+    expect_failure(1, "no data to recover");
 }
