@@ -40,7 +40,9 @@ static const char *const ADVICE[] = {
     [SITUATION_JOINING_WITHOUT_LEADER] = CHECK_OTHERS,
     [SITUATION_JOINING_WITHOUT_VOTE] = CHECK_OTHERS,
     [SITUATION_NODE_OF_OLDER_CLUSTER] = JOIN_OR_REPLACE,
-    [SITUATION_URL_OF_OTHER_CLUSTER] = CORRECT_LIST ". If that member has recovered the group, add this one to it with an empty directory",
+    [SITUATION_URL_OF_OTHER_CLUSTER] =
+        CORRECT_LIST ". If that member has recovered the group, add this one "
+                     "to it with an empty directory",
     [SITUATION_URL_OF_NEW_CLUSTER] = CORRECT_LIST,
     [SITUATION_URL_OF_OLDER_CLUSTER] = CORRECT_LIST,
     [SITUATION_NOT_A_PEER_PORT] = CORRECT_LIST,

@@ -61,10 +61,6 @@ int agreement_start(struct program *p, const struct raftnode_recovered *found,
     uint64_t *first = &rn->report.first_sum;
     uint64_t is_restored = 0;
 
-    /* A new member that received the first entry would apply the commands to
-     * its own state. Without that entry, it gets a snapshot. */
-    rn->compaction.unfit = 1;
-    rn->compaction.is_due = true;
     if (rn->disk.read_note == NULL) {
         return 0;
     }
@@ -86,7 +82,7 @@ int agreement_start(struct program *p, const struct raftnode_recovered *found,
 
 /* A founder that has applied commands has agreed with a majority. It leaves the
  * failure to one that comes later. */
-void agreement_turn(struct program *p)
+static void compare_founders(struct program *p)
 {
     struct raftnode *rn = p->rn;
     uint64_t own = rn->report.first_sum;
@@ -109,6 +105,22 @@ void agreement_turn(struct program *p)
                           id);
             return;
         }
+    }
+}
+
+void agreement_turn(struct program *p)
+{
+    struct raftnode *rn = p->rn;
+
+    /* A new member that received the first entry would apply the commands to
+     * its own state. Without that entry, it gets a snapshot. Until the first
+     * election, the node needs the entry (src/node/founding.c). */
+    if (rn->compaction.unfit == 0 && raftnode_term(rn) > 1) {
+        rn->compaction.unfit = 1;
+        rn->compaction.is_due = true;
+    }
+    if (p->is_founding) {
+        compare_founders(p);
     }
 }
 

@@ -243,9 +243,7 @@ static void begin_turn(void *ctx)
     struct program *p = ctx;
 
     p->began_ns = p->now_ns == NULL ? 0 : p->now_ns();
-    if (p->is_founding) {
-        agreement_turn(p);
-    }
+    agreement_turn(p);
 }
 
 const char *member_problem(const struct raftnode *rn)

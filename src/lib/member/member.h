@@ -416,8 +416,9 @@ enum etcdraft_member_number {
     /* Failures since the start. */
     ETCDRAFT_MEMBER_FAILED_WRITES = 7,
     ETCDRAFT_MEMBER_FAILED_SAVES = 8,
-    /* The lowest `version` in the list of members. It is 0 until each of them was connected since this start. Send a new kind of command
-     * only if all members can apply it. */
+    /* The lowest `version` in the list of members. It is 0 until each of them
+     * was connected since this start. Send a new kind of command only if all
+     * members can apply it. */
     ETCDRAFT_MEMBER_LOWEST_VERSION = 9,
 };
 

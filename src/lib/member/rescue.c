@@ -199,7 +199,10 @@ int member_recover(struct etcdraft_member *m, struct errmsg *em)
     struct offline_node n;
 
     if (!offline_has_data(vfs_posix(), m->wal_dir, m->snap_dir)) {
-        return errmsg_text(em, ERR_INVALID, "%s has no data to recover: use the directory of another member, or a backup", m->o.dir);
+        return errmsg_text(em, ERR_INVALID,
+                           "%s has no data to recover: use the directory of "
+                           "another member, or a backup",
+                           m->o.dir);
     }
     int rc = offline_replay(
         vfs_posix(), &m->lg, m->wal_dir, m->snap_dir, true,

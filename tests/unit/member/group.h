@@ -247,6 +247,24 @@ static inline void remove_files(const char *path)
 
 /* --- fixture --- */
 
+static int reserved[N_MAX + 1];
+
+/* Return a port on which a member can listen, but which the system gives to no
+ * other test while *fd is open. */
+static inline unsigned reserve_port(int *fd)
+{
+    struct sockaddr_in a = {.sin_family = AF_INET,
+                            .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t len = sizeof(a);
+
+    *fd = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(bind(*fd, (struct sockaddr *)&a, len), 0);
+    assert_int_equal(
+        setsockopt(*fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)), 0);
+    assert_int_equal(getsockname(*fd, (struct sockaddr *)&a, &len), 0);
+    return ntohs(a.sin_port);
+}
+
 static inline void set_up(void **state)
 {
     size_t len = 0;
@@ -257,11 +275,8 @@ static inline void set_up(void **state)
     options = (struct etcdraft_member_options){0};
     memset(ones, 0, sizeof(ones));
     for (int i = 1; i <= N_MAX; i++) {
-        uint16_t port;
-
-        (void)close(raw_listen(&port));
         (void)snprintf(addresses[i], sizeof(addresses[i]), "127.0.0.1:%u",
-                       port);
+                       reserve_port(&reserved[i]));
         if (i <= N_FOUNDERS) {
             len +=
                 (size_t)snprintf(members + len, sizeof(members) - len,
@@ -274,6 +289,7 @@ static inline void tear_down(void **state)
 {
     for (int i = 1; i <= N_MAX; i++) {
         stop(i);
+        (void)close(reserved[i]);
     }
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
