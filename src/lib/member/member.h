@@ -145,7 +145,7 @@ struct etcdraft_member_options {
     /* Change the state as the command says, and answer. The result may depend
      * only on the state and the command, not on a clock or a random number,
      * because each member calls this function itself. For the same reason, it
-     * cannot make requests. Return within a fraction of `election_ms`, because
+     * cannot write. Return within a fraction of `election_ms`, because
      * the member does nothing else meanwhile. If the command cannot be applied
      * here, call etcdraft_member_fail. */
     void (*apply)(void *ctx, const struct etcdraft_member_command *c);

@@ -180,12 +180,6 @@ struct call *member_new_call(struct etcdraft_member *m,
     return c;
 }
 
-static int refuse_in_apply(struct call *c)
-{
-    c->why = "apply cannot make requests, because each member calls it";
-    return ERR_INVALID;
-}
-
 void member_post(struct call *c)
 {
     struct etcdraft_member *m = c->m;
@@ -196,9 +190,6 @@ void member_post(struct call *c)
     if (member_is_inherited(m)) {
         xfree(c);
         return;
-    }
-    if (member_caller() != NULL && member_is_applying(m->host.node)) {
-        c->begin = refuse_in_apply;
     }
     if (is_seen) {
         /* After an error, the next tick is early enough. */
@@ -275,14 +266,23 @@ static int refuse_size(struct call *c)
     return ERR_TOO_LARGE;
 }
 
+static int refuse_in_apply(struct call *c)
+{
+    c->why = "apply cannot write, because each member calls it";
+    return ERR_INVALID;
+}
+
 void etcdraft_member_write(struct etcdraft_member *m, const void *data,
                            size_t len, etcdraft_member_done *done, void *ctx)
 {
-    bool fits = len <= PAYLOAD_SIZE_MAX;
-
-    member_post(member_new_call(m, fits ? begin_write : refuse_size,
-                                (struct bytes){data, fits ? len : 0}, done,
-                                ctx));
+    if (len > PAYLOAD_SIZE_MAX) {
+        member_post(
+            member_new_call(m, refuse_size, (struct bytes){0}, done, ctx));
+    } else {
+        member_post(member_new_call(
+            m, member_is_applying(m->host.node) ? refuse_in_apply : begin_write,
+            (struct bytes){data, len}, done, ctx));
+    }
 }
 
 int member_begin_read(struct call *c)

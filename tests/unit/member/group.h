@@ -41,7 +41,7 @@ static struct etcdraft_member_options options; /* added to those of start() */
 /* Member whose next command or snapshot causes a fatal error in the library, as
  * if a condition of the node were not true. */
 static struct etcdraft_member *fails_in_apply;
-static struct etcdraft_member *fails_on_thread;
+static struct etcdraft_member *_Atomic fails_on_thread;
 
 /* How the next member is opened, if not with etcdraft_member_open. */
 static struct etcdraft_member *(*opener)(

@@ -92,7 +92,7 @@ TEST(test_write_inside_of_apply)
     etcdraft_member_write(m, "\1", 1, NULL, NULL);
     assert_int_equal(etcdraft_member_run(m, -1), 0);
     assert_int_equal(result.error, ETCDRAFT_MEMBER_REFUSED);
-    assert_contains(why, "apply cannot make requests");
+    assert_contains(why, "apply cannot write");
     assert_int_equal(ones[1].count, 1);
     etcdraft_member_close(m);
     ones[1].m = NULL;
