@@ -133,7 +133,7 @@ static void probe(struct call *c)
         raftnode_init_member(m->host.node, &c->w.req, REQUEST_REMOVE_MEMBER,
                              c->id, NULL, on_stranger_removed);
         raftnode_submit(m->host.node, &c->w.req);
-        m->has_mail = true;
+        m->has_work = true;
     } else if (!is_peer || st.active || m->is_leaving || m->error != 0 ||
                uv_now(m->host.loop) >= c->until_ms) {
         member_finish(c, 0);
@@ -157,7 +157,7 @@ void member_watch_group(struct etcdraft_member *m)
         probe(container_of(it, struct call, link));
     }
     if (m->successor != 0 && m->error == 0) {
-        m->has_mail |= raftnode_hand_over_to(m->host.node, m->successor);
+        m->has_work |= raftnode_hand_over_to(m->host.node, m->successor);
         m->successor = 0;
     }
     if (leader != m->leader && m->o.leader != NULL) {

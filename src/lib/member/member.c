@@ -104,6 +104,7 @@ void etcdraft_member_fail(struct etcdraft_member *m, const char *why)
                                                     : why);
     }
     if (rn != NULL && m != NULL) {
+        m->has_work = true;
         host_wake(&m->host);
     }
 }
@@ -251,11 +252,11 @@ static bool on_turn(struct host *h, bool more)
     member_watch_group(m);
     member_report_finished(m);
     report_end(m);
-    if (m->is_leaving && !m->has_mail && list_is_empty(&m->calls) &&
+    if (m->is_leaving && !m->has_work && list_is_empty(&m->calls) &&
         host_is_drained(h)) {
         close_host(m);
     }
-    return more || m->has_mail;
+    return more || m->has_work;
 }
 
 /* Requests that wait outside of the node need its ticks, too. */

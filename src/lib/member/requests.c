@@ -193,7 +193,7 @@ void member_post(struct call *c)
     }
     if (is_seen) {
         /* After an error, the next tick is early enough. */
-        m->has_mail |= reporting->result.error == 0;
+        m->has_work |= reporting->result.error == 0;
     }
     uv_mutex_lock(&m->lock);
     list_push_back(&m->inbox, &c->link);
@@ -210,6 +210,8 @@ static void begin_call(struct call *c)
 
     c->why = NULL;
     if (member_has_node(m) && !m->host.is_stopped && m->error == 0) {
+        /* An earlier attempt may have succeeded meanwhile, which report() sees.
+         */
         rc = c->w.has_answer ? ERR_PENDING : c->begin(c);
     }
     if (rc < 0) {
@@ -226,7 +228,7 @@ void member_feed(struct etcdraft_member *m)
     uv_mutex_lock(&m->lock);
     list_splice(&m->calls, &m->inbox);
     uv_mutex_unlock(&m->lock);
-    m->has_mail = false;
+    m->has_work = false;
     for (struct list *it = last->next, *next; it != &m->calls; it = next) {
         next = it->next;
         begin_call(container_of(it, struct call, link));

@@ -137,7 +137,7 @@ static void begin_to_write(struct call *c)
 void etcdraft_member_backup(struct etcdraft_member *m, const char *path,
                             etcdraft_member_done *done, void *ctx)
 {
-    char *whole = member_absolute(path);
+    char *whole = member_absolute(path == NULL ? "" : path);
     struct call *c = member_new_call(
         m, member_begin_read,
         (struct bytes){(const uint8_t *)whole, strlen(whole) + 1}, done, ctx);

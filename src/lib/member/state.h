@@ -99,7 +99,7 @@ struct etcdraft_member {
     uv_mutex_t lock;      /* protects the inbox and is_shut */
     uv_async_t mail;      /* the inbox is not empty */
     bool is_shut;         /* `mail` does not exist */
-    bool has_mail;        /* `done` has made a request that should not wait */
+    bool has_work;        /* the next turn has work, and must not wait */
 
     struct backup_job backup;
     uint64_t leader;    /* last argument of the program's `leader` */

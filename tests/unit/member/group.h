@@ -142,10 +142,13 @@ static inline void run_for(uint64_t ms)
 /* Run the members until the condition is true. */
 #define run_until(condition)                                                   \
     do {                                                                       \
-        for (int wait = 0; !(condition); wait++) {                             \
+        int wait = 0;                                                          \
+                                                                               \
+        while (!(condition)) {                                                 \
             if (wait == WAITS_MAX) {                                           \
                 fail_msg("never true: %s", #condition);                        \
             }                                                                  \
+            wait++;                                                            \
             run_for(WAIT_MS);                                                  \
         }                                                                      \
     } while (0)
