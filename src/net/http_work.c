@@ -1,4 +1,5 @@
-/* Blocking work for connections, on libuv's pool or on threads of its own. */
+/* Blocking work for connections, on threads of its own instead of libuv's pool.
+ */
 
 #include <signal.h>
 
@@ -12,11 +13,6 @@ struct own_work {
     uv_work_cb work;
     uv_after_work_cb done;
 };
-
-void http_net_avoid_pool(struct http_net *net)
-{
-    net->avoids_pool = true;
-}
 
 int http_start_thread(uv_thread_t *thread, uv_thread_cb run, void *arg)
 {
@@ -53,23 +49,24 @@ static void on_own_work_ended(uv_async_t *a)
     w->done(w->req, 0);
 }
 
-void http_net_work(struct http_net *net, uv_work_t *req, uv_work_cb work,
-                   uv_after_work_cb done)
+static bool work_on_own_thread(uv_loop_t *loop, uv_work_t *req, uv_work_cb work,
+                               uv_after_work_cb done)
 {
-    int rc;
+    struct own_work *w = xmalloc(sizeof(*w));
 
-    if (net->avoids_pool) {
-        struct own_work *w = xmalloc(sizeof(*w));
+    *w = (struct own_work){.req = req, .work = work, .done = done};
+    req->type = UV_UNKNOWN_REQ; /* which uv_cancel ignores */
+    int rc = uv_async_init(loop, &w->ended, on_own_work_ended);
 
-        *w = (struct own_work){.req = req, .work = work, .done = done};
-        req->type = UV_UNKNOWN_REQ; /* which uv_cancel ignores */
-        rc = uv_async_init(net->loop, &w->ended, on_own_work_ended);
-        ASSERT(rc == 0);
-        if (http_start_thread(&w->thread, run_own_work, w) == 0) {
-            return;
-        }
+    ASSERT(rc == 0);
+    rc = http_start_thread(&w->thread, run_own_work, w);
+    if (rc < 0) {
         uv_close((uv_handle_t *)&w->ended, free_own_work);
     }
-    rc = uv_queue_work(net->loop, req, work, done);
-    ASSERT(rc == 0);
+    return rc == 0;
+}
+
+void http_net_avoid_pool(struct http_net *net)
+{
+    net->own_work = work_on_own_thread;
 }
