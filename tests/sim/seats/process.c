@@ -169,6 +169,7 @@ static int new_node(struct computer *c, struct raftnode_recovered *found,
         .chance = c->process,
         .history_ticks = 100,
         .history_bytes = MiB,
+        .max_data = GiB, /* a server always has a limit */
         .clock_ms = wall_ms,
         .clock_ctx = c,
     };
