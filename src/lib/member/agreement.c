@@ -43,6 +43,11 @@ static uint64_t first_sum(struct program *p)
     return sum == 0 && !has_own ? 0 : (announced(sum) / 4 + 1) * 2 + has_own;
 }
 
+static bool differ(uint64_t a, uint64_t b)
+{
+    return a != 0 && b != 0 && a % 2 == b % 2 && a != b;
+}
+
 static bool has_commands(const struct raft_entries *log)
 {
     for (size_t i = 0; i < log->len; i++) {
@@ -71,13 +76,24 @@ int agreement_start(struct program *p, const struct raftnode_recovered *found,
             em, ERR_INVALID,
             "etcdraft_member_restore was interrupted: repeat it");
     }
-    p->is_founding = !rn->cfg.join && rn->cfg.n_cluster > 1 &&
-                     p->o.applied == 0 && !has_commands(&found->entries);
-    if (!p->is_founding || found->snapshot != NULL) {
-        return raftnode_read_note(rn, NOTE_FIRST, first, em);
+    bool is_unused = p->o.applied == 0 && !has_commands(&found->entries);
+    int rc = raftnode_read_note(rn, NOTE_FIRST, first, em);
+
+    p->is_founding = is_unused && !rn->cfg.join;
+    if (rc < 0 || found->snapshot != NULL || p->o.applied != 0) {
+        return rc;
     }
-    *first = first_sum(p);
-    return raftnode_set_note(rn, NOTE_FIRST, *first, em);
+    if (p->is_founding) {
+        *first = first_sum(p);
+        return raftnode_set_note(rn, NOTE_FIRST, *first, em);
+    }
+    /* Without a snapshot, the log is applied to the present state. */
+    return is_unused || *first == 0 || !differ(*first, first_sum(p))
+               ? 0
+               : errmsg_text(em, ERR_INVALID,
+                             "the program has another state than at its first "
+                             "start, and the library has not saved that one "
+                             "yet: start with the same state");
 }
 
 /* A founder that has applied commands has agreed with a majority. It leaves the
@@ -93,13 +109,11 @@ static void compare_founders(struct program *p)
         uint64_t id = rn->cfg.cluster[i].id;
 
         if (id != rn->id && rn->peers.hello(rn->peers.ctx, id, &h) &&
-            h.first_sum != 0 && h.first_sum % 2 == own % 2 &&
-            h.first_sum != own) {
+            differ(own, h.first_sum)) {
             raftnode_fail(rn, RAFTNODE_FAILED,
                           "this member and member %" PRI_MEMBER
-                          " begin with different states: "
-                          "start with empty directories, list only the member "
-                          "with the right "
+                          " begin with different states: start with empty "
+                          "directories, list only the member with the right "
                           "state, and add the others. If the states are only "
                           "saved differently, set checksum",
                           id);

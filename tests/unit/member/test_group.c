@@ -113,6 +113,39 @@ static int fail_to_save(void *ctx, struct etcdraft_member_stream *to)
     return 28;
 }
 
+static bool is_disk_full;
+
+static int save_unless_full(void *ctx, struct etcdraft_member_stream *to)
+{
+    return is_disk_full ? 28 : save(ctx, to);
+}
+
+TEST(test_restart_with_another_first_state)
+{
+    options.save = save_unless_full;
+    ones[1].first = 1000;
+    is_disk_full = false;
+    start(1, alone(1));
+    is_disk_full = true;
+    assert_int_equal(add(1, 1), 0);
+    stop(1);
+
+    is_disk_full = false;
+    ones[1].first = 0;
+    start(1, NULL);
+    expect_failure(1, "another state than at its first start");
+    stop(1);
+
+    ones[1].first = 1000;
+    start(1, NULL);
+    run_until(add(1, 0) == 0 && number(1, ETCDRAFT_MEMBER_SAVED) > 0);
+    stop(1);
+    ones[1].first = 0;
+    start(1, NULL);
+    assert_int_equal(add(1, 0), 0);
+    assert_int_equal(answered, 1001);
+}
+
 TEST(test_save_that_always_fails)
 {
     options.save = fail_to_save;
