@@ -55,7 +55,7 @@ void chain_close(struct chain *c)
 /* Return how well a file continues the chain, or 0 if it cannot. */
 static int rank_of(const struct chain *c, size_t i)
 {
-    const struct archive_file *f = &c->h->files[i]->f;
+    const struct archive_file *f = &c->h->files[i].f;
 
     if (f->is_base || c->marks[i] == FILE_USED ||
         f->to.revision < c->at.revision) {
@@ -79,18 +79,17 @@ static int rank_of(const struct chain *c, size_t i)
  * furthest. Returns SIZE_MAX if none has at least the rank `least`. */
 static size_t choose_file(const struct chain *c, size_t first, int least)
 {
-    struct history_file *const *files = c->h->files;
+    const struct history_file *files = c->h->files;
     size_t best = SIZE_MAX;
 
     for (size_t i = first;
-         i < c->h->n_files && files[i]->f.from.revision <= c->at.revision;
-         i++) {
+         i < c->h->n_files && files[i].f.from.revision <= c->at.revision; i++) {
         int rank = rank_of(c, i);
 
         if (rank > least ||
             (rank == least &&
              (best == SIZE_MAX ||
-              files[i]->f.to.revision > files[best]->f.to.revision))) {
+              files[i].f.to.revision > files[best].f.to.revision))) {
             best = i;
             least = rank;
         }
@@ -111,7 +110,7 @@ static bool enter_file(struct chain *c)
         c->index = SIZE_MAX;
         return false;
     }
-    file_lines_open(&c->lines, c->all->depot, &h->files[c->index]->f);
+    file_lines_open(&c->lines, c->all->depot, &h->files[c->index].f);
     c->is_joined = false;
     return true;
 }
@@ -133,7 +132,7 @@ static bool has_arrived(const struct chain *c)
  * time. */
 static bool take_old_users(struct chain *c, const struct line *l)
 {
-    size_t folder = c->h->files[c->index]->folder;
+    size_t folder = c->h->files[c->index].folder;
 
     if (l->revision < c->users.revision ||
         (l->revision == c->users.revision && folder != c->users_folder &&
@@ -219,10 +218,10 @@ int64_t chain_until(const struct chain *c)
     int64_t until = c->second;
 
     for (size_t i = 0; i < c->h->n_files; i++) {
-        const struct archive_file *f = &c->h->files[i]->f;
+        const struct archive_file *f = &c->h->files[i].f;
 
         if (!f->is_base && f->until > until &&
-            (is_end || !c->h->is_named || c->h->files[i]->is_named) &&
+            (is_end || !c->h->is_named || c->h->files[i].is_named) &&
             (point_equal(f->to, c->at) ||
              (f->is_old && f->to.revision == c->at.revision))) {
             until = f->until;

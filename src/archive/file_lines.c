@@ -116,6 +116,9 @@ bool file_lines_next(struct file_lines *l, struct line *out)
 {
     struct bytes text;
 
+    if (l->f->is_cut && point_equal(l->at, l->f->to)) {
+        return end_file(l, ERR_EOF);
+    }
     do {
         if (!next_text(l, &text)) {
             return false;

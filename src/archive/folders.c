@@ -127,6 +127,9 @@ static void end_folder(struct histories *all, size_t first_file)
     while (!are_neighbours(&all->folders[f->home], f)) {
         f->home++;
     }
+    for (size_t i = first_file; i < all->n_files; i++) {
+        all->files[i].home = f->home;
+    }
 }
 
 /* --- listing an archive --- */
@@ -159,9 +162,7 @@ static void add_folder(struct histories *all, size_t first, size_t end,
     size_t first_file = all->n_files;
 
     for (size_t i = first; i < end; i++) {
-        struct history_file file = {.folder = all->n_folders,
-                                    .history = NO_HISTORY,
-                                    .piece = all->n_files};
+        struct history_file file = {.folder = all->n_folders};
 
         if (archive_file_parse(entries[i].name, &file.f) &&
             file.f.is_old == is_old) {

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "src/archive/base.h"
+#include "src/archive/paths.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
@@ -35,8 +36,8 @@ static void choose_times(const struct histories *all, struct archive_history *h)
     uint64_t ends[2] = {0, 0};
 
     for (size_t i = 0; i < h->n_files; i++) {
-        const struct archive_file *f = &h->files[i]->f;
-        const struct history_folder *in = &all->folders[h->files[i]->folder];
+        const struct archive_file *f = &h->files[i].f;
+        const struct history_folder *in = &all->folders[h->files[i].folder];
         const struct corrections *c = &in->head.corrections;
         const struct corrections **best = &h->times[f->is_old];
 
@@ -76,20 +77,18 @@ static void add_facts(const struct histories *all, struct archive_history *h,
     struct archive_file *f = &file->f;
     /* An old folder begins with the times of changes in its parent. */
     bool is_late = head->began != 0 && head->parent.cluster[0] != '\0';
-    int64_t named = f->until;
 
+    file->seen = f->until;
     correct_name(h, f);
-    named = earlier_time(named, f->until);
+    file->seen = earlier_time(file->seen, f->until);
     h->cluster = head->cluster;
     h->name = head->name != NULL ? head->name : h->name;
     h->bytes += f->size > 0 ? (uint64_t)f->size : 0;
-    h->seen = named > h->seen ? named : h->seen;
-    int64_t began = earlier_time(earlier_time(f->since, named), head->began);
+    h->seen = file->seen > h->seen ? file->seen : h->seen;
+    int64_t began =
+        earlier_time(earlier_time(f->since, file->seen), head->began);
 
     h->began = earlier_time(h->began, is_late ? head->began : began);
-    h->alive = earlier_time(h->alive, f->is_old ? h->began : named);
-    h->started = earlier_time(
-        h->started, archive_folder_second(all->folders[file->folder].name));
     if (!f->is_base && f->to.revision == h->last->f.to.revision &&
         (f->is_old || h->last->f.is_old || f->to.sum == h->last->f.to.sum) &&
         f->until >= h->until) {
@@ -111,10 +110,10 @@ int64_t history_last_second(const struct archive_history *h, int64_t now)
 
 /* --- parents of histories --- */
 
-bool histories_is_ancestor(const struct histories *all, size_t h, size_t other)
+static bool is_ancestor(const struct histories *all, size_t h, size_t other)
 {
     while (other != NO_HISTORY && other != h) {
-        other = all->items[other].parent;
+        other = all->items[other].origin;
     }
     return other == h;
 }
@@ -141,7 +140,7 @@ static bool has_folder_named(const struct histories *all,
                              const struct archive_history *h, const char *name)
 {
     for (size_t i = 0; i < h->n_files; i++) {
-        const char *own = all->folders[h->files[i]->folder].name;
+        const char *own = all->folders[h->files[i].folder].name;
         const char *slash = strrchr(own, '/');
 
         if (strcmp(slash == NULL ? own : slash + 1, name) == 0) {
@@ -162,92 +161,18 @@ static size_t find_parent(struct histories *all, size_t child,
     for (size_t i = 0; i < all->n; i++) {
         const struct archive_history *h = &all->items[i];
 
-        if (strcmp(h->cluster, p->cluster) != 0 ||
-            histories_is_ancestor(all, child, i) ||
+        if (strcmp(h->cluster, p->cluster) != 0 || is_ancestor(all, child, i) ||
             (p->folder != NULL && !has_folder_named(all, h, p->folder))) {
             continue;
         }
         if (p->point.sum == 0) {
             found = n++ == 0 ? i : NO_HISTORY;
-        } else if (histories_have_point(all, i, p->point) &&
-                   (found == NO_HISTORY ||
-                    h->alive < all->items[found].alive)) {
+        } else if (found == NO_HISTORY &&
+                   histories_have_point(all, i, p->point)) {
             found = i;
         }
     }
     return found;
-}
-
-static void link_to(struct histories *all, size_t child,
-                    const struct head_parent *p)
-{
-    struct archive_history *h = &all->items[child];
-
-    if (h->parent == NO_HISTORY && p->cluster[0] != '\0') {
-        h->parent = find_parent(all, child, p);
-        h->shared = h->parent == NO_HISTORY ? (struct point){0} : p->point;
-        h->is_fork =
-            h->parent != NO_HISTORY && strcmp(p->cluster, h->cluster) == 0;
-    }
-}
-
-static bool has_base_at(const struct archive_history *h, struct point p)
-{
-    for (size_t i = 0; i < h->n_files; i++) {
-        if (h->files[i]->f.is_base && point_equal(h->files[i]->f.to, p)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Return whether a restored cluster has forked before its first change, and the
- * other history has the base that both need. */
-static bool shares_base(const struct histories *all,
-                        const struct archive_history *h)
-{
-    struct point p = h->first->f.from;
-    bool shares = false;
-
-    for (size_t i = 0; i < all->n; i++) {
-        shares |= strcmp(all->items[i].cluster, h->cluster) == 0 &&
-                  has_base_at(&all->items[i], p);
-    }
-    return shares && !history_begins_empty(h) && !has_base_at(h, p);
-}
-
-/* Copies of a new cluster were founded at the same time, although only one of
- * them may have files from before the first change. */
-static void share_founding(const struct histories *all,
-                           struct archive_history *h)
-{
-    for (const struct archive_history *it = all->items;
-         it < all->items + all->n; it++) {
-        if (point_equal(h->first->f.from, POINT_OF_NOTHING) &&
-            point_equal(it->first->f.from, POINT_OF_NOTHING) &&
-            strcmp(it->cluster, h->cluster) == 0) {
-            h->began = earlier_time(h->began, it->began);
-        }
-    }
-}
-
-/* Find the history from which `child` has forked, or else the one that a head
- * names as its parent. */
-static void link_parent(struct histories *all, size_t child)
-{
-    struct archive_history *h = &all->items[child];
-    struct head_parent fork = {.point = h->first->f.from};
-
-    if (fork.point.sum != 0 &&
-        (!point_is_first(fork.point) || shares_base(all, h))) {
-        memcpy(fork.cluster, h->cluster, sizeof(fork.cluster));
-        link_to(all, child, &fork);
-    }
-    for (size_t i = 0; i < h->n_files; i++) {
-        if (i == 0 || h->files[i]->folder != h->files[i - 1]->folder) {
-            link_to(all, child, &all->folders[h->files[i]->folder].head.parent);
-        }
-    }
 }
 
 /* Return whether a client may have written to the cluster since its restore. */
@@ -260,7 +185,7 @@ static bool has_writes(struct histories *all, const struct archive_history *h)
     uint64_t read = h->first->f.from.revision;
 
     for (size_t i = 0; !has && i < h->n_files; i++) {
-        const struct archive_file *f = &h->files[i]->f;
+        const struct archive_file *f = &h->files[i].f;
         struct file_lines l;
         struct line line;
 
@@ -279,33 +204,131 @@ static bool has_writes(struct histories *all, const struct archive_history *h)
     return has;
 }
 
-static size_t oldest_ancestor(const struct histories *all, size_t h)
+/* Find the parent that a head names, and whether `child` is a trial. */
+static void link_parent(struct histories *all, size_t child)
 {
-    while (all->items[h].parent != NO_HISTORY) {
-        h = all->items[h].parent;
+    struct archive_history *h = &all->items[child];
+    const struct head_parent *p = NULL;
+
+    for (size_t i = 0; h->parent == NO_HISTORY && i < h->n_files; i++) {
+        if (p != &all->folders[h->files[i].folder].head.parent) {
+            p = &all->folders[h->files[i].folder].head.parent;
+            h->parent =
+                p->cluster[0] == '\0' ? NO_HISTORY : find_parent(all, child, p);
+        }
     }
-    return h;
+    if (h->parent == NO_HISTORY) {
+        return;
+    }
+    const struct archive_history *parent = &all->items[h->parent];
+    struct point last = parent->last->f.to;
+
+    h->origin = h->parent;
+    h->shared = p->point;
+    h->is_fork = strcmp(p->cluster, h->cluster) == 0;
+    if (last.revision > p->point.revision ||
+        (last.sum != 0 && p->point.sum != 0 && last.sum != p->point.sum)) {
+        h->is_trial =
+            p->point.revision != 0 && !h->is_fork && !has_writes(all, h);
+    } else if (h->is_fork) { /* there is no other past */
+        h->began = earlier_time(h->began, parent->until);
+    }
+    h->left_revision = p->point.revision;
+    h->left_second = h->began;
 }
 
-bool histories_are_in_turn(const struct histories *all, size_t h, size_t next)
+/* --- histories beside each other --- */
+
+/* What a history has, and another one lacks. Unknown times are 0. */
+struct branch {
+    const struct history_file *first;
+    int64_t started; /* its first process began then, by its own clock */
+    int64_t alive;   /* a process has first written it by then */
+    int64_t seen;    /* and last */
+};
+
+/* Describe the files of `h` that `other` lacks. A shared file counts, too, if
+ * it shows a machine that had not changed by the time `after`. */
+static struct branch branch_of(const struct histories *all,
+                               const struct archive_history *h,
+                               const struct archive_history *other,
+                               int64_t after)
+{
+    struct branch b = {0};
+
+    for (const struct history_file *f = h->files; f < h->files + h->n_files;
+         f++) {
+        bool is_own = other->up_to[f->index] != WHOLE_FILE;
+
+        if (!f->f.is_cut && (is_own || (!f->f.is_base && f->seen > after))) {
+            b.first = b.first == NULL && is_own ? f : b.first;
+            b.started = earlier_time(
+                b.started, archive_folder_second(all->folders[f->folder].name));
+            b.alive = earlier_time(b.alive, f->f.is_old ? h->began : f->seen);
+            b.seen = f->seen > b.seen ? f->seen : b.seen;
+        }
+    }
+    return b;
+}
+
+/* Find the history that `fork` has left last, among those that were written
+ * before it. */
+static void link_fork(struct histories *all, size_t fork)
+{
+    struct archive_history *h = &all->items[fork];
+    uint64_t latest = 0;
+
+    for (size_t i = 0; i < all->n; i++) {
+        const struct archive_history *other = &all->items[i];
+
+        if (other->last->home != h->last->home || is_ancestor(all, fork, i)) {
+            continue;
+        }
+        struct branch own = branch_of(all, h, other, INT64_MAX);
+
+        if (own.first != NULL && own.first->f.from.revision > latest &&
+            branch_of(all, other, h, INT64_MAX).alive <= own.alive &&
+            histories_have_point(all, i, own.first->f.from)) {
+            h->origin = i;
+            h->left_revision = latest = own.first->f.from.revision;
+            h->left_second = earlier_time(own.first->f.since, own.alive);
+        }
+    }
+}
+
+static const struct archive_history *
+oldest_ancestor(const struct histories *all, const struct archive_history *h)
+{
+    return h->parent == NO_HISTORY
+               ? h
+               : oldest_ancestor(all, &all->items[h->parent]);
+}
+
+int64_t histories_replaced_at(const struct histories *all, size_t h,
+                              size_t next)
 {
     const struct archive_history *a = &all->items[h];
     const struct archive_history *b = &all->items[next];
-    const struct archive_history *x = &all->items[oldest_ancestor(all, h)];
-    const struct archive_history *y = &all->items[oldest_ancestor(all, next)];
+    const struct archive_history *x = oldest_ancestor(all, a);
+    const struct archive_history *y = oldest_ancestor(all, b);
+    struct branch early = branch_of(all, a, b, INT64_MAX);
+    struct branch late = branch_of(all, b, a, early.alive + HISTORY_OVERLAP_S);
 
     /* An old folder only shows that its machine has left its own parent. */
     if (b->last->f.is_old && (b->is_fork ? b->parent != h : x != y)) {
-        return false;
+        return 0;
     }
     /* A copy may have run for long before it could write its first file. */
-    if (strcmp(a->cluster, b->cluster) == 0 && b->started != 0 &&
-        a->seen > b->started + HISTORY_OVERLAP_S) {
-        return false;
-    }
-    return (x == y ||
-            (x->cluster[0] != '\0' && strcmp(x->cluster, y->cluster) == 0)) &&
-           b->alive > a->alive && a->seen <= b->alive + HISTORY_OVERLAP_S;
+    int64_t start = strcmp(a->cluster, b->cluster) == 0
+                        ? earlier_time(late.started, late.alive)
+                        : late.alive;
+    bool is_kin = x == y || (x->cluster[0] != '\0' &&
+                             strcmp(x->cluster, y->cluster) == 0);
+    bool is_later =
+        late.alive > early.alive || late.seen > early.seen + HISTORY_OVERLAP_S;
+
+    return is_kin && is_later && early.seen <= start + HISTORY_OVERLAP_S ? start
+                                                                         : 0;
 }
 
 /* --- the path of a history --- */
@@ -341,27 +364,21 @@ static char *path_of_history(const struct histories *all, size_t history)
     return path;
 }
 
-/* Mark the histories that end below the opened path. If none does, mark the one
- * that continues the files there. */
+/* If no history ends below the opened path, mark one that has its files. */
 static void mark_named(struct histories *all)
 {
-    const struct history_file *last = NULL;
-    bool has = false;
+    size_t found = NO_HISTORY;
 
-    for (size_t i = 0; i < all->n_files; i++) {
-        const struct history_file *f = &all->files[i];
-        struct archive_history *h = &all->items[f->history];
-
-        if (f->is_named) {
-            h->is_named |= f == h->last;
-            has |= f == h->last;
-            last = last == NULL || f->f.to.revision >= last->f.to.revision
-                       ? f
-                       : last;
+    for (size_t i = 0; i < all->n; i++) {
+        if (all->items[i].is_named) {
+            return;
         }
     }
-    if (!has && last != NULL) {
-        all->items[last->history].is_named = true;
+    for (size_t i = all->n_files; found == NO_HISTORY && i-- > 0;) {
+        if (all->files[i].is_named) {
+            found = paths_with(all, 0, &all->files[i], NO_HISTORY);
+            all->items[found].is_named = true;
+        }
     }
 }
 
@@ -383,30 +400,16 @@ static int find_histories(struct histories *all, struct errmsg *em)
 
         choose_times(all, h);
         for (size_t k = 0; k < h->n_files; k++) {
-            add_facts(all, h, h->files[k]);
+            add_facts(all, h, &h->files[k]);
         }
         h->dir = path_of_history(all, i);
+        h->left_second = h->began;
     }
     for (size_t i = 0; i < all->n; i++) {
-        share_founding(all, &all->items[i]);
         link_parent(all, i);
     }
     for (size_t i = 0; i < all->n; i++) {
-        struct archive_history *h = &all->items[i];
-
-        if (h->shared.revision == 0) {
-            continue;
-        }
-        const struct archive_history *parent = &all->items[h->parent];
-        struct point last = parent->last->f.to;
-
-        if (last.revision > h->shared.revision ||
-            (last.sum != 0 && h->shared.sum != 0 &&
-             last.sum != h->shared.sum)) {
-            h->is_trial = !h->is_fork && !has_writes(all, h);
-        } else if (h->is_fork) { /* there is no other past */
-            h->began = earlier_time(h->began, parent->until);
-        }
+        link_fork(all, i);
     }
     mark_named(all);
     return all->rc < 0 ? errmsg_text(em, all->rc, "%s", all->why.text) : 0;
@@ -487,9 +490,8 @@ void histories_release(struct histories *all)
         file_head_release(&all->folders[i].head);
         xfree(all->folders[i].name);
     }
-    for (size_t i = 0; i < all->n; i++) {
-        xfree(all->items[i].dir);
-        xfree(all->items[i].files);
+    while (all->n > 0) {
+        paths_remove(all, all->n - 1);
     }
     depot_close(all->owns_depot ? all->depot : NULL);
     depot_listing_release(&all->listing);

@@ -3,10 +3,12 @@
  * A history is one sequence of points (src/kv/point.h). Many processes write
  * it, each to a folder of its own. A cluster usually has one history. A copy of
  * a machine, or a machine that was set back, begins another one, which is
- * called a fork. A fork or a restored cluster continues a parent at one point.
+ * called a fork, and shares the earlier files. A restored cluster has only its
+ * own files, and continues a parent.
  *
  *   folders.c    lists the files, and reads the head of each folder
- *   grouping.c   decides to which history each file belongs
+ *   paths.c      proves by checksums which files lead to each end
+ *   grouping.c   joins them across gaps, and adds files of the old form
  *   histories.c  finds the times and the parent of each history
  *   spans.c      what can be restored, and descriptions for users */
 
@@ -18,6 +20,7 @@
 #include "src/os/time_text.h"
 
 #define NO_HISTORY SIZE_MAX
+#define WHOLE_FILE UINT64_MAX
 
 /* Clocks differ, so a process may seem to begin this number of seconds before
  * the previous one has ended. */
@@ -43,43 +46,52 @@ struct history_folder {
 };
 
 struct history_file {
-    struct archive_file f; /* histories_open corrects its times */
+    struct archive_file f; /* each history corrects the times in its copy */
     struct old_ends ends;
     bool is_named;
-    bool is_bad;    /* a base that cannot be used */
-    size_t folder;  /* index in histories.folders */
-    size_t history; /* index in histories.items */
-    /* Files with the same number are proven to have one history, by checksums
-     * or by their folder. A gap separates the pieces of a history. */
-    size_t piece;
+    bool is_bad;   /* a base that cannot be used */
+    size_t index;  /* in histories.files */
+    size_t folder; /* index in histories.folders */
+    size_t home;   /* that of its folder */
+    size_t strand; /* see paths.c */
+    int64_t seen;  /* a process has run until then; 0 if unknown */
 };
 
 struct archive_history {
-    char *dir;           /* path or URL that selects this history; owned */
-    const char *cluster; /* id; empty if unknown */
-    const char *name;    /* name of the cluster, or NULL */
-    struct history_file **files; /* sorted by `from`; the array is owned */
+    char *dir;                  /* path or URL that selects it; owned */
+    const char *cluster;        /* id; empty if unknown */
+    const char *name;           /* name of the cluster, or NULL */
+    struct history_file *files; /* copies, sorted by `from`; owned */
     size_t n_files;
+    size_t cap;
+    /* For each of histories.files: WHOLE_FILE, the revision at which this
+     * history cuts it, or 0. Owned. */
+    uint64_t *up_to;
     const struct history_file *first; /* its `from` is the first point */
     const struct history_file *last;  /* its `to` is the last point */
     /* Corrections for the times in the files of the new and the old form. */
     const struct corrections *times[2];
     uint64_t bytes;
 
-    size_t parent;       /* history that this one continues, or NO_HISTORY */
+    size_t parent;       /* history before the first point, or NO_HISTORY */
     struct point shared; /* last point that `parent` also has; 0 if unknown */
-    bool is_fork;        /* `parent` is a history of the same cluster */
+    bool is_fork; /* `parent` is of the same cluster, as in the old form */
     /* This restored cluster has had no writes, and its parent has later ones.
      */
     bool is_trial;
-    bool is_named; /* the opened path contains this history */
+    bool is_named;      /* the opened path contains this history */
+    bool is_across_gap; /* it may be a part of the named one */
+
+    /* The history from which it was forked or restored, or NO_HISTORY, and the
+     * revision and the time of that. */
+    size_t origin;
+    uint64_t left_revision;
+    int64_t left_second;
 
     /* Times; 0 if unknown. */
-    int64_t began;   /* earlier moments are not in this history */
-    int64_t alive;   /* a process has first written it by then */
-    int64_t started; /* its first process began then, by its own clock */
-    int64_t seen;    /* latest time in its names */
-    int64_t until;   /* all changes before this time are in the archive */
+    int64_t began; /* earlier moments are not in this history */
+    int64_t seen;  /* latest time in its names */
+    int64_t until; /* all changes before this time are in the archive */
     bool is_quiet; /* nothing has changed in the last seconds before `until` */
     bool has_rest; /* changes after the last point cannot be read */
 };
@@ -123,21 +135,15 @@ MUST_CHECK int histories_open_in(struct depot *d, const char *named,
                                  struct histories *out, struct errmsg *em);
 void histories_release(struct histories *all);
 
-/* Return whether `next` replaced `h`: both are from the same original cluster,
- * and `next` began after the end of `h`. Both are indexes in all->items. */
-bool histories_are_in_turn(const struct histories *all, size_t h, size_t next);
-
-/* Return whether `h` is `other` or one of its ancestors. */
-bool histories_is_ancestor(const struct histories *all, size_t h, size_t other);
+/* If `next` replaced `h`, return when it began to run, otherwise 0. Both
+ * must be from the same original cluster, and `next` must have begun after the
+ * end of `h`. They are indexes in all->items. */
+int64_t histories_replaced_at(const struct histories *all, size_t h,
+                              size_t next);
 
 /* Return whether a file of the history leads through the point `p`. */
 bool histories_have_point(struct histories *all, size_t history,
                           struct point p);
-
-/* Like histories_have_point, but the file must be in one piece with a file
- * below the opened path. The history must have such a file. */
-bool histories_prove_point(struct histories *all, size_t history,
-                           struct point p);
 
 /* Return whether the state at the first point of `h` is known to be that of its
  * parent at h->shared. Without a checksum, this is only known of the keys. */
@@ -172,7 +178,7 @@ MUST_CHECK int histories_read_base(struct histories *all,
 
 /* Return the index of the first file that begins at `revision` or later.
  * `files` are sorted by `from`. */
-size_t history_files_find(struct history_file *const *files, size_t n,
+size_t history_files_find(const struct history_file *files, size_t n,
                           uint64_t revision);
 
 /* --- the steps of histories_open --- */
@@ -181,7 +187,7 @@ size_t history_files_find(struct history_file *const *files, size_t n,
 MUST_CHECK int histories_list(struct histories *all, const char *named,
                               struct errmsg *em);
 
-/* Fill all->items, and set the history of each file. */
+/* Sort all->files, and fill all->items with their copies. */
 void histories_group(struct histories *all);
 
 #endif /* SRC_ARCHIVE_HISTORIES_H */

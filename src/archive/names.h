@@ -25,6 +25,7 @@ struct archive_file {
     int64_t size;     /* as in struct depot_entry */
     bool is_base;
     bool is_old;       /* the file has the old form */
+    bool is_cut;       /* `to` was moved to a point within the file */
     uint64_t number;   /* counts the files that were written to the folder */
     struct point from; /* the point before the first line */
     struct point to;   /* the point after the last line; `from` for a base */

@@ -12,17 +12,9 @@ struct ageing {
     size_t own; /* history of this process */
     uint64_t keep_s;
     int64_t now;
-    size_t *left; /* for each folder, the number of files that stay */
+    bool *stays; /* for each of all.files: a history keeps it */
     struct depot_listing *out;
 };
-
-static void add_old_name(struct ageing *a, char *name, int64_t size)
-{
-    struct depot_listing *l = a->out;
-
-    l->items = xgrow(l->items, &l->cap, l->n + 1, sizeof(*l->items));
-    l->items[l->n++] = (struct depot_entry){name, size};
-}
 
 /* Return for how many seconds a file is to be kept. The old form has not
  * recorded this, so only its own cluster knows it. */
@@ -50,18 +42,18 @@ static bool is_in_section(const struct history_file *f, uint64_t from,
 }
 
 /* If the section was over at `second`, and its periods have passed since, let
- * its files go. Otherwise mark them in `stays`. */
+ * its files go. Otherwise mark them in a->stays. */
 static void judge_section(const struct ageing *a,
                           const struct archive_history *h, uint64_t from,
-                          uint64_t end, int64_t second, bool *stays)
+                          uint64_t end, int64_t second)
 {
     uint64_t period = 0;
 
     for (size_t i = 0; i < h->n_files; i++) {
-        if (is_in_section(h->files[i], from, end)) {
-            const struct archive_file *f = &h->files[i]->f;
+        if (is_in_section(&h->files[i], from, end)) {
+            const struct archive_file *f = &h->files[i].f;
 
-            period = max_u64(period, period_of(a, h->files[i]));
+            period = max_u64(period, period_of(a, &h->files[i]));
             /* A copy of a machine may have stayed in this section. */
             if (second != 0 && f->to.revision < end && f->until > second) {
                 second = f->until;
@@ -69,116 +61,89 @@ static void judge_section(const struct ageing *a,
         }
     }
     for (size_t i = 0; i < h->n_files; i++) {
-        stays[i] |= is_in_section(h->files[i], from, end) &&
-                    !has_passed(a, second, period);
+        a->stays[h->files[i].index] |= is_in_section(&h->files[i], from, end) &&
+                                       !has_passed(a, second, period);
     }
 }
 
-/* Return whether a history needs no other one for the states of its
- * period: it has a base that is old enough. */
-static bool stands_alone(const struct ageing *a,
-                         const struct archive_history *h)
-{
-    for (size_t i = 0; i < h->n_files; i++) {
-        if (h->files[i]->f.is_base && h->files[i]->f.size > 0 &&
-            (!h->is_fork ||
-             has_passed(a, h->files[i]->f.until, period_of(a, h->first)))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Return up to which revision forks are read through a history, or 0. */
-static uint64_t needed_up_to(const struct ageing *a, size_t history)
-{
-    const struct archive_history *items = a->all.items;
-    uint64_t needed = 0;
-
-    for (size_t i = 0; i < a->all.n; i++) {
-        const struct archive_history *h = &items[i];
-
-        if (i == history || !h->is_fork ||
-            !histories_is_ancestor(&a->all, history, i) || stands_alone(a, h) ||
-            has_passed(a, h->seen, period_of(a, h->last))) {
-            continue;
-        }
-        while (h->parent != history) {
-            h = &items[h->parent];
-        }
-        needed = max_u64(needed, h->shared.revision == 0 ? UINT64_MAX
-                                                         : h->shared.revision);
-    }
-    return needed;
-}
-
-static void judge_history(struct ageing *a, size_t history)
+/* Mark the files that a history keeps. */
+static void judge_history(const struct ageing *a, size_t history)
 {
     const struct archive_history *h = &a->all.items[history];
-    bool *stays = xcalloc(h->n_files, sizeof(*stays));
-    uint64_t needed = needed_up_to(a, history);
     bool has_ended =
         history != a->own && has_passed(a, h->seen, HISTORY_SILENCE_S);
     uint64_t from = 0;
 
     for (size_t i = 0; i < h->n_files; i++) {
-        const struct archive_file *f = &h->files[i]->f;
+        const struct archive_file *f = &h->files[i].f;
 
-        stays[i] |= needed != 0 && f->from.revision <= needed;
         if (f->is_base && f->size > 0 && f->to.revision > from) {
-            judge_section(a, h, from, f->to.revision, f->until, stays);
+            judge_section(a, h, from, f->to.revision, f->until);
             from = f->to.revision;
         }
     }
-    judge_section(a, h, from, UINT64_MAX, has_ended ? h->seen : 0, stays);
-    for (size_t i = 0; i < h->n_files; i++) {
-        const struct archive_file *f = &h->files[i]->f;
-
-        /* A base from before a fork serves both histories. */
-        if (!stays[i] && (history == a->own || !f->is_base ||
-                          !histories_have_point(&a->all, a->own, f->to))) {
-            add_old_name(a, xstrdup(f->name), f->size);
-            a->left[h->files[i]->folder]--;
-        }
-    }
-    xfree(stays);
+    judge_section(a, h, from, UINT64_MAX, has_ended ? h->seen : 0);
 }
 
-/* Return whether a history is the own one or an ancestor, or a fork of the own
- * cluster. Clusters that were restored from the same state share their id, but
- * not their first point. */
-static bool is_related(const struct ageing *a, size_t history)
+/* Return whether `h` is of the cluster of `own`, or of one of its ancestors.
+ * Clusters that were restored from the same state share their id, but not
+ * their first point. */
+static bool is_related(const struct histories *all,
+                       const struct archive_history *h,
+                       const struct archive_history *own)
 {
-    const struct archive_history *h = &a->all.items[history];
+    struct point first = h->first->f.from;
 
-    return histories_is_ancestor(&a->all, history, a->own) ||
-           (strcmp(h->cluster, a->all.items[a->own].cluster) == 0 &&
-            (h->is_fork ? is_related(a, h->parent)
-                        : !point_is_first(h->first->f.from)));
+    if (strcmp(h->cluster, own->cluster) == 0 &&
+        (h == own || h->is_across_gap || !point_is_first(first) ||
+         point_equal(first, own->first->f.from))) {
+        return true;
+    }
+    return own->parent != NO_HISTORY &&
+           is_related(all, h, &all->items[own->parent]);
+}
+
+static void add_old_name(const struct ageing *a, char *name, int64_t size)
+{
+    struct depot_listing *l = a->out;
+
+    l->items = xgrow(l->items, &l->cap, l->n + 1, sizeof(*l->items));
+    l->items[l->n++] = (struct depot_entry){name, size};
 }
 
 static void judge_all(struct ageing *a)
 {
-    bool is_alone = stands_alone(a, &a->all.items[a->own]);
+    const struct histories *all = &a->all;
+    const struct archive_history *own = &all->items[a->own];
+    bool *is_left = xcalloc(all->n_folders, sizeof(*is_left));
+    bool has_base = false; /* until then, it needs its parent */
 
-    a->left = xcalloc(a->all.n_folders, sizeof(*a->left));
-    for (size_t i = 0; i < a->all.n_files; i++) {
-        a->left[a->all.files[i].folder]++;
+    for (size_t i = 0; i < own->n_files; i++) {
+        has_base |= own->files[i].f.is_base && own->files[i].f.size > 0;
     }
-    for (size_t i = 0; i < a->all.n; i++) {
-        if (i == a->own || (is_alone && is_related(a, i))) {
+    a->stays = xcalloc(all->n_files, sizeof(*a->stays));
+    for (size_t i = 0; i < all->n; i++) {
+        if (i == a->own || (has_base && is_related(all, &all->items[i], own))) {
             judge_history(a, i);
+        } else {
+            judge_section(a, &all->items[i], 0, UINT64_MAX, 0);
         }
     }
-    for (size_t i = 0; i < a->all.n_folders; i++) {
-        const struct history_folder *f = &a->all.folders[i];
-
-        if (f->is_old && a->left[i] == 0) {
-            add_old_name(a, vfs_join(f->name, "times.json"), 0);
-            add_old_name(a, vfs_join(f->name, "about.json"), 0);
+    for (size_t i = 0; i < all->n_files; i++) {
+        is_left[all->files[i].folder] |= a->stays[i];
+        if (!a->stays[i]) {
+            add_old_name(a, xstrdup(all->files[i].f.name),
+                         all->files[i].f.size);
         }
     }
-    xfree(a->left);
+    for (size_t i = 0; i < all->n_folders; i++) {
+        if (all->folders[i].is_old && !is_left[i]) {
+            add_old_name(a, vfs_join(all->folders[i].name, "times.json"), 0);
+            add_old_name(a, vfs_join(all->folders[i].name, "about.json"), 0);
+        }
+    }
+    xfree(a->stays);
+    xfree(is_left);
 }
 
 int archive_old_files(struct depot *d, const char *folder, uint64_t keep_s,

@@ -7,6 +7,7 @@
 
 #include "src/archive/replay.h"
 #include "src/base/alloc.h"
+#include "src/base/bounds.h"
 #include "src/base/text.h"
 
 /* --- the histories that have a moment --- */
@@ -31,13 +32,13 @@ static bool is_earlier(const struct reading *r, const struct archive_history *h)
 static bool is_preferred(const struct reading *r, size_t j, size_t i)
 {
     const struct archive_history *items = r->all->items;
-    bool is_later = histories_are_in_turn(r->all, i, j);
+    bool is_later = histories_replaced_at(r->all, i, j) != 0;
     bool is_before =
         r->at.second != 0 && r->at.second <= items[is_later ? i : j].until;
 
     return is_later ? !is_before
-                    : is_before && r->at.second <= items[i].alive &&
-                          histories_are_in_turn(r->all, j, i);
+                    : is_before &&
+                          r->at.second <= histories_replaced_at(r->all, j, i);
 }
 
 /* Set may[i] for the histories in `from` that may be meant, and return their
@@ -58,7 +59,7 @@ static size_t pick(const struct reading *r, const bool *from, bool trials,
         may[i] = fits[i];
         for (size_t j = 0; j < r->all->n && may[i] && r->at.revision == 0;
              j++) {
-            may[i] = !fits[j] || !is_preferred(r, j, i);
+            may[i] = j == i || !fits[j] || !is_preferred(r, j, i);
         }
         n += may[i];
     }
@@ -78,8 +79,8 @@ static bool lasts(const struct reading *r, const bool *may)
     return false;
 }
 
-/* Replace each history in `from` by its parent, if r->at is before the history
- * began. Returns false if none remains. */
+/* Replace each history in `from` by those that it may continue, if r->at is
+ * before it began. Returns false if none remains. */
 static bool go_up(const struct reading *r, bool *from)
 {
     bool *parents = xcalloc(r->all->n, sizeof(*parents));
@@ -88,8 +89,14 @@ static bool go_up(const struct reading *r, bool *from)
     for (size_t i = 0; i < r->all->n; i++) {
         const struct archive_history *h = &r->all->items[i];
 
-        if (from[i] && h->parent != NO_HISTORY && is_earlier(r, h)) {
-            parents[h->parent] = has = true;
+        if (!from[i] || h->parent == NO_HISTORY || !is_earlier(r, h)) {
+            continue;
+        }
+        parents[h->parent] = has = true;
+        for (size_t k = 0; k < r->all->n; k++) {
+            parents[k] |= r->all->items[k].last->home ==
+                              r->all->items[h->parent].last->home &&
+                          histories_have_point(r->all, k, h->shared);
         }
     }
     memcpy(from, parents, r->all->n * sizeof(*from));
@@ -173,8 +180,7 @@ static int read_parents(struct reading *r, struct errmsg *em)
 
     r->at = (struct archive_moment){.second = h->began};
     r->stop = (struct point){0};
-    if (h->shared.revision != 0 &&
-        (r->q->skips_lost || (h->is_fork && h->shared.sum != 0))) {
+    if (h->shared.revision != 0 && r->q->skips_lost) {
         r->at = (struct archive_moment){.revision = h->shared.revision};
         r->stop = h->shared;
     }
@@ -189,21 +195,14 @@ static int read_parents(struct reading *r, struct errmsg *em)
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* If the user has named a folder, check that its machine had the state that was
- * read. That is unknown across a gap, and before a fork began. */
+/* If the user has named an old folder, check that its machine had the state
+ * that was read. That is unknown before the folder began. */
 static int check_past(const struct reading *r, struct errmsg *em)
 {
     const struct archive_history *items = r->all->items;
-    struct point p = {r->out->revision, r->out->sum};
 
-    if (r->q->cb != NULL) {
+    if (r->q->cb != NULL || reading_history(r)->is_named) {
         return 0;
-    }
-    if (reading_history(r)->is_named) {
-        return p.sum == 0 || r->q->own.cluster != NULL ||
-                       histories_prove_point(r->all, r->history, p)
-                   ? 0
-                   : reading_refuse_gap(r, em);
     }
     for (size_t i = 0; r->at.second != 0 && i < r->all->n; i++) {
         size_t next = items[i].is_named ? i : NO_HISTORY;
@@ -231,7 +230,7 @@ static void leave_out(struct archive_later *later,
     *later =
         (struct archive_later){last - revision, last, h->seen, xstrdup(h->dir)};
     for (size_t i = 0; i < h->n_files; i++) {
-        const struct archive_file *f = &h->files[i]->f;
+        const struct archive_file *f = &h->files[i].f;
 
         if (f->to.revision == last && f->until != 0 &&
             f->until < later->second) {
@@ -253,11 +252,16 @@ static void describe(const struct reading *r)
     leave_out(&out->later, h, out->revision);
     for (size_t i = 0; i < r->all->n; i++) {
         out->bytes += items[i].bytes;
-        if (items[i].parent != r->history) {
+        if (items[i].is_across_gap) {
+            leave_out(&out->later, &items[i], out->revision);
+        }
+        if (items[i].origin != r->history) {
             continue;
         }
         if (!items[i].is_trial) {
-            leave_out(&out->later, &items[i], items[i].first->f.from.revision);
+            leave_out(&out->later, &items[i],
+                      max_u64(items[i].first->f.from.revision,
+                              items[i].left_revision));
         } else if (items[i].is_named && r->at.second == 0 &&
                    r->at.revision == 0) {
             (void)buf_printf(&out->notes,
@@ -266,8 +270,8 @@ static void describe(const struct reading *r)
                              items[i].dir);
         }
     }
-    if (h->parent != NO_HISTORY) {
-        leave_out(&out->later, &items[h->parent], h->shared.revision);
+    if (h->origin != NO_HISTORY) {
+        leave_out(&out->later, &items[h->origin], h->left_revision);
     }
 }
 
@@ -281,10 +285,10 @@ static struct point quiet_point(const struct reading *r)
 
     for (size_t i = 0; i < h->n_files && r->q->cb == NULL && r->at.second != 0;
          i++) {
-        const struct archive_file *f = &h->files[i]->f;
+        const struct archive_file *f = &h->files[i].f;
 
-        has_others |= !h->files[i]->is_named;
-        if (h->files[i]->is_named && !f->is_base &&
+        has_others |= !h->files[i].is_named;
+        if (h->files[i].is_named && !f->is_base &&
             point_equal(f->from, f->to) && f->since < r->at.second &&
             r->at.second <= f->until) {
             p = f->to;
@@ -312,6 +316,32 @@ static int read_history(struct reading *r, struct errmsg *em)
     return rc;
 }
 
+/* Return whether these histories have the same state at r->at, because that is
+ * from before their fork. */
+static bool agree(const struct reading *r, const bool *may)
+{
+    const struct archive_history *first = reading_history(r);
+    struct point p = {0};
+    bool is = r->at.second != 0 || r->at.revision != 0;
+
+    for (size_t i = 0; i < r->all->n; i++) {
+        is &= !may[i] || r->all->items[i].last->home == first->last->home;
+    }
+    for (size_t i = r->history; is && i < r->all->n; i++) {
+        struct archive_state s;
+
+        if (may[i]) {
+            is = reading_restore(r, i, &r->at, (struct point){0}, &s) &&
+                 !r->all->items[i].last->f.is_old &&
+                 (i == r->history ||
+                  point_equal(p, (struct point){s.revision, s.sum}));
+            p = (struct point){s.revision, s.sum};
+            archive_state_release(&s);
+        }
+    }
+    return is;
+}
+
 static int read_moment(struct reading *r, struct errmsg *em)
 {
     int rc = r->q->own.cluster == NULL ? 0 : name_own(r, em);
@@ -324,12 +354,15 @@ static int read_moment(struct reading *r, struct errmsg *em)
     if (r->all->unread != NULL && (r->q->own.cluster == NULL || rc < 0)) {
         rc = reading_refuse_unread(r, em);
     } else if (rc == 0) {
-        rc = n == 0  ? reading_refuse_all(r, em)
-             : n > 1 ? reading_refuse_choice(r, may, n, em)
-                     : read_history(r, em);
+        rc = n == 0                    ? reading_refuse_all(r, em)
+             : n > 1 && !agree(r, may) ? reading_refuse_choice(r, may, n, em)
+                                       : read_history(r, em);
     }
     xfree(may);
-    return rc;
+    return n <= 1 && r->q->cb == NULL && r->q->own.cluster == NULL &&
+                   r->all->unread == NULL
+               ? reading_check_gap(r, rc, em)
+               : rc;
 }
 
 static bool has_named(const struct histories *all)

@@ -123,28 +123,18 @@ static bool is_base_before(const struct reading *r,
             b->f.to.revision < r->stop.revision + (r->q->cb == NULL));
 }
 
-/* Find the newest base before `at`, or return NULL. It may be in another
- * history of the cluster, if it is from before the two have forked. */
+/* Find the newest base before `at`, or return NULL. */
 static struct history_file *newest_base(const struct reading *r,
                                         const struct archive_moment *at)
 {
     const struct archive_history *h = reading_history(r);
-    struct history_file *best = NULL;
 
-    for (size_t i = h->n_files; best == NULL && i-- > 0;) {
-        best = is_base_before(r, h->files[i], at) ? h->files[i] : NULL;
-    }
-    for (size_t i = r->all->n_files; r->q->cb == NULL && i-- > 0;) {
-        struct history_file *b = &r->all->files[i];
-
-        if (b->history != r->history && is_base_before(r, b, at) &&
-            (best == NULL || b->f.to.revision > best->f.to.revision) &&
-            strcmp(r->all->items[b->history].cluster, h->cluster) == 0 &&
-            histories_have_point(r->all, r->history, b->f.to)) {
-            best = b;
+    for (size_t i = h->n_files; i-- > 0;) {
+        if (is_base_before(r, &h->files[i], at)) {
+            return &h->files[i];
         }
     }
-    return best;
+    return NULL;
 }
 
 /* Find the oldest base from `revision` on and before r->at, or return NULL. */
@@ -155,8 +145,8 @@ static struct history_file *oldest_base(const struct reading *r,
 
     for (size_t i = history_files_find(h->files, h->n_files, revision);
          i < h->n_files; i++) {
-        if (is_base_before(r, h->files[i], &r->at)) {
-            return h->files[i];
+        if (is_base_before(r, &h->files[i], &r->at)) {
+            return &h->files[i];
         }
     }
     return NULL;
@@ -294,7 +284,7 @@ static void apply_event(struct reading *r, const struct line *l,
         chain_reject(&r->lines);
         return;
     }
-    r->source = reading_history(r)->files[r->lines.index];
+    r->source = &reading_history(r)->files[r->lines.index];
     if (is_doubtful) {
         add_doubt(&r->at_doubt, l);
     } else if (order == BEFORE) {
@@ -360,7 +350,7 @@ static void take_users_of_others(struct reading *r)
     uint64_t revision = r->out->revision;
 
     for (size_t i = 0; i < h->n_files; i++) {
-        const struct archive_file *f = &h->files[i]->f;
+        const struct archive_file *f = &h->files[i].f;
         struct file_lines lines;
         struct line l;
 

@@ -97,9 +97,9 @@ int reading_refuse_choice(const struct reading *r, const bool *may, size_t n,
 int reading_refuse_past(const struct reading *r, size_t next,
                         struct errmsg *em);
 
-/* A gap separates the state that was read from the folder that the user has
- * named. */
-int reading_refuse_gap(const struct reading *r, struct errmsg *em);
+/* The user has named a folder, but only another one has the moment, across a
+ * gap. Otherwise returns `rc`, the result of reading r->history. */
+int reading_check_gap(const struct reading *r, int rc, struct errmsg *em);
 
 /* The user may have meant a cluster whose files this process cannot read. */
 int reading_refuse_unread(const struct reading *r, struct errmsg *em);

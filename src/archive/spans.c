@@ -23,15 +23,15 @@ void spans_release(struct archive_spans *s)
 static size_t add_span(const struct archive_history *h, size_t i,
                        struct archive_spans *out)
 {
-    struct archive_span span = {.last = h->files[i]->f.from.revision};
+    struct archive_span span = {.last = h->files[i].f.from.revision};
 
     /* Only the first state is known without a base. */
     if (i == 0 && (history_begins_empty(h) || history_joins_parent(h, true))) {
         span = (struct archive_span){max_u64(span.last, 1), span.last, h->began,
                                      0};
     }
-    for (; i < h->n_files && h->files[i]->f.from.revision <= span.last; i++) {
-        const struct archive_file *f = &h->files[i]->f;
+    for (; i < h->n_files && h->files[i].f.from.revision <= span.last; i++) {
+        const struct archive_file *f = &h->files[i].f;
 
         if (f->is_base && span.first == 0) {
             span.first = f->to.revision;
@@ -85,7 +85,7 @@ const struct file_head *histories_next_member(const struct histories *all,
     const struct file_head *next = NULL;
 
     for (size_t i = h->n_files; i-- > 0;) {
-        const struct file_head *head = &all->folders[h->files[i]->folder].head;
+        const struct file_head *head = &all->folders[h->files[i].folder].head;
 
         if (head->urls != NULL && head->member > id &&
             (next == NULL || head->member < next->member)) {
@@ -112,7 +112,7 @@ static void print_last(struct histories *all, const struct archive_history *h,
     size_t start = b->len;
 
     for (size_t i = h->n_files; b->len == start && i-- > 0;) {
-        const struct archive_file *f = &h->files[i]->f;
+        const struct archive_file *f = &h->files[i].f;
         struct file_lines lines;
         struct line l;
 
@@ -145,7 +145,7 @@ void histories_print(struct histories *all, size_t history,
     (void)buf_append_str(b, h->name == NULL ? "cluster" : h->name);
     histories_print_members(all, history, b);
     (void)buf_printf(b, " from %s to %s, revision %" PRIu64,
-                     time_text_print_in(h->began, zone, from),
+                     time_text_print_in(h->left_second, zone, from),
                      time_text_print_in(h->seen, zone, to),
                      h->last->f.to.revision);
     /* Only their changes tell the histories of one cluster apart. */
@@ -167,10 +167,10 @@ void histories_verify(struct histories *all, size_t history,
         struct file_lines l = {0};
         struct line line;
 
-        if (h->files[i]->f.is_base) {
-            l.rc = histories_read_base(all, h->files[i], store, &l.why);
+        if (h->files[i].f.is_base) {
+            l.rc = histories_read_base(all, &h->files[i], store, &l.why);
         } else {
-            file_lines_open(&l, all->depot, &h->files[i]->f);
+            file_lines_open(&l, all->depot, &h->files[i].f);
             while (file_lines_next(&l, &line)) {
             }
             file_lines_close(&l);

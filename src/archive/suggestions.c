@@ -208,27 +208,41 @@ int reading_refuse_past(const struct reading *r, size_t next, struct errmsg *em)
         own->dir, own->shared.revision, h->dir);
 }
 
-int reading_refuse_gap(const struct reading *r, struct errmsg *em)
+int reading_check_gap(const struct reading *r, int rc, struct errmsg *em)
 {
     const struct archive_history *h = reading_history(r);
-    struct archive_moment end = {0};
+    struct archive_moment end = {.revision = h->last->f.to.revision};
+    bool is_last = r->at.second == 0 && r->at.revision == 0;
+    bool has = false;
 
-    for (size_t i = 0; i < h->n_files; i++) {
-        if (h->files[i]->is_named) {
-            end.revision = max_u64(end.revision, h->files[i]->f.to.revision);
+    for (size_t i = 0; !has && i < r->all->n; i++) {
+        struct archive_state s = {0};
+
+        has = h->is_named && r->all->items[i].is_across_gap &&
+              (rc == ERR_NOT_FOUND || is_last) &&
+              reading_restore(r, i, &r->at, (struct point){0}, &s) &&
+              (rc < 0 || s.revision > r->out->revision);
+        if (has) {
+            if (rc == 0) {
+                add_choice(
+                    r, r->q->dir, end,
+                    xasprintf(
+                        "the last state of this process, revision %" PRIu64,
+                        end.revision));
+            }
+            add_choice(
+                r, s.folder, r->q->at,
+                xasprintf("the state of another process, revision %" PRIu64,
+                          s.revision));
+            rc = errmsg_text(
+                em, ERR_NOT_FOUND,
+                "%s does not have this moment; after a gap, it is unknown "
+                "whether %s has the same history",
+                r->q->dir, s.folder);
         }
+        archive_state_release(&s);
     }
-    add_choice(r, r->q->dir, end,
-               xasprintf("the last state of this process, revision %" PRIu64,
-                         end.revision));
-    add_choice(r, r->out->folder, r->q->at,
-               xasprintf("the state of another process, revision %" PRIu64,
-                         r->out->revision));
-    return errmsg_text(
-        em, ERR_NOT_FOUND,
-        "%s does not have this moment; after a gap, it is unknown "
-        "whether %s has the same history",
-        r->q->dir, r->out->folder);
+    return rc;
 }
 
 int reading_refuse_unread(const struct reading *r, struct errmsg *em)

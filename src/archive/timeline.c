@@ -186,11 +186,11 @@ static const struct archive_file *read_next_base(struct loading *l,
 
     for (size_t i = history_files_find(h->files, h->n_files, revision + 1);
          i < h->n_files; i++) {
-        if (!h->files[i]->f.is_base) {
+        if (!h->files[i].f.is_base) {
             continue;
         }
-        if (histories_read_base(&l->all, h->files[i], store, &em) == 0) {
-            return &h->files[i]->f;
+        if (histories_read_base(&l->all, &h->files[i], store, &em) == 0) {
+            return &h->files[i].f;
         }
         (void)buf_printf(&l->out->notes, "%s\n", em.text);
     }
@@ -256,15 +256,17 @@ static void load_with_parents(struct loading *l, size_t history, uint64_t last)
     uint64_t shared = h->shared.revision != 0 ? h->shared.revision : UINT64_MAX;
 
     if (h->parent != NO_HISTORY) {
-        const struct archive_history *parent = &l->all.items[h->parent];
-
         load_with_parents(l, h->parent, shared);
-        if (parent->last->f.to.revision > shared) {
+    }
+    if (h->left_revision != 0) {
+        const struct archive_history *origin = &l->all.items[h->origin];
+
+        if (origin->last->f.to.revision > h->left_revision) {
             (void)buf_printf(&l->out->notes,
                              "the changes in %s after revision %" PRIu64
                              " are left out, because %s continues from this "
                              "revision\n",
-                             parent->dir, shared, h->dir);
+                             origin->dir, h->left_revision, h->dir);
         }
     }
     if (!l->is_over) {
@@ -280,9 +282,9 @@ static size_t find_next(const struct loading *l, size_t history)
     size_t next = NO_HISTORY;
 
     for (size_t i = 0; i < l->all.n; i++) {
-        if (items[i].parent == history && !items[i].is_trial &&
-            items[i].shared.revision >= max_u64(l->q->revision, 1) &&
-            histories_are_in_turn(&l->all, history, i) &&
+        if (items[i].origin == history && !items[i].is_trial &&
+            items[i].left_revision >= max_u64(l->q->revision, 1) &&
+            histories_replaced_at(&l->all, history, i) != 0 &&
             (next == NO_HISTORY || items[i].seen > items[next].seen)) {
             next = i;
         }

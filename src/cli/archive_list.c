@@ -41,10 +41,10 @@ static void put_text(struct buf *b, const struct entry *e)
                      h->cluster[0] == '\0' ? "" : " ", h->cluster);
     histories_print_members(e->all, e->index, b);
     (void)buf_append_byte(b, '\n');
-    if (h->parent != NO_HISTORY) {
+    if (h->origin != NO_HISTORY) {
         (void)buf_printf(b, "  made from %s, began at %s%s\n",
-                         e->all->items[h->parent].dir,
-                         print_time(h->began, time),
+                         e->all->items[h->origin].dir,
+                         print_time(h->left_second, time),
                          h->is_trial ? ", without writes since then" : "");
     }
     buf_init(&times, BUF_UNLIMITED);
@@ -139,10 +139,10 @@ static void put_json(struct buf *b, const struct entry *e)
         f = histories_next_member(e->all, e->index, f->member);
     }
     (void)buf_append_byte(b, ']');
-    if (h->parent != NO_HISTORY) {
-        put_member(b, "parent", e->all->items[h->parent].dir);
+    if (h->origin != NO_HISTORY) {
+        put_member(b, "parent", e->all->items[h->origin].dir);
     }
-    put_time(b, "began", h->began);
+    put_time(b, "began", h->left_second);
     put_spans(b, &e->spans);
     if (e->has_last) {
         (void)buf_printf(b, ",\"revision\":%" PRIu64 ",\"keys\":%zu",
@@ -163,8 +163,8 @@ static size_t nth_begun(const struct histories *all, size_t n)
         size_t before = 0;
 
         for (size_t j = 0; j < all->n; j++) {
-            before += all->items[j].began < all->items[i].began ||
-                      (j < i && all->items[j].began == all->items[i].began);
+            before +=
+                all->items[j].left_second < all->items[i].left_second + (j < i);
         }
         if (before == n) {
             return i;

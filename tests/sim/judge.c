@@ -264,6 +264,22 @@ static void check_trial(const struct reading *r, struct judge_state found)
 
 /* --- refusals --- */
 
+/* Return whether the refusal offers a last state that is after `end`. */
+static bool offers_later(const struct reading *r, struct point end)
+{
+    bool has = false;
+
+    for (size_t i = 0; !has && i < r->got->n_choices; i++) {
+        struct archive_state other;
+
+        has = place_read_choice(r->place, &r->got->choices[i], r->at, &other) ==
+                  0 &&
+              other.revision >= end.revision && other.sum != end.sum;
+        archive_state_release(&other);
+    }
+    return has;
+}
+
 /* Return whether the history of the folder that ends with `f` must return the
  * moment. A moment after the end of the folder may be in several histories. */
 static bool is_due(const struct reading *r, const struct place_file *f)
@@ -275,13 +291,8 @@ static bool is_due(const struct reading *r, const struct place_file *f)
         return false;
     }
     /* The last state may be behind a gap, and thus of another machine. */
-    if (is_last(at) && r->got->store != NULL &&
-        r->got->revision >= f->f.to.revision) {
-        struct point end = place_follow(r->place, &s, f)->f.to;
-
-        if (r->got->revision >= end.revision && r->got->sum != end.sum) {
-            return false;
-        }
+    if (is_last(at) && offers_later(r, place_follow(r->place, &s, f)->f.to)) {
+        return false;
     }
     /* Writers must not delete what a moment in their period needs. */
     if (!r->place->has_lost_files &&

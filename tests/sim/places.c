@@ -369,6 +369,16 @@ int place_read(struct place *p, const struct archive_query *q,
     return rc;
 }
 
+int place_read_choice(struct place *p, const struct archive_choice *choice,
+                      const struct archive_moment *at,
+                      struct archive_state *out)
+{
+    const char *dir = choice->dir + strlen(place_location(p));
+    struct archive_query q = {.dir = *dir == '/' ? dir + 1 : NULL, .at = *at};
+
+    return place_read(p, &q, out, NULL);
+}
+
 bool place_offers(struct place *p, const struct archive_moment *at,
                   const struct archive_state *refusal)
 {
@@ -376,12 +386,9 @@ bool place_offers(struct place *p, const struct archive_moment *at,
 
     for (size_t i = 0; i < refusal->n_choices && p->has_lost_files && !has;
          i++) {
-        const char *dir = refusal->choices[i].dir + strlen(place_location(p));
-        struct archive_query q = {.dir = *dir == '/' ? dir + 1 : NULL,
-                                  .at = *at};
         struct archive_state got;
 
-        has = place_read(p, &q, &got, NULL) == 0;
+        has = place_read_choice(p, &refusal->choices[i], at, &got) == 0;
         archive_state_release(&got);
     }
     return has;

@@ -154,6 +154,12 @@ void place_remove(struct place *p, const char *name);
 MUST_CHECK int place_read(struct place *p, const struct archive_query *q,
                           struct archive_state *out, struct errmsg *em);
 
+/* Read the moment `at` from the path that a refusal has offered. */
+MUST_CHECK int place_read_choice(struct place *p,
+                                 const struct archive_choice *choice,
+                                 const struct archive_moment *at,
+                                 struct archive_state *out);
+
 /* Return whether a refusal offers a path that has the moment, and may do so
  * because lost files no longer show which folders belong together. */
 bool place_offers(struct place *p, const struct archive_moment *at,

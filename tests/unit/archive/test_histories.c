@@ -370,6 +370,25 @@ TEST(test_a_quiet_machine_and_its_copy)
                      ERR_NOT_FOUND);
 }
 
+/* Only a lost file had the step between the earlier files and the base. */
+TEST(test_a_base_between_two_gaps_is_no_history)
+{
+    struct process *p = found();
+
+    change_user(p, 20, AUTH_USER_ADD);
+    p = start(SHOP, p);
+    write_base(p, 21);
+    put(p, 22, "2");
+    finish(p, 23);
+    delete_last(p);
+    put(p, 30, "3");
+    finish(p, 31);
+    assert_int_equal(
+        read_query((struct archive_query){.dir = "ar", .at.revision = 2}, LAST),
+        0);
+    expect_value("1");
+}
+
 /* The original ends just after its copy has begun. */
 TEST(test_a_second_in_which_two_machines_wrote)
 {
@@ -532,6 +551,46 @@ TEST(test_forks_with_several_members)
             expect_value(value);
         }
     }
+}
+
+/* The copy has archived the shared changes again, in one file with its own. */
+TEST(test_a_file_of_a_fork_replaces_a_lost_one)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    put(p, 20, "2");
+    finish(p, 22);
+    delete_last(p);
+    put(p, 30, "original");
+    finish(p, 40);
+    put(copy, 20, "2");
+    put(copy, 30, "copy");
+    finish(copy, 40);
+    expect(p->dir, 25, "2");
+    expect(p->dir, LAST, "original");
+    expect(copy->dir, LAST, "copy");
+    expect("ar", 25, "2");
+    refuse("ar", 35, 2);
+}
+
+/* The damaged file has the last revision of the fork. Earlier ones differ. */
+TEST(test_a_damaged_file_does_not_hide_a_fork)
+{
+    struct process *p = found();
+    struct process *back = start(SHOP, p);
+
+    put(p, 20, "lost");
+    finish(p, 21);
+    put(p, 22, "lost");
+    put(p, 23, "lost");
+    finish(p, 24);
+    sim_vfs_put(disk, p->path, text_bytes("cut"));
+    put(back, 20, "2");
+    put(back, 22, "3");
+    finish(back, 24);
+    expect(back->dir, LAST, "3");
+    assert_false(got.is_damaged);
 }
 
 TEST(test_a_copy_of_the_memory_shares_the_folder)
@@ -810,6 +869,36 @@ TEST(test_files_stay_while_a_copy_needs_them)
     put(copy, 190, "copy");
     finish(copy, 200);
     (void)delete_old(p, 200);
+    expect(copy->dir, LAST, "copy");
+}
+
+/* The lost history has the first files that the running copy needs. */
+TEST(test_files_stay_until_no_fork_needs_them)
+{
+    struct process *lost = start(SHOP, NULL);
+
+    lost->head.keep_s = 50;
+    put(lost, 10, "1");
+    finish(lost, 12);
+    struct process *p = start(SHOP, lost);
+
+    put(lost, 20, "2");
+    finish(lost, 22);
+    struct process *copy = start(SHOP, lost);
+
+    for (int i = 0; i < 3; i++) {
+        put(lost, 30, "lost");
+    }
+    finish(lost, 32);
+    put(p, 40, "own");
+    write_base(p, 41);
+    finish(p, 42);
+    put(copy, 40, "copy");
+    for (int64_t t = 100; t <= 300; t += 100) {
+        finish(p, t);
+        finish(copy, t);
+    }
+    assert_int_equal(delete_old(p, 300), 1);
     expect(copy->dir, LAST, "copy");
 }
 
