@@ -197,6 +197,20 @@ TEST(test_uncommitted_entries_do_not_block_their_commit)
     assert_int_equal(last_index(c), end.index + 1);
 }
 
+/* Messages that arrive before the first turn must find the window full. */
+TEST(test_a_start_counts_the_entries_that_are_not_applied)
+{
+    struct sim_cluster *c = CLUSTER(.n = 3, .window_bytes = {[1] = WINDOW});
+
+    sim_isolate(c, 1, true);
+    sim_settle(c);
+    sim_feed_append(&c->nodes[1], SIM_FEED_TERM, (struct entry_id){1, 3}, 1000,
+                    3);
+    sim_stop(c, 1);
+    sim_start_now(c, 1, false);
+    assert_true(node_of(c, 1)->flow.logged > 2 * WINDOW);
+}
+
 /* A snapshot keeps old versions in memory until it is saved. */
 TEST(test_entries_wait_for_a_snapshot_if_memory_is_short)
 {
