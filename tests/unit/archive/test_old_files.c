@@ -1,0 +1,122 @@
+/* Goal: a file is deleted once its period has passed, and no history needs it.
+ * Method: imagined machines write an archive, and are copied or restored. */
+
+#include "src/archive/old_files.h"
+
+#include "tests/unit/archive/machines.h"
+
+/* Delete what `p` may delete at this time, and return the number of files. */
+static size_t delete_old(const struct process *p, int64_t now)
+{
+    struct depot_listing old;
+    struct depot *d;
+
+    assert_int_equal(depot_open("ar", sim_vfs_base(disk), NULL, &d, &em), 0);
+    assert_int_equal(archive_old_files(d, p->dir + strlen("ar/"),
+                                       p->head.keep_s, BEGIN + now, &old, &em),
+                     0);
+    size_t n = old.n;
+
+    for (size_t i = 0; i < n; i++) {
+        assert_int_equal(depot_delete(d, old.items[i].name, &em), 0);
+    }
+    depot_listing_release(&old);
+    depot_close(d);
+    return n;
+}
+
+TEST(test_files_stay_for_the_period_of_their_writer)
+{
+    struct process *parent = start(SHOP, NULL);
+
+    parent->head.keep_s = 1000;
+    put(parent, 10, "1");
+    finish(parent, 20);
+    struct process *p = restore(BANK, parent, 1000);
+    struct process *sibling = restore(BANK, parent, 5000);
+    struct process *stranger = start("0123456789abcdef0123456789abcdef", NULL);
+
+    p->head.keep_s = sibling->head.keep_s = stranger->head.keep_s = 50;
+    finish(sibling, 30);
+    finish(stranger, 30);
+    write_base(p, 100);
+    put(p, 110, "2");
+    finish(p, 112);
+    put(p, 120, "3");
+    write_base(p, 130);
+    finish(p, 200);
+    assert_int_equal(delete_old(p, 180), 0);
+    assert_int_equal(delete_old(p, 181), 2);
+    expect(p->dir, 131, "3");
+    assert_int_equal(delete_old(p, 1020), 0);
+    expect("ar/" SHOP, LAST, "1");
+    assert_int_equal(delete_old(p, 1021), 1);
+    assert_int_equal(delete_old(p, 1000000), 0);
+    expect(p->dir, LAST, "3");
+}
+
+/* A quiet cluster writes only once a minute, also with a shorter period. */
+TEST(test_a_quiet_parent_is_not_taken_for_ended)
+{
+    struct process *parent = start(SHOP, NULL);
+
+    parent->head.keep_s = 20;
+    put(parent, 10, "1");
+    finish(parent, 20);
+    struct process *p = restore(BANK, parent, 1000);
+
+    write_base(p, 30);
+    finish(p, 40);
+    assert_int_equal(delete_old(p, 80), 0);
+    assert_int_equal(delete_old(p, 90), 1);
+}
+
+TEST(test_files_stay_while_a_copy_needs_them)
+{
+    struct process *p = start(SHOP, NULL);
+
+    p->head.keep_s = 50;
+    put(p, 10, "1");
+    finish(p, 12);
+    struct process *copy = start(SHOP, p);
+
+    put(p, 20, "2");
+    finish(p, 22);
+    put(p, 30, "3");
+    write_base(p, 31);
+    finish(p, 200);
+    put(copy, 190, "copy");
+    finish(copy, 200);
+    (void)delete_old(p, 200);
+    expect(copy->dir, LAST, "copy");
+}
+
+/* The lost history has the first files that the running copy needs. */
+TEST(test_files_stay_until_no_fork_needs_them)
+{
+    struct process *lost = start(SHOP, NULL);
+
+    lost->head.keep_s = 50;
+    put(lost, 10, "1");
+    finish(lost, 12);
+    struct process *p = start(SHOP, lost);
+
+    put(lost, 20, "2");
+    finish(lost, 22);
+    struct process *copy = start(SHOP, lost);
+
+    for (int i = 0; i < 3; i++) {
+        put(lost, 30, "lost");
+    }
+    finish(lost, 32);
+    put(p, 40, "own");
+    write_base(p, 41);
+    finish(p, 42);
+    put(copy, 40, "copy");
+    for (int64_t t = 100; t <= 300; t += 100) {
+        finish(p, t);
+        finish(copy, t);
+    }
+    assert_int_equal(delete_old(p, 300), 1);
+    expect(copy->dir, LAST, "copy");
+}
