@@ -176,8 +176,8 @@ static void close_host(struct etcdraft_member *m)
         return;
     }
     (void)uv_timer_stop(&m->timer);
-    if (m->backup.image != NULL) {
-        m->host.node->machine.stop(m->backup.image);
+    if (m->backup.state.image != NULL) {
+        m->host.node->machine.stop(m->backup.state.image);
     }
     host_stop(&m->host);
     http_net_flush(m->host.net);

@@ -43,7 +43,7 @@ static int open_transport(struct etcdraft_member *m, struct errmsg *em)
     return host_open_transport(&m->host, &to, em);
 }
 
-struct persist_options member_directory(const struct etcdraft_member *m)
+static struct persist_options directory_of(const struct etcdraft_member *m)
 {
     return (struct persist_options){
         .fs = vfs_posix(),
@@ -99,7 +99,8 @@ static int open_node(struct etcdraft_member *m,
 int member_open_parts(struct etcdraft_member *m, struct origin from,
                       struct errmsg *em)
 {
-    struct persist_options directory = member_directory(m);
+    struct rescue r = {
+        directory_of(m), &m->o, m->url, {host_random(), host_random()}};
     struct raftnode_recovered found;
     int rc = host_open_threads(&m->host, em);
 
@@ -107,11 +108,11 @@ int member_open_parts(struct etcdraft_member *m, struct origin from,
     m->backup.worker = host_new_worker(&m->host, false);
     rc = rc < 0 ? rc : open_transport(m, em);
     if (rc == 0 && from.backup != NULL) {
-        rc = member_restore(m, from.backup, em);
+        rc = rescue_restore(&r, from.backup, em);
     } else if (rc == 0 && from.is_recovered) {
-        rc = member_recover(m, em);
+        rc = rescue_recover(&r, em);
     }
-    rc = rc < 0 ? rc : host_open_data(&m->host, &directory, &found, em);
+    rc = rc < 0 ? rc : host_open_data(&m->host, &r.directory, &found, em);
     rc = rc < 0 ? rc : open_node(m, &found, em);
     return rc < 0 ? rc : http_net_listen(m->host.net, em);
 }

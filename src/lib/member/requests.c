@@ -9,6 +9,7 @@
 #include "src/lib/member/state.h"
 #include "src/members/members.h"
 #include "src/node/state.h"
+#include "src/os/vfs.h"
 
 /* A program that repeats requests although the member has ended gets only so
  * many further results. */
@@ -298,4 +299,59 @@ void etcdraft_member_read(struct etcdraft_member *m, etcdraft_member_done *done,
 {
     member_post(
         member_new_call(m, member_begin_read, (struct bytes){0}, done, ctx));
+}
+
+/* --- backups --- */
+
+/* Runs on a worker. */
+static void write_backup(void *arg)
+{
+    struct backup_job *j = &((struct etcdraft_member *)arg)->backup;
+
+    j->rc = rescue_write_backup(vfs_posix(), j->path, &j->state, &j->why);
+}
+
+static void on_backup_written(void *arg)
+{
+    struct etcdraft_member *m = arg;
+    struct backup_job *j = &m->backup;
+
+    m->host.node->machine.free_image(j->state.image);
+    j->state.image = NULL;
+    xfree(j->path);
+    if (j->call != NULL) {
+        j->call->why = j->why.text;
+        member_finish(j->call,
+                      j->rc == 0 || j->rc == ERR_STOPPED ? j->rc : ERR_INVALID);
+    }
+}
+
+static void begin_to_write(struct call *c)
+{
+    struct etcdraft_member *m = c->m;
+    struct backup_job *j = &m->backup;
+
+    if (j->state.image != NULL) {
+        c->why = "another backup is being written";
+        member_finish(c, ERR_OVERLOADED);
+        return;
+    }
+    j->call = c;
+    j->path = xstrdup((const char *)c->data);
+    j->state = (struct rescue_state){
+        m->host.node, member_copy_state(m->host.node), m->host.node->applied};
+    raftnode_work(&j->worker, false, write_backup, on_backup_written, m);
+}
+
+void etcdraft_member_backup(struct etcdraft_member *m, const char *path,
+                            etcdraft_member_done *done, void *ctx)
+{
+    char *whole = member_absolute(path == NULL ? "" : path);
+    struct call *c = member_new_call(
+        m, member_begin_read,
+        (struct bytes){(const uint8_t *)whole, strlen(whole) + 1}, done, ctx);
+
+    xfree(whole);
+    c->proceed = begin_to_write;
+    member_post(c);
 }

@@ -1,18 +1,15 @@
-/* Backups, and the start of a new group from a backup or from one survivor.
- *
- * A backup has MAGIC, the index of the state, the saved state (entry.h), and
+/* A backup has MAGIC, the index of the state, the saved state (entry.h), and
  * the CRC-32C of all that. The numbers have 8 and 4 bytes, and are big-endian.
  *
  * A new group begins with a snapshot that has one member and a new identity, so
  * the old members are refused, as those of any other group. */
 
-#include <errno.h>
+#include "src/lib/member/rescue.h"
 
 #include "src/base/alloc.h"
 #include "src/base/crc32c.h"
 #include "src/base/endian.h"
 #include "src/base/text.h"
-#include "src/lib/member/state.h"
 #include "src/members/members.h"
 #include "src/members/offline.h"
 #include "src/node/notes.h"
@@ -57,17 +54,17 @@ static int write_piece(void *arg, struct bytes piece)
     return rc;
 }
 
-static int write_content(const struct etcdraft_member *m, struct vfs_file *file)
+static int write_content(const struct rescue_state *s, struct vfs_file *file)
 {
     struct writer w = {.file = file};
     uint8_t number[8];
     int rc;
 
     buf_init(&w.waiting, BUF_UNLIMITED);
-    put_be(number, m->backup.index, sizeof(number));
+    put_be(number, s->index, sizeof(number));
     (void)write_piece(&w, text_bytes(MAGIC));
     (void)write_piece(&w, (struct bytes){number, sizeof(number)});
-    rc = m->host.node->machine.write(m->backup.image, write_piece, &w);
+    rc = s->node->machine.write(s->image, write_piece, &w);
     put_be(number, w.crc, CRC_SIZE);
     (void)buf_append(&w.waiting, number, CRC_SIZE);
     rc = rc < 0 ? rc : flush(&w);
@@ -75,103 +72,56 @@ static int write_content(const struct etcdraft_member *m, struct vfs_file *file)
     return rc < 0 ? rc : vfs_datasync(file);
 }
 
-/* Runs on a worker. */
-static void write_backup(void *arg)
+int rescue_write_backup(struct vfs *fs, const char *path,
+                        const struct rescue_state *s, struct errmsg *em)
 {
-    struct etcdraft_member *m = arg;
-    struct backup_job *j = &m->backup;
-    struct vfs *fs = vfs_posix();
-    char *part = xasprintf("%s.%" PRIu64 ".part", j->path, m->o.id);
+    char *part = xasprintf("%s.%" PRIu64 ".part", path, s->node->id);
     struct vfs_file *file;
     int rc = vfs_open(fs, part, VFS_WRITE | VFS_CREATE | VFS_TRUNC | VFS_BULK,
                       &file);
 
     if (rc == 0) {
-        rc = write_content(m, file);
+        rc = write_content(s, file);
         (void)vfs_close(file);
     }
-    rc = rc < 0 ? rc : vfs_rename(fs, part, j->path);
-    j->rc = rc < 0 ? rc : vfs_sync_parent(fs, j->path, NULL);
-    if (j->rc < 0) {
-        const char *why = member_explain_image(j->image);
+    rc = rc < 0 ? rc : vfs_rename(fs, part, path);
+    rc = rc < 0 ? rc : vfs_sync_parent(fs, path, NULL);
+    if (rc < 0) {
+        const char *why = member_explain_image(s->image);
 
-        (void)errmsg_text(&j->why, 0, "%s was not written: %s", j->path,
-                          why != NULL ? why : err_str(j->rc));
+        (void)errmsg_text(em, rc, "%s was not written: %s", path,
+                          why != NULL ? why : err_str(rc));
         (void)vfs_unlink(fs, part);
     }
     xfree(part);
-}
-
-static void on_backup_written(void *arg)
-{
-    struct etcdraft_member *m = arg;
-    struct backup_job *j = &m->backup;
-
-    m->host.node->machine.free_image(j->image);
-    j->image = NULL;
-    xfree(j->path);
-    if (j->call != NULL) {
-        j->call->why = j->why.text;
-        member_finish(j->call,
-                      j->rc == 0 || j->rc == ERR_STOPPED ? j->rc : ERR_INVALID);
-    }
-}
-
-static void begin_to_write(struct call *c)
-{
-    struct etcdraft_member *m = c->m;
-    struct backup_job *j = &m->backup;
-
-    if (j->image != NULL) {
-        c->why = "another backup is being written";
-        member_finish(c, ERR_OVERLOADED);
-        return;
-    }
-    j->call = c;
-    j->index = m->host.node->applied;
-    j->path = xstrdup((const char *)c->data);
-    j->image = member_copy_state(m->host.node);
-    raftnode_work(&j->worker, false, write_backup, on_backup_written, m);
-}
-
-void etcdraft_member_backup(struct etcdraft_member *m, const char *path,
-                            etcdraft_member_done *done, void *ctx)
-{
-    char *whole = member_absolute(path == NULL ? "" : path);
-    struct call *c = member_new_call(
-        m, member_begin_read,
-        (struct bytes){(const uint8_t *)whole, strlen(whole) + 1}, done, ctx);
-
-    xfree(whole);
-    c->proceed = begin_to_write;
-    member_post(c);
+    return rc;
 }
 
 /* --- a new group --- */
 
-static struct raft_snapshot *first_snapshot(const struct etcdraft_member *m,
+static struct raft_snapshot *first_snapshot(const struct rescue *r,
                                             struct entry_id id)
 {
     struct raft_snapshot *snap = raft_snapshot_new();
 
     snap->index = id.index;
     snap->term = id.term;
-    id_list_push(&snap->conf_state.voters, m->o.id);
+    id_list_push(&snap->conf_state.voters, r->program->id);
     snap->members = xcalloc(1, sizeof(*snap->members));
     snap->members[snap->n_members++] =
-        (struct snapshot_member){.id = m->o.id, .url = xstrdup(m->url)};
+        (struct snapshot_member){.id = r->program->id, .url = xstrdup(r->url)};
     snap->identity = (struct cluster_identity){.level = 3, .origin = 3};
     for (size_t i = 0; i < sizeof(snap->identity.id); i += 8) {
-        put_be(snap->identity.id + i, host_random(), 8);
+        put_be(snap->identity.id + i, r->random[i / 8], 8);
     }
     return snap;
 }
 
 /* Replace the log by a state. `old` is at least as late as its last entry. */
-static int begin_group(struct etcdraft_member *m, struct entry_id old,
+static int begin_group(const struct rescue *r, struct entry_id old,
                        const struct snapshot_content *state, struct errmsg *em)
 {
-    struct persist_options po = member_directory(m);
+    struct persist_options po = r->directory;
     struct raftnode_recovered found;
     struct persist *disk;
     int rc;
@@ -182,32 +132,33 @@ static int begin_group(struct etcdraft_member *m, struct entry_id old,
         return rc;
     }
     struct raft_snapshot *snap = first_snapshot(
-        m, (struct entry_id){.index = old.index + 1, .term = old.term + 1});
+        r, (struct entry_id){.index = old.index + 1, .term = old.term + 1});
 
     raftnode_recovered_release(&found);
-    rc = note_write(po.fs, m->snap_dir, NOTE_RESTORED, 1, em);
+    rc = note_write(po.fs, po.snap_dir, NOTE_RESTORED, 1, em);
     rc = rc < 0 ? rc : offline_write(disk, snap, state, snap->term, em);
-    rc = rc < 0 ? rc : note_write(po.fs, m->snap_dir, NOTE_JOINING, 0, em);
+    rc = rc < 0 ? rc : note_write(po.fs, po.snap_dir, NOTE_JOINING, 0, em);
     raft_snapshot_unref(snap);
     int closed = persist_close(disk, rc == 0 ? em : NULL);
 
     return rc < 0 ? rc : closed;
 }
 
-int member_recover(struct etcdraft_member *m, struct errmsg *em)
+int rescue_recover(const struct rescue *r, struct errmsg *em)
 {
+    const struct persist_options *d = &r->directory;
     struct offline_node n;
 
-    if (!offline_has_data(vfs_posix(), m->wal_dir, m->snap_dir)) {
+    if (!offline_has_data(d->fs, d->wal_dir, d->snap_dir)) {
         return errmsg_text(em, ERR_INVALID,
                            "%s has no data to recover: use the directory of "
                            "another member, or a backup",
-                           m->o.dir);
+                           r->program->dir);
     }
     int rc = offline_replay(
-        vfs_posix(), &m->lg, m->wal_dir, m->snap_dir, true,
-        member_machine(&(struct member_machine_options){.program = &m->o}), &n,
-        em);
+        d->fs, d->lg, d->wal_dir, d->snap_dir, true,
+        member_machine(&(struct member_machine_options){.program = r->program}),
+        &n, em);
 
     if (rc < 0) {
         return rc;
@@ -215,12 +166,12 @@ int member_recover(struct etcdraft_member *m, struct errmsg *em)
     struct machine_image *image = member_copy_state(n.rn);
 
     rc = begin_group(
-        m, (struct entry_id){.index = n.rn->applied, .term = n.term},
+        r, (struct entry_id){.index = n.rn->applied, .term = n.term},
         &(struct snapshot_content){image, n.rn->machine.write}, em);
     if (rc < 0 && member_explain_image(image) != NULL) {
         (void)errmsg_text(em, rc, "%s", member_explain_image(image));
     }
-    m->o.applied = n.rn->applied; /* the program has the state already */
+    r->program->applied = n.rn->applied; /* the program has the state already */
     n.rn->machine.free_image(image);
     offline_release(&n);
     return rc;
@@ -259,11 +210,11 @@ static int add_to_crc(void *crc, struct bytes piece)
     return 0;
 }
 
-static int restore_file(struct etcdraft_member *m, struct vfs_file *file,
+static int restore_file(const struct rescue *r, struct vfs_file *file,
                         const char *path, struct errmsg *em)
 {
     int64_t size = vfs_size(file);
-    struct reader r = {file, 0, (uint64_t)size - CRC_SIZE};
+    struct reader in = {file, 0, (uint64_t)size - CRC_SIZE};
     uint8_t head[HEAD_SIZE];
     uint8_t stored[CRC_SIZE];
     uint32_t crc = 0;
@@ -274,37 +225,38 @@ static int restore_file(struct etcdraft_member *m, struct vfs_file *file,
         return errmsg_text(em, ERR_MALFORMED,
                            "%s is no file of etcdraft_member_backup", path);
     }
-    if (read_content(&r, add_to_crc, &crc) < 0 ||
-        vfs_pread(file, stored, CRC_SIZE, r.end) != CRC_SIZE ||
+    if (read_content(&in, add_to_crc, &crc) < 0 ||
+        vfs_pread(file, stored, CRC_SIZE, in.end) != CRC_SIZE ||
         get_be(stored, CRC_SIZE) != crc) {
         return errmsg_text(em, ERR_DAMAGED,
                            "%s is damaged or incomplete: use another backup",
                            path);
     }
-    r.begin = HEAD_SIZE;
+    in.begin = HEAD_SIZE;
     return begin_group(
-        m, (struct entry_id){.index = get_be(head + MAGIC_SIZE, 8), .term = 1},
-        &(struct snapshot_content){&r, read_content}, em);
+        r, (struct entry_id){.index = get_be(head + MAGIC_SIZE, 8), .term = 1},
+        &(struct snapshot_content){&in, read_content}, em);
 }
 
-int member_restore(struct etcdraft_member *m, const char *path,
-                   struct errmsg *em)
+int rescue_restore(const struct rescue *r, const char *path, struct errmsg *em)
 {
+    const struct persist_options *d = &r->directory;
     struct vfs_file *file;
     int rc;
 
-    if (m->o.applied != 0 ||
-        offline_has_data(vfs_posix(), m->wal_dir, m->snap_dir)) {
+    if (r->program->applied != 0 ||
+        offline_has_data(d->fs, d->wal_dir, d->snap_dir)) {
         return errmsg_text(em, ERR_INVALID,
                            "nothing was restored, because %s has data already: "
                            "begin with an empty directory and an empty state",
-                           m->o.applied != 0 ? "the program" : m->o.dir);
+                           r->program->applied != 0 ? "the program"
+                                                    : r->program->dir);
     }
-    rc = vfs_open(vfs_posix(), path, VFS_READ, &file);
+    rc = vfs_open(d->fs, path, VFS_READ, &file);
     if (rc < 0) {
         return errmsg_set(em, rc, "open %s", path);
     }
-    rc = restore_file(m, file, path, em);
+    rc = restore_file(r, file, path, em);
     (void)vfs_close(file);
     return rc;
 }

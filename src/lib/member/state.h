@@ -20,7 +20,7 @@
 #include "src/base/list.h"
 #include "src/base/log.h"
 #include "src/host/host.h"
-#include "src/lib/member/machine.h"
+#include "src/lib/member/rescue.h"
 #include "src/net/addr.h"
 
 /* One request of the program, with all its attempts. */
@@ -49,9 +49,8 @@ struct call {
 
 struct backup_job {
     struct raftnode_worker worker;
-    struct call *call;           /* NULL after a fatal error */
-    struct machine_image *image; /* NULL if no backup is being written */
-    uint64_t index;
+    struct call *call;         /* NULL after a fatal error */
+    struct rescue_state state; /* without an image unless one is written */
     char *path;
     int rc;
     struct errmsg why;
@@ -161,18 +160,10 @@ static inline char *member_absolute(const char *path)
 /* Return the texts that tell users of this library what to do. */
 struct advisor member_advisor(void);
 
-/* --- functions in open.c and rescue.c --- */
+/* --- functions in open.c --- */
 
 MUST_CHECK int member_open_parts(struct etcdraft_member *m, struct origin from,
                                  struct errmsg *em);
-
-/* Return the options for the directory of the member. */
-struct persist_options member_directory(const struct etcdraft_member *m);
-
-/* Let the directory be that of the only member of a new group. */
-MUST_CHECK int member_restore(struct etcdraft_member *m, const char *path,
-                              struct errmsg *em);
-MUST_CHECK int member_recover(struct etcdraft_member *m, struct errmsg *em);
 
 /* --- functions in requests.c --- */
 

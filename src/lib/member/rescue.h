@@ -1,0 +1,40 @@
+/* Backups, and the start of a new group from a backup or from one survivor. The
+ * functions block, and need no member, so the simulator calls them, too. */
+
+#ifndef SRC_LIB_MEMBER_RESCUE_H
+#define SRC_LIB_MEMBER_RESCUE_H
+
+#include "src/lib/member/machine.h"
+#include "src/node/persist.h"
+
+/* A frozen state, for a backup. */
+struct rescue_state {
+    const struct raftnode
+        *node; /* borrowed; only its id and machine are used */
+    struct machine_image *image; /* from member_copy_state */
+    uint64_t index;              /* of the last applied entry */
+};
+
+/* Replace the file at `path` by a backup. After an error or a crash, it is the
+ * earlier file or the whole new one. */
+MUST_CHECK int rescue_write_backup(struct vfs *fs, const char *path,
+                                   const struct rescue_state *s,
+                                   struct errmsg *em);
+
+/* The only member of a new group. */
+struct rescue {
+    struct persist_options directory;
+    struct etcdraft_member_options *program; /* borrowed, like `url` */
+    const char *url;
+    uint64_t random[2]; /* the id of the group */
+};
+
+/* Fill an empty directory from a backup. */
+MUST_CHECK int rescue_restore(const struct rescue *r, const char *path,
+                              struct errmsg *em);
+
+/* Apply the whole log in the directory to the program, and let the directory
+ * begin with that state. Sets r->program->applied. */
+MUST_CHECK int rescue_recover(const struct rescue *r, struct errmsg *em);
+
+#endif /* SRC_LIB_MEMBER_RESCUE_H */
