@@ -58,17 +58,23 @@ static bool may_precede(const struct history_file *f,
     return until == 0 || f->f.until <= until + HISTORY_OVERLAP_S;
 }
 
-/* Return the first point of the cluster in `h`, or one with the sum 0. */
-static struct point first_point(const struct archive_history *h)
+static uint64_t first_revision(const struct archive_history *h)
 {
-    for (size_t i = 0; i < h->n_files && h->files[i].f.from.revision ==
-                                             h->files[0].f.from.revision;
+    return h->files[0].f.from.revision;
+}
+
+/* Return whether `h` has the founding of its cluster, which nothing precedes.
+ */
+static bool has_founding(const struct archive_history *h)
+{
+    bool has = false;
+
+    for (size_t i = 0;
+         i < h->n_files && h->files[i].f.from.revision == first_revision(h);
          i++) {
-        if (point_is_first(h->files[i].f.from)) {
-            return h->files[i].f.from;
-        }
+        has |= point_is_first(h->files[i].f.from);
     }
-    return (struct point){0};
+    return has;
 }
 
 /* Return whether `h` has neither a base nor a line. It then only shows that a
@@ -81,24 +87,19 @@ static bool is_empty(const struct archive_history *h)
             return false;
         }
     }
-    return first_point(h).sum == 0;
+    return !has_founding(h);
 }
 
 /* Return whether `part` may be from before a gap of `h`. */
 static bool may_be_in(struct histories *all, const struct archive_history *part,
                       const struct archive_history *h)
 {
-    struct point first = first_point(h);
-    struct point own = first_point(part);
+    uint64_t own = first_revision(part);
+    uint64_t other = first_revision(h);
 
-    if (is_empty(part)) {
-        return true;
-    }
-    return (first.sum == 0 || point_equal(own, first) ||
-            (own.sum == 0 &&
-             part->files[0].f.from.revision >= first.revision)) &&
-           (own.sum == 0 || own.revision <= h->files[0].f.from.revision) &&
-           may_precede(part->last, h) && !paths_differ(all, part, h);
+    return is_empty(part) ||
+           ((own == other || !has_founding(own > other ? part : h)) &&
+            may_precede(part->last, h) && !paths_differ(all, part, h));
 }
 
 /* Join the histories from `first` on across their gaps, except for `kept`. */
@@ -177,7 +178,7 @@ static bool continues_old(struct histories *all,
     if (a == NULL || b == NULL) {
         /* One of the forms has no change at this revision. */
         return end == h->last->f.to.revision ||
-               (end <= h->files[0].f.from.revision && first_point(h).sum == 0 &&
+               (end <= first_revision(h) && !has_founding(h) &&
                 may_precede(last, h));
     }
     uint64_t from = max_u64(a->from.revision, b->from.revision);

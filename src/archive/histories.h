@@ -135,9 +135,9 @@ MUST_CHECK int histories_open_in(struct depot *d, const char *named,
                                  struct histories *out, struct errmsg *em);
 void histories_release(struct histories *all);
 
-/* If `next` replaced `h`, return when it began to run, otherwise 0. Both
- * must be from the same original cluster, and `next` must have begun after the
- * end of `h`. They are indexes in all->items. */
+/* Return when `next` replaced `h`, or 0 if it has not. Both must be from the
+ * same original cluster, and `next` must have begun after the end of `h`. They
+ * are indexes in all->items. */
 int64_t histories_replaced_at(const struct histories *all, size_t h,
                               size_t next);
 

@@ -2,8 +2,8 @@
  *
  * The bases divide a history into sections. A section is deleted as a whole,
  * once its end is older than the period that each of its writers has recorded.
- * A file that forks share stays until all of them can do without it.
- * A cluster deletes only in its own history, its forks and its ancestors. */
+ * A cluster deletes only in its own history, its forks and its ancestors. A
+ * file that several of these share stays until none of them needs it. */
 
 #ifndef SRC_ARCHIVE_OLD_FILES_H
 #define SRC_ARCHIVE_OLD_FILES_H

@@ -286,7 +286,10 @@ static void find_strands(struct tracing *t)
         for (size_t k = 1; s == 0 && k <= t->n_strands; k++) {
             struct file_set set = {t->files, t->n, k};
 
-            s = find_point(t->all, set, f->f.to) == ANSWER_YES ? k : 0;
+            if (t->strands[k].first <= f->f.to.revision &&
+                find_point(t->all, set, f->f.to) == ANSWER_YES) {
+                s = k;
+            }
         }
         if (s == 0) {
             s = ++t->n_strands;
@@ -365,7 +368,8 @@ static void add_up_to(const struct tracing *t, struct archive_history *h,
         if (f.strand != s || h->up_to[f.index] >= p.revision) {
             continue;
         }
-        if (f.f.to.revision < p.revision || point_equal(f.f.to, p)) {
+        if (f.f.to.revision < p.revision || point_equal(f.f.to, p) ||
+            h->up_to[t->strands[s].last->index] == WHOLE_FILE) {
             (void)paths_add(h, &f);
         } else if (!point_equal(f.f.from, p) &&
                    leads_through(t->all, &f.f, p) == ANSWER_YES) {
@@ -422,6 +426,17 @@ size_t paths_with(const struct histories *all, size_t first,
     return NO_HISTORY;
 }
 
+/* Add a history for each strand that does not end within one. */
+static void trace_rest(const struct tracing *t, size_t first)
+{
+    for (size_t s = 1; s <= t->n_strands; s++) {
+        if (paths_with(t->all, first, t->strands[s].last, NO_HISTORY) ==
+            NO_HISTORY) {
+            trace(t, s);
+        }
+    }
+}
+
 size_t paths_find(struct histories *all, struct history_file *files, size_t n)
 {
     struct tracing t = {.all = all,
@@ -437,12 +452,7 @@ size_t paths_find(struct histories *all, struct history_file *files, size_t n)
     }
     qsort(t.by_end, n, sizeof(struct history_file *), latest_end_first);
     find_strands(&t);
-    for (size_t s = 1; s <= t.n_strands; s++) {
-        if (paths_with(all, first, t.strands[s].last, NO_HISTORY) ==
-            NO_HISTORY) {
-            trace(&t, s);
-        }
-    }
+    trace_rest(&t, first);
     /* Names do not show the order of the steps at one revision, so a later
      * strand may have continued an earlier one. */
     for (size_t i = all->n; i-- > first;) {
@@ -450,6 +460,7 @@ size_t paths_find(struct histories *all, struct history_file *files, size_t n)
             paths_remove(all, i);
         }
     }
+    trace_rest(&t, first); /* what only a removed one has reached */
     for (size_t i = 0; named == NO_HISTORY && i < n; i++) {
         if (t.by_end[i]->is_named) {
             named = paths_with(all, first, t.strands[t.by_end[i]->strand].last,

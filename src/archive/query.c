@@ -12,8 +12,8 @@
 
 /* --- the histories that have a moment --- */
 
-/* Return whether r->at is before the history began. A fork shares its first
- * revision with its parent. */
+/* Return whether r->at is before the history began. A fork of the old form
+ * shares its first revision with its parent. */
 static bool is_earlier(const struct reading *r, const struct archive_history *h)
 {
     if (r->at.second != 0) {
