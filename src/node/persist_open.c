@@ -154,6 +154,7 @@ int persist_open(const struct persist_options *o, struct persist **out,
     st->worker = o->worker;
     st->snapshot_worker = o->snapshot_worker;
     st->now_ns = o->now_ns;
+    st->lone_sync_ns = o->lone_sync_ns;
     st->observer = o->observer;
     st->segment_bytes =
         o->segment_bytes > 0 ? o->segment_bytes : WAL_SEGMENT_BYTES_DEFAULT;

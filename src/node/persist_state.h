@@ -65,6 +65,7 @@ struct persist {
     struct advisor advisor;
     struct node_observer observer;
     uint64_t (*now_ns)(void); /* if NULL, all times are 0 */
+    uint64_t lone_sync_ns;    /* see persist_options */
 
     struct raftnode_worker worker; /* writes and checks the log */
     enum log_state state;

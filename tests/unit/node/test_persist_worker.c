@@ -107,13 +107,27 @@ TEST(test_slow_disk_is_left_to_another_thread)
         uint64_t step_ns;
         bool brief;
         unsigned n; /* number of such writes */
+        size_t n_entries;
     } writes[] = {
-        {true, 1000000, true, 1},  {true, 1000001, true, 1},
-        {true, 5000000, false, 1}, {false, 1, true, 1},
-        {true, 5000000, false, 1}, {false, 5000000, true, 1},
-        {true, 1000, false, 40},   {true, 1000000, true, 2},
-        {true, 30000000, true, 1}, {true, 1000, false, 290},
-        {true, 1000, true, 1},
+        {true, 1000000, true, 1, 0},
+        {true, 1000001, true, 1, 0},
+        {true, 5000000, false, 1, 0},
+        {false, 1, true, 1, 0},
+        {true, 5000000, false, 1, 0},
+        {false, 5000000, true, 1, 0},
+        {true, 1000, false, 40, 0},
+        {true, 1000000, true, 2, 0},
+        {true, 30000000, true, 1, 0},
+        {true, 1000, false, 290, 0},
+        {true, 1000, true, 1, 0},
+        /* One quick sync is enough for a single entry, up to lone_sync_ns. */
+        {true, 9000000, true, 1, 1},
+        {true, 1000, false, 1, 1},
+        {true, 1000, true, 3, 1},
+        {true, 1000, false, 1, 2},
+        {true, 11000000, true, 1, 1},
+        {true, 1000, false, 10, 1},
+        {true, 1000, true, 1, 1},
     };
     struct sim_vfs *disk = sim_vfs_new();
     struct worker worker = {0};
@@ -123,16 +137,26 @@ TEST(test_slow_disk_is_left_to_another_thread)
         .snap_dir = "snap",
         .worker = {.ctx = &worker, .run = run_now},
         .now_ns = stepping_clock,
+        .lone_sync_ns = 10000000,
     };
     struct raftnode_recovered found;
+    struct raft_entries log = {0};
     struct persist *st;
     struct errmsg em;
 
     assert_int_equal(persist_open(&o, &st, &found, &em), 0);
     struct raftnode_storage seam = persist_seam(st);
     for (uint64_t i = 0, n = 0, term = 1; i < ARRAY_LEN(writes); term++) {
-        struct raftnode_write w = {.hard_state = {term, 1, 0},
-                                   .must_sync = writes[i].must_sync};
+        size_t first = log.len;
+
+        while (log.len < first + writes[i].n_entries) {
+            raft_entries_take(&log, make_long_entry(log.len + 1, 10));
+        }
+        struct raftnode_write w = {
+            .hard_state = {term, 1, 0},
+            .entries = log.len > first ? log.items + first : NULL,
+            .n_entries = log.len - first,
+            .must_sync = writes[i].must_sync};
         struct result r = {0};
 
         step_ns = writes[i].step_ns;
@@ -148,6 +172,7 @@ TEST(test_slow_disk_is_left_to_another_thread)
             i++;
         }
     }
+    raft_entries_release(&log);
     close_storage(st, &found);
     sim_vfs_free(disk);
 }
