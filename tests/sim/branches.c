@@ -264,6 +264,13 @@ static struct tenant *new_from(struct branching *b, struct judge_state state,
     uint64_t n = pick_size(b);
     struct tenant *t;
 
+    /* The first state of a restored cluster is one of its parent, too. The
+     * new cluster continues the one that was read. */
+    while (strcmp(state.record->cluster, got->cluster) != 0 && state.i == 0 &&
+           state.record->parent != NULL) {
+        state =
+            (struct judge_state){state.record->parent, state.record->restored};
+    }
     r->parent = state.record;
     r->restored = state.i;
     memcpy(from.parent.cluster, got->cluster, sizeof(from.parent.cluster));

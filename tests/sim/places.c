@@ -438,13 +438,11 @@ static bool is_bridged(const struct medium *v, unsigned fates,
                        const struct spot *at, const struct place_file *f)
 {
     for (const struct place_file *it = v->files; it < f; it++) {
-        if (it->record == f->record && spot_is_before(&it->from, &f->from)) {
-            return false; /* the history of `f` has forked earlier */
-        }
-        if (it->fate == FATE_DESTROYED && place_same_cluster(it, f) &&
-            spot_is_before(at, &it->to) &&
+        /* Readers do not replace these by a file of a fork. */
+        if ((it->record == f->record || it->fate == FATE_DESTROYED) &&
+            place_same_cluster(it, f) && spot_is_before(at, &it->to) &&
             spot_is_before(&it->from, &f->from)) {
-            return false; /* readers do not replace it by a file of a fork */
+            return false;
         }
     }
     for (const struct place_file *it = v->files; it < v->files + v->n; it++) {
