@@ -48,6 +48,7 @@ static void judge_section(const struct ageing *a,
                           uint64_t end, int64_t second)
 {
     uint64_t period = 0;
+    int64_t left = second;
 
     for (size_t i = 0; i < h->n_files; i++) {
         if (is_in_section(&h->files[i], from, end)) {
@@ -59,6 +60,9 @@ static void judge_section(const struct ageing *a,
                 second = f->until;
             }
         }
+    }
+    if (second > left + HISTORY_OVERLAP_S) { /* it may still be there */
+        period = max_u64(period, HISTORY_SILENCE_S);
     }
     for (size_t i = 0; i < h->n_files; i++) {
         a->stays[h->files[i].index] |= is_in_section(&h->files[i], from, end) &&

@@ -60,7 +60,8 @@ FIXTURE(set_up, tear_down);
 /* --- writing --- */
 
 /* Start a process with the data of `from`, or that of a new cluster. */
-static inline struct process *start(const char *cluster, const struct process *from)
+static inline struct process *start(const char *cluster,
+                                    const struct process *from)
 {
     struct process *p = &processes[n_processes++];
 
@@ -82,8 +83,8 @@ static inline struct process *start(const char *cluster, const struct process *f
     return p;
 }
 
-static inline struct process *restore(const char *cluster, const struct process *from,
-                               uint64_t revision)
+static inline struct process *
+restore(const char *cluster, const struct process *from, uint64_t revision)
 {
     struct process *p = start(cluster, from);
 

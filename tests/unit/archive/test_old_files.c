@@ -120,3 +120,24 @@ TEST(test_files_stay_until_no_fork_needs_them)
     assert_int_equal(delete_old(p, 300), 1);
     expect(copy->dir, LAST, "copy");
 }
+
+/* Its last file shows that the original has run beside its copy. */
+TEST(test_a_quiet_original_is_not_taken_for_ended)
+{
+    struct process *original = start(SHOP, NULL);
+
+    original->head.keep_s = 20;
+    put(original, 10, "1");
+    finish(original, 12);
+    struct process *p = start(SHOP, original);
+
+    put(p, 15, "2");
+    finish(p, 16);
+    put(p, 17, "3");
+    write_base(p, 18);
+    finish(original, 30);
+    finish(p, 100);
+    assert_int_equal(delete_old(p, 90), 0);
+    expect(original->dir, 29, "1");
+    assert_int_equal(delete_old(p, 100), 3);
+}
