@@ -9,8 +9,7 @@
 
 /* A frozen state, for a backup. */
 struct rescue_state {
-    const struct raftnode
-        *node; /* borrowed; only its id and machine are used */
+    const struct raftnode *node; /* borrowed, for its id and machine */
     struct machine_image *image; /* from member_copy_state */
     uint64_t index;              /* of the last applied entry */
 };
