@@ -303,7 +303,7 @@ class InABrowser(unittest.TestCase):
         self.assertEqual(self.node.get("/a").body, b"mine")
         self.assertEqual(members(self.node), [1])
         # The live page can be opened by a link, but not in a frame.
-        self.browser.run("location.href = '%s/'" % self.node.url)
+        self.browser.leave("location.href = '%s/'" % self.node.url)
         wait_for(lambda: self.browser.run("document.querySelector('#verdict')?.textContent")
                  == "The only member is up", "the live page")
 

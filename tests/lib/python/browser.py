@@ -121,9 +121,9 @@ class Browser:
     def open(self, url):
         self.call("Page.navigate", url=url)
 
-    def follow(self, selector):
-        """Click a link, and wait until its page has replaced this one. The browser
-        refuses a script that arrives between the two."""
+    def leave(self, script):
+        """Run a script that leaves the page, and wait until the next page has replaced
+        it. The browser refuses a script that arrives between the two."""
         def has_arrived():
             try:
                 return self.run("!window.isLeft && document.readyState === 'complete'")
@@ -131,8 +131,12 @@ class Browser:
                 if "navigated" not in str(error):
                     raise
                 return False
-        self.run("window.isLeft = true; document.querySelector('%s').click()" % selector)
-        wait_for(has_arrived, "the page behind " + selector)
+        self.run("window.isLeft = true; " + script)
+        wait_for(has_arrived, "the page after " + script)
+
+    def follow(self, selector):
+        """Click a link, and wait for its page."""
+        self.leave("document.querySelector('%s').click()" % selector)
 
     def run(self, script):
         """Return the value of a JavaScript expression in the page."""
