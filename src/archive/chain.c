@@ -97,6 +97,24 @@ static size_t choose_file(const struct chain *c, size_t first, int least)
     return best;
 }
 
+/* Return when another process was first at the end of `file`, or 0. */
+static int64_t reached_at(const struct archive_history *h,
+                          const struct history_file *file)
+{
+    uint64_t end = file->f.to.revision;
+
+    for (size_t i = history_files_find(h->files, h->n_files, end);
+         i < h->n_files && h->files[i].f.from.revision == end; i++) {
+        const struct history_file *next = &h->files[i];
+
+        if (next->folder != file->folder && next->f.since != 0 &&
+            !file->f.is_old && point_equal(next->f.from, file->f.to)) {
+            return next->f.since;
+        }
+    }
+    return 0;
+}
+
 static bool enter_file(struct chain *c)
 {
     const struct archive_history *h = c->h;
@@ -111,6 +129,7 @@ static bool enter_file(struct chain *c)
         return false;
     }
     file_lines_open(&c->lines, c->all->depot, &h->files[c->index].f);
+    c->reached_at = reached_at(h, &h->files[c->index]);
     c->is_joined = false;
     return true;
 }
@@ -165,6 +184,10 @@ static void pass_line(struct chain *c, struct line *l)
                     &l->latest);
     if (l->kind == LINE_USERS && l->latest < latest) {
         l->latest = latest; /* the step may be later than the correction */
+    }
+    /* A fork has repeated the change, and only knows when it did so. */
+    if (c->reached_at != 0 && l->second > c->reached_at + HISTORY_OVERLAP_S) {
+        l->second = c->second;
     }
     if (l->second > c->second && (l->kind != LINE_USERS || l->sum != 0)) {
         c->second = l->second;

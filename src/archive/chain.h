@@ -18,6 +18,7 @@ struct chain {
     size_t index;      /* index of the open file in `h`, or SIZE_MAX */
     bool has_searched; /* the previous file lacked `at` */
     struct file_lines lines;
+    int64_t reached_at;  /* another process was at its end by then; or 0 */
     bool is_joined;      /* the open file has reached `at` */
     struct line users;   /* time and revision of the last users */
     size_t users_folder; /* folder of `users` */

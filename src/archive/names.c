@@ -221,8 +221,30 @@ static bool has_changes_up_to(const struct archive_files *sorted,
     return has;
 }
 
+static bool are_of_one_process(const struct archive_file *a,
+                               const struct archive_file *b)
+{
+    return strncmp(a->name, b->name, archive_folder_len(b->name) + 1) == 0;
+}
+
+static bool is_continued(const struct archive_files *sorted,
+                         const struct archive_file *f)
+{
+    bool is = false;
+
+    for (size_t i = first_ending(sorted, f->to.revision); !is && i < sorted->n;
+         i++) {
+        const struct archive_file *next = &sorted->items[i];
+
+        is = point_equal(next->from, f->to) && !point_equal(next->to, f->to) &&
+             are_of_one_process(next, f);
+    }
+    return is;
+}
+
 /* Return whether the process that wrote `f` also wrote a base within it. A base
- * at its first revision is before it, if another file ends there. */
+ * at its first revision is before it, if another file ends there. One at its
+ * last revision may be in the next file. */
 static bool has_base_within(const struct archive_files *sorted,
                             const struct archive_file *f)
 {
@@ -230,8 +252,8 @@ static bool has_base_within(const struct archive_files *sorted,
          i < sorted->n && sorted->items[i].to.revision <= f->to.revision; i++) {
         const struct archive_file *b = &sorted->items[i];
 
-        if (b->is_base &&
-            strncmp(b->name, f->name, archive_folder_len(f->name) + 1) == 0 &&
+        if (b->is_base && are_of_one_process(b, f) &&
+            (b->to.revision < f->to.revision || !is_continued(sorted, f)) &&
             (b->to.revision > f->from.revision ||
              !has_changes_up_to(sorted, b->to))) {
             return true;

@@ -370,6 +370,26 @@ TEST(test_a_damaged_file_does_not_hide_a_fork)
     assert_false(got.is_damaged);
 }
 
+/* A machine that was set back repeats a change, and so arrives at the same
+ * point. Its file has the change, but not the time in the other history. */
+TEST(test_a_fork_has_repeated_a_change_later)
+{
+    struct process *first = found();
+    struct process *second = start(SHOP, first);
+
+    put(first, 20, "2");
+    finish(first, 21);
+    delete_last(first);
+    put(first, 40, "3");
+    finish(first, 41);
+    put(second, 50, "2");
+    put(second, 60, "other");
+    finish(second, 61);
+    expect(first->dir, LAST, "3");
+    refuse(first->dir, 30, 2);
+    expect(second->dir, 30, "1");
+}
+
 TEST(test_a_copy_of_the_memory_shares_the_folder)
 {
     struct process *p = found();
@@ -595,6 +615,24 @@ TEST(test_names_lead_to_a_base)
     put(p, 42, "4");
     finish(p, 50);
     assert_true(has_base(p->at));
+}
+
+/* The base is at the last revision of a file, but after a later step. */
+TEST(test_a_base_after_a_file_is_not_within_it)
+{
+    struct process *p = found();
+
+    delete_last(p);
+    put(p, 20, "2");
+    finish(p, 30);
+    struct point before = p->at;
+
+    change_user(p, 31, AUTH_USER_ADD);
+    write_base(p, 32);
+    put(p, 33, "3");
+    finish(p, 40);
+    assert_true(has_base(p->at));
+    assert_false(has_base(before));
 }
 
 /* A step is missing between the base and the file, at the same revision. */
