@@ -105,6 +105,13 @@ static bool may_be_in(struct histories *all, const struct archive_history *part,
 /* Join the histories from `first` on across their gaps, except for `kept`. */
 static void join_across_gaps(struct histories *all, size_t first, size_t kept)
 {
+    /* Ask before another fork has been joined, and contradicts `kept`. */
+    for (size_t k = kept; kept != NO_HISTORY && k-- > first;) {
+        if (may_be_in(all, &all->items[kept], &all->items[k])) {
+            all->items[k].is_across_gap = true;
+            break;
+        }
+    }
     for (size_t i = first + 1; i < all->n; i++) {
         struct archive_history *part = &all->items[i];
 
@@ -122,6 +129,7 @@ static void join_across_gaps(struct histories *all, size_t first, size_t kept)
                 (void)paths_add(h, &part->files[n]);
             }
             paths_sort(h);
+            h->is_across_gap |= part->is_across_gap;
             kept -= kept != NO_HISTORY && kept > i;
             paths_remove(all, i--);
             break;

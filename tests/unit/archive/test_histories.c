@@ -129,6 +129,31 @@ TEST(test_a_folder_does_not_reach_across_a_gap)
     assert_string_equal(got.choices[1].dir, p->dir);
 }
 
+/* The longer of two forks need not be the one that continues after a gap. */
+TEST(test_either_fork_may_continue_after_a_gap)
+{
+    struct process *first = found();
+    struct process *second = start(SHOP, first);
+
+    put(first, 20, "2");
+    put(first, 21, "3");
+    finish(first, 22);
+    put(second, 30, "other");
+    finish(second, 31);
+    put(second, 40, "lost");
+    put(second, 41, "lost");
+    put(second, 42, "lost");
+    struct process *later = start(SHOP, second);
+
+    later->file.since = 0;
+    put(later, 50, "last");
+    write_base(later, 51);
+    finish(later, 52);
+    refuse(first->dir, LAST, 2);
+    refuse(second->dir, LAST, 2);
+    expect(later->dir, LAST, "last");
+}
+
 /* The copy has changes while the original has none. */
 TEST(test_a_quiet_machine_and_its_copy)
 {
