@@ -103,14 +103,25 @@ static void on_put(struct access *a, struct place_file *f)
     }
 }
 
+/* Return whether a later file has all of `f`. That includes its time, unless
+ * the time of the cluster has gone back since. */
 static bool was_joined(const struct medium *v, const struct place_file *f)
 {
+    const struct archive_file *last = &f->f;
+    int64_t until = f->f.until;
+
     for (const struct place_file *it = f + 1; it < v->files + v->n; it++) {
-        if (!f->f.is_base && !it->f.is_base && place_same_folder(it, f) &&
-            (it->fate & (FATE_DELETED | FATE_UNSYNCED)) == 0 &&
+        if (f->f.is_base || it->f.is_base || !place_same_folder(it, f)) {
+            continue;
+        }
+        if ((it->fate & (FATE_DELETED | FATE_UNSYNCED)) == 0 &&
             !spot_is_before(&f->from, &it->from) &&
-            !spot_is_before(&it->to, &f->to) && it->f.until >= f->f.until) {
+            !spot_is_before(&it->to, &f->to) && it->f.until >= until) {
             return true;
+        }
+        if (point_equal(it->f.from, last->to)) {
+            last = &it->f;
+            until = last->until < until ? last->until : until;
         }
     }
     return false;

@@ -340,6 +340,12 @@ static uint64_t round_trip_us(void *ctx, uint64_t member)
                      s->links[own][id].delay_us + s->links[id][own].delay_us;
 }
 
+bool links_are_due(const struct sim *s, const struct host *m)
+{
+    return s->now - max_u64(m->measured_at, m->started_at) >=
+           PLACEMENT_PERIOD_MS * SIM_MS;
+}
+
 void links_measure(struct sim *s, struct host *m)
 {
     struct prober prober = {s, m};
@@ -350,8 +356,7 @@ void links_measure(struct sim *s, struct host *m)
         .ctx = &prober,
     };
 
-    if (s->now - max_u64(m->measured_at, m->started_at) >=
-        PLACEMENT_PERIOD_MS * SIM_MS) {
+    if (links_are_due(s, m)) {
         placement_review(m->n.node, &sample);
         m->measured_at = s->now;
         m->n_writes = m->writes_us = 0;

@@ -422,7 +422,7 @@ static void write_large_value(struct trial *t)
     }
 }
 
-/* Slow down a member, or all but one. A few trials last until a leader that is
+/* Slow down a member, or all but one. Some trials last until a leader that is
  * far slower than the others must have handed over, and could have returned. */
 static void slow_down(struct trial *t)
 {
@@ -439,7 +439,7 @@ static void slow_down(struct trial *t)
     }
     t->usual_us += 10 * slowest;
     pass(t, 8 * ELECTION_US);
-    if (between(t, 0, 7) < 7) {
+    if (between(t, 0, 7) < 5) {
         return;
     }
     pass(t, 45 * SIM_S);
