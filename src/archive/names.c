@@ -243,8 +243,8 @@ static bool is_continued(const struct archive_files *sorted,
 }
 
 /* Return whether the process that wrote `f` also wrote a base within it. A base
- * at its first revision is before it, if another file ends there. One at its
- * last revision may be in the next file. */
+ * at its first revision is before it, if it is older or another file ends
+ * there. One at its last revision may be in the next file. */
 static bool has_base_within(const struct archive_files *sorted,
                             const struct archive_file *f)
 {
@@ -255,7 +255,7 @@ static bool has_base_within(const struct archive_files *sorted,
         if (b->is_base && are_of_one_process(b, f) &&
             (b->to.revision < f->to.revision || !is_continued(sorted, f)) &&
             (b->to.revision > f->from.revision ||
-             !has_changes_up_to(sorted, b->to))) {
+             (b->until >= f->since && !has_changes_up_to(sorted, b->to)))) {
             return true;
         }
     }

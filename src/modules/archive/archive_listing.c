@@ -189,6 +189,19 @@ static bool has_revision(const struct archive_files *files, uint64_t revision)
     return false;
 }
 
+/* Do not delete the parts of a joined file that is missing. */
+static void keep_parts(struct archive *a, const struct own_file *joined)
+{
+    for (struct own_file *part = a->files; part < a->files + a->n_files;
+         part++) {
+        if (part->n_joins < joined->n_joins &&
+            part->f.from.revision >= joined->f.from.revision &&
+            part->f.to.revision <= joined->f.to.revision) {
+            part->delete_ms = 0;
+        }
+    }
+}
+
 /* Compare the listing with the files that this process has written. If one is
  * missing or has another size, archive its changes again. The oldest files may
  * disappear without an alarm, as they do by the lifecycle rules of a bucket. */
@@ -222,6 +235,7 @@ static void check_own(struct archive *a, struct archive_files *files)
             continue;
         }
         n_missing++;
+        keep_parts(a, &own);
         if (f->is_base || goes_back) {
             continue;
         }

@@ -744,6 +744,22 @@ TEST(test_small_files_are_joined)
     expect_all(r);
 }
 
+/* The store has dropped these changes, so only the parts still have them. */
+TEST(test_parts_stay_if_their_joined_file_is_lost)
+{
+    struct archive_rig *r = archive_rig_begin(31, 10);
+
+    pass(r, 30, 2);
+    archive_rig_skip(r, 600);
+    pass(r, 3, 2);
+    assert_int_equal(
+        vfs_unlink(sim_vfs_base(r->disk), archive_rig_file(r, false, 0)), 0);
+    settle(r);
+    archive_rig_skip(r, 900);
+    settle(r);
+    expect_all(r);
+}
+
 TEST(test_a_damaged_file_is_not_joined)
 {
     struct archive_rig *r = archive_rig_begin(30, 0);
