@@ -221,7 +221,8 @@ int reading_check_gap(const struct reading *r, int rc, struct errmsg *em)
         has = h->is_named && r->all->items[i].is_across_gap &&
               (rc == ERR_NOT_FOUND || is_last) &&
               reading_restore(r, i, &r->at, (struct point){0}, &s) &&
-              (rc < 0 || s.revision > r->out->revision);
+              (rc < 0 || s.revision > r->out->revision ||
+               (s.revision == r->out->revision && s.sum != r->out->sum));
         if (has) {
             if (rc == 0) {
                 add_choice(

@@ -129,6 +129,23 @@ TEST(test_a_folder_does_not_reach_across_a_gap)
     assert_string_equal(got.choices[1].dir, p->dir);
 }
 
+/* Only a change of users is later than what the named folder can restore. */
+TEST(test_another_process_has_a_step_before_a_gap)
+{
+    struct process *first = found();
+    struct process *second = start(SHOP, first);
+
+    change_user(first, 20, AUTH_USER_ADD);
+    finish(first, 21);
+    change_user(second, 20, AUTH_USER_ADD);
+    put(second, 22, "2");
+    finish(second, 23);
+    sim_vfs_put(disk, second->path, text_bytes("cut"));
+    put(second, 30, "3");
+    finish(second, 31);
+    refuse(second->dir, LAST, 2);
+}
+
 /* The longer of two forks need not be the one that continues after a gap. */
 TEST(test_either_fork_may_continue_after_a_gap)
 {
@@ -666,6 +683,21 @@ TEST(test_a_base_before_a_gap_leads_nowhere)
     struct process *p = found();
 
     write_base(p, 13);
+    change_user(p, 20, AUTH_USER_ADD);
+    finish(p, 21);
+    delete_last(p);
+    put(p, 30, "2");
+    finish(p, 31);
+    assert_false(has_base(p->at));
+}
+
+/* The same, but no file ends at the base. Only its time shows the gap. */
+TEST(test_a_base_is_not_within_a_later_file)
+{
+    struct process *p = start(SHOP, NULL);
+
+    put(p, 10, "1");
+    write_base(p, 11);
     change_user(p, 20, AUTH_USER_ADD);
     finish(p, 21);
     delete_last(p);
