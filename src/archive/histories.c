@@ -324,11 +324,12 @@ int64_t histories_replaced_at(const struct histories *all, size_t h,
                         : late.alive;
     bool is_kin = x == y || (x->cluster[0] != '\0' &&
                              strcmp(x->cluster, y->cluster) == 0);
-    bool is_later =
-        late.alive > early.alive || late.seen > early.seen + HISTORY_OVERLAP_S;
+    bool outlives = late.seen > early.seen + HISTORY_OVERLAP_S;
+    bool is_later = late.alive > early.alive || outlives;
+    /* Until `next` has outlived `h`, an overlap may mean that both run. */
+    int64_t overlap = outlives ? HISTORY_OVERLAP_S : 0;
 
-    return is_kin && is_later && early.seen <= start + HISTORY_OVERLAP_S ? start
-                                                                         : 0;
+    return is_kin && is_later && early.seen <= start + overlap ? start : 0;
 }
 
 /* --- the path of a history --- */

@@ -486,6 +486,22 @@ TEST(test_a_late_first_file_is_no_new_beginning)
     refuse("ar", LAST, 2);
 }
 
+/* A machine restarts shortly before the last file of its copy. */
+TEST(test_a_restart_does_not_replace_a_running_copy)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+    struct process *again = start(SHOP, p);
+
+    put(copy, 20, "copy");
+    finish(copy, 21);
+    put(copy, 31, "copy");
+    finish(copy, 32);
+    put(again, 30, "original");
+    finish(again, 30);
+    refuse("ar", LAST, 2);
+}
+
 /* --- restored clusters --- */
 
 TEST(test_a_trial_is_not_the_newest_history)
