@@ -113,6 +113,10 @@ class Volume(unittest.TestCase):
                                     {"User-Agent": "test"}))
             return conn
 
+        def is_refused():
+            with begin_backup() as conn:
+                return b"use raftexample backup" in conn.response().body
+
         with SmallCluster(64 * MB) as c:
             c.start()
             node = c[1]
@@ -129,8 +133,12 @@ class Volume(unittest.TestCase):
                 wait_for(lambda: node.put("/k0", os.urandom(MB // 2)).status == 204
                          and not holds_deleted_database(node), "the backup to end")
                 self.assertIn(b"needs the disk space of this backup", conn.response().body[-300:])
-            with begin_backup() as conn:
-                self.assertIn(b"use raftexample backup", conn.response().body)
+
+            # A snapshot may have shortened the log so far that a copy just fits again. With
+            # 3 MB less it never does, which the node's next measurement shows.
+            with open(c.other, "ab") as f:
+                f.write(bytes(3 * MB))
+            wait_for(is_refused, "the refusal of a backup")
 
     def test_another_program_fills_the_volume(self):
         with SmallCluster(200 * MB) as c:
