@@ -134,8 +134,8 @@ class Volume(unittest.TestCase):
                          and not holds_deleted_database(node), "the backup to end")
                 self.assertIn(b"needs the disk space of this backup", conn.response().body[-300:])
 
-            # A snapshot may have shortened the log so far that a copy just fits again. With
-            # 3 MB less it never does, which the node's next measurement shows.
+            # A snapshot may have shortened the log so far that a copy just fits again. Take
+            # more space, and wait until the node has measured the volume.
             with open(c.other, "ab") as f:
                 f.write(bytes(3 * MB))
             wait_for(is_refused, "the refusal of a backup")
