@@ -1,5 +1,6 @@
 /* Opens the file with the best rank (rank_of), and skips its lines up to the
- * current point. Marks on the files keep the search from looping. */
+ * current point. Leaves it as soon as a file with more trust begins. Marks on
+ * the files keep the search from looping. */
 
 #include "src/archive/chain.h"
 
@@ -18,6 +19,7 @@ void chain_open(struct chain *c, struct histories *all, size_t history,
                         .h = &all->items[history],
                         .at = from,
                         .index = SIZE_MAX,
+                        .trust = TRUST_MAX,
                         .users = {.revision = from.revision},
                         .users_folder = SIZE_MAX};
     c->marks = xcalloc(c->h->n_files, sizeof(*c->marks));
@@ -52,8 +54,15 @@ void chain_close(struct chain *c)
 
 /* --- choosing the next file --- */
 
+/* Return the rank of a file of the new form that `begins` with the current
+ * point, or may have it later. */
+static uint64_t rank_for(uint64_t trust, bool begins)
+{
+    return 2 + 2 * trust + begins;
+}
+
 /* Return how well a file continues the chain, or 0 if it cannot. */
-static int rank_of(const struct chain *c, size_t i)
+static uint64_t rank_of(const struct chain *c, size_t i)
 {
     const struct archive_file *f = &c->h->files[i].f;
 
@@ -63,28 +72,28 @@ static int rank_of(const struct chain *c, size_t i)
     }
     if (f->is_old) { /* its end may have users */
         return c->marks[i] == FILE_SEARCHED ? 0
-               : c->at.sum == 0             ? 4
+               : c->at.sum == 0             ? UINT64_MAX
                                             : f->to.revision > c->at.revision;
     }
-    if (point_equal(f->to, c->at)) {
-        return 0;
-    }
-    return point_equal(f->from, c->at)                     ? 3
-           : c->marks[i] == FILE_SEARCHED                  ? 0
-           : point_equal(f->from, f->to) && c->at.sum != 0 ? 0
-                                                           : 2;
+    bool begins = point_equal(f->from, c->at);
+    bool may_have = c->marks[i] != FILE_SEARCHED &&
+                    (!point_equal(f->from, f->to) || c->at.sum == 0);
+
+    return !point_equal(f->to, c->at) && (begins || may_have)
+               ? rank_for(c->h->files[i].trust, begins)
+               : 0;
 }
 
 /* Find the best of the files from `first` on, and then the one that goes
  * furthest. Returns SIZE_MAX if none has at least the rank `least`. */
-static size_t choose_file(const struct chain *c, size_t first, int least)
+static size_t choose_file(const struct chain *c, size_t first, uint64_t least)
 {
     const struct history_file *files = c->h->files;
     size_t best = SIZE_MAX;
 
     for (size_t i = first;
          i < c->h->n_files && files[i].f.from.revision <= c->at.revision; i++) {
-        int rank = rank_of(c, i);
+        uint64_t rank = rank_of(c, i);
 
         if (rank > least ||
             (rank == least &&
@@ -97,7 +106,21 @@ static size_t choose_file(const struct chain *c, size_t first, int least)
     return best;
 }
 
-/* Return when another process was first at the end of `file`, or 0. */
+/* Find a file with at least that `trust` which begins at the current point. */
+static size_t choose_beginning(struct chain *c, uint64_t trust)
+{
+    const struct archive_history *h = c->h;
+
+    while (c->ahead < h->n_files &&
+           h->files[c->ahead].f.from.revision < c->at.revision) {
+        c->ahead++;
+    }
+    return c->at.sum == 0 ? SIZE_MAX
+                          : choose_file(c, c->ahead, rank_for(trust, true));
+}
+
+/* Return when another process with no less trust was first at the end of
+ * `file`, or 0. */
 static int64_t reached_at(const struct archive_history *h,
                           const struct history_file *file)
 {
@@ -108,7 +131,8 @@ static int64_t reached_at(const struct archive_history *h,
         const struct history_file *next = &h->files[i];
 
         if (next->folder != file->folder && next->f.since != 0 &&
-            !file->f.is_old && point_equal(next->f.from, file->f.to)) {
+            next->trust >= file->trust && !file->f.is_old &&
+            point_equal(next->f.from, file->f.to)) {
             return next->f.since;
         }
     }
@@ -119,10 +143,7 @@ static bool enter_file(struct chain *c)
 {
     const struct archive_history *h = c->h;
 
-    if (c->at.sum != 0) { /* usually a file begins with the point */
-        c->index = choose_file(
-            c, history_files_find(h->files, h->n_files, c->at.revision), 3);
-    }
+    c->index = choose_beginning(c, c->trust); /* usually there is one */
     c->index = c->index != SIZE_MAX ? c->index : choose_file(c, 0, 1);
     if (c->index == SIZE_MAX || c->all->rc < 0) {
         c->index = SIZE_MAX;
@@ -130,8 +151,20 @@ static bool enter_file(struct chain *c)
     }
     file_lines_open(&c->lines, c->all->depot, &h->files[c->index].f);
     c->reached_at = reached_at(h, &h->files[c->index]);
+    c->trust = h->files[c->index].trust;
     c->is_joined = false;
     return true;
+}
+
+/* Leave the open file for a better one. It may still be needed after that. */
+static void maybe_give_way(struct chain *c)
+{
+    size_t index = c->index;
+
+    if (index != SIZE_MAX && choose_beginning(c, c->trust + 1) != SIZE_MAX) {
+        leave_file(c);
+        c->marks[index] = FILE_UNUSED;
+    }
 }
 
 /* --- the lines of the open file --- */
@@ -204,6 +237,7 @@ static void pass_line(struct chain *c, struct line *l)
 
 bool chain_next(struct chain *c, struct line *out)
 {
+    maybe_give_way(c);
     while (c->index != SIZE_MAX || enter_file(c)) {
         if (!c->is_joined && has_arrived(c)) {
             c->is_joined = true;

@@ -16,6 +16,8 @@ struct chain {
 
     uint8_t *marks;    /* for each file of `h`: how far it was used; owned */
     size_t index;      /* index of the open file in `h`, or SIZE_MAX */
+    uint64_t trust;    /* of the open file, or the previous one */
+    size_t ahead;      /* the files before this index begin before `at` */
     bool has_searched; /* the previous file lacked `at` */
     struct file_lines lines;
     int64_t reached_at;  /* another process was at its end by then; or 0 */

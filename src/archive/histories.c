@@ -51,6 +51,18 @@ static void choose_times(const struct histories *all, struct archive_history *h)
     }
 }
 
+/* Trust the named files most, and then those of the process that has come
+ * furthest in `h`. */
+static void set_trust(const struct histories *all, struct archive_history *h)
+{
+    uint64_t *reach = paths_reach(all, h);
+
+    for (struct history_file *f = h->files; f < h->files + h->n_files; f++) {
+        f->trust = reach[f->folder] + (f->is_named ? TRUST_MAX / 2 : 0);
+    }
+    xfree(reach);
+}
+
 /* Replace the times in a name by those that are certain. */
 static void correct_name(const struct archive_history *h,
                          struct archive_file *f)
@@ -400,6 +412,7 @@ static int find_histories(struct histories *all, struct errmsg *em)
         struct archive_history *h = &all->items[i];
 
         choose_times(all, h);
+        set_trust(all, h);
         for (size_t k = 0; k < h->n_files; k++) {
             add_facts(all, h, &h->files[k]);
         }

@@ -21,6 +21,7 @@
 
 #define NO_HISTORY SIZE_MAX
 #define WHOLE_FILE UINT64_MAX
+#define TRUST_MAX  (2 * (uint64_t)ARCHIVE_REVISION_MAX)
 
 /* Clocks differ, so a process may seem to begin this number of seconds before
  * the previous one has ended. */
@@ -55,6 +56,9 @@ struct history_file {
     size_t home;   /* that of its folder */
     size_t strand; /* see paths.c */
     int64_t seen;  /* a process has run until then; 0 if unknown */
+    /* A machine and its copy may make the same change at different times. Then
+     * the file with more trust has the time that this history means. */
+    uint64_t trust;
 };
 
 struct archive_history {

@@ -115,6 +115,18 @@ void paths_sort(struct archive_history *h)
     qsort(h->files, h->n_files, sizeof(*h->files), history_files_order);
 }
 
+uint64_t *paths_reach(const struct histories *all,
+                      const struct archive_history *h)
+{
+    uint64_t *reach = xcalloc(all->n_folders, sizeof(*reach));
+
+    for (const struct history_file *f = h->files; f < h->files + h->n_files;
+         f++) {
+        reach[f->folder] = max_u64(reach[f->folder], f->f.to.revision);
+    }
+    return reach;
+}
+
 /* --- looking for a point --- */
 
 enum answer {
@@ -327,8 +339,8 @@ static struct point find_junction(const struct tracing *t,
 }
 
 /* Add the files of a strand from `junction` on that end within `h`. So does a
- * file before a gap, if its process has written a later one of `h`. `reach` has
- * the last revision of `h` in each folder. Returns the last shared point. */
+ * file before a gap, if its process has written a later one of `h`. `reach` is
+ * from paths_reach. Returns the last shared point. */
 static struct point add_ends(const struct tracing *t, struct archive_history *h,
                              size_t s, struct point junction,
                              const uint64_t *reach)
@@ -384,12 +396,9 @@ static void add_up_to(const struct tracing *t, struct archive_history *h,
 /* Add what `h` shares with a strand. Returns whether that was anything new. */
 static bool extend(const struct tracing *t, struct archive_history *h, size_t s)
 {
-    uint64_t *reach = xcalloc(t->all->n_folders, sizeof(*reach));
+    uint64_t *reach = paths_reach(t->all, h);
     size_t n = h->n_files;
 
-    for (const struct history_file *f = h->files; f < h->files + n; f++) {
-        reach[f->folder] = max_u64(reach[f->folder], f->f.to.revision);
-    }
     add_up_to(t, h, s, add_ends(t, h, s, find_junction(t, h, s), reach));
     xfree(reach);
     if (h->n_files > n) {

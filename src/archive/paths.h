@@ -34,6 +34,10 @@ size_t paths_with(const struct histories *all, size_t first,
 bool paths_add(struct archive_history *h, const struct history_file *f);
 void paths_sort(struct archive_history *h);
 
+/* Return the last revision of `h` in each folder. The caller owns the array. */
+uint64_t *paths_reach(const struct histories *all,
+                      const struct archive_history *h);
+
 /* Compare two files for qsort, by their first revision and then by time. */
 int history_files_order(const void *a, const void *b);
 

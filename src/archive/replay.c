@@ -111,6 +111,33 @@ static void on_change(void *arg, const struct kv_change *c,
 
 /* --- finding and loading bases --- */
 
+/* Return whether a copy of the machine has written the base `b`, and a file
+ * with more trust arrives at its point only after the beginning of `second`. */
+static bool is_ahead(const struct reading *r, const struct history_file *b,
+                     int64_t second)
+{
+    const struct archive_history *h = reading_history(r);
+    size_t end = history_files_find(h->files, h->n_files, b->f.to.revision + 1);
+    bool is = false;
+
+    for (const struct history_file *f = h->files; !is && f < h->files + end;
+         f++) {
+        struct chain c;
+        struct line l;
+
+        if (f->trust > b->trust && !f->f.is_old && f->f.until >= second &&
+            f->f.to.revision >= b->f.to.revision) {
+            chain_open(&c, r->all, r->history, f->f.from);
+            while (!point_equal(c.at, b->f.to) &&
+                   c.at.revision <= b->f.to.revision && chain_next(&c, &l)) {
+            }
+            is = point_equal(c.at, b->f.to) && c.second >= second;
+            chain_close(&c);
+        }
+    }
+    return is;
+}
+
 /* Return whether `b` is a usable base from before `at` and r->stop. Only
  * reading shows whether a base at the revision of r->stop is. */
 static bool is_base_before(const struct reading *r,
@@ -120,7 +147,8 @@ static bool is_base_before(const struct reading *r,
     return b->f.is_base && !b->is_bad &&
            is_before(b->f.until, b->f.to.revision, at) &&
            (r->stop.sum == 0 || point_equal(b->f.to, r->stop) ||
-            b->f.to.revision < r->stop.revision + (r->q->cb == NULL));
+            b->f.to.revision < r->stop.revision + (r->q->cb == NULL)) &&
+           (at->second == 0 || !is_ahead(r, b, at->second));
 }
 
 /* Find the newest base before `at`, or return NULL. */

@@ -432,6 +432,81 @@ TEST(test_a_fork_has_repeated_a_change_later)
     expect(second->dir, 30, "1");
 }
 
+/* Let `p` make the changes from "b" to "g" at random seconds, and write files
+ * and bases at random points. Each change also sets `values` from its time on.
+ */
+static void change_at_random(struct process *p, struct rng *rng, char *values,
+                             size_t n_values)
+{
+    int64_t t = 20;
+
+    memset(values, '1', n_values);
+    for (char value[] = "b"; value[0] <= 'g'; value[0]++) {
+        uint64_t choice = rng_below(rng, 6);
+
+        t += 1 + (int64_t)rng_below(rng, 6);
+        put(p, t, value);
+        memset(values + t + 1, value[0], n_values - (size_t)t - 1);
+        if (choice < 2 || choice == 5) {
+            write_base(p, t);
+        }
+        if (choice % 2 == 1) {
+            finish(p, t + 1);
+        }
+    }
+}
+
+/* A machine and its copy make the same changes, but not at the same times, and
+ * may then differ. Each folder has the times of its own machine. */
+TEST(test_a_copy_repeats_changes_at_other_times)
+{
+    for (uint64_t seed = 1; seed <= 60; seed++) {
+        char values[2][60];
+        struct rng rng;
+
+        tear_down(state);
+        set_up(state);
+        rng_seed(&rng, seed);
+        (void)start(SHOP, found());
+        for (size_t i = 0; i < 2; i++) {
+            change_at_random(&processes[i], &rng, values[i], sizeof(values[i]));
+            if (rng_below(&rng, 3) > 0) {
+                put(&processes[i], 70, i == 0 ? "original" : "copy");
+            }
+            finish(&processes[i], 71);
+        }
+        for (size_t i = 0; i < 2 * 40; i++) {
+            size_t t = 20 + i / 2;
+
+            expect(processes[i % 2].dir, (int64_t)t,
+                   (char[]){values[i % 2][t], '\0'});
+        }
+    }
+}
+
+/* The copy has been restarted, so the named folder is not the one that has
+ * repeated the change. The process that has come further in its history has. */
+TEST(test_a_restarted_copy_has_repeated_a_change)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    put(p, 20, "2");
+    write_base(p, 20);
+    finish(p, 21);
+    put(p, 22, "original");
+    finish(p, 50);
+    put(copy, 30, "2");
+    put(copy, 32, "copy");
+    finish(copy, 33);
+    copy = start(SHOP, copy);
+    put(copy, 40, "restarted");
+    finish(copy, 50);
+    expect(copy->dir, 30, "1");
+    expect(copy->dir, 31, "2");
+    expect(p->dir, 21, "2");
+}
+
 TEST(test_a_copy_of_the_memory_shares_the_folder)
 {
     struct process *p = found();
