@@ -1,7 +1,9 @@
 /* Pacing of long work on a worker thread, such as writing gigabytes. The worker
  * rests after each piece, which leaves the processor and the disk to requests.
  * A rest is a multiple of the time that the piece took, so it is longer on a
- * slow or busy machine. A worker that is behind its schedule does not rest.
+ * slow or busy machine. A worker that is behind its schedule does not rest,
+ * but makes up for at most PACE_ARREARS_MAX, so that it does not disturb the
+ * requests long after a burst.
  *
  * Counterpart: PostgreSQL checkpointer.c, CheckpointWriteDelay. */
 
@@ -14,13 +16,14 @@
 #define PACE_REST_TIMES  4
 #define PACE_REST_MS_MIN 3 /* for work that occupies the disk only later */
 #define PACE_REST_MS_MAX 100
+#define PACE_ARREARS_MAX (64 * MiB)
 #define PACE_ALL         UINT64_MAX /* all work is due */
 
 struct pacer {
     uint64_t (*now_ns)(void);
     void (*sleep_ms)(unsigned ms); /* if NULL, the worker never rests */
     uint64_t due;      /* bytes that must be done by now; access is atomic */
-    uint64_t done;     /* bytes of the current job; reset before each job */
+    uint64_t done;     /* bytes done or waived; reset before each job */
     uint64_t began_ns; /* start of the current piece */
 };
 
@@ -40,6 +43,8 @@ static inline bool pace_step(struct pacer *p, uint64_t bytes)
         if (p->done > due) {
             p->sleep_ms((unsigned)min_u64(max_u64(ms, PACE_REST_MS_MIN),
                                           PACE_REST_MS_MAX));
+        } else if (due != PACE_ALL && due - p->done > PACE_ARREARS_MAX) {
+            p->done = due - PACE_ARREARS_MAX;
         }
         p->began_ns = p->now_ns();
     }

@@ -34,7 +34,8 @@ static bool is_first_in_line(struct raftnode *rn)
     return rn->now >= t->announced_at;
 }
 
-bool snapshot_turn_begin(struct raftnode *rn, uint64_t log_max)
+bool snapshot_turn_begin(struct raftnode *rn, uint64_t log_max,
+                         uint64_t round_bytes)
 {
     size_t n = max_size(rn->conf_state.voters.n, 1);
 
@@ -44,8 +45,7 @@ bool snapshot_turn_begin(struct raftnode *rn, uint64_t log_max)
     }
     rn->take.ticket =
         rn->newest.bytes >= LARGE_SNAPSHOT_BYTES ? TICKET_SAVING : 0;
-    /* Writes wait if the log grows by cfg.log_bytes in a turn (flow.c). */
-    rn->take.turn_bytes = min_u64(unsaved_bytes(rn) / n, rn->cfg.log_bytes) / 2;
+    rn->take.turn_bytes = min_u64(round_bytes / n, rn->cfg.log_bytes) / 2;
     return true;
 }
 
@@ -53,7 +53,9 @@ void snapshot_turn_pace(struct raftnode *rn, bool is_urgent)
 {
     uint64_t grown = rn->applying.bytes - rn->take.job_at_bytes;
     uint64_t total = max_u64(rn->report.memory, rn->newest.bytes);
-    uint64_t due = is_urgent || grown >= rn->take.turn_bytes
+    /* Writes wait if the log grows by cfg.log_bytes in a turn (flow.c). */
+    bool is_late = grown > rn->cfg.log_bytes / 4 * 3;
+    uint64_t due = is_urgent || is_late || rn->take.turn_bytes == 0
                        ? PACE_ALL
                        : total / KiB * (grown * KiB / rn->take.turn_bytes);
 

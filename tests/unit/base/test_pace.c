@@ -45,6 +45,17 @@ TEST(test_no_rest_behind_the_schedule)
     assert_int_equal(rests_of(PACE_ALL, 2000000), 0);
 }
 
+TEST(test_rests_return_soon_after_a_burst)
+{
+    struct pacer p = {now_ns, sleep_ms, 2 * GiB, 0, now};
+    uint64_t hurried = 0;
+
+    for (rested_ms = 0; rested_ms == 0; hurried += PACE_PIECE_BYTES) {
+        assert_true(pace_step(&p, PACE_PIECE_BYTES));
+    }
+    assert_int_equal(hurried, PACE_ARREARS_MAX + 2 * PACE_PIECE_BYTES);
+}
+
 TEST(test_no_pace_without_a_clock)
 {
     assert_false(pace_step(NULL, GiB));
