@@ -111,8 +111,8 @@ static void on_change(void *arg, const struct kv_change *c,
 
 /* --- finding and loading bases --- */
 
-/* Return whether a copy of the machine has written the base `b`, and a file
- * with more trust arrives at its point only after the beginning of `second`. */
+/* Return whether a file with more trust reaches the point of the base `b` only
+ * at `second` or later. Then `b` is from a copy that got there earlier. */
 static bool is_ahead(const struct reading *r, const struct history_file *b,
                      int64_t second)
 {

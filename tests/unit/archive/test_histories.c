@@ -433,8 +433,7 @@ TEST(test_a_fork_has_repeated_a_change_later)
 }
 
 /* Let `p` make the changes from "b" to "g" at random seconds, and write files
- * and bases at random points. Each change also sets `values` from its time on.
- */
+ * and bases at random points. Sets values[t] to the value at second t. */
 static void change_at_random(struct process *p, struct rng *rng, char *values,
                              size_t n_values)
 {
@@ -484,8 +483,8 @@ TEST(test_a_copy_repeats_changes_at_other_times)
     }
 }
 
-/* The copy has been restarted, so the named folder is not the one that has
- * repeated the change. The process that has come further in its history has. */
+/* The copy repeats a change and restarts. Its new folder lacks that change, so
+ * the time is from the process that has come further in this history. */
 TEST(test_a_restarted_copy_has_repeated_a_change)
 {
     struct process *p = found();
