@@ -47,8 +47,7 @@ static void judge_section(const struct ageing *a,
                           const struct archive_history *h, uint64_t from,
                           uint64_t end, int64_t second)
 {
-    uint64_t period = 0;
-    int64_t left = second;
+    uint64_t period = HISTORY_SILENCE_S; /* a quiet copy shows itself by then */
 
     for (size_t i = 0; i < h->n_files; i++) {
         if (is_in_section(&h->files[i], from, end)) {
@@ -61,9 +60,6 @@ static void judge_section(const struct ageing *a,
             }
         }
     }
-    if (second > left + HISTORY_OVERLAP_S) { /* it may still be there */
-        period = max_u64(period, HISTORY_SILENCE_S);
-    }
     for (size_t i = 0; i < h->n_files; i++) {
         a->stays[h->files[i].index] |= is_in_section(&h->files[i], from, end) &&
                                        !has_passed(a, second, period);
@@ -74,8 +70,6 @@ static void judge_section(const struct ageing *a,
 static void judge_history(const struct ageing *a, size_t history)
 {
     const struct archive_history *h = &a->all.items[history];
-    bool has_ended =
-        history != a->own && has_passed(a, h->seen, HISTORY_SILENCE_S);
     uint64_t from = 0;
 
     for (size_t i = 0; i < h->n_files; i++) {
@@ -86,7 +80,7 @@ static void judge_history(const struct ageing *a, size_t history)
             from = f->to.revision;
         }
     }
-    judge_section(a, h, from, UINT64_MAX, has_ended ? h->seen : 0);
+    judge_section(a, h, from, UINT64_MAX, history == a->own ? 0 : h->seen);
 }
 
 /* Return whether `h` is of the cluster of `own`, or of one of its ancestors.

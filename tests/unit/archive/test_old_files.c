@@ -36,7 +36,7 @@ TEST(test_files_stay_for_the_period_of_their_writer)
     struct process *sibling = restore(BANK, parent, 5000);
     struct process *stranger = start("0123456789abcdef0123456789abcdef", NULL);
 
-    p->head.keep_s = sibling->head.keep_s = stranger->head.keep_s = 50;
+    p->head.keep_s = sibling->head.keep_s = stranger->head.keep_s = 70;
     finish(sibling, 30);
     finish(stranger, 30);
     write_base(p, 100);
@@ -45,8 +45,8 @@ TEST(test_files_stay_for_the_period_of_their_writer)
     put(p, 120, "3");
     write_base(p, 130);
     finish(p, 200);
-    assert_int_equal(delete_old(p, 180), 0);
-    assert_int_equal(delete_old(p, 181), 2);
+    assert_int_equal(delete_old(p, 200), 0);
+    assert_int_equal(delete_old(p, 201), 2);
     expect(p->dir, 131, "3");
     assert_int_equal(delete_old(p, 1020), 0);
     expect("ar/" SHOP, LAST, "1");
@@ -140,4 +140,24 @@ TEST(test_a_quiet_original_is_not_taken_for_ended)
     assert_int_equal(delete_old(p, 90), 0);
     expect(original->dir, 29, "1");
     assert_int_equal(delete_old(p, 100), 3);
+}
+
+/* Its next file is not due yet, so nothing shows whether the original runs. */
+TEST(test_a_quiet_original_has_time_for_its_next_file)
+{
+    struct process *original = start(SHOP, NULL);
+
+    original->head.keep_s = 20;
+    put(original, 10, "1");
+    finish(original, 12);
+    struct process *p = start(SHOP, original);
+
+    put(p, 15, "2");
+    finish(p, 16);
+    put(p, 17, "3");
+    write_base(p, 18);
+    finish(p, 60);
+    assert_int_equal(delete_old(p, 60), 0);
+    finish(original, 72);
+    expect(original->dir, 70, "1");
 }
