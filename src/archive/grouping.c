@@ -38,14 +38,18 @@ static void find_ends(struct archive_history *h)
 
 /* Return whether the times allow `f` to be in `h`, before its next file. While
  * clocks disagree, names have the earliest possible time, so the latest one at
- * that revision counts. That of a base is always late enough. */
+ * that revision counts. That of a base is always late enough, and a writer's
+ * own clock does not count if it is behind the time of the changes. */
 static bool may_precede(const struct history_file *f,
                         const struct archive_history *h)
 {
     size_t next = history_files_find(h->files, h->n_files, f->f.to.revision);
     uint64_t from = h->files[min_size(next, h->n_files - 1)].f.from.revision;
     size_t end = history_files_find(h->files, h->n_files, from + 1);
-    int64_t until = h->files[end - 1].f.until;
+    const struct archive_file *after = &h->files[end - 1].f;
+    int64_t until = after->until != 0 && after->until < after->since
+                        ? after->since
+                        : after->until;
 
     for (size_t i = next; i < h->n_files; i++) {
         const struct archive_file *base = &h->files[i].f;
@@ -102,38 +106,68 @@ static bool may_be_in(struct histories *all, const struct archive_history *part,
             may_precede(part->last, h) && !paths_differ(all, part, h));
 }
 
-/* Join the histories from `first` on across their gaps, except for `kept`. */
-static void join_across_gaps(struct histories *all, size_t first, size_t kept)
+/* Mark the history `named`, and the forks that also have all its named files.
+ * Nothing shows which of them the named process would have written. */
+static void name_forks(struct histories *all, size_t first, size_t named)
 {
-    /* Ask before another fork has been joined, and contradicts `kept`. */
-    for (size_t k = kept; kept != NO_HISTORY && k-- > first;) {
-        if (may_be_in(all, &all->items[kept], &all->items[k])) {
+    const struct archive_history *own = &all->items[named];
+
+    for (struct archive_history *h = all->items + first;
+         h < all->items + all->n; h++) {
+        h->is_named = true;
+        for (size_t i = 0; i < own->n_files; i++) {
+            size_t index = own->files[i].index;
+
+            h->is_named &=
+                !own->files[i].is_named || h->up_to[index] >= own->up_to[index];
+        }
+    }
+}
+
+/* Return the last history from `first` on that `part` may be in, before a gap.
+ */
+static size_t find_across_gap(struct histories *all, size_t first, size_t part)
+{
+    for (size_t k = part; k-- > first;) {
+        if (may_be_in(all, &all->items[part], &all->items[k])) {
+            return k;
+        }
+    }
+    return NO_HISTORY;
+}
+
+/* Join the histories from `first` on across their gaps, except for named ones.
+ */
+static void join_across_gaps(struct histories *all, size_t first)
+{
+    /* Ask before another fork has been joined, and contradicts a named one. */
+    for (size_t i = first + 1; i < all->n; i++) {
+        size_t k = all->items[i].is_named ? find_across_gap(all, first, i)
+                                          : NO_HISTORY;
+
+        if (k != NO_HISTORY) {
             all->items[k].is_across_gap = true;
-            break;
         }
     }
     for (size_t i = first + 1; i < all->n; i++) {
         struct archive_history *part = &all->items[i];
+        size_t k = find_across_gap(all, first, i);
 
-        for (size_t k = i; k-- > first;) {
-            struct archive_history *h = &all->items[k];
-
-            if (!may_be_in(all, part, h)) {
-                continue;
-            }
-            if (i == kept || k == kept) {
-                (i == kept ? h : part)->is_across_gap = true;
-                break;
-            }
-            for (size_t n = 0; n < part->n_files; n++) {
-                (void)paths_add(h, &part->files[n]);
-            }
-            paths_sort(h);
-            h->is_across_gap |= part->is_across_gap;
-            kept -= kept != NO_HISTORY && kept > i;
-            paths_remove(all, i--);
-            break;
+        if (k == NO_HISTORY) {
+            continue;
         }
+        struct archive_history *h = &all->items[k];
+
+        if (part->is_named || h->is_named) {
+            (part->is_named ? h : part)->is_across_gap = true;
+            continue;
+        }
+        for (size_t n = 0; n < part->n_files; n++) {
+            (void)paths_add(h, &part->files[n]);
+        }
+        paths_sort(h);
+        h->is_across_gap |= part->is_across_gap;
+        paths_remove(all, i--);
     }
 }
 
@@ -277,9 +311,9 @@ static void group_cluster(struct histories *all, struct history_file *files,
     size_t named = paths_find(all, files, n_new);
 
     if (named != NO_HISTORY && n_named < n) {
-        all->items[named].is_named = true;
+        name_forks(all, first, named);
     }
-    join_across_gaps(all, first, n_named < n ? named : NO_HISTORY);
+    join_across_gaps(all, first);
     group_old_files(all, first, files + n_new, n - n_new);
     for (size_t i = first; i < all->n; i++) {
         find_ends(&all->items[i]);

@@ -331,7 +331,7 @@ static bool agree(const struct reading *r, const bool *may)
         struct archive_state s;
 
         if (may[i]) {
-            is = reading_restore(r, i, &r->at, (struct point){0}, &s) &&
+            is = reading_restore(r, i, &r->at, quiet_point(r), &s) &&
                  !r->all->items[i].last->f.is_old &&
                  (i == r->history ||
                   point_equal(p, (struct point){s.revision, s.sum}));

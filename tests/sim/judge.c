@@ -264,8 +264,23 @@ static void check_trial(const struct reading *r, struct judge_state found)
 
 /* --- refusals --- */
 
-/* Return whether the refusal offers a last state that is after `end`. */
-static bool offers_later(const struct reading *r, struct point end)
+/* Return whether the archive has a fork that begins at `f` or after it. */
+static bool has_fork_after(const struct place *p, const struct place_file *f)
+{
+    for (const struct place_file *g = p->v.files; g < p->v.files + p->v.n;
+         g++) {
+        if (g->fate == FATE_PRESENT && !is_of_record(f->record, g) &&
+            record_has(g->record, f->record, f->state)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Return whether the refusal offers a last state that is after `end`, or else,
+ * with `may_equal`, that one. */
+static bool offers_later(const struct reading *r, struct point end,
+                         bool may_equal)
 {
     bool has = false;
 
@@ -274,7 +289,8 @@ static bool offers_later(const struct reading *r, struct point end)
 
         has = place_read_choice(r->place, &r->got->choices[i], r->at, &other) ==
                   0 &&
-              other.revision >= end.revision && other.sum != end.sum;
+              other.revision >= end.revision &&
+              (may_equal || other.sum != end.sum);
         archive_state_release(&other);
     }
     return has;
@@ -290,8 +306,17 @@ static bool is_due(const struct reading *r, const struct place_file *f)
     if (at->second > f->f.until || at->revision > f->f.to.revision) {
         return false;
     }
-    /* The last state may be behind a gap, and thus of another machine. */
-    if (is_last(at) && offers_later(r, place_follow(r->place, &s, f)->f.to)) {
+    bool has_fork = has_fork_after(r->place, f);
+
+    /* The last state may be behind a gap, and thus of another machine. After a
+     * fork, the user must choose. */
+    if (is_last(at) &&
+        offers_later(r, place_follow(r->place, &s, f)->f.to, has_fork)) {
+        return false;
+    }
+    /* A fork may begin with a step, which keeps the revision. */
+    if (has_fork && at->revision == f->f.to.revision &&
+        offers_later(r, f->f.to, false)) {
         return false;
     }
     /* Writers must not delete what a moment in their period needs. */

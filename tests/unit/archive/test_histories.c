@@ -129,6 +129,20 @@ TEST(test_a_folder_does_not_reach_across_a_gap)
     assert_string_equal(got.choices[1].dir, p->dir);
 }
 
+/* A member whose clock is hours behind gives its file too early an end. */
+TEST(test_a_wrong_clock_after_a_gap_begins_no_history)
+{
+    struct process *p = found();
+
+    put(p, 20, "lost");
+    p = start(SHOP, p);
+    p->file.since = 0;
+    put(p, 30, "2");
+    finish(p, -7200);
+    write_base(p, 32);
+    expect("ar", LAST, "2");
+}
+
 /* Only a change of users is later than what the named folder can restore. */
 TEST(test_another_process_has_a_step_before_a_gap)
 {
@@ -522,6 +536,24 @@ TEST(test_a_copy_of_the_memory_shares_the_folder)
     refuse(p->dir, LAST, 2);
     expect(p->path, LAST, "original");
     expect(copy->path, LAST, "copy");
+}
+
+/* Nothing shows which of the two is the original. */
+TEST(test_a_folder_before_a_fork_selects_neither)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+    struct process *again = start(SHOP, p);
+
+    put(copy, 20, "copy");
+    finish(copy, 21);
+    put(again, 22, "original");
+    finish(again, 23);
+    finish(copy, 40);
+    finish(again, 40);
+    refuse(p->dir, LAST, 2);
+    refuse(p->dir, 30, 2);
+    expect(p->dir, 11, "1");
 }
 
 TEST(test_a_machine_that_was_set_back)
