@@ -1,7 +1,9 @@
-/* Check how many bytes Linux counts for small writes to the log. Uses real
- * files, because the page cache decides it. */
+/* Check how many bytes Linux counts for small writes to the log, and how many
+ * it caches. Uses real files, because the page cache decides it. */
 
+#include <fcntl.h>
 #include <inttypes.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "src/base/alloc.h"
@@ -97,6 +99,56 @@ TEST(test_small_writes)
     assert_int_equal(wal_start(w, rig_load_one, NULL, &found, NULL), 0);
     wal_contents_release(&found);
     assert_in_range(save_each(w, ENTRIES + 2), 0, bytes_max());
+    assert_int_equal(wal_close(w, NULL), 0);
+    assert_int_equal(vfs_dir_remove(vfs_posix(), dir), 0);
+    xfree(dir);
+}
+
+/* Return how many of the first LARGE_BYTES of the log are in the page cache. */
+static size_t bytes_cached(const char *dir)
+{
+    char *path = segment_path(dir, (struct segment_name){0, 0});
+    size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    void *map = mmap(NULL, LARGE_BYTES, PROT_READ, MAP_SHARED, fd, 0);
+    unsigned char *is_cached = xcalloc(LARGE_BYTES / page, 1);
+    size_t n = 0;
+
+    assert_int_equal(mincore(map, LARGE_BYTES, is_cached), 0);
+    for (size_t i = 0; i < LARGE_BYTES / page; i++) {
+        n += (is_cached[i] & 1) * page;
+    }
+    assert_int_equal(munmap(map, LARGE_BYTES), 0);
+    assert_int_equal(close(fd), 0);
+    xfree(is_cached);
+    xfree(path);
+    return n;
+}
+
+/* A file system in memory cannot drop anything, so compare with what it can. */
+static void expect_dropped(const char *dir)
+{
+    size_t before = bytes_cached(dir);
+
+    empty_cache(dir);
+    assert_in_range(before, 0, bytes_cached(dir) + LARGE_BYTES / 2);
+}
+
+TEST(test_finished_segments_leave_the_cache)
+{
+    char *dir = vfs_dir_path("wal");
+    struct wal_options o = {
+        .fs = vfs_posix(), .dir = dir, .segment_bytes = LARGE_BYTES};
+    struct wal *w;
+
+    assert_int_equal(wal_create(&o, &w, NULL), 0);
+    save_one(w, 1, LARGE_BYTES);
+    save_one(w, 2, ENTRY_BYTES);
+    expect_dropped(dir);
+    assert_int_equal(wal_close(w, NULL), 0);
+
+    assert_int_equal(wal_open(&o, &w, NULL), 0);
+    expect_dropped(dir);
     assert_int_equal(wal_close(w, NULL), 0);
     assert_int_equal(vfs_dir_remove(vfs_posix(), dir), 0);
     xfree(dir);
