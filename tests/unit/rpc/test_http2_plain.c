@@ -47,6 +47,17 @@ TEST(test_pages)
     h2_client_close(&client);
 }
 
+TEST(test_a_starting_node_says_why_it_refuses_http2)
+{
+    static bool is_starting = true;
+
+    site_close();
+    site.options.refuses_http2 = &is_starting;
+    site_expect(HTTP2_PREFACE, "505");
+    assert_contains(buf_cstr(&site.got), "has started and caught up");
+    site_expect(LAST, "200");
+}
+
 /* Clients wait before they send the body, some of them forever [RFC 9110
  * 10.1.1]. */
 TEST(test_expectations)
