@@ -26,17 +26,6 @@ static void tell(const struct archivist *g, const char *what, const char *text)
     place_tell(g->place, g->n->id, what, text);
 }
 
-static void on_line(void *ctx, enum log_level level, const char *line)
-{
-    const struct archivist *g = ctx;
-
-    tell(g, log_level_name(level), line);
-    if (strstr(line, "SECRET") != NULL) {
-        checker_fail(g->place->checker, "I43", "the log has a secret: %s",
-                     line);
-    }
-}
-
 static struct selection with_fates(const struct archivist *g, unsigned fates)
 {
     struct selection s = g->history;
@@ -45,23 +34,55 @@ static struct selection with_fates(const struct archivist *g, unsigned fates)
     return s;
 }
 
-/* --- files that are put and deleted --- */
-
-/* Check that `f` continues an earlier file, if the store can do so. */
-static void check_gap(const struct archivist *g, const struct place_file *f)
+/* Return the file of changes that goes furthest among the first `n`, or NULL.
+ */
+static const struct place_file *last_changes(const struct archivist *g,
+                                             size_t n)
 {
     struct selection s = with_fates(g, FATE_PRESENT);
     const struct place_file *last = NULL;
-    const struct medium *v = &g->place->v;
 
-    for (const struct place_file *it = v->files; it < f; it++) {
+    for (size_t i = 0; i < n; i++) {
+        const struct place_file *it = &g->place->v.files[i];
+
         if (!it->f.is_base && selection_has(&s, it) &&
             (last == NULL || spot_is_before(&last->to, &it->to))) {
             last = it;
         }
     }
+    return last;
+}
+
+static void on_line(void *ctx, enum log_level level, const char *line)
+{
+    struct archivist *g = ctx;
+
+    tell(g, log_level_name(level), line);
+    if (strstr(line, "SECRET") != NULL) {
+        checker_fail(g->place->checker, "I43", "the log has a secret: %s",
+                     line);
+    }
+    if (strstr(line, "the store no longer has them") != NULL) {
+        const struct place_file *last = last_changes(g, g->place->v.n);
+
+        if (last != NULL && !machine_has_point(g->n->node, last->f.to)) {
+            g->lacked = last->f.to;
+        }
+    }
+}
+
+/* --- files that are put and deleted --- */
+
+/* Check that `f` continues an earlier file, if the store can do so. A snapshot
+ * with a longer history may have arrived only after the gap was reported. */
+static void check_gap(const struct archivist *g, const struct place_file *f)
+{
+    const struct place_file *last =
+        last_changes(g, (size_t)(f - g->place->v.files));
+
     if (last != NULL && spot_is_before(&last->to, &f->from) &&
-        !g->a.is_closed && machine_has_point(g->n->node, last->f.to)) {
+        !g->a.is_closed && machine_has_point(g->n->node, last->f.to) &&
+        !point_equal(last->f.to, g->lacked)) {
         checker_fail(g->place->checker, "I43",
                      "%s leaves a gap after %s, although the store has the "
                      "changes between them",
@@ -239,6 +260,7 @@ void archivist_start(struct archivist *g, uint64_t id, uint64_t seed)
     g->lg = (struct logger){LOG_INFO, on_line, g};
     g->aim = g->waited_ms = g->version = g->restorable = g->checked = 0;
     g->is_up = true;
+    g->lacked = (struct point){0};
     archive_init(&g->a, &o);
 }
 
