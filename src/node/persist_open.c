@@ -49,19 +49,19 @@ static bool is_only_voter(const struct conf_state *cs, uint64_t id)
  * newest snapshot. A node takes snapshots only of entries that are in its log,
  * so the end of the log is missing. If there are other voters, a leader may
  * have sent the snapshot, and a crash may have prevented its marker. */
-static int check_log_end(struct persist *st, uint64_t id, struct errmsg *em)
+static int check_log_end(struct persist *st, uint64_t id,
+                         struct entry_id newest, struct errmsg *em)
 {
     uint64_t last = wal_last_index(st->wal);
     struct raft_snapshot *snap;
-    struct entry_id newest;
-    int rc = snapshotter_newest(&st->snapshotter, &newest, em);
+    int rc = 0;
 
     /* Only the list of voters is needed. Unlike snapshotter_load,
      * snapshotter_open_to_send does not read the whole file, or rename a
      * damaged one. An unreadable file proves nothing about the log. */
-    if (rc < 0 || newest.index <= last ||
+    if (newest.index <= last ||
         snapshotter_open_to_send(&st->snapshotter, newest, &snap, NULL) < 0) {
-        return rc;
+        return 0;
     }
     if (is_only_voter(&snap->conf_state, id)) {
         rc = errmsg_text(em, ERR_DAMAGED,
@@ -116,10 +116,13 @@ static int open_wal(struct persist *st, const struct persist_options *o,
     };
 
     if (wal_exists(o->fs, o->wal_dir)) {
-        int rc = wal_open(&wo, &st->wal, em);
+        struct entry_id newest;
+        int rc = snapshotter_newest(&st->snapshotter, &newest, em);
 
+        wo.newest_index = newest.index;
+        rc = rc < 0 ? rc : wal_open(&wo, &st->wal, em);
         if (rc == 0 && !o->replaces_data) {
-            rc = check_log_end(st, o->id, em);
+            rc = check_log_end(st, o->id, newest, em);
         }
         return rc < 0 ? rc : load_data(st, found, em);
     }
