@@ -277,23 +277,21 @@ static bool has_fork_after(const struct place *p, const struct place_file *f)
     return false;
 }
 
-/* Return whether the refusal offers a last state that is after `end`, or else,
- * with `may_equal`, that one. */
-static bool offers_later(const struct reading *r, struct point end,
-                         bool may_equal)
+/* Count the choices of the refusal whose state is at the revision of `end` or
+ * later, but has another checksum. */
+static size_t count_later(const struct reading *r, struct point end)
 {
-    bool has = false;
+    size_t n = 0;
 
-    for (size_t i = 0; !has && i < r->got->n_choices; i++) {
+    for (size_t i = 0; i < r->got->n_choices; i++) {
         struct archive_state other;
 
-        has = place_read_choice(r->place, &r->got->choices[i], r->at, &other) ==
-                  0 &&
-              other.revision >= end.revision &&
-              (may_equal || other.sum != end.sum);
+        n += place_read_choice(r->place, &r->got->choices[i], r->at, &other) ==
+                 0 &&
+             other.revision >= end.revision && other.sum != end.sum;
         archive_state_release(&other);
     }
-    return has;
+    return n;
 }
 
 /* Return whether the history of the folder that ends with `f` must return the
@@ -306,17 +304,16 @@ static bool is_due(const struct reading *r, const struct place_file *f)
     if (at->second > f->f.until || at->revision > f->f.to.revision) {
         return false;
     }
-    bool has_fork = has_fork_after(r->place, f);
-
-    /* The last state may be behind a gap, and thus of another machine. After a
-     * fork, the user must choose. */
+    /* The last state may be behind a gap, and thus of another machine. */
     if (is_last(at) &&
-        offers_later(r, place_follow(r->place, &s, f)->f.to, has_fork)) {
+        count_later(r, place_follow(r->place, &s, f)->f.to) > 0) {
         return false;
     }
-    /* A fork may begin with a step, which keeps the revision. */
-    if (has_fork && at->revision == f->f.to.revision &&
-        offers_later(r, f->f.to, false)) {
+    /* The user must choose among forks. One may begin with a step, which keeps
+     * the revision. */
+    if ((is_last(at) || at->revision == f->f.to.revision) &&
+        has_fork_after(r->place, f) &&
+        count_later(r, (struct point){f->f.to.revision, 0}) > 1) {
         return false;
     }
     /* Writers must not delete what a moment in their period needs. */
