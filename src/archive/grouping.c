@@ -124,8 +124,7 @@ static void name_forks(struct histories *all, size_t first, size_t named)
     }
 }
 
-/* Return the last history from `first` on that `part` may be in, before a gap.
- */
+/* Return the last history from `first` on that may continue `part`. */
 static size_t find_across_gap(struct histories *all, size_t first, size_t part)
 {
     for (size_t k = part; k-- > first;) {
@@ -136,8 +135,7 @@ static size_t find_across_gap(struct histories *all, size_t first, size_t part)
     return NO_HISTORY;
 }
 
-/* Join the histories from `first` on across their gaps, except for named ones.
- */
+/* Join the histories from `first` on across their gaps, unless one is named. */
 static void join_across_gaps(struct histories *all, size_t first)
 {
     /* Ask before another fork has been joined, and contradicts a named one. */
