@@ -2,6 +2,7 @@
  *
  * The bases divide a history into sections. A section is deleted as a whole,
  * once its end is older than the period that each of its writers has recorded.
+ * That is at least HISTORY_SILENCE_S, in which a quiet copy writes a file.
  * A cluster deletes only in its own history, its forks and its ancestors. A
  * file that several of these share stays until none of them needs it. */
 

@@ -34,8 +34,7 @@ static struct selection with_fates(const struct archivist *g, unsigned fates)
     return s;
 }
 
-/* Return the file of changes that goes furthest among the first `n`, or NULL.
- */
+/* Return the furthest file of changes among the first `n` files, or NULL. */
 static const struct place_file *last_changes(const struct archivist *g,
                                              size_t n)
 {
