@@ -51,14 +51,17 @@ static void choose_times(const struct histories *all, struct archive_history *h)
     }
 }
 
-/* Trust the named files most, and then those of the process that has come
- * furthest in `h`. */
-static void set_trust(const struct histories *all, struct archive_history *h)
+void history_set_trust(const struct histories *all, struct archive_history *h,
+                       int64_t second)
 {
     uint64_t *reach = paths_reach(all, h);
+    uint64_t named = second == 0 ? TRUST_MAX / 2 : 0;
 
     for (struct history_file *f = h->files; f < h->files + h->n_files; f++) {
-        f->trust = reach[f->folder] + (f->is_named ? TRUST_MAX / 2 : 0);
+        named = f->is_named && f->f.until >= second ? TRUST_MAX / 2 : named;
+    }
+    for (struct history_file *f = h->files; f < h->files + h->n_files; f++) {
+        f->trust = reach[f->folder] + (f->is_named ? named : 0);
     }
     xfree(reach);
 }
@@ -412,7 +415,7 @@ static int find_histories(struct histories *all, struct errmsg *em)
         struct archive_history *h = &all->items[i];
 
         choose_times(all, h);
-        set_trust(all, h);
+        history_set_trust(all, h, 0);
         for (size_t k = 0; k < h->n_files; k++) {
             add_facts(all, h, &h->files[k]);
         }

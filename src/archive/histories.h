@@ -165,6 +165,12 @@ int64_t history_last_second(const struct archive_history *h, int64_t now);
 void history_correct(const struct archive_history *h, bool is_old,
                      uint64_t revision, int64_t *second, int64_t *latest);
 
+/* Trust the named files most, unless they all end before `second`, and then
+ * those of the process that has come furthest in `h`. histories_open does this
+ * for the second 0. */
+void history_set_trust(const struct histories *all, struct archive_history *h,
+                       int64_t second);
+
 /* Return the path or URL of a name in the depot, owned by the caller. */
 char *histories_path(const struct histories *all, const char *name);
 

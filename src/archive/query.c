@@ -389,6 +389,9 @@ static int read_once(const struct archive_query *q, struct archive_state *out,
     buf_init(&r.held, BUF_UNLIMITED);
     buf_init(&r.users, BUF_UNLIMITED);
     (void)buf_append(&out->notes, all.notes.data, all.notes.len);
+    for (size_t i = 0; q->at.second != 0 && i < all.n; i++) {
+        history_set_trust(&all, &all.items[i], q->at.second);
+    }
     if (rc == 0) {
         rc = has_named(&all) ? read_moment(&r, em)
              : all.unread != NULL

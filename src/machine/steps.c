@@ -19,6 +19,7 @@
 #include "src/kv/records.h"
 #include "src/kv/users.h"
 #include "src/machine/state.h"
+#include "src/machine/times.h"
 
 /* Limits for the steps in memory, and in a snapshot. The newest step stays in
  * memory even if it is larger. */
@@ -247,6 +248,16 @@ bool machine_has_point(const struct raftnode *rn, struct point p)
 
     return first != 0 && (first == p.sum ||
                           step_after(k, p) != first_step_since(k, p.revision));
+}
+
+int64_t machine_point_second(const struct raftnode *rn, struct point p)
+{
+    const struct step_keeper *k = &machine_of(rn)->steps;
+    size_t i = step_after(k, p);
+
+    return i != first_step_since(k, p.revision)
+               ? k->items[i - 1].second
+               : machine_origin_of(rn, p.revision).second;
 }
 
 int machine_next_step(const struct raftnode *rn, struct point p,

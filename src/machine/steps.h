@@ -46,6 +46,10 @@ struct point machine_oldest_point(const struct raftnode *rn);
  * changes and steps after it. Reads the changes up to the next step. */
 bool machine_has_point(const struct raftnode *rn, struct point p);
 
+/* Return the earliest time at which this history may have reached `p`, a point
+ * that machine_has_point has accepted. 0 stands for an unknown time. */
+int64_t machine_point_second(const struct raftnode *rn, struct point p);
+
 /* Get the first step after `p`, a point that machine_has_point has accepted.
  * The changes up to out->from.revision come before this step. Returns 1, 0 if
  * there is none, or ERR_REVISION_COMPACTED if steps after `p` were dropped or a

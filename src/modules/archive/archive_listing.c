@@ -91,7 +91,16 @@ static void go_on_at(struct archive *a, struct point p, int64_t since)
     a->durable = p.revision;
 }
 
-/* Return the newest file whose end is a point of the store, or NULL. */
+/* Return whether the store has the end of `f`, and had it by then. A machine
+ * that was set back may have repeated the last change at a later time. */
+static bool can_continue(const struct archive *a, const struct archive_file *f)
+{
+    return machine_has_point(a->o.node, f->to) &&
+           (f->until == 0 ||
+            machine_point_second(a->o.node, f->to) <= f->until);
+}
+
+/* Return the newest file that the store can continue, or NULL. */
 static const struct archive_file *find_end(const struct archive *a,
                                            const struct archive_files *files)
 {
@@ -117,7 +126,7 @@ static const struct archive_file *find_end(const struct archive *a,
         }
         tried = f;
         n_tries++;
-        best = machine_has_point(a->o.node, f->to) ? f : best;
+        best = can_continue(a, f) ? f : best;
     }
     return best;
 }

@@ -446,6 +446,23 @@ TEST(test_a_fork_has_repeated_a_change_later)
     expect(second->dir, 30, "1");
 }
 
+/* The times of a folder end with its files. What the machine had then is
+ * unknown, and the process that went on had not repeated the change yet. */
+TEST(test_a_folder_has_no_times_after_its_end)
+{
+    struct process *first = found();
+    struct process *back = start(SHOP, first);
+
+    put(first, 20, "2");
+    finish(first, 21);
+    put(back, 30, "2");
+    put(back, 32, "3");
+    finish(back, 40);
+    expect(first->dir, 21, "2");
+    expect(first->dir, 25, "1");
+    expect(first->dir, 31, "2");
+}
+
 /* Let `p` make the changes from "b" to "g" at random seconds, and write files
  * and bases at random points. Sets values[t] to the value at second t. */
 static void change_at_random(struct process *p, struct rng *rng, char *values,

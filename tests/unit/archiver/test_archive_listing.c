@@ -11,6 +11,7 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/machine/machine.h"
+#include "src/machine/steps.h"
 #include "tests/lib/sim_restore.h"
 
 #define SHOP "5a5a5a5a5a5a5a5a5a5a5a5a5a5a5a5a"
@@ -105,6 +106,36 @@ TEST(test_two_histories_are_not_mixed)
         for (uint64_t revision = common; revision <= common + 3; revision++) {
             expect_own(r, revision);
         }
+    }
+}
+
+/* The machine is set back, and repeats its last archived change before it has
+ * seen the archive. Its files must not claim that it had this change sooner. */
+TEST(test_a_repeated_change_gets_its_own_time)
+{
+    for (int is_step = 0; is_step <= 1; is_step++) {
+        struct command c = {
+            .kind = COMMAND_AUTH,
+            .auth = {.kind = AUTH_ROLE_ADD, .name = text_bytes("reader")}};
+        struct archive_rig *r = archive_rig_begin(1, 0);
+        struct sim_vfs *copy;
+        struct point before;
+        struct point after;
+
+        change(r, "/x", "1");
+        pass(r, 4, 0);
+        before = machine_point(r->a.o.node);
+        copy = sim_vfs_clone(r->c->nodes[1].disk);
+        is_step ? archive_rig_command(r, &c) : change(r, "/x", "2");
+        pass(r, 3, 0);
+        after = machine_point(r->a.o.node);
+        archive_rig_skip(r, 10);
+        archive_rig_set_back(r, copy);
+        is_step ? archive_rig_command(r, &c) : change(r, "/x", "2");
+        assert_false(r->a.is_placed);
+        pass(r, 4, 0);
+        assert_true(point_equal(r->a.files[0].f.from, before));
+        assert_true(point_equal(r->a.files[0].f.to, after));
     }
 }
 
