@@ -79,6 +79,23 @@ static bool lasts(const struct reading *r, const bool *may)
     return false;
 }
 
+/* Return whether r->at is before `h` left its parent. If `h` lacks its first
+ * files, those before a gap may show that its cluster already ran. */
+static bool is_of_parent(const struct reading *r,
+                         const struct archive_history *h)
+{
+    bool is = h->parent != NO_HISTORY && is_earlier(r, h);
+
+    if (r->at.second != 0 && !h->first->f.is_old &&
+        !point_is_first(h->first->f.from)) {
+        for (size_t i = 0; i < r->all->n; i++) {
+            is &= r->all->items[i].last->home != h->last->home ||
+                  is_earlier(r, &r->all->items[i]);
+        }
+    }
+    return is;
+}
+
 /* Replace each history in `from` by those that it may continue, if r->at is
  * before it began. Returns false if none remains. */
 static bool go_up(const struct reading *r, bool *from)
@@ -89,7 +106,7 @@ static bool go_up(const struct reading *r, bool *from)
     for (size_t i = 0; i < r->all->n; i++) {
         const struct archive_history *h = &r->all->items[i];
 
-        if (!from[i] || h->parent == NO_HISTORY || !is_earlier(r, h)) {
+        if (!from[i] || !is_of_parent(r, h)) {
             continue;
         }
         parents[h->parent] = has = true;

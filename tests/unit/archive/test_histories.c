@@ -665,6 +665,30 @@ TEST(test_a_trial_does_not_hide_a_change_of_users)
     assert_int_equal(got.sum, p->at.sum);
 }
 
+/* The named folder begins after a gap, but its cluster was restored long
+ * before, while the parent went on. */
+TEST(test_a_gap_does_not_lead_to_the_parent)
+{
+    struct process *parent = found();
+    struct process *before_gap = restore(BANK, parent, 1000);
+    struct process *p = before_gap;
+
+    put(parent, 15, "of the parent");
+    finish(parent, 60);
+    put(p, 20, "2");
+    finish(p, 30);
+    put(p, 32, "lost");
+    finish(p, 40);
+    delete_last(p);
+    p = start(BANK, p);
+    finish(p, 50);
+    refuse(p->dir, 25, 2);
+    assert_string_equal(got.choices[0].dir, "ar/" SHOP);
+    assert_string_equal(got.choices[1].dir, before_gap->dir);
+    expect(before_gap->dir, 25, "2");
+    expect(p->dir, 11, "1");
+}
+
 /* The parent has lost a change. No time after it leads to a wrong state. */
 TEST(test_the_timeline_of_a_restored_cluster)
 {
