@@ -79,21 +79,31 @@ static bool lasts(const struct reading *r, const bool *may)
     return false;
 }
 
-/* Return whether r->at is before `h` left its parent. If `h` lacks its first
- * files, those before a gap may show that its cluster already ran. */
+/* Return whether r->at is before all histories of the cluster of `h`. */
+static bool is_before_cluster(const struct reading *r,
+                              const struct archive_history *h)
+{
+    for (size_t i = 0; i < r->all->n; i++) {
+        const struct archive_history *other = &r->all->items[i];
+
+        if (other->last->home == h->last->home && !is_earlier(r, other)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Return whether r->at is before `h` left its parent. If `h` begins after a
+ * gap, it may have left long before its first file. */
 static bool is_of_parent(const struct reading *r,
                          const struct archive_history *h)
 {
-    bool is = h->parent != NO_HISTORY && is_earlier(r, h);
+    bool follows_gap = !h->first->f.is_old && !point_is_first(h->first->f.from);
 
-    if (r->at.second != 0 && !h->first->f.is_old &&
-        !point_is_first(h->first->f.from)) {
-        for (size_t i = 0; i < r->all->n; i++) {
-            is &= r->all->items[i].last->home != h->last->home ||
-                  is_earlier(r, &r->all->items[i]);
-        }
+    if (h->parent == NO_HISTORY || !is_earlier(r, h)) {
+        return false;
     }
-    return is;
+    return r->at.second == 0 || !follows_gap || is_before_cluster(r, h);
 }
 
 /* Replace each history in `from` by those that it may continue, if r->at is
