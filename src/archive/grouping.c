@@ -140,11 +140,9 @@ static void join_across_gaps(struct histories *all, size_t first)
 {
     /* Ask before another fork has been joined, and contradicts a named one. */
     for (size_t i = first + 1; i < all->n; i++) {
-        size_t k = all->items[i].is_named ? find_across_gap(all, first, i)
-                                          : NO_HISTORY;
-
-        if (k != NO_HISTORY) {
-            all->items[k].is_across_gap = true;
+        for (size_t k = first; all->items[i].is_named && k < i; k++) {
+            all->items[k].is_across_gap |=
+                may_be_in(all, &all->items[i], &all->items[k]);
         }
     }
     for (size_t i = first + 1; i < all->n; i++) {

@@ -190,28 +190,31 @@ static size_t find_parent(struct histories *all, size_t child,
     return found;
 }
 
-/* Return whether a client may have written to the cluster since its restore. */
-static bool has_writes(struct histories *all, const struct archive_history *h)
+/* Return whether a file shows a write of a client since the restore. If not,
+ * sets *is_whole to whether the files have all changes since then. */
+static bool has_writes(struct histories *all, const struct archive_history *h,
+                       bool *is_whole)
 {
-    /* The first revision of a restored cluster had no time in the old form. */
-    bool has = h->first->f.is_old
-                   ? !h->first->ends.begins || h->first->f.since != 0
-                   : !point_is_first(h->first->f.from);
     uint64_t read = h->first->f.from.revision;
+    bool has = false;
 
+    /* The first revision of a restored cluster had no time in the old form. */
+    *is_whole = h->first->f.is_old
+                    ? h->first->ends.begins && h->first->f.since == 0
+                    : point_is_first(h->first->f.from);
     for (size_t i = 0; !has && i < h->n_files; i++) {
         const struct archive_file *f = &h->files[i].f;
         struct file_lines l;
         struct line line;
 
-        has = f->from.revision > read;
-        if (!has && !point_equal(f->from, f->to)) {
+        *is_whole &= f->from.revision <= read;
+        if (!point_equal(f->from, f->to)) {
             file_lines_open(&l, all->depot, f);
             while (!has && file_lines_next(&l, &line)) {
                 has = line_is_change(&line) ? !line.is_expired
                                             : line.sum != 0 && f->from.sum != 0;
             }
-            has |= l.rc != ERR_EOF;
+            *is_whole &= l.rc == ERR_EOF;
             read = l.at.revision > read ? l.at.revision : read;
             histories_close_file(all, &l);
         }
@@ -243,8 +246,13 @@ static void link_parent(struct histories *all, size_t child)
     h->is_fork = strcmp(p->cluster, h->cluster) == 0;
     if (last.revision > p->point.revision ||
         (last.sum != 0 && p->point.sum != 0 && last.sum != p->point.sum)) {
-        h->is_trial =
-            p->point.revision != 0 && !h->is_fork && !has_writes(all, h);
+        bool is_whole;
+
+        if (p->point.revision != 0 && !h->is_fork &&
+            !has_writes(all, h, &is_whole)) {
+            h->is_trial = is_whole;
+            h->may_be_trial = !is_whole;
+        }
     } else if (h->is_fork) { /* there is no other past */
         h->began = earlier_time(h->began, parent->until);
     }
@@ -319,8 +327,40 @@ oldest_ancestor(const struct histories *all, const struct archive_history *h)
                : oldest_ancestor(all, &all->items[h->parent]);
 }
 
-int64_t histories_replaced_at(const struct histories *all, size_t h,
-                              size_t next)
+/* Return whether a file of `h` has a change from before `second` that the
+ * history `other` lacks. Its name does not show when that change was made. */
+static bool has_left_before(struct histories *all,
+                            const struct archive_history *h, size_t other,
+                            int64_t second)
+{
+    bool has = false;
+
+    for (size_t i = 0; !has && i < h->n_files; i++) {
+        const struct archive_file *f = &h->files[i].f;
+        struct point p = f->from;
+        struct file_lines l;
+        struct line line;
+
+        if (f->is_base || f->is_old || f->since >= second ||
+            all->items[other].up_to[h->files[i].index] == WHOLE_FILE) {
+            continue;
+        }
+        file_lines_open(&l, all->depot, f);
+        while (file_lines_next(&l, &line) && line.second != 0) {
+            history_correct(h, false, line.revision, &line.second,
+                            &line.latest);
+            if (line.second >= second || line.latest >= second) {
+                break;
+            }
+            p = l.at;
+        }
+        histories_close_file(all, &l);
+        has = !point_equal(p, f->from) && !histories_have_point(all, other, p);
+    }
+    return has;
+}
+
+int64_t histories_replaced_at(struct histories *all, size_t h, size_t next)
 {
     const struct archive_history *a = &all->items[h];
     const struct archive_history *b = &all->items[next];
@@ -344,7 +384,13 @@ int64_t histories_replaced_at(const struct histories *all, size_t h,
     /* Until `next` has outlived `h`, an overlap may mean that both run. */
     int64_t overlap = outlives ? HISTORY_OVERLAP_S : 0;
 
-    return is_kin && is_later && early.seen <= start + overlap ? start : 0;
+    if (!is_kin || !is_later || early.seen > start + overlap) {
+        return 0;
+    }
+    /* A change may be from the very end of its second. */
+    return has_left_before(all, b, h, early.seen - HISTORY_OVERLAP_S - 1)
+               ? 0
+               : start;
 }
 
 /* --- the path of a history --- */

@@ -37,6 +37,11 @@ struct archive_moment {
     uint64_t revision;
 };
 
+static inline bool moment_is_last(const struct archive_moment *m)
+{
+    return m->second == 0 && m->revision == 0;
+}
+
 struct history_folder {
     char *name;            /* in the depot; owned */
     struct file_head head; /* the newest one that can be read */
@@ -83,6 +88,7 @@ struct archive_history {
     /* This restored cluster has had no writes, and its parent has later ones.
      */
     bool is_trial;
+    bool may_be_trial;  /* the same, unless its missing changes were writes */
     bool is_named;      /* the opened path contains this history */
     bool is_across_gap; /* it may be a part of the named one */
 
@@ -142,8 +148,7 @@ void histories_release(struct histories *all);
 /* Return when `next` replaced `h`, or 0 if it has not. Both must be from the
  * same original cluster, and `next` must have begun after the end of `h`. They
  * are indexes in all->items. */
-int64_t histories_replaced_at(const struct histories *all, size_t h,
-                              size_t next);
+int64_t histories_replaced_at(struct histories *all, size_t h, size_t next);
 
 /* Return whether a file of the history leads through the point `p`. */
 bool histories_have_point(struct histories *all, size_t history,

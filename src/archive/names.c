@@ -227,6 +227,8 @@ static bool are_of_one_process(const struct archive_file *a,
     return strncmp(a->name, b->name, archive_folder_len(b->name) + 1) == 0;
 }
 
+/* Return whether the process of `f` has written more lines at its last
+ * revision, in a file that the search has not followed. */
 static bool is_continued(const struct archive_files *sorted,
                          const struct archive_file *f)
 {
@@ -236,8 +238,8 @@ static bool is_continued(const struct archive_files *sorted,
          i++) {
         const struct archive_file *next = &sorted->items[i];
 
-        is = point_equal(next->from, f->to) && !point_equal(next->to, f->to) &&
-             are_of_one_process(next, f);
+        is = next->size > 0 && next->from.revision == f->to.revision &&
+             !point_equal(next->from, next->to) && are_of_one_process(next, f);
     }
     return is;
 }

@@ -289,8 +289,7 @@ static void describe(const struct reading *r)
             leave_out(&out->later, &items[i],
                       max_u64(items[i].first->f.from.revision,
                               items[i].left_revision));
-        } else if (items[i].is_named && r->at.second == 0 &&
-                   r->at.revision == 0) {
+        } else if (items[i].is_named && moment_is_last(&r->at)) {
             (void)buf_printf(&out->notes,
                              "%s was restored from an earlier state, has had "
                              "no writes, and is not used\n",
@@ -313,10 +312,12 @@ static struct point quiet_point(const struct reading *r)
     for (size_t i = 0; i < h->n_files && r->q->cb == NULL && r->at.second != 0;
          i++) {
         const struct archive_file *f = &h->files[i].f;
+        /* An earlier file may have changes of the second f->since. */
+        int64_t quiet_from = f->since + !point_is_first(f->from);
 
         has_others |= !h->files[i].is_named;
         if (h->files[i].is_named && !f->is_base &&
-            point_equal(f->from, f->to) && f->since < r->at.second &&
+            point_equal(f->from, f->to) && quiet_from <= r->at.second &&
             r->at.second <= f->until) {
             p = f->to;
         }
@@ -349,7 +350,7 @@ static bool agree(const struct reading *r, const bool *may)
 {
     const struct archive_history *first = reading_history(r);
     struct point p = {0};
-    bool is = r->at.second != 0 || r->at.revision != 0;
+    bool is = !moment_is_last(&r->at);
 
     for (size_t i = 0; i < r->all->n; i++) {
         is &= !may[i] || r->all->items[i].last->home == first->last->home;
@@ -369,6 +370,30 @@ static bool agree(const struct reading *r, const bool *may)
     return is;
 }
 
+static bool is_not_after(void *revision, const struct kv_pair *pair)
+{
+    return pair->numbers.mod <= *(const uint64_t *)revision;
+}
+
+/* Check that the last state of the archive is not that of a trial. If a gap may
+ * hide the writes of a cluster, only a key that it has written shows them. */
+static int check_trial(const struct reading *r, bool *may, struct errmsg *em)
+{
+    const struct archive_history *h = reading_history(r);
+    uint64_t restored = h->shared.revision;
+    struct bytes after = {0};
+
+    if (!h->may_be_trial || !r->all->items[h->parent].is_named ||
+        !moment_is_last(&r->at) || r->q->cb != NULL ||
+        kvstore_list(r->out->store, (struct bytes){0}, &after,
+                     kvstore_revision(r->out->store), SIZE_MAX, is_not_after,
+                     &restored)) {
+        return 0;
+    }
+    may[h->parent] = true;
+    return reading_refuse_choice(r, may, 2, em);
+}
+
 static int read_moment(struct reading *r, struct errmsg *em)
 {
     int rc = r->q->own.cluster == NULL ? 0 : name_own(r, em);
@@ -384,6 +409,7 @@ static int read_moment(struct reading *r, struct errmsg *em)
         rc = n == 0                    ? reading_refuse_all(r, em)
              : n > 1 && !agree(r, may) ? reading_refuse_choice(r, may, n, em)
                                        : read_history(r, em);
+        rc = rc < 0 ? rc : check_trial(r, may, em);
     }
     xfree(may);
     return n <= 1 && r->q->cb == NULL && r->q->own.cluster == NULL &&

@@ -155,19 +155,34 @@ int reading_refuse_doubt(const struct reading *r, const struct doubt *d,
                        why.text, revisions[0], revisions[1]);
 }
 
+/* Return the moment that selects `s`, a state at the requested moment. Beside a
+ * gap, a request for the last state would be refused again. */
+static struct archive_moment moment_of(const struct reading *r,
+                                       const struct archive_state *s)
+{
+    for (size_t i = 0; moment_is_last(&r->q->at) && i < r->all->n; i++) {
+        if (r->all->items[i].is_across_gap) {
+            return (struct archive_moment){.revision = s->revision};
+        }
+    }
+    return r->q->at;
+}
+
 /* Add a history as a choice, with its number of keys at the requested time or
  * revision. */
 static void add_with_keys(const struct reading *r, size_t history)
 {
     char more[48] = ", without this moment";
+    struct archive_moment at = r->q->at;
     struct archive_state state;
 
-    if (reading_restore(r, history, &r->q->at, (struct point){0}, &state)) {
+    if (reading_restore(r, history, &at, (struct point){0}, &state)) {
         (void)snprintf(more, sizeof(more), ", %zu keys",
                        kvstore_len(state.store));
+        at = moment_of(r, &state);
     }
     archive_state_release(&state);
-    add_history(r, history, r->q->at, more);
+    add_history(r, history, at, more);
 }
 
 int reading_refuse_choice(const struct reading *r, const bool *may, size_t n,
@@ -208,31 +223,41 @@ int reading_refuse_past(const struct reading *r, size_t next, struct errmsg *em)
         own->dir, own->shared.revision, h->dir);
 }
 
+/* Return whether `s` may be later than the state that was read. At the same
+ * revision, it is earlier if reading has passed it on the way to the end. */
+static bool may_be_later(const struct reading *r, const struct archive_state *s)
+{
+    struct point p = {s->revision, s->sum};
+
+    if (s->revision != r->out->revision) {
+        return s->revision > r->out->revision;
+    }
+    return s->sum != r->out->sum &&
+           (r->out->is_damaged || !histories_have_point(r->all, r->history, p));
+}
+
 int reading_check_gap(const struct reading *r, int rc, struct errmsg *em)
 {
     const struct archive_history *h = reading_history(r);
-    struct archive_moment end = {.revision = h->last->f.to.revision};
-    bool is_last = r->at.second == 0 && r->at.revision == 0;
     bool has = false;
 
     for (size_t i = 0; !has && i < r->all->n; i++) {
         struct archive_state s = {0};
 
         has = h->is_named && r->all->items[i].is_across_gap &&
-              (rc == ERR_NOT_FOUND || is_last) &&
+              (rc == ERR_NOT_FOUND || moment_is_last(&r->at)) &&
               reading_restore(r, i, &r->at, (struct point){0}, &s) &&
-              (rc < 0 || s.revision > r->out->revision ||
-               (s.revision == r->out->revision && s.sum != r->out->sum));
+              (rc < 0 || may_be_later(r, &s));
         if (has) {
             if (rc == 0) {
                 add_choice(
-                    r, r->q->dir, end,
+                    r, r->q->dir, moment_of(r, r->out),
                     xasprintf(
                         "the last state of this process, revision %" PRIu64,
-                        end.revision));
+                        r->out->revision));
             }
             add_choice(
-                r, s.folder, r->q->at,
+                r, s.folder, moment_of(r, &s),
                 xasprintf("the state of another process, revision %" PRIu64,
                           s.revision));
             rc = errmsg_text(

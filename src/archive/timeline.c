@@ -276,7 +276,7 @@ static void load_with_parents(struct loading *l, size_t history, uint64_t last)
 
 /* Find the cluster that replaced `history` and was restored from q->revision or
  * later. Returns NO_HISTORY if there is none. */
-static size_t find_next(const struct loading *l, size_t history)
+static size_t find_next(struct loading *l, size_t history)
 {
     const struct archive_history *items = l->all.items;
     size_t next = NO_HISTORY;

@@ -185,6 +185,93 @@ TEST(test_either_fork_may_continue_after_a_gap)
     expect(later->dir, LAST, "last");
 }
 
+/* Return a process that begins after a gap, with one change. */
+static struct process *after_gap(struct process *p, int64_t second,
+                                 const char *value)
+{
+    put(p, second - 5, "lost");
+    p = start(SHOP, p);
+    p->file.since = 0;
+    put(p, second, value);
+    finish(p, second + 1);
+    return p;
+}
+
+/* Two machines continue after a gap, and only one of them has a base. */
+TEST(test_each_fork_after_a_gap_is_considered)
+{
+    for (size_t i = 0; i < 2; i++) {
+        tear_down(state);
+        set_up(state);
+        struct process *p = found();
+        struct process *copy = start(SHOP, p);
+        struct process *forks[] = {after_gap(p, 30, "a"),
+                                   after_gap(copy, 30, "b")};
+
+        write_base(forks[i], 32);
+        refuse(p->dir, LAST, 2);
+        assert_string_equal(got.choices[1].dir, forks[i]->dir);
+    }
+}
+
+/* Check that no choice of the last refusal leads to another one. */
+static void follow_choices(void)
+{
+    struct archive_state refusal = got;
+
+    got = (struct archive_state){0};
+    for (size_t i = 0; i < refusal.n_choices; i++) {
+        struct archive_query q = {.dir = refusal.choices[i].dir,
+                                  .at = refusal.choices[i].at};
+
+        test_row("%s", refusal.choices[i].text);
+        assert_int_equal(read_query(q, LAST), 0);
+    }
+    archive_state_release(&refusal);
+}
+
+/* Each of two forks has a gap behind it, or within it. */
+TEST(test_the_choices_beside_a_gap_can_be_read)
+{
+    struct process *p = found();
+    struct process *first = start(SHOP, p);
+    struct process *second = start(SHOP, p);
+
+    put(first, 20, "2");
+    finish(first, 21);
+    put(first, 22, "3");
+    finish(first, 23);
+    delete_last(first);
+    put(first, 24, "4");
+    finish(first, 25);
+    put(second, 20, "other");
+    finish(second, 25);
+    put(second, 30, "lost");
+    put(second, 31, "lost");
+    write_base(after_gap(second, 50, "last"), 52);
+    refuse(first->dir, LAST, 2);
+    follow_choices();
+    refuse(p->dir, LAST, 2);
+    follow_choices();
+}
+
+/* The other process can only restore an earlier step of the same revision. */
+TEST(test_an_earlier_state_is_no_reason_to_refuse)
+{
+    struct process *p = start(SHOP, NULL);
+    struct process *other = start(SHOP, p);
+
+    change_user(p, 5, AUTH_USER_ADD);
+    finish(p, 6);
+    change_user(other, 5, AUTH_USER_ADD);
+    put(other, 10, "1");
+    finish(other, 11);
+    sim_vfs_put(disk, other->path, text_bytes("cut"));
+    assert_int_equal(read_query((struct archive_query){.dir = p->dir}, LAST),
+                     0);
+    assert_true(has_anna());
+}
+
 /* The copy has changes while the original has none. */
 TEST(test_a_quiet_machine_and_its_copy)
 {
@@ -625,6 +712,22 @@ TEST(test_a_restart_does_not_replace_a_running_copy)
     refuse("ar", LAST, 2);
 }
 
+/* The archive fails. The original restarts meanwhile, after the last file of
+ * its copy, but its changes show that it was not set back. */
+TEST(test_a_late_restart_does_not_replace_a_copy)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+    struct process *again = start(SHOP, p);
+
+    put(copy, 20, "copy");
+    finish(copy, 30);
+    put(again, 22, "original");
+    finish(again, 50);
+    refuse("ar", 25, 2);
+    refuse("ar", LAST, 2);
+}
+
 /* --- restored clusters --- */
 
 TEST(test_a_trial_is_not_the_newest_history)
@@ -663,6 +766,45 @@ TEST(test_a_trial_does_not_hide_a_change_of_users)
     finish(trial, 100);
     expect("ar", LAST, "1");
     assert_int_equal(got.sum, p->at.sum);
+}
+
+/* A key of a restored cluster has ended in a gap. That may have been its lease,
+ * or a client. Any other write shows that the cluster is no trial. */
+TEST(test_a_gap_leaves_open_whether_a_cluster_is_a_trial)
+{
+    struct process *parent = found();
+    struct process *p = restore(BANK, parent, 1000);
+
+    put(parent, 20, "2");
+    finish(parent, 30);
+    finish(p, 100);
+    kvstore_go_on_at(p->store, ++p->at.revision);
+    p->at.sum += 2;
+    p = start(BANK, p);
+    write_base(p, 110);
+    finish(p, 110);
+    refuse("ar", LAST, 2);
+    follow_choices();
+    put(p, 120, "3");
+    p = start(BANK, p);
+    write_base(p, 130);
+    finish(p, 130);
+    expect("ar", LAST, "3");
+}
+
+/* Two restores of one state have the same first point. The first cluster has
+ * changed it since. */
+TEST(test_the_first_second_of_a_repeated_restore)
+{
+    struct process *p = found();
+    struct process *first = restore(BANK, p, 1000);
+    struct process *second = restore(BANK, p, 1000);
+
+    write_base(first, 20);
+    put(first, 21, "2");
+    finish(first, 30);
+    finish(second, 40);
+    expect(second->dir, 40, "1");
 }
 
 /* The named folder begins after a gap, but its cluster was restored long
@@ -838,6 +980,23 @@ TEST(test_a_base_after_a_file_is_not_within_it)
     finish(p, 40);
     assert_true(has_base(p->at));
     assert_false(has_base(before));
+}
+
+/* The base is between two steps, and further files have the same revision. */
+TEST(test_a_base_among_steps)
+{
+    struct process *p = found();
+
+    delete_last(p);
+    put(p, 20, "2");
+    write_base(p, 21);
+    change_user(p, 21, AUTH_USER_ADD);
+    finish(p, 22);
+    change_user(p, 23, AUTH_USER_DELETE);
+    finish(p, 24);
+    put(p, 25, "3");
+    finish(p, 26);
+    assert_true(has_base(p->at));
 }
 
 /* A step is missing between the base and the file, at the same revision. */
