@@ -31,11 +31,6 @@ NORETURN static void fail(const struct reading *r, const char *why,
                  r->got->revision, why, detail);
 }
 
-static bool is_last(const struct archive_moment *at)
-{
-    return at->second == 0 && at->revision == 0;
-}
-
 static char *folder_of(const struct place_file *f)
 {
     return xasprintf("%.*s", (int)archive_folder_len(f->name), f->name);
@@ -99,7 +94,8 @@ static bool is_at_moment(const struct reading *r, const struct record *of,
         return (s->second < at->second || (i == 0 && of->parent == NULL)) &&
                (i + 1 == of->n_states || s[1].second >= at->second);
     }
-    return s->point.revision == (is_last(at) ? r->got->revision : at->revision);
+    return s->point.revision ==
+           (moment_is_last(at) ? r->got->revision : at->revision);
 }
 
 /* Return the state of `of`, or of its ancestors, that is equal to the result
@@ -115,7 +111,7 @@ static struct judge_state answer_of(const struct reading *r,
             return (struct judge_state){of, i};
         }
     }
-    if (of->parent != NULL && !is_last(at) &&
+    if (of->parent != NULL && !moment_is_last(at) &&
         (at->second != 0 ? at->second <= first_time(r->place, of)
                          : at->revision < of->states[0].point.revision)) {
         return find_answer(r, (struct judge_state){of->parent, of->restored});
@@ -284,10 +280,10 @@ static size_t count_later(const struct reading *r, struct point end)
     size_t n = 0;
 
     for (size_t i = 0; i < r->got->n_choices; i++) {
+        const struct archive_choice *c = &r->got->choices[i];
         struct archive_state other;
 
-        n += place_read_choice(r->place, &r->got->choices[i], r->at, &other) ==
-                 0 &&
+        n += place_read_choice(r->place, c, &c->at, &other) == 0 &&
              other.revision >= end.revision && other.sum != end.sum;
         archive_state_release(&other);
     }
@@ -305,13 +301,13 @@ static bool is_due(const struct reading *r, const struct place_file *f)
         return false;
     }
     /* The last state may be behind a gap, and thus of another machine. */
-    if (is_last(at) &&
+    if (moment_is_last(at) &&
         count_later(r, place_follow(r->place, &s, f)->f.to) > 0) {
         return false;
     }
     /* The user must choose among forks. One may begin with a step, which keeps
      * the revision. */
-    if ((is_last(at) || at->revision == f->f.to.revision) &&
+    if ((moment_is_last(at) || at->revision == f->f.to.revision) &&
         has_fork_after(r->place, f) &&
         count_later(r, (struct point){f->f.to.revision, 0}) > 1) {
         return false;
@@ -364,13 +360,13 @@ struct judge_state judge_read(struct judge *j, struct place *p,
     }
     r.sum = record_sum_of(out->store);
     found = check_state(&r, f);
-    if (is_last(at) && !(p->is_failing && out->is_damaged)) {
+    if (moment_is_last(at) && !(p->is_failing && out->is_damaged)) {
         check_newest(&r, found.record, found.i);
     }
     if (f == NULL && !p->is_failing) {
         check_choice(&r, found.record);
     }
-    if (f == NULL && is_last(at) && !out->is_damaged) {
+    if (f == NULL && moment_is_last(at) && !out->is_damaged) {
         check_trial(&r, found);
     }
     j->n_returned++;

@@ -427,7 +427,10 @@ static bool contains(const struct place_file *f, const struct spot *at)
 static bool goes_further(const struct place_file *f,
                          const struct place_file *than)
 {
+    /* Ranks are log indexes, which differ between a machine and its copy. */
     return than == NULL || spot_is_before(&than->to, &f->to) ||
+           (point_equal(than->to.point, f->from.point) &&
+            !point_equal(f->from.point, f->to.point)) ||
            (point_equal(than->to.point, f->to.point) &&
             than->f.until < f->f.until);
 }
@@ -439,8 +442,8 @@ static bool is_bridged(const struct medium *v, unsigned fates,
 {
     for (const struct place_file *it = v->files; it < f; it++) {
         /* Readers do not replace these by a file of a fork. */
-        if ((it->record == f->record || it->fate == FATE_DESTROYED) &&
-            place_same_cluster(it, f) && spot_is_before(at, &it->to) &&
+        if (it->record == f->record && place_same_cluster(it, f) &&
+            spot_is_before(at, &it->to) &&
             spot_is_before(&it->from, &f->from)) {
             return false;
         }

@@ -97,8 +97,11 @@ struct record_sum record_sum_of(const struct kvstore *store)
 
 bool record_is_same(const struct record_sum *got, const struct record_sum *want)
 {
+    /* A cluster may have been restored with an invented TTL, while another file
+     * of its parent has the true one. */
     return got->keys == want->keys && got->users == want->users &&
-           (got->has_unknown_ttl || got->with_ttls == want->with_ttls);
+           (got->has_unknown_ttl || want->has_unknown_ttl ||
+            got->with_ttls == want->with_ttls);
 }
 
 /* --- recording --- */
