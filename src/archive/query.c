@@ -412,7 +412,7 @@ static int read_moment(struct reading *r, struct errmsg *em)
         rc = rc < 0 ? rc : check_trial(r, may, em);
     }
     xfree(may);
-    return n <= 1 && r->q->cb == NULL && r->q->own.cluster == NULL &&
+    return r->q->cb == NULL && r->q->own.cluster == NULL &&
                    r->all->unread == NULL
                ? reading_check_gap(r, rc, em)
                : rc;

@@ -262,9 +262,9 @@ int reading_check_gap(const struct reading *r, int rc, struct errmsg *em)
                           s.revision));
             rc = errmsg_text(
                 em, ERR_NOT_FOUND,
-                "%s does not have this moment; after a gap, it is unknown "
-                "whether %s has the same history",
-                r->q->dir, s.folder);
+                "after a gap, it is unknown whether %s has the same history "
+                "as %s",
+                s.folder, r->q->dir);
         }
         archive_state_release(&s);
     }

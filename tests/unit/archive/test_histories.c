@@ -251,7 +251,7 @@ TEST(test_the_choices_beside_a_gap_can_be_read)
     write_base(after_gap(second, 50, "last"), 52);
     refuse(first->dir, LAST, 2);
     follow_choices();
-    refuse(p->dir, LAST, 2);
+    refuse(p->dir, LAST, 3);
     follow_choices();
 }
 
