@@ -223,6 +223,22 @@ static inline void refuse(const char *dir, int64_t second, size_t n_choices)
     assert_int_equal(got.n_choices, n_choices);
 }
 
+/* Check that no choice of the last refusal leads to another one. */
+static inline void follow_choices(void)
+{
+    struct archive_state refusal = got;
+
+    got = (struct archive_state){0};
+    for (size_t i = 0; i < refusal.n_choices; i++) {
+        struct archive_query q = {.dir = refusal.choices[i].dir,
+                                  .at = refusal.choices[i].at};
+
+        test_row("%s", refusal.choices[i].text);
+        assert_int_equal(read_query(q, LAST), 0);
+    }
+    archive_state_release(&refusal);
+}
+
 static inline bool has_anna(void)
 {
     const struct users *u = kvstore_users(got.store);
