@@ -89,18 +89,18 @@ static void check_gap(const struct archivist *g, const struct place_file *f)
     }
 }
 
-/* Check that `f` is not the first file of its cluster below a mount point. A
- * member that has never seen the share cannot know that it is missing. */
-static void check_share(const struct archivist *g, const struct place_file *f)
+/* Check that only a member that has never seen the share makes the folder of a
+ * cluster below the mount point. The others then take it for the operator's. */
+static void on_folder(struct access *a, const char *path)
 {
-    const struct place_file *first = g->place->v.files;
+    const struct archivist *g = container_of(a, struct archivist, access);
+    const char *slash = strrchr(path, '/');
 
-    while (!place_same_cluster(first, f)) {
-        first++;
-    }
-    if (first == f && g->knows_share && !g->place->is_failing) {
+    if (slash != NULL && archive_is_cluster(text_bytes(slash + 1)) &&
+        g->place->away.disk != NULL && g->knows_share &&
+        !g->place->is_failing) {
         checker_fail(g->place->checker, "I43",
-                     "%s is written while the share is away", f->name);
+                     "%s is made while the share is away", path);
     }
 }
 
@@ -113,11 +113,7 @@ static void on_put(struct access *a, struct place_file *f)
     if (g->on_put != NULL) {
         g->on_put(g, f);
     }
-    if (g->place->away.disk != NULL) {
-        check_share(g, f);
-    } else {
-        g->knows_share = true;
-    }
+    g->knows_share |= g->place->away.disk == NULL;
     if (!f->f.is_base && !g->place->has_lost_files) {
         check_gap(g, f);
     }
@@ -256,6 +252,7 @@ void archivist_start(struct archivist *g, uint64_t id, uint64_t seed)
     access_init(&g->access, g->place);
     g->access.on_put = on_put;
     g->access.on_delete = on_delete;
+    g->access.on_folder = on_folder;
     g->lg = (struct logger){LOG_INFO, on_line, g};
     g->aim = g->waited_ms = g->version = g->restorable = g->checked = 0;
     g->is_up = true;

@@ -267,7 +267,13 @@ static int unlink_file(struct vfs *fs, const char *path)
 
 static int make_dir(struct vfs *fs, const char *path)
 {
-    return is_killed(access_of(fs)) ? -EIO : vfs_mkdir(disk_of(fs), path);
+    struct access *a = access_of(fs);
+    int rc = is_killed(a) ? -EIO : vfs_mkdir(disk_of(fs), path);
+
+    if (rc == 0) {
+        a->on_folder(a, path);
+    }
+    return rc;
 }
 
 static int remove_dir(struct vfs *fs, const char *path)

@@ -89,9 +89,11 @@ struct access {
     struct mem_link link;
     struct place *place;
     uint64_t n_left; /* changes that succeed before the process is killed */
-    /* Called for a new file, and for one that was deleted. NULL for readers. */
+    /* Called for a new file, a deleted one, and a new folder. NULL for readers.
+     */
     void (*on_put)(struct access *a, struct place_file *f);
     void (*on_delete)(struct access *a, struct place_file *f);
+    void (*on_folder)(struct access *a, const char *path);
 };
 
 /* Selects files. `has` may be NULL to select those of all histories. */
