@@ -327,12 +327,10 @@ oldest_ancestor(const struct histories *all, const struct archive_history *h)
                : oldest_ancestor(all, &all->items[h->parent]);
 }
 
-/* Return whether a file of `h` has a change from before `second` that the
- * history `other` lacks. Its name does not show when that change was made. */
-static bool has_left_before(struct histories *all,
-                            const struct archive_history *h, size_t other,
-                            int64_t second)
+bool histories_left_before(struct histories *all, size_t history, size_t other,
+                           int64_t second)
 {
+    const struct archive_history *h = &all->items[history];
     bool has = false;
 
     for (size_t i = 0; !has && i < h->n_files; i++) {
@@ -388,7 +386,8 @@ int64_t histories_replaced_at(struct histories *all, size_t h, size_t next)
         return 0;
     }
     /* A change may be from the very end of its second. */
-    return has_left_before(all, b, h, early.seen - HISTORY_OVERLAP_S - 1)
+    return histories_left_before(all, next, h,
+                                 early.seen - HISTORY_OVERLAP_S - 1)
                ? 0
                : start;
 }

@@ -59,7 +59,7 @@ struct history_file {
     size_t index;  /* in histories.files */
     size_t folder; /* index in histories.folders */
     size_t home;   /* that of its folder */
-    size_t strand; /* see paths.c */
+    size_t strand; /* see paths.c; a lower one goes further */
     int64_t seen;  /* a process has run until then; 0 if unknown */
     /* A machine and its copy may make the same change at different times. Then
      * the file with more trust has the time that this history means. */
@@ -149,6 +149,11 @@ void histories_release(struct histories *all);
  * same original cluster, and `next` must have begun after the end of `h`. They
  * are indexes in all->items. */
 int64_t histories_replaced_at(struct histories *all, size_t h, size_t next);
+
+/* Return whether the history has a change from before `second` that `other`
+ * lacks. Reads files, because names do not show when such a change was made. */
+bool histories_left_before(struct histories *all, size_t history, size_t other,
+                           int64_t second);
 
 /* Return whether a file of the history leads through the point `p`. */
 bool histories_have_point(struct histories *all, size_t history,

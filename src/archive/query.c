@@ -36,9 +36,11 @@ static bool is_preferred(const struct reading *r, size_t j, size_t i)
     bool is_before =
         r->at.second != 0 && r->at.second <= items[is_later ? i : j].until;
 
-    return is_later ? !is_before
-                    : is_before &&
-                          r->at.second <= histories_replaced_at(r->all, j, i);
+    if (is_later) {
+        return !is_before;
+    }
+    return is_before && r->at.second <= histories_replaced_at(r->all, j, i) &&
+           !histories_left_before(r->all, i, j, r->at.second);
 }
 
 /* Set may[i] for the histories in `from` that may be meant, and return their

@@ -151,6 +151,27 @@ static bool is_base_before(const struct reading *r,
            (at->second == 0 || !is_ahead(r, b, at->second));
 }
 
+/* Return the base before `at` with the revision of `b` whose files go furthest.
+ * A step between two such bases may be missing, and the later one written
+ * first. */
+static struct history_file *furthest_base(const struct reading *r,
+                                          struct history_file *b,
+                                          const struct archive_moment *at)
+{
+    const struct archive_history *h = reading_history(r);
+    uint64_t revision = b->f.to.revision;
+
+    for (size_t i = history_files_find(h->files, h->n_files, revision);
+         i < h->n_files && h->files[i].f.from.revision == revision; i++) {
+        struct history_file *f = &h->files[i];
+
+        if (!f->f.is_old && f->strand < b->strand && is_base_before(r, f, at)) {
+            b = f;
+        }
+    }
+    return b;
+}
+
 /* Find the newest base before `at`, or return NULL. */
 static struct history_file *newest_base(const struct reading *r,
                                         const struct archive_moment *at)
@@ -159,7 +180,7 @@ static struct history_file *newest_base(const struct reading *r,
 
     for (size_t i = h->n_files; i-- > 0;) {
         if (is_base_before(r, &h->files[i], at)) {
-            return &h->files[i];
+            return furthest_base(r, &h->files[i], at);
         }
     }
     return NULL;
@@ -174,7 +195,7 @@ static struct history_file *oldest_base(const struct reading *r,
     for (size_t i = history_files_find(h->files, h->n_files, revision);
          i < h->n_files; i++) {
         if (is_base_before(r, &h->files[i], &r->at)) {
-            return &h->files[i];
+            return furthest_base(r, &h->files[i], &r->at);
         }
     }
     return NULL;

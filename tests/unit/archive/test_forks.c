@@ -351,6 +351,23 @@ TEST(test_a_late_restart_does_not_replace_a_copy)
     refuse("ar", LAST, 2);
 }
 
+/* The original restarts just before its copy ends. */
+TEST(test_a_change_before_a_restart_is_not_left_out)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+    struct process *again = start(SHOP, p);
+
+    put(copy, 20, "copy");
+    finish(copy, 23);
+    put(again, 20, "original");
+    finish(again, 22);
+    finish(again, 60);
+    refuse("ar", 21, 2);
+    refuse("ar", 22, 2);
+    expect("ar", 30, "original");
+}
+
 /* --- restored clusters --- */
 
 TEST(test_a_trial_is_not_the_newest_history)

@@ -272,6 +272,23 @@ TEST(test_a_quiet_machine_and_its_copy)
                      ERR_NOT_FOUND);
 }
 
+/* Only a step is missing. A member that is behind writes its base later. */
+TEST(test_the_base_after_a_lost_step_is_used)
+{
+    struct process *behind = found();
+    struct process *p = start(SHOP, behind);
+
+    change_user(p, 20, AUTH_USER_ADD);
+    p = start(SHOP, p);
+    write_base(p, 21);
+    write_base(behind, 22);
+    put(p, 23, "2");
+    finish(p, 24);
+    expect("ar", LAST, "2");
+    expect("ar", 23, "1");
+    assert_true(has_anna());
+}
+
 /* Only a lost file had the step between the earlier files and the base. */
 TEST(test_a_base_between_two_gaps_is_no_history)
 {
