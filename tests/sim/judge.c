@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "src/base/alloc.h"
+#include "src/base/text.h"
 
 /* Times of one cluster may be wrong by this at its beginning and its end. */
 #define OVERLAP_S 3
@@ -156,6 +157,26 @@ static struct judge_state check_state(const struct reading *r,
              "");
     }
     return found;
+}
+
+/* Return the history that was read. A damaged one may end before its fork, so
+ * that its state is also that of the history `found`. */
+static const struct record *record_read(const struct reading *r,
+                                        struct judge_state found)
+{
+    const struct record *of = found.record;
+
+    for (size_t i = 0; r->got->is_damaged && i < r->place->v.n; i++) {
+        const struct place_file *f = &r->place->v.files[i];
+        char *folder = folder_of(f);
+
+        if (text_ends_in(r->got->dir, folder) &&
+            record_has(f->record, found.record, found.i)) {
+            of = f->record;
+        }
+        xfree(folder);
+    }
+    return of;
 }
 
 /* Check that no files of the history `of` lead further than the result. */
@@ -361,7 +382,7 @@ struct judge_state judge_read(struct judge *j, struct place *p,
     r.sum = record_sum_of(out->store);
     found = check_state(&r, f);
     if (moment_is_last(at) && !(p->is_failing && out->is_damaged)) {
-        check_newest(&r, found.record, found.i);
+        check_newest(&r, record_read(&r, found), found.i);
     }
     if (f == NULL && !p->is_failing) {
         check_choice(&r, found.record);
