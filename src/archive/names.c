@@ -227,7 +227,7 @@ static bool are_of_one_process(const struct archive_file *a,
     return strncmp(a->name, b->name, archive_folder_len(b->name) + 1) == 0;
 }
 
-/* Return whether the process of `f` has written more lines at its last
+/* Return whether the process of `f` may have written more lines at its last
  * revision, in a file that the search has not followed. */
 static bool is_continued(const struct archive_files *sorted,
                          const struct archive_file *f)
@@ -238,7 +238,7 @@ static bool is_continued(const struct archive_files *sorted,
          i++) {
         const struct archive_file *next = &sorted->items[i];
 
-        is = next->size > 0 && next->from.revision == f->to.revision &&
+        is = next->size > 0 && next->from.revision <= f->to.revision &&
              !point_equal(next->from, next->to) && are_of_one_process(next, f);
     }
     return is;

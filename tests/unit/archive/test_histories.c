@@ -502,6 +502,24 @@ TEST(test_a_base_after_a_file_is_not_within_it)
     assert_false(has_base(before));
 }
 
+/* The same, but the step is in a file that repeats the earlier changes. */
+TEST(test_a_base_in_a_rewritten_file_is_not_in_the_first_one)
+{
+    struct process *p = found();
+
+    delete_last(p);
+    put(p, 20, "2");
+    write_file(p, 30);
+    struct point before = p->at;
+
+    change_user(p, 31, AUTH_USER_ADD);
+    write_base(p, 32);
+    put(p, 33, "3");
+    finish(p, 40);
+    assert_true(has_base(p->at));
+    assert_false(has_base(before));
+}
+
 /* The base is between two steps, and further files have the same revision. */
 TEST(test_a_base_among_steps)
 {
