@@ -156,10 +156,18 @@ static void place_feed(struct archive *a, const struct archive_files *files)
             has_written |= is_of_member(&files->items[i], a->o.id);
         }
     }
-    if (has_written && reached != 0 && reached < a->feed.from.revision &&
-        !a->stands_by) {
+    if (!has_written || reached == 0 || a->stands_by) {
+        return;
+    }
+    if (reached < a->feed.from.revision) {
         a->gap = a->feed.from.revision;
         count_lost(a, reached, a->gap, "the store no longer has them");
+    } else if (reached == a->feed.from.revision) {
+        /* Names do not show which of two steps is the later one. */
+        log_warn(a->o.lg,
+                 "archive: changes of users at revision %" PRIu64
+                 " may be missing, because the store no longer has them",
+                 reached);
     }
 }
 
