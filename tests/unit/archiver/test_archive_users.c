@@ -195,6 +195,30 @@ TEST(test_users_that_are_large)
     xfree(secret);
 }
 
+/* The disk does not work while only users change. They are so large that the
+ * node keeps only their last state. */
+TEST(test_a_gap_of_only_users_is_logged)
+{
+    struct archive_rig *r = archive_rig_begin(26, 0);
+    uint8_t *secret = xcalloc(1, 3 * MiB);
+    struct command c = {.kind = COMMAND_AUTH,
+                        .auth = {.kind = AUTH_USER_ADD,
+                                 .name = text_bytes("anna"),
+                                 .secret = {secret, 3 * MiB}}};
+
+    pass(r, 5, 1);
+    settle(r);
+    sim_vfs_fail_from(r->disk, 1, -EROFS);
+    archive_rig_command(r, &c);
+    change_users(r, AUTH_USER_ADD, "ben");
+    archive_rig_restart(r, false);
+    sim_vfs_heal(r->disk);
+    settle(r);
+    assert_contains(r->c->nodes[1].last_error, "changes of users at revision");
+    assert_true(has_user(r, r->a.durable, "ben"));
+    xfree(secret);
+}
+
 /* The disk does not work while users and keys change. */
 TEST(test_users_of_a_revision)
 {
