@@ -36,11 +36,29 @@ static void find_ends(struct archive_history *h)
 
 /* --- gaps --- */
 
+/* Return the latest possible time of the first line in `f`, or 0 if its clock
+ * was not in doubt. */
+static int64_t latest_in(struct histories *all, const struct history_file *f)
+{
+    struct file_lines l;
+    struct line line;
+
+    file_lines_open(&l, all->depot, &f->f);
+    bool has = file_lines_next(&l, &line);
+
+    histories_close_file(all, &l);
+    if (has) {
+        corrections_apply(&all->folders[f->folder].head.corrections,
+                          line.revision, &line.second, &line.latest);
+    }
+    return has ? line.latest : 0;
+}
+
 /* Return whether the times allow `f` to be in `h`, before its next file. While
  * clocks disagree, names have the earliest possible time, so the latest one at
  * that revision counts. That of a base is always late enough, and a writer's
  * own clock does not count if it is behind the time of the changes. */
-static bool may_precede(const struct history_file *f,
+static bool may_precede(struct histories *all, const struct history_file *f,
                         const struct archive_history *h)
 {
     size_t next = history_files_find(h->files, h->n_files, f->f.to.revision);
@@ -51,6 +69,11 @@ static bool may_precede(const struct history_file *f,
                         ? after->since
                         : after->until;
 
+    if (until != 0 && until < f->f.until && !after->is_base) {
+        int64_t latest = latest_in(all, &h->files[end - 1]);
+
+        until = latest > until ? latest : until;
+    }
     for (size_t i = next; i < h->n_files; i++) {
         const struct archive_file *base = &h->files[i].f;
 
@@ -103,7 +126,7 @@ static bool may_be_in(struct histories *all, const struct archive_history *part,
 
     return is_empty(part) ||
            ((own == other || !has_founding(own > other ? part : h)) &&
-            may_precede(part->last, h) && !paths_differ(all, part, h));
+            may_precede(all, part->last, h) && !paths_differ(all, part, h));
 }
 
 /* Mark the history `named`, and the forks that also have all its named files.
@@ -217,7 +240,7 @@ static bool continues_old(struct histories *all,
         /* One of the forms has no change at this revision. */
         return end == h->last->f.to.revision ||
                (end <= first_revision(h) && !has_founding(h) &&
-                may_precede(last, h));
+                may_precede(all, last, h));
     }
     uint64_t from = max_u64(a->from.revision, b->from.revision);
 

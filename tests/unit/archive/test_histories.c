@@ -141,6 +141,28 @@ TEST(test_a_wrong_clock_after_a_gap_begins_no_history)
     expect("ar", LAST, "2");
 }
 
+/* While clocks disagree, the name after a gap has the earliest possible time.
+ */
+TEST(test_an_uncertain_time_after_a_gap_begins_no_history)
+{
+    struct process *p = found();
+    struct line l = {.kind = LINE_PUT, .latest = BEGIN + 60};
+
+    finish(p, 40);
+    put(p, 45, "lost");
+    p = start(SHOP, p);
+    p->at.revision = kvstore_set(p->store, text_bytes("/a"), text_bytes("2"));
+    assert_true(kvstore_get_pair(p->store, text_bytes("/a"), &l.pair));
+    p->at.sum += change_sum(p->at.revision, false, &l.pair);
+    p->file.since = 0;
+    add_line(p, l, 25);
+    finish(p, 25);
+    write_base(p, 58);
+    finish(p, 70);
+    expect("ar", 30, "1");
+    expect("ar", LAST, "2");
+}
+
 /* Only a change of users is later than what the named folder can restore. */
 TEST(test_another_process_has_a_step_before_a_gap)
 {
