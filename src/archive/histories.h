@@ -88,7 +88,7 @@ struct archive_history {
     /* This restored cluster has had no writes, and its parent has later ones.
      */
     bool is_trial;
-    bool may_be_trial;  /* the same, unless its missing changes were writes */
+    bool may_be_trial;  /* likewise, but a gap may hide writes */
     bool is_named;      /* the opened path contains this history */
     bool is_across_gap; /* it may be a part of the named one */
 

@@ -89,8 +89,7 @@ struct access {
     struct mem_link link;
     struct place *place;
     uint64_t n_left; /* changes that succeed before the process is killed */
-    /* Called for a new file, a deleted one, and a new folder. NULL for readers.
-     */
+    /* Called after each of these changes. NULL for readers. */
     void (*on_put)(struct access *a, struct place_file *f);
     void (*on_delete)(struct access *a, struct place_file *f);
     void (*on_folder)(struct access *a, const char *path);
