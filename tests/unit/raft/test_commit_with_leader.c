@@ -52,6 +52,17 @@ TEST(test_leader_announces_only_stored_entries)
     assert_int_equal(announce(n, 2), 0); /* it is committed */
 }
 
+/* [raft-rules FC-2] */
+TEST(test_leader_does_not_commit_by_its_own_announcement)
+{
+    struct node *n = LEADER_OF(.voters = IDS(1, 2, 3));
+
+    assert_int_equal(announce(n, 2), 2);
+    node_propose(n, "b");
+    node_drain(n);
+    assert_int_equal(n->r->log.committed, 1);
+}
+
 /* [raft-rules FC-1] */
 TEST(test_leader_announces_only_to_a_quorum)
 {
@@ -77,6 +88,21 @@ TEST(test_no_announcement_during_a_change_or_a_probe)
     rawnode_report_unreachable(n->raw, 3);
     assert_int_equal(announce(n, 3), 0);
     node_step(n, with_conf_change(MSG(PROP, 1, 1), &cc));
+    assert_int_equal(announce(n, 2), 0);
+}
+
+/* [raft-rules FC-1] */
+TEST(test_no_announcement_by_a_former_or_removed_leader)
+{
+    struct node *n = LEADER_OF(.voters = IDS(1, 2, 3));
+
+    rawnode_step_down(n->raw);
+    assert_int_equal(announce(n, 2), 0);
+
+    n = LEADER_OF(.voters = IDS(1, 2, 3));
+    (void)drop_messages(n);
+    node_apply(n, CONF_CHANGE_REMOVE_NODE, 1);
+    assert_int_equal(n->r->role, RAFT_LEADER);
     assert_int_equal(announce(n, 2), 0);
 }
 
@@ -207,6 +233,22 @@ TEST(test_announcement_ends_with_its_term)
     receive_entry_4(n, 3);
     node_drain(n);
     assert_int_equal(n->r->log.committed, 3);
+}
+
+/* [raft-rules FC-2] */
+TEST(test_follower_does_not_commit_before_its_snapshot_is_stored)
+{
+    struct node *n = follower();
+
+    node_step(n, with_snapshot(MSG(SNAP, 2, 1, .term = 2),
+                               member_snapshot(8, 2, IDS(1, 2, 3), NO_IDS)));
+    node_step(n,
+              with_entries(MSG(APP, 2, 1, .term = 2, .log_term = 2, .index = 8),
+                           ATS({.index = 9, .term = 2})));
+    node_step(n, MSG(HEARTBEAT, 2, 1, .term = 2, .index = 9));
+    assert_int_equal(n->r->log.committed, 8);
+    node_drain(n);
+    assert_int_equal(n->r->log.committed, 9);
 }
 
 /* [raft-rules FC-4] */

@@ -1,0 +1,80 @@
+/* Tests of what a rawnode does when it is told about slow or failing links.
+ * Each test calls one function, and checks the state and the next messages. */
+
+#include "tests/lib/raft_fixture.h"
+
+TEST(test_last_entry_id)
+{
+    struct node *n = NODE(.voters = IDS(1, 2, 3), .log = TERMS(1, 2, 2));
+    struct entry_id last = rawnode_last_entry_id(n->raw);
+
+    assert_int_equal(last.term, 2);
+    assert_int_equal(last.index, 3);
+}
+
+TEST(test_limit_inflight_affects_one_member)
+{
+    struct node *n = settled_leader();
+
+    rawnode_limit_inflight(n->raw, 2, 1);
+    rawnode_limit_inflight(n->raw, 9, 1);
+    node_propose(n, "a");
+    assert_int_equal(drop_messages_of(n, RAFT_MSG_APP), 2);
+    node_propose(n, "b");
+    const struct message_queue *q = read_messages(n);
+
+    assert_int_equal(q->len, 1);
+    assert_int_equal(q->items[0].to, 3);
+}
+
+TEST(test_step_down_keeps_the_term)
+{
+    struct node *n = settled_leader();
+
+    rawnode_step_down(n->raw);
+    assert_int_equal(n->r->role, RAFT_FOLLOWER);
+    assert_int_equal(n->r->lead, RAFT_NONE);
+    assert_int_equal(n->r->term, 1);
+}
+
+TEST(test_arriving_bytes_keep_a_leader)
+{
+    for (uint64_t from = 2; from <= 9; from += 7) { /* 9 is not a member */
+        struct node *n = LEADER(.voters = IDS(1, 2, 3), .check_quorum = true);
+
+        for (int tick = 0; tick < 30; tick++) {
+            rawnode_report_active(n->raw, from);
+            node_tick(n, 1);
+        }
+        assert_int_equal(n->r->role == RAFT_LEADER, from == 2);
+    }
+}
+
+TEST(test_arriving_bytes_replace_an_overdue_heartbeat)
+{
+    struct node *n = NODE(.voters = IDS(1, 2, 3));
+
+    node_step(n, MSG(HEARTBEAT, 2, 1, .term = 1));
+    (void)drop_messages(n);
+    node_tick(n, 1);
+    rawnode_report_active(n->raw, 2);
+    assert_int_equal(drop_messages(n), 0);
+    node_tick(n, 1);
+    rawnode_report_active(n->raw, 3);
+    assert_int_equal(n->r->election_elapsed, 2);
+    rawnode_report_active(n->raw, 2);
+    assert_int_equal(n->r->election_elapsed, 0);
+    assert_sent(n, "1->2 MsgHeartbeatResp Term:1 Log:0/0");
+}
+
+/* Only a probe is repeated without entries [raft-rules PR-10]. */
+TEST(test_probe_once_does_not_pause_replication)
+{
+    struct node *n = settled_leader();
+    struct progress *pr = tracker_progress(&n->r->trk, 2);
+
+    rawnode_probe_once(n->raw);
+    pr->msg_app_flow_paused = true;
+    node_step(n, MSG(HEARTBEAT_RESP, 2, 1, .term = 1));
+    assert_false(pr->msg_app_flow_paused);
+}

@@ -1,0 +1,156 @@
+/* Check what a start leaves unread, and how it gives space back to the volume.
+ * The logs are on a disk in memory (tests/lib/wal_rig.h). */
+
+#include "wal/wal.h"
+
+#include <errno.h>
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "tests/lib/test.h"
+#include "tests/lib/wal_rig.h"
+
+#define SMALL 4096
+#define FIRST "wal/0000000000000000-0000000000000000.wal"
+
+FIXTURE(rig_set_up, rig_tear_down);
+
+/* Open the log with only the snapshot at `index`. Returns the number of entries
+ * after it, or an error. */
+static int start_at(struct wal_rig *r, uint64_t index)
+{
+    struct wal_contents c;
+    int rc = wal_open(&r->o, &r->w, &r->em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    rc = wal_start(r->w, rig_load_one, &index, &c, &r->em);
+    rc = rc < 0 ? rc : (int)c.entries.len;
+    wal_contents_release(&c);
+    (void)rig_close(r);
+    return rc;
+}
+
+/* --- skipping old segments --- */
+
+/* Write 300 entries, and markers of snapshots at 10 and at `newest`. */
+static void write_long_log(struct wal_rig *r, uint64_t newest)
+{
+    rig_must_create(r, SMALL);
+    rig_fill(r, 1, 11);
+    assert_int_equal(rig_snapshot(r, 10), 0);
+    rig_fill(r, 12, 300);
+    assert_int_equal(rig_snapshot(r, newest), 0);
+    assert_int_equal(rig_close(r), 0);
+    assert_true(rig_segments(r) > WAL_SKIP_MIN + 2);
+    r->o.newest_index = newest;
+}
+
+TEST(test_segments_before_the_snapshot_are_skipped)
+{
+    struct wal_rig *r = *state;
+
+    write_long_log(r, 290);
+    sim_vfs_flip(r->v, FIRST, 200, 0xff);
+    assert_int_equal(start_at(r, 290), 10);
+    assert_int_equal(start_at(r, 10), ERR_DAMAGED);
+    assert_contains(r->em.text, FIRST);
+}
+
+TEST(test_few_segments_are_not_skipped)
+{
+    struct wal_rig *r = *state;
+
+    write_long_log(r, 40);
+    sim_vfs_flip(r->v, FIRST, 200, 0xff);
+    assert_int_equal(start_at(r, 40), ERR_DAMAGED);
+}
+
+TEST(test_older_snapshot_gets_the_skipped_segments)
+{
+    struct wal_rig *r = *state;
+
+    write_long_log(r, 290);
+    assert_int_equal(start_at(r, 10), 290);
+}
+
+TEST(test_damage_after_skipped_segments_is_refused)
+{
+    struct wal_rig *r = *state;
+
+    write_long_log(r, 200);
+    char *path = rig_segment(r, rig_segments(r) - 2);
+
+    sim_vfs_flip(r->v, path, 200, 0xff);
+    assert_int_equal(start_at(r, 200), ERR_DAMAGED);
+    assert_contains(r->em.text, path);
+    xfree(path);
+}
+
+/* --- giving space back --- */
+
+static void limit_segments(void *ctx)
+{
+    wal_limit_segments(((struct wal_rig *)ctx)->w, WAL_STEP_BYTES);
+}
+
+/* Write a log whose segment has `size` bytes, and prepare a start on a small
+ * volume. */
+static void write_on_small_volume(struct wal_rig *r, uint64_t size)
+{
+    rig_must_create(r, 0);
+    rig_must_save(r, 1, 1, 3, 0);
+    assert_int_equal(rig_close(r), 0);
+    sim_vfs_cut(r->v, FIRST, size);
+    r->o.make_room = limit_segments;
+    r->o.ctx = r;
+}
+
+/* Earlier releases have allocated whole segments. */
+TEST(test_unused_space_is_cut_off)
+{
+    struct wal_rig *r = *state;
+
+    write_on_small_volume(r, 8 * MiB);
+    sim_vfs_fail(r->v, (struct sim_fault){SIM_CALL_TRUNCATE, .rc = -EIO});
+    assert_int_equal(start_at(r, 0), -EIO);
+    assert_contains(r->em.text, "truncate");
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(start_at(r, 0), 3);
+        assert_in_range(sim_vfs_size(r->v, FIRST), 2 * MiB, 3 * MiB);
+    }
+}
+
+TEST(test_segment_without_unused_space_stays)
+{
+    struct wal_rig *r = *state;
+    struct wal_stats s;
+
+    rig_must_create(r, 0);
+    assert_int_equal(rig_save(r, 1, 1, 1, WAL_STEP_BYTES, 0), 0);
+    assert_int_equal(rig_sync(r), 0);
+    wal_get_stats(r->w, &s);
+    rig_crash(r, &(struct sim_crash){0});
+    sim_vfs_cut(r->v, FIRST, s.tail_offset);
+    r->o.make_room = limit_segments;
+    r->o.ctx = r;
+    assert_int_equal(start_at(r, 0), 1);
+}
+
+/* A segment grows in whole steps, so another size shows that it was cut. */
+TEST(test_torn_record_in_a_grown_segment)
+{
+    for (uint64_t extra = 0; extra <= 8; extra += 8) {
+        struct wal_rig r;
+
+        rig_must_create(&r, 0);
+        rig_must_save(&r, 1, 1, 3, 0);
+        assert_int_equal(rig_save(&r, 1, 4, 1, 3 * WAL_STEP_BYTES, 0), 0);
+        assert_int_equal(rig_sync(&r), 0);
+        rig_crash(&r, &(struct sim_crash){0});
+        sim_vfs_cut(r.v, FIRST, 2 * WAL_STEP_BYTES + extra);
+        assert_int_equal(start_at(&r, 0), 3);
+        rig_release(&r);
+    }
+}
