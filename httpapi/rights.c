@@ -18,7 +18,7 @@ static enum access_verdict check_spelling(const struct httpapi_call *call,
 
     buf_init(&b, BUF_UNLIMITED);
     if (r->op == ROUTE_LIST || r->op == ROUTE_WATCH || r->is_recursive ||
-        (r->op == ROUTE_LINES && !call->lines->is_of_key)) {
+        (call->lines != NULL && !call->lines->is_of_key)) {
         end = key_end_of_prefix(&b, key);
     }
     /* An empty X-Prefix selects all keys. Their range begins with a zero byte,

@@ -81,10 +81,11 @@ static bool next_text(struct file_lines *l, struct bytes *out)
             return end_file(l, rc < 0 ? rc : ERR_DAMAGED);
         }
     }
-    if (l->rc == 0) {
-        *out = text_cut(&l->left, '\n');
+    if (l->rc != 0) {
+        return false;
     }
-    return l->rc == 0;
+    *out = text_cut(&l->left, '\n');
+    return true;
 }
 
 bool file_lines_head(struct file_lines *l, struct file_head *out)

@@ -235,7 +235,7 @@ static void link_parent(struct histories *all, size_t child)
                 p->cluster[0] == '\0' ? NO_HISTORY : find_parent(all, child, p);
         }
     }
-    if (h->parent == NO_HISTORY) {
+    if (p == NULL || h->parent == NO_HISTORY) {
         return;
     }
     const struct archive_history *parent = &all->items[h->parent];

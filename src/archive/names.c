@@ -79,7 +79,7 @@ static bool get_time(struct bytes text, const char *form, int64_t *out)
     for (size_t i = 0; i < text.len; i++) {
         bool is_digit = text.data[i] >= '0' && text.data[i] <= '9';
 
-        if (form[i] == '0' ? !is_digit : text.data[i] != form[i]) {
+        if (form[i] == '0' ? !is_digit : text.data[i] != (uint8_t)form[i]) {
             return false;
         }
     }

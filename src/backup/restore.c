@@ -244,12 +244,10 @@ int restore_backup(const struct restore *r, const struct logger *lg,
 {
     struct new_cluster c = {.store = NULL};
     struct backup_origin origin;
-    struct vfs_file *file;
+    struct vfs_file *file = NULL;
     int rc = new_cluster_check(r->o, em);
 
-    if (rc == 0) {
-        rc = open_backup(r, &file, em);
-    }
+    rc = rc < 0 ? rc : open_backup(r, &file, em);
     if (rc < 0) {
         return rc;
     }

@@ -210,6 +210,7 @@ static void put_writer(struct buf *b, const struct version *writer,
 
     buf_init(&time, BUF_UNLIMITED);
     if (writer == NULL) {
+        ASSERT(oldest != NULL);
         (void)buf_append_str(&time, "before ");
     }
     put_time(&time, writer == NULL ? oldest : writer, writer == NULL);

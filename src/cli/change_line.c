@@ -78,12 +78,14 @@ static void take_member(void *ctx, const struct json_member *m)
 {
     struct reading *r = ctx;
     struct change_line *l = r->l;
+    bool has_time = l->time.len > 0;
+    bool has_by = l->by.len > 0;
 
     if (take_bytes(l, m, "key", &l->key, &l->has_key) ||
         take_bytes(l, m, "value", &l->value, &l->has_value) ||
         take_bytes(l, m, "before", &l->before, &l->has_before) ||
-        take_bytes(l, m, "time", &l->time, &(bool){l->time.len > 0}) ||
-        take_bytes(l, m, "by", &l->by, &(bool){l->by.len > 0})) {
+        take_bytes(l, m, "time", &l->time, &has_time) ||
+        take_bytes(l, m, "by", &l->by, &has_by)) {
         return;
     }
     if (text_is(m->name, "revision")) {

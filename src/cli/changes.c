@@ -100,7 +100,8 @@ int history_moment(const struct endpoint *to, const char *flag,
                    const char *text, char out[HISTORY_MOMENT_SIZE],
                    struct errmsg *em)
 {
-    struct bytes v = text_bytes(text == NULL ? "" : text);
+    text = text == NULL ? "" : text;
+    struct bytes v = text_bytes(text);
     int64_t now = (int64_t)time(NULL);
     uint64_t revision;
     int64_t second;

@@ -231,6 +231,7 @@ static void add_changed(struct script *s, const struct text *a,
                         const struct text *b, struct position *at, size_t i,
                         size_t j)
 {
+    ASSERT(i <= a->n && j <= b->n);
     while (at->i < i) {
         add_step(s, LINE_OLD, a->lines[at->i++]);
     }

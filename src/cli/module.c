@@ -23,13 +23,14 @@ const struct logger command_logger = {.level = LOG_WARN, .sink = print_line};
 
 bool terminal_confirm(const char *question)
 {
-    FILE *f = uv_guess_handle(0) == UV_TTY ? stdin : fopen("/dev/tty", "re");
+    bool is_typed = uv_guess_handle(0) == UV_TTY;
+    FILE *f = is_typed ? stdin : fopen("/dev/tty", "re");
     int answer;
 
     (void)fflush(stdout);
     (void)fprintf(stderr, "%s? [y/N] ", question);
     answer = f == NULL ? EOF : fgetc(f);
-    if (f != NULL && f != stdin) {
+    if (f != NULL && !is_typed) {
         (void)fclose(f);
     }
     return answer == 'y' || answer == 'Y';
@@ -99,6 +100,7 @@ static int run_parsed(struct command_line *line, struct errmsg *em)
                                                &line->ids[1], em)) < 0) {
         return rc;
     }
+    ASSERT(line->n_urls == 0 || c->with_url != NULL);
     return (line->n_urls > 0 ? c->with_url : c->without_url)(line, em);
 }
 

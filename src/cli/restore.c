@@ -38,9 +38,9 @@ static void put_age(struct buf *b, int64_t s)
     if (s < 120) {
         (void)buf_printf(b, "%d second%s", s < 0 ? 0 : (int)s,
                          s == 1 ? "" : "s");
-    } else if (s < 120 * 60) {
+    } else if (s / 60 < 120) {
         (void)buf_printf(b, "%d minutes", (int)(s / 60));
-    } else if (s < 48 * 3600) {
+    } else if (s / 3600 < 48) {
         (void)buf_printf(b, "%.1f hours", (double)s / 3600);
     } else {
         (void)buf_printf(b, "%.1f days", (double)s / 86400);

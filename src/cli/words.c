@@ -146,9 +146,10 @@ static bool is_archive(const struct command_line *c, const char *word)
         return false;
     }
     /* With a default URL, /home/ may just as well be a prefix of keys. */
-    return c->credentials.url != NULL && word[0] != '.'
-               ? archive_exists(vfs_posix(), word)
-               : vfs_stat(vfs_posix(), word, &kind) == 0 && kind == VFS_DIR;
+    if (c->credentials.url != NULL && word[0] != '.') {
+        return archive_exists(vfs_posix(), word);
+    }
+    return vfs_stat(vfs_posix(), word, &kind) == 0 && kind == VFS_DIR;
 }
 
 /* Append the command that was typed, with two words in place of `word`. The
@@ -278,7 +279,7 @@ int words_assign(struct command_line *c, const char *const *typed, size_t n,
         return rc;
     }
     for (; i < n; i++) {
-        if (n_set == f.n) {
+        if (n_set >= f.n) {
             return errmsg_text(em, ERR_USAGE, "%s: one argument too many",
                                typed[i]);
         }

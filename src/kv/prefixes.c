@@ -6,6 +6,7 @@
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
 #include "src/base/rng.h"
+#include "src/base/text.h"
 #include "src/kv/state.h"
 
 /* Number of samples of a large store. */
@@ -38,7 +39,7 @@ static size_t subfolder_len(struct bytes key, size_t len)
         return 0;
     }
     for (size_t i = len + 1; i < end; i++) {
-        if (memchr(":-_.", key.data[i - 1], 4) != NULL ||
+        if (text_find(text_bytes(":-_."), (char)key.data[i - 1]) != NULL ||
             (key.data[i] >= '0' && key.data[i] <= '9')) {
             return i;
         }

@@ -28,7 +28,7 @@
 #define STEP_MS 600000
 
 /* Clocks that differ by at most this much still give a certain time. */
-#define TOLERANCE_MS (CLOCK_TOLERANCE * 1000)
+#define TOLERANCE_MS (CLOCK_TOLERANCE * INT64_C(1000))
 
 static int64_t distance(int64_t a, int64_t b)
 {

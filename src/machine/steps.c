@@ -188,7 +188,7 @@ struct point machine_point(const struct raftnode *rn)
     struct kv_machine *m = machine_of(rn);
 
     steps_count(m);
-    return m->is_restored ? (struct point){0} : m->steps.point;
+    return !m->is_restored ? m->steps.point : (struct point){0};
 }
 
 static size_t first_step_since(const struct step_keeper *k, uint64_t revision)
@@ -333,7 +333,7 @@ static bool take_step(struct step_keeper *k, struct bytes *in)
 
 static struct point take_point(struct bytes *in)
 {
-    struct point p;
+    struct point p = {0};
 
     return record_take_varint(in, &p.revision) && record_take_varint(in, &p.sum)
                ? p

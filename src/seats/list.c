@@ -58,7 +58,7 @@ static int add_typed(struct seat_list *l, struct addr *addrs, struct bytes text,
                            url);
     }
     for (size_t i = 0; i < min_size(typed.len, sizeof(name) - 1); i++) {
-        name[i] = typed.data[i] > ' ' ? (char)typed.data[i] : '\x7f';
+        name[i] = (char)(typed.data[i] > ' ' ? typed.data[i] : 0x7f);
     }
     /* Commands accept a name in place of an id, so it cannot be a number. */
     if (has_name && (strspn(name, DIGITS) == typed.len ||

@@ -26,8 +26,10 @@ struct contacts {
     uint64_t n_calls;
 };
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): the macro declares `c` */
 #define for_each_contact(c, all)                                               \
     for (struct contact *c = (all)->self; c != NULL; c = c->next)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 /* Begin with this process, as SEAT_EMPTY, and the listed seats. */
 void contacts_init(struct contacts *all, const struct waiting_config *cfg);

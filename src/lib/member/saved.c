@@ -295,7 +295,7 @@ static bool read_table(struct image *i, struct etcdraft_member_stream *s)
 static int read_head(struct image *i, struct etcdraft_member_stream *s,
                      struct errmsg *em)
 {
-    uint8_t head[ENTRY_HEAD];
+    uint8_t head[ENTRY_HEAD] = {0};
 
     if (etcdraft_member_get(s, head, sizeof(head)) < 0) {
         *em = s->em;

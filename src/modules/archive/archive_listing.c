@@ -72,8 +72,8 @@ static struct point first_point(const struct archive *a)
 {
     const struct kvstore *s = archive_store(a);
     uint64_t n = kvstore_end_place(s) - kvstore_place_of(s, kvstore_oldest(s));
-    struct point p = n > OLD_CHANGES_MAX ? (struct point){0}
-                                         : machine_oldest_point(a->o.node);
+    struct point p = n <= OLD_CHANGES_MAX ? machine_oldest_point(a->o.node)
+                                          : (struct point){0};
 
     return p.sum != 0 ? p : machine_point(a->o.node);
 }

@@ -13,7 +13,7 @@
  * them, so that many failures of one user do not hide those of others. */
 #define N_FAILURES 32
 
-#define SHA256_SIZE 32
+#define SHA256_SIZE ((size_t)32)
 
 #define WRONG_MAX 1024 /* wrong passwords that are remembered */
 
