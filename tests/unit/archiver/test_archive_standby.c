@@ -224,6 +224,25 @@ TEST(test_only_the_leader_cannot_upload)
     assert_int_equal(count_uploaders(), 1);
 }
 
+/* The changes that have piled up behind a failed file do not wait again. */
+TEST(test_the_backlog_follows_a_repeated_file_at_once)
+{
+    uint64_t leader = begin(0);
+    const struct archive *a = &w.archives[leader];
+
+    pass(20, leader);
+    memset(w.is_denied, true, sizeof(w.is_denied));
+    pass(60, leader);
+    uint64_t durable = a->durable;
+
+    w.is_denied[leader] = false;
+    for (int s = 0; s < 20 && a->durable == durable; s++) {
+        pass(1, 0);
+    }
+    pass(1, 0);
+    assert_int_equal(a->durable, kvstore_revision(machine_store(a->o.node)));
+}
+
 TEST(test_nobody_can_upload)
 {
     uint64_t leader = begin(0);
