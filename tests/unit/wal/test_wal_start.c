@@ -135,10 +135,12 @@ TEST(test_segment_without_unused_space_stays)
     sim_vfs_cut(r->v, FIRST, s.tail_offset);
     r->o.make_room = limit_segments;
     r->o.ctx = r;
+    sim_vfs_fail(r->v, (struct sim_fault){SIM_CALL_TRUNCATE, .rc = -EIO});
     assert_int_equal(start_at(r, 0), 1);
+    assert_false(sim_vfs_has_failed(r->v));
 }
 
-/* A segment grows in whole steps, so another size shows that it was cut. */
+/* The file ends within the last record, at a whole step or after one. */
 TEST(test_torn_record_in_a_grown_segment)
 {
     for (uint64_t extra = 0; extra <= 8; extra += 8) {
