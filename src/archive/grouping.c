@@ -36,6 +36,11 @@ static void find_ends(struct archive_history *h)
 
 /* --- gaps --- */
 
+static bool is_quiet(const struct archive_file *f)
+{
+    return !f->is_base && point_equal(f->from, f->to);
+}
+
 /* Return the latest possible time of the first line in `f`, or 0 if its clock
  * was not in doubt. */
 static int64_t latest_in(struct histories *all, const struct history_file *f)
@@ -56,8 +61,9 @@ static int64_t latest_in(struct histories *all, const struct history_file *f)
 
 /* Return whether the times allow `f` to be in `h`, before its next file. While
  * clocks disagree, names have the earliest possible time, so the latest one at
- * that revision counts. That of a base is always late enough, and a writer's
- * own clock does not count if it is behind the time of the changes. */
+ * that revision counts; a file without lines has none. The time of a base is
+ * always late enough, and a writer's own clock does not count if it is behind
+ * the time of the changes. */
 static bool may_precede(struct histories *all, const struct history_file *f,
                         const struct archive_history *h)
 {
@@ -65,11 +71,11 @@ static bool may_precede(struct histories *all, const struct history_file *f,
     uint64_t from = h->files[min_size(next, h->n_files - 1)].f.from.revision;
     size_t end = history_files_find(h->files, h->n_files, from + 1);
     const struct archive_file *after = &h->files[end - 1].f;
-    int64_t until = after->until != 0 && after->until < after->since
-                        ? after->since
-                        : after->until;
+    int64_t until = after->until < after->since ? after->since : after->until;
 
-    if (until != 0 && until < f->f.until && !after->is_base) {
+    if (after->until == 0 || is_quiet(after)) {
+        until = f->f.until;
+    } else if (until < f->f.until && !after->is_base) {
         int64_t latest = latest_in(all, &h->files[end - 1]);
 
         until = latest > until ? latest : until;
@@ -78,11 +84,11 @@ static bool may_precede(struct histories *all, const struct history_file *f,
         const struct archive_file *base = &h->files[i].f;
 
         if (base->is_base && base->to.revision > f->f.to.revision &&
-            base->until < until) {
+            base->until != 0 && base->until < until) {
             until = base->until;
         }
     }
-    return until == 0 || f->f.until <= until + HISTORY_OVERLAP_S;
+    return f->f.until <= until + HISTORY_OVERLAP_S;
 }
 
 static uint64_t first_revision(const struct archive_history *h)
@@ -110,7 +116,7 @@ static bool is_empty(const struct archive_history *h)
 {
     for (const struct history_file *f = h->files; f < h->files + h->n_files;
          f++) {
-        if (f->f.is_base || !point_equal(f->f.from, f->f.to)) {
+        if (!is_quiet(&f->f)) {
             return false;
         }
     }

@@ -163,6 +163,24 @@ TEST(test_an_uncertain_time_after_a_gap_begins_no_history)
     expect("ar", LAST, "2");
 }
 
+/* Nothing shows how much later than its name a file without lines was written.
+ */
+TEST(test_a_quiet_file_after_a_gap_begins_no_history)
+{
+    struct process *p = found();
+
+    finish(p, 40);
+    put(p, 45, "2");
+    p = start(SHOP, p);
+    p->file.since = BEGIN + 25;
+    finish(p, 25);
+    expect("ar", LAST, "1");
+    assert_true(got.is_damaged);
+    write_base(p, 58);
+    expect("ar", 20, "1");
+    expect("ar", LAST, "2");
+}
+
 /* Only a change of users is later than what the named folder can restore. */
 TEST(test_another_process_has_a_step_before_a_gap)
 {
