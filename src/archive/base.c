@@ -21,7 +21,7 @@ static int find_size(struct vfs_file *file, uint64_t *size)
     n = gzip_read(&r, block, sizeof(block));
     gzip_reader_release(&r);
     if (n != (int64_t)sizeof(block) || !backup_read_head(block, &len)) {
-        return n < 0 && n > -4096 ? (int)n : ERR_DAMAGED;
+        return err_is_of_system((int)n) ? (int)n : ERR_DAMAGED;
     }
     *size = backup_size(len);
     return 0;

@@ -48,10 +48,9 @@ static bool is_about_content(int rc)
            rc == ERR_CHANGED || rc == ERR_TOO_LARGE;
 }
 
-bool file_lines_is_failure(const struct depot *d, int rc)
+bool file_lines_is_unread(int rc)
 {
-    return rc < 0 && !is_about_content(rc) && rc != -ENOENT &&
-           (rc == ERR_STOPPED || depot_is_url(d->location));
+    return rc < 0 && !is_about_content(rc) && rc != -ENOENT;
 }
 
 /* Record why there are no more lines. Returns false. */
@@ -212,13 +211,12 @@ int file_lines_measure(struct depot *d, struct archive_file *f,
     }
     /* Read more and more of the end, until a line has a time. */
     for (uint64_t back = 1; l.file != NULL && f->until == 0 && offset > 0 &&
-                            !file_lines_is_failure(d, l.rc);
+                            !file_lines_is_unread(l.rc);
          back *= 16) {
         offset = find_stream(l.file, offset - min_u64(offset, back - 1));
         read_last_lines(&l, offset, f, out);
     }
     file_lines_close(&l);
-    return file_lines_is_failure(d, l.rc)
-               ? errmsg_text(em, l.rc, "%s", l.why.text)
-               : 0;
+    return file_lines_is_unread(l.rc) ? errmsg_text(em, l.rc, "%s", l.why.text)
+                                      : 0;
 }

@@ -53,12 +53,12 @@ struct old_ends {
 };
 
 /* Read what the name of an old file lacks: f->to, f->since and f->until.
- * Returns an error only if the depot has failed. */
+ * Returns only errors for which file_lines_is_unread is true. */
 int file_lines_measure(struct depot *d, struct archive_file *f,
                        struct old_ends *out, struct errmsg *em);
 
-/* Return whether an error of reading says nothing about the file, because a
- * bucket has not answered or has refused the request. */
-bool file_lines_is_failure(const struct depot *d, int rc);
+/* Return whether an error of reading says nothing about the content of a file,
+ * which may be complete. */
+bool file_lines_is_unread(int rc);
 
 #endif /* SRC_ARCHIVE_FILE_LINES_H */

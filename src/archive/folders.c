@@ -19,12 +19,20 @@ char *histories_path(const struct histories *all, const char *name)
                                    : vfs_join(top, name);
 }
 
+/* Return whether other files may still be read after this error. */
+static bool is_of_one_file(const struct depot *d, int rc)
+{
+    return !depot_is_url(d->location) &&
+           (rc == -EIO || rc == -EACCES || rc == -EPERM || rc == -EISDIR);
+}
+
 void histories_note_error(struct histories *all, int rc,
                           const struct errmsg *why)
 {
     all->has_missed |= rc == -ENOENT;
-    if (all->rc == 0 && file_lines_is_failure(all->depot, rc)) {
-        all->rc = rc;
+    if (all->rc == 0 && file_lines_is_unread(rc)) {
+        all->rc = is_of_one_file(all->depot, rc) ? 0 : rc;
+        all->read_rc = rc;
         all->why = *why;
     }
 }

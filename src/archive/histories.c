@@ -451,8 +451,10 @@ static int find_histories(struct histories *all, struct errmsg *em)
         struct history_file *f = &all->files[i];
 
         if (f->f.is_old && !f->f.is_base) {
-            all->rc =
-                file_lines_measure(all->depot, &f->f, &f->ends, &all->why);
+            struct errmsg why;
+            int rc = file_lines_measure(all->depot, &f->f, &f->ends, &why);
+
+            histories_note_error(all, rc, &why);
         }
     }
     histories_group(all);
@@ -577,7 +579,7 @@ int histories_read_base(struct histories *all, const struct history_file *base,
         (void)vfs_close(file);
         if (rc < 0 && all->depot->read_error.text[0] != '\0') {
             rc = depot_read_failed(all->depot, base->f.name, rc, em);
-        } else if (rc < 0) {
+        } else if (rc < 0 && !err_is_of_system(rc)) {
             rc = ERR_DAMAGED;
         }
     }

@@ -121,7 +121,8 @@ struct histories {
     char *unread;     /* first cluster that cannot be read, or NULL; owned */
     struct buf notes; /* texts about problems, each with a newline */
     bool has_missed;  /* a listed file was deleted before it was read */
-    int rc;           /* first failure of the depot (file_lines_is_failure) */
+    int rc;           /* first failure of the whole depot */
+    int read_rc;      /* that, or the error of the last file that was skipped */
     struct errmsg why;
 };
 

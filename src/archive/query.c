@@ -454,9 +454,10 @@ static int read_once(const struct archive_query *q, struct archive_state *out,
                  : errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", q->dir);
     }
     chain_close(&r.lines);
-    if (all.rc < 0) { /* what seems to be missing may be there */
+    /* What seems to be missing may be there. */
+    if (all.rc < 0 || (all.read_rc < 0 && out->is_damaged)) {
         archive_state_release(out);
-        rc = errmsg_text(em, all.rc, "%s", all.why.text);
+        rc = errmsg_text(em, all.read_rc, "%s", all.why.text);
     }
     *is_stale = all.has_missed && !r.has_passed;
     buf_release(&r.held);

@@ -371,6 +371,9 @@ int place_read(struct place *p, const struct archive_query *q,
     for (size_t i = 0; i < out->n_choices; i++) {
         place_tell(p, 0, out->choices[i].dir, out->choices[i].text);
     }
+    if (out->notes.len > 0) {
+        place_tell(p, 0, "notes", buf_cstr(&out->notes));
+    }
     xfree(dir);
     return rc;
 }

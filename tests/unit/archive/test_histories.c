@@ -4,6 +4,8 @@
 
 #include "src/archive/histories.h"
 
+#include <errno.h>
+
 #include "src/archive/spans.h"
 #include "tests/unit/archive/machines.h"
 
@@ -446,6 +448,59 @@ static struct process *upgrade(const struct process *from, int64_t second)
     p->file.since = 0;
     change_user(p, second, AUTH_USER_ADD);
     return p;
+}
+
+/* Let each call of a reader fail in turn. It must give the last state, or none.
+ */
+static void sweep_errors(int error, const char *value)
+{
+    for (uint64_t k = 1; k == 1 || sim_vfs_has_failed(disk); k++) {
+        test_row("%s at call %d", err_str(error), (int)k);
+        sim_vfs_fail_once(disk, k, error);
+        if (read_query((struct archive_query){.dir = "ar"}, LAST) == 0) {
+            expect_value(value);
+            assert_false(got.is_damaged);
+        }
+    }
+    sim_vfs_heal(disk);
+    expect("ar", LAST, value);
+}
+
+/* The error of a share may pass, so the file must not count as lost. */
+TEST(test_an_error_of_the_disk_gives_no_older_state)
+{
+    struct process *p = start(SHOP, NULL);
+
+    put(p, 10, "1");
+    write_old(p, "ar/" SHOP "/1");
+    sweep_errors(-ESTALE, "1");
+    sweep_errors(-EIO, "1");
+    p = upgrade(p, 15);
+    put(p, 20, "2");
+    finish(p, 22);
+    sweep_errors(-ESTALE, "2");
+    sweep_errors(-EIO, "2");
+    put(p, 30, "3");
+    p = start(SHOP, p);
+    write_base(p, 40);
+    finish(p, 50);
+    sweep_errors(-ETIMEDOUT, "3");
+    sweep_errors(-EIO, "3");
+}
+
+TEST(test_another_member_replaces_a_file_on_a_bad_sector)
+{
+    struct sim_fault fault = {.ops = SIM_CALL_READ, .rc = -EIO};
+
+    (void)found();
+    (void)found();
+    do {
+        sim_vfs_fail(disk, fault);
+        expect("ar", LAST, "1");
+        fault.after++;
+    } while (sim_vfs_has_failed(disk));
+    assert_true(fault.after > 2);
+    sim_vfs_heal(disk);
 }
 
 TEST(test_an_old_archive_is_continued)
