@@ -30,8 +30,8 @@
 #define START_MS   700  /* longest delay of the start of a process */
 #define REFUSED_MS 600  /* longest time for which a port refuses connections */
 
-static bool is_delayed;   /* the process is named raftexample */
-static bool is_listening; /* the process is a node that has started */
+static bool is_delayed; /* the process is named raftexample */
+static bool is_started; /* the process is a node that has started */
 
 /* Return the function of libc that has this name. ISO C does not allow a cast
  * of the result of dlsym. */
@@ -89,17 +89,19 @@ static bool is_refused(uint16_t port)
     return now_ms() < until_ms[port];
 }
 
-int listen(int fd, int backlog)
+/* A node dials its peers after it has bound its ports, but before it listens.
+ */
+int bind(int fd, const struct sockaddr *at, socklen_t size)
 {
-    is_listening = is_delayed;
-    return REAL(listen)(fd, backlog);
+    is_started = is_delayed;
+    return REAL(bind)(fd, at, size);
 }
 
 /* Commands, and nodes before their start, are not refused, because they do not
  * try again. */
 int connect(int fd, const struct sockaddr *to, socklen_t size)
 {
-    if (is_listening && to->sa_family == AF_INET &&
+    if (is_started && to->sa_family == AF_INET &&
         is_refused(((const struct sockaddr_in *)(const void *)to)->sin_port)) {
         errno = ECONNREFUSED;
         return -1;

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import clock
 from clock import TimedCluster
-from cluster import Cluster, Closed, KeepAlive, free_port, wait_for
+from cluster import ELECTION_S, Cluster, Closed, KeepAlive, free_port, wait_for
 
 prepare = clock.prepare
 
@@ -114,8 +114,8 @@ class Joining(unittest.TestCase):
 
     def test_requests_for_keys_wait(self):
         """Requests for keys wait until the node is ready, so that a script may start a
-        member and use it at once."""
-        with Cluster(1) as c:
+        member and use it at once. They also outlast a lost proposal of the new member."""
+        with Cluster(1, {"request_timeout": "%ds" % (3 * ELECTION_S)}) as c:
             self.assertEqual(c[1].put("/k", "v").status, 204)
             new = c.add_node(2)
             self.assertEqual(c[1].http("POST", "/2", new.url).status, 204)

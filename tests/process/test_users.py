@@ -234,6 +234,8 @@ class Users(unittest.TestCase):
             def get(node, token, **fields):
                 return node.http("GET", "/app/a", None, {"Authorization": token, **fields}).status
             c[1].kill()
+            # Hurried time would end the member's wait for the others before they can answer.
+            c.hurry_until(c.leader, "a leader")
             c[2].pause()
             c[3].pause()
             c[1].start()
@@ -241,8 +243,7 @@ class Users(unittest.TestCase):
             self.assertEqual(self.call(c[1], "watch", token, create_request={"key": "YQ=="})[0], 503)
             c[2].resume()
             c[3].resume()
-            with c.hurried():
-                self.assertEqual([get(c[1], token), get(c[1], unused)], [200, 401])
+            self.assertEqual([get(c[1], token), get(c[1], unused)], [200, 401])
             c[1].kill()
             wait_for(lambda: get(c[2], token) == 200, "member 2 to take the token")
 
