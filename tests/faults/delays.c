@@ -42,12 +42,16 @@ static bool is_started; /* the process is a node that has started */
      }){dlsym(RTLD_NEXT, #name)}                                               \
          .function)
 
+/* libuv's signal handler writes, and dlsym must not be called there. */
+static __typeof__(write) *real_write;
+static __typeof__(clock_gettime) *real_clock_gettime;
+
 /* Return the real time, also if a test moves the node's clock (clock.c). */
 static uint64_t now_ms(void)
 {
     struct timespec t;
 
-    REAL(clock_gettime)(CLOCK_MONOTONIC, &t);
+    real_clock_gettime(CLOCK_MONOTONIC, &t);
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
@@ -60,6 +64,8 @@ static uint32_t random_below(uint32_t end)
 
 __attribute__((constructor)) static void init(void)
 {
+    real_write = REAL(write);
+    real_clock_gettime = REAL(clock_gettime);
     is_delayed = strcmp(program_invocation_short_name, "raftexample") == 0;
     if (is_delayed && random_below(3) == 0) {
         usleep(1000 * random_below(START_MS));
@@ -125,7 +131,7 @@ int epoll_pwait(int fd, struct epoll_event *events, int n, int timeout,
 ssize_t write(int fd, const void *data, size_t size)
 {
     delay(fd == STDERR_FILENO ? LONG_MS : SHORT_MS);
-    return REAL(write)(fd, data, size);
+    return (real_write != NULL ? real_write : REAL(write))(fd, data, size);
 }
 
 int fdatasync(int fd)
