@@ -32,6 +32,7 @@ def build(out, *packages):
     """Build the program `out`, or several programs if `out` is a directory with a slash
     at the end. Returns None, or the reason why it failed. The first time takes
     minutes."""
+    out = os.path.join(os.getcwd(), out)  # go runs in MODULE; abspath would drop the slash
     # Tests run in parallel. Without the lock, each would compile all of etcd.
     with open(__file__) as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -41,12 +42,13 @@ def build(out, *packages):
 def install(directory, program):
     """Build a program of another module, MODULE@VERSION, in `directory`. Returns None, or
     the reason why it failed. The first time takes minutes."""
-    return run(["install", program], GOTOOLCHAIN="local", GOBIN=directory)
+    return run(["install", program], GOTOOLCHAIN="local", GOBIN=os.path.abspath(directory))
 
 
 def build_packaged(out, *args):
     """Build the program `out` from the sources in Debian's packages, without network
     access. Returns None, or the reason why it failed."""
+    out = os.path.abspath(out)
     # If there is no home directory, Go needs another directory for its cache.
     cache = os.environ.get("GOCACHE", os.path.join(os.path.dirname(out), "cache"))
     # Go refuses options for modules here.
