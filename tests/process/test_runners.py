@@ -181,6 +181,8 @@ class Ci(unittest.TestCase):
                 ("t skipped: no moon\n5 passed, 0 failed, 1 skipped\n", 0, "7 passed, 0 failed, 1 skipped"),
                 ("t skipped: no sun\n5 passed, 0 failed, 1 skipped\n", 0, "7 passed, 1 failed, 1 skipped"),
                 ("musl: skipped, it is missing\n", 0, "3 passed, 1 failed, 1 skipped"),
+                ("redis is left out: it is missing\n", 0, "3 passed, 1 failed, 1 skipped"),
+                ("killed: an entry is left out, and lost\n", 0, "3 passed, 0 failed"),
                 ("5 passed, 0 failed, 1 skipped\n", 0, "7 passed, 1 failed")):
             with self.subTest(output=output, status=status):
                 p = self.ci("counts", output=output, status=status)
