@@ -2,6 +2,8 @@
  * this thread and on others, and mistakes of the program are errors. Method:
  * one member, whose state is a text, to which each command adds a letter. */
 
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <unistd.h>
 #include <uv.h>
@@ -22,9 +24,12 @@ static unsigned n_applies;    /* calls of apply */
 static unsigned n_saves;      /* calls of save */
 static unsigned n_prepared;   /* results of prepare that exist */
 static unsigned n_frozen;     /* results of freeze that exist */
-static bool saves_badly;      /* save writes other bytes each time */
 static bool reads_too_little; /* load leaves a byte */
 static bool cannot_freeze;    /* freeze returns NULL */
+
+/* The thread that saves a frozen state uses these, too. */
+static atomic_bool saves_badly; /* save writes other bytes each time */
+static pthread_mutex_t log_lock = PTHREAD_MUTEX_INITIALIZER;
 static char log_text[4096];
 
 /* --- the program --- */
@@ -108,9 +113,20 @@ static void adopt(void *ctx, void *prepared)
 
 static void on_line(void *ctx, int level, const char *line)
 {
+    (void)pthread_mutex_lock(&log_lock);
     size_t len = strlen(log_text);
 
     (void)snprintf(log_text + len, sizeof(log_text) - len, "%s\n", line);
+    (void)pthread_mutex_unlock(&log_lock);
+}
+
+static bool has_logged(const char *line)
+{
+    (void)pthread_mutex_lock(&log_lock);
+    bool has = strstr(log_text, line) != NULL;
+
+    (void)pthread_mutex_unlock(&log_lock);
+    return has;
 }
 
 /* --- running the member --- */
@@ -190,10 +206,10 @@ static void add(struct etcdraft_member *m, const char *more)
 /* Run the member until it has written `line` to its log. */
 static void await_line(struct etcdraft_member *m, const char *line)
 {
-    for (int i = 0; i < 1000 && strstr(log_text, line) == NULL; i++) {
+    for (int i = 0; i < 1000 && !has_logged(line); i++) {
         assert_int_equal(etcdraft_member_run(m, 10), 0);
     }
-    assert_non_null(strstr(log_text, line));
+    assert_true(has_logged(line));
 }
 
 /* --- tests --- */
