@@ -33,6 +33,7 @@ function newMember(id) {
         status: null,        /* its last status */
         answers: false,      /* it answered the last request */
         answeredAt: 0,
+        wasOffline: false,   /* the last request failed because the browser had no network */
         isPolled: false,      /* a request is in progress */
         progress: null,      /* its entry in the leader's status */
         activeAt: -Infinity, /* when the leader last reported it as active */
@@ -60,6 +61,8 @@ async function poll(member) {
     if (member.isPolled || base === null) {
         return;
     }
+    const wasOnline = navigator.onLine;
+
     member.isPolled = true;
     try {
         takeStatus(member, parseStatus(await read(base, '/status')));
@@ -69,6 +72,7 @@ async function poll(member) {
     } catch {
         member.answers = false;
     }
+    member.wasOffline = !member.answers && !(wasOnline && navigator.onLine);
     member.isPolled = false;
 }
 
@@ -127,7 +131,8 @@ async function pollEach() {
         showStale('This browser is offline');
         return false;
     }
-    return true;
+    /* When the network is back, the failures from before say nothing about the members. */
+    return !navigator.onLine || ![...members.values()].some((m) => m.wasOffline);
 }
 
 /* Like pollEach, but sends requests only to the node that served the page. */

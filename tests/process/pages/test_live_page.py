@@ -174,10 +174,11 @@ class Shown(unittest.TestCase):
         self.wait_text("title", "All 3 members are up")
 
     def test_browser_without_a_network(self):
-        """A browser without a network is not reported as an event of the cluster."""
+        """A browser without a network is not reported as an event of the cluster, even if
+        the first answers afterwards come too late for an update of the page."""
         def set_offline(is_offline):
             self.browser.call("Network.emulateNetworkConditions", offline=is_offline,
-                              latency=0, downloadThroughput=-1, uploadThroughput=-1)
+                              latency=500, downloadThroughput=-1, uploadThroughput=-1)
         self.browser.open(self.cluster[1].url + "/")
         self.wait_text("#verdict", "All 3 members are up")
         self.browser.call("Network.enable")
