@@ -14,7 +14,7 @@ import tempfile
 import unittest
 
 import clock
-from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, Process, free_port, http, \
+from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, Closed, Process, free_port, http, \
     make_certificates, preloaded_library, preloading, wait_for
 from seated import SeatedCluster
 
@@ -144,7 +144,13 @@ class Waiting(unittest.TestCase):
 
     def test_probes_while_the_data_is_loaded(self):
         """The server opens its tokens before its data, and a pipe in their place holds it
-        up."""
+        up. A request that is on its way at the end still gets its answer."""
+        def has_loaded(node):
+            try:
+                return node.get("/a").status != 503
+            except (OSError, Closed):
+                return True
+
         with SeatedCluster(1) as c:
             node, tokens = c.nodes[0], c.dir + "/tokens"
             self.assertEqual(node.put("/a", "1").status, 204)
@@ -156,10 +162,15 @@ class Waiting(unittest.TestCase):
                 self.assertEqual(node.waits_for(), "loading the data")
                 if is_stopped:
                     self.assertEqual(node.stop(), 0)
-            with open(tokens, "w") as pipe, open(c.dir + "/new", "w") as new:
-                for f in (new, pipe):
-                    print("- read", file=f, flush=True)
-                os.replace(c.dir + "/new", tokens)
+            with socket.create_connection(("127.0.0.1", node.port), 60 * PATIENCE) as late:
+                late.sendall(b"GET /a HTTP/1.1\r\n")
+                with open(tokens, "w") as pipe, open(c.dir + "/new", "w") as new:
+                    for f in (new, pipe):
+                        print("- read", file=f, flush=True)
+                    os.replace(c.dir + "/new", tokens)
+                wait_for(lambda: has_loaded(node), "the end of loading")
+                late.sendall(b"Host: 127.0.0.1\r\n\r\n")
+                self.assertEqual(late.recv(12, socket.MSG_WAITALL), b"HTTP/1.1 503")
             c.wait_ready()
             self.assertEqual(node.get("/a").body, b"1")
 

@@ -9,6 +9,8 @@
 #include "src/rpc/http2.h"
 #include "src/server/metric_text.h"
 
+#define DRAIN_MS 3000 /* longest time that a slow client delays the node */
+
 void seating_put_status(void *own, struct buf *body)
 {
     const struct seating *g = own;
@@ -157,8 +159,25 @@ static void on_port_closed(void *ctx)
     ((struct seating *)ctx)->n_ports--;
 }
 
+/* Answer the requests that are on their way, because clients repeat a request
+ * after 503, but not after a reset. Members, at the first port, always do. */
+static void drain_clients(struct seating *g, uv_loop_t *loop)
+{
+    uv_update_time(loop);
+    uint64_t end = uv_now(loop) + DRAIN_MS;
+
+    for (size_t i = 1; i < g->n_ports; i++) {
+        http_listener_drain(g->ports[i]);
+        while (http_listener_is_busy(g->ports[i]) && uv_now(loop) < end) {
+            uv_sleep(1);
+            (void)uv_run(loop, UV_RUN_NOWAIT);
+        }
+    }
+}
+
 void lobby_close(struct seating *g, uv_loop_t *loop)
 {
+    drain_clients(g, loop);
     for (size_t i = 0; i < g->n_ports; i++) {
         http_listener_close(g->ports[i], on_port_closed, g);
     }
