@@ -9,8 +9,6 @@
 #include "src/rpc/http2.h"
 #include "src/server/metric_text.h"
 
-#define DRAIN_MS 3000 /* longest time that a slow client delays the node */
-
 void seating_put_status(void *own, struct buf *body)
 {
     const struct seating *g = own;
@@ -159,12 +157,12 @@ static void on_port_closed(void *ctx)
     ((struct seating *)ctx)->n_ports--;
 }
 
-/* Answer the requests that are on their way, because clients repeat a request
- * after 503, but not after a reset. Members, at the first port, always do. */
+/* Answer the requests that are on their way, because curl retries after 503,
+ * but not after a reset. Members always retry, so skip the peer port. */
 static void drain_clients(struct seating *g, uv_loop_t *loop)
 {
     uv_update_time(loop);
-    uint64_t end = uv_now(loop) + DRAIN_MS;
+    uint64_t end = uv_now(loop) + HTTP_DRAIN_MS;
 
     for (size_t i = 1; i < g->n_ports; i++) {
         http_listener_drain(g->ports[i]);
