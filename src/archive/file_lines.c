@@ -128,6 +128,7 @@ bool file_lines_next(struct file_lines *l, struct line *out)
         return end_file(l, ERR_DAMAGED);
     }
     if (l->f->is_old) {
+        out->is_old = true;
         out->sum = 0;
     } else if (out->kind == LINE_USERS) {
         l->at.sum = out->sum;

@@ -71,8 +71,9 @@ struct archive_state {
      * after an error. */
     bool is_behind;
     /* Valid during a call of archive_query.cb: the change is a deletion by the
-     * end of a lease. The old form does not record this. */
+     * end of a lease. */
     bool is_expired;
+    bool may_be_expired; /* likewise, but the old form has not recorded it */
     /* Last revision whose changes archive_query.cb should have received, and
      * that the archive lacks; or 0. */
     uint64_t missing;

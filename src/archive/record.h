@@ -22,6 +22,7 @@ struct line {
     enum line_kind kind;
     bool is_followed; /* another change of this revision follows */
     bool is_expired;  /* a deletion by the end of a lease */
+    bool is_old;      /* from the old form, which lacks is_expired */
     int64_t second;   /* earliest possible time of the line; 0 if unknown */
     /* Latest possible time of the line; 0 if unknown. */
     int64_t latest;

@@ -52,6 +52,8 @@ static void pass(struct reading *r, const struct kv_change *c,
 {
     r->has_passed = true;
     r->out->is_expired = l->is_expired;
+    r->out->may_be_expired =
+        l->is_old && c->is_deletion && c->before.numbers.lease != 0;
     r->q->cb(r->q->arg, c, l->second, l->by);
 }
 

@@ -20,6 +20,7 @@
 #include "src/cli/undo.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
+#include "src/client/key_calls.h"
 #include "src/client/survey.h"
 #include "src/kv/difference.h"
 #include "src/kv/revision_times.h"
@@ -32,6 +33,7 @@
 struct version {
     bool exists;
     int64_t lease;
+    uint64_t ttl;   /* of the lease; 0 if it is known to have ended */
     uint8_t *value; /* owned */
     size_t len;
 };
@@ -47,6 +49,7 @@ struct changed_key {
     int64_t second;
     uint8_t by[AUTHOR_MAX];
     size_t by_len;
+    bool is_expired;
 
     size_t key_len;
     uint8_t key[];
@@ -76,6 +79,7 @@ static void set_version(struct version *v, const struct kv_pair *pair)
     *v = (struct version){.exists = pair != NULL};
     if (pair != NULL) {
         v->lease = pair->numbers.lease;
+        v->ttl = pair->ttl;
         v->len = pair->value.len;
         v->value = xcalloc(1, v->len + 1);
         memcpy(v->value, pair->value.data, v->len);
@@ -104,16 +108,20 @@ static struct changed_key *find_key(struct archive_undo *u,
 
 /* Return whether the change is to be undone. A deletion by an expired lease
  * counts as one by the key's last author. */
-static bool is_selected(struct change_filter *f, const struct changed_key *k,
-                        const struct kv_change *c, int64_t second,
-                        struct bytes by)
+static bool is_selected(struct archive_undo *u, const struct changed_key *k,
+                        uint64_t revision, int64_t second, struct bytes by)
 {
-    if (f->by != NULL && c->is_deletion && by.len == 0 && c->has_before &&
-        c->before.numbers.lease != 0) {
-        return k->ends_selected &&
-               change_filter_is_in_period(f, c->revision, second);
+    if (by.len == 0 && (u->state.is_expired || u->state.may_be_expired)) {
+        by = (struct bytes){k->by, k->by_len};
     }
-    return change_filter_take(f, c->revision, second, by);
+    return change_filter_take(&u->undo.period.filter, revision, second, by);
+}
+
+/* Record that a lease has ended, because a client may grant its id again. */
+static void end_lease(struct changed_key *k, int64_t lease)
+{
+    k->then.ttl = k->then.lease == lease ? 0 : k->then.ttl;
+    k->other.ttl = k->other.lease == lease ? 0 : k->other.ttl;
 }
 
 static void take_change(void *arg, const struct kv_change *c, int64_t second,
@@ -130,12 +138,16 @@ static void take_change(void *arg, const struct kv_change *c, int64_t second,
         u->unknown = c->revision;
     }
     k = find_key(u, c);
-    k->ends_selected = is_selected(&u->undo.period.filter, k, c, second, by);
+    k->ends_selected = is_selected(u, k, c->revision, second, by);
     k->has_selected |= k->ends_selected;
     if (!k->ends_selected) {
         set_version(&k->other, c->is_deletion ? NULL : &c->pair);
         k->has_other = true;
     }
+    if (u->state.is_expired || u->state.may_be_expired) {
+        end_lease(k, c->before.numbers.lease);
+    }
+    k->is_expired = u->state.is_expired;
     k->revision = c->revision;
     k->second = second;
     k->by_len = by.len < sizeof(k->by) ? by.len : sizeof(k->by);
@@ -258,39 +270,63 @@ static int read_archive(struct archive_undo *u, struct errmsg *em)
 
 /* --- restoring old values from an archive --- */
 
-/* Print the keys, and restore them if `b` is not NULL. */
+/* Set v->ttl to 0 if the lease of `v` has ended. An archive has only leases
+ * with keys, so ask the cluster for the others. Those of X-TTL have negative
+ * ids, and do not outlive their keys. */
+static int check_lease(const struct archive_undo *u, struct version *v,
+                       struct errmsg *em)
+{
+    if (v->ttl == 0 || kvstore_lease_ttl(u->state.store, v->lease, &v->ttl)) {
+        return 0;
+    }
+    v->ttl = 0;
+    return v->lease < 0 ? 0
+                        : key_lease_ttl(&u->undo.c->to, v->lease, &v->ttl, em);
+}
+
+/* Print a key that the undo lists, and restore it if `b` is not NULL. */
+static int undo_key(struct archive_undo *u, struct changed_key *k,
+                    struct history_printer *p, struct import_batch *b,
+                    struct errmsg *em)
+{
+    struct version *v = k->ends_selected && k->has_other ? &k->other : &k->then;
+    const struct revision_origin origin = {.second = k->second,
+                                           .author = {k->by, k->by_len},
+                                           .ends_lease = k->is_expired};
+    struct kv_change c = {.revision = k->revision,
+                          .has_before = v->exists,
+                          .before.value = {v->value, v->len},
+                          .before.numbers.lease = v->lease};
+
+    c.is_deletion = !kvstore_get_pair(u->state.store, key_of(k), &c.pair);
+    c.pair.key = key_of(k);
+    int rc = k->ends_selected && !c.is_deletion ? check_lease(u, v, em) : 0;
+
+    c.before.ttl = v->ttl;
+    enum kv_undo t = kv_undo_of(&c, !k->ends_selected);
+
+    if (rc == 0 && t != KV_UNDO_IGNORE) {
+        rc = history_print_change(
+            p, &c, origin, t == KV_UNDO_KEEP ? CHANGE_KEPT : CHANGE_UNDONE, em);
+    }
+    if (rc == 0 && b != NULL && t == KV_UNDO_RESTORE) {
+        struct import_condition when = {IMPORT_IF_EQUAL,
+                                        c.is_deletion ? 0 : k->revision};
+        struct import_lease lease = {v->lease,
+                                     v->lease == c.pair.numbers.lease};
+
+        rc = import_batch_add(b, &p->line, when, lease, em);
+    }
+    return rc;
+}
+
 static int each_key(struct archive_undo *u, struct history_printer *p,
                     struct import_batch *b, struct errmsg *em)
 {
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < u->n; i++) {
-        const struct changed_key *k = u->keys[i];
-        const struct version *v =
-            k->ends_selected && k->has_other ? &k->other : &k->then;
-        struct kv_change c = {.revision = k->revision,
-                              .has_before = v->exists,
-                              .before.value = {v->value, v->len},
-                              .before.numbers.lease = v->lease};
-        enum kv_undo t;
-
-        c.is_deletion = !kvstore_get_pair(u->state.store, key_of(k), &c.pair);
-        c.pair.key = key_of(k);
-        t = k->has_selected ? kv_undo_of(&c, !k->ends_selected)
-                            : KV_UNDO_IGNORE;
-        if (t != KV_UNDO_IGNORE) {
-            rc = history_print_change(
-                p, &c,
-                (struct revision_origin){.second = k->second,
-                                         .author = {k->by, k->by_len}},
-                t == KV_UNDO_KEEP ? CHANGE_KEPT : CHANGE_UNDONE, em);
-        }
-        if (rc == 0 && b != NULL && t == KV_UNDO_RESTORE) {
-            struct import_condition when = {IMPORT_IF_EQUAL,
-                                            c.is_deletion ? 0 : k->revision};
-
-            rc = import_batch_add(b, &p->line, when, em);
-        }
+        rc = u->keys[i]->has_selected ? undo_key(u, u->keys[i], p, b, em) : 0;
     }
     return rc;
 }

@@ -5,8 +5,8 @@
 #include "src/base/text.h"
 #include "src/cli/change_text.h"
 
-bool change_filter_is_in_period(const struct change_filter *f,
-                                uint64_t revision, int64_t second)
+static bool is_in_period(const struct change_filter *f, uint64_t revision,
+                         int64_t second)
 {
     return (f->until.revision == 0 || revision <= f->until.revision) &&
            (f->until.second == 0 || second < f->until.second);
@@ -15,7 +15,7 @@ bool change_filter_is_in_period(const struct change_filter *f,
 bool change_filter_take(struct change_filter *f, uint64_t revision,
                         int64_t second, struct bytes by)
 {
-    if (!change_filter_is_in_period(f, revision, second)) {
+    if (!is_in_period(f, revision, second)) {
         return false;
     }
     f->n_seen++;

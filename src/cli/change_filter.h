@@ -15,11 +15,8 @@ struct change_filter {
     char authors[256]; /* names of the first of the other authors */
 };
 
-/* Return whether a change is in the period. `second` is 0 if it is unknown. */
-bool change_filter_is_in_period(const struct change_filter *f,
-                                uint64_t revision, int64_t second);
-
-/* Count a change, and return whether it is selected. */
+/* Count a change, and return whether it is selected. `second` is 0 if it is
+ * unknown. */
 bool change_filter_take(struct change_filter *f, uint64_t revision,
                         int64_t second, struct bytes by);
 

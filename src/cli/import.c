@@ -140,7 +140,7 @@ static int take_key(void *import, struct change_line *l, struct errmsg *em)
     } else if (im->asks && l->revision > 0 && im->compared_at > 0) {
         when = (struct import_condition){IMPORT_IF_UP_TO, im->compared_at};
     }
-    return import_batch_add(&im->batch, l, when, em);
+    return import_batch_add(&im->batch, l, when, (struct import_lease){0}, em);
 }
 
 static int run_pass(struct import *im, enum pass pass, struct errmsg *em)

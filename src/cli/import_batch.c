@@ -22,7 +22,7 @@
 struct import_op {
     struct change_line line;
     struct import_condition when;
-    int64_t lease; /* for line.ttl, or 0 */
+    struct import_lease lease; /* granted for line.ttl, unless that is 0 */
 };
 
 /* --- signals that stop a batch --- */
@@ -97,8 +97,10 @@ static void put_write(struct buf *b, const char *before,
     if (op->line.has_value) {
         json_field_put_base64(b, ",", "value", buf_bytes(&op->line.value));
     }
-    if (op->lease != 0) {
-        (void)buf_printf(b, ",\"lease\":\"%" PRId64 "\"", op->lease);
+    if (op->lease.id != 0 && op->lease.is_attached) {
+        (void)buf_append_str(b, ",\"ignore_lease\":true");
+    } else if (op->lease.id != 0) {
+        (void)buf_printf(b, ",\"lease\":\"%" PRId64 "\"", op->lease.id);
     }
     (void)buf_append_byte(b, '}');
 }
@@ -304,6 +306,9 @@ static int write_alone(struct import_batch *b, const struct import_op *op,
                        uint64_t last, struct errmsg *em)
 {
     struct bytes key = buf_bytes(&op->line.key);
+    /* A PUT can set a TTL, but cannot name a lease. */
+    bool fits_put =
+        op->line.has_value && (op->lease.id == 0 || op->line.ttl > 0);
     struct buf path;
     int rc = 0;
 
@@ -311,8 +316,7 @@ static int write_alone(struct import_batch *b, const struct import_op *op,
     if (op->when.kind == IMPORT_IF_EQUAL ? last != op->when.revision
                                          : last > op->when.revision) {
         b->n_refused++;
-    } else if (op->line.has_value &&
-               is_path_of(key_put_path(&path, key), key)) {
+    } else if (fits_put && is_path_of(key_put_path(&path, key), key)) {
         rc = put_to_path(b, op, buf_cstr(&path), last, em);
     } else if (op->when.kind == IMPORT_ALWAYS) {
         rc = put_with_api(b, op, em);
@@ -402,11 +406,12 @@ static int find_lease(struct import_batch *b, struct import_op *op,
             return 0;
         }
     }
-    return key_grant_lease(b->to, op->line.ttl, &op->lease, em);
+    return key_grant_lease(b->to, op->line.ttl, &op->lease.id, em);
 }
 
 int import_batch_add(struct import_batch *b, const struct change_line *l,
-                     struct import_condition when, struct errmsg *em)
+                     struct import_condition when, struct import_lease lease,
+                     struct errmsg *em)
 {
     size_t bytes = l->key.len + l->value.len;
     struct import_op *op;
@@ -427,10 +432,10 @@ int import_batch_add(struct import_batch *b, const struct change_line *l,
     (void)buf_append(&op->line.value, l->value.data, l->value.len);
     op->line.has_value = l->has_value;
     op->line.revision = l->revision;
-    op->line.ttl = l->ttl;
+    op->line.ttl = lease.id == 0 ? l->ttl : 0;
     op->when = when;
-    op->lease = 0;
-    return l->ttl > 0 && b->cb == NULL ? find_lease(b, op, em) : 0;
+    op->lease = lease;
+    return op->line.ttl > 0 && b->cb == NULL ? find_lease(b, op, em) : 0;
 }
 
 int import_batch_check(const struct import_batch *b, struct errmsg *em)

@@ -26,6 +26,15 @@ struct import_condition {
     uint64_t revision;
 };
 
+/* An existing lease for a key. If the id is 0, a line with a TTL gets a new
+ * lease. */
+struct import_lease {
+    int64_t id;
+    /* The key has this lease already, so the client needs no rights for the
+     * lease's other keys. */
+    bool is_attached;
+};
+
 /* Receives a line of the import. l->before is the key's value in the cluster.
  * `revision` is the key's last revision, or 0 for a new key. */
 typedef void import_compared_cb(void *arg, const struct change_line *l,
@@ -55,7 +64,7 @@ void import_batch_release(struct import_batch *b);
 MUST_CHECK int import_batch_add(struct import_batch *b,
                                 const struct change_line *l,
                                 struct import_condition when,
-                                struct errmsg *em);
+                                struct import_lease lease, struct errmsg *em);
 
 /* Send the current transaction. */
 MUST_CHECK int import_batch_send(struct import_batch *b, struct errmsg *em);

@@ -265,6 +265,21 @@ int key_grant_lease(const struct endpoint *to, uint64_t ttl_s, int64_t *id,
                : rc;
 }
 
+int key_lease_ttl(const struct endpoint *to, int64_t id, uint64_t *ttl_s,
+                  struct errmsg *em)
+{
+    Etcd__LeaseTimeToLiveResponse *r;
+    char body[40];
+    int rc;
+
+    (void)snprintf(body, sizeof(body), "{\"ID\":\"%" PRId64 "\"}", id);
+    rc = cluster_post(to, "/v3/lease/timetolive", body,
+                      &etcd__lease_time_to_live_response__descriptor, &r, em);
+    *ttl_s = rc == 0 && r->ttl >= 0 ? (uint64_t)r->grantedttl : 0;
+    cluster_free(r);
+    return rc;
+}
+
 /* Write or delete the key with exactly the name `key`. */
 static int write_exact(const struct endpoint *to, const struct key_write *w,
                        struct bytes key, struct key_change *out,

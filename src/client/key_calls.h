@@ -49,6 +49,10 @@ MUST_CHECK int key_write_to_path(const struct endpoint *to,
 MUST_CHECK int key_grant_lease(const struct endpoint *to, uint64_t ttl_s,
                                int64_t *id, struct errmsg *em);
 
+/* Get the TTL with which a lease was granted, or 0 if it has ended. */
+MUST_CHECK int key_lease_ttl(const struct endpoint *to, int64_t id,
+                             uint64_t *ttl_s, struct errmsg *em);
+
 struct key_count {
     uint64_t n_keys;
     uint64_t revision;  /* at which the keys were counted */

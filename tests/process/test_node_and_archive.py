@@ -1,0 +1,122 @@
+"""A node and its archive must give the same answers about the past.
+
+Authors write, delete and lease a few keys at random. Each command then reads
+the history once from the node, and once from the archive."""
+
+import base64
+import hashlib
+import itertools
+import json
+import os
+import random
+import subprocess
+import unittest
+
+from cluster import BINARY, SEED, Cluster, wait_for
+from test_commands import client_url, command
+
+AUTHORS = ("deploy", "ben", "-")  # the token "-" has no name
+KEYS = ["/a/%d" % i for i in range(12)] + ["/b/with blank", "/b/straße", "noslash"]
+
+
+def encoded(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+class History(unittest.TestCase):
+    maxDiff = None
+
+    def setUp(self):
+        c = Cluster(1, start=False)
+        self.addCleanup(c.__exit__, None, None, None)
+        path = os.path.join(c.dir, "tokens")
+        with open(path, "w", encoding="utf-8") as f:
+            for name in AUTHORS:
+                f.write("%s%s read,write\n" % ("" if name == "-" else name + ":",
+                                               hashlib.sha256(name.encode()).hexdigest()))
+        self.archive = os.path.join(c.dir, "archive")
+        self.node = c[1].start(tokens=path, archive=self.archive)
+        c.wait_ready()
+        self.url = client_url(self.node)
+        self.revision = 1
+
+    def call(self, author, method, **body):
+        r = self.node.http("POST", "/v3/" + method, json.dumps(body).encode(),
+                           headers={"Authorization": "Bearer " + author})
+        self.assertEqual(r.status, 200, r)
+        reply = json.loads(r.body)
+        self.revision = int(reply["header"]["revision"])
+        return reply
+
+    def grant(self, lease="0"):
+        return self.call("ben", "lease/grant", ID=lease, TTL=3600)["ID"]
+
+    def put(self, key, value, lease="0"):
+        self.call("ben", "kv/put", key=encoded(key), value=encoded(value), lease=lease)
+
+    def get(self, key):
+        """Return the value and the lease of a key."""
+        pair = self.call("ben", "kv/range", key=encoded(key))["kvs"][0]
+        return base64.b64decode(pair["value"]).decode(), pair.get("lease", "0")
+
+    def write_at_random(self, rng):
+        leases = [self.grant() for _ in range(3)]
+        for _ in range(100):
+            author = rng.choice(AUTHORS)
+            if rng.random() < 0.05:
+                self.call(author, "lease/revoke", ID=leases.pop(rng.randrange(3)))
+                leases.append(self.grant())
+            self.call(author, "kv/txn", success=[
+                {"requestDeleteRange": {"key": key}} if rng.random() < 0.25 else
+                {"requestPut": {"key": key, "value": encoded(rng.choice(["x", "y", ""])),
+                                "lease": rng.choice(leases + ["0"] * 4)}}
+                for key in map(encoded, rng.sample(KEYS, rng.choice([1, 1, 3])))])
+        wait_for(lambda: self.node.status()["archive"]["revision"] == self.revision, "archive")
+
+    def lines(self, *args):
+        """Return the status of a command, and its lines of JSON without TTLs, because
+        only the archive keeps those of leases that have ended."""
+        p = subprocess.run([BINARY, *map(str, args), "--token", "ben"], check=False,
+                           capture_output=True, timeout=60)
+        return p.returncode, [dict(json.loads(line), ttl=None) for line in p.stdout.splitlines()]
+
+    def test_random_history(self):
+        rng = random.Random(SEED)
+        self.write_at_random(rng)
+        n_undone = 0
+        for since, by in itertools.product(range(1, self.revision, 12), (None, *AUTHORS)):
+            flags = ["--json"] + (["--by", by] if by else [])
+            flags += rng.choice([[], ["--until", rng.randint(since + 1, self.revision)]])
+            undo = ["undo", self.url, "", "--to", since, "--dry-run", *flags]
+            with self.subTest("undo", since=since, flags=flags):
+                expected = self.lines(*undo)
+                n_undone += len(expected[1])
+                self.assertEqual(self.lines(*undo, "--from", self.archive), expected)
+            for name, *args in (["changes", "--since", since, *flags], ["export", "--at", since]):
+                with self.subTest(name, args=args):
+                    self.assertEqual(self.lines(name, self.archive, *args),
+                                     self.lines(name, self.url, *args))
+        self.assertGreater(n_undone, 0)
+
+    def check_undo_with_leases(self, *source):
+        """An overwritten key returns to its lease, unless that has ended."""
+        leases = {key: self.grant() for key in ("/same", "/detached", "/ended", "/reused")}
+        for key, lease in leases.items():
+            self.put(key, "old", lease)
+        moment = self.revision
+        self.put("/same", "new", leases["/same"])
+        self.put("/detached", "new")
+        self.put("/ended", "new")
+        for key in ("/ended", "/reused"):
+            self.call("ben", "lease/revoke", ID=leases[key])
+        self.put("/reused", "new", self.grant(leases["/reused"]))
+        command("undo", self.url, "/", "--to", moment, "--yes", "--token", "ben", *source)
+        self.assertEqual({key: self.get(key) for key in leases}, {
+            "/same": ("old", leases["/same"]), "/detached": ("old", leases["/detached"]),
+            "/ended": ("new", "0"), "/reused": ("new", leases["/reused"])})
+
+    def test_undo_with_leases_at_the_node(self):
+        self.check_undo_with_leases()
+
+    def test_undo_with_leases_from_the_archive(self):
+        self.check_undo_with_leases("--from", self.archive)
