@@ -191,6 +191,27 @@ static int name_own(struct reading *r, struct errmsg *em)
 
 /* --- reading the history that is meant --- */
 
+/* Return whether the state at q->since had changes that the restored cluster
+ * `h` lacks. Call this after reading its parent up to h->shared. */
+static bool is_since_lost(const struct reading *r,
+                          const struct archive_history *h)
+{
+    uint64_t revision = r->q->since.revision;
+    struct archive_state s;
+
+    if (r->has_passed || h->is_fork || h->shared.revision == 0) {
+        return false;
+    }
+    if (r->q->since.second != 0) {
+        /* For a time after the parent's end, this yields its last revision. */
+        (void)reading_restore(r, h->parent, &r->q->since, (struct point){0},
+                              &s);
+        revision = s.revision;
+        archive_state_release(&s);
+    }
+    return revision > h->shared.revision;
+}
+
 /* Pass the changes of the parent histories to q->cb, oldest first. */
 static int read_parents(struct reading *r, struct errmsg *em)
 {
@@ -207,13 +228,16 @@ static int read_parents(struct reading *r, struct errmsg *em)
     r->history = h->parent;
     int rc = read_parents(r, em);
 
+    if (rc < 0) {
+        return rc;
+    }
     r->at = (struct archive_moment){.second = h->began};
     r->stop = (struct point){0};
     if (h->shared.revision != 0 && r->q->skips_lost) {
         r->at = (struct archive_moment){.revision = h->shared.revision};
         r->stop = h->shared;
     }
-    rc = rc < 0 ? rc : reading_run(r, em);
+    rc = reading_run(r, em);
     if (r->out->revision < r->at.revision) {
         r->out->missing = h->first->f.from.revision;
     }
@@ -221,6 +245,9 @@ static int read_parents(struct reading *r, struct errmsg *em)
     (void)buf_printf(&r->out->notes, "from %s on: %s, which was made from %s\n",
                      time_text_print_in(h->began, r->q->zone, began), h->dir,
                      r->all->items[h->parent].dir);
+    if (rc == 0 && r->q->needs_since && is_since_lost(r, h)) {
+        return reading_refuse_lost(r, em);
+    }
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 

@@ -32,6 +32,7 @@ struct archive_query {
     archive_change_cb *cb; /* NULL if changes are not needed */
     /* Leave out changes that were lost when the cluster was restored. */
     bool skips_lost;
+    bool needs_since; /* refuse a `since` whose state had such changes */
     void *arg;
     struct archive_own own;
     int64_t now;           /* the current time for history_last_second, or 0 */

@@ -97,6 +97,9 @@ int reading_refuse_choice(const struct reading *r, const bool *may, size_t n,
 int reading_refuse_past(const struct reading *r, size_t next,
                         struct errmsg *em);
 
+/* The state at q->since had changes that the restore of r->history left out. */
+int reading_refuse_lost(const struct reading *r, struct errmsg *em);
+
 /* The user has named a folder, but only another one has the moment, across a
  * gap. Otherwise returns `rc`, the result of reading r->history. */
 int reading_check_gap(const struct reading *r, int rc, struct errmsg *em);

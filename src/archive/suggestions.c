@@ -223,6 +223,19 @@ int reading_refuse_past(const struct reading *r, size_t next, struct errmsg *em)
         own->dir, own->shared.revision, h->dir);
 }
 
+int reading_refuse_lost(const struct reading *r, struct errmsg *em)
+{
+    uint64_t shared = reading_history(r)->shared.revision;
+
+    add_choice(
+        r, r->q->dir, (struct archive_moment){.revision = shared},
+        xasprintf("the state that was restored, revision %" PRIu64, shared));
+    return errmsg_text(
+        em, ERR_NOT_FOUND,
+        "the state at this moment had changes that a restore has "
+        "left out: to get them back, export it with --at, and import it");
+}
+
 /* Return whether `s` may be later than the state that was read. At the same
  * revision, it is earlier if reading has passed it on the way to the end. */
 static bool may_be_later(const struct reading *r, const struct archive_state *s)

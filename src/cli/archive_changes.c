@@ -85,10 +85,7 @@ int changes_of_archive(const struct command_line *c, struct errmsg *em)
     }
     q.cb = print_change;
     q.arg = &p;
-    q.since = archive_moment_of(period.since);
-    if (q.since.second == 0 && q.since.revision == 0) {
-        q.since.revision = 1; /* list all changes; 0 would list none */
-    }
+    q.since = period.start;
     key_prefix_init(&p.prefix, history_prefix(c));
     history_printer_init(&p.lines, c->json, UINT64_MAX);
     p.lines.filter = &period.filter;

@@ -205,10 +205,11 @@ static int read_changes(struct archive_undo *u, const char *cluster,
     int rc = 0;
 
     q.own = (struct archive_own){cluster, ask_point(&u->undo.c->to)};
-    q.since = archive_moment_of(u->undo.period.since);
+    q.since = u->undo.period.start;
     q.cb = take_change;
     q.arg = u;
     q.skips_lost = true;
+    q.needs_since = !undo_is_partial(&u->undo);
     for (int i = 0; i < TRIES && (is_behind || s->is_partial); i++) {
         uv_sleep(i == 0 ? 0 : PAUSE_MS);
         forget(u);
@@ -246,6 +247,23 @@ static int compare_keys(const void *a, const void *b)
                        key_of(*(struct changed_key *const *)b));
 }
 
+/* Refuse a moment that the cluster, which is at `revision`, has not reached. */
+static int check_period(const struct undo *u, uint64_t revision,
+                        struct errmsg *em)
+{
+    const struct history_period *p = &u->period;
+
+    if (p->start.revision > revision ||
+        history_is_future(&u->c->to, p->start.second)) {
+        return errmsg_text(em, ERR_NOT_FOUND,
+                           "--to: this revision or time is still to come");
+    }
+    return p->filter.until.revision > revision
+               ? errmsg_text(em, ERR_NOT_FOUND,
+                             "--until: this revision is still to come")
+               : 0;
+}
+
 static int read_archive(struct archive_undo *u, struct errmsg *em)
 {
     Etcd__StatusResponse *st;
@@ -257,11 +275,11 @@ static int read_archive(struct archive_undo *u, struct errmsg *em)
     }
     (void)snprintf(cluster, sizeof(cluster), "%016" PRIx64,
                    st->header->cluster_id);
-    rc = u->undo.period.filter.until.revision > (uint64_t)st->header->revision
-             ? errmsg_text(em, ERR_NOT_FOUND,
-                           "--until: this revision is still to come")
-             : read_changes(u, cluster, (uint64_t)st->header->revision, em);
+    uint64_t revision = (uint64_t)st->header->revision;
+
     cluster_free(st);
+    rc = check_period(&u->undo, revision, em);
+    rc = rc < 0 ? rc : read_changes(u, cluster, revision, em);
     if (rc == 0 && u->n > 0) {
         qsort(u->keys, u->n, sizeof(struct changed_key *), compare_keys);
     }

@@ -139,6 +139,9 @@ int history_period(const struct command_line *c, struct history_period *out,
     }
     since = archive_moment_of(out->since);
     until = archive_moment_of(out->until);
+    /* Here, revision 0 is before all changes, and not the last state. */
+    out->start = since;
+    out->start.revision += moment_is_last(&since);
     out->filter = (struct change_filter){.by = c->by, .until = until};
     if (c->until != NULL &&
         (until.second != 0 ? until.second < since.second
@@ -149,6 +152,14 @@ int history_period(const struct command_line *c, struct history_period *out,
                            c->until, flag, text, flag);
     }
     return 0;
+}
+
+bool history_is_future(const struct endpoint *to, int64_t second)
+{
+    const struct times t = get_times(to);
+
+    return t.now != 0 && second > 0 &&
+           (uint64_t)second > max_u64(t.now, t.latest);
 }
 
 /* --- printing the history of changes --- */

@@ -28,12 +28,16 @@ MUST_CHECK int history_moment(const struct endpoint *to, const char *flag,
 struct history_period {
     char since[HISTORY_MOMENT_SIZE];
     char until[HISTORY_MOMENT_SIZE]; /* "" without --until */
+    struct archive_moment start;     /* `since`, for archive_query.since */
     struct change_filter filter;     /* for --until and --by */
 };
 
 /* Read the period from c->target or c->since, and from c->until. */
 MUST_CHECK int history_period(const struct command_line *c,
                               struct history_period *out, struct errmsg *em);
+
+/* Return whether the clock of a member shows that `second` is in the future. */
+bool history_is_future(const struct endpoint *to, int64_t second);
 
 /* Return the beginning of the keys that the command selects: "" for all keys.
  */

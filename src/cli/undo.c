@@ -11,8 +11,7 @@
 #include "src/cli/commands.h"
 #include "src/os/time_text.h"
 
-/* Return whether only some of the changes since --to are undone. */
-static bool is_partial(const struct undo *u)
+bool undo_is_partial(const struct undo *u)
 {
     return u->c->by != NULL || u->c->until != NULL;
 }
@@ -23,7 +22,8 @@ static void put_scope(struct buf *b, const struct undo *u)
 {
     const char *by = u->c->by;
 
-    (void)buf_printf(b, "%s: %s\r\n", is_partial(u) ? "X-Since" : "X-Undo-To",
+    (void)buf_printf(b, "%s: %s\r\n",
+                     undo_is_partial(u) ? "X-Since" : "X-Undo-To",
                      u->period.since);
     if (u->c->until != NULL) {
         (void)buf_printf(b, "X-Until: %s\r\n", u->period.until);
@@ -127,7 +127,7 @@ static void put_question(struct buf *b, const struct undo *u,
                          const struct history_printer *p)
 {
     put_counts(b, p, "will be", "will be");
-    if (is_partial(u)) {
+    if (undo_is_partial(u)) {
         (void)buf_append_str(b, ": undo ");
         put_selection(b, u, p->n);
     } else {
@@ -141,7 +141,7 @@ static void put_result(struct buf *b, const struct undo *u,
 {
     put_counts(b, p, "was", "were");
     (void)buf_append_byte(b, '\n');
-    if (is_partial(u)) {
+    if (undo_is_partial(u)) {
         put_selection(b, u, p->n);
         (void)buf_append_str(b, " are undone");
     } else {

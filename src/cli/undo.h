@@ -25,6 +25,9 @@ struct undo {
                    struct errmsg *em);
 };
 
+/* Return whether only some of the changes since --to are undone. */
+bool undo_is_partial(const struct undo *u);
+
 /* Run the command. The caller has set u->c and u->request. */
 MUST_CHECK int undo_execute(struct undo *u, struct errmsg *em);
 

@@ -205,7 +205,8 @@ class Archive(unittest.TestCase):
 
     def test_undo_before_a_restore(self):
         """After the restore of an earlier state, an undo goes back to a moment of the
-        former cluster. It ignores changes that the restore has left out."""
+        former cluster. It ignores changes that the restore has left out, and so refuses
+        a moment whose state had them."""
         with TimedCluster(1, start=False, back_s=3600) as c:
             archive = os.path.join(c.dir, "archive")
             c.flags["archive"] = archive
@@ -215,8 +216,10 @@ class Archive(unittest.TestCase):
                 good = revision_of(c[1].put(key, b"good"))
             for key in ("/a", "/b", "/c"):
                 restored = revision_of(c[1].put(key, b"bad"))
-            last = revision_of(c[1].put("/c", b"lost"))
-            c.hurry_until(lambda: c[1].status()["archive"]["revision"] >= last, "the archive")
+            before_loss = text_of(c.next_second())
+            lost = revision_of(c[1].put("/c", b"lost"))
+            after_loss = text_of(c.next_second())
+            c.hurry_until(lambda: c[1].status()["archive"]["revision"] >= lost, "the archive")
             self.assertEqual(c[1].stop(), 0)
             replace_data(c, archive, "--at", restored)
             c.start()
@@ -225,7 +228,13 @@ class Archive(unittest.TestCase):
             c[1].put("/b", b"worse")
             last = revision_of(c[1].put("/new", b"1"))
             c.hurry_until(lambda: c[1].status()["archive"].get("revision", 0) >= last, "the archive")
-            out = command("undo", client_url(c[1]), "/", "--to", good, "--from", archive, "--yes")
+            undo = ("undo", client_url(c[1]), "/", "--from", archive, "--to")
+            for moment in (lost, after_loss):
+                self.assertRegex(command(*undo, moment, "--yes", status=1),
+                                 r"a restore has left out.*\n.*\n.* --to %d --yes\n" % restored)
+            for args in ([restored], [before_loss], [lost, "--by", "-"]):
+                self.assertIn("2 keys would be changed", command(*undo, *args, "--dry-run"))
+            out = command(*undo, good, "--yes")
             self.assertIn("4 keys are as they were", out)
             for key in ("/a", "/b", "/c"):
                 self.assertEqual(c[1].get(key).body, b"good")

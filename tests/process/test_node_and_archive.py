@@ -1,7 +1,7 @@
 """A node and its archive must give the same answers about the past.
 
 Authors write, delete and lease a few keys at random. Each command then reads
-the history once from the node, and once from the archive."""
+the history from the node, from the archive, and from a view of it."""
 
 import base64
 import hashlib
@@ -14,13 +14,10 @@ import unittest
 
 from cluster import BINARY, SEED, Cluster, wait_for
 from test_commands import client_url, command
+from test_view import View, encoded
 
 AUTHORS = ("deploy", "ben", "-")  # the token "-" has no name
 KEYS = ["/a/%d" % i for i in range(12)] + ["/b/with blank", "/b/straße", "noslash"]
-
-
-def encoded(text):
-    return base64.b64encode(text.encode()).decode()
 
 
 class History(unittest.TestCase):
@@ -83,8 +80,9 @@ class History(unittest.TestCase):
     def test_random_history(self):
         rng = random.Random(SEED)
         self.write_at_random(rng)
+        view = self.enterContext(View(os.path.dirname(self.archive), self.archive))
         n_undone = 0
-        for since, by in itertools.product(range(1, self.revision, 12), (None, *AUTHORS)):
+        for since, by in itertools.product(range(0, self.revision, 12), (None, *AUTHORS)):
             flags = ["--json"] + (["--by", by] if by else [])
             flags += rng.choice([[], ["--until", rng.randint(since + 1, self.revision)]])
             undo = ["undo", self.url, "", "--to", since, "--dry-run", *flags]
@@ -94,9 +92,18 @@ class History(unittest.TestCase):
                 self.assertEqual(self.lines(*undo, "--from", self.archive), expected)
             for name, *args in (["changes", "--since", since, *flags], ["export", "--at", since]):
                 with self.subTest(name, args=args):
-                    self.assertEqual(self.lines(name, self.archive, *args),
-                                     self.lines(name, self.url, *args))
+                    expected = self.lines(name, self.url, *args)
+                    self.assertEqual(self.lines(name, self.archive, *args), expected)
+                    self.assertEqual(self.lines(name, client_url(view), *args), expected)
         self.assertGreater(n_undone, 0)
+
+    def test_undo_to_the_future(self):
+        self.put("/a", "1")
+        for moment, source in itertools.product((self.revision + 1, "2100-01-01T00:00Z"),
+                                                ([], ["--from", self.archive])):
+            with self.subTest(moment, source=source):
+                self.assertIn("still to come", command("undo", self.url, "/", "--to", moment, "--yes",
+                                                       "--token", "ben", *source, status=1))
 
     def check_undo_with_leases(self, *source):
         """An overwritten key returns to its lease, unless that has ended."""
