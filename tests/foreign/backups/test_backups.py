@@ -281,7 +281,8 @@ class Manual(unittest.TestCase):
                  "10.0.0.9:2379": "127.0.0.1:%d" % etcd.port,
                  "http://10.0.0.9:2380": etcd.peer_url,
                  "/var/lib/raftexample": c.data,
-                 "/var/lib/etcd": etcd.data}
+                 "/var/lib/etcd/default": etcd.data,
+                 "chown -R etcd:": "chown -R %d" % os.getuid()}
         for name, value in names.items():
             commands = commands.replace(name, value)
         tools = os.path.join(c.dir, "bin")
@@ -301,7 +302,7 @@ class Manual(unittest.TestCase):
         self.assertEqual(p.returncode, 0, said)
 
     def test_by_snapshot(self):
-        there, back = printed("With a snapshot")
+        there, *back = printed("With a snapshot")
         with Cluster(1, start=False) as c:
             with Server(releases()[-1], c.dir) as old:
                 fill(old)
@@ -311,7 +312,8 @@ class Manual(unittest.TestCase):
             self.assertEqual(all_keys(c[1])["kvs"], before)
             ctl(c[1], "put", "a", "later")
             new = Server(releases()[-1], c.dir)
-            self.run_all(back, c, new)
+            shutil.copytree(old.data, new.data)
+            self.run_all("".join(back), c, new)
             with new:
                 self.assertEqual(all_keys(new), {**all_keys(c[1]), "header": all_keys(new)[
                     "header"]})
