@@ -4,6 +4,9 @@ A counter is incremented as docs/recipes.md describes: read, write with If-Match
 repeat the same write after a lost response. So each increment happens once, and the last
 value is their number. The watcher must have received every write exactly once, at the
 same revision.
+
+A full disk shortens the history of the whole cluster (docs/limits.md). Only then may a
+watch be reset, if its revision is really gone, and it must get the right state instead.
 """
 
 import random
@@ -11,7 +14,7 @@ import re
 import threading
 import time
 
-from cluster import Closed, Conn, request_bytes
+from cluster import Closed, Conn, request_bytes, wait_for
 
 COUNTERS = 2
 CLIENTS = 4
@@ -25,9 +28,10 @@ class Coordination:
         self.cluster = cluster
         self.halt = threading.Event()
         self.odd = []
-        self.fills_disks = False  # only then may a node answer with 507
+        self.fills_disks = False  # only then may a node answer with 507, or reset a watch
         self.lock = threading.Lock()
         self.written = {}  # revision -> (key, word)
+        self.read = {}  # word -> revision at which a counter has read it
         self.counters = [Counter(self, links(), i, seed) for i in range(CLIENTS)]
         self.watcher = Watcher(self, seed)
 
@@ -41,6 +45,13 @@ class Coordination:
         if other != (key, word):
             self.odd.append("revision %d is %s and %s" % (revision, other, (key, word)))
 
+    def check_reset(self, node, since):
+        assert self.fills_disks, "a watch was reset, although no disk was full"
+        r = node.get(PREFIX + "0", headers={"X-Revision": str(since)})
+        if r.status in (503, 504):
+            raise Closed("the node cannot confirm the reset")
+        assert r.status == 410, "a watch was reset, but revision %d gives %r" % (since, r)
+
     def stop(self):
         """Stop after the faults have ended. Returns a line for the report."""
         self.halt.set()
@@ -50,9 +61,9 @@ class Coordination:
         self.watcher.finish(max(self.written, default=0))
         self.check()
         return ("%d increments, of which %d were in doubt for a while; a watcher saw each "
-                "once, over %d connections" % (
+                "once, over %d connections, except at %d resets" % (
                     len(self.written), sum(c.n_doubts for c in self.counters),
-                    self.watcher.n_connections))
+                    self.watcher.n_connections, len(self.watcher.resets)))
 
     def check(self):
         last = {}
@@ -66,9 +77,14 @@ class Coordination:
         seen = self.watcher.seen
         if [r for r, _, _ in seen] != sorted({r for r, _, _ in seen}):
             self.odd.append("a watcher had events twice, or not in order")
-        if {r: (k, w) for r, k, w in seen} != self.written:
-            missing = sorted(set(self.written) - {r for r, _, _ in seen})
-            extra = sorted({r for r, _, _ in seen} - set(self.written))
+        expected = self.written
+        for since, until, state in self.watcher.resets:
+            if state != dict(self.written[r] for r in sorted(self.written) if r <= until):
+                self.odd.append("a watcher was reset to %s at revision %d" % (state, until))
+            expected = {r: change for r, change in expected.items() if not since < r <= until}
+        if {r: (k, w) for r, k, w in seen} != expected:
+            missing = sorted(set(expected) - {r for r, _, _ in seen})
+            extra = sorted({r for r, _, _ in seen} - set(expected))
             self.odd.append("a watcher missed revisions %s and had %s too much" % (
                 missing[:5], extra[:5]))
 
@@ -106,16 +122,23 @@ class Counter(threading.Thread):
             time.sleep(0.005)
             return False
 
-    def raise_one(self, key):
+    def read(self, key):
+        """Read a counter and record its word. Returns None if that failed."""
         r = self.ask("GET", key)
-        if not r or r.status not in (200, 404):
+        if r and r.status == 200:
+            self.shared.read[r.body.decode()] = int(r.headers["etag"].strip('"'))
+        return r if r and r.status in (200, 404) else None
+
+    def raise_one(self, key):
+        r = self.read(key)
+        if not r:
             return
         number = int(r.body.split()[0]) if r.status == 200 else 0
         tag = r.headers["etag"].strip('"') if r.status == 200 else None
         self.n_words += 1
         word = "%d %d-%d" % (number + 1, self.number, self.n_words)
         condition = {"If-Match": '"%s"' % tag} if tag else {"If-None-Match": "*"}
-        self.write(key, word, condition, int(tag or 0))
+        self.write(key, word, condition, int(tag or 1))  # revision 1 is the empty store
 
     def write(self, key, word, condition, since):
         """Repeat a write until it is known whether the word was written."""
@@ -144,7 +167,9 @@ class Counter(threading.Thread):
             try:
                 for event in events(node, key, since, 5):
                     if event[0] == "reset":
-                        raise AssertionError("the history was compacted before the outcome of a write was known")
+                        self.shared.check_reset(node, since)
+                        self.look_in_reads(key, word)
+                        return
                     if event[0] == "synced":
                         return
                     if event[3] == word:
@@ -154,13 +179,18 @@ class Counter(threading.Thread):
                 time.sleep(0.02)
         raise AssertionError("no node has returned the changes since a write with an unknown outcome")
 
+    def look_in_reads(self, key, word):
+        """Like look_for, without the history. A word that was written is still there, or
+        was read by the counter that has replaced it."""
+        wait_for(lambda: self.read(key), "a read of " + key)
+        if word in self.shared.read:
+            self.shared.note(self.shared.read[word], key, word)
+
 
 def events(node, prefix, since, timeout):
     """Yield (name, id, key, value) for each event after a revision. This does not
     end."""
-    headers = {"Accept": "text/event-stream"}
-    if since:
-        headers["Last-Event-ID"] = str(since)
+    headers = {"Accept": "text/event-stream", "Last-Event-ID": str(since)}
     with Conn(node.port, timeout) as conn:
         conn.send(request_bytes("GET", prefix, None, headers, close=False))
         stream = conn.sock.makefile("rb")
@@ -198,6 +228,7 @@ class Watcher(threading.Thread):
         self.shared = shared
         self.rng = random.Random(seed)
         self.seen = []  # (revision, key, word)
+        self.resets = []  # (revision before, revision after, words by key)
         self.last = 1  # revision 1 is the empty store
         self.until = None
         self.n_connections = 0
@@ -217,15 +248,28 @@ class Watcher(threading.Thread):
         """Watch at one node. After a random time, return to continue at another node,
         even if this one works."""
         stay = time.monotonic() + self.rng.uniform(0.2, 5)
-        for name, revision, key, word in events(node, PREFIX, self.last, 5):
+        stream = events(node, PREFIX, self.last, 5)
+        for name, revision, key, word in stream:
             self.n_connections += name == "synced"
             if name == "reset":
-                raise AssertionError("the watch was reset, because the node lacks a part of the history")
+                self.shared.check_reset(node, self.last)
+                revision = self.take_state(stream)
             if name == "put":
                 self.seen.append((revision, key, word))
             self.last = max(self.last, revision)
             if self.until is not None and self.last >= self.until or time.monotonic() > stay:
                 return
+
+    def take_state(self, stream):
+        """Record the keys that follow a reset, and return their revision."""
+        state = {}
+        for name, revision, key, word in stream:
+            if name == "put":
+                state[key] = word
+            elif name == "synced":
+                break
+        self.resets.append((self.last, revision, state))
+        return revision
 
     def finish(self, revision):
         self.until = revision
