@@ -245,7 +245,7 @@ static int read_parents(struct reading *r, struct errmsg *em)
     (void)buf_printf(&r->out->notes, "from %s on: %s, which was made from %s\n",
                      time_text_print_in(h->began, r->q->zone, began), h->dir,
                      r->all->items[h->parent].dir);
-    if (rc == 0 && r->q->needs_since && is_since_lost(r, h)) {
+    if (rc == 0 && r->q->refuses_lost && is_since_lost(r, h)) {
         return reading_refuse_lost(r, em);
     }
     return rc == ERR_NOT_FOUND ? 0 : rc;

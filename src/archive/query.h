@@ -32,7 +32,7 @@ struct archive_query {
     archive_change_cb *cb; /* NULL if changes are not needed */
     /* Leave out changes that were lost when the cluster was restored. */
     bool skips_lost;
-    bool needs_since; /* refuse a `since` whose state had such changes */
+    bool refuses_lost; /* fail if the state at `since` had lost changes */
     void *arg;
     struct archive_own own;
     int64_t now;           /* the current time for history_last_second, or 0 */
@@ -74,7 +74,9 @@ struct archive_state {
     /* Valid during a call of archive_query.cb: the change is a deletion by the
      * end of a lease. */
     bool is_expired;
-    bool may_be_expired; /* likewise, but the old form has not recorded it */
+    /* Set instead for each deletion of a leased key in the old form, which does
+     * not record the cause. */
+    bool may_be_expired;
     /* Last revision whose changes archive_query.cb should have received, and
      * that the archive lacks; or 0. */
     uint64_t missing;

@@ -209,7 +209,7 @@ static int read_changes(struct archive_undo *u, const char *cluster,
     q.cb = take_change;
     q.arg = u;
     q.skips_lost = true;
-    q.needs_since = !undo_is_partial(&u->undo);
+    q.refuses_lost = !undo_is_partial(&u->undo);
     for (int i = 0; i < TRIES && (is_behind || s->is_partial); i++) {
         uv_sleep(i == 0 ? 0 : PAUSE_MS);
         forget(u);

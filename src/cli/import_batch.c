@@ -22,7 +22,7 @@
 struct import_op {
     struct change_line line;
     struct import_condition when;
-    struct import_lease lease; /* granted for line.ttl, unless that is 0 */
+    struct import_lease lease; /* a new one if line.ttl is not 0 */
 };
 
 /* --- signals that stop a batch --- */
