@@ -60,6 +60,8 @@ class Readme(Newcomer):
             self.assertEqual(self.start_goreman().said("check --data-dir"), [])
         elif command.startswith("./raftexample --id 4 "):
             self.wait_healthy(self.in_terminal(command), 14379)
+            members = "./raftexample member list 127.0.0.1:%d" % self.ports[12380]
+            wait_for(lambda: re.search(r"^4 +voter .* up$", self.output(members), re.M), "its vote")
         elif command.startswith("rm "):
             self.press_ctrl_c()
             self.output(command)
