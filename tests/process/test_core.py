@@ -4,7 +4,7 @@ DELETE, the log, snapshots, and crashes. make check-core runs further tests."""
 import subprocess
 import unittest
 
-from cluster import BINARY, Cluster
+from cluster import BINARY, Cluster, wait_for
 
 
 def run(*args, **env):
@@ -25,7 +25,12 @@ class Core(unittest.TestCase):
             c[3].kill()
             self.assertEqual(c[2].put("/without-3", "x").status, 204)
             c[3].start()
-            self.assertEqual(c[1].http("DELETE", "/1").status, 204)
+
+            def remove():
+                """The next leader refuses this until it is connected to node 3 again."""
+                r = c[1].http("DELETE", "/1")
+                return None if r.status == 409 else r
+            self.assertEqual(wait_for(remove, "node 3 to be connected").status, 204)
             self.assertEqual(c[1].wait_exit(), 0)
             c.wait_caught_up()
             for node in c.running():
