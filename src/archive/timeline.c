@@ -243,6 +243,7 @@ static void load_history(struct loading *l, size_t history, uint64_t last)
     }
     while (is_open) {
         load_lines(l, last);
+        l->is_over |= l->all.rc < 0; /* a failed read is no gap */
         is_open =
             !l->is_over && l->revision < end && go_on(l, history, l->revision);
     }

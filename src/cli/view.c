@@ -87,10 +87,8 @@ static bool read_timeline(struct server_fixed *node, struct fixed_data *out)
 
     timeline_read(&q, &v->timeline);
     if (!has_state(v)) {
-        buf_reset(&v->timeline.notes);
         (void)buf_append_str(&v->timeline.notes,
-                             "the archive has only this state, and no other "
-                             "moment can be read\n");
+                             "no other moment can be read\n");
         return false;
     }
     set_data(v, v->timeline.store, out);

@@ -4,6 +4,7 @@ import base64
 import hashlib
 import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -11,6 +12,7 @@ import unittest
 
 import browser
 import clock
+from bucket import Bucket
 from clock import TimedCluster
 from cluster import BINARY, Cluster, Process, free_port, http, wait_for
 from test_archive import bases_in, text_of, wait_archived
@@ -41,14 +43,14 @@ def sum_of(directory):
 class View(Process):
     """A running view. Its working directory must remain empty."""
 
-    def __init__(self, directory, archive, *args):
+    def __init__(self, directory, archive, *args, **env):
         super().__init__(os.path.join(directory, "view.log"))
         self.port = free_port()
         self.cwd = os.path.join(directory, "empty")
         os.makedirs(self.cwd, exist_ok=True)
         # These variables are for a member on the same machine.
         self.spawn([BINARY, "view", archive, "--port", str(self.port), *map(str, args)],
-                   cwd=self.cwd, env={"TMPDIR": self.cwd, "RAFTEXAMPLE_ARCHIVE": archive})
+                   cwd=self.cwd, env={"TMPDIR": self.cwd, "RAFTEXAMPLE_ARCHIVE": archive, **env})
 
     def __enter__(self):
         self.line = self.wait(lambda: self.said("http://127.0.0.1:%d/ shows" % self.port),
@@ -147,6 +149,19 @@ class Small(unittest.TestCase):
             values = [json.loads(line).get("value") for line in v.http(
                 "GET", "/a", headers={**NDJSON, "X-Since": "1"}).body.splitlines()]
             self.assertEqual(values, ["1", "2", "3", "4", "5"])
+
+    def test_old_files_in_cold_storage(self):
+        """The view says why it has no history, and does not blame the archive."""
+        with Bucket() as bucket:
+            for path in pathlib.Path(self.archive).glob("*/*/*"):
+                bucket.objects[str(path.relative_to(self.archive))] = path.read_bytes()
+            changes = sorted((k for k in bucket.objects if "/changes-" in k), key=lambda k: k.split("/")[1:])
+            bucket.frozen = {changes[1]}
+            with View(self.cluster.dir, "s3://b", **bucket.env) as v:
+                self.assertEqual(v.value("/a"), b"5")
+                self.assertIn("InvalidObjectState", v.log())
+                self.assertIn("no other moment can be read", v.log())
+                self.assertNotIn("missing", v.log())
 
     def test_agrees_with_export(self):
         """At each second, a view has the keys that export prints, or refuses. It refuses

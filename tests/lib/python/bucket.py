@@ -109,6 +109,8 @@ class Handler(BaseHTTPRequestHandler):
         elif self.command == "DELETE":
             objects.pop(key, None)
             self.respond(200)
+        elif key in self.server.frozen:
+            self.refuse(403, "InvalidObjectState")
         elif (content := objects.get(key)) is not None:
             self.respond(200, content)
         else:
@@ -127,6 +129,7 @@ class Bucket(ThreadingHTTPServer):
         self.url = "http://%s:%d" % self.server_address
         self.env = settings(self.url)
         self.objects = {}  # content by key
+        self.frozen = set()  # keys that a lifecycle rule has moved to cold storage
         self.requests = []  # method or LIST, and key
         self.refusal = None  # status and code of all responses
         self.proxy_login = None  # required value of Proxy-Authorization
