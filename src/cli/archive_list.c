@@ -20,6 +20,7 @@ struct entry {
     struct archive_spans spans;
     struct archive_state last; /* last state of the history */
     bool has_last;
+    bool is_sound;       /* all files were read without a problem */
     struct buf problems; /* texts with newlines */
 };
 
@@ -59,7 +60,8 @@ static void put_text(struct buf *b, const struct entry *e)
             e->last.revision, print_time(e->last.second, time),
             kvstore_len(e->last.store));
     }
-    (void)buf_printf(b, "  %.1f MB\n", (double)h->bytes / 1e6);
+    (void)buf_printf(b, "  %.1f MB%s\n", (double)h->bytes / 1e6,
+                     e->is_sound ? ", and no file is damaged" : "");
     for (struct bytes rest = buf_bytes(&e->problems); rest.len > 0;) {
         struct bytes line = text_cut(&rest, '\n');
 
@@ -192,6 +194,7 @@ static bool print_history(const struct command_line *c, struct histories *all,
     }
     if (c->verify) {
         histories_verify(all, index, &e.problems);
+        e.is_sound = e.problems.len == 0;
     } else {
         (void)buf_append(&e.problems, e.last.notes.data, e.last.notes.len);
     }

@@ -337,6 +337,8 @@ class Archive(unittest.TestCase):
         line = command("archive", os.path.dirname(folder), "--json", "--verify")
         self.assertEqual(json.loads(line)["keys"], 2)
         self.assertEqual(json.loads(line)["problems"], [])
+        self.assertIn("no file is damaged", command("archive", os.path.dirname(folder), "--verify"))
+        self.assertNotIn("damaged", command("archive", os.path.dirname(folder)))
         with open(base, "r+b") as f:
             f.seek(60)
             byte = f.read(1)[0]
@@ -345,6 +347,7 @@ class Archive(unittest.TestCase):
         said = subprocess.run([BINARY, "archive", archive, "--verify"], capture_output=True,
                               text=True, check=False)
         self.assertEqual(said.returncode, 1)
+        self.assertIn(" MB\n  problem: ", said.stdout)
         self.assertIn("problem: " + base, said.stdout)
 
     def check_commands(self, archive, clients, begin, end):
