@@ -127,3 +127,16 @@ class History(unittest.TestCase):
 
     def test_undo_with_leases_from_the_archive(self):
         self.check_undo_with_leases("--from", self.archive)
+
+    def test_undo_of_a_leased_value_that_fills_a_request(self):
+        """Only a PUT could write this value, and the key would then never expire."""
+        r = self.node.http("PUT", "/large", b"x" * (1536 << 10),
+                           headers={"Authorization": "Bearer ben", "X-TTL": "3600"})
+        self.assertEqual(r.status, 204)
+        lease = self.get("/large")[1]
+        moment = self.revision
+        self.put("/large", "new", lease)
+        said = command("undo", self.url, "/", "--to", moment, "--yes", "--token", "ben",
+                       "--from", self.archive, status=1)
+        self.assertRegex(said, "/large.*too large")
+        self.assertEqual(self.get("/large"), ("new", lease))
