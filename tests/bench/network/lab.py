@@ -15,6 +15,7 @@ import fcntl
 import json
 import os
 import shutil
+import signal
 import struct
 import subprocess
 import sys
@@ -75,6 +76,8 @@ def enter():
         os.execvpe("unshare", ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child",
                                "--mount-proc", sys.executable, "-B", "-u", *sys.argv],
                    dict(env, LAB_INSIDE="1"))
+    # Process 1 gets only signals that it handles. Its exit ends all others in the namespace.
+    signal.signal(signal.SIGTERM, lambda number, _: os._exit(128 + number))
     sh("""set -e
           mkdir -p /run/netns
           mount -t tmpfs lab /run/netns
