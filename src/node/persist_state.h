@@ -93,6 +93,9 @@ struct persist {
     uint64_t logged;        /* sum of log_job.bytes */
     uint64_t checked_at;    /* `logged` at the last periodic measurement */
     bool is_short; /* the log has failed to grow since the last measurement */
+    int n_loans;   /* number of backups that hold space */
+    uint64_t lent_until_ns; /* the space of ended loans is free from then on */
+    uint64_t room; /* volume_room at the last measurement without loans */
 };
 
 /* Measure the volume, and delete the files for which it has no space. Runs

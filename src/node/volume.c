@@ -25,14 +25,19 @@ const struct volume volume_unlimited = {
              .n_snapshots = SNAPSHOTS_KEPT},
 };
 
+uint64_t volume_room(const struct volume_use *use)
+{
+    return use->snapshot_free + use->snapshots + use->lent +
+           (use->is_split ? 0 : use->log);
+}
+
 struct volume_plan volume_plan(const struct volume_use *use,
                                uint64_t segment_bytes)
 {
     uint64_t step = min_u64(segment_bytes, WAL_STEP_BYTES);
     uint64_t shared_log = use->is_split ? 0 : use->log;
-    uint64_t room = use->snapshot_free + use->snapshots + shared_log;
-    uint64_t log_room =
-        use->log_free + use->log + (use->is_split ? 0 : use->snapshots);
+    uint64_t room = volume_room(use);
+    uint64_t log_room = use->is_split ? use->log_free + use->log : room;
     uint64_t left = room - min_u64(room, 2 * use->newest);
     struct volume_plan p = volume_unlimited.plan;
 

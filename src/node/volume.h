@@ -13,6 +13,10 @@
  * If the snapshots are small, an older one is kept too, in case the newest one
  * is damaged.
  *
+ * A backup may borrow what the node does not need soon. Its file has no name,
+ * so it looks like one of another program. But a backup ends when the space
+ * gets scarce (volume_spare), so the room does not shrink during a loan.
+ *
  * These files act on the plan:
  *
  *   persist.c            measures the volume, and deletes old files
@@ -42,6 +46,7 @@ struct volume_use {
     uint64_t log;             /* all segments of the log */
     uint64_t snapshots;       /* all snapshot files, even unfinished ones */
     uint64_t newest;          /* the newest snapshot */
+    uint64_t lent; /* what backups may hold; counts as room, but is not free */
 };
 
 /* Sizes are in bytes, and are UINT64_MAX if there is no limit. */
@@ -64,6 +69,9 @@ struct volume {
 
 /* The budget of a storage without limits. */
 extern const struct volume volume_unlimited;
+
+/* Return the room on the volume of the snapshots. */
+uint64_t volume_room(const struct volume_use *use);
 
 /* Divide the room. `segment_bytes` is the size of a segment on a large volume.
  * Does no I/O. */

@@ -65,6 +65,12 @@ def metric(node, name):
     return next(float(l.split()[1]) for l in lines if l.startswith(name + " "))
 
 
+def begin_backup(node):
+    conn = node.conn()
+    conn.send(request_bytes("POST", "/v3/maintenance/snapshot", b"{}", {"User-Agent": "test"}))
+    return conn
+
+
 def holds_deleted_database(node):
     for link in glob.glob("/proc/%d/fd/*" % node.proc.pid):
         with contextlib.suppress(FileNotFoundError):  # closed in the meantime
@@ -107,14 +113,8 @@ class Volume(unittest.TestCase):
             self.assertEqual(node.put("/e", bytes(MB // 2)).status, 204)
 
     def test_backup_takes_only_spare_space(self):
-        def begin_backup():
-            conn = node.conn()
-            conn.send(request_bytes("POST", "/v3/maintenance/snapshot", b"{}",
-                                    {"User-Agent": "test"}))
-            return conn
-
         def is_refused():
-            with begin_backup() as conn:
+            with begin_backup(node) as conn:
                 return b"use raftexample backup" in conn.response().body
 
         with SmallCluster(64 * MB) as c:
@@ -122,11 +122,11 @@ class Volume(unittest.TestCase):
             node = c[1]
             for i in range(24):
                 self.assertEqual(node.put("/k%d" % i, os.urandom(MB // 2)).status, 204)
-            with begin_backup() as conn:
+            with begin_backup(node) as conn:
                 self.assertEqual(conn.response().status, 200)
 
             # A backup that nobody reads ends when the data needs its space.
-            with begin_backup() as conn:
+            with begin_backup(node) as conn:
                 conn.sock.recv(1, socket.MSG_PEEK)
                 with open(c.other, "wb") as f:
                     f.write(bytes(22 * MB))
@@ -139,6 +139,24 @@ class Volume(unittest.TestCase):
             with open(c.other, "ab") as f:
                 f.write(bytes(3 * MB))
             wait_for(is_refused, "the refusal of a backup")
+
+    def test_backup_does_not_lower_the_limit(self):
+        """The node can take the space of a backup back, so it refuses no write for it."""
+        with SmallCluster(64 * MB) as c:
+            c.flags["snapshot_count"] = 5
+            c.start()
+            node = c[1]
+            for i in range(16):
+                self.assertEqual(node.put("/k%d" % i, os.urandom(MB // 2)).status, 204)
+            with begin_backup(node) as conn:
+                conn.sock.recv(1, socket.MSG_PEEK)
+                # Each snapshot ends with a measurement of the volume.
+                goal = len(node.said("snapshot saved")) + 3
+                wait_for(lambda: node.put("/small", "v").status == 204
+                         and len(node.said("snapshot saved")) >= goal, "snapshots")
+                self.assertTrue(holds_deleted_database(node))
+                for i in range(16, 32):
+                    self.assertEqual(node.put("/k%d" % i, os.urandom(MB // 2)).status, 204)
 
     def test_another_program_fills_the_volume(self):
         with SmallCluster(200 * MB) as c:

@@ -246,6 +246,33 @@ TEST(test_volume_that_another_program_fills_and_frees)
     overwrite(1, 100);
 }
 
+/* Space that disappears during a backup is missed only if it stays away, or if
+ * the log cannot grow. */
+TEST(test_room_during_a_loan)
+{
+    (void)begin(1);
+    struct raftnode *node = c->nodes[1].node;
+    const struct volume_plan *plan = &node->disk.volume->plan;
+
+    set_volume(1, VOLUME);
+    sim_run(c, 2);
+    uint64_t max_data = plan->max_data;
+
+    raftnode_count_loans(node, 1);
+    set_volume(1, VOLUME / 2);
+    sim_run(c, 2);
+    assert_int_equal(plan->max_data, max_data);
+    assert_int_equal(raftnode_spare_disk(node, max_data), 0);
+    fill_volume(1);
+    sim_run(c, 2);
+    assert_true(plan->is_full);
+    set_volume(1, VOLUME / 2);
+    raftnode_count_loans(node, -1);
+    sim_run(c, 2);
+    assert_false(plan->is_full);
+    assert_true(plan->max_data <= VOLUME / 2 / 3);
+}
+
 TEST(test_write_that_does_not_fit_waits)
 {
     struct sim_op *op;
