@@ -246,8 +246,8 @@ TEST(test_volume_that_another_program_fills_and_frees)
     overwrite(1, 100);
 }
 
-/* Space that disappears during a backup is missed only if it stays away, or if
- * the log cannot grow. */
+/* The limit falls only after the loan has ended, but a volume without space for
+ * the log counts as full at once. */
 TEST(test_room_during_a_loan)
 {
     (void)begin(1);
