@@ -5,9 +5,10 @@
  * check that in their hellos (proto/hello.h):
  *
  *   first     a checksum of the state with which a founder began
- *   checked   the index of an entry without effect, which the leader writes now
- * and sum       then, and the program's checksum there behind    the member
- * applies commands too slowly, or lacks them */
+ *   checked   the index of an entry without effect, which the leader writes
+ *             now and then
+ *   sum       the program's checksum at that entry
+ *   behind    the member applies commands too slowly, or lacks them */
 
 #include "proto/hello.h"
 #include "src/lib/member/entry.h"
@@ -96,29 +97,36 @@ int agreement_start(struct program *p, const struct raftnode_recovered *found,
                              "yet: start with the same state");
 }
 
-/* A founder that has applied commands has agreed with a majority. It leaves the
- * failure to one that comes later. */
+/* Until the group has a leader, a difference ends the founders on both sides.
+ * Afterwards, those of the majority leave the failure to one that comes later.
+ * A founder that has applied commands is among them. */
 static void compare_founders(struct program *p)
 {
     struct raftnode *rn = p->rn;
     uint64_t own = rn->report.first_sum;
+    uint64_t other = RAFT_NONE;
+    size_t n_equal = 1;
     struct hello h;
 
-    p->is_founding = p->last == 0 && own != 0;
-    for (size_t i = 0; i < rn->cfg.n_cluster && p->is_founding; i++) {
+    for (size_t i = 0; i < rn->cfg.n_cluster; i++) {
         uint64_t id = rn->cfg.cluster[i].id;
 
-        if (id != rn->id && rn->peers.hello(rn->peers.ctx, id, &h) &&
-            differ(own, h.first_sum)) {
-            raftnode_fail(rn, RAFTNODE_FAILED,
-                          "this member and member %" PRI_MEMBER
-                          " begin with different states: start with empty "
-                          "directories, list only the member with the right "
-                          "state, and add the others. If the states are only "
-                          "saved differently, set checksum",
-                          id);
-            return;
+        if (id != rn->id && rn->peers.hello(rn->peers.ctx, id, &h)) {
+            n_equal += h.first_sum == own;
+            other = differ(own, h.first_sum) ? id : other;
         }
+    }
+    if (own == 0 || p->last != 0 ||
+        (rn->soft.lead != RAFT_NONE && n_equal > rn->cfg.n_cluster / 2)) {
+        p->is_founding = false;
+    } else if (other != RAFT_NONE) {
+        raftnode_fail(rn, RAFTNODE_FAILED,
+                      "this member and member %" PRI_MEMBER
+                      " begin with different states: start with empty "
+                      "directories, list only the member with the right "
+                      "state, and add the others. If the states are only "
+                      "saved differently, set checksum",
+                      other);
     }
 }
 

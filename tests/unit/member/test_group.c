@@ -91,6 +91,20 @@ TEST(test_founder_that_comes_late_with_another_state)
     assert_int_equal(ones[1].ended + ones[2].ended, 0);
 }
 
+/* A follower may not have applied the first command yet. */
+TEST(test_late_founder_ends_no_member_of_a_working_group)
+{
+    start(1, members);
+    start(2, members);
+    run_until(number(1, ETCDRAFT_MEMBER_LEADER) != 0 &&
+              number(2, ETCDRAFT_MEMBER_LEADER) != 0);
+    ones[3].first = 1000;
+    start(3, members);
+    expect_failure(3, "begin with different states");
+    assert_int_equal(add(1, 1), 0);
+    assert_int_equal(ones[1].ended + ones[2].ended, 0);
+}
+
 static uint64_t checksum(void *ctx)
 {
     return ((struct one *)ctx)->count;
