@@ -2,7 +2,10 @@
 
 #include "tests/lib/vfs_dir.h"
 
+#include <sys/statvfs.h>
+
 #include "src/base/alloc.h"
+#include "src/base/bounds.h"
 #include "tests/lib/asserts.h"
 
 static char root[64];
@@ -16,6 +19,16 @@ void vfs_dir_set_up(void **state)
                              base != NULL && strlen(base) < 40 ? base : "/tmp"),
                     1, sizeof(root) - 1);
     assert_non_null(mkdtemp(root));
+}
+
+void vfs_dir_make_in_memory(char *path, size_t size)
+{
+    struct statvfs s;
+    bool has_room = statvfs("/dev/shm", &s) == 0 &&
+                    (uint64_t)s.f_bavail * s.f_frsize >= 1024 * MiB;
+
+    (void)snprintf(path, size, "%s/vfs-XXXXXX", has_room ? "/dev/shm" : "/tmp");
+    assert_non_null(mkdtemp(path));
 }
 
 void vfs_dir_tear_down(void **state)

@@ -13,6 +13,7 @@
 #include "src/base/alloc.h"
 #include "tests/lib/http_fixture.h"
 #include "tests/lib/test.h"
+#include "tests/lib/vfs_dir.h"
 
 #define N_FOUNDERS 3
 #define N_MAX      4
@@ -272,8 +273,7 @@ static inline void set_up(void **state)
 {
     size_t len = 0;
 
-    (void)snprintf(dir, sizeof(dir), "/tmp/member-XXXXXX");
-    assert_non_null(mkdtemp(dir));
+    vfs_dir_make_in_memory(dir, sizeof(dir));
     assert_int_equal(uv_loop_init(&loop), 0);
     options = (struct etcdraft_member_options){0};
     memset(ones, 0, sizeof(ones));

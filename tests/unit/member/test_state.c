@@ -12,6 +12,7 @@
 #include "src/lib/member/state.h"
 #include "tests/lib/http_fixture.h"
 #include "tests/lib/test.h"
+#include "tests/lib/vfs_dir.h"
 
 #define SAVE_EVERY 5
 
@@ -135,8 +136,7 @@ static void set_up(void **state)
 {
     uint16_t port;
 
-    (void)snprintf(dir, sizeof(dir), "/tmp/member-XXXXXX");
-    assert_non_null(mkdtemp(dir));
+    vfs_dir_make_in_memory(dir, sizeof(dir));
     (void)close(raw_listen(&port));
     (void)snprintf(members, sizeof(members), "1=127.0.0.1:%u", port);
     text[0] = '\0';
