@@ -127,6 +127,7 @@ build  | gate | build   | a | echo built >order
 nodes  | gate | nodes   | b | echo "nodes $TEST_PORTS" >>order | echo prepared >>order
 counts | gate | compute |   | cat output; exit $(cat status)
 sum    | gate | compute |   | cat compiled >>order | echo summed >compiled
+waits  | all  | idle    |   | echo waited >>order
 long   | all  | alone   | c | echo "long $SEED" >>order
 """
 
@@ -162,13 +163,14 @@ class Ci(unittest.TestCase):
         seeds = [re.match(r"SEED=(\d+)", self.ci("all").stdout)[1] for _ in range(3)]
         self.assertGreater(len(set(seeds)), 1)
         self.assertEqual(self.lines_of("order")[-1], "long " + seeds[-1])
+        self.assertIn("waited", self.lines_of("order"))
 
     def test_one_stage(self):
         self.ci("long", SEED="7")
         self.assertEqual(self.lines_of("order"), ["built", "long 7"])
         p = self.ci("lnog")
         self.assertEqual(p.returncode, 2)
-        self.assertIn('no stage "lnog", but: build nodes counts sum long', p.stderr)
+        self.assertIn('no stage "lnog", but: build nodes counts sum waits long', p.stderr)
 
     def test_verdicts(self):
         """The installation and the build count as two tests."""
