@@ -46,13 +46,29 @@ static bool is_started; /* the process is a node that has started */
 static __typeof__(write) *real_write;
 static __typeof__(clock_gettime) *real_clock_gettime;
 
-/* Return the real time, also if a test moves the node's clock (clock.c). */
-static uint64_t now_ms(void)
+static uint64_t read_ms(__typeof__(clock_gettime) *get)
 {
     struct timespec t;
 
-    real_clock_gettime(CLOCK_MONOTONIC, &t);
+    get(CLOCK_MONOTONIC, &t);
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+}
+
+/* Return the real time, also if a test moves the node's clock (clock.c). */
+static uint64_t now_ms(void)
+{
+    return read_ms(real_clock_gettime);
+}
+
+/* Sleep by the node's clock. A test may move it a hundred times as fast as the
+ * real one, and a short delay must not become a disk that hangs. */
+static void sleep_ms(uint32_t ms)
+{
+    uint64_t end_ms = read_ms(clock_gettime) + ms;
+
+    while (read_ms(clock_gettime) < end_ms) {
+        usleep(2000);
+    }
 }
 
 static uint32_t random_below(uint32_t end)
@@ -78,7 +94,7 @@ static void delay(uint32_t max_ms)
     static _Thread_local uint64_t due_ms;
 
     if (is_delayed && now_ms() >= due_ms) {
-        usleep(1000 * random_below(max_ms));
+        sleep_ms(random_below(max_ms));
         due_ms = now_ms() + random_below(BETWEEN_MS);
     }
 }
