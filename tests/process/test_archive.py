@@ -177,7 +177,11 @@ class Archive(unittest.TestCase):
             c.flags["archive"] = archive
             c.start()
             self.assertEqual(c[1].put("/a", "").status, 204)
-            c.hurry_until(lambda: len(bases_in(archive)) == 3, "the bases")
+            try:
+                c.hurry_until(lambda: len(bases_in(archive)) == 3, "the bases")
+            except AssertionError:
+                print(*sorted(glob.glob(os.path.join(archive, "*", "*", "*"))), sep="\n")
+                raise
             middle = c.now() + 10
             for i in range(20):
                 self.assertEqual(c[1].put("/a", b"%d" % i).status, 204)
