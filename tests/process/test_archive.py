@@ -84,6 +84,14 @@ def folder_of(archive, member):
     return folder
 
 
+def wait_begun(c, archive):
+    """Wait for a base, and for changes from each member. A member that begins late uses
+    the base of another one, and writes none."""
+    def has_changes(node):
+        return glob.glob(os.path.join(archive, "*", "%d-*" % node.id, "changes-*.gz"))
+    c.hurry_until(lambda: bases_in(archive) and all(map(has_changes, c.nodes)), "the first files")
+
+
 def wait_archived(node):
     """Write a key, and wait until the archive has it. Returns its revision."""
     revision = revision_of(node.put("/end", ""))
@@ -141,7 +149,7 @@ class Archive(unittest.TestCase):
             archive = os.path.join(c.dir, "archive")
             c.flags["archive"] = archive
             c.start()
-            c.hurry_until(lambda: len(bases_in(archive)) == 3, "the bases")
+            wait_begun(c, archive)
             c.pass_time(1.1)  # a moment begins with its second
             begin = int(c.now()) + 1
             clients = self.write_for(c, 4 + max(MOMENTS, 10))
@@ -177,11 +185,7 @@ class Archive(unittest.TestCase):
             c.flags["archive"] = archive
             c.start()
             self.assertEqual(c[1].put("/a", "").status, 204)
-            try:
-                c.hurry_until(lambda: len(bases_in(archive)) == 3, "the bases")
-            except AssertionError:
-                print(*sorted(glob.glob(os.path.join(archive, "*", "*", "*"))), sep="\n")
-                raise
+            wait_begun(c, archive)
             middle = c.now() + 10
             for i in range(20):
                 self.assertEqual(c[1].put("/a", b"%d" % i).status, 204)
@@ -336,8 +340,8 @@ class Archive(unittest.TestCase):
 
     def check_list(self, archive, cluster):
         """The list has the cluster, and finds a damaged file."""
-        folder = min(glob.glob(os.path.join(archive, cluster, "1-*")))
-        base = next(os.path.join(folder, n) for n in os.listdir(folder) if "base-" in n)
+        base = min(glob.glob(os.path.join(archive, cluster, "*", "base-*.gz")))
+        folder = os.path.dirname(base)
         line = command("archive", os.path.dirname(folder), "--json", "--verify")
         self.assertEqual(json.loads(line)["keys"], 2)
         self.assertEqual(json.loads(line)["problems"], [])
