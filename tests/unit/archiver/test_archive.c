@@ -209,15 +209,13 @@ TEST(test_a_failed_sync_is_repeated)
     }
 }
 
-/* A revision with more changes than the feed holds is written in one file. */
-TEST(test_a_large_revision)
+/* Write a revision with more changes than the feed holds. */
+static void write_large_revision(struct archive_rig *r)
 {
-    struct archive_rig *r = archive_rig_begin(28, 0);
     uint8_t *value = xcalloc(1, MiB);
     struct txn_op ops[10];
     struct command c = {.kind = COMMAND_TXN,
                         .txn.success = {ops, ARRAY_LEN(ops)}};
-    uint64_t before;
 
     for (size_t i = 0; i < ARRAY_LEN(ops); i++) {
         ops[i] = (struct txn_op){
@@ -225,15 +223,49 @@ TEST(test_a_large_revision)
             .put = {.key = {(const uint8_t *)"/abcdefghij", i + 2},
                     .value = {value, MiB}}};
     }
-    pass(r, 8, 0);
-    before = r->a.durable;
     archive_rig_command(r, &c);
     xfree(value);
+}
+
+/* It is written in one file. */
+TEST(test_a_large_revision)
+{
+    struct archive_rig *r = archive_rig_begin(28, 0);
+    uint64_t before;
+
+    pass(r, 8, 0);
+    before = r->a.durable;
+    write_large_revision(r);
     assert_int_equal(r->a.draft, DRAFT_BEGUN);
     assert_int_equal(r->a.durable, before);
     pass(r, 3, 0);
     assert_true(
         archive_rig_has(r, (struct archive_moment){0}, r->states[r->n - 1]));
+}
+
+/* The store needs the memory of a revision of which the archive has a part. */
+TEST(test_the_rest_of_a_revision_is_lost)
+{
+    struct archive_rig *r = archive_rig_begin(29, 0);
+    struct watch_hub *hub = machine_watches(r->a.o.node);
+    struct archive_moment large = {0};
+
+    pass(r, 8, 1);
+    hub->held_max = hub->store_max = 0;
+    r->is_hung = true;
+    pass(r, 3, 1);
+    write_large_revision(r);
+    large.revision = kvstore_revision(hub->store);
+    pass(r, 1, 4);
+    assert_true(r->a.feed.is_inside);
+    archive_rig_command(r, &(struct command){.kind = COMMAND_COMPACTION,
+                                             .compact_to = large.revision + 2});
+    r->is_hung = false;
+    pass(r, 6, 0);
+    assert_false(archive_is_ok(&r->a));
+    assert_int_equal(archive_rig_check(r, START, 11, false), 11 - START);
+    assert_false(archive_rig_has(r, large, ""));
+    assert_int_equal(archive_rig_check(r, r->n - 1, r->n, false), 1);
 }
 
 /* The calls write changes, write bases and delete old files. */
