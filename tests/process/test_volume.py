@@ -163,6 +163,7 @@ class Volume(unittest.TestCase):
             c.start()
             node = c[1]
             self.assertEqual(node.put("/kept", "v").status, 204)
+            self.assertEqual(node.put("/k", "v").status, 204)
             c.fill()
             wait_for(lambda: node.put("/k", bytes(MB // 2)).status == 507, "a refusal")
             node.wait_said("the disk is full")
