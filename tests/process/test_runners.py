@@ -181,6 +181,7 @@ class Ci(unittest.TestCase):
                 ("5 passed, 2 failed\n", 0, "7 passed, 2 failed"),
                 ("0 passed, 0 failed\n", 0, "2 passed, 1 failed"),
                 ("5 passed, 0 failed\n3 passed, 0 failed\n", 0, "10 passed, 0 failed"),
+                ("  5 passed, 0 failed\n  3 passed, 0 failed\n8 passed, 0 failed\n", 0, "10 passed, 0 failed"),
                 ("5 passed, 2 failed\n3 passed, 0 failed\n", 0, "10 passed, 2 failed"),
                 ("5 passed, 0 failed\n0 passed, 0 failed\n", 0, "7 passed, 1 failed"),
                 ("t skipped: no moon\n5 passed, 0 failed, 1 skipped\n", 0, "7 passed, 0 failed, 1 skipped"),
