@@ -181,7 +181,7 @@ static int name_own(struct reading *r, struct errmsg *em)
         r->all->items[i].is_named = i == found;
     }
     r->stop = own->point;
-    r->out->is_behind = found == NO_HISTORY && own->point.sum != 0;
+    r->out->is_behind &= found == NO_HISTORY;
     return found != NO_HISTORY || n > 0
                ? 0
                : errmsg_text(em, ERR_NOT_FOUND,
@@ -475,6 +475,7 @@ static int read_once(const struct archive_query *q, struct archive_state *out,
         history_set_trust(&all, &all.items[i], q->at.second);
     }
     if (rc == 0) {
+        out->is_behind = q->own.point.sum != 0; /* until name_own finds it */
         rc = has_named(&all) ? read_moment(&r, em)
              : all.unread != NULL
                  ? reading_refuse_unread(&r, em)

@@ -6,7 +6,8 @@ import subprocess
 import unittest
 
 from bucket import SECRET, Bucket
-from cluster import BINARY, NO_SYSTEM_CAS, Cluster, free_port, make_certificates
+from cluster import BINARY, NO_SYSTEM_CAS, Cluster, free_port, make_certificates, wait_for
+from test_commands import client_url, finish, start_command
 
 
 class Buckets(unittest.TestCase):
@@ -71,6 +72,20 @@ class Buckets(unittest.TestCase):
             self.assertNotEqual(node.wait_exit(), 0)
             self.assertIn("s3://BUCKET/PREFIX", node.log())
             self.assertNotIn(SECRET, node.log())
+
+    def test_undo_waits_for_the_first_file(self):
+        """The command reads a bucket that gets the node's files only later."""
+        with Bucket() as late, Cluster(1, start=False) as c:
+            node = c[1].start(self.bucket.env, archive="s3://b/p")
+            c.wait_ready()
+            self.assertEqual(node.put("/a", "1").status, 204)
+            wait_for(lambda: node.status()["archive"]["revision"] > 1, "the archive")
+            undo = start_command("undo", client_url(node), "/", "--to", 1, "--yes",
+                                 "--from", "s3://b/p", env=late.env)
+            wait_for(lambda: undo.poll() is not None or len(late.requests) > 1, "a second listing")
+            late.objects = self.bucket.objects
+            finish(undo)
+            self.assertEqual(node.get("/a").status, 404)
 
     def test_credentials(self):
         self.assertIn("403 SignatureDoesNotMatch: correct the secret key",

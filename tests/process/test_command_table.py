@@ -145,7 +145,7 @@ class Examples(unittest.TestCase):
         finish(self.start("recover"))
 
     def run_archive(self):
-        wait_for(lambda: all(node.status()["archive"]["ok"] and node.status()["archive"]["revision"]
+        wait_for(lambda: all(node.status()["archive"]["ok"] and node.status()["archive"]["revision"] > 1
                              for node in self.c.nodes), "the archive")
         finish(self.start("archive"))
 

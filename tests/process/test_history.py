@@ -291,6 +291,7 @@ class Authors(unittest.TestCase):
         self.archive = os.path.join(c.dir, "archive")
         c.nodes[0].start(tokens=path, archive=self.archive)
         c.wait_ready()
+        wait_for(lambda: os.path.isdir(self.archive), "the directory of the archive")
         self.url = client_url(c[1])
 
     def put(self, who, key, value):

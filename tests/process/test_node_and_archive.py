@@ -34,6 +34,7 @@ class History(unittest.TestCase):
         self.archive = os.path.join(c.dir, "archive")
         self.node = c[1].start(tokens=path, archive=self.archive)
         c.wait_ready()
+        wait_for(lambda: os.path.isdir(self.archive), "the directory of the archive")
         self.url = client_url(self.node)
         self.revision = 1
 
