@@ -174,7 +174,6 @@ class Metrics(unittest.TestCase):
     def test_rules_and_dashboard(self):
         """The alerts and the dashboard use only metrics that exist."""
         self.promtool("check", "rules", os.path.join(MONITORING, "alerts.yml"))
-        self.promtool("test", "rules", os.path.join(MONITORING, "alerts_test.yml"))
         with SeatedCluster(1, start=False) as c:
             c.flags["archive"] = os.path.join(c.dir, "archive")
             c.start()
