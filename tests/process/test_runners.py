@@ -111,6 +111,15 @@ class LastLines(unittest.TestCase):
             "FAILED test_b, again: SEED=7 ./fails test_b"])
         self.assertEqual(lines[2], "3 passed, 2 failed, 1 skipped")
 
+    def test_of_a_program_without_an_end(self):
+        """The test that was running may be innocent, so the line names the time limit."""
+        ended = self.write("ended", "#!/bin/sh\necho 'failed  test_b\n"
+                                    "  repeat it: ./ended test_b'\nexit 124\n")
+        self.assertEqual(self.last_lines(3, "scripts/run-tests", ended), [
+            "FAILED %s did not end within 600 s, again: %s" % (ended, ended),
+            "FAILED test_b, again: ./ended test_b",
+            "0 passed, 1 failed"])
+
     def test_help_and_mistakes(self):
         for words, status, text in ((["--help"], 0, "scripts/test WORD..."),
                                     (["--all"], 2, "no option --all"),
