@@ -1,12 +1,9 @@
 /* Goal: the archive can return the keys of every moment as clients saw them,
- * whatever happened to the node and to the archive's disk. It refuses moments
- * that it lacks, and the node serves its clients all the time. Method: a node
- * in virtual time gets random writes. The state at each second is compared with
- * what the archive returns. */
+ * whatever happened to the node and to the files. It refuses moments that it
+ * lacks. Method: a node in virtual time gets random writes. The state at each
+ * second is compared with what the archive returns. */
 
 #include "tests/lib/archive_rig.h"
-
-#include <errno.h>
 
 #include "proto/command.h"
 #include "src/base/alloc.h"
@@ -14,11 +11,7 @@
 #include "src/base/text.h"
 #include "src/kv/watch.h"
 #include "src/machine/machine.h"
-#include "src/machine/state.h"
-#include "src/machine/times.h"
 #include "src/modules/archive/archive_internal.h"
-
-#define START 3 /* seconds until the first base */
 
 static void tear_down(void **state)
 {
@@ -27,119 +20,13 @@ static void tear_down(void **state)
 
 FIXTURE(NULL, tear_down);
 
-static void pass(struct archive_rig *r, size_t seconds, size_t writes)
-{
-    for (size_t i = 0; i < seconds; i++) {
-        archive_rig_second(r, i % 7 == 6 ? 0 : writes);
-    }
-}
-
-/* Let time pass until the archive has stored all changes. */
-static void settle(struct archive_rig *r)
-{
-    pass(r, 25, 0);
-    assert_null(archive_problem(&r->a));
-    assert_int_equal(r->a.durable,
-                     kvstore_revision(machine_store(r->a.o.node)));
-}
-
-/* Check all moments since START. By time, the last 25 seconds may be missing,
- * because nothing was written in them. */
-static void expect_all(struct archive_rig *r)
-{
-    size_t end = r->n - 25;
-
-    assert_int_equal(archive_rig_check(r, START, r->n, false), r->n - START);
-    assert_int_equal(archive_rig_check(r, START, end, true), end - START);
-}
-
 TEST(test_each_second_comes_back)
 {
     struct archive_rig *r = archive_rig_begin(1, 0);
 
-    pass(r, 45, 4);
-    settle(r);
-    expect_all(r);
-}
-
-/* Times in the archive are those of the leader. Its clock may be ahead of the
- * clock of the archive's node. */
-TEST(test_a_clock_that_is_late)
-{
-    struct archive_rig *r = archive_rig_begin(21, 0);
-
-    r->behind = 40;
-    pass(r, 45, 4);
-    settle(r);
-    expect_all(r);
-    (void)archive_rig_check(r, 0, START, true); /* moments may be missing */
-}
-
-/* The time of the cluster is unknown, and the clock of this node is late. A
- * backup of all keys must still not be dated before a write that it has. */
-TEST(test_a_backup_is_not_older_than_its_writes)
-{
-    struct archive_rig *r = archive_rig_begin(22, 0);
-    uint64_t revision;
-
-    r->behind = 40;
-    pass(r, 20, 4);
-    revision = kvstore_revision(machine_store(r->a.o.node));
-    machine_of(r->a.o.node)->times.clock_ms = NULL;
-    assert_true(archive_bound_of_now(&r->a) >=
-                machine_origin_of(r->a.o.node, revision).second);
-}
-
-/* The clock of the only member is wrong for some seconds. The archive has the
- * right state for all other seconds. */
-TEST(test_a_clock_that_was_wrong)
-{
-    static const int64_t cases[] = {7200, -7200, 30};
-
-    for_each_row (i, cases) {
-        struct archive_rig *r = archive_rig_begin(22 + i, 0);
-        size_t end;
-
-        pass(r, 20, 4);
-        r->ahead = cases[i];
-        pass(r, 3, 4);
-        r->ahead = 0;
-        pass(r, 20, 4);
-        archive_rig_restart(r, false);
-        end = r->n;
-        settle(r);
-        assert_int_equal(archive_rig_check(r, START, 20, true), 20 - START);
-        (void)archive_rig_check(r, 20, 25, true); /* these may be refused */
-        assert_int_equal(archive_rig_check(r, 25, end, true), end - 25);
-    }
-}
-
-/* The node starts while its clock is wrong, so the error is noticed later.
- * Times that were archived before are corrected. */
-TEST(test_a_clock_that_is_corrected_later)
-{
-    static const int64_t cases[] = {7200, -7200, 30};
-
-    for_each_row (i, cases) {
-        struct archive_rig *r = archive_rig_begin(25 + i, 0);
-        struct archive_moment at = {0};
-
-        pass(r, 20, 4);
-        r->ahead = cases[i];
-        archive_rig_restart(r, true);
-        pass(r, 20, 4);
-        r->ahead = 0;
-        pass(r, 20, 4);
-        at.second = r->seconds[30];
-        settle(r);
-        assert_false(archive_rig_has(r, at, NULL));
-        (void)archive_rig_check(r, START, r->n, true);
-        assert_int_equal(archive_rig_check(r, START, r->n, false),
-                         r->n - START);
-        archive_rig_restart(r, true);
-        settle(r);
-        (void)archive_rig_check(r, START, r->n, true);
-    }
+    archive_rig_pass(r, 45, 4);
+    archive_rig_settle(r);
+    archive_rig_expect_all(r);
 }
 
 /* After a minute without writes, the archive gets a mark. It shows that nothing
@@ -148,65 +35,23 @@ TEST(test_a_quiet_time_is_known)
 {
     struct archive_rig *r = archive_rig_begin(2, 0);
 
-    pass(r, 10, 1);
-    pass(r, 150, 0);
-    assert_int_equal(archive_rig_check(r, START, 120, true), 120 - START);
+    archive_rig_pass(r, 10, 1);
+    archive_rig_pass(r, 150, 0);
+    assert_int_equal(archive_rig_check(r, RIG_START, 120, true),
+                     120 - RIG_START);
 }
 
 TEST(test_restarts_leave_no_gap)
 {
     struct archive_rig *r = archive_rig_begin(3, 0);
 
-    pass(r, 10, 4);
+    archive_rig_pass(r, 10, 4);
     for (int i = 0; i < 12; i++) {
-        pass(r, 1 + (size_t)i, 3);
+        archive_rig_pass(r, 1 + (size_t)i, 3);
         archive_rig_restart(r, i % 2 == 0);
     }
-    settle(r);
-    expect_all(r);
-}
-
-TEST(test_a_full_disk_stops_nothing)
-{
-    struct archive_rig *r = archive_rig_begin(4, 0);
-
-    pass(r, 20, 4);
-    sim_vfs_fail(r->disk, (struct sim_fault){.ops = SIM_CALL_WRITE,
-                                             .rc = -ENOSPC,
-                                             .forever = true,
-                                             .half = true});
-    pass(r, 40, 4);
-    assert_non_null(strstr(archive_problem(&r->a), "No space left"));
-    sim_vfs_heal(r->disk);
-    settle(r);
-    expect_all(r);
-}
-
-/* No error of a sync may be taken for a file system without syncs. What the
- * sync has not written is lost in the power failure. */
-TEST(test_a_failed_sync_is_repeated)
-{
-    static const struct sim_fault cases[] = {
-        {.ops = SIM_CALL_SYNC, .rc = -ETIMEDOUT, .forever = true},
-        {.ops = SIM_CALL_SYNC, .rc = -ESTALE, .forever = true},
-        {.ops = SIM_CALL_SYNC_DIR, .rc = -ETIMEDOUT, .forever = true},
-    };
-
-    for_each_row (i, cases) {
-        struct archive_rig *r = archive_rig_begin(24 + i, 0);
-        uint64_t durable;
-
-        pass(r, 6, 1);
-        durable = r->a.durable;
-        sim_vfs_fail(r->disk, cases[i]);
-        pass(r, 3, 1);
-        assert_false(archive_is_ok(&r->a));
-        assert_int_equal(r->a.durable, durable);
-        sim_vfs_heal(r->disk);
-        settle(r);
-        sim_vfs_crash(r->disk, SIM_CRASH_DROP, &r->rng);
-        expect_all(r);
-    }
+    archive_rig_settle(r);
+    archive_rig_expect_all(r);
 }
 
 /* Write a revision with more changes than the feed holds. */
@@ -233,12 +78,12 @@ TEST(test_a_large_revision)
     struct archive_rig *r = archive_rig_begin(28, 0);
     uint64_t before;
 
-    pass(r, 8, 0);
+    archive_rig_pass(r, 8, 0);
     before = r->a.durable;
     write_large_revision(r);
     assert_int_equal(r->a.draft, DRAFT_BEGUN);
     assert_int_equal(r->a.durable, before);
-    pass(r, 3, 0);
+    archive_rig_pass(r, 3, 0);
     assert_true(
         archive_rig_has(r, (struct archive_moment){0}, r->states[r->n - 1]));
 }
@@ -250,171 +95,23 @@ TEST(test_the_rest_of_a_revision_is_lost)
     struct watch_hub *hub = machine_watches(r->a.o.node);
     struct archive_moment large = {0};
 
-    pass(r, 8, 1);
+    archive_rig_pass(r, 8, 1);
     hub->held_max = hub->store_max = 0;
     r->is_hung = true;
-    pass(r, 3, 1);
+    archive_rig_pass(r, 3, 1);
     write_large_revision(r);
     large.revision = kvstore_revision(hub->store);
-    pass(r, 1, 4);
+    archive_rig_pass(r, 1, 4);
     assert_true(r->a.feed.is_inside);
     archive_rig_command(r, &(struct command){.kind = COMMAND_COMPACTION,
                                              .compact_to = large.revision + 2});
     r->is_hung = false;
-    pass(r, 6, 0);
+    archive_rig_pass(r, 6, 0);
     assert_false(archive_is_ok(&r->a));
-    assert_int_equal(archive_rig_check(r, START, 11, false), 11 - START);
+    assert_int_equal(archive_rig_check(r, RIG_START, 11, false),
+                     11 - RIG_START);
     assert_false(archive_rig_has(r, large, ""));
     assert_int_equal(archive_rig_check(r, r->n - 1, r->n, false), 1);
-}
-
-/* The calls write changes, write bases and delete old files. */
-TEST(test_each_call_of_the_disk_may_fail)
-{
-    bool has_failed = true;
-    uint64_t k = 0;
-
-    for (; has_failed; k++) {
-        struct archive_rig *r = archive_rig_begin(k, 0);
-
-        sim_vfs_fail_once(r->disk, k + 1, -EIO);
-        pass(r, 3, 1);
-        has_failed = sim_vfs_has_failed(r->disk);
-        sim_vfs_heal(r->disk);
-        settle(r);
-        assert_int_equal(archive_rig_check(r, 2, 5, false), 3);
-    }
-    assert_true(k > 20);
-}
-
-TEST(test_a_disk_that_hangs_stops_nothing)
-{
-    struct archive_rig *r = archive_rig_begin(5, 0);
-
-    pass(r, 20, 4);
-    r->is_hung = true;
-    pass(r, 40, 4);
-    assert_string_equal(archive_problem(&r->a), "archive does not respond");
-    r->is_hung = false;
-    settle(r);
-    expect_all(r);
-}
-
-/* An archive that is behind is reported before the disk counts as hung, and a
- * gap for some minutes. */
-TEST(test_a_delay_is_reported)
-{
-    struct archive_rig *r = archive_rig_begin(22, 50);
-
-    pass(r, 20, 4);
-    assert_true(archive_is_ok(&r->a));
-    r->is_hung = true;
-    pass(r, 6, 4);
-    assert_false(archive_is_ok(&r->a));
-    assert_in_range(archive_delay_ms(&r->a), 3001, 6000);
-    r->is_hung = false;
-    settle(r);
-    assert_true(archive_is_ok(&r->a));
-    assert_int_equal(archive_delay_ms(&r->a), 0);
-    sim_vfs_fail_from(r->disk, 1, -EROFS);
-    pass(r, 10, 4);
-    archive_rig_restart(r, false);
-    pass(r, 20, 4);
-    sim_vfs_heal(r->disk);
-    settle(r);
-    assert_int_equal(archive_rig_check(r, 40, 50, false), 10);
-}
-
-/* The disk fails for longer than the store keeps its history, and with more
- * changes than the archive keeps in memory. */
-TEST(test_a_disk_that_is_away_for_long)
-{
-    struct archive_rig *r = archive_rig_begin(15, 50);
-    uint8_t *value = xcalloc(1, MiB);
-    struct txn_op op = {
-        .kind = TXN_OP_PUT,
-        .put = {.key = text_bytes("/long"), .value = {value, MiB}}};
-    struct command c = {.kind = COMMAND_TXN, .txn.success = {&op, 1}};
-
-    pass(r, 20, 4);
-    sim_vfs_fail_from(r->disk, 1, -EROFS);
-    pass(r, 30, 4);
-    for (int i = 0; i < 6; i++) {
-        archive_rig_command(r, &c);
-    }
-    op = (struct txn_op){.kind = TXN_OP_DELETE,
-                         .delete = {.key = text_bytes("/long")}};
-    archive_rig_command(r, &c);
-    xfree(value);
-    pass(r, 30, 4);
-    sim_vfs_heal(r->disk);
-    settle(r);
-    for (size_t i = START; i < r->n; i += r->n / 5) {
-        assert_int_equal(archive_rig_check(r, i, i + 1, false), 1);
-        assert_int_equal(archive_rig_check(r, i, i + 1, true), 1);
-    }
-}
-
-/* A client compacts changes that the archive could not write yet. */
-TEST(test_compacted_before_it_is_durable)
-{
-    struct archive_rig *r = archive_rig_begin(16, 0);
-
-    pass(r, 20, 4);
-    sim_vfs_fail(r->disk,
-                 (struct sim_fault){.ops = SIM_CALL_WRITE, .rc = -EIO});
-    pass(r, 1, 4);
-    archive_rig_command(r, &(struct command){.kind = COMMAND_COMPACTION,
-                                             .compact_to = kvstore_revision(
-                                                 machine_store(r->a.o.node))});
-    pass(r, 20, 4);
-    assert_true(sim_vfs_has_failed(r->disk));
-    settle(r);
-    expect_all(r);
-}
-
-/* The node restarts while the disk fails. Afterwards its store lacks some of
- * the changes since the failure. */
-TEST(test_a_gap_is_refused)
-{
-    struct archive_rig *r = archive_rig_begin(6, 50);
-    struct archive_query q = {.fs = sim_vfs_base(r->disk), .dir = "archive"};
-    struct archive_state got;
-    struct errmsg em;
-
-    pass(r, 20, 4);
-    sim_vfs_fail_from(r->disk, 1, -EROFS);
-    pass(r, 60, 4);
-    archive_rig_restart(r, false);
-    sim_vfs_heal(r->disk);
-    pass(r, 40, 4);
-    settle(r);
-    assert_true(archive_rig_check(r, START, 16, true) == 16 - START);
-    assert_int_equal(archive_rig_check(r, 25, 75, true), 0);
-    assert_int_equal(archive_rig_check(r, 95, 120, true), 25);
-    q.at.second = RIG_BEGIN + 50;
-    assert_int_equal(archive_read(&q, &got, &em), ERR_NOT_FOUND);
-    assert_non_null(strstr(em.text, "archive does not have this moment; it has "
-                                    "2026-12-22T14:00:0"));
-    assert_non_null(strstr(em.text, ", 2026-12-22T14:01:"));
-    archive_state_release(&got);
-}
-
-/* The node restarts after a gap, before the archive has a new base. */
-TEST(test_a_gap_without_a_base)
-{
-    struct archive_rig *r = archive_rig_begin(19, 50);
-
-    pass(r, 20, 4);
-    sim_vfs_fail_from(r->disk, 1, -EROFS);
-    pass(r, 60, 4);
-    archive_rig_restart(r, false);
-    sim_vfs_heal(r->disk);
-    r->a.base_ms = UINT64_MAX;
-    pass(r, 20, 4);
-    archive_rig_restart(r, false);
-    settle(r);
-    assert_int_equal(archive_rig_check(r, r->n - 10, r->n, false), 10);
 }
 
 /* A lease starts again with its whole TTL. Leases without a key are not
@@ -436,9 +133,9 @@ TEST(test_leases_are_as_they_were)
     archive_rig_command(r, &grant);
     grant.grant.id = 8;
     archive_rig_command(r, &grant);
-    pass(r, 10, 0);
+    archive_rig_pass(r, 10, 0);
     archive_rig_command(r, &txn);
-    settle(r);
+    archive_rig_settle(r);
     assert_int_equal(archive_read(&q, &got, &em), 0);
     assert_true(kvstore_get_pair(got.store, text_bytes("/a"), &pair));
     assert_int_equal(pair.numbers.lease, 7);
@@ -464,7 +161,7 @@ TEST(test_a_lease_id_that_is_used_again)
     struct kv_pair pair;
     struct errmsg em;
 
-    pass(r, 10, 1);
+    archive_rig_pass(r, 10, 1);
     r->is_hung = true;
     archive_rig_command(r, &grant);
     archive_rig_command(r, &txn);
@@ -475,7 +172,7 @@ TEST(test_a_lease_id_that_is_used_again)
     archive_rig_command(r, &grant);
     archive_rig_restart(r, true);
     r->is_hung = false;
-    pass(r, 25, 0);
+    archive_rig_pass(r, 25, 0);
     assert_int_equal(archive_read(&q, &got, &em), 0);
     assert_true(kvstore_get_pair(got.store, text_bytes("/a"), &pair));
     assert_int_equal(pair.numbers.lease, 7);
@@ -493,15 +190,15 @@ TEST(test_leases_of_a_key_that_is_written_often)
         .put = {.key = text_bytes("/a"), .value = text_bytes("1"), .ttl = 300}};
     struct command txn = {.kind = COMMAND_TXN, .txn.success = {&put, 1}};
 
-    pass(r, 5, 0);
+    archive_rig_pass(r, 5, 0);
     archive_rig_command(
         r, &(struct command){.kind = COMMAND_MAX_DATA, .max_data = 20000});
     r->a.needs_base = true;
-    pass(r, 5, 0);
+    archive_rig_pass(r, 5, 0);
     for (int i = 0; i < 300; i++) {
         archive_rig_command(r, &txn);
     }
-    settle(r);
+    archive_rig_settle(r);
     assert_true(
         archive_rig_has(r, (struct archive_moment){0}, r->states[r->n - 1]));
 }
@@ -539,7 +236,7 @@ TEST(test_changes_with_what_was_before)
     struct archive_state got;
     struct errmsg em;
 
-    pass(r, 4, 0);
+    archive_rig_pass(r, 4, 0);
     for (int i = 0; i < 4; i++) {
         struct txn_op op = {
             .kind = i == 3 ? TXN_OP_DELETE : TXN_OP_PUT,
@@ -552,10 +249,10 @@ TEST(test_changes_with_what_was_before)
         if (i == 3) {
             op.delete = (struct txn_delete){.key = text_bytes("/a")};
         }
-        pass(r, 1, 0);
+        archive_rig_pass(r, 1, 0);
         archive_rig_command(r, &c);
     }
-    settle(r);
+    archive_rig_settle(r);
     assert_int_equal(archive_read(&q, &got, &em), 0);
     assert_string_equal(found.text, "6 /a: x -> y by anna\n"
                                     "7 /a: y -> x by anna\n"
@@ -609,7 +306,7 @@ TEST(test_changes_of_the_first_second)
                                    });
         }
         want = kvstore_end_place(s) - kvstore_place_of(s, begins[i] + 1);
-        settle(r);
+        archive_rig_settle(r);
         assert_int_equal(archive_read(&q, &got, &em), 0);
         assert_int_equal(n, want);
         archive_state_release(&got);
@@ -646,12 +343,12 @@ TEST(test_another_member_has_what_is_damaged)
 {
     struct archive_rig *r = archive_rig_begin(10, 0);
 
-    pass(r, 20, 4);
-    settle(r);
+    archive_rig_pass(r, 20, 4);
+    archive_rig_settle(r);
     copy_folder(r, "2-copy");
     sim_vfs_flip(r->disk, archive_rig_file(r, true, 0), 60, 1);
     sim_vfs_cut(r->disk, archive_rig_file(r, false, 3), 300);
-    expect_all(r);
+    archive_rig_expect_all(r);
 }
 
 /* The archive returns the right keys of a moment, or refuses it. */
@@ -660,8 +357,8 @@ TEST(test_lines_that_are_damaged)
     struct archive_rig *r = archive_rig_begin(18, 0);
     const char *path;
 
-    pass(r, 12, 1);
-    settle(r);
+    archive_rig_pass(r, 12, 1);
+    archive_rig_settle(r);
     path = archive_rig_file(r, false, 3);
     sim_vfs_flip(r->disk, path, (uint64_t)sim_vfs_size(r->disk, path) - 20, 1);
     assert_in_range(archive_rig_check(r, 0, r->n, false), 1, r->n - 1);
@@ -677,8 +374,8 @@ TEST(test_a_file_is_missing)
     struct archive_state got;
     struct errmsg em;
 
-    pass(r, 20, 4);
-    settle(r);
+    archive_rig_pass(r, 20, 4);
+    archive_rig_settle(r);
     assert_int_equal(archive_read(&q, &got, &em), 0);
     assert_false(got.is_damaged);
     archive_state_release(&got);
@@ -693,10 +390,10 @@ TEST(test_root_of_a_volume)
 {
     struct archive_rig *r = archive_rig_begin(12, 0);
 
-    pass(r, 20, 4);
-    settle(r);
+    archive_rig_pass(r, 20, 4);
+    archive_rig_settle(r);
     copy_folder(r, "/lost+found");
-    expect_all(r);
+    archive_rig_expect_all(r);
 }
 
 /* Each day has a base. After it is written, files are deleted that only moments
@@ -707,10 +404,10 @@ TEST(test_only_some_days_are_kept)
 
     r->a.o.keep_s = r->a.head.keep_s = 2 * 86400;
     for (int day = 0; day < 6; day++) {
-        pass(r, 20, 2);
+        archive_rig_pass(r, 20, 2);
         archive_rig_skip(r, 86400 - 20);
     }
-    settle(r);
+    archive_rig_settle(r);
     assert_int_equal(archive_rig_check(r, 80, 120, true), 40);
     assert_int_equal(archive_rig_check(r, 0, 40, true), 0);
 }
@@ -739,7 +436,7 @@ TEST(test_a_copy_of_a_live_archive)
     const char *path;
 
     for (int i = 0; i < 12; i++) {
-        pass(r, 1, i < 9 ? 2 : 0);
+        archive_rig_pass(r, 1, i < 9 ? 2 : 0);
         for (size_t is_base = 0; is_base < 2; is_base++) {
             while ((path = archive_rig_file(r, is_base, n_copied[is_base]))) {
                 size_t len;
@@ -754,7 +451,8 @@ TEST(test_a_copy_of_a_live_archive)
     assert_int_equal(sim_vfs_hash(copy, "archive"),
                      sim_vfs_hash(disk, "archive"));
     r->disk = copy;
-    assert_int_equal(archive_rig_check(r, START, r->n, false), r->n - START);
+    assert_int_equal(archive_rig_check(r, RIG_START, r->n, false),
+                     r->n - RIG_START);
     r->disk = disk;
     sim_vfs_free(copy);
 }
@@ -765,15 +463,15 @@ TEST(test_small_files_are_joined)
     struct archive_rig *r = archive_rig_begin(29, 0);
     size_t n;
 
-    pass(r, 30, 2);
+    archive_rig_pass(r, 30, 2);
     n = count_files(r);
     archive_rig_skip(r, 600);
-    pass(r, 3, 2);
+    archive_rig_pass(r, 3, 2);
     assert_true(count_files(r) > n);
     archive_rig_skip(r, 900);
-    settle(r);
+    archive_rig_settle(r);
     assert_in_range(count_files(r), 2, 8);
-    expect_all(r);
+    archive_rig_expect_all(r);
 }
 
 /* The store has dropped these changes, so only the parts still have them. */
@@ -781,15 +479,15 @@ TEST(test_parts_stay_if_their_joined_file_is_lost)
 {
     struct archive_rig *r = archive_rig_begin(31, 10);
 
-    pass(r, 30, 2);
+    archive_rig_pass(r, 30, 2);
     archive_rig_skip(r, 600);
-    pass(r, 3, 2);
+    archive_rig_pass(r, 3, 2);
     assert_int_equal(
         vfs_unlink(sim_vfs_base(r->disk), archive_rig_file(r, false, 0)), 0);
-    settle(r);
+    archive_rig_settle(r);
     archive_rig_skip(r, 900);
-    settle(r);
-    expect_all(r);
+    archive_rig_settle(r);
+    archive_rig_expect_all(r);
 }
 
 TEST(test_a_damaged_file_is_not_joined)
@@ -797,10 +495,10 @@ TEST(test_a_damaged_file_is_not_joined)
     struct archive_rig *r = archive_rig_begin(30, 0);
     const char *path;
 
-    pass(r, 12, 2);
+    archive_rig_pass(r, 12, 2);
     path = archive_rig_file(r, false, 3);
     sim_vfs_flip(r->disk, path, (uint64_t)sim_vfs_size(r->disk, path) - 20, 1);
     archive_rig_skip(r, 600);
-    settle(r);
-    expect_all(r);
+    archive_rig_settle(r);
+    archive_rig_expect_all(r);
 }

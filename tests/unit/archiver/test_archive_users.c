@@ -21,22 +21,6 @@ static void tear_down(void **state)
 
 FIXTURE(NULL, tear_down);
 
-static void pass(struct archive_rig *r, size_t seconds, size_t writes)
-{
-    for (size_t i = 0; i < seconds; i++) {
-        archive_rig_second(r, i % 7 == 6 ? 0 : writes);
-    }
-}
-
-/* Let time pass until the archive has stored all changes. */
-static void settle(struct archive_rig *r)
-{
-    pass(r, 25, 0);
-    assert_null(archive_problem(&r->a));
-    assert_int_equal(r->a.durable,
-                     kvstore_revision(machine_store(r->a.o.node)));
-}
-
 static void on_done(struct request *req, int rc)
 {
     (void)req;
@@ -56,12 +40,12 @@ TEST(test_users_are_as_they_were)
     struct archive_rig *r = archive_rig_begin(7, 0);
     struct archive_query q = {.fs = sim_vfs_base(r->disk), .dir = "archive"};
 
-    pass(r, 5, 1);
+    archive_rig_pass(r, 5, 1);
     change_users(r, AUTH_USER_ADD, "anna");
-    pass(r, 5, 1);
+    archive_rig_pass(r, 5, 1);
     change_users(r, AUTH_USER_ADD, "bert");
     change_users(r, AUTH_USER_DELETE, "anna");
-    settle(r);
+    archive_rig_settle(r);
     for (int i = 0; i < 3; i++) {
         struct archive_state got;
         struct errmsg em;
@@ -105,12 +89,12 @@ TEST(test_a_late_change_of_users_has_its_time)
     struct errmsg em;
 
     change_users(r, AUTH_USER_ADD, "anna");
-    pass(r, 6, 1);
+    archive_rig_pass(r, 6, 1);
     sim_vfs_fail_from(r->disk, 1, -EROFS);
     change_users(r, AUTH_USER_DELETE, "anna");
-    pass(r, 10, 0);
+    archive_rig_pass(r, 10, 0);
     archive_rig_restart(r, true);
-    settle(r);
+    archive_rig_settle(r);
     q.at.second = r->seconds[8];
     assert_int_equal(archive_read(&q, &got, &em), 0);
     assert_null(users_find(kvstore_users(got.store), text_bytes("anna")));
@@ -124,16 +108,16 @@ TEST(test_users_that_only_a_copy_has)
     struct archive_rig *r = archive_rig_begin(36, 0);
     struct sim_vfs *own;
 
-    pass(r, 5, 1);
-    settle(r);
+    archive_rig_pass(r, 5, 1);
+    archive_rig_settle(r);
     own = sim_vfs_clone(r->c->nodes[1].disk);
     archive_rig_restart(r, false);
     change_users(r, AUTH_USER_ADD, "anna");
-    settle(r);
+    archive_rig_settle(r);
     assert_true(has_user(r, 0, "anna"));
     archive_rig_set_back(r, own);
     r->a.base_ms = UINT64_MAX;
-    pass(r, 10, 1);
+    archive_rig_pass(r, 10, 1);
     assert_false(has_user(r, 0, "anna"));
 }
 
@@ -151,9 +135,9 @@ TEST(test_users_are_enabled)
 
     change_users(r, AUTH_USER_ADD, "root");
     archive_rig_command(r, &grant);
-    pass(r, 10, 1);
+    archive_rig_pass(r, 10, 1);
     change_users(r, AUTH_ENABLE, "");
-    settle(r);
+    archive_rig_settle(r);
     assert_int_equal(archive_read(&q, &got, &em), 0);
     assert_true(kvstore_has_users_on(got.store));
     archive_state_release(&got);
@@ -164,16 +148,16 @@ TEST(test_users_between_a_base_and_its_file)
 {
     struct archive_rig *r = archive_rig_begin(23, 0);
 
-    pass(r, 3, 1);
-    pass(r, 9, 0);
+    archive_rig_pass(r, 3, 1);
+    archive_rig_pass(r, 9, 0);
     r->a.needs_base = true;
     r->is_hung = true;
-    pass(r, 3, 0);
+    archive_rig_pass(r, 3, 0);
     assert_non_null(r->held[1].work);
     r->is_hung = false;
     change_users(r, AUTH_USER_ADD, "anna");
-    pass(r, 6, 1);
-    settle(r);
+    archive_rig_pass(r, 6, 1);
+    archive_rig_settle(r);
     assert_true(has_user(r, 0, "anna"));
 }
 
@@ -187,10 +171,10 @@ TEST(test_users_that_are_large)
                                  .name = text_bytes("anna"),
                                  .secret = {secret, 2 * MiB}}};
 
-    pass(r, 5, 1);
+    archive_rig_pass(r, 5, 1);
     archive_rig_command(r, &c);
-    pass(r, 5, 1);
-    settle(r);
+    archive_rig_pass(r, 5, 1);
+    archive_rig_settle(r);
     assert_true(has_user(r, 0, "anna"));
     xfree(secret);
 }
@@ -206,14 +190,14 @@ TEST(test_a_gap_of_only_users_is_logged)
                                  .name = text_bytes("anna"),
                                  .secret = {secret, 3 * MiB}}};
 
-    pass(r, 5, 1);
-    settle(r);
+    archive_rig_pass(r, 5, 1);
+    archive_rig_settle(r);
     sim_vfs_fail_from(r->disk, 1, -EROFS);
     archive_rig_command(r, &c);
     change_users(r, AUTH_USER_ADD, "ben");
     archive_rig_restart(r, false);
     sim_vfs_heal(r->disk);
-    settle(r);
+    archive_rig_settle(r);
     assert_contains(r->c->nodes[1].last_error, "changes of users at revision");
     assert_true(has_user(r, r->a.durable, "ben"));
     xfree(secret);
@@ -225,18 +209,18 @@ TEST(test_users_of_a_revision)
     struct archive_rig *r = archive_rig_begin(24, 0);
     uint64_t revisions[3];
 
-    pass(r, 5, 1);
+    archive_rig_pass(r, 5, 1);
     sim_vfs_fail_from(r->disk, 1, -EROFS);
     for (size_t i = 0; i < ARRAY_LEN(revisions); i++) {
-        pass(r, 3, 1);
+        archive_rig_pass(r, 3, 1);
         revisions[i] = kvstore_revision(machine_store(r->a.o.node));
         if (i < 2) {
             change_users(r, i == 0 ? AUTH_USER_ADD : AUTH_USER_DELETE, "anna");
         }
     }
     sim_vfs_heal(r->disk);
-    pass(r, 10, 1);
-    settle(r);
+    archive_rig_pass(r, 10, 1);
+    archive_rig_settle(r);
     assert_false(has_user(r, revisions[0] - 1, "anna"));
     assert_true(has_user(r, revisions[1] - 1, "anna"));
     assert_false(has_user(r, revisions[2], "anna"));
@@ -259,7 +243,7 @@ TEST(test_users_between_changes_of_one_write)
     struct kv_request requests[ARRAY_LEN(commands)];
     uint64_t before;
 
-    pass(r, 5, 1);
+    archive_rig_pass(r, 5, 1);
     before = kvstore_revision(machine_store(rn));
     for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
         kv_request_command(rn, &requests[i], &commands[i], on_done);
@@ -269,7 +253,7 @@ TEST(test_users_between_changes_of_one_write)
         (void)watch_hub_turn(machine_watches(rn), r->now_ms);
         archive_turn(&r->a);
     }
-    settle(r);
+    archive_rig_settle(r);
     assert_false(has_user(r, before - 1, "anna"));
     assert_true(has_user(r, before + 1, "anna"));
 }
