@@ -112,7 +112,7 @@ class LastLines(unittest.TestCase):
         self.assertEqual(lines[2], "3 passed, 2 failed, 1 skipped")
 
     def test_of_a_program_without_an_end(self):
-        """The test that was running may be innocent, so the line names the time limit."""
+        """The time limit is named, because the test that it interrupted may pass alone."""
         ended = self.write("ended", "#!/bin/sh\necho 'failed  test_b\n"
                                     "  repeat it: ./ended test_b'\nexit 124\n")
         self.assertEqual(self.last_lines(3, "scripts/run-tests", ended), [

@@ -37,8 +37,8 @@ TEST(test_a_quiet_time_is_known)
 
     archive_rig_pass(r, 10, 1);
     archive_rig_pass(r, 150, 0);
-    assert_int_equal(archive_rig_check(r, RIG_START, 120, true),
-                     120 - RIG_START);
+    assert_int_equal(archive_rig_check(r, RIG_FIRST_BASE, 120, true),
+                     120 - RIG_FIRST_BASE);
 }
 
 TEST(test_restarts_leave_no_gap)
@@ -108,8 +108,8 @@ TEST(test_the_rest_of_a_revision_is_lost)
     r->is_hung = false;
     archive_rig_pass(r, 6, 0);
     assert_false(archive_is_ok(&r->a));
-    assert_int_equal(archive_rig_check(r, RIG_START, 11, false),
-                     11 - RIG_START);
+    assert_int_equal(archive_rig_check(r, RIG_FIRST_BASE, 11, false),
+                     11 - RIG_FIRST_BASE);
     assert_false(archive_rig_has(r, large, ""));
     assert_int_equal(archive_rig_check(r, r->n - 1, r->n, false), 1);
 }
@@ -451,8 +451,8 @@ TEST(test_a_copy_of_a_live_archive)
     assert_int_equal(sim_vfs_hash(copy, "archive"),
                      sim_vfs_hash(disk, "archive"));
     r->disk = copy;
-    assert_int_equal(archive_rig_check(r, RIG_START, r->n, false),
-                     r->n - RIG_START);
+    assert_int_equal(archive_rig_check(r, RIG_FIRST_BASE, r->n, false),
+                     r->n - RIG_FIRST_BASE);
     r->disk = disk;
     sim_vfs_free(copy);
 }

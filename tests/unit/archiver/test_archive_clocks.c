@@ -27,7 +27,8 @@ TEST(test_a_clock_that_is_late)
     archive_rig_pass(r, 45, 4);
     archive_rig_settle(r);
     archive_rig_expect_all(r);
-    (void)archive_rig_check(r, 0, RIG_START, true); /* moments may be missing */
+    /* These moments may be missing. */
+    (void)archive_rig_check(r, 0, RIG_FIRST_BASE, true);
 }
 
 /* The time of the cluster is unknown, and the clock of this node is late. A
@@ -63,8 +64,8 @@ TEST(test_a_clock_that_was_wrong)
         archive_rig_restart(r, false);
         end = r->n;
         archive_rig_settle(r);
-        assert_int_equal(archive_rig_check(r, RIG_START, 20, true),
-                         20 - RIG_START);
+        assert_int_equal(archive_rig_check(r, RIG_FIRST_BASE, 20, true),
+                         20 - RIG_FIRST_BASE);
         (void)archive_rig_check(r, 20, 25, true); /* these may be refused */
         assert_int_equal(archive_rig_check(r, 25, end, true), end - 25);
     }
@@ -89,11 +90,11 @@ TEST(test_a_clock_that_is_corrected_later)
         at.second = r->seconds[30];
         archive_rig_settle(r);
         assert_false(archive_rig_has(r, at, NULL));
-        (void)archive_rig_check(r, RIG_START, r->n, true);
-        assert_int_equal(archive_rig_check(r, RIG_START, r->n, false),
-                         r->n - RIG_START);
+        (void)archive_rig_check(r, RIG_FIRST_BASE, r->n, true);
+        assert_int_equal(archive_rig_check(r, RIG_FIRST_BASE, r->n, false),
+                         r->n - RIG_FIRST_BASE);
         archive_rig_restart(r, true);
         archive_rig_settle(r);
-        (void)archive_rig_check(r, RIG_START, r->n, true);
+        (void)archive_rig_check(r, RIG_FIRST_BASE, r->n, true);
     }
 }

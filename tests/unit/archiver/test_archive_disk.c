@@ -145,7 +145,7 @@ TEST(test_a_disk_that_is_away_for_long)
     archive_rig_pass(r, 30, 4);
     sim_vfs_heal(r->disk);
     archive_rig_settle(r);
-    for (size_t i = RIG_START; i < r->n; i += r->n / 5) {
+    for (size_t i = RIG_FIRST_BASE; i < r->n; i += r->n / 5) {
         assert_int_equal(archive_rig_check(r, i, i + 1, false), 1);
         assert_int_equal(archive_rig_check(r, i, i + 1, true), 1);
     }
@@ -185,7 +185,8 @@ TEST(test_a_gap_is_refused)
     sim_vfs_heal(r->disk);
     archive_rig_pass(r, 40, 4);
     archive_rig_settle(r);
-    assert_true(archive_rig_check(r, RIG_START, 16, true) == 16 - RIG_START);
+    assert_true(archive_rig_check(r, RIG_FIRST_BASE, 16, true) ==
+                16 - RIG_FIRST_BASE);
     assert_int_equal(archive_rig_check(r, 25, 75, true), 0);
     assert_int_equal(archive_rig_check(r, 95, 120, true), 25);
     q.at.second = RIG_BEGIN + 50;
