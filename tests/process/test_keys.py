@@ -340,7 +340,7 @@ class Keys:
                 wait_for(lambda: not is_free(port), "nginx")
                 self.check_one_connection(port, value)
             finally:
-                proxy.terminate()
+                proxy.kill()  # without its master process, nginx can miss a SIGTERM
                 proxy.wait()
 
     def test_counter(self):

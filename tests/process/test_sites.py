@@ -339,7 +339,7 @@ class InABrowser(unittest.TestCase):
         proxy = subprocess.Popen(["nginx", "-p", self.cluster.dir, "-c", config],
                                  stderr=subprocess.DEVNULL)
         self.addCleanup(proxy.wait)
-        self.addCleanup(proxy.terminate)
+        self.addCleanup(proxy.kill)  # without its master process, nginx can miss a SIGTERM
         wait_for(lambda: not is_free(port), "nginx")
         put = "fetch('/a', {method: 'PUT', body: 'x'}).then((r) => r.status)"
         url = "http://evil.example:%d" % port
