@@ -70,6 +70,13 @@ class B(unittest.TestCase):
     def test_d_is_not_run(self): pass
 """
 
+HANGING_FILE = """import signal, unittest
+class A(unittest.TestCase):
+    def test_hangs(self):
+        self.addCleanup(signal.pause)
+        signal.pause()
+"""
+
 
 class LastLines(unittest.TestCase):
     def setUp(self):
@@ -99,6 +106,14 @@ class LastLines(unittest.TestCase):
         lines = self.last_lines(2, *command, "test_d")
         self.assertRegex(lines[0], r"FAILED setUpClass \(test_it.B\), again: .* test_it$")
         self.assertEqual(lines[1], "0 passed, 1 failed")
+
+    def test_of_a_test_without_an_end(self):
+        """The line in which it waits is shown, and its cleanup may hang, too."""
+        self.write("test_it.py", HANGING_FILE)
+        lines = self.last_lines(100, "env", "PATIENCE=0.0001", sys.executable,
+                                "tests/process/run", "-d", self.dir.name, BINARY)
+        self.assertRegex("\n".join(lines), "(?s)in test_hangs.*did not end within 0.72 s")
+        self.assertRegex(lines[-2], "FAILED test_it.test_hangs, again: ")
 
     def test_of_programs(self):
         fails = self.write("fails", "#!/bin/sh\necho 'ok      test_a\nfailed  test_b\n"
