@@ -230,9 +230,8 @@ static void judge_sums(struct program *p)
     }
 }
 
-void agreement_tick(void *program)
+void agreement_tick(struct program *p)
 {
-    struct program *p = program;
     struct raftnode *rn = p->rn;
 
     if (rn->soft.lead == RAFT_NONE ||

@@ -247,6 +247,17 @@ static void begin_turn(void *ctx)
     agreement_turn(p);
 }
 
+/* A crash can leave a state on disk ahead of the commit index, and no snapshot
+ * is taken until that index has caught up. A leader must not wait for its
+ * followers to raise it, because they may be waiting for this snapshot. */
+static void tick(void *ctx)
+{
+    struct program *p = ctx;
+
+    rawnode_report_committed(p->rn->raw, p->o.applied);
+    agreement_tick(p);
+}
+
 const char *member_problem(const struct raftnode *rn)
 {
     const struct program *p = program_of(rn);
@@ -307,7 +318,7 @@ struct machine member_machine(const struct member_machine_options *o)
         .can_apply = can_apply,
         .apply = apply,
         .turn = begin_turn,
-        .tick = agreement_tick,
+        .tick = tick,
         .compare = agreement_compare,
     };
 

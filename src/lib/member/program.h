@@ -66,7 +66,7 @@ MUST_CHECK int agreement_start(struct program *p,
                                const struct raftnode_recovered *found,
                                struct errmsg *em);
 void agreement_turn(struct program *p);
-void agreement_tick(void *program);
+void agreement_tick(struct program *p);
 void agreement_compare(void *program, uint64_t index);
 
 #endif /* SRC_LIB_MEMBER_PROGRAM_H */

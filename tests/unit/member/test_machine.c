@@ -233,3 +233,47 @@ TEST(test_no_snapshot_of_a_later_state)
     assert_int_equal(programs[1].state.last, last);
     end();
 }
+
+static void write_now(uint64_t id)
+{
+    uint32_t n_old = r.n_commands;
+
+    while (r.n_commands == n_old) {
+        begin_request(&r.clients[0], id);
+        sim_run(&r.c, 2);
+    }
+    assert_true(r.is_confirmed[r.n_commands]);
+}
+
+/* A crash leaves the state on disk ahead of the commit index. As leader, this
+ * member cannot commit without a follower that needs a new snapshot. */
+TEST(test_leader_with_a_later_state_sends_a_snapshot)
+{
+    begin(1, (struct sim_options){
+                 .n = 3, .snapshot_count = 30, .catchup_entries = 1});
+    start();
+    assert_int_equal(sim_elect(&r.c), 1);
+    stop(3);
+    while (r.c.nodes[1].node->newest.index < 30) {
+        write_now(1);
+    }
+    /* The snapshot now has other members than the group. */
+    r.changed = 4;
+    while (r.changed != 0) {
+        continue_change();
+        sim_run(&r.c, 1);
+    }
+    write_now(1);
+    programs[1].on_disk = programs[1].state;
+    programs[1].has_disk = true;
+    sim_crash(&r.c, 1, SIM_CRASH_DROP);
+    stop(2);
+
+    start_member(1);
+    assert_true(r.c.nodes[1].node->applying.recovered < programs[1].state.last);
+    start_member(3);
+    sim_run(&r.c, 10 * SIM_ELECTION_TICKS);
+    assert_int_equal(programs[3].state.last, programs[1].state.last);
+    write_now(3);
+    end();
+}
