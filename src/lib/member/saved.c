@@ -139,7 +139,7 @@ static struct machine_image *freeze_state(void *ctx)
 
     member_end_batch(p->rn);
     put_head(p, &i->head);
-    if (p->last < p->o.applied || p->rn->condition == RAFTNODE_FAILED) {
+    if (p->rn->applied < p->o.applied || p->rn->condition == RAFTNODE_FAILED) {
         /* The state on disk is ahead of the node, which has not applied all of
          * its commands again. The node tries to save the state later. */
         i->rc = ERR_STOPPED;

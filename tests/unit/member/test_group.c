@@ -386,6 +386,21 @@ TEST(test_recovery_from_one_survivor)
     assert_int_equal(ones[1].count, 50);
 }
 
+/* The log of the survivor ends with an entry that is no command. */
+TEST(test_backup_and_new_member_right_after_a_recovery)
+{
+    write_backup();
+    assert_int_equal(add_member(4, 3), 0);
+    stop(4);
+    opener = etcdraft_member_recover;
+    start(4, alone(4));
+    await(backup, ones[4].m, path);
+    assert_int_equal(result.error, 0);
+    start(2, NULL);
+    assert_int_equal(add_member(4, 2), 0);
+    run_until(info(4, 2).votes && ones[2].count == 43);
+}
+
 TEST(test_recovery_without_data)
 {
     opener = etcdraft_member_recover;
