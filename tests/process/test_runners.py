@@ -108,7 +108,7 @@ class LastLines(unittest.TestCase):
         self.assertEqual(lines[1], "0 passed, 1 failed")
 
     def test_of_a_test_without_an_end(self):
-        """The line in which it waits is shown, and its cleanup may hang, too."""
+        """The runner shows where the test waits, and also ends a cleanup that hangs."""
         self.write("test_it.py", HANGING_FILE)
         lines = self.last_lines(100, "env", "PATIENCE=0.0001", sys.executable,
                                 "tests/process/run", "-d", self.dir.name, BINARY)

@@ -234,6 +234,7 @@ TEST(test_no_snapshot_of_a_later_state)
     end();
 }
 
+/* Send random requests until one is a write, which must succeed. */
 static void write_now(uint64_t id)
 {
     uint32_t n_old = r.n_commands;
@@ -257,7 +258,7 @@ TEST(test_leader_with_a_later_state_sends_a_snapshot)
     while (r.c.nodes[1].node->newest.index < 30) {
         write_now(1);
     }
-    /* The snapshot now has other members than the group. */
+    /* Add a member, so that the leader cannot send this snapshot. */
     r.changed = 4;
     while (r.changed != 0) {
         continue_change();
