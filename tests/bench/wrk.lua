@@ -5,6 +5,8 @@
 -- In the end one line of JSON: the counts, and the histogram of times in
 -- microseconds as wrk left it (clients.py takes wrk's correction out again).
 
+local ffi = require("ffi")
+
 local batches = {}
 local next_batch = 0
 local threads = 0
@@ -33,15 +35,27 @@ function request()
    return batches[next_batch]
 end
 
+-- Return the counts of the times, by microsecond. wrk's own latency(i) searches
+-- from the start for each time, which can take far longer than the run.
+local function counts_of(latency)
+   local stats = ffi.cast(
+      "struct { uint64_t count, limit, min, max, data[]; } **", latency)[0]
+   assert(stats.max == latency.max, "this wrk has another layout of its stats")
+   return stats.data
+end
+
 function done(summary, latency)
    local e = summary.errors
    io.write(string.format(
       '{"count": %d, "micros": %d, "errors": %d, "histogram": [',
       summary.requests, summary.duration,
       e.connect + e.read + e.write + e.status + e.timeout))
-   for i = 1, #latency do
-      local value, count = latency(i)
-      io.write(string.format("%s[%d, %d]", i > 1 and ", " or "", value, count))
+   local counts, comma = counts_of(latency), ""
+   for time = latency.min, latency.max do
+      if counts[time] > 0 then
+         io.write(string.format("%s[%d, %d]", comma, time, tonumber(counts[time])))
+         comma = ", "
+      end
    end
    io.write("]}\n")
 end
