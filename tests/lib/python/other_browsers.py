@@ -93,6 +93,13 @@ PREFS = {
     "network.connectivity-service.enabled": False, "network.dns.disabled": True,
     "services.settings.server": "data:,", "toolkit.telemetry.enabled": False,
 }
+# It also starts no processes and extensions that the page does not need.
+PREFS |= {
+    "browser.newtab.preload": False, "browser.newtabpage.enabled": False,
+    "browser.tabs.remote.separatePrivilegedContentProcess": False,
+    "dom.ipc.processPrelaunch.enabled": False, "extensions.enabledScopes": 0,
+    "extensions.webextensions.remote": False, "network.process.enabled": False,
+}
 
 
 class Firefox(OtherBrowser):
