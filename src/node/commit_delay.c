@@ -3,7 +3,8 @@
  *
  * The timer starts with the first message that is kept, and is not stopped. If
  * messages that were sent have replaced all kept ones, the next start() moves
- * the timer, so a steady stream of writes never wakes the leader for it. */
+ * the timer. If it expires first, it must not end the delay of the messages
+ * that are kept later in the same turn. */
 
 #include "src/node/commit_delay.h"
 
@@ -113,7 +114,9 @@ void commit_delay_end(struct raftnode *rn)
 
 void raftnode_on_commit_timer(struct raftnode *rn)
 {
-    commit_delay_end(rn);
+    if (rn->commit_delay.n > 0) {
+        commit_delay_end(rn);
+    }
 }
 
 void commit_delay_send(struct raftnode *rn)

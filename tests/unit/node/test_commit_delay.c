@@ -61,6 +61,22 @@ TEST(test_delay_ends_without_another_write)
     assert_int_equal(leader->commit_delay.n, 0);
 }
 
+/* If the leader syncs on its event loop, the timer of replaced messages can
+ * expire in the same turn as the next entry is committed. */
+TEST(test_timer_of_replaced_messages_ends_no_later_delay)
+{
+    struct raft_message m = {.type = RAFT_MSG_APP,
+                             .from = leader->id,
+                             .to = follower->id,
+                             .term = leader->term};
+
+    assert_int_equal(leader->commit_delay.n, 0);
+    raftnode_on_commit_timer(leader);
+    assert_true(commit_delay_keep(leader, &m));
+    commit_delay_send(leader);
+    assert_int_equal(leader->commit_delay.n, 1);
+}
+
 /* A linearizable read at the leader sends heartbeats, which have the commit
  * index. */
 TEST(test_heartbeat_replaces_the_message)
