@@ -213,6 +213,11 @@ static void peers_redial(void *ctx, uint64_t id, uint64_t silent_ms)
     transport_redial(((struct host *)ctx)->transport, id, silent_ms);
 }
 
+static bool peers_takes_snapshot(void *ctx, uint64_t id)
+{
+    return transport_takes_snapshot(((struct host *)ctx)->transport, id);
+}
+
 static bool peers_hello(void *ctx, uint64_t id, struct hello *out)
 {
     struct host *h = ctx;
@@ -279,5 +284,6 @@ struct raftnode_peers host_peers(struct host *h)
         .hello = peers_hello,
         .round_trip_us = peers_round_trip_us,
         .redial = peers_redial,
+        .takes_snapshot = peers_takes_snapshot,
     };
 }

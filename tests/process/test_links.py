@@ -1,5 +1,6 @@
 """The links between members: heartbeats, thin links, and a silent name server."""
 
+import re
 import select
 import socket
 import threading
@@ -7,7 +8,8 @@ import unittest
 
 import clock
 from clock import FEW_TICKS, TimedCluster
-from cluster import ELECTION_S, Conn, preloaded_library, preloading, request_bytes, wait_for
+from cluster import (ELECTION_S, Conn, free_port, preloaded_library, preloading, request_bytes,
+                     wait_for)
 
 # A link heartbeat: type 8, to node 0 (docs/formats.md).
 HEARTBEAT = b"\x08\x08\x10\x00"
@@ -109,6 +111,26 @@ class Links(unittest.TestCase):
                 self.assertEqual(conn.response().status, 204)
             self.assertEqual(leader.status()["term"], term)
             self.assertFalse(leader.said("steps down"), leader.log())
+
+    def test_snapshot_for_a_member_that_becomes_reachable(self):
+        """The new member reaches the leader long before the leader can reach it, as
+        behind a firewall. That must not earn it the pause of refused snapshots."""
+        with TimedCluster(1, {"tick_ms": 1000, "election_ticks": 1000, "snapshot_count": 1,
+                              "snapshot_catchup_entries": 1}) as c:
+            for i in range(3):
+                self.assertEqual(c[1].put("/k%d" % i, "v" * 1000000).status, 204)
+            new, relay = c.add_node(2), Relay(free_port())
+            self.addCleanup(relay.listener.close)
+            new.urls[1] = relay.url
+            self.assertEqual(c[1].http("POST", "/2", relay.url).status, 204)
+            new.start(listen_peers="127.0.0.1:%d" % new.peer_port)
+            c.hurry_until(lambda: c[1].said("snapshot not delivered"), "a failed snapshot")
+            c.pass_time(500)
+            relay.port = new.peer_port
+            c.pass_time(3)
+            wait_for(lambda: new.applied() == c[1].applied(), "the snapshot")
+            logged = re.findall(r"sending the snapshot at index (\d+)", c[1].log())
+            self.assertEqual(max(map(logged.count, logged)), 1)
 
     def test_silent_name_server(self):
         with TimedCluster(2, FEW_TICKS, start=False) as c:
