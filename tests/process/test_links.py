@@ -1,5 +1,6 @@
-"""The links between members: heartbeats, thin links, and a silent name server."""
+"""The links between members: heartbeats, thin links, snapshots, and a silent name server."""
 
+import http.server
 import re
 import select
 import socket
@@ -13,6 +14,8 @@ from cluster import (ELECTION_S, Conn, free_port, preloaded_library, preloading,
 
 # A link heartbeat: type 8, to node 0 (docs/formats.md).
 HEARTBEAT = b"\x08\x08\x10\x00"
+SNAPSHOTS = {"tick_ms": 1000, "election_ticks": 1000, "snapshot_count": 1,
+             "snapshot_catchup_entries": 1}
 
 
 def prepare():
@@ -64,6 +67,23 @@ class Relay:
             pass
 
 
+class FullDisk(http.server.ThreadingHTTPServer):
+    """A peer port that refuses all requests, and counts the snapshots among them."""
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            body = self.rfile.read(int(self.headers["Content-Length"]))
+            self.server.refused += len(body) > 2000000
+            self.send_error(500)
+
+        def log_message(self, *_):
+            pass
+
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), self.Handler)
+        self.refused = 0
+
+
 class Links(unittest.TestCase):
     def test_heartbeats_do_not_depend_on_the_tick(self):
         """Heartbeats are sent regardless of the tick, because a stream is closed after
@@ -112,19 +132,37 @@ class Links(unittest.TestCase):
             self.assertEqual(leader.status()["term"], term)
             self.assertFalse(leader.said("steps down"), leader.log())
 
+    def join_at(self, c, url):
+        """Add a member that needs a snapshot, at a URL that does not lead to it."""
+        for i in range(3):
+            self.assertEqual(c[1].put("/k%d" % i, "v" * 1000000).status, 204)
+        new = c.add_node(2)
+        new.urls[1] = url
+        self.assertEqual(c[1].http("POST", "/2", url).status, 204)
+        new.start(listen_peers="127.0.0.1:%d" % new.peer_port)
+        wait_for(lambda: c[1].said("snapshot not delivered") or c.pass_time(1),
+                 "a failed snapshot")
+        return new
+
+    def test_refused_snapshots_become_rare(self):
+        with TimedCluster(1, SNAPSHOTS) as c, FullDisk() as full:
+            threading.Thread(target=full.serve_forever, daemon=True).start()
+            try:
+                began = c.now()
+                self.join_at(c, "http://127.0.0.1:%d" % full.server_address[1])
+                wait_for(lambda: full.refused >= 20 or c.pass_time(3), "20 snapshots")
+            finally:
+                full.shutdown()
+            # From the eighth refusal on, each pause lasts 8 s.
+            self.assertGreaterEqual(c.now() - began, 12 * 8)
+
     def test_snapshot_for_a_member_that_becomes_reachable(self):
-        """The new member reaches the leader long before the leader can reach it, as
-        behind a firewall. That must not earn it the pause of refused snapshots."""
-        with TimedCluster(1, {"tick_ms": 1000, "election_ticks": 1000, "snapshot_count": 1,
-                              "snapshot_catchup_entries": 1}) as c:
-            for i in range(3):
-                self.assertEqual(c[1].put("/k%d" % i, "v" * 1000000).status, 204)
-            new, relay = c.add_node(2), Relay(free_port())
+        """A firewall blocks the leader's connections to a new member for a long time.
+        The snapshot arrives soon after the firewall opens."""
+        with TimedCluster(1, SNAPSHOTS) as c:
+            relay = Relay(free_port())
             self.addCleanup(relay.listener.close)
-            new.urls[1] = relay.url
-            self.assertEqual(c[1].http("POST", "/2", relay.url).status, 204)
-            new.start(listen_peers="127.0.0.1:%d" % new.peer_port)
-            c.hurry_until(lambda: c[1].said("snapshot not delivered"), "a failed snapshot")
+            new = self.join_at(c, relay.url)
             c.pass_time(500)
             relay.port = new.peer_port
             c.pass_time(3)
