@@ -19,32 +19,59 @@
  * may come from a wrong sender, but a leader repeats its messages. */
 #define MISMATCHES_MAX 3
 
-/* Return whether the log has a committed entry at theirs.index, but with
- * another term, which is stored in *own. */
-static bool contradicts(const struct raft_log *l, struct entry_id theirs,
-                        uint64_t *own)
+/* Check that no other entry is committed in the place of the leader's entry
+ * `theirs`. A leader has all committed entries [Raft 5.4.3]. */
+static int check_entry(const struct raft_log *l, struct entry_id theirs,
+                       struct errmsg *em)
 {
-    return theirs.index <= l->committed &&
-           raft_log_term(l, theirs.index, own) == 0 && *own != theirs.term;
-}
-
-/* A leader has all committed entries [Raft 5.4.3]. */
-static int check_append(const struct raft_log *l, const struct raft_message *m,
-                        struct errmsg *em)
-{
-    struct entry_id theirs = {m->log_term, m->index};
     uint64_t own = 0;
 
-    for (size_t i = 0; !contradicts(l, theirs, &own); i++) {
-        if (i == m->entries.len || theirs.index >= l->committed) {
-            return 0;
-        }
-        theirs = entry_id_of(m->entries.items[i]);
+    if (theirs.index > l->committed ||
+        raft_log_term(l, theirs.index, &own) != 0 || own == theirs.term) {
+        return 0;
     }
     return errmsg_text(em, ERR_LOG_MISMATCH,
                        "committed entry %" PRIu64 " has term %" PRIu64
                        " on this node, but term %" PRIu64 " on the leader",
                        theirs.index, own, theirs.term);
+}
+
+static int check_append(const struct raft_log *l, const struct raft_message *m,
+                        struct errmsg *em)
+{
+    struct entry_id theirs = {m->log_term, m->index};
+    int rc = check_entry(l, theirs, em);
+
+    for (size_t i = 0;
+         rc == 0 && i < m->entries.len && theirs.index < l->committed; i++) {
+        theirs = entry_id_of(m->entries.items[i]);
+        rc = check_entry(l, theirs, em);
+    }
+    return rc;
+}
+
+/* Compare both ends of each term that the snapshot lists. A log that ends in
+ * term 1 has only the entries of a founder, so replacing it loses nothing. */
+static int check_terms(const struct raft_log *l, const struct raft_snapshot *s,
+                       struct errmsg *em)
+{
+    int rc = 0;
+
+    if (s == NULL || raft_log_last_entry_id(l).term <= 1) {
+        return 0;
+    }
+    for (size_t i = 0; rc == 0 && i < s->n_terms; i++) {
+        struct entry_id first = s->terms[i];
+        uint64_t end =
+            i + 1 < s->n_terms ? s->terms[i + 1].index - 1 : s->index;
+        struct entry_id last = {first.term, min_u64(end, l->committed)};
+
+        if (first.index <= last.index) {
+            rc = check_entry(l, first, em);
+            rc = rc < 0 ? rc : check_entry(l, last, em);
+        }
+    }
+    return rc;
 }
 
 /* The commit index of a heartbeat is at most the last index that this node has
@@ -74,6 +101,8 @@ int rawnode_check_log(const struct rawnode *raw, const struct raft_message *m,
     switch (m->type) {
     case RAFT_MSG_APP:
         return check_append(&r->log, m, em);
+    case RAFT_MSG_SNAP:
+        return check_terms(&r->log, m->snapshot, em);
     case RAFT_MSG_HEARTBEAT:
         return check_heartbeat(&r->log, m, em);
     }

@@ -6,6 +6,7 @@ DISK_WRITES is the number of writes in the disk test (default: 20000).
 
 import glob
 import os
+import shutil
 import subprocess
 import unittest
 
@@ -55,6 +56,40 @@ class Snapshot(unittest.TestCase):
             self.assertEqual([m["url"] for m in gone.status().get("members", [])],
                              [n.url for n in c.nodes] if c.has_pages() else [])
             self.assertEqual(gone.put("/last", "x").status, 204)
+
+    def test_snapshot_of_another_history_is_refused(self):
+        """Node 1 is set back to an old image, and continues with node 2, which was down.
+        Node 3 then has the only copy of some writes."""
+        with Cluster(3, {"snapshot_count": 100, "snapshot_catchup_entries": 10}) as c:
+            self.assertEqual(c[1].put("/first", "x").status, 204)
+            c.wait_caught_up()
+            c[1].kill()
+            c[2].kill()
+            images = {d: shutil.copytree(d, os.path.join(c.dir, "image", os.path.basename(d)))
+                      for d in (c[1].wal_dir, c[1].snap_dir)}
+            c[1].start()
+            c.wait_leader()
+            self.assertEqual(write(c[3], 0, 50, 10), 50)
+            term = c[3].status()["term"]
+            c[3].stop()
+            c[1].kill()
+            for d, image in images.items():
+                shutil.rmtree(d)
+                os.rename(image, d)
+
+            c[1].start()
+            c[2].start()
+            # Histories can be told apart only by their terms.
+            while (lead := c.wait_leader()).status()["term"] <= term:
+                lead.kill()
+                lead.start()
+            self.assertEqual(write(lead, 1000, 500, 10), 500)
+            wait_for(lambda: lead.status()["snapshot_index"] > 200, "the log to be compacted")
+            snapshots = sorted(os.listdir(c[3].snap_dir))
+            c[3].start(wait=False)
+            self.assertEqual(c[3].wait_exit(), 1)
+            self.assertIn("may have the only copy", c[3].said(" error ")[-1])
+            self.assertEqual(sorted(os.listdir(c[3].snap_dir)), snapshots)
 
     def test_joiner_comes_through_a_snapshot(self):
         with Cluster(3, {"snapshot_count": 100,

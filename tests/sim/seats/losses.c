@@ -298,16 +298,19 @@ static void set_back(struct computer *c)
 
 /* The limit of the design: the image meets only a member that has never seen
  * its later state. The writes since the image are lost, but the files of their
- * last holder stay. */
+ * last holder stay. It takes the other history only if both share a term. */
 static void meet_nobody(struct world *w, struct computer *c,
                         struct computer *lagging, struct computer *holder)
 {
     unsigned two = SEAT(c->number) | SEAT(lagging->number);
+    uint64_t common_term = lagging->node->applying.term;
+    uint64_t held_term;
     size_t n_writes;
 
     process_stop(lagging);
     run_ms(w, 3000);
     await_writes(w, 4);
+    held_term = holder->node->applying.term;
     process_stop(holder);
     set_back(c);
     n_writes = w->n_writes;
@@ -316,9 +319,16 @@ static void meet_nobody(struct world *w, struct computer *c,
     holder->drive->is_diverged = true;
     w->confirming->term = w->confirming->applied = 0;
     start_all(w, two);
-    await_writes(w, 2);
+    /* After many writes, the holder needs a snapshot. */
+    for (unsigned n = chance(w, 50) ? 1 : 50; n > 0; n--) {
+        await_writes(w, 2);
+    }
+    bool looks_alike =
+        common_term < held_term && held_term <= w->confirming->term;
     process_start(holder);
     run_ms(w, 10000);
+    EXPECT(w, looks_alike || holder->node == NULL ||
+                  holder->node->applying.term <= held_term);
     EXPECT(w, !holder->drive->has_left);
     w->counts->facts[FACT_IMAGE_DISPUTED] += waits_for(holder, "cluster");
 }

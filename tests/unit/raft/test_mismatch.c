@@ -2,6 +2,7 @@
  * aborting or exchanging messages forever, and that a node without data that it
  * had acknowledged does not vote. */
 
+#include "src/base/alloc.h"
 #include "tests/lib/raft_fixture.h"
 
 static struct raft_message vote_request(void)
@@ -113,6 +114,41 @@ TEST(test_other_committed_entries)
         assert_int_equal(node_receive_rc(n, m), cases[i].rc);
         assert_int_equal(n->r->term,
                          cases[i].rc == 0 ? max_u64(cases[i].term, 2) : 2);
+    }
+}
+
+/* The snapshot ends at index 9, in term 6 [raft-rules FIT-1]. */
+TEST(test_snapshot_of_another_history)
+{
+    const struct {
+        size_t n_terms;
+        struct entry_id terms[3];
+        int rc;
+    } cases[] = {
+        {0, {{0}}, 0}, /* from an earlier release */
+        {3, {{2, 2}, {4, 4}, {6, 7}}, 0},
+        {3, {{2, 2}, {4, 4}, {6, 6}}, 0}, /* entry 6 is not committed */
+        {2, {{4, 5}, {6, 6}}, 0},         /* earlier entries are unknown */
+        {1, {{6, 6}}, 0},
+        {1, {{6, 5}}, ERR_LOG_MISMATCH},
+        {2, {{2, 2}, {6, 7}}, ERR_LOG_MISMATCH},
+        {3, {{2, 2}, {4, 3}, {6, 7}}, ERR_LOG_MISMATCH},
+        {3, {{2, 2}, {4, 5}, {6, 7}}, ERR_LOG_MISMATCH},
+    };
+
+    for_each_row (i, cases) {
+        struct node *n =
+            NODE(.voters = IDS(1, 2, 3), .log = TERMS(1, 2, 2, 4, 4, 4),
+                 .hs = {.term = 4, .commit = 5});
+        struct raft_snapshot *s =
+            member_snapshot(9, 6, IDS(1, 2, 3), (struct id_list){0});
+
+        s->terms = xmemdup(cases[i].terms, sizeof(cases[i].terms));
+        s->n_terms = cases[i].n_terms;
+        assert_int_equal(
+            node_receive_rc(n, with_snapshot(MSG(SNAP, 2, 1, .term = 6), s)),
+            cases[i].rc);
+        assert_int_equal(n->r->log.committed, cases[i].rc == 0 ? 9 : 5);
     }
 }
 
