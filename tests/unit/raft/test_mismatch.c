@@ -152,6 +152,17 @@ TEST(test_snapshot_of_another_history)
     }
 }
 
+/* A node checks a message before it knows that the message is complete. */
+TEST(test_missing_snapshot_contradicts_nothing)
+{
+    struct node *n = NODE(.voters = IDS(1, 2, 3), .log = TERMS(1, 2),
+                          .hs = {.term = 2, .commit = 2});
+    struct raft_message m = MSG(SNAP, 2, 1, .term = 2);
+    struct errmsg em;
+
+    assert_int_equal(rawnode_check_log(n->raw, &m, &em), 0);
+}
+
 /* Return the number of rejections of entry 1 after which the leader reports
  * them, and sends nothing more. */
 static int rejections(struct node *n)
