@@ -298,7 +298,8 @@ static void set_back(struct computer *c)
 
 /* The limit of the design: the image meets only a member that has never seen
  * its later state. The writes since the image are lost, but the files of their
- * last holder stay. It takes the other history only if both share a term. */
+ * last holder stay. The holder follows the other history only if both histories
+ * have used the same new term. */
 static void meet_nobody(struct world *w, struct computer *c,
                         struct computer *lagging, struct computer *holder)
 {
