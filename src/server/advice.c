@@ -90,9 +90,9 @@ static const char *const endings[] = {
     [SITUATION_ENTRIES_LOST] =
         ": replace the disk, and run raftexample member replace",
     [SITUATION_ENTRIES_DIFFER] =
-        ": keep this directory if a majority of the other members has lost "
-        "data, because it may have the only copy. Otherwise run raftexample "
-        "member replace",
+        ": keep this directory if another member was set back or emptied, "
+        "because it may have the only copy. Otherwise run raftexample member "
+        "replace",
     [SITUATION_COPY_ALONE] =
         ": start the voters; if they are lost for good, raftexample recover "
         "makes a new cluster from this data",

@@ -24,7 +24,7 @@ static const char *const ADVICE[] = {
     [SITUATION_LOG_MOVED] =
         "put the directory back before you stop this program",
     [SITUATION_ENTRIES_LOST] = REPLACE,
-    [SITUATION_ENTRIES_DIFFER] = REPLACE,
+    [SITUATION_ENTRIES_DIFFER] = "keep a copy of this directory. Then " REPLACE,
     [SITUATION_OLDER_MEMBER] =
         "to add this member to that group, start it with a new id, an empty "
         "directory and no list of members",
