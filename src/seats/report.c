@@ -39,6 +39,7 @@ static const struct pb_member report_fields[] = {
     FIELD(18, PB_TEXT, refusal, .max = SEAT_REPORT_MAX),
     FIELD(19, PB_FLAG, is_held),
     FIELD(20, PB_FLAG, restores),
+    FIELD(21, PB_FLAG, is_disputed),
     PB_END,
 };
 

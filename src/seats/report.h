@@ -38,6 +38,7 @@ struct seat_report {
     struct seat_list members;       /* with the URLs that the node dials */
     uint64_t *removed;              /* ids of former members */
     size_t n_removed;
+    bool is_disputed; /* its log contradicted a leader's, and must be kept */
     uint64_t granted; /* after a POST: the new id, which is among `members` */
     /* A line for the operator: why a leader grants no id yet, or why an empty
      * node objects to a founding. */

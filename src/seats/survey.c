@@ -196,6 +196,8 @@ struct survey survey_count(struct contacts *all)
             add_silent(&s, all->self, c);
         } else if (c->r.state >= SEAT_CLOSED) {
             add_with_data(&s, &all->self->r, c);
+        } else if (c->r.is_disputed && report_may_yield(&all->self->r, &c->r)) {
+            s.disputed = c;
         }
         if (c->r.state != 0 && c->seat != NULL) {
             add_listed(&s, &all->self->r, c);

@@ -61,6 +61,7 @@ struct survey {
     const struct contact *stranger; /* has the largest unrelated cluster */
     const struct contact *child;    /* has recovered our cluster */
     const struct contact *closed;   /* has data, but an unknown log */
+    const struct contact *disputed; /* has another history of our cluster */
     const struct contact *silent;   /* may have data */
     const struct contact *used;     /* is not empty */
     const struct contact *differs;  /* has another list or cluster name */

@@ -26,6 +26,12 @@
 #define FOUND_TIMEOUTS   3
 #define RESTORE_TIMEOUTS 60
 
+/* Only a person can choose between two clusters, or two histories of one. */
+#define CHOOSE_DATA                                                            \
+    "Stop the nodes whose data you do not want, empty their data "             \
+    "directories, and "
+#define TWO_HISTORIES "%s has another history. " CHOOSE_DATA "restart all nodes"
+
 struct waiting {
     struct waiting_config cfg;
     struct waiting_status st;
@@ -46,10 +52,9 @@ struct waiting {
     struct old_cluster old; /* the last look at the archive */
     bool is_looking;        /* the result of `old` is still to come */
     bool is_guest_logged;
-    bool is_away;     /* the data is of an unlisted seat, and may have moved */
-    bool is_disputed; /* the log contradicts the leader's, and must be kept */
-    bool has_rival;   /* the node is closed, because of another cluster */
-    bool has_moved;   /* the next start dials `peers` */
+    bool is_away;   /* the data is of an unlisted seat, and may have moved */
+    bool has_rival; /* the node is closed, because of another cluster */
+    bool has_moved; /* the next start dials `peers` */
     bool is_recovering; /* the node is closed for seat_dir_recover */
 };
 
@@ -470,6 +475,8 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
             "the others follow a leader at this URL. If another process runs "
             "as %s, stop one of the two",
             w->all.self->name);
+    } else if (s->disputed != NULL) {
+        say(w, "cluster", TWO_HISTORIES, s->disputed->name);
     } else if (s->n_voters > 0 &&
                2 * (s->n_with_data + s->n_silent) <= s->n_voters) {
         say(w, "recover",
@@ -505,6 +512,8 @@ static void decide_recovery(struct waiting *w, const struct survey *s,
                           s->child->name);
     } else if (s->leader != NULL || 2 * s->n_with_data > s->n_voters) {
         (void)errmsg_text(&why, 0, "enough voters have data to elect a leader");
+    } else if (s->disputed != NULL) {
+        (void)errmsg_text(&why, 0, TWO_HISTORIES, s->disputed->name);
     } else if (s->best != w->all.self) {
         (void)errmsg_text(
             &why, 0, "the log of %s is at least as new: run the command there",
@@ -611,7 +620,7 @@ size_t waiting_vacant(const struct waiting *w)
 }
 
 /* Keep the node closed while a listed seat has another cluster that is at least
- * as large, because clients would write to both. Only a person can choose. */
+ * as large, because clients would write to both. */
 static void avoid_rival(struct waiting *w)
 {
     describe(w);
@@ -619,8 +628,7 @@ static void avoid_rival(struct waiting *w)
 
     if (s.stranger && s.stranger->r.members.n >= w->self->members.n) {
         say(w, "cluster",
-            "%s has data of another cluster. Stop the nodes whose data you do "
-            "not want, empty their data directories, and start them again",
+            "%s has data of another cluster. " CHOOSE_DATA "start them again",
             s.stranger->name);
         w->st.order = WAITING_CLOSE;
         w->self->state = SEAT_CLOSED;
@@ -688,7 +696,7 @@ static void tick_closed(struct waiting *w)
     }
     if (w->has_rival) {
         avoid_rival(w);
-    } else if (w->is_disputed) {
+    } else if (w->self->is_disputed) {
         say(w, "cluster", "%s; the files stay in place", w->problem.text);
     } else if (w->all.self->seat == NULL) {
         say(w, "left", "%s has left the cluster, and can be switched off: %s",
@@ -851,7 +859,7 @@ void waiting_ended(struct waiting *w, int rc, const char *why)
     if (rc == ERR_DAMAGED || failure == SITUATION_ENTRIES_LOST) {
         (void)check(w, seat_dir_set_damaged(w->cfg.dir, why, &em), &em);
     } else if (failure == SITUATION_ENTRIES_DIFFER) {
-        w->is_disputed = true;
+        w->self->is_disputed = true;
     } else if (end == RAFTNODE_FAILED) {
         (void)check(w, ERR_STOPPED, &w->problem);
     }

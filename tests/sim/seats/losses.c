@@ -331,7 +331,13 @@ static void meet_nobody(struct world *w, struct computer *c,
     EXPECT(w, looks_alike || holder->node == NULL ||
                   holder->node->applying.term <= held_term);
     EXPECT(w, !holder->drive->has_left);
-    w->counts->facts[FACT_IMAGE_DISPUTED] += waits_for(holder, "cluster");
+    if (holder->node == NULL && waits_for(holder, "cluster")) {
+        count(w, FACT_IMAGE_DISPUTED);
+        /* The majority seems lost, but a recovery would drop one history. */
+        process_stop(lagging);
+        run_ms(w, 6000);
+        EXPECT(w, !recover_end(c, recover_begin(c, true)));
+    }
 }
 
 /* The disk of a member is set back to an earlier state. */

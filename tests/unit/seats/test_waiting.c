@@ -785,6 +785,18 @@ TEST(test_recover_needs_force_beside_a_silent_member)
     expect_recover(SEAT_RECOVER_FORCED, NULL);
 }
 
+TEST(test_recover_does_not_choose_between_histories)
+{
+    start_running(false);
+    set_empty(1);
+    set_running(3, 0)->state = SEAT_UNUSABLE;
+    others[3].is_disputed = true;
+    expect_recover(SEAT_RECOVER_FORCED, "db3 has another history");
+    expect(WAITING_OPEN, "cluster", "db3 has another history");
+    others[3].cluster = other;
+    expect_recover(SEAT_RECOVER_ASKED, NULL);
+}
+
 TEST(test_only_one_survivor_agrees_to_recover)
 {
     start_running(false);

@@ -1,0 +1,107 @@
+"""A machine is restored from an image while the only other holder of some writes is down.
+The steps of "There are two histories" in docs/troubleshooting.md keep either history."""
+
+import shutil
+import unittest
+
+from cluster import Cluster
+from test_lost_disks import check, data_of, put, recover, start, wait_ready
+
+
+def write_history(nodes, key, n_writes=1):
+    """Run `nodes` for a few writes, and return their term."""
+    start(nodes)
+    for _ in range(n_writes):
+        put(nodes[0], key)
+    check(nodes, key)
+    term = max(node.status()["term"] for node in nodes)
+    for node in nodes:
+        node.stop()
+    return term
+
+
+def swap_with_image(node):
+    data = data_of(node)
+    for old, new in ((data, data + ".swap"), (data + ".image", data), (data + ".swap", data + ".image")):
+        shutil.move(old, new)
+
+
+def fork(c):
+    """Leave /early on n1 and in the image of n2, and /late, with a higher term, on n2 and n3."""
+    start(c.nodes)
+    wait_ready(c.nodes)
+    put(c[1], "/common")
+    check(c.nodes, "/common")
+    for node in c.nodes:
+        node.kill()
+    shutil.copytree(data_of(c[2]), data_of(c[2]) + ".image")
+    early_term = write_history([c[1], c[2]], "/early", n_writes=20)
+    swap_with_image(c[2])
+    while write_history([c[2], c[3]], "/late") <= early_term:
+        pass
+
+
+class TwoHistories(unittest.TestCase):
+    def stop_minority(self, c):
+        fork(c)
+        start([c[2], c[3]])
+        check([c[2], c[3]], "/late")
+        self.start_and_dispute(c[1])
+
+    def stop_majority(self, c):
+        """n3 has the highest term, so each of the others elects it, and then stops."""
+        fork(c)
+        swap_with_image(c[2])
+        start([c[3]])
+        self.start_and_dispute(c[2])
+        self.start_and_dispute(c[1])
+
+    def start_and_dispute(self, node):
+        start([node])
+        self.assertIn("this node or the others lost data", node.wait_said("stay in place")[0])
+
+    def keep(self, c, kept, key, lost_key):
+        for node in c.nodes:
+            node.stop()
+        for node in c.nodes:
+            if node not in kept:
+                shutil.rmtree(data_of(node))
+        start(c.nodes)
+        if len(kept) == 1:
+            kept[0].wait_said("--in-place")
+            status, said = recover(kept[0])
+            self.assertEqual(status, 0, said)
+        wait_ready(c.nodes)
+        check(c.nodes, "/common")
+        check(c.nodes, key)
+        self.assertEqual([node.get(lost_key).status for node in c.nodes], [404] * 3)
+
+    def test_recover_does_not_choose_a_history(self):
+        with Cluster(3, start=False) as c:
+            self.stop_majority(c)
+            c[3].wait(lambda: not c[3].status()["leader"], "the end of its term")
+            status, said = recover(c[3], "--force")
+            self.assertEqual(status, 1, said)
+            self.assertIn("has another history", said)
+            c[3].wait_said("has another history")
+            self.assertEqual(c[3].said("have no data"), [])
+
+    def test_keep_the_running_majority(self):
+        with Cluster(3, start=False) as c:
+            self.stop_minority(c)
+            self.keep(c, [c[2], c[3]], "/late", "/early")
+
+    def test_keep_the_stopped_minority(self):
+        with Cluster(3, start=False) as c:
+            self.stop_minority(c)
+            self.keep(c, [c[1]], "/early", "/late")
+
+    def test_keep_the_stopped_majority(self):
+        with Cluster(3, start=False) as c:
+            self.stop_majority(c)
+            self.keep(c, [c[1], c[2]], "/early", "/late")
+
+    def test_keep_the_running_minority(self):
+        with Cluster(3, start=False) as c:
+            self.stop_majority(c)
+            self.keep(c, [c[3]], "/late", "/early")
