@@ -22,6 +22,9 @@ FLAGS = ["--headless=new", "--no-sandbox", "--disable-gpu", "--no-first-run",
          "--disable-dev-shm-usage", "--disable-extensions", "--hide-scrollbars",
          "--disable-background-networking", "--disable-component-update",
          "--disable-sync", "--no-proxy-server", "--remote-debugging-pipe",
+         # Tabs stand for visible windows. In the background, their timers would get 1 % of
+         # the time, so that a stall of one second stops them for more than a minute.
+         "--disable-background-timer-throttling",
          # Parts of the window are pages, too. Nobody sees them, and they need much time.
          "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI,"
          "InitialWebUI,WebUIReloadButton"]
