@@ -560,10 +560,10 @@ class Node(Process):
     def known_status(self):
         """Return the status of a program without modules, which has no /status. It is
         taken from the log and the files."""
-        known = re.findall(r"leader is (\w+) at term (\d+)", self.log())
+        known = re.findall(r"(?:leader is (\d+)|no leader is known) at term (\d+)", self.log())
         if not known:
             return None
-        leader = int(known[-1][0], 16)
+        leader = int(known[-1][0] or 0)
         snapshots = [n for n in os.listdir(self.snap_dir) if n.endswith(".snap")]
         return {"leader": leader, "term": int(known[-1][1]),
                 "role": "leader" if leader == self.id else "follower",
