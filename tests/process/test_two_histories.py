@@ -60,7 +60,10 @@ class TwoHistories(unittest.TestCase):
         start([node])
         self.assertIn("this node or the others lost data", node.wait_said("stay in place")[0])
 
-    def keep(self, c, kept, key, lost_key):
+    def keep(self, ids, split, key, lost_key):
+        c = self.enterContext(Cluster(3, start=False))
+        kept = [c[i] for i in ids]
+        split(c)
         for node in c.nodes:
             node.stop()
         for node in c.nodes:
@@ -87,21 +90,13 @@ class TwoHistories(unittest.TestCase):
             self.assertEqual(c[3].said("have no data"), [])
 
     def test_keep_the_running_majority(self):
-        with Cluster(3, start=False) as c:
-            self.stop_minority(c)
-            self.keep(c, [c[2], c[3]], "/late", "/early")
+        self.keep([2, 3], self.stop_minority, "/late", lost_key="/early")
 
     def test_keep_the_stopped_minority(self):
-        with Cluster(3, start=False) as c:
-            self.stop_minority(c)
-            self.keep(c, [c[1]], "/early", "/late")
+        self.keep([1], self.stop_minority, "/early", lost_key="/late")
 
     def test_keep_the_stopped_majority(self):
-        with Cluster(3, start=False) as c:
-            self.stop_majority(c)
-            self.keep(c, [c[1], c[2]], "/early", "/late")
+        self.keep([1, 2], self.stop_majority, "/early", lost_key="/late")
 
     def test_keep_the_running_minority(self):
-        with Cluster(3, start=False) as c:
-            self.stop_majority(c)
-            self.keep(c, [c[3]], "/late", "/early")
+        self.keep([3], self.stop_majority, "/late", lost_key="/early")

@@ -22,8 +22,8 @@ FLAGS = ["--headless=new", "--no-sandbox", "--disable-gpu", "--no-first-run",
          "--disable-dev-shm-usage", "--disable-extensions", "--hide-scrollbars",
          "--disable-background-networking", "--disable-component-update",
          "--disable-sync", "--no-proxy-server", "--remote-debugging-pipe",
-         # Tabs stand for visible windows. In the background, their timers would get 1 % of
-         # the time, so that a stall of one second stops them for more than a minute.
+         # Tabs stand for visible windows. Chromium would throttle those in the background,
+         # so that a stall of 3 s delays their updates by more than a minute.
          "--disable-background-timer-throttling",
          # Parts of the window are pages, too. Nobody sees them, and they need much time.
          "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI,"

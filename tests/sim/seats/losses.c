@@ -335,7 +335,7 @@ static void meet_nobody(struct world *w, struct computer *c,
         count(w, FACT_IMAGE_DISPUTED);
         /* The majority seems lost, but a recovery would drop one history. */
         process_stop(lagging);
-        run_ms(w, 6000);
+        AWAIT(w, waits_for(c, "cluster"), 15000);
         EXPECT(w, !recover_end(c, recover_begin(c, true)));
     }
 }
