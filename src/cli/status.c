@@ -180,8 +180,13 @@ static int make_report(const struct command_line *c, struct report *r,
         (void)buf_printf(&r->warnings, "%s\n", r->s.own->warning);
     }
     for (size_t i = 0; i < r->s.n_members; i++) {
-        if (r->s.members[i].status != NULL) {
-            check_member(r, &r->s.members[i]);
+        const struct survey_member *m = &r->s.members[i];
+
+        if (m->status != NULL) {
+            check_member(r, m);
+        }
+        if (m->waits_for.text[0] != '\0') {
+            warn_of(r, m->listed.id, "says: ", m->waits_for.text);
         }
     }
     if (r->s.leader != NULL) {

@@ -1,5 +1,6 @@
-/* Polls the page until each member has a fresh status or is cut off. The states
- * are derived anew from each page, in survey_read. */
+/* Polls the page until each member has a fresh status, or is cut off and has
+ * had its chance to say why. The states are derived anew from each page, in
+ * survey_read. */
 
 #include "src/client/survey.h"
 
@@ -7,6 +8,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/base/text.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
 
@@ -19,6 +21,7 @@ const char *survey_state_name(enum survey_state state)
         [SURVEY_CATCHING_UP] = "catching-up",
         [SURVEY_UNHEALTHY] = "unhealthy",
         [SURVEY_UNREACHABLE] = "unreachable",
+        [SURVEY_WAITING] = "waiting",
         [SURVEY_NOT_STARTED] = "not-started",
         [SURVEY_DOWN] = "down",
     };
@@ -92,11 +95,28 @@ static uint64_t latest_leader(const struct survey *s)
 
 /* --- state of each member --- */
 
+/* Return the object of a member in `page`. It is empty if there is none. */
+static struct bytes find_item(struct bytes page, uint64_t id)
+{
+    struct bytes items = json_field(page, "members");
+    struct bytes item;
+
+    while (json_field_take_item(&items, &item)) {
+        if (json_field_u64(item, "id") == id) {
+            return item;
+        }
+    }
+    return text_bytes("");
+}
+
 static enum survey_state state_of(const struct survey *s,
                                   const struct survey_member *m)
 {
     const struct listed_member *here = node_status_find(s->own, m->listed.id);
 
+    if (m->status == NULL && m->waits_for.text[0] != '\0') {
+        return m->listed.is_behind ? SURVEY_CATCHING_UP : SURVEY_WAITING;
+    }
     if (m->status == NULL && m->listed.is_connected) {
         return SURVEY_UNREACHABLE;
     }
@@ -112,13 +132,16 @@ static enum survey_state state_of(const struct survey *s,
     return m->status->is_healthy ? SURVEY_UP : SURVEY_UNHEALTHY;
 }
 
-static void add_member(struct survey *s, const struct listed_member *listed,
-                       uint64_t leader)
+static void add_member(struct survey *s, struct bytes page,
+                       const struct listed_member *listed, uint64_t leader)
 {
     struct survey_member *m = &s->members[s->n_members++];
 
     m->listed = *listed;
     m->status = status_of(s, listed->id);
+    json_field_shown(m->status != NULL ? buf_bytes(&m->status->json)
+                                       : find_item(page, listed->id),
+                     "waits_for", m->waits_for.text, sizeof(m->waits_for.text));
     m->is_voter = strcmp(listed->role, "voter") == 0;
     m->role = listed->id == leader ? "leader"
               : listed->is_copy    ? "copy"
@@ -126,7 +149,9 @@ static void add_member(struct survey *s, const struct listed_member *listed,
     m->state = state_of(s, m);
     s->n_voters += m->is_voter;
     s->spare += m->is_voter && m->state == SURVEY_UP;
-    s->is_complete &= m->status != NULL || listed->is_cut_off;
+    s->is_complete &=
+        m->status != NULL ||
+        (listed->is_cut_off && !json_field_is_true(page, "asking"));
 }
 
 bool survey_read(struct bytes first, struct bytes page, struct survey *s)
@@ -146,7 +171,7 @@ bool survey_read(struct bytes first, struct bytes page, struct survey *s)
     best = s->leader != NULL ? s->leader : s->own;
     s->members = xcalloc(best->n_members, sizeof(*s->members));
     for (size_t i = 0; i < best->n_members; i++) {
-        add_member(s, &best->members[i], leader);
+        add_member(s, page, &best->members[i], leader);
     }
     s->spare -= s->n_voters / 2 + 1;
     for (size_t i = 0; i < s->n_members; i++) {

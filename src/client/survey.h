@@ -16,6 +16,7 @@ enum survey_state {
     SURVEY_CATCHING_UP,
     SURVEY_UNHEALTHY,
     SURVEY_UNREACHABLE, /* some members have contact with it, others do not */
+    SURVEY_WAITING,     /* its process runs, but cannot take part yet */
     SURVEY_NOT_STARTED,
     SURVEY_DOWN,
 };
@@ -29,6 +30,7 @@ struct survey_member {
     const char *role; /* leader, voter, learner, copy or leaving */
     bool is_voter;
     enum survey_state state;
+    struct errmsg waits_for; /* in its own words; empty if it does not wait */
     /* The leader reports that a restart is safe, and a majority of the voters
      * is up without this member. */
     bool may_restart;

@@ -43,6 +43,16 @@ def wipe(nodes):
         shutil.rmtree(data_of(node))
 
 
+def lose_majority(c):
+    """Found the cluster, and leave n2 and n3 running with empty disks."""
+    start(c.nodes)
+    wait_ready(c.nodes)
+    wipe(c.nodes[1:])
+    start(c.nodes[1:])
+    for node in c.nodes:
+        node.wait_said("--in-place")
+
+
 def run(*args, env=None):
     done = subprocess.run([BINARY, *args], capture_output=True, text=True, timeout=60 * PATIENCE,
                           env={**os.environ, **(env or {})})

@@ -8,6 +8,7 @@ import unittest
 
 from cluster import BINARY, PATIENCE, Cluster, Process, wait_for
 from test_key_commands import at_terminal, etcd, run, url_of
+from test_lost_disks import lose_majority
 
 
 def status(*args):
@@ -63,6 +64,21 @@ class Status(unittest.TestCase):
             _, report, members = status(url_of(follower))
             self.assertIn("No majority", report["summary"])
             self.assertFalse(any(m["safe_to_restart"] for m in members.values()))
+
+    def test_members_that_wait(self):
+        """They are not down, and already the first report has their reasons."""
+        with Cluster(3, start=False) as c:
+            lose_majority(c)
+            code, report, members = status(url_of(c[1]))
+            self.assertEqual(code, 1)
+            self.assertEqual({m["peer_url"]: m["state"] for m in members.values()},
+                             {c[1].url: "unhealthy", c[2].url: "waiting", c[3].url: "waiting"})
+            for i, member in members.items():
+                self.assertFalse(member["safe_to_restart"])
+                self.assertRegex("\n".join(report["warnings"]),
+                                 "member %d says: 2 of 3 voters have no data.* --in-place" % i)
+            c[3].kill()
+            wait_for(lambda: "down" in [m["state"] for m in status(url_of(c[1]))[2].values()], "its notice")
 
     def test_member_that_has_just_begun_to_hang(self):
         """It is still connected, and the asked member still has its last status."""

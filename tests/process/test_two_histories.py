@@ -5,7 +5,7 @@ import shutil
 import unittest
 
 from cluster import Cluster
-from test_lost_disks import check, data_of, put, recover, start, wait_ready
+from test_lost_disks import check, data_of, put, recover, run, start, wait_ready
 
 
 def write_history(nodes, key, n_writes=1):
@@ -88,6 +88,12 @@ class TwoHistories(unittest.TestCase):
             self.assertIn("has another history", said)
             c[3].wait_said("has another history")
             self.assertEqual(c[3].said("have no data"), [])
+
+    def test_status_has_the_reason(self):
+        with Cluster(3, start=False) as c:
+            self.stop_minority(c)
+            c[2].wait(lambda: "the files stay in place" in run("status", "127.0.0.1:%d" % c[2].port)[1],
+                      "the reason of n1")
 
     def test_keep_the_running_majority(self):
         self.keep([2, 3], self.stop_minority, "/late", lost_key="/early")

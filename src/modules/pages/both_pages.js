@@ -102,13 +102,15 @@ async function fetchHere(path, {headers, ...options}) {
 }
 
 /* Returns the answer that module.c describes, or null while the node still waits for other members.
- * `statuses` has the status of each member, or null, by its id as text. `own` is that of the node. */
+ * `statuses` has the status of each member, or null, by its id as text. `own` is that of the node.
+ * `waits` has the reasons of the members that run, but have no status yet. */
 async function readCluster() {
     const answer = await fetchHere('/', {
         headers: {Accept: 'application/vnd.raftexample.cluster+json'}, signal: AbortSignal.timeout(5000),
     });
     const {id, members, asking, ...more} = await answer.json();
     const statuses = new Map(members.map((member) => [member.id, parseStatus(member.status)]));
+    const waits = new Map(members.map((member) => [member.id, member.waits_for]));
 
-    return asking && members.some(({status}) => status === null) ? null : {own: statuses.get(id), statuses, ...more};
+    return asking && members.some(({status}) => status === null) ? null : {own: statuses.get(id), statuses, waits, ...more};
 }

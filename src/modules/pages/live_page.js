@@ -33,6 +33,7 @@ function newMember(id) {
         status: null,        /* its last status */
         answers: false,      /* it answered the last request */
         answeredAt: 0,
+        waitsFor: '',        /* why it has no status although it runs; only if isRelayed */
         wasOffline: false,   /* the last request failed because the browser had no network */
         isPolled: false,      /* a request is in progress */
         progress: null,      /* its entry in the leader's status */
@@ -148,7 +149,10 @@ async function pollRelay() {
     if (members.size === 0) {
         findMembers(cluster.own);
     }
-    members.forEach((member) => takeStatus(member, cluster.statuses.get(String(member.id))));
+    for (const member of members.values()) {
+        takeStatus(member, cluster.statuses.get(String(member.id)));
+        member.waitsFor = cluster.waits.get(String(member.id)) ?? '';
+    }
     await readMetrics(members.get(servedBy), root);
     return true;
 }
@@ -196,7 +200,7 @@ function findLeader(answers, now) {
 /* up       it answers the browser
  * hidden   it answers only the leader
  * awaited  it answers neither, and there is no sign that it ever ran
- * down     it answers neither
+ * down     it answers neither, or only says why it waits
  * unknown  the browser has reached neither it nor the leader */
 function conditionOf(member, leader, now) {
     /* The leader resets recent_active at each check of its quorum. So a member that
@@ -208,6 +212,9 @@ function conditionOf(member, leader, now) {
     }
     if (member === leader || now - member.activeAt <= graceMs) {
         return 'hidden';
+    }
+    if (member.waitsFor) {
+        return 'down';
     }
     if (member.status === null && (member.isAwaited || (member.role === 'learner' && member.progress?.match === 0))) {
         return 'awaited';
@@ -459,7 +466,7 @@ function verdictOf(state) {
     const isFull = all.some((m) => m.answers && m.status.full);
     const safety = safetyOf(state) + (isFull ? ' Writes that need memory are refused: delete some keys, or raise --max-data.' : '');
     if (down.length > 0) {
-        return ['warn', down.length === 1 ? `${nameOf(down[0].id)} does not answer`
+        return ['warn', down.length === 1 ? `${nameOf(down[0].id)} ${down[0].waitsFor ? 'is waiting' : 'does not answer'}`
                                           : `${down.length} of ${all.length} members do not answer`,
                 leads + safety];
     }
@@ -533,7 +540,7 @@ function roleOf(member, leader) {
         return ['leader', 'Leader'];
     }
     if (condition === 'down') {
-        return ['down', 'Down'];
+        return ['down', member.waitsFor ? 'Waiting' : 'Down'];
     }
     if (condition === 'unknown' || (condition === 'awaited' && role === 'voter')) {
         return ['unknown', condition === 'unknown' ? 'Unknown' : 'Not started'];
@@ -612,7 +619,7 @@ function showMember(member, leader, scale) {
         part.classList.toggle('bad', icon === 'down');
     }
     setText(row.querySelector('.role'), role);
-    setText(row.querySelector('.term'), noteOf(member, leader));
+    setText(row.querySelector('.term'), member.waitsFor || noteOf(member, leader));
     setText(row.querySelector('.behind'), behindOf(member, leader));
     setText(link, member.url?.replace(/^http:\/\//, '') ?? 'no URL');
     if (urlOf(member.url) !== null && !isRelayed) {

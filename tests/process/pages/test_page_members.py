@@ -8,6 +8,7 @@ import clock
 from cluster import Cluster, free_port, wait_for
 from keys_page import Page
 from test_commands import client_url, command
+from test_lost_disks import lose_majority
 
 prepare = clock.prepare
 
@@ -129,6 +130,21 @@ class Members(Page):
         other.start()
         lead.start()
         self.wait_text("#verdict", "All 3 members are up")
+
+
+class LostMajority(Page):
+    def make_cluster(self):
+        return Cluster(3, start=False)
+
+    def test_both_pages_have_the_reason(self):
+        lose_majority(self.cluster)
+        self.open()
+        self.wait_text("#members", "n2 is waiting")
+        self.wait_text("#detail", "says: 2 of 3 voters have no data")
+        self.assertEqual(self.text("#steps"), "", "nobody needs to be started")
+        self.browser.follow("#members-page")
+        self.wait_text(".gone .role", "Waiting")
+        self.wait_text(".gone .term", "--in-place")
 
 
 class TwoVoters(Page):

@@ -119,6 +119,51 @@ TEST(test_roles)
     survey_release(&s);
 }
 
+/* Member 3 has sent no status, and the leader reports that it `lacks`
+ * something. */
+TEST(test_member_without_a_status)
+{
+    static const struct {
+        const char *lacks;
+        const char *says;
+        const char *asking;
+        const char *state;
+        const char *shown;
+        bool is_complete;
+    } cases[] = {
+        {"connection", "null", "true", "down", "", false},
+        {"connection", "null", "false", "down", "", true},
+        {"connection", "\"a\\u001b\"", "false", "waiting", "a\\x1b", true},
+        {"snapshot", "\"data\"", "false", "catching-up", "data", false},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        char status[200];
+        struct buf page;
+        struct survey s;
+
+        (void)snprintf(status, sizeof(status),
+                       "{\"id\":1,\"members\":[{\"id\":1},{\"id\":3}]," FOLLOWS
+                       ",\"restart\":{\"3\":{\"waits_for\":\"%s\"}}}",
+                       cases[i].lacks);
+        buf_init(&page, BUF_UNLIMITED);
+        (void)buf_printf(&page,
+                         "{\"id\":1,\"asking\":%s,\"members\":["
+                         "{\"id\":3,\"waits_for\":%s},{\"id\":1,\"status\":",
+                         cases[i].asking, cases[i].says);
+        (void)json_put_text(&page, status);
+        (void)buf_append_str(&page, "}]}");
+        assert_true(survey_read(text_bytes(""), buf_bytes(&page), &s));
+        const struct survey_member *m = survey_find(&s, 3);
+
+        assert_string_equal(survey_state_name(m->state), cases[i].state);
+        assert_string_equal(m->waits_for.text, cases[i].shown);
+        assert_int_equal(s.is_complete, cases[i].is_complete);
+        survey_release(&s);
+        buf_release(&page);
+    }
+}
+
 TEST(test_text_that_is_no_page)
 {
     static const char *const texts[] = {
