@@ -40,6 +40,7 @@ static const struct pb_member report_fields[] = {
     FIELD(19, PB_FLAG, is_held),
     FIELD(20, PB_FLAG, restores),
     FIELD(21, PB_FLAG, is_disputed),
+    FIELD(22, PB_TEXT, path, .max = SEAT_REPORT_MAX),
     PB_END,
 };
 
@@ -48,15 +49,19 @@ void seat_report_encode(const struct seat_report *r, struct buf *out)
     (void)pb_table_append(report_fields, r, out);
 }
 
-/* Replace an absent text by "". Return whether the text fits in a log line. */
+bool seat_report_allows(const char *text)
+{
+    while ((uint8_t)*text >= ' ' && *text != '\x7f') {
+        text++;
+    }
+    return *text == '\0';
+}
+
+/* Replace an absent text by "". Return whether the text is allowed. */
 static bool complete_text(char **text)
 {
-    const char *p = *text = *text == NULL ? xstrdup("") : *text;
-
-    while ((uint8_t)*p >= ' ' && *p != '\x7f') {
-        p++;
-    }
-    return *p == '\0';
+    *text = *text == NULL ? xstrdup("") : *text;
+    return seat_report_allows(*text);
 }
 
 static bool complete_list(struct seat_list *l)
@@ -75,7 +80,8 @@ int seat_report_decode(struct bytes in, struct seat_report *out)
     *out = (struct seat_report){0};
     if (pb_table_decode(report_fields, in, out) < 0 ||
         !complete_text(&out->url) || !complete_text(&out->refusal) ||
-        !complete_list(&out->list) || !complete_list(&out->members)) {
+        !complete_text(&out->path) || !complete_list(&out->list) ||
+        !complete_list(&out->members)) {
         seat_report_release(out);
         return ERR_MALFORMED;
     }
@@ -85,6 +91,7 @@ int seat_report_decode(struct bytes in, struct seat_report *out)
 void seat_report_release(struct seat_report *r)
 {
     xfree(r->url);
+    xfree(r->path);
     seat_list_release(&r->list);
     seat_list_release(&r->members);
     xfree(r->removed);

@@ -28,6 +28,7 @@ struct seat_report {
     struct seat_list list; /* its --members */
     uint64_t cluster_name; /* as persist_options.cluster_id */
     bool is_copy;          /* --copy */
+    char *path;            /* its data directory, for advice to the operator */
     /* The member whose files the sender has, and its cluster; 0 if unknown. */
     uint64_t id;
     struct cluster_identity cluster;
@@ -46,6 +47,9 @@ struct seat_report {
     bool restores; /* as the founder, it would restore its archive instead */
     bool is_held;  /* the leader's reason is that the old holder still runs */
 };
+
+/* Return whether a report may contain `text`, which must fit in a log line. */
+bool seat_report_allows(const char *text);
 
 void seat_report_encode(const struct seat_report *r, struct buf *out);
 

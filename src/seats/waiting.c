@@ -456,15 +456,26 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
     }
 }
 
+static void advise_recovery(struct waiting *w, const struct survey *s)
+{
+    const char *path = s->best->r.path;
+    struct buf word;
+
+    buf_init(&word, BUF_UNLIMITED);
+    text_put_shell_word(&word, path[0] != '\0' ? path : "DIR");
+    say(w, "recover",
+        "%zu of %zu voters have no data. Check their volumes. If they are "
+        "lost, run on %s: raftexample recover %s --in-place",
+        s->n_voters - s->n_with_data - s->n_silent, s->n_voters, s->best->name,
+        buf_cstr(&word));
+    buf_release(&word);
+}
+
 static void explain_no_leader(struct waiting *w, const struct survey *s)
 {
-    const char *dir = w->cfg.dir->cfg.data_dir;
     const char *gap = w->rn == NULL ? "; " : "";
     const char *own = w->rn == NULL ? w->problem.text : "";
-    struct buf command;
 
-    buf_init(&command, BUF_UNLIMITED);
-    text_put_shell_word(&command, dir);
     if (s->stranger != NULL) {
         say(w, "cluster",
             "%s has data of another cluster. If the members were restored from "
@@ -479,11 +490,7 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
         say(w, "cluster", TWO_HISTORIES, s->disputed->name);
     } else if (s->n_voters > 0 &&
                2 * (s->n_with_data + s->n_silent) <= s->n_voters) {
-        say(w, "recover",
-            "%zu of %zu voters have no data. Check their volumes. If they are "
-            "lost, run on %s: raftexample recover %s --in-place",
-            s->n_voters - s->n_with_data - s->n_silent, s->n_voters,
-            s->best->name, buf_cstr(&command));
+        advise_recovery(w, s);
     } else if (s->silent != NULL) {
         say(w, s->best ? "leader" : "members",
             "waiting for %s, which may have data: %s%s%s", s->silent->name,
@@ -497,7 +504,6 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
             "restore a backup, or delete them for an empty cluster%s%s",
             s->used->name, gap, own);
     }
-    buf_release(&command);
 }
 
 /* Answer `recover --in-place` when all nodes were asked after the request. */
@@ -734,6 +740,8 @@ struct waiting *waiting_new(const struct waiting_config *cfg)
     w->cfg = *cfg;
     contacts_init(&w->all, &w->cfg);
     w->self = &w->all.self->r;
+    w->self->path = xstrdup(
+        cfg->path != NULL && seat_report_allows(cfg->path) ? cfg->path : "");
     (void)errmsg_text(&w->problem, 0, "%s has no data", w->all.self->name);
     w->st =
         (struct waiting_status){WAITING_CLOSE, "members", .reason = w->problem};

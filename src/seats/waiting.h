@@ -37,6 +37,7 @@ struct waiting_config {
     uint64_t tick_ms;
     const char *archive;  /* --archive, or NULL */
     struct seat_dir *dir; /* open; has the id and the paths of the node */
+    const char *path;     /* absolute path of `dir`, or NULL if it is unknown */
     struct seat_seam seam;
     /* Call `work` on another thread. If this is NULL, the archive is read at
      * once. Otherwise, waiting_free may not be called. */

@@ -12,7 +12,8 @@ static void try_report(struct bytes in, struct buf out[2])
     if (seat_report_decode(in, &r) < 0) {
         return;
     }
-    ASSERT(strchr(r.url, '\n') == NULL && strchr(r.refusal, '\n') == NULL);
+    ASSERT(strchr(r.url, '\n') == NULL && strchr(r.refusal, '\n') == NULL &&
+           strchr(r.path, '\n') == NULL);
     ASSERT(seat_list_hash(&r.list) != 0);
     seat_report_encode(&r, &out[0]);
     seat_report_release(&r);

@@ -3,6 +3,7 @@ and --if-empty with an archive."""
 
 import functools
 import os
+import shlex
 import shutil
 import subprocess
 import unittest
@@ -104,6 +105,18 @@ class LostDisks(unittest.TestCase):
             self.assertIn("All 3 members are up", run("status", url, "--wait")[1])
             check(c.nodes, "/k")
             self.assertEqual(len(os.listdir(os.path.join(data_of(c[3]), "before-recover"))), 2)
+
+    def test_every_node_prints_the_command_that_works(self):
+        """The survivor's directory is relative, and unlike those of the others."""
+        with Cluster(3, start=False) as c:
+            lose_majority(c)
+            c[1].kill()
+            os.rename(data_of(c[1]), os.path.join(c.dir, "Anna's data"))
+            c[1].spawn(["Anna's data" if word == data_of(c[1]) else word for word in command_of(c[1])], cwd=c.dir)
+            (advice,) = {node.wait_said("s data' --in-place")[0].partition("run on n1: ")[2] for node in c.nodes}
+            status, said = run(*shlex.split(advice)[1:])
+            self.assertEqual(status, 0, said)
+            wait_ready(c.nodes)
 
     def test_archive_is_restored_only_on_request(self):
         """The archive is in a bucket. While that refuses, the nodes found no cluster."""

@@ -1,5 +1,8 @@
 /* The flags of --members, and the phases of the process (seating.h). */
 
+#include <limits.h>
+#include <stdlib.h>
+
 #include "src/base/crc32c.h"
 #include "src/modules/seats/seating.h"
 #include "src/os/vfs.h"
@@ -15,6 +18,7 @@ extern const struct module tls_module, browser_module; /* for the lobby */
 /* These outlast the servers of the process. */
 static struct seating g;
 static struct seat_dir dir;
+static char dir_path[PATH_MAX];
 static uv_timer_t ticks; /* in the loop of the current phase */
 static struct {
     struct server s;
@@ -182,6 +186,7 @@ static int open_process(const struct options *o, const struct logger *lg,
         .tick_ms = o->tick_ms,
         .archive = o->archive,
         .dir = &dir,
+        .path = realpath(o->data_dir, dir_path),
         .seam = {.ctx = &g, .call = calls_begin},
         .run_aside = run_aside,
         .lg = lg,

@@ -131,7 +131,7 @@ TEST(test_report_cannot_forge_log_lines)
     char text[] = "a\nb";
     struct seat seat = {.name = text};
     const struct seat_report cases[] = {
-        {.url = text}, {.refusal = text}, {.list = {&seat, 1}}};
+        {.url = text}, {.refusal = text}, {.path = text}, {.list = {&seat, 1}}};
     struct seat_report back;
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

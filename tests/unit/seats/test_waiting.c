@@ -726,13 +726,34 @@ TEST(test_leader_at_our_own_url_is_reported)
 
 TEST(test_lost_majority_prints_the_command)
 {
+    static char path[] = "/disk 1";
+
+    cfg.path = "/disk 2";
     set_running(1, 0);
     set_empty(3);
     start();
     expect_waiting("recover",
                    "2 of 3 voters have no data. Check their volumes. "
                    "If they are lost, run on db1: raftexample "
-                   "recover d --in-place");
+                   "recover DIR --in-place");
+    others[1].path = path;
+    expect_waiting("recover", "run on db1: raftexample recover '/disk 1' --in");
+}
+
+/* Otherwise, the others would reject all reports of this node. */
+TEST(test_path_with_a_line_break_is_not_reported)
+{
+    struct seat_report r;
+    struct buf b;
+
+    cfg.path = "/two\nlines";
+    start();
+    buf_init(&b, BUF_UNLIMITED);
+    waiting_get(w, &b);
+    assert_int_equal(seat_report_decode(buf_bytes(&b), &r), 0);
+    assert_string_equal(r.path, "");
+    seat_report_release(&r);
+    buf_release(&b);
 }
 
 /* Act as `recover --in-place`. Expect a refusal with `text`, or with NULL that
