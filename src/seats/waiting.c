@@ -456,16 +456,20 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
     }
 }
 
+/* Begin with what is wrong with the own files, because mending that may save
+ * writes. Its length is limited, to leave room for the command. */
 static void advise_recovery(struct waiting *w, const struct survey *s)
 {
+    bool has_files = w->self->state == SEAT_UNUSABLE;
     const char *path = s->best->r.path;
     struct buf word;
 
     buf_init(&word, BUF_UNLIMITED);
     text_put_shell_word(&word, path[0] != '\0' ? path : "DIR");
     say(w, "recover",
-        "%zu of %zu voters have no data. Check their volumes. If they are "
-        "lost, run on %s: raftexample recover %s --in-place",
+        "%.200s%s%zu of %zu voters have no data. Check their volumes. If they "
+        "are lost, run on %s: raftexample recover %s --in-place",
+        has_files ? w->problem.text : "", has_files ? "; " : "",
         s->n_voters - s->n_with_data - s->n_silent, s->n_voters, s->best->name,
         buf_cstr(&word));
     buf_release(&word);
