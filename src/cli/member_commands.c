@@ -18,7 +18,6 @@
 #include "src/base/text.h"
 #include "src/cli/key_text.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/json_field.h"
 #include "src/client/survey.h"
 
 #define POLL_MS  300
@@ -98,8 +97,7 @@ static int print_list(const struct command_line *c,
     struct survey s;
     struct buf b;
     int rc = survey_take(&c->to, SURVEY_MS, &s, NULL);
-    bool has_seats =
-        rc == 0 && json_field(buf_bytes(&s.own->json), "seat").len > 0;
+    bool has_seats = rc == 0 && s.own->has_seat;
 
     buf_init(&b, BUF_UNLIMITED);
     if (!c->json) {

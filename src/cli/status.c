@@ -31,7 +31,7 @@ static void summarize(struct report *r)
     const struct survey_member *ill = NULL;
     size_t n_ill = 0;
     int n_live = 0;
-    char who[80];
+    char who[LABEL_SIZE + 80];
     char spare[32] = "one fails";
 
     for (size_t i = 0; i < s->n_members; i++) {
@@ -46,10 +46,10 @@ static void summarize(struct report *r)
                                                     : NULL;
     if (s->leader == NULL && n_live <= s->n_voters / 2) {
         (void)errmsg_text(&r->summary, 0,
-                          "No majority: member %" PRI_MEMBER
-                          " reaches %d of %d "
-                          "voters. Nothing can be written until %d answer.",
-                          s->own->id, n_live, s->n_voters, s->n_voters / 2 + 1);
+                          "No majority: member %s reaches %d of %d voters. "
+                          "Nothing can be written until %d answer.",
+                          s->own->label, n_live, s->n_voters,
+                          s->n_voters / 2 + 1);
         return;
     }
     if (s->leader == NULL) {
@@ -58,11 +58,15 @@ static void summarize(struct report *r)
         return;
     }
     if (n_ill == 1) {
-        (void)snprintf(who, sizeof(who), "Member %" PRI_MEMBER " is %s.",
-                       ill->listed.id, survey_state_name(ill->state));
-        for (char *dash; (dash = strchr(who, '-')) != NULL;) {
+        char state[16];
+
+        (void)snprintf(state, sizeof(state), "%s",
+                       survey_state_name(ill->state));
+        for (char *dash; (dash = strchr(state, '-')) != NULL;) {
             *dash = ' ';
         }
+        (void)snprintf(who, sizeof(who), "Member %s is %s.", ill->listed.label,
+                       state);
     } else if (n_ill > 1) {
         (void)snprintf(who, sizeof(who), "%zu of %zu members are not up.",
                        n_ill, s->n_members);
@@ -89,10 +93,10 @@ static void summarize(struct report *r)
                                                    : spare);
 }
 
-static void warn_of(struct report *r, uint64_t id, const char *what,
-                    const char *why)
+static void warn_of(struct report *r, const struct survey_member *m,
+                    const char *what, const char *why)
 {
-    (void)buf_printf(&r->warnings, "member %" PRI_MEMBER " %s%s\n", id, what,
+    (void)buf_printf(&r->warnings, "member %s %s%s\n", m->listed.label, what,
                      why);
 }
 
@@ -103,29 +107,28 @@ static void check_member(struct report *r, const struct survey_member *m)
     double ahead = here != NULL ? here->clock_ahead_s : 0;
 
     if (!st->is_healthy) {
-        warn_of(r, st->id, "is not healthy: ", st->reason);
+        warn_of(r, m, "is not healthy: ", st->reason);
     }
     if (st->is_full) {
         r->fault = "the store is full";
-        warn_of(r, st->id, "has no room for more keys: ",
+        warn_of(r, m, "has no room for more keys: ",
                 "delete some keys, or raise --max-data");
     }
     if (m->listed.is_too_small) {
-        warn_of(r, st->id, "has too little memory for the data", "");
+        warn_of(r, m, "has too little memory for the data", "");
     }
     if (st->archive_fault[0] != '\0') {
-        warn_of(r, st->id, "has an incomplete archive: ", st->archive_fault);
+        warn_of(r, m, "has an incomplete archive: ", st->archive_fault);
     }
     if (r->s.leader != NULL && strcmp(st->version, r->s.leader->version) != 0) {
-        warn_of(r, st->id, "runs another version than the leader", "");
+        warn_of(r, m, "runs another version than the leader", "");
     }
     if (ahead > 1 || ahead < -1) {
-        (void)buf_printf(
-            &r->warnings,
-            "the clock of member %" PRI_MEMBER " is %.0f s %s that of "
-            "member %" PRI_MEMBER ": changes may get a wrong time\n",
-            st->id, ahead > 0 ? ahead : -ahead,
-            ahead > 0 ? "ahead of" : "behind", r->s.own->id);
+        (void)buf_printf(&r->warnings,
+                         "the clock of member %s is %.0f s %s that of "
+                         "member %s: changes may get a wrong time\n",
+                         m->listed.label, ahead > 0 ? ahead : -ahead,
+                         ahead > 0 ? "ahead of" : "behind", r->s.own->label);
     }
 }
 
@@ -186,7 +189,7 @@ static int make_report(const struct command_line *c, struct report *r,
             check_member(r, m);
         }
         if (m->waits_for.text[0] != '\0') {
-            warn_of(r, m->listed.id, "says: ", m->waits_for.text);
+            warn_of(r, m, "says: ", m->waits_for.text);
         }
     }
     if (r->s.leader != NULL) {
@@ -226,18 +229,17 @@ static void put_table(struct buf *b, const struct report *r)
     static const char row[] = "%-*s  %-7s  %s%-11s%s  %-7s  %-8s  %-15s  %s\n";
     bool has_color = terminal_has_color();
     const struct survey *s = &r->s;
-    int width = 2;
-    char id[24];
+    const char *title = s->own->has_seat ? "NAME" : "ID";
+    int width = (int)strlen(title);
     char lag[24];
 
     for (size_t i = 0; i < s->n_members; i++) {
-        int n =
-            snprintf(id, sizeof(id), "%" PRI_MEMBER, s->members[i].listed.id);
+        int n = (int)strlen(s->members[i].listed.label);
 
         width = n > width ? n : width;
     }
     (void)buf_printf(b, "%s\n\n", r->summary.text);
-    (void)buf_printf(b, row, width, "ID", "ROLE", "", "STATE", "", "LAG",
+    (void)buf_printf(b, row, width, title, "ROLE", "", "STATE", "", "LAG",
                      "VERSION", "SAFE TO RESTART", "PEER URL");
     for (size_t i = 0; i < s->n_members; i++) {
         const struct survey_member *m = &s->members[i];
@@ -245,9 +247,8 @@ static void put_table(struct buf *b, const struct report *r)
                             : m->status != NULL   ? "\033[33m"
                                                   : "\033[31m";
 
-        (void)snprintf(id, sizeof(id), "%" PRI_MEMBER, m->listed.id);
-        (void)buf_printf(b, row, width, id, m->role, has_color ? color : "",
-                         survey_state_name(m->state),
+        (void)buf_printf(b, row, width, m->listed.label, m->role,
+                         has_color ? color : "", survey_state_name(m->state),
                          has_color ? "\033[0m" : "", print_lag(s, m, "-", lag),
                          m->status != NULL ? m->status->version : "-",
                          choose_safety(m, "yes", "no", "unknown"),
@@ -257,8 +258,10 @@ static void put_table(struct buf *b, const struct report *r)
 
 static void put_json(struct buf *b, const struct report *r)
 {
-    (void)buf_printf(b, "{\"ok\":%s,\"summary\":\"%s\",\"members\":[",
-                     r->fault == NULL ? "true" : "false", r->summary.text);
+    (void)buf_printf(
+        b, "{\"ok\":%s,\"summary\":", r->fault == NULL ? "true" : "false");
+    (void)json_put_text(b, r->summary.text);
+    (void)buf_append_str(b, ",\"members\":[");
     for (size_t i = 0; i < r->s.n_members; i++) {
         const struct survey_member *m = &r->s.members[i];
         char lag[24];
@@ -273,8 +276,11 @@ static void put_json(struct buf *b, const struct report *r)
         if (m->status != NULL) {
             (void)buf_append_str(b, ",\"version\":");
             (void)json_put_text(b, m->status->version);
+        }
+        if (m->status != NULL || m->listed.is_named) {
             (void)buf_append_str(b, ",\"name\":");
-            (void)json_put_text(b, m->status->name);
+            (void)json_put_text(b, m->status != NULL ? m->status->name
+                                                     : m->listed.label);
         }
         (void)buf_append_str(b, ",\"peer_url\":");
         (void)json_put_text(b, m->listed.url);
@@ -331,9 +337,9 @@ static int check_restart(const struct survey *s, uint64_t id, struct errmsg *em)
     }
     if (s->leader != NULL && m->is_voter && n_voters < 3) {
         return errmsg_text(em, ERR_REFUSED,
-                           "writes stop while member %" PRI_MEMBER " restarts, "
+                           "writes stop while member %s restarts, "
                            "because the cluster has fewer than three voters",
-                           id);
+                           m->listed.label);
     }
     if (s->leader != NULL && !m->listed.is_safe && !m->listed.is_unsafe) {
         return errmsg_text(em, ERR_REFUSED,
@@ -341,8 +347,8 @@ static int check_restart(const struct survey *s, uint64_t id, struct errmsg *em)
                            "report whether a restart is safe");
     }
     return errmsg_text(em, ERR_PENDING,
-                       "member %" PRI_MEMBER " may not be restarted now: %s",
-                       id,
+                       "member %s may not be restarted now: %s",
+                       m->listed.label,
                        s->leader == NULL ? "no leader answers"
                                          : "too few other voters are up");
 }
@@ -389,7 +395,8 @@ int status_run(const struct command_line *c, struct errmsg *em)
     if (r.s.own != NULL && print_report(&r, c->json, &last) < 0 && rc == 0) {
         rc = errmsg_text(em, ERR_REFUSED, "%s", last.text);
     } else if (rc == 0 && id != 0 && !c->json) {
-        (void)printf("\nMember %" PRI_MEMBER " may be restarted now.\n", id);
+        (void)printf("\nMember %s may be restarted now.\n",
+                     survey_find(&r.s, id)->listed.label);
     }
     survey_release(&r.s);
     buf_release(&r.warnings);

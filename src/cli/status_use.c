@@ -62,9 +62,9 @@ static void put_clients(struct buf *b, const struct node_status *st,
     char address[64];
 
     (void)buf_printf(b,
-                     "\nMember %" PRI_MEMBER ": watches %" PRIu64
-                     ", connections %" PRIu64 " of %" PRIu64 ".\n",
-                     st->id, json_field_u64(json, "watches"),
+                     "\nMember %s: watches %" PRIu64 ", connections %" PRIu64
+                     " of %" PRIu64 ".\n",
+                     st->label, json_field_u64(json, "watches"),
                      json_field_u64(json, "connections"),
                      json_field_u64(json, "connection_limit"));
     while (json_field_take_item(&clients, &item)) {

@@ -230,7 +230,7 @@ const struct cli_command cli_commands[] = {
                    "--may-restart, it is 0 if writes continue while that member restarts.",
         .other_names = "info, state",
         .flags = FLAGS(
-            WORD("may-restart", "ID", may_restart, "check whether this member may be restarted now"),
+            WORD("may-restart", "ID", may_restart, "check whether the member with this id or name may restart"),
             SWITCH("wait", wait, "wait until the exit status is 0"),
             DURATION("timeout", timeout_ms, "end --wait after this time, such as 5m (never)", flag_set_duration),
             SWITCH("json", json, "print one JSON object")),

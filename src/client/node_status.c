@@ -12,6 +12,17 @@
 #define READ_TEXT(object, name, out)                                           \
     json_field_shown(object, name, out, sizeof(out))
 
+/* Set the label from the id in `object`, or from its name if `is_named`. */
+static void read_label(struct bytes object, bool is_named, char out[LABEL_SIZE])
+{
+    if (is_named) {
+        json_field_shown(object, "name", out, LABEL_SIZE);
+    } else {
+        (void)snprintf(out, LABEL_SIZE, "%" PRI_MEMBER,
+                       json_field_u64(object, "id"));
+    }
+}
+
 void client_read_members(struct bytes json, struct node_status *out)
 {
     struct bytes item;
@@ -21,11 +32,13 @@ void client_read_members(struct bytes json, struct node_status *out)
     while (out->n_members < MEMBERS_MAX && json_field_take_item(&json, &item)) {
         struct listed_member m = {
             .id = json_field_u64(item, "id"),
+            .is_named = json_field(item, "name").len > 0,
             .is_copy = json_field_is_true(item, "copy"),
             .is_awaited = json_field_is_true(item, "awaited"),
             .is_too_small = json_field_is_true(item, "too_small"),
         };
 
+        read_label(item, m.is_named, m.label);
         READ_TEXT(item, "url", m.url);
         READ_TEXT(item, "role", m.role);
         out->members = xgrow(out->members, &cap, out->n_members + 1, sizeof(m));
@@ -78,6 +91,8 @@ bool client_read_status(struct bytes json, struct node_status *out)
     out->vacant = json_field_u64(json, "vacant");
     out->is_healthy = json_field_is_true(json, "healthy");
     out->is_full = json_field_is_true(json, "full");
+    out->has_seat = json_field(json, "seat").len > 0;
+    read_label(json, out->has_seat, out->label);
     READ_TEXT(json, "name", out->name);
     READ_TEXT(json, "version", out->version);
     READ_TEXT(json, "cluster", out->cluster);

@@ -7,9 +7,15 @@
 
 #include "src/client/http_call.h"
 
+/* A label is what people call a member: its name with --members, where ids
+ * change, and otherwise its id. */
+#define LABEL_SIZE 128
+
 /* A member of the cluster, as the node of a status sees it. */
 struct listed_member {
     uint64_t id;
+    char label[LABEL_SIZE];
+    bool is_named;          /* the label is not its id */
     char url[ADDR_URL_MAX]; /* peer URL */
     char role[16];          /* "voter", "learner" or "leaving" */
     bool is_copy;
@@ -26,6 +32,7 @@ struct listed_member {
 
 struct node_status {
     uint64_t id;
+    char label[LABEL_SIZE];
     char name[128];
     char version[32];
     char cluster[64]; /* id of the cluster; "" if it has none yet */
@@ -34,6 +41,7 @@ struct node_status {
     uint64_t leader; /* 0 if none is known */
     uint64_t commit;
     uint64_t vacant; /* seats of its --members that have no member */
+    bool has_seat;   /* runs with --members */
     bool is_healthy;
     bool is_full;
     char reason[256]; /* why the node is not healthy */

@@ -24,6 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
         ASSERT(!m->may_restart || (s.leader != NULL && s.spare >= 0));
         check_text(m->role);
+        check_text(m->listed.label);
         check_text(m->listed.url);
         check_text(m->waits_for.text);
         if (m->status != NULL) {

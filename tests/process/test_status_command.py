@@ -8,7 +8,7 @@ import unittest
 
 from cluster import BINARY, PATIENCE, Cluster, Process, wait_for
 from test_key_commands import at_terminal, etcd, run, url_of
-from test_lost_disks import lose_majority
+from test_lost_disks import lose_majority, start, wait_ready
 
 
 def status(*args):
@@ -79,6 +79,20 @@ class Status(unittest.TestCase):
             wait_for(lambda: look() == (["unhealthy", "waiting", "waiting"], 3), "the advice of all three")
             c[3].kill()
             wait_for(lambda: look() == (["unhealthy", "waiting", "down"], 0), "the end of that advice")
+
+    def test_listed_nodes_go_by_their_names(self):
+        """Their ids depend on the order of joining, so member 2 may be n3."""
+        with Cluster(3, start=False) as c:
+            url = url_of(c[1])
+            start(c.nodes)
+            wait_ready(c.nodes)
+            text = run("status", url, "--wait", "--may-restart", "n3").decode()
+            self.assertRegex(text, r"(?m)^NAME  ROLE")
+            self.assertRegex(text, r"(?m)^n3 .* %s$" % c[3].url)
+            self.assertIn("Member n3 may be restarted now.", text)
+            c[3].kill()
+            wait_for(lambda: status(url)[1]["summary"].startswith("Member n3 is down."), "its notice")
+            self.assertEqual(sorted(m["name"] for m in status(url)[2].values()), ["n1", "n2", "n3"])
 
     def test_member_that_has_just_begun_to_hang(self):
         """It is still connected, and the asked member still has its last status."""
