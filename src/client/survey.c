@@ -1,6 +1,6 @@
-/* Polls the page until each member has a fresh status, or is cut off and has
- * had its chance to say why. The states are derived anew from each page, in
- * survey_read. */
+/* Polls the page until each member has a fresh status. A member that is cut off
+ * is awaited only while the page says `asking`. The states are derived anew
+ * from each page, in survey_read. */
 
 #include "src/client/survey.h"
 

@@ -48,7 +48,7 @@ struct seat_report {
     bool is_held;  /* the leader's reason is that the old holder still runs */
 };
 
-/* Return whether a report may contain `text`, which must fit in a log line. */
+/* Return whether `text` is free of control characters, as reports require. */
 bool seat_report_allows(const char *text);
 
 void seat_report_encode(const struct seat_report *r, struct buf *out);

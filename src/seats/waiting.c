@@ -456,8 +456,8 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
     }
 }
 
-/* Begin with what is wrong with the own files, because mending that may save
- * writes. Its length is limited, to leave room for the command. */
+/* If this node's files are unusable, say why first: repairing them may save
+ * writes. That text is cut, to leave room for the command. */
 static void advise_recovery(struct waiting *w, const struct survey *s)
 {
     bool has_files = w->self->state == SEAT_UNUSABLE;

@@ -71,6 +71,7 @@ class Status(unittest.TestCase):
             def look():
                 code, report, members = status(url_of(c[1]))
                 self.assertEqual(code, 1)
+                self.assertFalse(any(m["safe_to_restart"] for m in members.values()))
                 states = {m["peer_url"]: m["state"] for m in members.values()}
                 return ([states[node.url] for node in c.nodes],
                         sum("says: 2 of 3 voters have no data" in line for line in report["warnings"]))
