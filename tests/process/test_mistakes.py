@@ -10,7 +10,7 @@ import unittest
 import clock
 from clock import TimedCluster
 from cluster import Cluster, wait_for
-from test_commands import command
+from test_commands import client_url, command
 
 prepare = clock.prepare
 
@@ -83,6 +83,28 @@ class Mistakes(unittest.TestCase):
             error = c[3].said(" error ")[-1]
             for word in ("is a voter of this cluster", "member replace"):
                 self.assertIn(word, error)
+
+    def test_wrong_directory_is_named_before_a_replacement(self):
+        """The running members would only tell that the data is missing."""
+        with Cluster(3) as c:
+            self.assertEqual(c[1].put("/k", "v").status, 204)
+            c[3].stop()
+            member = ("--id", 3, "--cluster", ",".join(n.url for n in c.nodes), "--port", c[3].port)
+            swapped = os.path.join(c.dir, "swapped")
+            shutil.copytree(c[3].wal_dir, os.path.join(swapped, "raftexample-2"))
+            for join in ((), ("--join",)):
+                for folder, cause in ((swapped, "which has the data of member 2"),
+                                      (c.data + "-misspelt", c.data + " has the data of a stopped member"),
+                                      (c[3].wal_dir, "is the log of a member")):
+                    self.assertIn(cause, command(*member, "--data-dir", folder, *join, status=1))
+
+    def test_wrong_directory_adds_no_member(self):
+        with Cluster(3) as c:
+            four = c.add_node(4)
+            said = command("--id", 4, "--cluster", "4=" + four.url, "--port", four.port,
+                           "--data-dir", c[3].wal_dir, "--join", client_url(c[1]), status=1)
+            self.assertIn("is the log of a member", said)
+            self.assertEqual(len(c[1].status()["members"]), 3)
 
     def test_founding_member_comes_with_join(self):
         """A founding member that starts with --join for the first time is accepted,
