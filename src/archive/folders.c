@@ -6,8 +6,6 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
-#define FOLDERS_MAX 2 /* around a file: the cluster, and a folder in it */
-
 #define OLD_FILE_MAX ((size_t)65536) /* size of about.json and times.json */
 
 char *histories_path(const struct histories *all, const char *name)
@@ -142,24 +140,6 @@ static void end_folder(struct histories *all, size_t first_file)
 
 /* --- listing an archive --- */
 
-static size_t count_folders(const char *name)
-{
-    size_t n = 0;
-
-    for (; *name != '\0'; name++) {
-        n += *name == '/';
-    }
-    return n;
-}
-
-static bool is_below(const char *name, const char *top)
-{
-    size_t len = strlen(top);
-
-    return strncmp(name, top, len) == 0 &&
-           (len == 0 || name[len] == '\0' || name[len] == '/');
-}
-
 /* Add the files of one form in the entries [first, end), which are those of one
  * folder. */
 static void add_folder(struct histories *all, size_t first, size_t end,
@@ -175,7 +155,7 @@ static void add_folder(struct histories *all, size_t first, size_t end,
         if (archive_file_parse(entries[i].name, &file.f) &&
             file.f.is_old == is_old) {
             file.f.size = entries[i].size;
-            file.is_named = is_below(file.f.name, named);
+            file.is_named = archive_is_below(file.f.name, named);
             folder.is_named |= file.is_named;
             all->files[all->n_files++] = file;
         }
@@ -206,8 +186,9 @@ static void note_forbidden(struct histories *all, const struct depot_entry *e,
 
     (void)buf_printf(&all->notes, "%s cannot be read: %s\n", path,
                      err_str((int)e->size));
-    if (all->unread == NULL && count_folders(e->name) == 0 &&
-        (is_below(e->name, named) || is_below(named, e->name))) {
+    if (all->unread == NULL && archive_count_folders(e->name) == 0 &&
+        (archive_is_below(e->name, named) ||
+         archive_is_below(named, e->name))) {
         all->unread = xstrdup(path);
     }
     xfree(path);
@@ -236,7 +217,7 @@ static int add_listing(struct histories *all, const char *top,
         if (i + 1 < to->n && are_in_one_folder(name, to->items[i + 1].name)) {
             continue;
         }
-        if (count_folders(name) <= FOLDERS_MAX) {
+        if (archive_count_folders(name) <= ARCHIVE_FOLDERS_MAX) {
             add_folder(all, first, i + 1, true, named);
             add_folder(all, first, i + 1, false, named);
         }
@@ -251,7 +232,7 @@ static bool is_parent_listed(const struct histories *all, size_t i)
     const char *cluster = all->folders[i].head.parent.cluster;
 
     for (size_t k = 0; k < all->n_folders; k++) {
-        if (is_below(all->folders[k].name, cluster) ||
+        if (archive_is_below(all->folders[k].name, cluster) ||
             (k < i &&
              strcmp(all->folders[k].head.parent.cluster, cluster) == 0)) {
             return true;

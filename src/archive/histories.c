@@ -466,6 +466,7 @@ static int find_histories(struct histories *all, struct errmsg *em)
         for (size_t k = 0; k < h->n_files; k++) {
             add_facts(all, h, &h->files[k]);
         }
+        h->has_rest |= histories_unpacked_after(all, h->last->f.to);
         h->dir = path_of_history(all, i);
         h->left_second = h->began;
     }
@@ -525,6 +526,7 @@ int histories_open_folders(struct vfs *fs, const struct s3_system *s3,
 
     out->owns_depot = rc == 0;
     rc = rc < 0 ? rc : histories_list(out, path + at, em);
+    histories_find_strays(out, path + at);
     xfree(top);
     xfree(path);
     return rc;
@@ -559,6 +561,7 @@ void histories_release(struct histories *all)
     }
     depot_close(all->owns_depot ? all->depot : NULL);
     depot_listing_release(&all->listing);
+    archive_files_release(&all->unpacked);
     xfree(all->unread);
     xfree(all->folders);
     xfree(all->files);

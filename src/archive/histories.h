@@ -7,6 +7,7 @@
  * own files, and continues a parent.
  *
  *   folders.c    lists the files, and reads the head of each folder
+ *   strays.c     reports files that were unpacked, or lie too deep
  *   paths.c      proves by checksums which files lead to each end
  *   grouping.c   joins them across gaps, and adds files of the old form
  *   histories.c  finds the times and the parent of each history
@@ -115,6 +116,7 @@ struct histories {
     size_t folders_cap;
     struct history_file *files;
     size_t n_files;
+    struct archive_files unpacked; /* named files that have lost their ".gz" */
     struct archive_history *items;
     size_t n;
     size_t cap;
@@ -207,6 +209,12 @@ size_t history_files_find(const struct history_file *files, size_t n,
 /* Fill all->folders and all->files. `named` is a name in the depot, or "". */
 MUST_CHECK int histories_list(struct histories *all, const char *named,
                               struct errmsg *em);
+
+/* Fill all->unpacked, and add notes about files that are not read. */
+void histories_find_strays(struct histories *all, const char *named);
+
+/* Return whether an unpacked file may have changes after the point `end`. */
+bool histories_unpacked_after(const struct histories *all, struct point end);
 
 /* Sort all->files, and fill all->items with their copies. */
 void histories_group(struct histories *all);

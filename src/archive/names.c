@@ -137,6 +137,24 @@ size_t archive_folder_len(const char *name)
     return slash == NULL ? 0 : (size_t)(slash - name);
 }
 
+size_t archive_count_folders(const char *name)
+{
+    size_t n = 0;
+
+    for (; *name != '\0'; name++) {
+        n += *name == '/';
+    }
+    return n;
+}
+
+bool archive_is_below(const char *name, const char *top)
+{
+    size_t len = strlen(top);
+
+    return strncmp(name, top, len) == 0 &&
+           (len == 0 || name[len] == '\0' || name[len] == '/');
+}
+
 bool archive_file_parse(const char *name, struct archive_file *out)
 {
     const char *slash = strrchr(name, '/');

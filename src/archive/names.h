@@ -19,6 +19,8 @@ struct depot_listing;
  * writes after a restore. */
 #define ARCHIVE_REVISION_MAX (INT64_MAX / 4)
 
+#define ARCHIVE_FOLDERS_MAX 2 /* around a file: CLUSTER and FOLDER */
+
 /* What its name says about a file. Unknown times are 0. */
 struct archive_file {
     const char *name; /* with its folders; borrowed from the listing */
@@ -57,6 +59,10 @@ bool archive_file_parse(const char *name, struct archive_file *out);
 
 /* Return the length of the folders in `name`, without the last "/". */
 size_t archive_folder_len(const char *name);
+size_t archive_count_folders(const char *name);
+
+/* Return whether `name` is `top` or lies in it. All names lie in "". */
+bool archive_is_below(const char *name, const char *top);
 
 /* Return whether `name` is that of a cluster's folder, which is its id. */
 bool archive_is_cluster(struct bytes name);

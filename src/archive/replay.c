@@ -439,6 +439,9 @@ static void end_lines(struct reading *r)
     }
     if (r->lines.damage.text[0] != '\0') {
         (void)buf_printf(&out->notes, "%s\n", r->lines.damage.text);
+        if (!r->is_reached && r->q->cb == NULL) {
+            out->stuck = (struct archive_moment){out->until, out->revision};
+        }
     }
     xfree(out->folder);
     out->folder =

@@ -21,7 +21,7 @@ void spans_release(struct archive_spans *s)
 /* Add the span of the files from the i-th on, up to the next gap. Returns the
  * index of the file after the gap. */
 static size_t add_span(const struct archive_history *h, size_t i,
-                       struct archive_spans *out)
+                       struct archive_moment stuck, struct archive_spans *out)
 {
     struct archive_span span = {.last = h->files[i].f.from.revision};
 
@@ -37,8 +37,14 @@ static size_t add_span(const struct archive_history *h, size_t i,
             span.first = f->to.revision;
             span.from = f->until;
         } else if (!f->is_base) {
-            span.last = max_u64(span.last, f->to.revision);
-            span.to = f->until > span.to ? f->until : span.to;
+            struct archive_moment end = {f->until, f->to.revision};
+
+            if (stuck.revision != 0 && f->from.revision <= stuck.revision &&
+                stuck.revision < end.revision) {
+                end = stuck;
+            }
+            span.last = max_u64(span.last, end.revision);
+            span.to = end.second > span.to ? end.second : span.to;
         }
     }
     if (span.first != 0) {
@@ -51,13 +57,13 @@ static size_t add_span(const struct archive_history *h, size_t i,
 }
 
 void spans_find(const struct histories *all, size_t history,
-                struct archive_spans *out)
+                struct archive_moment stuck, struct archive_spans *out)
 {
     const struct archive_history *h = &all->items[history];
 
     *out = (struct archive_spans){0};
     for (size_t i = 0; i < h->n_files;) {
-        i = add_span(h, i, out);
+        i = add_span(h, i, stuck, out);
     }
 }
 

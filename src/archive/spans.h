@@ -21,9 +21,11 @@ struct archive_spans {
 };
 
 /* Find the time spans that can be restored. Uses only the names of the files,
- * and therefore misses damage. */
+ * and therefore misses damage. If damage has stopped a reader, `stuck` has both
+ * the revision and the time that it reached, and a span ends there. Otherwise
+ * they are 0. */
 void spans_find(const struct histories *all, size_t history,
-                struct archive_spans *out);
+                struct archive_moment stuck, struct archive_spans *out);
 void spans_release(struct archive_spans *s);
 
 /* Append "FROM to TO" for each span of time. */

@@ -69,7 +69,7 @@ int reading_refuse_moment(const struct reading *r, struct errmsg *em)
     struct buf text;
     int rc;
 
-    spans_find(r->all, r->history, &spans);
+    spans_find(r->all, r->history, r->out->stuck, &spans);
     buf_init(&text, BUF_UNLIMITED);
     spans_print(&spans, r->q->zone, &text);
     rc = errmsg_text(em, ERR_NOT_FOUND,

@@ -226,12 +226,6 @@ static int open_backup(const struct restore *r, struct vfs_file **out,
         return download(r, out, em);
     }
     rc = vfs_stat(vfs_posix(), path, &kind);
-    if (rc == 0 && kind == VFS_DIR) {
-        return errmsg_text(em, ERR_INVALID,
-                           "%s is a directory: to create a member from the "
-                           "data of a stopped member, run raftexample recover",
-                           path);
-    }
     if (rc == 0 && kind == VFS_OTHER) {
         return open_pipe(path, r->o->data_dir, out, em);
     }

@@ -187,19 +187,21 @@ static bool print_history(const struct command_line *c, struct histories *all,
 
     buf_init(&b, BUF_UNLIMITED);
     buf_init(&e.problems, BUF_UNLIMITED);
-    spans_find(all, index, &e.spans);
     e.has_last = archive_read(&q, &e.last, &em) == 0;
+    spans_find(all, index, e.last.stuck, &e.spans);
     if (!e.has_last) {
         (void)buf_printf(&e.problems, "%s\n", em.text);
     }
     if (c->verify) {
         histories_verify(all, index, &e.problems);
-        e.is_sound = e.problems.len == 0;
-    } else {
+    }
+    /* The last state may also need a file that is not there to be verified. */
+    if (!c->verify || (e.problems.len == 0 && e.last.is_damaged)) {
         (void)buf_append(&e.problems, e.last.notes.data, e.last.notes.len);
     }
     bool has_problems = e.problems.len > 0;
 
+    e.is_sound = c->verify && !has_problems;
     (c->json ? put_json : put_text)(&b, &e);
     (void)fwrite(b.data, 1, b.len, stdout);
     spans_release(&e.spans);

@@ -80,9 +80,11 @@ static void describe(const struct archive_state *s,
         (void)buf_printf(out, ", the last one at %s",
                          time_text_print_in(later->second, q->zone, time));
     }
-    (void)buf_append_str(out, ". To list them: raftexample changes");
-    text_put_shell_word(out, later->dir);
-    (void)buf_printf(out, " --since %" PRIu64, s->revision);
+    if (!s->is_damaged) {
+        (void)buf_append_str(out, ". To list them: raftexample changes");
+        text_put_shell_word(out, later->dir);
+        (void)buf_printf(out, " --since %" PRIu64, s->revision);
+    }
 }
 
 /* Print the commands that create the other members from the same state. --at
@@ -209,14 +211,21 @@ static int restore(const struct command_line *c, const struct options *o,
 {
     const struct restore r = {
         .from = c->words[0], .o = o, .skips_users = c->without_users};
-    bool is_archive =
-        depot_is_url(r.from)
-            ? !is_object(r.from)
-            : archive_exists(vfs_posix(), r.from) || is_compressed(r.from);
+    enum vfs_kind kind;
+    bool is_dir = vfs_stat(vfs_posix(), r.from, &kind) == 0 && kind == VFS_DIR;
+    bool is_archive = depot_is_url(r.from) ? !is_object(r.from)
+                                           : is_dir || is_compressed(r.from);
+    int rc = c->at != NULL || is_archive
+                 ? restore_archive(c, o, em)
+                 : restore_backup(&r, &command_logger, em);
 
-    return c->at != NULL || is_archive
-               ? restore_archive(c, o, em)
-               : restore_backup(&r, &command_logger, em);
+    if (rc == ERR_NOT_FOUND && is_dir && !archive_exists(vfs_posix(), r.from)) {
+        return errmsg_text(em, rc,
+                           "%s has no archive. If it has the data of a stopped "
+                           "member, run raftexample recover",
+                           r.from);
+    }
+    return rc;
 }
 
 int restore_run(const struct command_line *c, struct errmsg *em)

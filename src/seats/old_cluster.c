@@ -26,6 +26,11 @@ static enum old_cluster_result look(struct old_cluster *o, const char *dir)
         has |= f->is_named && (f->head.urls == NULL ||
                                seat_list_find(o->list, f->head.urls) != NULL);
     }
+    if (rc == 0 && !has && all.unpacked.n > 0) {
+        rc = errmsg_text(&em, ERR_DAMAGED,
+                         "%s was unpacked: run gzip on all such files",
+                         all.unpacked.items[0].name);
+    }
     histories_release(&all);
     if (rc < 0) {
         (void)errmsg_text(&o->why, 0,

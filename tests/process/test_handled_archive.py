@@ -1,0 +1,84 @@
+"""People copy archives, lose parts of them, and look into their files with gunzip. The
+commands then say what is wrong, and promise only what can still be restored."""
+
+import glob
+import json
+import os
+import subprocess
+import unittest
+
+import clock
+from clock import TimedCluster
+from test_archive import replace_data, wait_archived, wait_begun
+from test_commands import command, start_command
+from test_lost_disks import start, wait_ready
+
+prepare = clock.prepare
+
+
+class HandledArchive(unittest.TestCase):
+    def setUp(self):
+        """Archive three revisions, each in a file of its own."""
+        c = self.c = TimedCluster(1, start=False, back_s=3600)
+        self.addCleanup(c.__exit__, None, None, None)
+        self.archive = c.flags["archive"] = os.path.join(c.dir, "archive")
+        c.start()
+        wait_begun(c, self.archive)
+        self.first, self.second, self.last = (wait_archived(c[1]) for _ in range(3))
+        self.assertEqual(c[1].stop(), 0)
+
+    def files(self):
+        """Return the path of each file of changes, with its first and last revision."""
+        for path in glob.glob(os.path.join(self.archive, "*", "*", "changes-*.gz")):
+            parts = os.path.basename(path).split("-")
+            yield path, int(parts[2]), int(parts[4])
+
+    def file_with(self, revision):
+        path, = (path for path, first, last in self.files() if first < revision <= last)
+        return path
+
+    def problems(self):
+        """Return the report of --verify, which must fail."""
+        with start_command("archive", self.archive, "--verify") as proc:
+            said, _ = proc.communicate()
+        self.assertEqual(proc.returncode, 1, said)
+        return said
+
+    def test_a_missing_file(self):
+        os.remove(self.file_with(self.second))
+        self.assertIn("something is missing", self.problems())
+        said = replace_data(self.c, self.archive)
+        self.assertIn("left out: 2 later revisions", said)
+        self.assertNotIn("To list them", said)
+
+    def test_a_damaged_file(self):
+        os.truncate(self.file_with(self.second), 9)
+        span, = json.loads(command("archive", self.archive, "--json"))["spans"]
+        self.assertEqual(span["last_revision"], self.first)
+        command("export", self.archive, "--at", span["to"])
+
+    def test_the_last_files_are_unpacked(self):
+        paths = [path for path, _, last in self.files() if last == self.last]
+        subprocess.run(["gunzip", *paths], check=True)
+        self.assertIn("all later changes are left out", replace_data(self.c, self.archive))
+        self.assertIn("was unpacked", self.problems())
+
+    def test_an_unpacked_archive_is_not_taken_for_none(self):
+        subprocess.run(["gunzip", "-r", self.archive], check=True)
+        self.assertIn("was unpacked", command("export", self.archive, status=1))
+        node = self.c[1]
+        start([node], archive=self.archive, if_empty="restore")
+        node.wait_said("was unpacked")
+        node.stop()
+        subprocess.run(["gzip", "-r", self.archive], check=True)
+        command("archive", self.archive, "--verify")
+        start([node], archive=self.archive, if_empty="restore")
+        wait_ready([node])
+        self.assertEqual(node.get("/end").status, 200)
+
+    def test_the_folder_above_is_named(self):
+        new = ("--id", 1, "--cluster", self.c[1].url, "--data-dir", os.path.join(self.c.dir, "new"))
+        for name, *flags in (["archive"], ["export"], ["changes"], ["restore", *new]):
+            said = command(name, self.c.dir, *flags, status=1)
+            self.assertEqual(said.count("there is an archive in %s\n" % self.archive), 1, said)
+        self.assertIn("raftexample recover", command("restore", self.c.data, *new, status=1))
