@@ -3,7 +3,7 @@
 #include "src/archive/base.h"
 
 #include "proto/raftpb.h"
-#include "src/archive/gzip.h"
+#include "src/backup/gzip.h"
 #include "src/backup/backup.h"
 #include "src/backup/backup_file.h"
 #include "src/kv/kvstore.h"

@@ -6,7 +6,7 @@
 #define SRC_ARCHIVE_FILE_LINES_H
 
 #include "src/archive/file_head.h"
-#include "src/archive/gzip.h"
+#include "src/backup/gzip.h"
 #include "src/archive/names.h"
 #include "src/archive/record.h"
 

@@ -1,14 +1,17 @@
-/* Loads the whole backup into a store in memory, for new_cluster_write. A pipe
- * or an object in a bucket is first copied to a file. */
+/* Loads the whole backup into a store in memory, for new_cluster_write. A pipe,
+ * an object in a bucket, or the content of a gzip file is first copied to a
+ * file. */
 
 #include "src/backup/restore.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <uv.h>
 
 #include "src/backup/backup.h"
 #include "src/backup/backup_file.h"
 #include "src/backup/etcd_database.h"
+#include "src/backup/gzip.h"
 #include "src/backup/new_cluster.h"
 #include "src/backup/part_file.h"
 #include "src/base/alloc.h"
@@ -115,6 +118,9 @@ static int load(struct vfs_file *file, const struct restore *r,
         rc = backup_file_load(file, &b, out->store, &at, em);
         out->index = at.index;
         out->term = at.term;
+        if (rc == 0 && r->skips_users) {
+            (void)kvstore_load_users(out->store, (struct bytes){0});
+        }
     }
     return rc < 0 ? errmsg_prefix(em, rc, "%s", r->from) : 0;
 }
@@ -233,6 +239,61 @@ static int open_backup(const struct restore *r, struct vfs_file **out,
     return rc < 0 ? errmsg_set(em, rc, "open %s", path) : 0;
 }
 
+/* Copy the content of all gzip streams in `from`. Like gunzip, ignore other
+ * bytes after a stream: the check of the backup finds what is missing. */
+static int copy_unpacked(struct vfs_file *from, struct vfs_file *to)
+{
+    uint8_t *bytes = xmalloc(COPY_BYTES);
+    struct gzip_reader gzip;
+    int64_t n = 1;
+    bool is_between = false;
+    int rc = 0;
+
+    gzip_reader_init(&gzip, from);
+    for (uint64_t at = 0; rc == 0; at += n > 0 ? (uint64_t)n : 0) {
+        is_between = n == 0;
+        n = gzip_read(&gzip, bytes, COPY_BYTES);
+        rc = n <= 0 ? (int)n : vfs_pwrite(to, bytes, (size_t)n, at);
+    }
+    gzip_reader_release(&gzip);
+    xfree(bytes);
+    return rc == ERR_EOF || (rc == ERR_DAMAGED && is_between) ? 0 : rc;
+}
+
+/* If *file is a gzip file, replace it by a temporary one with its content. */
+static int unpack(const struct restore *r, struct vfs_file **file,
+                  struct errmsg *em)
+{
+    struct vfs_file *plain;
+    char head[sizeof(GZIP_MAGIC)] = "";
+
+    if (vfs_pread(*file, head, sizeof(head) - 1, 0) < 0 ||
+        strcmp(head, GZIP_MAGIC) != 0) {
+        return 0;
+    }
+    int rc = open_scratch(r->o->data_dir, &plain, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    rc = copy_unpacked(*file, plain);
+    (void)vfs_close(*file);
+    *file = plain;
+    return rc < 0 ? errmsg_set(em, rc, "unpack %s", r->from) : 0;
+}
+
+static void report(struct new_cluster c, const struct options *o)
+{
+    char *moment = xasprintf("as of entry %" PRIu64 " of the old log\n"
+                             "the age of this state is unknown\n"
+                             "all later changes are left out",
+                             c.index);
+
+    c.moment = moment;
+    new_cluster_report(&c, o);
+    xfree(moment);
+}
+
 int restore_backup(const struct restore *r, const struct logger *lg,
                    struct errmsg *em)
 {
@@ -246,7 +307,8 @@ int restore_backup(const struct restore *r, const struct logger *lg,
         return rc;
     }
     c.store = kvstore_new(0);
-    rc = load(file, r, lg, &c, em);
+    rc = unpack(r, &file, em);
+    rc = rc < 0 ? rc : load(file, r, lg, &c, em);
     if (r->origin != NULL) {
         c.origin = r->origin;
         c.index = r->at.index;
@@ -256,13 +318,13 @@ int restore_backup(const struct restore *r, const struct logger *lg,
         backup_file_origin(file, r->from, &origin, NULL) == 0) {
         new_cluster_set_parent(&c, &origin.cluster);
     }
+    (void)vfs_close(file); /* a copy makes room for the member */
     if (rc == 0) {
         rc = new_cluster_write(&c, r->o, lg, em);
     }
     if (rc == 0 && !r->is_start) {
-        new_cluster_report(&c, r->o);
+        report(c, r->o);
     }
     kvstore_free(c.store);
-    (void)vfs_close(file);
     return rc;
 }

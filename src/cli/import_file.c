@@ -5,6 +5,7 @@
 
 #include <inttypes.h>
 
+#include "src/backup/backup_file.h"
 #include "src/base/text.h"
 #include "src/cli/change_text.h"
 
@@ -187,11 +188,16 @@ int import_file_read(struct bytes text, import_key_cb *cb, void *ctx,
 {
     struct reading g = {
         .text = text, .cb = cb, .ctx = ctx, .notes = notes, .em = em};
+    const char *packer = backup_file_packer(text);
     int rc;
 
     *notes = (struct import_notes){0};
     if (text.len == 0) {
         return 0;
+    }
+    if (packer != NULL) {
+        return refuse(&g, text.data,
+                      "unpack this file first: it is packed with ", packer);
     }
     if (text_starts_with(text, BYTE_ORDER_MARK)) {
         text = (struct bytes){text.data + 3, text.len - 3};

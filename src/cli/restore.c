@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 
-#include "src/archive/base.h"
 #include "src/backup/new_cluster.h"
 #include "src/backup/restore.h"
 #include "src/base/alloc.h"
@@ -12,23 +11,6 @@
 #include "src/cli/commands.h"
 #include "src/kv/users.h"
 #include "src/os/vfs.h"
-
-/* Return whether a file is compressed. Returns false for pipes, which cannot be
- * read twice. */
-static bool is_compressed(const char *path)
-{
-    uint8_t head[2] = {0};
-    struct vfs_file *file;
-    enum vfs_kind kind;
-
-    if (vfs_stat(vfs_posix(), path, &kind) < 0 || kind != VFS_FILE ||
-        vfs_open(vfs_posix(), path, VFS_READ, &file) < 0) {
-        return false;
-    }
-    int64_t n = vfs_pread(file, head, sizeof(head), 0);
-    (void)vfs_close(file);
-    return n == 2 && head[0] == 0x1f && head[1] == 0x8b;
-}
 
 /* --- creating a member from an archive --- */
 
@@ -68,7 +50,7 @@ static void describe(const struct archive_state *s,
         (void)buf_append_str(out, " ago");
     }
     if (later->n_revisions == 0) {
-        (void)buf_append_str(out, s->dir == NULL || s->is_damaged
+        (void)buf_append_str(out, s->is_damaged
                                       ? "\nall later changes are left out"
                                       : "\nthe archive has no newer changes: "
                                         "any writes after this time are lost");
@@ -129,12 +111,10 @@ static int write_member(const struct archive_state *s,
     }
     describe(s, q, typed, &moment);
     c.moment = buf_cstr(&moment);
-    if (s->dir != NULL) {
-        memcpy(c.parent.cluster, s->cluster, sizeof(c.parent.cluster));
-        c.parent.sum = typed->without_users ? 0 : s->sum;
-        propose(s, &q->at, typed, o, &next);
-        c.next = buf_cstr(&next);
-    }
+    memcpy(c.parent.cluster, s->cluster, sizeof(c.parent.cluster));
+    c.parent.sum = typed->without_users ? 0 : s->sum;
+    propose(s, &q->at, typed, o, &next);
+    c.next = buf_cstr(&next);
     rc = new_cluster_write(&c, o, &command_logger, em);
     if (rc == 0) {
         new_cluster_report(&c, o);
@@ -144,37 +124,15 @@ static int write_member(const struct archive_state *s,
     return rc;
 }
 
-/* Read a single base of an archive, without the changes after it. */
-static int read_base(const char *path, struct archive_state *out,
-                     struct errmsg *em)
-{
-    struct vfs_file *file;
-    int rc = vfs_open(vfs_posix(), path, VFS_READ, &file);
-
-    if (rc < 0) {
-        return errmsg_set(em, rc, "open %s", path);
-    }
-    out->store = kvstore_new(0);
-    rc = base_load(file, path, out->store, em);
-    (void)vfs_close(file);
-    out->revision = kvstore_revision(out->store);
-    return rc;
-}
-
 static int restore_archive(const struct command_line *c,
                            const struct options *o, struct errmsg *em)
 {
     struct archive_query q = archive_moment_query(c);
     struct archive_state state = {0};
-    struct archive_file f; /* a file of changes selects its history */
     int rc = new_cluster_check(o, em);
 
     if (rc == 0) {
-        rc = is_compressed(q.dir) &&
-                     (!archive_file_parse(q.dir, &f) || f.is_base)
-                 ? read_base(q.dir, &state, em)
-                 : archive_moment_report(c, &state,
-                                         archive_read(&q, &state, em), em);
+        rc = archive_moment_report(c, &state, archive_read(&q, &state, em), em);
     }
     if (rc == 0) {
         rc = write_member(&state, &q, c, o, em);
@@ -212,17 +170,28 @@ static int restore(const struct command_line *c, const struct options *o,
     const struct restore r = {
         .from = c->words[0], .o = o, .skips_users = c->without_users};
     enum vfs_kind kind;
+    struct archive_file f; /* a file of changes selects its history */
     bool is_dir = vfs_stat(vfs_posix(), r.from, &kind) == 0 && kind == VFS_DIR;
-    bool is_archive = depot_is_url(r.from) ? !is_object(r.from)
-                                           : is_dir || is_compressed(r.from);
-    int rc = c->at != NULL || is_archive
-                 ? restore_archive(c, o, em)
-                 : restore_backup(&r, &command_logger, em);
+    bool is_archive =
+        is_dir || (depot_is_url(r.from) && !is_object(r.from)) ||
+        (archive_file_parse(r.from, &f) && (!f.is_base || c->at != NULL));
+
+    if (!is_archive) {
+        return c->at == NULL
+                   ? restore_backup(&r, &command_logger, em)
+                   : errmsg_text(
+                         em, ERR_INVALID,
+                         "%s has no archive, which --at needs: a backup has "
+                         "only one state",
+                         r.from);
+    }
+    int rc = restore_archive(c, o, em);
 
     if (rc == ERR_NOT_FOUND && is_dir && !archive_exists(vfs_posix(), r.from)) {
         return errmsg_text(em, rc,
-                           "%s has no archive. If it has the data of a stopped "
-                           "member, run raftexample recover",
+                           "%s has no archive. If it has backups, name one. If "
+                           "it has the data of a stopped member, run "
+                           "raftexample recover",
                            r.from);
     }
     return rc;

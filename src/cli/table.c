@@ -174,7 +174,7 @@ const struct cli_command cli_commands[] = {
         .arguments = "FILE|ARCHIVE|- --id N --cluster ID=URL,...",
         .summary = "create a member of a new cluster from a backup or archive",
         .example = "backup.db --id 1 --cluster 1=http://127.0.0.1:9021",
-        .details = "FILE is a backup of raftexample or etcd.\n" ABOUT_ARCHIVE "\n" ABOUT_NEW_MEMBER,
+        .details = "FILE is a backup of raftexample or etcd, which gzip may have packed.\n" ABOUT_ARCHIVE "\n" ABOUT_NEW_MEMBER,
         .flags = FLAGS(
             MOMENT("at", at, "restore the archive to this moment (the latest state)"),
             SWITCH("without-users", without_users, "leave out etcd's users: all clients can then use all keys")),

@@ -1,7 +1,11 @@
 """Store backups in difficult places: a directory for several clusters, after a wrong
 clock, shares with fewer functions than a disk, pipes, and full disks."""
 
+import bz2
 import errno
+import gzip
+import json
+import lzma
 import os
 import re
 import shutil
@@ -11,7 +15,7 @@ import unittest
 import test_disk
 from clock import TimedCluster
 from cluster import BINARY, PATIENCE, Cluster, free_port, wait_for
-from test_commands import client_url, command, finish, make_members, start_command
+from test_commands import ALONE, client_url, command, finish, make_members, start_command
 from test_disk import WithShim
 
 prepare = test_disk.prepare
@@ -240,6 +244,53 @@ class Backups(WithShim):
                 cat.stdin.close()
                 self.assertEqual(self.restored(fifo), self.n_written)
             os.unlink(fifo)
+
+    def new_backup(self):
+        with open(os.path.join(self.dir, self.back_up()), "rb") as f:
+            return f.read()
+
+    def file_of(self, content):
+        with open(os.path.join(self.c.dir, "file"), "wb") as f:
+            f.write(content)
+            return f.name
+
+    def refusal(self, *args):
+        new = os.path.join(self.c.dir, "new")
+        said = command("restore", *args, *ALONE, "--data-dir", new, status=1)
+        self.assertFalse(os.path.exists(new))
+        return said
+
+    def test_gzip(self):
+        plain = self.new_backup()
+        for packed in (gzip.compress(plain), gzip.compress(plain[:600]) + gzip.compress(plain[600:])):
+            self.assertEqual(self.restored(self.file_of(packed)), 1)
+            self.assertEqual(self.restored("-", input=packed + bytes(512)), 1)
+            self.assertIn("unpack ", self.refusal(self.file_of(packed[:-1])))
+
+    def test_other_packers_are_named(self):
+        def check(path, packer):
+            self.assertIn("packed with " + packer, self.refusal(path))
+            self.assertIn("packed with ", command("import", self.url, path, status=1))
+
+        plain = self.new_backup()
+        check(self.file_of(bz2.compress(plain)), "bzip2")
+        check(self.file_of(lzma.compress(plain)), "xz")
+        for form, packer in (("zip", "zip"), ("tar", "tar"), ("gztar", "tar")):
+            check(shutil.make_archive(self.dir, form, self.dir), packer)
+        command("import", self.url, self.file_of(b'{"key":"/k","value":"'.ljust(256) + b'mustard"}'))
+
+    def test_a_backup_has_no_other_moment(self):
+        plain = self.new_backup()
+        for content in (gzip.compress(plain), plain):
+            self.assertIn("only one state", self.refusal(self.file_of(content), "--at", 1))
+
+    def test_without_users(self):
+        self.write()
+        for call, body in (("user/add", {"name": "root", "password": "x"}),
+                           ("user/grant", {"user": "root", "role": "root"}), ("enable", {})):
+            self.assertEqual(self.c[1].http("POST", "/v3/auth/" + call, json.dumps(body)).status, 200)
+        path = saved(command("backup", self.url, self.dir, env={"RAFTEXAMPLE_USER": "root:x"}))
+        self.assertEqual(self.restored(path, "--without-users"), 1)
 
     def test_wrong_use(self):
         command("backup", self.url, os.path.join(self.dir, "file"), "--keep", 2, status=2)

@@ -9,7 +9,7 @@ import unittest
 
 import clock
 from clock import TimedCluster
-from test_archive import replace_data, wait_archived, wait_begun
+from test_archive import bases_in, replace_data, wait_archived, wait_begun
 from test_commands import command, start_command
 from test_lost_disks import start, wait_ready
 
@@ -75,6 +75,13 @@ class HandledArchive(unittest.TestCase):
         start([node], archive=self.archive, if_empty="restore")
         wait_ready([node])
         self.assertEqual(node.get("/end").status, 200)
+
+    def test_a_base_is_named(self):
+        base, = bases_in(self.archive)
+        self.assertIn("revision %d," % self.second, replace_data(self.c, base, "--at", self.second))
+        self.assertIn("all later changes are left out", replace_data(self.c, base))
+        self.c.start()
+        self.assertEqual(self.c[1].get("/end").status, 404)
 
     def test_the_folder_above_is_named(self):
         new = ("--id", 1, "--cluster", self.c[1].url, "--data-dir", os.path.join(self.c.dir, "new"))

@@ -175,6 +175,8 @@ class Backups(unittest.TestCase):
                 held = leases(server)
                 path = os.path.join(c.dir, "backup")
                 ctl(server, "snapshot", "save", path)
+            subprocess.run(["gzip", path], check=True)
+            path += ".gz"
             # The database file of a member that has stopped can be restored, too.
             for cluster, file in ((c, path), (other, server.data + "/member/snap/db")):
                 status, said = restore_here(cluster, file)

@@ -1,6 +1,6 @@
 /* A writer, a reader, and a view that seeks back by starting over. */
 
-#include "src/archive/gzip.h"
+#include "src/backup/gzip.h"
 
 #include "src/base/alloc.h"
 #include "src/os/vfs.h"

@@ -1,7 +1,7 @@
 /* Goal: the reader returns each part as it was written, and detects damage.
  * Method: random contents on a disk in memory. */
 
-#include "src/archive/gzip.h"
+#include "src/backup/gzip.h"
 
 #include <errno.h>
 

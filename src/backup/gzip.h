@@ -3,12 +3,14 @@
  * A file may consist of several gzip streams, called parts, each with its own
  * checksum. A stream remains readable if later ones are damaged. */
 
-#ifndef SRC_ARCHIVE_GZIP_H
-#define SRC_ARCHIVE_GZIP_H
+#ifndef SRC_BACKUP_GZIP_H
+#define SRC_BACKUP_GZIP_H
 
 #include <zlib.h>
 
 #include "src/base/buf.h"
+
+#define GZIP_MAGIC "\x1f\x8b" /* first bytes of a stream */
 
 struct vfs_file;
 
@@ -78,4 +80,4 @@ MUST_CHECK int gzip_read_part(struct gzip_reader *r, struct buf *b);
  * fast. vfs_close does not close `file`. */
 struct vfs_file *gzip_view(struct vfs_file *file, uint64_t size);
 
-#endif /* SRC_ARCHIVE_GZIP_H */
+#endif /* SRC_BACKUP_GZIP_H */
