@@ -176,14 +176,14 @@ static int restore(const struct command_line *c, const struct options *o,
         is_dir || (depot_is_url(r.from) && !is_object(r.from)) ||
         (archive_file_parse(r.from, &f) && (!f.is_base || c->at != NULL));
 
+    if (!is_archive && c->at == NULL) {
+        return restore_backup(&r, &command_logger, em);
+    }
     if (!is_archive) {
-        return c->at == NULL
-                   ? restore_backup(&r, &command_logger, em)
-                   : errmsg_text(
-                         em, ERR_INVALID,
-                         "%s has no archive, which --at needs: a backup has "
-                         "only one state",
-                         r.from);
+        return errmsg_text(em, ERR_INVALID,
+                           "%s is not the directory of an archive, which --at "
+                           "needs: a backup has only one state",
+                           r.from);
     }
     int rc = restore_archive(c, o, em);
 
