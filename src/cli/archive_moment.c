@@ -15,8 +15,9 @@ struct archive_moment archive_moment_of(const char *text)
     struct archive_moment m = {0};
 
     if (text != NULL &&
-        !text_get_u64(text_bytes(text), INT64_MAX, &m.revision)) {
-        (void)time_text_parse(text_bytes(text), (int64_t)time(NULL), &m.second);
+        !text_get_u64(text_bytes(text), INT64_MAX, &m.revision) &&
+        time_text_parse(text_bytes(text), (int64_t)time(NULL), &m.second)) {
+        m.second += m.second == 0; /* 0 would mean the last state */
     }
     return m;
 }

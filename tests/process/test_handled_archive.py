@@ -24,6 +24,7 @@ class HandledArchive(unittest.TestCase):
         self.archive = c.flags["archive"] = os.path.join(c.dir, "archive")
         c.start()
         wait_begun(c, self.archive)
+        c.pass_time(2)  # a span without a whole second has no times
         self.first, self.second, self.last = (wait_archived(c[1]) for _ in range(3))
         self.assertEqual(c[1].stop(), 0)
 
@@ -75,6 +76,11 @@ class HandledArchive(unittest.TestCase):
         start([node], archive=self.archive, if_empty="restore")
         wait_ready([node])
         self.assertEqual(node.get("/end").status, 200)
+
+    def test_the_first_second_of_1970_is_not_the_last_state(self):
+        zero = "1970-01-01T00:00:00Z"
+        self.assertIn("does not have this moment", command("export", self.archive, "--at", zero, status=1))
+        self.assertEqual(command("changes", self.archive, "--since", zero).count("/end"), 3)
 
     def test_a_base_is_named(self):
         base, = bases_in(self.archive)
