@@ -13,6 +13,7 @@ import subprocess
 import unittest
 
 import test_disk
+from bucket import Bucket
 from clock import TimedCluster
 from cluster import BINARY, PATIENCE, Cluster, free_port, wait_for
 from test_commands import ALONE, client_url, command, finish, make_members, start_command
@@ -266,6 +267,9 @@ class Backups(WithShim):
             self.assertEqual(self.restored(self.file_of(packed)), 1)
             self.assertEqual(self.restored("-", input=packed + bytes(512)), 1)
             self.assertIn("unpack ", self.refusal(self.file_of(packed[:-1])))
+        with Bucket() as bucket:
+            bucket.objects["backup.gz"] = packed
+            self.assertEqual(self.restored("s3://b/backup.gz", env={**os.environ, **bucket.env}), 1)
 
     def test_other_packers_are_named(self):
         def check(path, packer):
