@@ -129,11 +129,8 @@ static int restore_archive(const struct command_line *c,
 {
     struct archive_query q = archive_moment_query(c);
     struct archive_state state = {0};
-    int rc = new_cluster_check(o, em);
+    int rc = archive_moment_report(c, &state, archive_read(&q, &state, em), em);
 
-    if (rc == 0) {
-        rc = archive_moment_report(c, &state, archive_read(&q, &state, em), em);
-    }
     if (rc == 0) {
         rc = write_member(&state, &q, c, o, em);
     }
@@ -185,14 +182,20 @@ static int restore(const struct command_line *c, const struct options *o,
                            "needs: a backup has only one state",
                            r.from);
     }
-    int rc = restore_archive(c, o, em);
+    int rc = new_cluster_check(o, em);
 
-    if (rc == ERR_NOT_FOUND && is_dir && !archive_exists(vfs_posix(), r.from)) {
+    if (rc < 0) {
+        return rc;
+    }
+    rc = restore_archive(c, o, em);
+    if (rc < 0 && is_dir && !archive_exists(vfs_posix(), r.from)) {
+        const struct errmsg why = *em;
+
         return errmsg_text(em, rc,
-                           "%s has no archive. If it has backups, name one. If "
+                           "%s. If the directory has backups, name one. If "
                            "it has the data of a stopped member, run "
                            "raftexample recover",
-                           r.from);
+                           why.text);
     }
     return rc;
 }
