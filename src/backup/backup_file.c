@@ -6,7 +6,7 @@
 #include "src/backup/backup.h"
 #include "src/backup/bolt_reader.h"
 #include "src/backup/etcd_database.h"
-#include "src/backup/gzip.h"
+#include "src/backup/packer.h"
 #include "src/backup/progress_bar.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
@@ -38,39 +38,13 @@ static int compute_hash(struct vfs_file *file, uint64_t size,
     return n < 0 ? (int)n : 0;
 }
 
-const char *backup_file_packer(struct bytes head)
-{
-    static const struct {
-        const char *program;
-        size_t offset;
-        const char *magic;
-    } packers[] = {
-        {"gzip", 0, GZIP_MAGIC}, {"bzip2", 0, "BZh"},
-        {"xz", 0, "\3757zXZ"},   {"zstd", 0, "\x28\xb5\x2f\xfd"},
-        {"zip", 0, "PK\3\4"},    {"tar", 257, "ustar"},
-    };
-
-    for (size_t i = 0; i < ARRAY_LEN(packers); i++) {
-        size_t at = packers[i].offset;
-        size_t len = strlen(packers[i].magic);
-
-        /* A text may have "mustard" there, but no 0 byte before it. */
-        if (head.len >= at + len &&
-            memcmp(head.data + at, packers[i].magic, len) == 0 &&
-            (at == 0 || head.data[at - 1] == 0)) {
-            return packers[i].program;
-        }
-    }
-    return NULL;
-}
-
 /* Find the snapshot or database in the file. A checksum follows the database if
  * the file's size is not a multiple of BACKUP_BLOCK. */
 static int find_content(const uint8_t head[BACKUP_BLOCK], uint64_t size,
                         const char *path, struct backup_file *out,
                         struct errmsg *em)
 {
-    const char *packer = backup_file_packer((struct bytes){head, BACKUP_BLOCK});
+    const char *packer = packer_of((struct bytes){head, BACKUP_BLOCK});
     bool is_complete;
 
     *out = (struct backup_file){0};

@@ -19,10 +19,6 @@ struct backup_file {
     uint64_t len;
 };
 
-/* Return the program that has packed a file with these first bytes, such as
- * "zip", or NULL. */
-const char *backup_file_packer(struct bytes head);
-
 /* Check the length and the checksum. Returns ERR_DAMAGED, or an error from
  * reading. The messages contain `path`. */
 MUST_CHECK int backup_file_check(struct vfs_file *file, const char *path,

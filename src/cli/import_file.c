@@ -5,7 +5,7 @@
 
 #include <inttypes.h>
 
-#include "src/backup/backup_file.h"
+#include "src/backup/packer.h"
 #include "src/base/text.h"
 #include "src/cli/change_text.h"
 
@@ -188,7 +188,7 @@ int import_file_read(struct bytes text, import_key_cb *cb, void *ctx,
 {
     struct reading g = {
         .text = text, .cb = cb, .ctx = ctx, .notes = notes, .em = em};
-    const char *packer = backup_file_packer(text);
+    const char *packer = packer_of(text);
     int rc;
 
     *notes = (struct import_notes){0};
