@@ -10,6 +10,7 @@
 #include "src/server/environment.h"
 #include "src/server/threads.h"
 #include "src/server/typo.h"
+#include "src/server/secrets.h"
 
 #define LOOKUP_THREADS 4 /* default size of libuv's thread pool */
 
@@ -117,7 +118,8 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
     rc = rc < 0 ? ERR_USAGE : run_parsed(&line, &em);
     command_line_release(&line);
     if (rc < 0 && em.text[0] != '\0') {
-        (void)fprintf(stderr, "raftexample %s: %s\n", c->name, em.text);
+        (void)fprintf(stderr, "raftexample %s: %s\n", c->name,
+                      rc == ERR_USAGE ? secrets_hide_logins(&em) : em.text);
     }
     if (rc == ERR_USAGE) {
         help_put_command(help, c, false);

@@ -1,0 +1,67 @@
+"""An error about a setting goes to a log, so it must not repeat a secret in that setting.
+The tests take the flags from --help, so they also cover one that is added later."""
+
+import base64
+import os
+import re
+import tempfile
+import unittest
+
+from cluster import free_port, make_certificates
+from test_cli import run
+
+SECRET = "open-sesame"
+PEM = "-----BEGIN PRIVATE KEY-----\n%s\n-----END PRIVATE KEY-----\n" % SECRET
+ENCODED = base64.b64encode(PEM.encode()).decode()
+PASTED = (PEM, PEM.replace("\n", " ").strip(), '"%s"' % PEM.replace("\n", "\\n"), ENCODED)
+URL = "http://root:%s@127.0.0.1:1" % SECRET
+
+
+class MisplacedSecrets(unittest.TestCase):
+    def setUp(self):
+        self.dir = tempfile.TemporaryDirectory(prefix="raftexample-secrets-")
+        self.addCleanup(self.dir.cleanup)
+
+    def refused(self, why, *args, **env):
+        with self.subTest(args=args, env=env):
+            p = run(*args, env=env, cwd=self.dir.name)
+            self.assertIn(p.returncode, (1, 2))
+            self.assertIn(why, p.stderr)
+            self.assertNotIn(SECRET, p.stdout + p.stderr)
+            self.assertNotIn(ENCODED[40:50], p.stdout + p.stderr)
+
+    def refused_by_all(self, kind, value, why):
+        """Give the value to each flag that takes this kind, and to its variable."""
+        flags = re.findall(r"^  --([a-z-]+) \S*%s" % kind, run("--help").stdout, re.M)
+        self.assertTrue(flags)
+        for flag in flags:
+            self.refused(why, "--%s=%s" % (flag, value))
+            self.refused(why, **{"RAFTEXAMPLE_" + flag.upper().replace("-", "_"): value})
+
+    def test_key_in_place_of_its_file(self):
+        why = "the name of the file, not its content"
+        make_certificates(os.path.join(self.dir.name, "certs"))
+        for key in PASTED:
+            self.refused_by_all("FILE", key, why)
+            self.refused(why, "ls", "https://127.0.0.1:1", "--cert=certs/node.pem", "--key", key)
+            self.refused(why, "--auth-token", "jwt,sign-method=ES256,priv-key=" + key)
+            url = "https://127.0.0.1:%d" % free_port()
+            self.refused(why, "etcd", "--cert-file=certs/node.pem", "--listen-client-urls", url,
+                         "--advertise-client-urls", url, ETCD_KEY_FILE=key)
+
+    def test_token_with_stray_text(self):
+        for form, why in (("%s\n", "line break"), ("%s\r", "carriage return"), ('"%s"', "quotes"),
+                          ("%s # db1", "comment")):
+            self.refused_by_all("TOKEN", form % SECRET, why)
+
+    def test_password_in_a_url(self):
+        self.refused_by_all("URL", URL, "URL")
+        for url in (URL, URL.removeprefix("http://"), URL.replace("root:", "me@example:p@")):
+            self.refused("***@127.0.0.1:1", "ls", RAFTEXAMPLE_URL=url)
+        self.refused("http://***@", "etcd", "--listen-client-urls", URL)
+        self.refused("http://***@", "etcd", URL)
+
+    def test_flag_of_another_program(self):
+        self.refused("--password: no such flag", "--password=" + SECRET)
+        self.refused("--user: no such flag", "ls", "127.0.0.1:1", "--user=root:" + SECRET)
+        self.refused("--password: etcd has no such flag", "etcd", "--password=" + SECRET)
