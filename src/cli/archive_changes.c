@@ -100,7 +100,7 @@ int changes_of_archive(const struct command_line *c, struct errmsg *em)
     archive_state_release(&p.state);
     history_printer_release(&p.lines);
     key_prefix_release(&p.prefix);
-    return rc == -EPIPE ? 0 : rc; /* the program that reads stdout has ended */
+    return terminal_allow_closed_pipe(rc);
 }
 
 /* --- export --- */
@@ -139,5 +139,5 @@ int export_of_archive(const struct command_line *c, struct errmsg *em)
     archive_state_release(&p.state);
     buf_release(&p.line);
     key_prefix_release(&p.prefix);
-    return rc == -EPIPE ? 0 : rc;
+    return terminal_allow_closed_pipe(rc);
 }

@@ -283,7 +283,7 @@ static int print_lines(const struct blame *b, const struct line_blame *lines,
     }
     rc = key_text_print(&out, em);
     buf_release(&out);
-    return rc == -EPIPE ? 0 : rc;
+    return terminal_allow_closed_pipe(rc);
 }
 
 static int blame_value(struct blame *b, struct errmsg *em)

@@ -533,5 +533,5 @@ int changes_run(const struct command_line *c, struct errmsg *em)
         rc = follow(c, &period, &p, revision, em);
     }
     history_printer_release(&p);
-    return rc == -EPIPE ? 0 : rc; /* a pager, or head, has closed the pipe */
+    return terminal_allow_closed_pipe(rc);
 }

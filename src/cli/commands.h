@@ -68,6 +68,9 @@ bool terminal_confirm(const char *question);
 /* Return whether stdout is a terminal with colours, and NO_COLOR is not set. */
 bool terminal_has_color(void);
 
+/* Return `rc`, or 0 if it means that a pager, or head, has closed stdout. */
+MUST_CHECK int terminal_allow_closed_pipe(int rc);
+
 /* Parse the flags of the member to create, and call `create` with them. */
 MUST_CHECK int command_create_member(const struct command_line *c,
                                      int (*create)(const struct command_line *c,

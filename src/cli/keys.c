@@ -45,8 +45,7 @@ static int run_job(const struct command_line *c,
     buf_release(&key);
     buf_release(&shown);
     buf_release(&j.out);
-    /* It is no error if a pager, or head, has closed the pipe. */
-    return rc == -EPIPE && ferror(stdout) ? 0 : rc;
+    return terminal_allow_closed_pipe(rc);
 }
 
 /* Refuse an empty key, which usually is a variable that was not set. */

@@ -47,6 +47,12 @@ bool terminal_has_color(void)
            (term == NULL || strcmp(term, "dumb") != 0);
 }
 
+int terminal_allow_closed_pipe(int rc)
+{
+    /* A connection to a member can end with EPIPE, too. */
+    return rc == -EPIPE && ferror(stdout) ? 0 : rc;
+}
+
 /* --- running a command --- */
 
 int command_create_member(const struct command_line *c,

@@ -203,6 +203,5 @@ int watch_run(const struct command_line *c, struct errmsg *em)
     change_line_release(&w.change);
     buf_release(&w.held);
     buf_release(&w.prefix);
-    /* It is no error if a pager, or head, has closed the pipe. */
-    return rc == -EPIPE && ferror(stdout) ? 0 : rc;
+    return terminal_allow_closed_pipe(rc);
 }
