@@ -44,6 +44,10 @@ class Usage(unittest.TestCase):
             ("--nonsense",): "nonsense",
             ("--id", "0"): "id",
             ("--cluster", "http://127.0.0.1:1/x"): "cluster",
+            ("--archive", "s3:bucket/prod"): "s3://BUCKET/PREFIX",  # as for rclone and restic
+            ("--archive", "S3://bucket"): "s3://BUCKET/PREFIX",
+            ("--archive", "gs://bucket"): "s3://BUCKET/PREFIX",
+            ("--archive", "https://127.0.0.1:1/bucket"): "AWS_ENDPOINT_URL",
         }
         for args, word in rows.items():
             with self.subTest(args), tempfile.TemporaryDirectory() as d:
