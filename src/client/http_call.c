@@ -95,7 +95,7 @@ static const char *find_remedy(const char *why)
         const char *reason;
         const char *remedy;
     } known[] = {
-        {"wrong version number",
+        {"does not use TLS",
          "this port does not use TLS: use http:// instead of https://"},
         {"certificate required",
          "the server requires a certificate: set --cert and --key, or the "

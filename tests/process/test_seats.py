@@ -202,6 +202,15 @@ class Healing(unittest.TestCase):
             self.assertIn(node.name, [m["name"] for m in leader.status()["members"]])
             self.assertEqual(node.stop(), 0)
 
+    def test_tls_at_only_one_node(self):
+        with SeatedCluster(2, start=False) as c:
+            secure, plain = c.nodes
+            members = ",".join("%s=https://127.0.0.1:%d" % (n.name, n.peer_port) for n in c.nodes)
+            secure.start(wait=False, members=members, peer_auto_tls=True)
+            plain.start(wait=False)
+            secure.wait_said("the other end does not use TLS")
+            c.wait_reason(plain, "it uses TLS, but this node does not")
+
     def test_with_tls_and_users(self):
         """A wiped member returns without any password."""
         with SeatedCluster(flags={"bcrypt_cost": 4}, certs="certs") as c:

@@ -326,6 +326,20 @@ class Tls(Serving):
                     self.assertIn(node.wait_exit(), (1, 2))
                     node.wait_said(why)
 
+    def test_key_with_a_passphrase_and_chain_in_reverse(self):
+        with Cluster(1, start=False) as c:
+            make_certificates(c.dir)
+            subprocess.run("cat ca.pem node.pem >reverse.pem && "
+                           "openssl pkey -in node.key -aes128 -passout pass:secret -out locked.key",
+                           shell=True, check=True, cwd=c.dir)
+            for cert, key, why in (("node.pem", "locked.key", "needs its passphrase"),
+                                   ("reverse.pem", "node.key", "must come before")):
+                # In a new session, OpenSSL finds no terminal to ask.
+                p = subprocess.run(c[1].command(cert=cert, key=key), cwd=c.dir, text=True, input="",
+                                   capture_output=True, start_new_session=True, timeout=60)
+                self.assertEqual(p.returncode, 1)
+                self.assertIn(why, p.stderr)
+
 
 class OpenPorts(unittest.TestCase):
     def lines(self, **options):

@@ -36,7 +36,10 @@ static void on_end(void *ctx, int rc, const char *why)
 {
     struct call *c = ctx;
 
-    if (rc == 0) {
+    if (rc == 0 &&
+        text_starts_with(buf_bytes(&c->body), "this port speaks HTTPS")) {
+        why = "it uses TLS, but this node does not";
+    } else if (rc == 0) {
         why = c->is_ok ? NULL : "it does not run with --members";
     } else if (text_starts_with(text_bytes(why), "resolve")) {
         why = "its name does not resolve";
