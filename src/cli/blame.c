@@ -75,6 +75,7 @@ static int read_versions(struct blame *b, const char *at, struct errmsg *em)
     struct http_call call = {.method = "GET",
                              .target = "/",
                              .field = "X-Revision",
+                             .success = SUCCESS_LIST,
                              .on_line = take_version,
                              .ctx = b};
     struct http_answer a;

@@ -281,16 +281,6 @@ const char *history_prefix(const struct command_line *c)
     return c->prefix == NULL || strcmp(c->prefix, "/") == 0 ? "" : c->prefix;
 }
 
-/* Refuse a response that is not a list of JSON objects, such as that of a peer
- * port. */
-static int check_list(const char *url, struct bytes begin, struct errmsg *em)
-{
-    return begin.len == 0 || begin.data[0] == '{'
-               ? 0
-               : errmsg_text(em, ERR_REFUSED,
-                             "%s did not send keys; " CLUSTER_OTHER_URL, url);
-}
-
 int history_call(const struct command_line *c, const struct http_call *call,
                  struct http_answer *a, struct errmsg *em)
 {
@@ -299,7 +289,7 @@ int history_call(const struct command_line *c, const struct http_call *call,
     struct buf fields;
     int rc;
 
-    with.check_begin = check_list;
+    with.success = SUCCESS_LIST;
     with.target = "/";
     buf_init(&fields, BUF_UNLIMITED);
     if (prefix[0] == '/') {
@@ -329,6 +319,7 @@ int history_check_prefix(const struct command_line *c, struct errmsg *em)
         .target = "/",
         .fields = "Accept: application/x-ndjson\r\nX-Limit: 1\r\n"
                   "X-Prefix: ?\r\n",
+        .success = SUCCESS_LIST,
     };
     struct http_answer a;
     const char *prefix = history_prefix(c);
@@ -338,10 +329,10 @@ int history_check_prefix(const struct command_line *c, struct errmsg *em)
     if (prefix[0] == '/') {
         return 0;
     }
-    is_ignored = cluster_call(&c->to, &wrong, &a, em) == 0;
-    rc = is_ignored ? check_list(c->to.url, buf_bytes(&a.body), em) : 0;
+    rc = cluster_call(&c->to, &wrong, &a, em);
+    is_ignored = a.status == 200;
     http_answer_release(&a);
-    if (rc < 0) {
+    if (is_ignored && rc < 0) {
         return rc;
     }
     if (is_ignored && prefix[0] != '\0') {

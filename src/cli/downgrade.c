@@ -68,6 +68,7 @@ int check_downgrade(const struct command_line *c, struct errmsg *em)
     struct http_call call = {.method = "GET",
                              .target = "/",
                              .fields = "Accept: application/x-ndjson\r\n",
+                             .success = SUCCESS_LIST,
                              .on_line = check_line,
                              .ctx = &f};
     struct http_answer a;

@@ -234,6 +234,7 @@ static int list_keys(struct job *j, struct errmsg *em)
     const struct http_call call = {
         .method = "GET",
         .fields = has_sizes ? LIST_FIELDS "X-Sizes: true\r\n" : LIST_FIELDS,
+        .success = SUCCESS_LIST,
         .on_line = list_key,
         .ctx = &l};
     struct http_answer a;

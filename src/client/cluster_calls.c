@@ -343,6 +343,7 @@ static int change(const struct endpoint *to, const char *method, uint64_t id,
 {
     char target[48];
     struct http_call c = {.method = method,
+                          .success = SUCCESS_NO_CONTENT,
                           .target = target,
                           .body = body,
                           .fields =

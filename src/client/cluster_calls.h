@@ -20,11 +20,6 @@
 
 struct logger;
 
-/* Advice for the operator if a response is from a peer port. */
-#define CLUSTER_OTHER_URL "use the client URL, not the peer URL"
-#define CLUSTER_NOT_A_MEMBER                                                   \
-    "%s: the response is not from a member of a cluster: " CLUSTER_OTHER_URL
-
 /* Send a request like http_call. A status other than 2xx is an error, with the
  * server's reason. */
 MUST_CHECK int cluster_call(const struct endpoint *to,

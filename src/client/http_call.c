@@ -25,6 +25,7 @@ struct running_call {
     struct http_answer *answer;
     struct errmsg *em;
     int rc;
+    bool is_foreign;            /* the response contradicts c->success */
     struct line_splitter lines; /* for c->on_line */
     uv_loop_t loop;
     uv_prepare_t prepare;
@@ -45,8 +46,13 @@ static void finish_call(struct running_call *r, int rc)
 static void on_response(void *ctx, const struct http_head *head)
 {
     struct running_call *r = ctx;
+    bool is_list = text_starts_with(http_head_field(head, "Content-Type"),
+                                    "application/x-ndjson");
 
     r->answer->status = head->status;
+    r->is_foreign =
+        head->status == 200 && (r->c->success == SUCCESS_NO_CONTENT ||
+                                (r->c->success == SUCCESS_LIST && !is_list));
     if (r->c->field != NULL) {
         struct bytes value = http_head_field(head, r->c->field);
 
@@ -54,13 +60,18 @@ static void on_response(void *ctx, const struct http_head *head)
     }
 }
 
+static int refuse_foreign(const struct running_call *r)
+{
+    return r->is_foreign ? errmsg_text(r->em, ERR_REFUSED, CLUSTER_NOT_A_MEMBER,
+                                       r->to->url)
+                         : 0;
+}
+
 static int take_piece(struct running_call *r, struct bytes piece)
 {
     const struct http_call *c = r->c;
     struct http_answer *a = r->answer;
-    int rc = a->status == 200 && !a->has_body && c->check_begin != NULL
-                 ? c->check_begin(r->to->url, piece, r->em)
-                 : 0;
+    int rc = refuse_foreign(r);
 
     a->has_body |= piece.len > 0;
     if (rc < 0) {
@@ -135,7 +146,7 @@ static void on_end(void *ctx, int rc, const char *why)
     } else if (rc < 0) {
         errmsg_text(r->em, rc, "%s: %s", r->to->url, why);
     }
-    finish_call(r, rc);
+    finish_call(r, rc < 0 ? rc : refuse_foreign(r));
 }
 
 static void on_prepare(uv_prepare_t *h)

@@ -33,6 +33,19 @@ const char *endpoint_path(const char *url);
 MUST_CHECK int endpoint_addr(const struct endpoint *to, struct addr *out,
                              struct errmsg *em);
 
+/* Errors for a response from a peer port, or from another program. */
+#define CLUSTER_OTHER_URL "use the client URL, not the peer URL"
+#define CLUSTER_NOT_A_MEMBER                                                   \
+    "%s: the response is not from a member of a cluster: " CLUSTER_OTHER_URL
+
+/* How a member answers a request that succeeds. Other programs may answer 200
+ * to everything, which must not pass for a write or for an empty list. */
+enum http_success {
+    SUCCESS_ANY,        /* the caller checks the body */
+    SUCCESS_NO_CONTENT, /* never with 200 */
+    SUCCESS_LIST,       /* with the type application/x-ndjson */
+};
+
 struct http_call {
     const char *method;
     const char *target;
@@ -48,8 +61,7 @@ struct http_call {
     /* Like on_body, but receives lines without their newlines. */
     int (*on_line)(void *ctx, struct bytes line, struct errmsg *em);
     void *ctx;
-    /* May refuse the first piece of a body with status 200. May be NULL. */
-    int (*check_begin)(const char *url, struct bytes begin, struct errmsg *em);
+    enum http_success success;
 };
 
 struct http_answer {
@@ -60,7 +72,8 @@ struct http_answer {
 };
 
 /* Send the request, and wait for the whole response. Returns 0 for any HTTP
- * status. Error messages contain the URL. Release *out even after an error. */
+ * status, unless it contradicts c->success. Error messages contain the URL.
+ * Release *out even after an error. */
 MUST_CHECK int http_call(const struct endpoint *to, const struct http_call *c,
                          struct http_answer *out, struct errmsg *em);
 void http_answer_release(struct http_answer *a);

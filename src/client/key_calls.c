@@ -190,6 +190,7 @@ int key_write_to_path(const struct endpoint *to, const struct key_write *w,
 {
     struct http_call call = {
         .method = "PUT",
+        .success = SUCCESS_NO_CONTENT,
         .body = w->value.len > 0 ? (const char *)w->value.data : "",
         .body_len = w->value.len,
         .field = "ETag"};

@@ -326,6 +326,7 @@ class Script(EarlierRelease):
         revision, changes, breaks_off = self.responses.pop(0)
         body = "".join('{"revision":%d,"key":"/%s","value":""}\n' % change for change in changes)
         self.send_response(200)
+        self.send_header("Content-Type", "application/x-ndjson")
         self.send_header("X-Revision", str(revision))
         self.send_header("Content-Length", str(len(body) + breaks_off))
         self.end_headers()

@@ -136,6 +136,7 @@ class EarlierRelease(BaseHTTPRequestHandler):
 
     def answer(self, status, text):
         self.send_response(status)
+        self.send_header("Content-Type", "application/x-ndjson" if status == 200 else "text/plain")
         self.send_header("Content-Length", str(len(text)))
         self.end_headers()
         self.wfile.write(text.encode())
