@@ -7,6 +7,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/depot/s3_client.h"
+#include "src/server/text_file.h"
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyz0123456789-"
 #define TOKEN_FILE "AWS_WEB_IDENTITY_TOKEN_FILE"
@@ -50,13 +51,18 @@ static int read_profile(const struct s3 *s, const char *path_variable,
             : xasprintf("%s/.aws/%s", either(variable(s, "HOME"), ""), name);
     uint8_t *data = NULL;
     size_t len = 0;
+    struct buf text = {.limit = BUF_UNLIMITED};
     bool is_inside = false;
     int rc = vfs_read_file(s->fs, path, MiB, &data, &len, em);
 
-    for (struct bytes rest = {data, len}; rest.len > 0;) {
+    (void)buf_append(&text, data, len);
+    /* A service often has a home directory that it may not read. */
+    if (rc == 0 || rc == -ENOENT || given == NULL) {
+        rc = text_file_decode(path, &text, em);
+    }
+    for (struct bytes rest = buf_bytes(&text); rest.len > 0;) {
         struct bytes line = text_cut(&rest, '\n');
 
-        line = text_trim(text_cut(&line, '\r'));
         if (text_starts_with(line, "[")) {
             (void)text_cut(&line,
                            text_starts_with(line, "[profile ") ? ' ' : '[');
@@ -72,8 +78,8 @@ static int read_profile(const struct s3 *s, const char *path_variable,
     }
     xfree(data);
     xfree(path);
-    /* A service often has a home directory that it may not read. */
-    return given == NULL || rc == -ENOENT ? 0 : rc;
+    buf_release(&text);
+    return rc < 0 ? rc : 0;
 }
 
 static int read_profiles(const struct s3 *s, struct buf *out, struct errmsg *em)

@@ -343,6 +343,31 @@ TEST(test_endpoints_follow_from_settings)
     }
 }
 
+/* If the endpoint were overlooked, the data would be sent to Amazon. */
+TEST(test_shared_file_from_any_editor)
+{
+    static const char text[] = "[default]\rendpoint_url=https://localhost";
+    uint8_t utf16[2 * sizeof(text)] = {0xff, 0xfe};
+    const struct bytes files[] = {
+        text_bytes("\357\273\277[default]\r\nendpoint_url=https://localhost"),
+        text_bytes(text),
+        {utf16, sizeof(utf16)},
+    };
+
+    for (size_t i = 0; text[i] != '\0'; i++) {
+        utf16[2 + 2 * i] = (uint8_t)text[i];
+    }
+    way.fault = deny;
+    way.variables = VARIABLES("AWS_ENDPOINT_URL=", "AWS_CONFIG_FILE=config");
+    for_each_row (i, files) {
+        sim_vfs_put(disk, "config", files[i]);
+        assert_int_equal(reopen("s3://b"), 0);
+        assert_int_equal(put("f"), -EACCES);
+        assert_string_equal(way.last_url, "https://localhost:443/b/f");
+        sim_vfs_remove(disk, "config");
+    }
+}
+
 TEST(test_wrong_settings_are_refused_without_repeating_them)
 {
     static const char *const urls[] = {"s3://",
