@@ -306,6 +306,7 @@ int restore_backup(const struct restore *r, const struct logger *lg,
     if (rc < 0) {
         return rc;
     }
+    ASSERT(file != NULL);
     c.store = kvstore_new(0);
     rc = unpack(r, &file, em);
     rc = rc < 0 ? rc : load(file, r, lg, &c, em);
