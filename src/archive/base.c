@@ -3,9 +3,9 @@
 #include "src/archive/base.h"
 
 #include "proto/raftpb.h"
-#include "src/backup/gzip.h"
 #include "src/backup/backup.h"
 #include "src/backup/backup_file.h"
+#include "src/backup/gzip.h"
 #include "src/kv/kvstore.h"
 #include "src/os/vfs.h"
 

@@ -6,9 +6,9 @@
 #define SRC_ARCHIVE_FILE_LINES_H
 
 #include "src/archive/file_head.h"
-#include "src/backup/gzip.h"
 #include "src/archive/names.h"
 #include "src/archive/record.h"
+#include "src/backup/gzip.h"
 
 struct depot;
 

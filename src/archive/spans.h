@@ -21,9 +21,8 @@ struct archive_spans {
 };
 
 /* Find the time spans that can be restored. Uses only the names of the files,
- * and therefore misses damage. If damage has stopped a reader, `stuck` has both
- * the revision and the time that it reached, and a span ends there. Otherwise
- * they are 0. */
+ * and therefore misses damage. If a reader has met damage, pass the revision
+ * and time that it reached as `stuck`: a span ends there. Otherwise pass 0s. */
 void spans_find(const struct histories *all, size_t history,
                 struct archive_moment stuck, struct archive_spans *out);
 void spans_release(struct archive_spans *s);

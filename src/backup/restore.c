@@ -319,7 +319,7 @@ int restore_backup(const struct restore *r, const struct logger *lg,
         backup_file_origin(file, r->from, &origin, NULL) == 0) {
         new_cluster_set_parent(&c, &origin.cluster);
     }
-    (void)vfs_close(file); /* a copy makes room for the member */
+    (void)vfs_close(file); /* frees the space of a temporary copy */
     if (rc == 0) {
         rc = new_cluster_write(&c, r->o, lg, em);
     }

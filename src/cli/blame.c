@@ -3,7 +3,6 @@
  * The member lists the versions of the key. Their values are then read, newest
  * first, until the writer of each line is known. */
 
-#include <errno.h>
 #include <inttypes.h>
 
 #include "httpapi/aliases.h"

@@ -2,15 +2,16 @@
 
 #include "src/server/module.h"
 
+#include <errno.h>
 #include <uv.h>
 
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/client/health.h"
 #include "src/server/environment.h"
+#include "src/server/secrets.h"
 #include "src/server/threads.h"
 #include "src/server/typo.h"
-#include "src/server/secrets.h"
 
 #define LOOKUP_THREADS 4 /* default size of libuv's thread pool */
 

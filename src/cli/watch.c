@@ -5,7 +5,6 @@
  * back until this id has arrived, so that none is printed twice if the
  * connection breaks in the middle of a revision. */
 
-#include <errno.h>
 #include <inttypes.h>
 
 #include <uv.h>

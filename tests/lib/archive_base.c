@@ -5,9 +5,9 @@
 #include <inttypes.h>
 
 #include "proto/raftpb.h"
-#include "src/backup/gzip.h"
 #include "src/backup/backup.h"
 #include "src/backup/backup_file.h"
+#include "src/backup/gzip.h"
 #include "src/base/alloc.h"
 #include "src/kv/kvstore.h"
 #include "src/os/time_text.h"
