@@ -14,6 +14,7 @@
 #include "src/lib/member/entry.h"
 #include "src/lib/member/program.h"
 #include "src/node/notes.h"
+#include "src/node/persist.h"
 #include "src/node/propose.h"
 #include "src/node/state.h"
 
@@ -60,26 +61,35 @@ static bool has_commands(const struct raft_entries *log)
     return false;
 }
 
+/* Fail if `function` has left the note `name`. */
+static int refuse_interrupted(struct raftnode *rn, const char *name,
+                              const char *function, struct errmsg *em)
+{
+    uint64_t is_left = 0;
+    int rc = raftnode_read_note(rn, name, &is_left, em);
+
+    return is_left ? errmsg_text(em, ERR_INVALID,
+                                 "%s was interrupted: repeat it", function)
+                   : rc;
+}
+
 int agreement_start(struct program *p, const struct raftnode_recovered *found,
                     struct errmsg *em)
 {
     struct raftnode *rn = p->rn;
     uint64_t *first = &rn->report.first_sum;
-    uint64_t is_restored = 0;
 
-    if (rn->disk.read_note == NULL) {
-        return 0;
-    }
-    if (found->is_new &&
-        raftnode_read_note(rn, NOTE_RESTORED, &is_restored, em) == 0 &&
-        is_restored) {
-        return errmsg_text(
-            em, ERR_INVALID,
-            "etcdraft_member_restore was interrupted: repeat it");
+    if (p->recovers != NULL) {
+        return note_write(p->recovers->fs, p->recovers->snap_dir,
+                          NOTE_RECOVERING, 1, em);
     }
     bool is_unused = p->o.applied == 0 && !has_commands(&found->entries);
-    int rc = raftnode_read_note(rn, NOTE_FIRST, first, em);
+    int rc = found->is_new ? refuse_interrupted(rn, NOTE_RESTORED,
+                                                "etcdraft_member_restore", em)
+                           : refuse_interrupted(rn, NOTE_RECOVERING,
+                                                "etcdraft_member_recover", em);
 
+    rc = rc < 0 ? rc : raftnode_read_note(rn, NOTE_FIRST, first, em);
     p->is_founding = is_unused && !rn->cfg.join;
     if (rc < 0 || found->snapshot != NULL || p->o.applied != 0) {
         return rc;

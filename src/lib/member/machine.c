@@ -324,6 +324,7 @@ struct machine member_machine(const struct member_machine_options *o)
 
     p->o = *o->program;
     p->now_ns = o->now_ns;
+    p->recovers = o->recovers;
     buf_init(&p->moved, BUF_UNLIMITED);
     list_init(&p->writes);
     saved_connect(&m);

@@ -8,12 +8,21 @@
 #include "src/lib/member/member.h"
 #include "src/node/raftnode.h"
 
+struct persist_options;
+
 struct member_machine_options {
     const struct etcdraft_member_options *program; /* copied */
     /* A monotonic clock, so that slow commands do not block the event loop. If
      * it is NULL, only the number of commands is limited. */
     uint64_t (*now_ns)(void);
+    /* The directory, if a recovery replays it. Borrowed. */
+    const struct persist_options *recovers;
 };
+
+/* A recovery applies commands that were not final, and a state on disk keeps
+ * them. Until the new group exists, this note therefore prevents a start in the
+ * old one. The machine writes it before it first calls the program. */
+#define NOTE_RECOVERING "recovering"
 
 /* Return the state machine for raftnode_config.machine. */
 struct machine member_machine(const struct member_machine_options *o);

@@ -278,7 +278,8 @@ etcdraft_member_restore(const struct etcdraft_member_options *o,
 /* Like etcdraft_member_restore, but with the directory of a member whose group
  * has lost its majority for good. The new group has all commands that this
  * member had received, even those that were not final, and lacks all others. It
- * refuses the members of the old group. This function calls `apply`. */
+ * refuses the members of the old group. This function calls `apply`. If it
+ * fails halfway, repeat it: the member cannot return to the old group. */
 struct etcdraft_member *
 etcdraft_member_recover(const struct etcdraft_member_options *o);
 

@@ -15,6 +15,7 @@
 struct program {
     struct etcdraft_member_options o;
     uint64_t (*now_ns)(void);
+    const struct persist_options *recovers;
     struct raftnode *rn;
     struct buf moved;  /* copy of a command that is not aligned in memory */
     uint64_t last;     /* index of the last command in the state */

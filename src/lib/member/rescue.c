@@ -13,6 +13,7 @@
 #include "src/members/members.h"
 #include "src/members/offline.h"
 #include "src/node/notes.h"
+#include "src/node/owner.h"
 #include "src/node/state.h"
 #include "src/os/vfs.h"
 
@@ -138,6 +139,7 @@ static int begin_group(const struct rescue *r, struct entry_id old,
     rc = note_write(po.fs, po.snap_dir, NOTE_RESTORED, 1, em);
     rc = rc < 0 ? rc : offline_write(disk, snap, state, snap->term, em);
     rc = rc < 0 ? rc : note_write(po.fs, po.snap_dir, NOTE_JOINING, 0, em);
+    rc = rc < 0 ? rc : note_write(po.fs, po.snap_dir, NOTE_RECOVERING, 0, em);
     raft_snapshot_unref(snap);
     int closed = persist_close(disk, rc == 0 ? em : NULL);
 
@@ -147,6 +149,8 @@ static int begin_group(const struct rescue *r, struct entry_id old,
 int rescue_recover(const struct rescue *r, struct errmsg *em)
 {
     const struct persist_options *d = &r->directory;
+    const struct member_machine_options mo = {.program = r->program,
+                                              .recovers = d};
     struct offline_node n;
 
     if (!offline_has_data(d->fs, d->wal_dir, d->snap_dir)) {
@@ -155,11 +159,11 @@ int rescue_recover(const struct rescue *r, struct errmsg *em)
                            "another member, or a backup",
                            r->program->dir);
     }
-    int rc = offline_replay(
-        d->fs, d->lg, d->wal_dir, d->snap_dir, true,
-        member_machine(&(struct member_machine_options){.program = r->program}),
-        &n, em);
+    int rc = owner_check(d, em);
 
+    rc = rc < 0 ? rc
+                : offline_replay(d->fs, d->lg, d->wal_dir, d->snap_dir, true,
+                                 member_machine(&mo), &n, em);
     if (rc < 0) {
         return rc;
     }

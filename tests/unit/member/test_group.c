@@ -401,6 +401,52 @@ TEST(test_backup_and_new_member_right_after_a_recovery)
     run_until(info(4, 2).votes && ones[2].count == 43);
 }
 
+/* A recovery applies commands that were not final, so a state on disk no longer
+ * fits the old group. */
+TEST(test_failed_recovery_does_not_return_to_the_old_group)
+{
+    start_all();
+    assert_int_equal(add(2, 1), 0);
+    stop(2);
+    options.save = fail_to_save;
+    opener = etcdraft_member_recover;
+    start(2, members);
+    expect_failure(2, "could not save");
+    stop(2);
+    options.save = NULL;
+    start(2, members);
+    expect_failure(2, "etcdraft_member_recover was interrupted");
+    stop(2);
+    opener = etcdraft_member_recover;
+    start(2, members);
+    assert_int_equal(add(2, 1), 0);
+    assert_int_equal(answered, 2);
+}
+
+static struct etcdraft_member *
+recover_as_9(const struct etcdraft_member_options *o)
+{
+    struct etcdraft_member_options other = *o;
+
+    other.id = 9;
+    return etcdraft_member_recover(&other);
+}
+
+TEST(test_recovery_with_a_wrong_id_changes_nothing)
+{
+    start(1, alone(1));
+    assert_int_equal(add(1, 1), 0);
+    stop(1);
+    opener = recover_as_9;
+    start(1, NULL);
+    expect_failure(1, "member 1");
+    assert_int_equal(ones[1].count, 0);
+    stop(1);
+    start(1, NULL);
+    assert_int_equal(add(1, 1), 0);
+    assert_int_equal(answered, 2);
+}
+
 TEST(test_recovery_without_data)
 {
     opener = etcdraft_member_recover;

@@ -61,9 +61,25 @@ static void wipe(uint64_t id)
     }
 }
 
+/* After a failed recovery, a member must not bring further commands into its
+ * old group. `last` is the index that its state on disk had before. */
+static void start_unrecovered(uint64_t id, uint64_t last)
+{
+    struct errmsg em;
+
+    if (programs[id].on_disk.last <= last) {
+        return;
+    }
+    if (sim_start(&r.c, id, id > r.c.o.n, &em) == 0) {
+        assert_true(r.c.nodes[id].node->applied >= programs[id].on_disk.last);
+        crash(id);
+    }
+}
+
 /* Repeat a rescue until it succeeds. An attempt may end in a power failure. */
 static void rescue(uint64_t id, bool is_restore)
 {
+    uint64_t last = programs[id].on_disk.last;
     struct errmsg em = {{0}};
 
     for (int i = 0; i < 20; i++) {
@@ -79,6 +95,7 @@ static void rescue(uint64_t id, bool is_restore)
         if (rc == 0) {
             return;
         }
+        start_unrecovered(id, last);
     }
     fail_msg("member %d is not rescued: %s", (int)id, em.text);
 }
