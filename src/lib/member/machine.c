@@ -146,9 +146,9 @@ struct raftnode *member_caller(void)
     return caller;
 }
 
-void member_forget_caller(void)
+void member_set_caller(struct raftnode *rn)
 {
-    caller = NULL;
+    caller = rn;
 }
 
 bool member_is_applying(const struct raftnode *rn)

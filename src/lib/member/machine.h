@@ -31,15 +31,15 @@ struct machine member_machine(const struct member_machine_options *o);
  * Call this after each raftnode_process, before results are reported. */
 void member_end_batch(struct raftnode *rn);
 
-/* Return the node whose `apply` or `batch` the calling thread is in, or NULL.
+/* Return the node whose state the program is changing on this thread, or NULL.
  */
 struct raftnode *member_caller(void);
 
 /* Return whether the calling thread is in the `apply` of this node. */
 bool member_is_applying(const struct raftnode *rn);
 
-/* Report that an exception has left the function that was called last. */
-void member_forget_caller(void);
+/* Set the result of member_caller. */
+void member_set_caller(struct raftnode *rn);
 
 /* Like rn->machine.freeze, for a state that will not become a snapshot. */
 struct machine_image *member_copy_state(struct raftnode *rn);

@@ -280,7 +280,7 @@ static void on_broken(struct host *h, const char *why)
         (void)errmsg_text(&m->why, 0, "%s", why);
     }
     log_error(&m->lg, "%s", why);
-    member_forget_caller();
+    member_set_caller(NULL);
     member_end_calls(m);
     (void)uv_async_send(&m->wake);
 }

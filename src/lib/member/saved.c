@@ -383,13 +383,19 @@ static void free_image(struct machine_image *image)
 static int replace_state(struct program *p, struct image *i, struct errmsg *em)
 {
     struct etcdraft_member_stream s = {.from = &i->reader};
+    int rc = 0;
 
+    member_set_caller(p->rn);
     if (i->prepared != NULL) {
         p->o.adopt(p->o.ctx, i->prepared);
         i->prepared = NULL;
-        return 0;
+    } else {
+        rc = check_loaded(&s, p->o.load(p->o.ctx, &s) == 0, em);
     }
-    return check_loaded(&s, p->o.load(p->o.ctx, &s) == 0, em);
+    member_set_caller(NULL);
+    return p->rn->condition == RAFTNODE_FAILED
+               ? errmsg_text(em, ERR_INVALID, "%s", p->rn->why.text)
+               : rc;
 }
 
 /* Return whether the program still has a state on disk that is at least as new

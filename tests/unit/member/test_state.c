@@ -302,6 +302,28 @@ TEST(test_load_that_reads_too_little)
     etcdraft_member_close(m);
 }
 
+static void fail_to_adopt(void *ctx, void *prepared)
+{
+    discard(ctx, prepared);
+    etcdraft_member_fail(NULL, "the disk is full");
+}
+
+/* `adopt` has no result, and at the start the program has no member yet. */
+TEST(test_adopt_that_fails_at_the_start)
+{
+    struct etcdraft_member *m = OPEN(0);
+
+    add(m, "abcdefghijkl");
+    await_line(m, "snapshot saved at index 1");
+    etcdraft_member_close(m);
+    last = 0;
+    m = OPEN(.prepare = prepare, .adopt = fail_to_adopt, .discard = discard);
+    assert_int_equal(etcdraft_member_run(m, 0), ETCDRAFT_MEMBER_FAILED);
+    assert_contains(etcdraft_member_why(m), "the disk is full");
+    assert_int_equal(n_applies, 0);
+    etcdraft_member_close(m);
+}
+
 /* The data of another program cannot be opened by mistake. */
 TEST(test_directory_in_use)
 {
