@@ -24,10 +24,13 @@
 #include "src/lib/member/state.h"
 #include "src/net/http.h"
 #include "src/node/state.h"
+#include "src/os/vfs.h"
 
 #define LEAVE_MS         3000
 #define REMOVED_LEAVE_MS 300  /* replaces LEAVE_MS if the member was removed */
 #define REFRESH_MS       1000 /* interval for checking the files of TLS */
+
+#define THROWN "an exception has left a function of the program"
 
 /* Number of calls of fork() that have led to this process. */
 static unsigned n_forks;
@@ -318,6 +321,8 @@ static void fail_start(struct etcdraft_member *m)
 struct start {
     struct etcdraft_member *m;
     struct origin from;
+    struct fatal_handler outer;
+    bool has_returned;
 };
 
 static void start_member(void *arg)
@@ -330,6 +335,28 @@ static void start_member(void *arg)
     } else {
         host_start(&m->host);
     }
+}
+
+/* After an exception, the program has no member that it could close, and its
+ * `ctx` may be about to disappear. */
+static void end_start(const struct start *s)
+{
+    (void)fatal_handler_set(s->outer);
+    if (!s->has_returned) {
+        s->m->lg = (struct logger){0};
+        s->m->o.closed = NULL;
+        host_break(&s->m->host, THROWN);
+        etcdraft_member_close(s->m);
+    }
+}
+
+static void start_guarded(struct etcdraft_member *m, struct origin from)
+{
+    struct start s __attribute__((cleanup(end_start))) = {
+        m, from, fatal_handler_set((struct fatal_handler){0}), false};
+
+    (void)host_guard(&m->host, start_member, &s);
+    s.has_returned = true;
 }
 
 static void init_host(struct etcdraft_member *m)
@@ -403,6 +430,7 @@ open_member(const struct etcdraft_member_options *o, struct origin from)
     struct etcdraft_member *m = new_member(o);
     int rc;
 
+    vfs_posix_fill_standard_files();
     if (o->loop == NULL && (rc = uv_loop_init(&m->own_loop)) < 0) {
         (void)errmsg_set(&m->why, rc, "the event loop cannot be created");
         fail_start(m);
@@ -416,7 +444,7 @@ open_member(const struct etcdraft_member_options *o, struct origin from)
     if (rc < 0) {
         fail_start(m);
     } else {
-        (void)host_guard(&m->host, start_member, &(struct start){m, from});
+        start_guarded(m, from);
     }
     return m;
 }
@@ -490,7 +518,7 @@ static void end_running(const struct running *r)
 {
     (void)fatal_handler_set(r->outer);
     if (!r->has_returned) {
-        lose_loop(r->m, "an exception has left a function of the program");
+        lose_loop(r->m, THROWN);
     }
     r->m->is_running = false;
 }

@@ -24,16 +24,17 @@
  *
  * Processes. A member stays in the process that has opened it. In a child of
  * fork(), etcdraft_member_run fails, and requests and etcdraft_member_close do
- * nothing. Relative paths keep their meaning after chdir().
+ * nothing. Relative paths keep their meaning after chdir(). Opening a member
+ * lets the process ignore SIGPIPE and SIGXFSZ, unless they have handlers, and
+ * connects a closed stdin, stdout or stderr to /dev/null.
  *
  * Errors. An error of a member does not end the process: etcdraft_member_run
  * then returns an error, and etcdraft_member_why the reason. Exceptions are a
  * lack of memory, and internal errors in the code for TLS or, if `loop` is set,
  * for the network. After an internal error, the memory of the member is never
  * freed. An exception that leaves a function of the program through
- * etcdraft_member_run counts as such an error. If the program has no handlers
- * for the signals SIGPIPE and SIGXFSZ, etcdraft_member_open lets the process
- * ignore them.
+ * etcdraft_member_run counts as such an error. One that leaves
+ * etcdraft_member_open closes the member.
  *
  * Compatibility. Programs that were compiled with this header also run with
  * later releases of the library. */

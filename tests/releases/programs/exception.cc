@@ -1,5 +1,5 @@
-// exception DIR MEMBERS: check that an exception out of `apply` ends only the
-// member. The same process then opens its directory and its port again.
+// exception DIR MEMBERS: check that an exception out of `apply` or `load` ends
+// only the member. The same process then opens its directory and port again.
 
 #include <etcdraft/member.h>
 
@@ -46,6 +46,18 @@ static bool throws(etcdraft_member *m)
     return false;
 }
 
+static bool throws_at_start(etcdraft_member_options o,
+                            decltype(etcdraft_member_open) start)
+{
+    o.load = [](void *, etcdraft_member_stream *) -> int { throw refusal(); };
+    try {
+        std::fprintf(stderr, "%s\n", etcdraft_member_why(start(&o)));
+    } catch (const refusal &) {
+        return true;
+    }
+    return false;
+}
+
 int main(int argc, char **argv)
 {
     etcdraft_member_options o = {};
@@ -78,5 +90,15 @@ int main(int argc, char **argv)
     }
     std::fprintf(stderr, "%s\n", etcdraft_member_why(m));
     CHECK(n_results == 2 && last_error == 0 && n_applied == 2);
+    while (etcdraft_member_get_number(m, ETCDRAFT_MEMBER_SAVED) == 0) {
+        CHECK(etcdraft_member_run(m, 10) == 0);
+    }
+    etcdraft_member_close(m);
+
+    // The program gets no member that it could close.
+    CHECK(throws_at_start(o, etcdraft_member_open));
+    CHECK(throws_at_start(o, etcdraft_member_recover));
+    m = etcdraft_member_recover(&o);
+    CHECK(etcdraft_member_run(m, 0) == 0 && n_applied == 2);
     etcdraft_member_close(m);
 }
