@@ -32,6 +32,15 @@ static uint64_t announced(uint64_t sum)
     return 1 + sum % UINT64_C(999999999999999999);
 }
 
+static uint64_t call_checksum(struct program *p)
+{
+    member_set_caller(p->rn);
+    uint64_t sum = p->o.checksum(p->o.ctx);
+
+    member_set_caller(NULL);
+    return sum;
+}
+
 /* --- the first state --- */
 
 /* Return a checksum of the present state, or 0 if it cannot be saved. Its
@@ -40,7 +49,7 @@ static uint64_t announced(uint64_t sum)
 static uint64_t first_sum(struct program *p)
 {
     bool has_own = p->o.checksum != NULL;
-    uint64_t sum = has_own ? p->o.checksum(p->o.ctx) : saved_sum(p);
+    uint64_t sum = has_own ? call_checksum(p) : saved_sum(p);
 
     return sum == 0 && !has_own ? 0 : (announced(sum) / 4 + 1) * 2 + has_own;
 }
@@ -170,7 +179,7 @@ void agreement_compare(void *program, uint64_t index)
     }
     member_end_batch(rn);
     rn->report.checked = index;
-    rn->report.sum = announced(p->o.checksum(p->o.ctx));
+    rn->report.sum = announced(call_checksum(p));
     p->checked_last = p->last;
 }
 

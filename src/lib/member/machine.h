@@ -31,8 +31,7 @@ struct machine member_machine(const struct member_machine_options *o);
  * Call this after each raftnode_process, before results are reported. */
 void member_end_batch(struct raftnode *rn);
 
-/* Return the node whose state the program is changing on this thread, or NULL.
- */
+/* Return the node that etcdraft_member_fail(NULL) ends, or NULL. */
 struct raftnode *member_caller(void);
 
 /* Return whether the calling thread is in the `apply` of this node. */

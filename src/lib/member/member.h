@@ -306,7 +306,7 @@ const char *etcdraft_member_why(struct etcdraft_member *m);
 /* End the member with ETCDRAFT_MEMBER_FAILED and this reason, for example a
  * full disk or a command of a newer version of the program. In `apply`, the
  * command does not count as applied, and the next start passes it again. In
- * `apply`, `batch`, `load` and `adopt`, `m` may be NULL. */
+ * `apply`, `batch`, `load`, `adopt` and `checksum`, `m` may be NULL. */
 void etcdraft_member_fail(struct etcdraft_member *m, const char *why);
 
 /* Let another member lead, complete the requests, and free the member. This

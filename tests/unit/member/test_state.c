@@ -324,6 +324,24 @@ TEST(test_adopt_that_fails_at_the_start)
     etcdraft_member_close(m);
 }
 
+static uint64_t fail_to_sum(void *ctx)
+{
+    etcdraft_member_fail(NULL, "the database cannot be read");
+    return 0;
+}
+
+TEST(test_checksum_that_fails_at_the_start)
+{
+    struct etcdraft_member *m = OPEN(.checksum = fail_to_sum);
+
+    assert_int_equal(etcdraft_member_run(m, 0), ETCDRAFT_MEMBER_FAILED);
+    assert_string_equal(etcdraft_member_why(m), "the database cannot be read");
+    etcdraft_member_close(m);
+    m = OPEN(0);
+    add(m, "a");
+    etcdraft_member_close(m);
+}
+
 /* The data of another program cannot be opened by mistake. */
 TEST(test_directory_in_use)
 {
