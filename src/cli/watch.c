@@ -21,6 +21,8 @@
 #define SILENCE_MS 20000
 #define PAUSE_MS   200 /* before each new connection */
 
+#define NO_CLUSTER_ID 0x1000 /* is reported until a cluster has an id */
+
 struct watch {
     const struct command_line *c;
     struct buf prefix;
@@ -125,6 +127,11 @@ static int follow(struct watch *w, const struct endpoint *to, struct errmsg *em)
                   : errmsg_text(em, ERR_EOF, "%s has ended the watch", to->url);
 }
 
+static uint64_t cluster_of(const Etcd__MemberListResponse *list)
+{
+    return list->header == NULL ? NO_CLUSTER_ID : list->header->cluster_id;
+}
+
 /* Set to->url to the `i`th URL to try: those of the command line, and then
  * those of the other members. Returns false if this one cannot be used. The URL
  * that a member announces, such as localhost, may lead to another cluster. */
@@ -144,8 +151,7 @@ static bool choose_url(const struct watch *w, size_t i, struct endpoint *to)
         cluster_status(to, &st, NULL) < 0) {
         return false;
     }
-    is_same = w->members->header != NULL &&
-              st->header->cluster_id == w->members->header->cluster_id;
+    is_same = st->header->cluster_id == cluster_of(w->members);
     cluster_free(st);
     return is_same;
 }
@@ -155,6 +161,30 @@ static bool is_lost_connection(int rc)
 {
     return !ferror(stdout) &&
            (cluster_may_answer_later(rc) || cluster_was_interrupted(rc));
+}
+
+/* Like follow, but fail if the cluster at `to` was replaced. Its revisions
+ * would stand for other changes. */
+static int resume(struct watch *w, const struct endpoint *to, struct errmsg *em)
+{
+    Etcd__MemberListResponse *list;
+    int rc = cluster_members(to, &list, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    uint64_t ours = cluster_of(w->members);
+    uint64_t its = cluster_of(list);
+
+    cluster_free(list);
+    if (ours == its || ours == NO_CLUSTER_ID) {
+        return follow(w, to, em);
+    }
+    /* A member without an id may still join ours, so try it again later. */
+    return errmsg_text(em, its == NO_CLUSTER_ID ? ERR_NO_LEADER : ERR_REFUSED,
+                       "%s now belongs to another cluster: read the keys "
+                       "again, and start a new watch",
+                       to->url);
 }
 
 static int follow_any(struct watch *w, struct errmsg *em)
@@ -173,7 +203,7 @@ static int follow_any(struct watch *w, struct errmsg *em)
         }
         uv_sleep(PAUSE_MS);
         if (choose_url(w, i % n, &to)) {
-            rc = follow(w, &to, em);
+            rc = resume(w, &to, em);
         }
     }
     return rc;

@@ -7,6 +7,7 @@ import json
 import os
 import pty
 import select
+import shutil
 import socket
 import subprocess
 import threading
@@ -300,6 +301,21 @@ class OneMember(unittest.TestCase):
         watch.resume()
         self.assertEqual(watch.wait_exit(), 1)
         self.assertTrue(watch.said("are not stored"))
+        self.assertFalse(watch.said("put"))
+
+    def test_watch_does_not_continue_in_another_cluster(self):
+        """Its revisions have the same numbers, but belong to other changes."""
+        self.node.put("/a", "old")
+        watch = start_watch(self, self.c, self.url, "/a")
+        watch.pause()
+        self.node.stop()
+        shutil.rmtree(self.c.data)
+        self.node.start()
+        for value in "123":
+            self.node.put("/a", value)
+        watch.resume()
+        self.assertEqual(watch.wait_exit(), 1)
+        self.assertTrue(watch.said("another cluster"))
         self.assertFalse(watch.said("put"))
 
 
