@@ -53,11 +53,13 @@ static int read_profile(const struct s3 *s, const char *path_variable,
     size_t len = 0;
     struct buf text = {.limit = BUF_UNLIMITED};
     bool is_inside = false;
+    enum vfs_kind kind;
     int rc = vfs_read_file(s->fs, path, MiB, &data, &len, em);
 
     (void)buf_append(&text, data, len);
-    /* A service often has a home directory that it may not read. */
-    if (rc == 0 || rc == -ENOENT || given == NULL) {
+    /* A service often has a home directory that it may not enter. */
+    if (rc == 0 || rc == -ENOENT ||
+        (given == NULL && vfs_stat(s->fs, path, &kind) < 0)) {
         rc = text_file_decode(path, &text, em);
     }
     for (struct bytes rest = buf_bytes(&text); rest.len > 0;) {

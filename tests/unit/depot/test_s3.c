@@ -368,6 +368,23 @@ TEST(test_shared_file_from_any_editor)
     }
 }
 
+/* It may name an endpoint, so the requests must not go to AWS. */
+TEST(test_unreadable_config_is_not_taken_for_empty)
+{
+    struct sim_fault fault = {
+        .ops = SIM_CALL_OPEN, .rc = -EACCES, .forever = true};
+
+    way.variables = VARIABLES("AWS_ENDPOINT_URL=", "HOME=home");
+    sim_vfs_put(disk, "home/.aws/config", text_bytes("[default]"));
+    sim_vfs_fail(disk, fault);
+    assert_int_equal(reopen("s3://b"), -EACCES);
+    expect_message("home/.aws/config");
+
+    fault.ops |= SIM_CALL_STAT; /* the home directory of another user */
+    sim_vfs_fail(disk, fault);
+    assert_int_equal(reopen("s3://b"), 0);
+}
+
 TEST(test_wrong_settings_are_refused_without_repeating_them)
 {
     static const char *const urls[] = {"s3://",
