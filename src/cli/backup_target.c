@@ -34,6 +34,10 @@ static int parse_destination(struct backup_target *out, const char *name,
 {
     if (is_directory(name)) {
         out->dir = name;
+    } else if (strncmp(name, "s3:", 3) == 0) { /* as for rclone and restic */
+        return errmsg_text(em, ERR_USAGE,
+                           "write a bucket as s3://BUCKET/PREFIX, or put ./ "
+                           "before the name of a local file");
     } else if (out->keep != 0) {
         return errmsg_text(em, ERR_USAGE,
                            "--keep requires a directory, but %s is not one",

@@ -301,6 +301,7 @@ class Backups(WithShim):
         command("backup", self.url, self.dir, "--keep", 0, status=2)
         said = command("backup", self.url, os.path.join(self.dir, "new/"), status=1)
         self.assertIn("create it first", said)
+        self.assertIn("s3://BUCKET", command("backup", self.url, "s3:bucket/file", status=2))
         said = command("restore", "-", "--id", 1, "--cluster", "http://127.0.0.1:9021",
                        "--data-dir", self.dir, status=1)
         self.assertIn("not a backup of raftexample", said)
