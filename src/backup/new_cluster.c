@@ -264,7 +264,7 @@ int new_cluster_replace(const struct new_cluster *given,
     if (rc < 0) {
         return rc;
     }
-    rc = note_parent(&c, o, em);
+    rc = c.parent.is_recorded ? 0 : note_parent(&c, o, em);
     if (!kvstore_has_revisions(c.store)) {
         kvstore_begin_revisions(c.store);
     }

@@ -18,6 +18,7 @@ struct new_cluster_parent {
     /* Checksum of the point whose keys and users the new cluster has
      * (src/kv/point.h), or 0. */
     uint64_t sum;
+    bool is_recorded; /* by an interrupted attempt, so the rest is ignored */
 };
 
 struct new_cluster {
