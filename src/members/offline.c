@@ -279,5 +279,9 @@ int offline_write(struct persist *disk, const struct raft_snapshot *snap,
     if (out.rc == 0) { /* mark the snapshot as committed */
         seam.submit(seam.ctx, &commit, on_written, &out);
     }
+    /* An interrupted attempt with another backup may have left its snapshot. */
+    if (snap != NULL && out.rc == 0) {
+        persist_drop_later(disk, (struct entry_id){snap->term, snap->index});
+    }
     return out.rc < 0 ? errmsg_text(em, out.rc, "%s", out.em.text) : 0;
 }

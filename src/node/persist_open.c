@@ -39,6 +39,16 @@ bool persist_is_used(struct vfs *fs, const char *snap_dir)
     return rc < 0 ? rc != -ENOENT : used;
 }
 
+void persist_drop_later(struct persist *st, struct entry_id id)
+{
+    struct entry_id newest;
+
+    if (snapshotter_newest(&st->snapshotter, &newest, NULL) == 0 &&
+        newest.index > id.index) {
+        snapshotter_purge(&st->snapshotter, UINT64_MAX, &id, 1);
+    }
+}
+
 static bool is_only_voter(const struct conf_state *cs, uint64_t id)
 {
     return cs->voters.n == 1 && cs->voters.ids[0] == id &&

@@ -358,6 +358,36 @@ TEST(test_backups_that_cannot_be_written_or_read)
     expect_failure(1, path);
 }
 
+static const struct vfs_ops *real;
+
+static int rename_and_fail(struct vfs *fs, const char *from, const char *to)
+{
+    int rc = real->rename(fs, from, to);
+
+    return strstr(to, ".snap2") != NULL ? -ENOSPC : rc;
+}
+
+/* The first attempt leaves a snapshot that is later than the second backup. */
+TEST(test_older_backup_after_an_interrupted_restore)
+{
+    struct vfs_ops failing = *vfs_posix()->ops;
+
+    write_backup();
+    (void)snprintf(path, sizeof(path), "%s/later", dir);
+    await(backup, ones[4].m, path);
+    stop(4);
+    real = vfs_posix()->ops;
+    failing.rename = rename_and_fail;
+    vfs_posix()->ops = &failing;
+    start_restored(1);
+    vfs_posix()->ops = real;
+    expect_failure(1, "No space left");
+    (void)snprintf(path, sizeof(path), "%s/backup", dir);
+    start_restored(1);
+    assert_int_equal(add(1, 0), 0);
+    assert_int_equal(answered, 42);
+}
+
 TEST(test_recovery_from_one_survivor)
 {
     start_all();
