@@ -70,6 +70,32 @@ static bool has_commands(const struct raft_entries *log)
     return false;
 }
 
+/* Record the state of a founder, or compare it with the record. */
+static int check_first(struct program *p,
+                       const struct raftnode_recovered *found,
+                       struct errmsg *em)
+{
+    struct raftnode *rn = p->rn;
+    uint64_t *first = &rn->report.first_sum;
+    bool is_unused = p->o.applied == 0 && !has_commands(&found->entries);
+
+    p->is_founding = is_unused && !rn->cfg.join;
+    if (found->snapshot != NULL || p->o.applied != 0) {
+        return 0;
+    }
+    if (p->is_founding) {
+        *first = first_sum(p);
+        return raftnode_set_note(rn, NOTE_FIRST, *first, em);
+    }
+    /* Without a snapshot, the log is applied to the present state. */
+    return is_unused || *first == 0 || !differ(*first, first_sum(p))
+               ? 0
+               : errmsg_text(em, ERR_INVALID,
+                             "the program has another state than at its first "
+                             "start, and the library has not saved that one "
+                             "yet: start with the same state");
+}
+
 /* Fail if `function` has left the note `name`. */
 static int refuse_interrupted(struct raftnode *rn, const char *name,
                               const char *function, struct errmsg *em)
@@ -85,35 +111,23 @@ static int refuse_interrupted(struct raftnode *rn, const char *name,
 int agreement_start(struct program *p, const struct raftnode_recovered *found,
                     struct errmsg *em)
 {
+    const struct persist_options *d = p->recovers;
     struct raftnode *rn = p->rn;
     uint64_t *first = &rn->report.first_sum;
+    int rc;
 
-    if (p->recovers != NULL) {
-        return note_write(p->recovers->fs, p->recovers->snap_dir,
-                          NOTE_RECOVERING, 1, em);
+    if (d != NULL) { /* the node has no disk */
+        rc = note_read(d->fs, d->snap_dir, NOTE_FIRST, first, em);
+        rc = rc < 0 ? rc : check_first(p, found, em);
+        return rc < 0 ? rc
+                      : note_write(d->fs, d->snap_dir, NOTE_RECOVERING, 1, em);
     }
-    bool is_unused = p->o.applied == 0 && !has_commands(&found->entries);
-    int rc = found->is_new ? refuse_interrupted(rn, NOTE_RESTORED,
-                                                "etcdraft_member_restore", em)
-                           : refuse_interrupted(rn, NOTE_RECOVERING,
-                                                "etcdraft_member_recover", em);
-
+    rc = found->is_new ? refuse_interrupted(rn, NOTE_RESTORED,
+                                            "etcdraft_member_restore", em)
+                       : refuse_interrupted(rn, NOTE_RECOVERING,
+                                            "etcdraft_member_recover", em);
     rc = rc < 0 ? rc : raftnode_read_note(rn, NOTE_FIRST, first, em);
-    p->is_founding = is_unused && !rn->cfg.join;
-    if (rc < 0 || found->snapshot != NULL || p->o.applied != 0) {
-        return rc;
-    }
-    if (p->is_founding) {
-        *first = first_sum(p);
-        return raftnode_set_note(rn, NOTE_FIRST, *first, em);
-    }
-    /* Without a snapshot, the log is applied to the present state. */
-    return is_unused || *first == 0 || !differ(*first, first_sum(p))
-               ? 0
-               : errmsg_text(em, ERR_INVALID,
-                             "the program has another state than at its first "
-                             "start, and the library has not saved that one "
-                             "yet: start with the same state");
+    return rc < 0 ? rc : check_first(p, found, em);
 }
 
 /* Until the group has a leader, a difference ends the founders on both sides.

@@ -21,7 +21,7 @@ struct member_machine_options {
 
 /* A recovery applies commands that were not final, and a state on disk keeps
  * them. Until the new group exists, this note therefore prevents a start in the
- * old one. The machine writes it before it first calls the program. */
+ * old one. The machine writes it before the state changes. */
 #define NOTE_RECOVERING "recovering"
 
 /* Return the state machine for raftnode_config.machine. */

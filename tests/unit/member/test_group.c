@@ -149,6 +149,10 @@ TEST(test_restart_with_another_first_state)
     start(1, NULL);
     expect_failure(1, "another state than at its first start");
     stop(1);
+    opener = etcdraft_member_recover;
+    start(1, NULL);
+    expect_failure(1, "another state than at its first start");
+    stop(1);
 
     ones[1].first = 1000;
     start(1, NULL);
