@@ -43,7 +43,8 @@ void persist_drop_later(struct persist *st, struct entry_id id)
 {
     struct entry_id newest;
 
-    if (snapshotter_newest(&st->snapshotter, &newest, NULL) == 0 &&
+    if (st->was_new &&
+        snapshotter_newest(&st->snapshotter, &newest, NULL) == 0 &&
         newest.index > id.index) {
         snapshotter_purge(&st->snapshotter, UINT64_MAX, &id, 1);
     }
@@ -201,6 +202,7 @@ int persist_open(const struct persist_options *o, struct persist **out,
          * has its own. */
         return advise(&o->advisor, SITUATION_STORAGE_ERROR, rc, em);
     }
+    st->was_new = found->is_new;
     if (found->is_new) {
         persist_make_room(st);
     }

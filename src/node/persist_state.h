@@ -71,6 +71,7 @@ struct persist {
     enum log_state state;
     struct log_job job;
     struct wal *wal;
+    bool was_new; /* persist_open has found no data in the log */
     struct sync_times syncs;
     uint64_t seen_ns; /* when the log was last found at its path */
     bool is_missing;  /* the worker has not found the log at its path */
