@@ -336,7 +336,8 @@ void scene_recover(struct world *w)
 
 /* --- archives --- */
 
-/* Change a byte in the middle of every file below `dir` but the descriptions.
+/* Invert 8 bytes in the middle of every file below `dir` but the descriptions.
+ * Fewer could all be padding, or fields of a gzip header that nothing checks.
  */
 static void damage_archive(struct world *w, const char *dir)
 {
@@ -350,7 +351,9 @@ static void damage_archive(struct world *w, const char *dir)
         if (size < 0) {
             damage_archive(w, path);
         } else if (size > 0 && strstr(path, "about") == NULL) {
-            sim_vfs_flip(w->archive, path, (uint64_t)size / 2, 0x10);
+            for (int64_t at = size / 2; at < size / 2 + 8 && at < size; at++) {
+                sim_vfs_flip(w->archive, path, (uint64_t)at, 0xff);
+            }
         }
         xfree(path);
     }
