@@ -19,11 +19,13 @@ enum situation {
     SITUATION_SNAPSHOT_ERROR,
     /* The data directories belong to another member or cluster. */
     SITUATION_OTHER_OWNER,
-    SITUATION_LOG_LOST,      /* there are snapshots, but no log */
-    SITUATION_LOG_CUT_OFF,   /* the last files of the log are missing */
-    SITUATION_LOG_TOO_SHORT, /* the last files of the log may be missing */
-    SITUATION_LOG_MOVED,     /* the log disappeared while the node runs */
-    SITUATION_DISK_HANGS,    /* a write of the log takes too long */
+    SITUATION_HALF_RESTORED,  /* a restore was interrupted */
+    SITUATION_HALF_RECOVERED, /* a recovery in place was interrupted */
+    SITUATION_LOG_LOST,       /* there are snapshots, but no log */
+    SITUATION_LOG_CUT_OFF,    /* the last files of the log are missing */
+    SITUATION_LOG_TOO_SHORT,  /* the last files of the log may be missing */
+    SITUATION_LOG_MOVED,      /* the log disappeared while the node runs */
+    SITUATION_DISK_HANGS,     /* a write of the log takes too long */
     /* The disk has lost entries that this node had acknowledged. */
     SITUATION_ENTRIES_LOST,
     /* This node and the leader have applied different entries at the same

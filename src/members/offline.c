@@ -9,6 +9,7 @@
 #include "snap/snapshotter.h"
 #include "src/base/alloc.h"
 #include "src/members/members.h"
+#include "src/node/notes.h"
 #include "src/node/state.h"
 #include "src/os/vfs.h"
 #include "wal/inspect.h"
@@ -263,7 +264,9 @@ int offline_write(struct persist *disk, const struct raft_snapshot *snap,
                   struct errmsg *em)
 {
     struct raftnode_storage seam = persist_seam(disk);
-    struct raftnode_write marker = {.marker = snap, .must_sync = true};
+    /* An earlier start may have waited here for the data of a leader. */
+    struct raftnode_write marker = {
+        .ended_notes = {NOTE_JOINING}, .marker = snap, .must_sync = true};
     struct raftnode_write commit = {
         .hard_state = {.term = term, .commit = snap == NULL ? 0 : snap->index},
         .must_sync = true,
@@ -273,15 +276,19 @@ int offline_write(struct persist *disk, const struct raft_snapshot *snap,
     if (snap != NULL) {
         seam.save_snapshot(seam.ctx, snap, content, on_written, &out);
     }
+    /* An interrupted attempt with another backup may have left its snapshot. */
+    if (snap != NULL && out.rc == 0) {
+        out.rc = persist_drop_later(
+            disk, (struct entry_id){snap->term, snap->index}, &out.em);
+    }
     if (snap != NULL && out.rc == 0) {
         seam.submit(seam.ctx, &marker, on_written, &out);
     }
     if (out.rc == 0) { /* mark the snapshot as committed */
         seam.submit(seam.ctx, &commit, on_written, &out);
     }
-    /* An interrupted attempt with another backup may have left its snapshot. */
     if (snap != NULL && out.rc == 0) {
-        persist_drop_later(disk, (struct entry_id){snap->term, snap->index});
+        out.rc = seam.set_note(seam.ctx, NOTE_RECOVERING, 0, &out.em);
     }
     return out.rc < 0 ? errmsg_text(em, out.rc, "%s", out.em.text) : 0;
 }

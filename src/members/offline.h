@@ -41,7 +41,10 @@ bool offline_has_data(struct vfs *fs, const char *wal_dir,
                       const char *snap_dir);
 
 /* Write the snapshot file, unless `snap` is NULL, and then a log that begins
- * after it, in `term`. `disk` must have no workers. */
+ * after it, in `term`. `disk` must have no workers.
+ *
+ * With a snapshot, first write NOTE_RESTORED and, over old data, also
+ * NOTE_RECOVERING (src/node/notes.h). A node then cannot start from a part. */
 MUST_CHECK int offline_write(struct persist *disk,
                              const struct raft_snapshot *snap,
                              const struct snapshot_content *content,

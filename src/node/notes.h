@@ -13,8 +13,14 @@
 struct vfs;
 
 /* Name of the file with the time at which this member was restored from a
- * backup (src/machine/restored_revision.c). */
+ * backup (src/machine/restored_revision.c). It is written before the data, so
+ * beside an empty log it prevents a start. */
 #define NOTE_RESTORED "restored"
+
+/* Name of a file that exists while a recovery replaces the data in place. It
+ * prevents a start, because the data may fit neither the old cluster nor the
+ * new one. offline_write deletes it (src/members/offline.h). */
+#define NOTE_RECOVERING "recovering"
 
 /* Read the number in the file `name`. *value is 0 if the file or `dir` does not
  * exist. Returns 0 or -errno. */

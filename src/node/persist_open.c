@@ -8,6 +8,7 @@
  *   data of another member   Fail (owner.h).
  *   no files at all          Create a log, because the node is new.
  *   no log, but other files  Fail, because the node would forget its votes.
+ *   half of new data         Fail (check_complete).
  *   the log is too short     Fail if entries are certainly lost
  *                            (check_log_end).
  *   a damaged snapshot       Use an older snapshot, if the log still has all
@@ -19,6 +20,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/log.h"
+#include "src/node/notes.h"
 #include "src/node/persist_state.h"
 #include "src/os/vfs.h"
 
@@ -39,15 +41,40 @@ bool persist_is_used(struct vfs *fs, const char *snap_dir)
     return rc < 0 ? rc != -ENOENT : used;
 }
 
-void persist_drop_later(struct persist *st, struct entry_id id)
+int persist_drop_later(struct persist *st, struct entry_id id,
+                       struct errmsg *em)
 {
-    struct entry_id newest;
+    struct snapshotter *s = &st->snapshotter;
+    struct entry_id newest = {0};
+    int rc = st->was_new ? snapshotter_newest(s, &newest, em) : 0;
 
-    if (st->was_new &&
-        snapshotter_newest(&st->snapshotter, &newest, NULL) == 0 &&
-        newest.index > id.index) {
-        snapshotter_purge(&st->snapshotter, UINT64_MAX, &id, 1);
+    if (rc < 0 || newest.index <= id.index) {
+        return rc;
     }
+    snapshotter_purge(s, UINT64_MAX, &id, 1);
+    return vfs_sync_names(s->fs, s->dir, em);
+}
+
+/* Return ERR_INVALID if a recovery or a restore has begun, but not ended. */
+static int check_complete(struct persist *st, struct errmsg *em)
+{
+    const struct snapshotter *s = &st->snapshotter;
+    uint64_t recovering;
+    uint64_t restoring = 0;
+    int rc = note_read(s->fs, s->dir, NOTE_RECOVERING, &recovering, em);
+
+    if (rc == 0 && wal_last_index(st->wal) == 0) {
+        rc = note_read(s->fs, s->dir, NOTE_RESTORED, &restoring, em);
+    }
+    if (recovering == 0 && restoring == 0) {
+        return rc;
+    }
+    rc = errmsg_text(em, ERR_INVALID, "a %s was interrupted",
+                     recovering ? "recovery" : "restore");
+    return advise(&st->advisor,
+                  recovering ? SITUATION_HALF_RECOVERED
+                             : SITUATION_HALF_RESTORED,
+                  rc, em);
 }
 
 static bool is_only_voter(const struct conf_state *cs, uint64_t id)
@@ -133,7 +160,8 @@ static int open_wal(struct persist *st, const struct persist_options *o,
         wo.newest_index = newest.index;
         rc = rc < 0 ? rc : wal_open(&wo, &st->wal, em);
         if (rc == 0 && !o->replaces_data) {
-            rc = check_log_end(st, o->id, newest, em);
+            rc = check_complete(st, em);
+            rc = rc < 0 ? rc : check_log_end(st, o->id, newest, em);
         }
         return rc < 0 ? rc : load_data(st, found, em);
     }

@@ -19,17 +19,15 @@
 #include "src/base/endian.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
-#include "src/members/members.h"
 #include "src/node/notes.h"
 #include "src/node/owner.h"
 #include "src/node/persist.h"
 #include "src/os/time_text.h"
 #include "wal/inspect.h"
 
-#define NOTE_RECOVERING "recovering"
-#define NEW_LOG         "raftexample-new"
-#define NEW_SNAP        "raftexample-new-snap"
-#define DAY_US          (UINT64_C(86400) * 1000000)
+#define NEW_LOG  "raftexample-new"
+#define NEW_SNAP "raftexample-new-snap"
+#define DAY_US   (UINT64_C(86400) * 1000000)
 
 /* A path by value. One that is cut off is too long for the file system. */
 struct path {
@@ -369,12 +367,11 @@ static int recover_alone(struct seat_dir *d, bool is_repeated,
     }
     c.attributes = buf_bytes(&removed);
     c.id_end = get_be(d->cluster.id, 8);
+    c.parent.is_recorded = !cluster_identity_same_id(&s.identity, &d->cluster);
     new_cluster_set_parent(&c, &d->cluster);
     rc = rc < 0 ? rc
                 : write_cluster(d, &c, (struct raftnode_peer){d->id, d->url},
                                 d->log_dir, d->snap_dir, em);
-    rc = rc < 0 ? rc : note_write(fs, d->snap_dir, NOTE_JOINING, 0, em);
-    rc = rc < 0 ? rc : note_write(fs, d->snap_dir, NOTE_RECOVERING, 0, em);
     buf_release(&removed);
     kvstore_free(s.store);
     roster_release(&s.roster);

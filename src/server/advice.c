@@ -73,6 +73,9 @@ static const char *const endings[] = {
         ": correct --id, --data-dir or --wal-dir. If the data of this member "
         "is lost, run raftexample member replace or, if this is the only "
         "member, raftexample recover DATA-DIR",
+    [SITUATION_HALF_RECOVERED] =
+        ": start with --force-new-cluster or --members, as at that time. If "
+        "the old cluster runs, replace this member instead",
     [SITUATION_LOG_LOST] =
         ": check --wal-dir. If the log is lost, run raftexample member replace "
         "or, if this is the only member, raftexample recover DATA-DIR",
@@ -195,7 +198,8 @@ static void complete_text(void *ctx, enum situation s, int rc,
     if (o->given.members != NULL && s != SITUATION_STORAGE_ERROR &&
         s != SITUATION_SNAPSHOT_ERROR && s != SITUATION_DISK_HANGS &&
         s != SITUATION_LOG_MOVED && s != SITUATION_CHANGE_NEEDS_FORCE &&
-        s != SITUATION_TLS_DIFFERS && s != SITUATION_TWO_VOTERS) {
+        s != SITUATION_TLS_DIFFERS && s != SITUATION_TWO_VOTERS &&
+        s != SITUATION_HALF_RESTORED && s != SITUATION_HALF_RECOVERED) {
         return;
     }
     /* The note exists until the restored cluster has had a leader. */
@@ -218,6 +222,14 @@ static void complete_text(void *ctx, enum situation s, int rc,
         break;
     case SITUATION_SNAPSHOT_ERROR:
         explain_error(rc, false, em);
+        break;
+    case SITUATION_HALF_RESTORED:
+        (void)errmsg_text(
+            em, rc,
+            "raftexample restore or recover was interrupted: repeat it. To "
+            "start without its data, remove raftexample-%" PRIu64
+            " and raftexample-%" PRIu64 "-snap from --data-dir",
+            o->id, o->id);
         break;
     case SITUATION_OLDER_MEMBER:
         (void)errmsg_text(

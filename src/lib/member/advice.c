@@ -18,6 +18,8 @@
 /* What the operator of the program can do. Other situations need no advice. */
 static const char *const ADVICE[] = {
     [SITUATION_OTHER_OWNER] = "each member needs a directory of its own",
+    [SITUATION_HALF_RESTORED] = "repeat etcdraft_member_restore",
+    [SITUATION_HALF_RECOVERED] = "repeat etcdraft_member_recover",
     [SITUATION_LOG_LOST] = "put the files back. If they are lost, " REPLACE,
     [SITUATION_LOG_CUT_OFF] = "put the files back. If they are lost, " REPLACE,
     [SITUATION_LOG_TOO_SHORT] = "if files were deleted, " REPLACE,

@@ -96,18 +96,6 @@ static int check_first(struct program *p,
                              "yet: start with the same state");
 }
 
-/* Fail if `function` has left the note `name`. */
-static int refuse_interrupted(struct raftnode *rn, const char *name,
-                              const char *function, struct errmsg *em)
-{
-    uint64_t is_left = 0;
-    int rc = raftnode_read_note(rn, name, &is_left, em);
-
-    return is_left ? errmsg_text(em, ERR_INVALID,
-                                 "%s was interrupted: repeat it", function)
-                   : rc;
-}
-
 int agreement_start(struct program *p, const struct raftnode_recovered *found,
                     struct errmsg *em)
 {
@@ -119,14 +107,12 @@ int agreement_start(struct program *p, const struct raftnode_recovered *found,
     if (d != NULL) { /* the node has no disk */
         rc = note_read(d->fs, d->snap_dir, NOTE_FIRST, first, em);
         rc = rc < 0 ? rc : check_first(p, found, em);
+        /* The replay applies commands that were not final, and a state on disk
+         * keeps them. From now on, it does not fit the old group. */
         return rc < 0 ? rc
                       : note_write(d->fs, d->snap_dir, NOTE_RECOVERING, 1, em);
     }
-    rc = found->is_new ? refuse_interrupted(rn, NOTE_RESTORED,
-                                            "etcdraft_member_restore", em)
-                       : refuse_interrupted(rn, NOTE_RECOVERING,
-                                            "etcdraft_member_recover", em);
-    rc = rc < 0 ? rc : raftnode_read_note(rn, NOTE_FIRST, first, em);
+    rc = raftnode_read_note(rn, NOTE_FIRST, first, em);
     return rc < 0 ? rc : check_first(p, found, em);
 }
 

@@ -19,11 +19,6 @@ struct member_machine_options {
     const struct persist_options *recovers;
 };
 
-/* A recovery applies commands that were not final, and a state on disk keeps
- * them. Until the new group exists, this note therefore prevents a start in the
- * old one. The machine writes it before the state changes. */
-#define NOTE_RECOVERING "recovering"
-
 /* Return the state machine for raftnode_config.machine. */
 struct machine member_machine(const struct member_machine_options *o);
 

@@ -10,7 +10,6 @@
 #include "src/base/crc32c.h"
 #include "src/base/endian.h"
 #include "src/base/text.h"
-#include "src/members/members.h"
 #include "src/members/offline.h"
 #include "src/node/notes.h"
 #include "src/node/owner.h"
@@ -138,8 +137,6 @@ static int begin_group(const struct rescue *r, struct entry_id old,
     raftnode_recovered_release(&found);
     rc = note_write(po.fs, po.snap_dir, NOTE_RESTORED, 1, em);
     rc = rc < 0 ? rc : offline_write(disk, snap, state, snap->term, em);
-    rc = rc < 0 ? rc : note_write(po.fs, po.snap_dir, NOTE_JOINING, 0, em);
-    rc = rc < 0 ? rc : note_write(po.fs, po.snap_dir, NOTE_RECOVERING, 0, em);
     raft_snapshot_unref(snap);
     int closed = persist_close(disk, rc == 0 ? em : NULL);
 

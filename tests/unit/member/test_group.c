@@ -449,7 +449,7 @@ TEST(test_failed_recovery_does_not_return_to_the_old_group)
     stop(2);
     options.save = NULL;
     start(2, members);
-    expect_failure(2, "etcdraft_member_recover was interrupted");
+    expect_failure(2, "was interrupted: repeat etcdraft_member_recover");
     stop(2);
     opener = etcdraft_member_recover;
     start(2, members);

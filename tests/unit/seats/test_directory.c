@@ -12,6 +12,7 @@
 #include "src/base/text.h"
 #include "src/kv/gob.h"
 #include "src/kv/kvstore.h"
+#include "src/node/notes.h"
 #include "src/node/persist.h"
 #include "src/seats/list.h"
 #include "src/seats/old_cluster.h"
@@ -403,10 +404,18 @@ TEST(test_files_of_the_parent_are_never_deleted)
 /* --- recover --in-place --- */
 
 static struct cluster_identity parent;
+static char parent_note[200];
 
 static int recover(void)
 {
     return seat_dir_recover(&d, &em);
+}
+
+static void read_parent_note(char out[sizeof(parent_note)])
+{
+    assert_true(note_read_text(sim_vfs_base(disk),
+                               "d/raftexample-2-snap/archive.json", out,
+                               sizeof(parent_note)) > 0);
 }
 
 static void check_recovered(void)
@@ -421,6 +430,10 @@ static void check_recovered(void)
     if (cluster_identity_same_id(&s.identity, &parent)) {
         assert_int_equal(roster_size(&s.roster), 3);
     } else {
+        char note[sizeof(parent_note)];
+
+        read_parent_note(note);
+        assert_string_equal(note, parent_note);
         assert_true(seat_is_parent(&parent, &s.identity));
         assert_false(seat_is_parent(&s.identity, &parent));
         assert_int_equal(roster_size(&s.roster), 1);
@@ -436,10 +449,15 @@ TEST(test_recovery_is_all_or_nothing)
     make_old_member();
     assert_ok(seat_dir_set_url(&d, OWN_URL, &em));
     parent = d.cluster;
-    crash_everywhere(recover, check_recovered);
-    assert_ok(reopen());
+    struct sim_vfs *before = sim_vfs_clone(disk);
+
     assert_ok(recover());
     assert_true(seat_is_parent(&parent, &d.cluster));
+    read_parent_note(parent_note);
+    seat_dir_close(&d);
+    sim_vfs_free(disk);
+    disk = before;
+    crash_everywhere(recover, check_recovered);
 }
 
 TEST(test_member_without_entries_is_not_recovered)
