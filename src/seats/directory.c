@@ -140,6 +140,13 @@ int seat_dir_set_url(struct seat_dir *d, const char *url, struct errmsg *em)
     return rc < 0 ? rc : seat_dir_inspect(d, em);
 }
 
+int seat_dir_set_unreadable(struct seat_dir *d, const char *why,
+                            struct errmsg *em)
+{
+    (void)errmsg_text(&d->unreadable, 0, "%s", why);
+    return seat_dir_inspect(d, em);
+}
+
 int seat_dir_set_damaged(struct seat_dir *d, const char *why, struct errmsg *em)
 {
     int rc = write_note(d->cfg.fs, d->snap_dir, "unusable", why, em);
@@ -311,6 +318,7 @@ static int begin_with(struct seat_dir *d, struct new_cluster *c, uint64_t id,
     rc = rc < 0 ? rc : remove_dir(fs, snap.text, em);
     rc = rc < 0 ? rc : remove_dir(fs, log.text, em);
     rc = rc < 0 || d->id == 0 ? rc : set_aside(d, cluster, em);
+    d->unreadable.text[0] = '\0';
     rc = rc < 0 ? rc : clear_aside(d, true, em);
     rc = rc < 0 ? rc : wal_create(&wo, &wal, em);
     rc = rc < 0 ? rc : wal_close(wal, em);
@@ -449,7 +457,9 @@ static int find_damage(struct seat_dir *d, bool had_snapshots)
                          d->cfg.data_dir)
                    : 0;
     }
-    if (note_read_text(fs, PATH(d->snap_dir, "unusable"), why->text,
+    *why = d->unreadable;
+    if (why->text[0] != '\0' ||
+        note_read_text(fs, PATH(d->snap_dir, "unusable"), why->text,
                        sizeof(why->text)) >= 0) {
         return ERR_DAMAGED;
     }

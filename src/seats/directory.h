@@ -65,6 +65,7 @@ struct seat_dir {
     struct raftnode_peer *members;
     size_t n_members;
     struct vfs_file *files[SEAT_FILES];
+    struct errmsg unreadable; /* see seat_dir_set_unreadable; or empty */
 };
 
 /* Create and lock the directory, and call seat_dir_inspect. Close `d` even
@@ -87,7 +88,12 @@ bool seat_dir_read_url(struct vfs *fs, const char *data_dir,
 MUST_CHECK int seat_dir_set_url(struct seat_dir *d, const char *url,
                                 struct errmsg *em);
 
-/* Record damage that the start of the node, or the running node, has found. */
+/* Record damage that the start of the node has found. The next process reads
+ * the files again, because somebody may have repaired them. */
+MUST_CHECK int seat_dir_set_unreadable(struct seat_dir *d, const char *why,
+                                       struct errmsg *em);
+
+/* Record damage on disk, because a start would not find it again. */
 MUST_CHECK int seat_dir_set_damaged(struct seat_dir *d, const char *why,
                                     struct errmsg *em);
 

@@ -505,7 +505,8 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
     } else {
         say(w, "disk",
             "%s has unusable files, and no member has data: repair them, "
-            "restore a backup, or delete them for an empty cluster%s%s",
+            "restore a backup, or delete them for an empty cluster, and "
+            "restart it%s%s",
             s->used->name, gap, own);
     }
 }
@@ -868,7 +869,9 @@ void waiting_ended(struct waiting *w, int rc, const char *why)
     }
     give_up(w, end == RAFTNODE_REMOVED ? "this directory is out of date: " : "",
             why);
-    if (rc == ERR_DAMAGED || failure == SITUATION_ENTRIES_LOST) {
+    if (rc == ERR_DAMAGED) {
+        (void)check(w, seat_dir_set_unreadable(w->cfg.dir, why, &em), &em);
+    } else if (failure == SITUATION_ENTRIES_LOST) {
         (void)check(w, seat_dir_set_damaged(w->cfg.dir, why, &em), &em);
     } else if (failure == SITUATION_ENTRIES_DIFFER) {
         w->self->is_disputed = true;

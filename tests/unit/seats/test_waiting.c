@@ -332,6 +332,26 @@ TEST(test_damaged_files_stay_until_the_grant)
     assert_true(exists("d/aside/raftexample-2"));
 }
 
+static enum seat_dir_state state_after_restart(void)
+{
+    struct seat_dir_config same = dir.cfg;
+
+    seat_dir_close(&dir);
+    assert_int_equal(seat_dir_open(&dir, &same, &em), 0);
+    return dir.state;
+}
+
+/* Somebody may have repaired the files. */
+TEST(test_next_process_reads_damaged_files_again)
+{
+    put_data(2, URL(2));
+    start();
+    waiting_ended(w, ERR_DAMAGED, "crc mismatch");
+    assert_int_equal(seat_dir_inspect(&dir, &em), 0);
+    assert_int_equal(dir.state, SEAT_DIR_DAMAGED);
+    assert_int_equal(state_after_restart(), SEAT_DIR_USABLE);
+}
+
 TEST(test_lost_entries_count_as_damage)
 {
     start_running(true);
@@ -339,6 +359,7 @@ TEST(test_lost_entries_count_as_damage)
                               "old image");
     waiting_ended(w, 0, NULL);
     assert_int_equal(dir.state, SEAT_DIR_DAMAGED);
+    assert_int_equal(state_after_restart(), SEAT_DIR_DAMAGED);
     set_running(1, 1);
     expect_waiting("seat", "old image");
 }
