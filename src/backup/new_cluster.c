@@ -17,6 +17,7 @@
 #include <uv.h>
 
 #include "src/backup/backup.h"
+#include "src/backup/data_dir.h"
 #include "src/backup/progress_bar.h"
 #include "src/base/alloc.h"
 #include "src/base/endian.h"
@@ -336,21 +337,34 @@ static int make_data_dir(const char *dir, const struct logger *lg,
     return rc;
 }
 
+/* Make a node that runs in `dir` wait until *lock is closed. */
+static int hold_node(const char *dir, struct vfs_file **lock, struct errmsg *em)
+{
+    char *path = vfs_join(dir, DATA_DIR_RESTORE_LOCK);
+    int rc = vfs_open(vfs_posix(), path, VFS_WRITE, lock);
+
+    xfree(path);
+    return rc == 0 && vfs_lock(*lock) == ERR_LOCKED
+               ? errmsg_text(em, ERR_LOCKED, "another restore is writing to %s",
+                             dir)
+               : 0;
+}
+
 int new_cluster_write(const struct new_cluster *c, const struct options *o,
                       const struct logger *lg, struct errmsg *em)
 {
-    int rc = new_cluster_check(o, em);
+    struct vfs_file *lock = NULL;
+    int rc = hold_node(o->data_dir, &lock, em);
 
+    rc = rc < 0 ? rc : new_cluster_check(o, em);
+    rc = rc < 0 ? rc : make_data_dir(o->data_dir, lg, em);
     if (rc == 0) {
-        rc = make_data_dir(o->data_dir, lg, em);
+        rc = new_cluster_replace(c, o, lg, em);
+        /* Do this after a failure, too, because files may be left. */
+        give_to_owner(o->wal_dir, lg);
+        give_to_owner(o->snap_dir, lg);
     }
-    if (rc < 0) {
-        return rc;
-    }
-    rc = new_cluster_replace(c, o, lg, em);
-    /* Do this after a failure, too, because files may be left. */
-    give_to_owner(o->wal_dir, lg);
-    give_to_owner(o->snap_dir, lg);
+    (void)vfs_close(lock);
     return rc;
 }
 

@@ -10,7 +10,6 @@
 
 #include "proto/attributes.h"
 #include "src/archive/query.h"
-#include "src/backup/data_dir.h"
 #include "src/backup/new_cluster.h"
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"

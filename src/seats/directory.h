@@ -10,6 +10,7 @@
 #ifndef SRC_SEATS_DIRECTORY_H
 #define SRC_SEATS_DIRECTORY_H
 
+#include "src/backup/data_dir.h"
 #include "src/net/addr.h"
 #include "src/node/raftnode.h"
 
@@ -43,11 +44,12 @@ enum seat_file {
     SEAT_LOCK,    /* locked by the process */
     SEAT_COMMAND, /* locked by raftexample recover --in-place */
     SEAT_REQUEST, /* that command's request, which the answer replaces */
+    SEAT_RESTORE, /* locked while a command writes a member's directories */
     SEAT_FILES,
 };
 #define SEAT_FILE_NAMES                                                        \
     {                                                                          \
-        "seat.lock", "seat.command", "seat.recover"                            \
+        "seat.lock", "seat.command", "seat.recover", DATA_DIR_RESTORE_LOCK     \
     }
 
 struct seat_dir {

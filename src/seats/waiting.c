@@ -694,6 +694,10 @@ static void tick_closed(struct waiting *w)
     struct seat_dir *d = w->cfg.dir;
     struct errmsg em;
 
+    if (d->state == SEAT_DIR_EMPTY && vfs_is_locked(d->files[SEAT_RESTORE])) {
+        say(w, "data", "waiting for the restore into %s", d->cfg.data_dir);
+        return;
+    }
     /* A volume may have been mounted, or a person may have deleted aside/. */
     if ((d->state == SEAT_DIR_EMPTY || d->state == SEAT_DIR_WORN) &&
         check(w, seat_dir_inspect(d, &em), &em)) {

@@ -1,15 +1,22 @@
 """Clusters with --members that have lost most or all of their disks: recover --in-place,
-and --if-empty with an archive."""
+a restore, and --if-empty with an archive."""
 
 import functools
 import os
 import shlex
 import shutil
+import signal
 import subprocess
 import unittest
 
 from bucket import Bucket
-from cluster import BINARY, PATIENCE, Cluster, wait_for
+from cluster import BINARY, PATIENCE, Cluster, preloaded_library, preloading, wait_for
+
+STOP_AT_RENAME = "tests/lib/python/stop_at_rename.c"
+
+
+def prepare():
+    preloaded_library(STOP_AT_RENAME)
 
 
 def data_of(node):
@@ -129,6 +136,29 @@ class LostDisks(unittest.TestCase):
             os.rename(data_of(c[2]) + ".swap", data_of(c[3]))
             start(c.nodes[1:])
             self.assertIn("this directory is a copy of n3; ", c[2].wait_said("--in-place")[0])
+
+    def test_restore_beside_a_waiting_node(self):
+        """In a container, the end of the node would end the restore, too."""
+        with Cluster(2, start=False) as c:
+            backup = os.path.join(c.dir, "backup")
+            start(c.nodes)
+            wait_ready(c.nodes)
+            put(c[1], "/k")
+            self.assertEqual(run("backup", "127.0.0.1:%d" % c[1].port, backup)[0], 0)
+            wipe(c.nodes)
+            start(c.nodes, if_empty="wait")
+            c[1].wait_said("--if-empty wait")
+            args = ("restore", backup, "--id", "1", "--cluster", c[1].url, "--data-dir", data_of(c[1]))
+            restore = subprocess.Popen([BINARY, *args], stdout=subprocess.DEVNULL,
+                                       env=preloading(preloaded_library(STOP_AT_RENAME), os.environ))
+            self.addCleanup(restore.kill)
+            self.assertTrue(os.WIFSTOPPED(os.waitpid(restore.pid, os.WUNTRACED)[1]))
+            c[1].wait_said("waiting for the restore")
+            self.assertIn("another restore", run(*args)[1])
+            restore.send_signal(signal.SIGCONT)
+            self.assertEqual(restore.wait(), 0)
+            wait_ready(c.nodes)
+            check(c.nodes, "/k")
 
     def test_archive_is_restored_only_on_request(self):
         """The archive is in a bucket. While that refuses, the nodes found no cluster."""

@@ -1,0 +1,15 @@
+/* A library for LD_PRELOAD that stops the process when it has written a
+ * snapshot, just before the file gets its name. SIGCONT lets it continue. */
+
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+int rename(const char *from, const char *to)
+{
+    if (strstr(to, ".snap2") != NULL) {
+        (void)raise(SIGSTOP);
+    }
+    return renameat(AT_FDCWD, from, AT_FDCWD, to);
+}
