@@ -37,6 +37,27 @@
 
 /* --- protection of existing data --- */
 
+/* A node with --members does not start beside the data of a second member. */
+static int check_no_other(const struct options *o, struct errmsg *em)
+{
+    char *lock = vfs_join(o->data_dir, DATA_DIR_RESTORE_LOCK);
+    uint64_t id = 0;
+    int rc = vfs_exists(vfs_posix(), lock)
+                 ? data_dir_find(vfs_posix(), o->data_dir, &id, em)
+                 : 0;
+
+    xfree(lock);
+    return rc < 0 || id == 0 || id == o->id
+               ? rc
+               : errmsg_text(
+                     em, ERR_INVALID,
+                     "%s has the data of member %" PRIu64
+                     ", and nothing was changed. A cluster with --members "
+                     "needs only one restore. If this is the one, stop the "
+                     "node, and move its directories to another place",
+                     o->data_dir, id);
+}
+
 int new_cluster_check(const struct options *o, struct errmsg *em)
 {
     return offline_has_data(vfs_posix(), o->wal_dir, o->snap_dir)
@@ -46,7 +67,7 @@ int new_cluster_check(const struct options *o, struct errmsg *em)
                      " already has data in %s, and nothing was changed: choose "
                      "another --data-dir, or move %s and %s to another place",
                      o->id, o->data_dir, o->wal_dir, o->snap_dir)
-               : 0;
+               : check_no_other(o, em);
 }
 
 void new_cluster_set_parent(struct new_cluster *c,

@@ -51,8 +51,9 @@ struct new_cluster {
 void new_cluster_set_parent(struct new_cluster *c,
                             const struct cluster_identity *parent);
 
-/* Return ERR_INVALID if the directories in `o` have data. new_cluster_write
- * checks this, too, but only after the state was loaded. */
+/* Return ERR_INVALID if the directories in `o` have data, or if a node with
+ * --members has other ones there. new_cluster_write checks this, too, but only
+ * after the state was loaded. */
 MUST_CHECK int new_cluster_check(const struct options *o, struct errmsg *em);
 
 /* Open the directories of the member, or create them. The caller closes *out

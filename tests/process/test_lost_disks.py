@@ -160,6 +160,12 @@ class LostDisks(unittest.TestCase):
             wait_ready(c.nodes)
             check(c.nodes, "/k")
 
+            # The other node has joined with a new id. It could not start again beside member 1.
+            status, said = run("restore", backup, "--id", "1", "--cluster", c[2].url, "--data-dir", data_of(c[2]))
+            self.assertEqual(status, 1, said)
+            self.assertIn("needs only one restore", said)
+            self.assertNotIn("raftexample-1", os.listdir(data_of(c[2])))
+
     def test_archive_is_restored_only_on_request(self):
         """The archive is in a bucket. While that refuses, the nodes found no cluster."""
         archive = "s3://b/prod"
