@@ -10,6 +10,7 @@
 #include "src/server/options.h"
 #include "src/server/peer_urls.h"
 #include "wal/newest.h"
+#include "wal/recover.h"
 
 /* Return what the operator can do about an error of the file system, or
  * NULL. */
@@ -186,6 +187,15 @@ static void explain_single_node(const struct options *o, int rc,
         em->text, dirs, o->id, url != NULL ? url : "URL");
 }
 
+static void cut_at(struct errmsg *em, const char *part)
+{
+    char *found = strstr(em->text, part);
+
+    if (found != NULL) {
+        *found = '\0';
+    }
+}
+
 /* Add advice to an error message. Called through struct advisor. */
 static void complete_text(void *ctx, enum situation s, int rc,
                           struct errmsg *em)
@@ -195,6 +205,11 @@ static void complete_text(void *ctx, enum situation s, int rc,
     uint64_t restored;
 
     /* With --members, nobody has to edit lists or replace members. */
+    if (o->given.members != NULL && rc == ERR_DAMAGED) {
+        cut_at(em, NEWEST_PUT_BACK);
+        cut_at(em, ": " WAL_REPLACE);
+        return;
+    }
     if (o->given.members != NULL && s != SITUATION_STORAGE_ERROR &&
         s != SITUATION_SNAPSHOT_ERROR && s != SITUATION_DISK_HANGS &&
         s != SITUATION_LOG_MOVED && s != SITUATION_CHANGE_NEEDS_FORCE &&

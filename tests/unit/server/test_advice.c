@@ -7,6 +7,7 @@
 #include "src/server/options.h"
 #include "tests/lib/test.h"
 #include "wal/newest.h"
+#include "wal/recover.h"
 
 TEST(test_advice_completes_or_replaces_the_text)
 {
@@ -70,6 +71,19 @@ TEST(test_advice_completes_or_replaces_the_text)
 
         assert_int_equal(advise(&a, cases[i].s, cases[i].rc, &em), cases[i].rc);
         assert_string_equal(em.text, cases[i].text);
+    }
+}
+
+TEST(test_node_that_heals_does_not_ask_to_be_replaced)
+{
+    struct errmsg texts[] = {{"FACT: " WAL_ADVICE},
+                             {"FACT" NEWEST_PUT_BACK WAL_REPLACE}};
+    struct options o = {.given.members = "http://db1:1"};
+    struct advisor a = server_advisor(&o);
+
+    for_each_row (i, texts) {
+        (void)advise(&a, SITUATION_STORAGE_ERROR, ERR_DAMAGED, &texts[i]);
+        assert_string_equal(texts[i].text, "FACT");
     }
 }
 
