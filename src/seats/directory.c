@@ -241,7 +241,8 @@ static int set_aside(struct seat_dir *d, const struct cluster_identity *cluster,
         path_of(d->cfg.wal_dir, is_kept ? "before-recover" : "aside");
     struct path snaps =
         path_of(d->cfg.data_dir, is_kept ? "before-recover" : "aside");
-    struct path log = path_of(logs.text, strrchr(d->log_dir, '/') + 1);
+    const char *log_name = strrchr(d->log_dir, '/') + 1;
+    struct path log = path_of(logs.text, log_name);
     bool is_resumed = !vfs_exists(fs, d->log_dir) && vfs_exists(fs, log.text);
     int rc = vfs_make_dirs(fs, snaps.text, em);
 
@@ -252,6 +253,10 @@ static int set_aside(struct seat_dir *d, const struct cluster_identity *cluster,
                         d->cfg.now_us(d->cfg.ctx) | 1, em);
     }
     rc = rc < 0 ? rc : move_dir(fs, d->log_dir, log.text, em);
+    /* A log may be left from the time before --wal-dir was set. */
+    rc = rc < 0 ? rc
+                : move_dir(fs, PATH(d->cfg.data_dir, log_name),
+                           PATH(snaps.text, log_name), em);
     rc = rc < 0 ? rc
                 : move_dir(fs, d->snap_dir,
                            PATH(snaps.text, strrchr(d->snap_dir, '/') + 1), em);
@@ -430,11 +435,51 @@ static void forget_content(struct seat_dir *d)
            offsetof(struct seat_dir, files) - offsetof(struct seat_dir, state));
 }
 
+/* Open d->files, or open them again if a volume was mounted over them. */
+static int open_files(struct seat_dir *d, struct errmsg *em)
+{
+    static const char *const names[] = SEAT_FILE_NAMES;
+
+    for (size_t i = 0; i < SEAT_FILES; i++) {
+        struct path path = path_of(d->cfg.data_dir, names[i]);
+        struct vfs_file *file = NULL;
+
+        if (d->files[i] != NULL && vfs_is_at(d->files[i], path.text)) {
+            continue;
+        }
+        int rc = vfs_open(d->cfg.fs, path.text,
+                          VFS_READ | VFS_WRITE | VFS_CREATE, &file);
+
+        rc = rc < 0 || i != SEAT_LOCK ? rc : vfs_lock(file);
+        if (rc < 0) {
+            (void)vfs_close(file);
+            return rc != ERR_LOCKED
+                       ? errmsg_set(em, rc, "open %s", path.text)
+                       : errmsg_text(em, rc,
+                                     "another process uses %s: give each "
+                                     "member its own --data-dir",
+                                     d->cfg.data_dir);
+        }
+        (void)vfs_close(d->files[i]);
+        d->files[i] = file;
+    }
+    return 0;
+}
+
 static int find_dirs(struct seat_dir *d, struct errmsg *em)
 {
+    uint64_t of_log = 0;
     int rc = data_dir_find(d->cfg.fs, d->cfg.data_dir, &d->id, em);
 
-    rc = rc < 0 ? rc : data_dir_find(d->cfg.fs, d->cfg.wal_dir, &d->id, em);
+    rc = rc < 0 ? rc : data_dir_find(d->cfg.fs, d->cfg.wal_dir, &of_log, em);
+    d->id = d->id != 0 ? d->id : of_log;
+    if (rc == 0 && of_log != 0 && of_log != d->id) {
+        rc = errmsg_text(
+            em, ERR_INVALID,
+            "%s has the log of member %" PRIu64 ", but %s is of member %" PRIu64
+            ": correct --wal-dir or --data-dir, or move the older files away",
+            d->cfg.wal_dir, of_log, d->cfg.data_dir, d->id);
+    }
     d->log_dir = xasprintf("%s/raftexample-%" PRIu64, d->cfg.wal_dir, d->id);
     d->snap_dir =
         xasprintf("%s/raftexample-%" PRIu64 "-snap", d->cfg.data_dir, d->id);
@@ -484,6 +529,7 @@ int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
     forget_content(d);
     d->state = SEAT_DIR_DAMAGED;
     rc = find_dirs(d, em);
+    rc = rc < 0 || !vfs_exists(fs, d->cfg.data_dir) ? rc : open_files(d, em);
     if (rc == 0 && d->id != known && recovery_is_in_use(fs, d->log_dir)) {
         rc = errmsg_text(em, ERR_LOCKED, "another process uses %s", d->log_dir);
     }
@@ -519,23 +565,10 @@ int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
 int seat_dir_open(struct seat_dir *d, const struct seat_dir_config *cfg,
                   struct errmsg *em)
 {
-    static const char *const names[] = SEAT_FILE_NAMES;
     int rc = vfs_make_dirs(cfg->fs, cfg->data_dir, em);
 
     *d = (struct seat_dir){.cfg = *cfg};
-    for (size_t i = 0; i < SEAT_FILES && rc == 0; i++) {
-        rc = vfs_open(cfg->fs, PATH(cfg->data_dir, names[i]),
-                      VFS_READ | VFS_WRITE | VFS_CREATE, &d->files[i]);
-        rc = rc < 0 || i != SEAT_LOCK ? rc : vfs_lock(d->files[i]);
-        rc = rc < 0 ? errmsg_set(em, rc, "open %s/%s", cfg->data_dir, names[i])
-                    : 0;
-    }
-    if (rc == ERR_LOCKED) {
-        return errmsg_text(
-            em, rc,
-            "another process uses %s: give each member its own --data-dir",
-            cfg->data_dir);
-    }
+    rc = rc < 0 ? rc : open_files(d, em);
     rc = rc < 0 ? rc : vfs_make_dirs(cfg->fs, cfg->wal_dir, em);
     return rc < 0 ? rc : seat_dir_inspect(d, em);
 }

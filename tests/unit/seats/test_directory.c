@@ -270,6 +270,29 @@ TEST(test_shared_directory_is_refused)
     assert_false(exists("d/aside"));
 }
 
+/* Commands find the node by these locks. */
+TEST(test_volume_that_is_mounted_later_is_locked)
+{
+    struct seat_dir second;
+
+    sim_vfs_move(disk, "d", "hidden");
+    assert_ok(seat_dir_inspect(&d, &em));
+    assert_ok(vfs_mkdir(sim_vfs_base(disk), "d"));
+    assert_ok(seat_dir_inspect(&d, &em));
+    assert_true(exists("d/" DATA_DIR_RESTORE_LOCK));
+    assert_int_equal(seat_dir_open(&second, &d.cfg, &em), ERR_LOCKED);
+    seat_dir_close(&second);
+}
+
+TEST(test_log_of_another_member_is_refused)
+{
+    make_old_member();
+    sim_vfs_put(disk, "w/raftexample-1/member", text_bytes("1\n"));
+    wal_dir = "w";
+    assert_int_equal(reopen(), ERR_INVALID);
+    assert_contains(em.text, "w has the log of member 1, but d is of member 2");
+}
+
 /* --- new content --- */
 
 static int found(void)
@@ -345,6 +368,25 @@ TEST(test_log_is_set_aside_on_its_own_volume)
     assert_ok(reopen());
     damage_twice();
     crash_everywhere(take_4, check_replaced);
+}
+
+static void check_one_member(void)
+{
+    if (d.id != 4) {
+        assert_ok(take_seat(5, &ours));
+    }
+    start_node(NULL);
+}
+
+TEST(test_log_from_before_wal_dir_is_set_aside)
+{
+    make_old_member();
+    wal_dir = "w";
+    assert_ok(reopen());
+    crash_everywhere(take_4, check_one_member);
+    assert_ok(reopen());
+    assert_ok(take_4());
+    assert_true(exists("d/before-recover/raftexample-2/lock"));
 }
 
 TEST(test_third_damage_in_a_day_waits)
