@@ -896,6 +896,7 @@ TEST(test_move_needs_data_at_most_seats)
     set_empty(3);
     start();
     expect_waiting("leader", "is from " URL(5));
+    expect_waiting("leader", "list only this node in --members");
     set_running(1, 0);
     run(TIMEOUT);
     assert_int_equal(st->order, WAITING_OPEN);
