@@ -210,6 +210,8 @@ static bool flip_bit(struct world *w, struct drive *d)
 
         sim_vfs_flip(d->disk, path, at, mask);
         is_done = is_damaged(d);
+        d->flipped = is_done ? mask : 0;
+        d->flipped_at = at;
         if (!is_done) {
             sim_vfs_flip(d->disk, path, at, mask);
         }
@@ -234,4 +236,23 @@ void drive_damage(struct computer *c)
         log_path(DATA_DIR, c->drive->id, c->drive->has_lost_log ? "" : "-snap");
     drive_delete(c->drive, half);
     xfree(half);
+}
+
+bool drive_repair(struct computer *c, uint32_t damaged_hash)
+{
+    struct drive *d = c->drive;
+
+    process_stop(c);
+    bool is_possible = d->flipped != 0 && drive_hash_log(d) == damaged_hash;
+
+    if (is_possible) {
+        char *path = segment_path(d, 0);
+
+        sim_vfs_flip(d->disk, path, d->flipped_at, d->flipped);
+        d->flipped = 0;
+        count(c->world, FACT_DAMAGE_REPAIRED);
+        xfree(path);
+    }
+    process_start(c);
+    return is_possible;
 }

@@ -58,6 +58,7 @@
     X(DAMAGE_2_OF_3, "damage: two of three wait")                              \
     X(DAMAGE_1_OF_2, "damage: one of two waits")                               \
     X(DAMAGE_1_OF_1, "damage: one of one waits")                               \
+    X(DAMAGE_REPAIRED, "damage: a person repairs the log")                     \
     X(DISK_WORN, "disk: stops at the third damage")                            \
     X(DISK_SMALL, "disk: returns with room for one copy")                      \
     X(FOUND_1, "founding: one member")                                         \

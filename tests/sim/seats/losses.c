@@ -440,6 +440,15 @@ void scene_damage(struct world *w)
             EXPECT(w, drive_hash_log(c->drive) == hashes[c->number]);
         }
     }
+    if (chance(w, 40)) { /* one repair brings the majority back */
+        struct computer *c = pick(w, damaged);
+
+        run_ms(w, draw(w, 0, 1000)); /* it may have asked for a seat */
+        if (drive_repair(c, hashes[c->number])) {
+            settle(w, all);
+            return;
+        }
+    }
     if (kind == 1 || kind == 2) {
         struct computer *survivor = pick(w, all & ~damaged);
 

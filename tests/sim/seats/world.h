@@ -58,6 +58,8 @@ struct drive {
     bool has_left;     /* the directory has left its place */
     bool is_copy;      /* the original is still in use elsewhere */
     bool is_diverged;  /* has data that a limit of the design excuses */
+    uint8_t flipped;   /* the wrong bit in the newest segment, or 0 */
+    uint32_t flipped_at;
 };
 
 /* The far end of a stream, which is closed once the life of that node ends. */
@@ -348,6 +350,10 @@ void drive_wipe(struct computer *c);
 void drive_damage(struct computer *c);
 void drive_hide(struct computer *c); /* the volume becomes c->spare */
 void drive_swap(struct computer *c); /* exchange it with c->spare */
+
+/* Restart the process. Returns true if its log was still in place with a wrong
+ * bit, which is now corrected. */
+bool drive_repair(struct computer *c, uint32_t damaged_hash);
 
 /* Delete a file, or a directory with its content. */
 void drive_delete(struct drive *d, const char *path);
