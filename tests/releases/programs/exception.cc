@@ -5,6 +5,7 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <uv.h>
 
 #define CHECK(condition)                                                       \
     if (!(condition)) {                                                        \
@@ -58,6 +59,19 @@ static bool throws_at_start(etcdraft_member_options o,
     return false;
 }
 
+// The member must leave nothing on the loop, and call the program no more.
+static void throw_on_own_loop(etcdraft_member_options o)
+{
+    uv_loop_t loop;
+
+    CHECK(uv_loop_init(&loop) == 0);
+    o.loop = &loop;
+    o.ended = [](void *, int) { std::abort(); };
+    o.closed = [](void *) { std::abort(); };
+    CHECK(throws_at_start(o, etcdraft_member_open));
+    CHECK(uv_run(&loop, UV_RUN_DEFAULT) == 0 && uv_loop_close(&loop) == 0);
+}
+
 int main(int argc, char **argv)
 {
     etcdraft_member_options o = {};
@@ -97,6 +111,7 @@ int main(int argc, char **argv)
 
     // The program gets no member that it could close.
     CHECK(throws_at_start(o, etcdraft_member_open));
+    throw_on_own_loop(o);
     CHECK(throws_at_start(o, etcdraft_member_recover));
     m = etcdraft_member_recover(&o);
     CHECK(etcdraft_member_run(m, 0) == 0 && n_applied == 2);
