@@ -355,9 +355,13 @@ static void decide_founding(struct waiting *w, const struct survey *s)
             "all members are empty; %s: %s", s->objector->name,
             s->objector->r.refusal);
     } else {
-        say(w, "founder", "all %zu members are empty: %s is %s a cluster",
+        bool finds_none = !restores && w->cfg.if_empty == IF_EMPTY_RESTORE;
+
+        say(w, "founder", "all %zu members are empty: %s is %s a cluster%s%s",
             w->cfg.list->n, s->founder->name,
-            restores ? "restoring" : "founding");
+            restores ? "restoring" : "founding",
+            finds_none ? ", because no data of these peer URLs is in " : "",
+            finds_none ? w->cfg.archive : "");
         if (s->founder == w->all.self &&
             s->known_at > w->doubted_at + timeouts(w, FOUND_TIMEOUTS)) {
             found(w, restores);

@@ -660,6 +660,16 @@ TEST(test_archive_is_restored_only_on_request)
     assert_int_equal(st->order, WAITING_OPEN);
 }
 
+/* The first start has the flag, too. But the path may also be wrong. */
+TEST(test_founder_says_that_it_has_nothing_to_restore)
+{
+    cfg.archive = "typo";
+    cfg.if_empty = IF_EMPTY_RESTORE;
+    start_first();
+    run(3 * TIMEOUT);
+    expect(WAITING_CLOSE, "founder", "no data of these peer URLs is in typo");
+}
+
 static void (*slow_work)(void *arg);
 static void *slow_arg;
 
