@@ -18,6 +18,7 @@
 #include "src/base/endian.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
+#include "src/members/offline.h"
 #include "src/node/notes.h"
 #include "src/node/owner.h"
 #include "src/node/persist.h"
@@ -510,6 +511,11 @@ static int find_damage(struct seat_dir *d, bool had_snapshots)
     if (!wal_exists(fs, d->log_dir)) {
         return errmsg_text(why, ERR_DAMAGED, "the log in %s is missing",
                            d->log_dir);
+    }
+    /* A start would end the process, and the container for the next attempt. */
+    if (vfs_exists(fs, PATH(d->snap_dir, NOTE_RESTORED)) &&
+        !offline_has_data(fs, d->log_dir, d->snap_dir)) {
+        return errmsg_text(why, ERR_DAMAGED, "a restore was interrupted");
     }
     /* etcd's raftexample leaves this directory empty at first. */
     return (had_snapshots ? persist_is_used(fs, d->snap_dir)

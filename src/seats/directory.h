@@ -77,7 +77,7 @@ MUST_CHECK int seat_dir_open(struct seat_dir *d,
                              struct errmsg *em);
 void seat_dir_close(struct seat_dir *d);
 
-/* Set the fields of `d` from names and notes, without reading the data, and
+/* Set the fields of `d` from names and notes, without loading the data, and
  * finish what a crash has interrupted. Refuses the data of several members. */
 MUST_CHECK int seat_dir_inspect(struct seat_dir *d, struct errmsg *em);
 

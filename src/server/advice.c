@@ -208,13 +208,12 @@ static void complete_text(void *ctx, enum situation s, int rc,
     if (o->given.members != NULL && rc == ERR_DAMAGED) {
         cut_at(em, NEWEST_PUT_BACK);
         cut_at(em, ": " WAL_REPLACE);
-        return;
     }
     if (o->given.members != NULL && s != SITUATION_STORAGE_ERROR &&
         s != SITUATION_SNAPSHOT_ERROR && s != SITUATION_DISK_HANGS &&
         s != SITUATION_LOG_MOVED && s != SITUATION_CHANGE_NEEDS_FORCE &&
         s != SITUATION_TLS_DIFFERS && s != SITUATION_TWO_VOTERS &&
-        s != SITUATION_HALF_RESTORED && s != SITUATION_HALF_RECOVERED) {
+        s != SITUATION_HALF_RECOVERED) {
         return;
     }
     /* The note exists until the restored cluster has had a leader. */

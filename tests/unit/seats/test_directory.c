@@ -256,6 +256,18 @@ TEST(test_missing_half_is_damage_until_it_returns)
     }
 }
 
+/* The process then waits, so that its container can run the next restore. */
+TEST(test_interrupted_restore_counts_as_damage)
+{
+    assert_ok(take_seat(2, &ours));
+    assert_ok(
+        note_write(sim_vfs_base(disk), d.snap_dir, NOTE_RESTORED, 1, &em));
+    assert_ok(reopen());
+    assert_int_equal(d.state, SEAT_DIR_DAMAGED);
+    assert_contains(d.damage.text, "interrupted");
+    make_old_member(); /* restores, and starts */
+}
+
 TEST(test_shared_directory_is_refused)
 {
     struct seat_dir second;

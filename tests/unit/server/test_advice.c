@@ -77,14 +77,16 @@ TEST(test_advice_completes_or_replaces_the_text)
 TEST(test_node_that_heals_does_not_ask_to_be_replaced)
 {
     struct errmsg texts[] = {{"FACT: " WAL_ADVICE},
-                             {"FACT" NEWEST_PUT_BACK WAL_REPLACE}};
+                             {NEWEST_IS_MISSING NEWEST_PUT_BACK WAL_REPLACE}};
     struct options o = {.given.members = "http://db1:1"};
     struct advisor a = server_advisor(&o);
 
     for_each_row (i, texts) {
         (void)advise(&a, SITUATION_STORAGE_ERROR, ERR_DAMAGED, &texts[i]);
-        assert_string_equal(texts[i].text, "FACT");
     }
+    assert_string_equal(texts[0].text, "FACT");
+    assert_string_equal(texts[1].text, NEWEST_IS_MISSING
+                        "; if it is the only member, run raftexample recover");
 }
 
 TEST(test_data_of_a_single_node_names_its_directories)
