@@ -47,15 +47,15 @@ static int check_no_other(const struct options *o, struct errmsg *em)
                  : 0;
 
     xfree(lock);
-    return rc < 0 || id == 0 || id == o->id
-               ? rc
-               : errmsg_text(
-                     em, ERR_INVALID,
-                     "%s has the data of member %" PRIu64
-                     ", and nothing was changed. A cluster with --members "
-                     "needs only one restore. If this is the one, stop the "
-                     "node, and move its directories to another place",
-                     o->data_dir, id);
+    if (rc < 0 || id == 0 || id == o->id) {
+        return rc;
+    }
+    return errmsg_text(em, ERR_INVALID,
+                       "%s has the data of member %" PRIu64
+                       ", and nothing was changed. A cluster with --members "
+                       "needs only one restore. If this is the one, stop the "
+                       "node, and move its directories to another place",
+                       o->data_dir, id);
 }
 
 int new_cluster_check(const struct options *o, struct errmsg *em)

@@ -153,7 +153,7 @@ int recover_run(const struct command_line *c, struct errmsg *em)
     if (!c->in_place) {
         return command_create_member(c, recover, em);
     }
-    for (size_t i = 0; i < SEAT_FILES && rc == 0; i++) {
+    for (size_t i = 0; i <= SEAT_REQUEST && rc == 0; i++) {
         char *path = vfs_join(dir, names[i]);
 
         rc = vfs_open(vfs_posix(), path, VFS_READ | VFS_WRITE, &files[i]);

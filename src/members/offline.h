@@ -43,8 +43,9 @@ bool offline_has_data(struct vfs *fs, const char *wal_dir,
 /* Write the snapshot file, unless `snap` is NULL, and then a log that begins
  * after it, in `term`. `disk` must have no workers.
  *
- * With a snapshot, first write NOTE_RESTORED and, over old data, also
- * NOTE_RECOVERING (src/node/notes.h). A node then cannot start from a part. */
+ * For a snapshot, the caller first writes NOTE_RESTORED and, over old data,
+ * NOTE_RECOVERING (src/node/notes.h), so that no node starts from half of it.
+ */
 MUST_CHECK int offline_write(struct persist *disk,
                              const struct raft_snapshot *snap,
                              const struct snapshot_content *content,

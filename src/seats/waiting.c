@@ -507,9 +507,8 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
         say(w, "leader",
             "%s. A move needs the data of most members, and none at the URL of "
             "another. If the others are lost, list only this node in "
-            "--members, "
-            "run raftexample recover DIR --in-place --force, and list all "
-            "again",
+            "--members, run raftexample recover DIR --in-place --force, and "
+            "list all again",
             own);
     } else if (s->n_voters > 0 || s->closed != NULL) {
         say(w, "leader", "waiting for a leader: %s has data%s%s", s->best->name,
