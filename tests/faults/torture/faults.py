@@ -375,7 +375,10 @@ class Nemesis:
                     continue
                 if r.status == 204 or (method == "DELETE" and r.status == 404):
                     return True
-                if r.status not in (503, 504):
+                # Other faults may have cut off the voters that would remain. The removal
+                # must then succeed after these faults have ended.
+                is_unsafe = method == "DELETE" and r.status == 409 and r.body.startswith(b"writes would stop")
+                if r.status not in (503, 504) and not is_unsafe:
                     self.finding(asked, "%s /%d: %r" % (method, node.id, r))
             self.step()  # end other faults, because the change may need this
             return False
