@@ -365,6 +365,10 @@ class Nemesis:
     def change(self, method, node, body=None):
         """Request a membership change until its outcome is known. Returns whether it
         succeeded."""
+        # Active faults may have cut off the voters that would remain. The removal must
+        # then succeed after these faults have ended.
+        may_be_unsafe = method == "DELETE" and bool(self.active)
+
         def settled():
             for asked in self.cluster.running():
                 if asked is node or asked.busy:
@@ -375,9 +379,7 @@ class Nemesis:
                     continue
                 if r.status == 204 or (method == "DELETE" and r.status == 404):
                     return True
-                # Other faults may have cut off the voters that would remain. The removal
-                # must then succeed after these faults have ended.
-                is_unsafe = method == "DELETE" and r.status == 409 and r.body.startswith(b"writes would stop")
+                is_unsafe = may_be_unsafe and r.status == 409 and r.body.startswith(b"writes would stop")
                 if r.status not in (503, 504) and not is_unsafe:
                     self.finding(asked, "%s /%d: %r" % (method, node.id, r))
             self.step()  # end other faults, because the change may need this
