@@ -53,7 +53,7 @@ static int check_no_other(const struct options *o, struct errmsg *em)
     return errmsg_text(em, ERR_INVALID,
                        "%s has the data of member %" PRIu64
                        ", and nothing was changed. A cluster with --members "
-                       "needs only one restore. If this is the one, stop the "
+                       "needs only one restore. To restore here, stop the "
                        "node, and move its directories to another place",
                        o->data_dir, id);
 }

@@ -512,7 +512,7 @@ static int find_damage(struct seat_dir *d, bool had_snapshots)
         return errmsg_text(why, ERR_DAMAGED, "the log in %s is missing",
                            d->log_dir);
     }
-    /* A start would end the process, and the container for the next attempt. */
+    /* Wait instead of failing, because a restore needs a running container. */
     if (vfs_exists(fs, PATH(d->snap_dir, NOTE_RESTORED)) &&
         !offline_has_data(fs, d->log_dir, d->snap_dir)) {
         return errmsg_text(why, ERR_DAMAGED, "a restore was interrupted");

@@ -75,8 +75,8 @@ static const char *const endings[] = {
         "is lost, run raftexample member replace or, if this is the only "
         "member, raftexample recover DATA-DIR",
     [SITUATION_HALF_RECOVERED] =
-        ": start with --force-new-cluster or --members, as at that time. If "
-        "the old cluster runs, replace this member instead",
+        ": start with --force-new-cluster or --members, whichever it used. "
+        "If the old cluster runs, replace this member instead",
     [SITUATION_LOG_LOST] =
         ": check --wal-dir. If the log is lost, run raftexample member replace "
         "or, if this is the only member, raftexample recover DATA-DIR",

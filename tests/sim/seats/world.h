@@ -351,8 +351,8 @@ void drive_damage(struct computer *c);
 void drive_hide(struct computer *c); /* the volume becomes c->spare */
 void drive_swap(struct computer *c); /* exchange it with c->spare */
 
-/* Restart the process. Returns true if its log was still in place with a wrong
- * bit, which is now corrected. */
+/* Restart the process. If its log still has `damaged_hash` and a flipped bit,
+ * correct that bit first, and return true. */
 bool drive_repair(struct computer *c, uint32_t damaged_hash);
 
 /* Delete a file, or a directory with its content. */
