@@ -22,6 +22,7 @@ enum situation {
     SITUATION_HALF_RESTORED,  /* a restore was interrupted */
     SITUATION_HALF_RECOVERED, /* a recovery in place was interrupted */
     SITUATION_LOG_LOST,       /* there are snapshots, but no log */
+    SITUATION_LOG_DAMAGED,    /* the log or its snapshot cannot be read */
     SITUATION_LOG_CUT_OFF,    /* the last files of the log are missing */
     SITUATION_LOG_TOO_SHORT,  /* the last files of the log may be missing */
     SITUATION_LOG_MOVED,      /* the log disappeared while the node runs */

@@ -16,6 +16,8 @@
 
 #define NO_MEMBER (RAFT_LOCAL_APPLY_THREAD - 1)
 
+#define USE_ANOTHER "use the directory of another member, or a backup"
+
 /* --- reading the disk of a stopped node --- */
 
 /* If the newest snapshot is ahead of the log, use only this snapshot. This
@@ -64,8 +66,7 @@ static int read_disk(struct vfs *fs, const struct logger *lg,
         if (rc == ERR_DAMAGED) {
             (void)errmsg_text(
                 em, rc,
-                "%s: the snapshot that the log needs is missing or damaged: "
-                "use the directory of another member, or a backup",
+                "%s: the snapshot that the log needs is missing or damaged",
                 snap_dir);
         }
         found->snapshot = contents.snapshot;
@@ -198,10 +199,11 @@ int offline_replay(struct vfs *fs, const struct logger *lg, const char *wal_dir,
             : read_disk(fs, lg, wal_dir, snap_dir, &found, em);
 
     *out = (struct offline_node){0};
-    if (rc == 0 && found.hard_state.commit == 0) {
+    if (rc == ERR_DAMAGED && em != NULL) {
+        (void)errmsg_text(em, rc, "%s: " USE_ANOTHER, em->text);
+    } else if (rc == 0 && found.hard_state.commit == 0) {
         rc = errmsg_text(em, ERR_INVALID,
-                         "%s: the log has no committed entries: use the "
-                         "directory of another member, or a backup",
+                         "%s: the log has no committed entries: " USE_ANOTHER,
                          wal_dir);
     }
     if (rc == 0) {

@@ -23,6 +23,7 @@
 #include "src/node/notes.h"
 #include "src/node/persist_state.h"
 #include "src/os/vfs.h"
+#include "wal/newest.h"
 
 static void see_name(void *arg, const char *name)
 {
@@ -123,6 +124,19 @@ static int check_log_end(struct persist *st, uint64_t id,
     return rc;
 }
 
+/* Add advice if `rc`, a result of the WAL, means damage. Returns `rc`. */
+static int advise_on_log(const struct persist *st, int rc, struct errmsg *em)
+{
+    if (rc != ERR_DAMAGED || em == NULL) {
+        return rc;
+    }
+    return advise(&st->advisor,
+                  strstr(em->text, NEWEST_IS_MISSING) != NULL
+                      ? SITUATION_LOG_CUT_OFF
+                      : SITUATION_LOG_DAMAGED,
+                  rc, em);
+}
+
 static int load_data(struct persist *st, struct raftnode_recovered *found,
                      struct errmsg *em)
 {
@@ -130,7 +144,7 @@ static int load_data(struct persist *st, struct raftnode_recovered *found,
     int rc = wal_start(st->wal, snapshotter_load, &st->snapshotter, &c, em);
 
     if (rc < 0) {
-        return rc;
+        return advise_on_log(st, rc, em);
     }
     found->snapshot = c.snapshot;
     found->hard_state = c.hard_state;
@@ -158,7 +172,7 @@ static int open_wal(struct persist *st, const struct persist_options *o,
         int rc = snapshotter_newest(&st->snapshotter, &newest, em);
 
         wo.newest_index = newest.index;
-        rc = rc < 0 ? rc : wal_open(&wo, &st->wal, em);
+        rc = rc < 0 ? rc : advise_on_log(st, wal_open(&wo, &st->wal, em), em);
         if (rc == 0 && !o->replaces_data) {
             rc = check_complete(st, em);
             rc = rc < 0 ? rc : check_log_end(st, o->id, newest, em);
@@ -172,7 +186,7 @@ static int open_wal(struct persist *st, const struct persist_options *o,
         return advise(&o->advisor, SITUATION_LOG_LOST, ERR_DAMAGED, em);
     }
     found->is_new = true;
-    return wal_create(&wo, &st->wal, em);
+    return advise_on_log(st, wal_create(&wo, &st->wal, em), em);
 }
 
 static int make_parent(struct vfs *fs, const char *path, struct errmsg *em)

@@ -9,8 +9,6 @@
 #include "src/os/vfs.h"
 #include "src/server/options.h"
 #include "src/server/peer_urls.h"
-#include "wal/newest.h"
-#include "wal/recover.h"
 
 /* Return what the operator can do about an error of the file system, or
  * NULL. */
@@ -57,11 +55,6 @@ static void explain_error(int rc, bool stops, struct errmsg *text)
                           "%.300s; give the user of this process, uid %u, read "
                           "and write access, for example with chown -R",
                           cause.text, vfs_posix_user());
-    } else if (strstr(cause.text, NEWEST_IS_MISSING) != NULL) {
-        (void)errmsg_text(text, rc,
-                          "%.400s; if it is the only member, run raftexample "
-                          "recover",
-                          cause.text);
     } else if (remedy(rc) != NULL) {
         (void)errmsg_text(text, rc, "%.300s; %s%s", cause.text, remedy(rc),
                           stops ? ", then start again" : "");
@@ -80,9 +73,12 @@ static const char *const endings[] = {
     [SITUATION_LOG_LOST] =
         ": check --wal-dir. If the log is lost, run raftexample member replace "
         "or, if this is the only member, raftexample recover DATA-DIR",
+    [SITUATION_LOG_DAMAGED] =
+        ": run raftexample member replace. If this is the only member, restore "
+        "a backup, or try raftexample recover DATA-DIR",
     [SITUATION_LOG_CUT_OFF] =
-        ": put them back. If they are lost, run raftexample member replace or, "
-        "if this is the only member, raftexample recover DATA-DIR",
+        ": put back what is missing. If it is lost, run raftexample member "
+        "replace or, if this is the only member, raftexample recover DATA-DIR",
     [SITUATION_LOG_TOO_SHORT] =
         ". If files of the log were deleted, run raftexample member replace",
     [SITUATION_LOG_MOVED] =
@@ -187,15 +183,6 @@ static void explain_single_node(const struct options *o, int rc,
         em->text, dirs, o->id, url != NULL ? url : "URL");
 }
 
-static void cut_at(struct errmsg *em, const char *part)
-{
-    char *found = strstr(em->text, part);
-
-    if (found != NULL) {
-        *found = '\0';
-    }
-}
-
 /* Add advice to an error message. Called through struct advisor. */
 static void complete_text(void *ctx, enum situation s, int rc,
                           struct errmsg *em)
@@ -205,10 +192,6 @@ static void complete_text(void *ctx, enum situation s, int rc,
     uint64_t restored;
 
     /* With --members, nobody has to edit lists or replace members. */
-    if (o->given.members != NULL && rc == ERR_DAMAGED) {
-        cut_at(em, NEWEST_PUT_BACK);
-        cut_at(em, ": " WAL_REPLACE);
-    }
     if (o->given.members != NULL && s != SITUATION_STORAGE_ERROR &&
         s != SITUATION_SNAPSHOT_ERROR && s != SITUATION_DISK_HANGS &&
         s != SITUATION_LOG_MOVED && s != SITUATION_CHANGE_NEEDS_FORCE &&

@@ -152,12 +152,9 @@ static int create_wal(struct raft_store *st, const struct wal_options *wo,
                       struct errmsg *em)
 {
     if (vfs_exists(st->fs, st->snap_dir)) {
-        return errmsg_text(
-            em, ERR_DAMAGED,
-            "%s exists, but the log %s is missing: restore the log if it was "
-            "moved. If it is lost, this member must not vote: replace it with "
-            "a new member that has a new id and an empty directory",
-            st->snap_dir, st->wal_dir);
+        return errmsg_text(em, ERR_DAMAGED,
+                           "%s exists, but the log %s is missing", st->snap_dir,
+                           st->wal_dir);
     }
     st->is_new = true;
     return wal_create(wo, &st->wal, em);
@@ -179,6 +176,14 @@ static int open_files(struct raft_store *st, const struct raft_store_options *o,
     } else if (rc == 0) {
         rc = wal_open(&wo, &st->wal, em);
         rc = rc < 0 ? rc : recover(st, em);
+    }
+    if (rc == ERR_DAMAGED && em != NULL) {
+        return errmsg_text(
+            em, rc,
+            "%s: put back files that were moved. Otherwise this member must "
+            "not vote: replace it with "
+            "a new member that has a new id and an empty directory",
+            em->text);
     }
     return rc < 0 ? rc : snapshotter_open(&st->snapshotter, em);
 }

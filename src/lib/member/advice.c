@@ -21,6 +21,8 @@ static const char *const ADVICE[] = {
     [SITUATION_HALF_RESTORED] = "repeat etcdraft_member_restore",
     [SITUATION_HALF_RECOVERED] = "repeat etcdraft_member_recover",
     [SITUATION_LOG_LOST] = "put the files back. If they are lost, " REPLACE,
+    [SITUATION_LOG_DAMAGED] = REPLACE
+    ". If it is the only member, keep its files and restore a backup",
     [SITUATION_LOG_CUT_OFF] = "put the files back. If they are lost, " REPLACE,
     [SITUATION_LOG_TOO_SHORT] = "if files were deleted, " REPLACE,
     [SITUATION_LOG_MOVED] =
@@ -66,7 +68,9 @@ static void complete_text(void *ctx, enum situation s, int rc,
     }
     (void)ctx;
     if (advice != NULL) {
-        (void)errmsg_text(em, rc, "%.250s: %s", em->text, advice);
+        int room = (int)(sizeof(em->text) - sizeof(": ") - strlen(advice));
+
+        (void)errmsg_text(em, rc, "%.*s: %s", room, em->text, advice);
     }
 }
 

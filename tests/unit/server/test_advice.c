@@ -6,8 +6,6 @@
 
 #include "src/server/options.h"
 #include "tests/lib/test.h"
-#include "wal/newest.h"
-#include "wal/recover.h"
 
 TEST(test_advice_completes_or_replaces_the_text)
 {
@@ -34,6 +32,14 @@ TEST(test_advice_completes_or_replaces_the_text)
          "FACT, or keep one as a copy without a vote: raftexample member "
          "demote URL ID"},
         {SITUATION_SNAPSHOT_ERROR, -ENOSPC, "FACT; free space"},
+        {SITUATION_HALF_RESTORED, ERR_INVALID,
+         "raftexample restore or recover was interrupted: repeat it. To start "
+         "without its data, remove raftexample-7 and raftexample-7-snap from "
+         "--data-dir"},
+        {SITUATION_LOG_CUT_OFF, ERR_DAMAGED,
+         "FACT: put back what is missing. If it is lost, run raftexample "
+         "member replace or, if this is the only member, raftexample recover "
+         "DATA-DIR"},
         {SITUATION_LOG_TOO_SHORT, 0,
          "FACT. If files of the log were deleted, run raftexample member "
          "replace"},
@@ -76,17 +82,17 @@ TEST(test_advice_completes_or_replaces_the_text)
 
 TEST(test_node_that_heals_does_not_ask_to_be_replaced)
 {
-    struct errmsg texts[] = {{"FACT: " WAL_ADVICE},
-                             {NEWEST_IS_MISSING NEWEST_PUT_BACK WAL_REPLACE}};
+    static const enum situation damage[] = {
+        SITUATION_LOG_LOST, SITUATION_LOG_DAMAGED, SITUATION_LOG_CUT_OFF};
     struct options o = {.given.members = "http://db1:1"};
     struct advisor a = server_advisor(&o);
 
-    for_each_row (i, texts) {
-        (void)advise(&a, SITUATION_STORAGE_ERROR, ERR_DAMAGED, &texts[i]);
+    for_each_row (i, damage) {
+        struct errmsg em = {"FACT"};
+
+        (void)advise(&a, damage[i], ERR_DAMAGED, &em);
+        assert_string_equal(em.text, "FACT");
     }
-    assert_string_equal(texts[0].text, "FACT");
-    assert_string_equal(texts[1].text, NEWEST_IS_MISSING
-                        "; if it is the only member, run raftexample recover");
 }
 
 TEST(test_data_of_a_single_node_names_its_directories)
@@ -136,15 +142,4 @@ TEST(test_no_text_or_no_advisor)
     assert_int_equal(advise(&none, SITUATION_STORAGE_ERROR, -ENOSPC, &em),
                      -ENOSPC);
     assert_string_equal(em.text, "FACT");
-}
-
-TEST(test_advice_if_the_newest_file_of_the_log_is_missing)
-{
-    const struct options o = {0};
-    const struct advisor a = server_advisor(&o);
-    struct errmsg em = {"1.wal, " NEWEST_IS_MISSING};
-
-    assert_int_equal(advise(&a, SITUATION_STORAGE_ERROR, ERR_DAMAGED, &em),
-                     ERR_DAMAGED);
-    assert_contains(em.text, "only member, run raftexample recover");
 }
