@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <uv.h>
 
+#include "snap/snapshotter.h"
 #include "src/backup/data_dir.h"
 #include "src/backup/new_cluster.h"
 #include "src/backup/offline_read.h"
@@ -68,6 +69,28 @@ static void report_left_out(uint64_t n)
                  n);
 }
 
+/* If the log is damaged, but its newest snapshot is not, say how to use that.
+ */
+static void offer_snapshot(const char *wal_dir, const char *snap_dir)
+{
+    struct raft_snapshot *snap;
+    struct snapshotter s;
+    struct entry_id id;
+
+    snapshotter_init(&s, vfs_posix(), snap_dir, NULL);
+    s.only_reads = true;
+    if (snapshotter_newest(&s, &id, NULL) == 0 &&
+        snapshotter_load(&s, id, &snap, NULL) == 0) {
+        log_warn(&command_logger,
+                 "the snapshot of entry %" PRIu64
+                 " can be read. To use it, and lose all later writes, move %s "
+                 "to another place, and recover its data directory",
+                 id.index, wal_dir);
+        raft_snapshot_unref(snap);
+    }
+    snapshotter_release(&s);
+}
+
 static int recover(const struct command_line *l, const struct options *o,
                    struct errmsg *em)
 {
@@ -97,6 +120,8 @@ static int recover(const struct command_line *l, const struct options *o,
         if (rc == 0) {
             new_cluster_report(&c, o);
         }
+    } else if (rc == ERR_DAMAGED) {
+        offer_snapshot(wal_dir, snap_dir);
     }
     kvstore_free(s.store);
     roster_release(&s.roster);

@@ -516,8 +516,8 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
     } else {
         say(w, "disk",
             "%s has unusable files, and no member has data: repair them, "
-            "restore a backup, or delete them for an empty cluster, and "
-            "restart it%s%s",
+            "restore a backup, try raftexample recover DIR, or delete them for "
+            "an empty cluster, and restart it%s%s",
             s->used->name, gap, own);
     }
 }
