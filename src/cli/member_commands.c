@@ -23,9 +23,9 @@
 #define POLL_MS  300
 #define PATIENCE 10 /* polls before the reason for waiting is printed */
 
-/* Time limit for removing the old member. The cluster refuses until it has a
- * majority without this member. */
-#define REMOVE_MS 60000
+/* Time limit for changes that the cluster refuses until it has a majority
+ * without the old member. */
+#define RETRY_MS 60000
 
 int member_find_id(const struct endpoint *to, const char *word, uint64_t *id,
                    struct errmsg *em)
@@ -335,6 +335,8 @@ struct replacement {
     uint64_t new_id;
     uint64_t index; /* commit index when the command began */
     bool is_copy;   /* the old member is a copy, so the new one gets no vote */
+    bool has_old;   /* the old member existed when the command began */
+    bool promotes;  /* the new member is a copy, and replaces a voter */
 };
 
 /* Return whether the new member has applied all entries up to r->index, and
@@ -407,20 +409,43 @@ static void await_new(const struct replacement *r)
     }
 }
 
-/* Remove the old member, if it still exists. Tries again for REMOVE_MS. */
+/* If the cluster may be electing a leader, pause and return true. Gives up
+ * RETRY_MS after `began_ns`. */
+static bool await_leader(int rc, uint64_t began_ns)
+{
+    if (rc != ERR_NO_LEADER && rc != ERR_OUTCOME_UNKNOWN) {
+        return false;
+    }
+    uv_sleep(POLL_MS);
+    return (uv_hrtime() - began_ns) / 1000000 < RETRY_MS;
+}
+
+/* Remove the old member, if it still exists. */
 static int remove_old(const struct replacement *r, struct errmsg *em)
 {
-    uint64_t until_ms = uv_hrtime() / 1000000 + REMOVE_MS;
+    uint64_t began_ns = uv_hrtime();
     int rc;
 
     do {
         rc = cluster_remove(&r->c->to, r->old_id, em);
-        if (rc != ERR_NO_LEADER && rc != ERR_OUTCOME_UNKNOWN) {
-            break;
-        }
-        uv_sleep(POLL_MS);
-    } while (uv_hrtime() / 1000000 < until_ms);
+    } while (await_leader(rc, began_ns));
     return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* No list has the ids of removed members, so try to add the new member while
+ * the old one has its URL. The cluster checks the id before it refuses that. */
+static int check_id_is_new(const struct replacement *r,
+                           const Etcd__MemberListResponse *list,
+                           struct errmsg *em)
+{
+    uint64_t began_ns = uv_hrtime();
+    int rc;
+
+    do {
+        rc = cluster_add(&r->c->to, list, r->new_id, r->c->words[3], r->is_copy,
+                         em);
+    } while (await_leader(rc, began_ns));
+    return rc == ERR_REFUSED ? 0 : rc;
 }
 
 /* Refuse mistyped ids before anything is changed, and get the commit index. */
@@ -435,13 +460,15 @@ static int check_ids(struct replacement *r,
                            "the new member has the id of the old one: choose "
                            "an id that was never used");
     }
-    if (cluster_find(list, r->old_id) == NULL &&
-        cluster_find(list, r->new_id) == NULL) {
+    r->has_old = cluster_find(list, r->old_id) != NULL;
+    if (!r->has_old && cluster_find(list, r->new_id) == NULL) {
         return errmsg_text(
             em, ERR_INVALID,
             "there is no member %" PRIu64
-            ": to list the members, run raftexample member list %s",
-            r->old_id, r->c->to.url);
+            ": to list the members, run raftexample member list %s. If an "
+            "interrupted replacement has removed it, run raftexample member "
+            "add %s %" PRIu64 " %s, with --copy if it had no vote",
+            r->old_id, r->c->to.url, r->c->to.url, r->new_id, r->c->words[3]);
     }
     rc = cluster_status(&r->c->to, &st, em);
     if (rc == 0) {
@@ -486,7 +513,8 @@ static int free_url(const struct replacement *r,
                            "this command; or give the new member another URL",
                            old->id, url);
     }
-    rc = remove_old(r, em);
+    rc = check_id_is_new(r, list, em);
+    rc = rc < 0 ? rc : remove_old(r, em);
     if (rc == 0) {
         (void)printf("member %" PRIu64 " is removed, as the new one gets its "
                      "URL\n",
@@ -533,9 +561,8 @@ static int choose_role(struct replacement *r,
             "raftexample member remove %s %" PRIu64,
             url, old->id, url, r->new_id, r->c->words[3], url, old->id);
     }
-    return is_copy && !r->is_copy
-               ? cluster_set_vote(&r->c->to, r->new_id, true, em)
-               : 0;
+    r->promotes = is_copy && !r->is_copy;
+    return 0;
 }
 
 /* Check the arguments, and remove the old member if it has the URL of the new
@@ -583,16 +610,24 @@ int member_replace(const struct command_line *c, struct errmsg *em)
         rc = add_and_print(c, r.new_id, c->words[3], r.is_copy,
                            "if it does not run yet, ", em);
     }
+    if (rc == 0 && r.promotes) {
+        rc = cluster_set_vote(&c->to, r.new_id, true, em);
+    }
     if (rc < 0) {
         return rc;
     }
     await_new(&r);
     (void)printf("member %" PRIu64 " %s\n", r.new_id,
                  r.is_copy ? "has all data" : "votes");
-    rc = remove_old(&r, em);
-    if (rc == 0) {
+    if (r.has_old) {
+        rc = remove_old(&r, em);
+        if (rc < 0) {
+            return rc;
+        }
         print_removed(r.old_id);
-        print_cluster(c);
+    } else {
+        (void)printf("there is no member %" PRIu64 " to remove\n", r.old_id);
     }
-    return rc;
+    print_cluster(c);
+    return 0;
 }

@@ -402,7 +402,7 @@ class Members(unittest.TestCase):
             c.wait_caught_up(c.running())
             writer.check(c.running())
             # Repeating the command is harmless.
-            self.assertIn("is removed", command(*args))
+            self.assertIn("there is no member %d to remove" % old.id, command(*args))
 
     def test_replace_a_copy(self):
         """The new member gets no vote either. A voter's replacement votes, even if it
@@ -452,6 +452,27 @@ class Members(unittest.TestCase):
             self.assertIn("member %d is removed, as the new one" % old.id, out)
             self.assertNotIn("%d=%s" % (old.id, old.url), out)
             self.assertEqual(new.get("/k").body, b"v")
+
+    def test_refused_replacement_changes_nothing(self):
+        with Cluster(3) as c:
+            old, other = c.followers()
+            url = client_url(other)
+            copy = c.add_node(4)
+            copy.urls = ["4=" + copy.url]
+            copy.join = False
+            command("member", "add", "--copy", url, 4, copy.url)
+            copy.start(join=url)
+            command("member", "add", url, 5, c.add_node(5).url)
+            command("member", "remove", url, 5)
+            old.kill()
+            for old_id, new_id, peer_url, says in (
+                    (old.id, 5, old.url, "belongs to a removed member"),
+                    (old.id, 4, "ftp://db4", "is not a peer URL"),
+                    (old.id, 4, other.url, "already"),
+                    (5, 6, "http://127.0.0.1:1", "member add %s 6 http://127.0.0.1:1" % url)):
+                self.assertIn(says, command("member", "replace", url, old_id, new_id, peer_url, status=1))
+                self.assertEqual(sorted(members(other)), [1, 2, 3, 4])
+                self.assertEqual(members(other)[4].split()[1], "copy")
 
 
 class Security(unittest.TestCase):
