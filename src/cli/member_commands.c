@@ -20,8 +20,12 @@
 #include "src/client/cluster_calls.h"
 #include "src/client/survey.h"
 
-#define POLL_MS  300
-#define PATIENCE 10 /* polls before the reason for waiting is printed */
+#define POLL_MS 300
+
+/* Polls before a command says why it waits, or gives up. Behind a load
+ * balancer, the first responses may come from a member that lacks the change.
+ */
+#define PATIENCE 10
 
 /* Time limit for changes that the cluster refuses until it has a majority
  * without the old member. */
@@ -228,8 +232,16 @@ static int add_and_print(const struct command_line *c, uint64_t id,
     if (rc < 0) {
         return rc;
     }
+    const Etcd__Member *known = cluster_find(list, id);
+
     rc = cluster_add(&c->to, list, id, peer_url, is_copy, em);
-    if (rc == 0) {
+    if (rc == 0 && known != NULL && known->n_clienturls > 0) {
+        (void)printf("member %" PRIu64
+                     " has already run%s, and must keep its directory. If that "
+                     "is lost, run raftexample member replace\n",
+                     id,
+                     is_copy || known->islearner ? ", has no vote now" : "");
+    } else if (rc == 0) {
         warn_of_two(c, list, id);
         (void)printf("member %" PRIu64 " is added%s; %s", id,
                      is_copy ? " as a copy, without a vote" : "", next);
@@ -262,29 +274,42 @@ int member_remove(const struct command_line *c, struct errmsg *em)
     return rc;
 }
 
-/* Return whether member `id` has this role. Unlike a survey, etcd's API lists
- * new voters before they vote. *is_known is false if the member's release does
- * not report roles. */
-static bool has_role(const struct endpoint *to, uint64_t id, const char *role,
-                     bool *is_known)
+enum role {
+    ROLE_NONE, /* not a member, or about to leave */
+    ROLE_COPY,
+    ROLE_LEARNER,
+    ROLE_VOTER,
+};
+
+/* Return the enum role of member `id`, or an error. Unlike a survey, etcd's API
+ * lists new voters before they vote. ERR_MALFORMED means that the release of
+ * the node does not report roles. */
+static int get_role(const struct endpoint *to, uint64_t id, struct errmsg *em)
 {
     struct survey s;
-    const struct survey_member *m =
-        survey_take(to, 0, &s, NULL) == 0 ? survey_find(&s, id) : NULL;
-    bool has = m != NULL && strcmp(m->role, role) == 0;
+    int rc = survey_take(to, 0, &s, em);
+    const struct survey_member *m = rc == 0 ? survey_find(&s, id) : NULL;
 
-    *is_known = m != NULL;
+    if (m != NULL) {
+        rc = m->listed.is_copy                 ? ROLE_COPY
+             : m->is_voter                     ? ROLE_VOTER
+             : strcmp(m->role, "learner") == 0 ? ROLE_LEARNER
+                                               : ROLE_NONE;
+    }
     survey_release(&s);
-    return has;
+    return rc;
 }
 
-/* Wait until the member votes. Returns at once if the node's release does not
- * list roles. */
-static void await_promotion(const struct endpoint *to, uint64_t id)
+/* Wait while member `id` catches up. Returns the last result of get_role. */
+static int await_vote(const struct endpoint *to, uint64_t id, struct errmsg *em)
 {
-    bool is_known;
+    for (int n_polls = 1;; n_polls++) {
+        int role = get_role(to, id, em);
 
-    for (int n_polls = 1; has_role(to, id, "learner", &is_known); n_polls++) {
+        if (role == ROLE_VOTER || role == ERR_MALFORMED ||
+            (role != ROLE_LEARNER && n_polls >= PATIENCE)) {
+            return role;
+        }
         if (n_polls == PATIENCE) {
             (void)printf("waiting for member %" PRIu64
                          " to catch up: start it if it is not running\n",
@@ -297,13 +322,25 @@ static void await_promotion(const struct endpoint *to, uint64_t id)
 
 int member_promote(const struct command_line *c, struct errmsg *em)
 {
-    int rc = cluster_set_vote(&c->to, c->ids[1], true, em);
+    uint64_t id = c->ids[1];
+    int rc = cluster_set_vote(&c->to, id, true, em);
 
-    if (rc == 0) {
-        await_promotion(&c->to, c->ids[1]);
-        (void)printf("member %" PRIu64 " votes\n", c->ids[1]);
+    if (rc < 0) {
+        return rc;
     }
-    return rc;
+    rc = await_vote(&c->to, id, em);
+    if (rc == ROLE_VOTER || rc == ERR_MALFORMED) {
+        (void)printf("member %" PRIu64 " votes%s\n", id,
+                     rc == ROLE_VOTER ? "" : " as soon as it has caught up");
+        return 0;
+    }
+    if (rc < 0) {
+        return errmsg_prefix(
+            em, rc, "cannot tell whether member %" PRIu64 " votes", id);
+    }
+    return errmsg_text(em, ERR_CHANGED,
+                       "member %" PRIu64 " was %s in the meantime", id,
+                       rc == ROLE_COPY ? "demoted" : "removed");
 }
 
 int member_demote(const struct command_line *c, struct errmsg *em)
@@ -368,37 +405,47 @@ static bool has_caught_up(const struct replacement *r, const char *url,
     return has;
 }
 
-static bool is_ready(const struct replacement *r, struct errmsg *why)
+/* Return 1 if the new member can take over. Otherwise return 0 or
+ * ERR_NOT_FOUND, and set `why`. */
+static int poll_new(const struct replacement *r, struct errmsg *why)
 {
     Etcd__MemberListResponse *list;
     const Etcd__Member *m;
-    bool ready = false;
+    int rc = 0;
     struct errmsg em = {{0}};
 
     if (cluster_members(&r->c->to, &list, &em) < 0) {
         (void)errmsg_text(why, 0, "cannot be looked up: %s", em.text);
-        return false;
+        return 0;
     }
     m = cluster_find(list, r->new_id);
-    if (m == NULL || m->n_clienturls == 0) {
+    if (m == NULL) {
+        rc = errmsg_text(why, ERR_NOT_FOUND, "is not listed");
+    } else if (m->n_clienturls == 0) {
         (void)errmsg_text(why, 0, "has not started yet");
     } else if (m->islearner && !r->is_copy) {
         (void)errmsg_text(why, 0, "does not vote yet");
     } else {
-        ready = has_caught_up(r, m->clienturls[0], why);
+        rc = has_caught_up(r, m->clienturls[0], why);
     }
     cluster_free(list);
-    return ready;
+    return rc;
 }
 
 /* Wait for the new member. Shows the operator why, each time the reason
  * changes. */
-static void await_new(const struct replacement *r)
+static int await_new(const struct replacement *r, struct errmsg *em)
 {
     struct errmsg last = {{0}};
     struct errmsg why = {{0}};
+    int rc;
 
-    while (!is_ready(r, &why)) {
+    for (int n_polls = 1; (rc = poll_new(r, &why)) <= 0; n_polls++) {
+        if (rc < 0 && n_polls >= PATIENCE) {
+            return errmsg_text(em, ERR_CHANGED,
+                               "member %" PRIu64 " was removed in the meantime",
+                               r->new_id);
+        }
         if (strcmp(why.text, last.text) != 0) {
             last = why;
             (void)printf("waiting: member %" PRIu64 " %s\n", r->new_id,
@@ -407,6 +454,7 @@ static void await_new(const struct replacement *r)
         }
         uv_sleep(POLL_MS);
     }
+    return 0;
 }
 
 /* If the cluster may be electing a leader, pause and return true. Gives up
@@ -528,11 +576,11 @@ static int free_url(const struct replacement *r,
 static bool get_copy(const struct replacement *r, const Etcd__Member *m,
                      bool *is_copy)
 {
-    bool is_known = true;
+    int role = m != NULL && m->islearner ? get_role(&r->c->to, m->id, NULL)
+                                         : ROLE_VOTER;
 
-    *is_copy = m != NULL && m->islearner &&
-               has_role(&r->c->to, m->id, "copy", &is_known);
-    return is_known;
+    *is_copy = role == ROLE_COPY;
+    return role > ROLE_NONE;
 }
 
 /* Determine the role of the new member, which is that of the old one. If an
@@ -613,10 +661,12 @@ int member_replace(const struct command_line *c, struct errmsg *em)
     if (rc == 0 && r.promotes) {
         rc = cluster_set_vote(&c->to, r.new_id, true, em);
     }
+    if (rc == 0) {
+        rc = await_new(&r, em);
+    }
     if (rc < 0) {
         return rc;
     }
-    await_new(&r);
     (void)printf("member %" PRIu64 " %s\n", r.new_id,
                  r.is_copy ? "has all data" : "votes");
     if (r.has_old) {

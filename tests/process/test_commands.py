@@ -471,8 +471,34 @@ class Members(unittest.TestCase):
                     (old.id, 4, other.url, "already"),
                     (5, 6, "http://127.0.0.1:1", "member add %s 6 http://127.0.0.1:1" % url)):
                 self.assertIn(says, command("member", "replace", url, old_id, new_id, peer_url, status=1))
-                self.assertEqual(sorted(members(other)), [1, 2, 3, 4])
-                self.assertEqual(members(other)[4].split()[1], "copy")
+            listed = members(other)
+            self.assertEqual(sorted(listed), [1, 2, 3, 4])
+            self.assertEqual(listed[4].split()[1], "copy")
+
+            # An empty directory under an old id would forget the votes of that member.
+            said = command("member", "add", url, old.id, old.url)
+            self.assertIn("member %d has already run" % old.id, said)
+            self.assertNotIn("empty directory", said)
+
+    def test_waiting_in_vain_is_no_success(self):
+        with Cluster(3) as c:
+            asked, lost = c.followers()
+            url = client_url(asked)
+            for id in (4, 5, 6):
+                command("member", "add", "--copy", url, id, c.add_node(id).url)
+            waiting = {
+                "member 4 was removed": start_command("member", "promote", url, 4),
+                "member 5 was demoted": start_command("member", "promote", url, 5),
+                "cannot tell whether member 6 votes": start_command("member", "promote", client_url(lost), 6),
+                "member 7 was removed": start_command("member", "replace", url, lost.id, 7, c.add_node(7).url),
+            }
+            for proc in waiting.values():
+                self.assertTrue(any(line.startswith("waiting") for line in proc.stdout))
+            for change, id in (("remove", 4), ("demote", 5), ("remove", 7)):
+                command("member", change, url, id)
+            lost.kill()
+            for says, proc in waiting.items():
+                self.assertIn(says, finish(proc, status=1))
 
 
 class Security(unittest.TestCase):
