@@ -172,23 +172,6 @@ static const char *dialed_url(struct host *h, uint64_t id, const char *url)
     return h->user.dialed_url == NULL ? url : h->user.dialed_url(h, id, url);
 }
 
-static void log_bad_url(const struct host *h, uint64_t id, const char *url,
-                        int rc)
-{
-    if (rc < 0) {
-        log_warn(h->lg, "member %" PRI_MEMBER " is not reachable at %s: %s", id,
-                 url, err_str(rc));
-    }
-}
-
-static void peers_add(void *ctx, uint64_t id, const char *url)
-{
-    struct host *h = ctx;
-
-    log_bad_url(h, id, url,
-                transport_add_peer(h->transport, id, dialed_url(h, id, url)));
-}
-
 static void peers_remove(void *ctx, uint64_t id)
 {
     transport_remove_peer(((struct host *)ctx)->transport, id);
@@ -197,10 +180,12 @@ static void peers_remove(void *ctx, uint64_t id)
 static void peers_update(void *ctx, uint64_t id, const char *url)
 {
     struct host *h = ctx;
+    int rc = transport_update_peer(h->transport, id, dialed_url(h, id, url));
 
-    log_bad_url(
-        h, id, url,
-        transport_update_peer(h->transport, id, dialed_url(h, id, url)));
+    if (rc < 0) {
+        log_warn(h->lg, "member %" PRI_MEMBER " is not reachable at %s: %s", id,
+                 url, err_str(rc));
+    }
 }
 
 static void peers_answer(void *ctx, uint64_t from, int rc)
@@ -275,7 +260,6 @@ struct raftnode_peers host_peers(struct host *h)
     return (struct raftnode_peers){
         .ctx = h,
         .send = peers_send,
-        .add = peers_add,
         .remove = peers_remove,
         .update = peers_update,
         .check_url = host_check_url,

@@ -56,7 +56,7 @@ int sim_feed_snapshot(struct sim_cluster *c, struct raft_snapshot *snap);
 
 /* --- checks --- */
 
-/* The calls of a node to its transport, one per line, such as "add 4 URL".
+/* The calls of a node to its transport, one per line, such as "update 4 URL".
  * sim_listen begins to record them; from then on, the messages of the node are
  * dropped. */
 struct sim_told {

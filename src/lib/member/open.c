@@ -84,6 +84,7 @@ static int open_node(struct etcdraft_member *m,
         /* The first entries of a group have no URLs, and a member may have
          * moved since. Therefore, each member adds its URL to the log. */
         .is_moved = true,
+        .list_age = m->is_list_old ? LIST_IS_OLD : LIST_MAY_BE_OLD,
         .can_be_dialed = true,
         .election_ticks = election_ticks,
         .heartbeat_ticks = (int)(election_ticks / HEARTBEATS),

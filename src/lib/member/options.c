@@ -143,6 +143,7 @@ static int read_address(struct etcdraft_member *m, struct errmsg *em)
                            m->o.id);
     }
     if (own != NULL) {
+        m->is_list_old = strcmp(own->url, m->url) != 0;
         xfree((void *)(uintptr_t)own->url);
         own->url = xstrdup(m->url);
     } else if (m->n_members > 0) {

@@ -72,6 +72,7 @@ struct etcdraft_member {
     char *url; /* URL of this member */
     struct raftnode_peer *members;
     size_t n_members;
+    bool is_list_old; /* `address` has replaced a URL in `members` */
     struct addr listen;
     char *wal_dir;
     char *snap_dir;

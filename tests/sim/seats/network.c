@@ -111,19 +111,12 @@ static void close_output(struct computer *c, struct peer *p)
     p->out.end = NULL;
 }
 
-static void peers_add(void *ctx, uint64_t id, const char *url)
-{
-    if (find_member(ctx, id) == NULL) {
-        add_peer(ctx, id)->seat = seat_of_url(url);
-    }
-}
-
 static void peers_update(void *ctx, uint64_t id, const char *url)
 {
     struct peer *p = find_member(ctx, id);
 
     if (p == NULL) {
-        peers_add(ctx, id, url);
+        add_peer(ctx, id)->seat = seat_of_url(url);
     } else if (p->seat != seat_of_url(url)) {
         close_input(ctx, p);
         p->seat = seat_of_url(url);
@@ -459,7 +452,6 @@ struct raftnode_peers network_seam(struct computer *c)
     return (struct raftnode_peers){
         .ctx = c,
         .send = peers_send,
-        .add = peers_add,
         .remove = peers_remove,
         .update = peers_update,
         .check_url = peers_check_url,

@@ -264,6 +264,26 @@ TEST(test_addition_of_a_member_of_another_group)
     assert_int_equal(answered, 10);
 }
 
+TEST(test_all_members_move_and_keep_their_first_list)
+{
+    start_all();
+    for (int i = 1; i <= N_FOUNDERS; i++) {
+        run_until(add(i, 0) == 0);
+        stop(i);
+        addresses[i][strlen("127.0.0.")] = '2';
+        start(i, members);
+        for (int k = 1; k <= N_FOUNDERS; k++) {
+            run_until(info(i, k).is_ready && info(k, i).is_ready &&
+                      strcmp(info(k, i).address, addresses[i]) == 0);
+        }
+    }
+    for (int i = 1; i <= N_FOUNDERS; i++) {
+        stop(i);
+    }
+    start_all();
+    run_until(add(1, 0) == 0);
+}
+
 TEST(test_copy_gets_a_vote_only_when_it_is_promoted)
 {
     start_all();

@@ -418,7 +418,7 @@ TEST(test_cluster_of_other_flags_continues_at_1001)
     start(1, "12");
     assert_int_equal(sim_put_now(c, 1, "/a", "1"), 0); /* it is not forming */
     /* No machine has such an id. */
-    node(1)->peers.add = add_no_peer;
+    node(1)->peers.update = add_no_peer;
     node(1)->peers.send = send_nothing;
     node(1)->peers.hello = has_no_hello;
     new_asker(2, "12");
