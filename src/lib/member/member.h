@@ -380,7 +380,8 @@ void etcdraft_member_add_copy(struct etcdraft_member *m, uint64_t id,
 void etcdraft_member_promote(struct etcdraft_member *m, uint64_t id,
                              etcdraft_member_done *done, void *ctx);
 
-/* Remove a member from the group. It ends with ETCDRAFT_MEMBER_REMOVED. The
+/* Remove a member from the group. Let it run until it ends with
+ * ETCDRAFT_MEMBER_REMOVED, because the others may need its vote until then. The
  * result is ETCDRAFT_MEMBER_NOT_DONE if fewer than a majority of the remaining
  * members are running. */
 void etcdraft_member_remove(struct etcdraft_member *m, uint64_t id,
