@@ -5,11 +5,12 @@ process. If a node ends without a fault that explains it, this is a finding.
 """
 
 import errno
+import json
 import random
 import signal
 import time
 
-from cluster import Closed, wait_for
+from cluster import Closed, http, wait_for
 
 MEMBERS_MAX = 5
 NODES_MAX = 200  # ids are not reused
@@ -362,6 +363,16 @@ class Nemesis:
         node.control["clock_percent"] = self.rng.choice((100, 100, 100, 50, 80, 150, 200))
         node.start()
 
+    def can_spare(self, node):
+        """Return whether the leader has a majority without this node."""
+        self.step()
+        leader = self.cluster.leader() or node  # leader() skips a node that is busy
+        try:
+            r = http(leader.peer_port, "GET", "/status", timeout=1)
+        except (OSError, Closed):
+            return False
+        return r.status == 200 and json.loads(r.body)["restart"].get(str(node.id), {}).get("safe")
+
     def change(self, method, node, body=None):
         """Request a membership change until its outcome is known. Returns whether it
         succeeded."""
@@ -385,6 +396,8 @@ class Nemesis:
             self.step()  # end other faults, because the change may need this
             return False
         try:
+            if method == "DELETE" and not may_be_unsafe:  # a fault may just have ended
+                wait_for(lambda: self.can_spare(node), "the other members to return", 60)
             return wait_for(settled, "%s /%d" % (method, node.id), 60)
         except AssertionError as e:
             self.finding(node, str(e))
