@@ -692,12 +692,15 @@ static void tick_running(struct waiting *w, enum seat_recover request)
         w->st.word = "";
         w->st.reason.text[0] = '\0';
     }
-    if (raftnode_is_guest(w->rn, id) && !w->is_guest_logged) {
+    bool is_guest =
+        raftnode_is_guest(w->rn, id) && raftnode_is_up_to_date(w->rn, &why);
+
+    if (is_guest && !w->is_guest_logged) {
         log_info(w->cfg.lg,
                  "%s is a guest, and votes when the leader's --members has it",
                  w->all.self->name);
     }
-    w->is_guest_logged = raftnode_is_guest(w->rn, id);
+    w->is_guest_logged = is_guest;
 }
 
 static void tick_closed(struct waiting *w)

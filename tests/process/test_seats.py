@@ -239,6 +239,21 @@ class Guests(unittest.TestCase):
         guest.start(env=attempts[-1])
         return guest
 
+    def test_former_guest_does_not_call_itself_one(self):
+        with SeatedCluster(1) as c:
+            guest = self.refused_until(c, {})
+            guest.wait_said("is a guest")
+            c.nodes[0].listing = guest.listing
+            self.assertEqual(c.nodes[0].stop(), 0)
+            c.nodes[0].start()
+            guest.wait_said("votes now")
+            c.wait_ready()
+            self.assertEqual(guest.put("/k", "v").status, 204)
+            guest.kill()
+            guest.start()
+            c.wait_ready()
+            self.assertEqual((guest.stop(), guest.said("is a guest")), (0, []))
+
     def test_users(self):
         with SeatedCluster(1, {"bcrypt_cost": 4}) as c:
             enable_users(c.nodes[0])
