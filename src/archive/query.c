@@ -241,6 +241,9 @@ static int read_parents(struct reading *r, struct errmsg *em)
     if (r->out->revision < r->at.revision) {
         r->out->missing = h->first->f.from.revision;
     }
+    if (rc == 0 && !h->is_fork && r->out->revision < h->shared.revision) {
+        reading_note_gap(r, r->out->revision, h->shared.revision);
+    }
     r->history = child;
     (void)buf_printf(&r->out->notes, "from %s on: %s, which was made from %s\n",
                      time_text_print_in(h->began, r->q->zone, began), h->dir,

@@ -563,6 +563,14 @@ static bool begin(struct reading *r, const struct archive_moment *before)
     return load_first(r);
 }
 
+void reading_note_gap(struct reading *r, uint64_t after, uint64_t last)
+{
+    (void)buf_printf(&r->out->notes,
+                     "the changes after revision %" PRIu64 " and up to %" PRIu64
+                     " are missing\n",
+                     after, last);
+}
+
 /* Load the next readable base, after a gap or to replace a store that lacks
  * keys. Returns false if there is none. */
 static bool go_on(struct reading *r)
@@ -574,10 +582,7 @@ static bool go_on(struct reading *r)
         if (load_base(r, b)) {
             if (r->out->revision > revision) {
                 r->out->missing = r->out->revision;
-                (void)buf_printf(&r->out->notes,
-                                 "the changes after revision %" PRIu64
-                                 " and up to %" PRIu64 " are missing\n",
-                                 revision, r->out->revision);
+                reading_note_gap(r, revision, r->out->revision);
             }
             return true;
         }

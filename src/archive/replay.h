@@ -57,6 +57,9 @@ reading_history(const struct reading *r)
  * archive_read. */
 MUST_CHECK int reading_run(struct reading *r, struct errmsg *em);
 
+/* Tell the user that the archive lacks these revisions. */
+void reading_note_gap(struct reading *r, uint64_t after, uint64_t last);
+
 /* Check whether the restored data is that of the requested time or revision. */
 MUST_CHECK int reading_check_end(struct reading *r, struct errmsg *em);
 

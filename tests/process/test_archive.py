@@ -17,7 +17,7 @@ import unittest
 import clock
 from clock import TimedCluster
 from cluster import BINARY, SEED, Cluster, wait_for
-from test_commands import client_url, command
+from test_commands import client_url, command, start_command
 
 prepare = clock.prepare
 
@@ -337,6 +337,24 @@ class Archive(unittest.TestCase):
                 command(*args, "--to", re.search(r"--to (\d+)$", said, re.M)[1])
                 self.assertEqual(c[1].get("/a").body, b"early")
                 self.assertEqual(c[1].stop(), 0)
+
+    def test_changes_name_the_gap_before_a_recovery(self):
+        """The last write of the old cluster reaches the new one, but not the archive."""
+        with TimedCluster(1, start=False, back_s=3600) as c:
+            node, archive, new = c[1], c.dir + "/archive", c.dir + "/new"
+            node.start(archive=archive)
+            kept = wait_archived(node)
+            self.assertEqual(node.stop(), 0)
+            node.start()
+            lost = revision_of(node.put("/b", b"1"))
+            c.hurry_until(lambda: node.status()["uptime_seconds"] > 1, "a later second")
+            self.assertEqual(node.stop(), 0)
+            command("recover", node.wal_dir, "--id", 1, "--cluster", node.url, "--data-dir", new)
+            node.start(archive=archive, data_dir=new)
+            last = wait_archived(node)
+            shown, notes = start_command("changes", archive, "--since", "2h", "--json").communicate()
+            self.assertEqual([json.loads(line)["revision"] for line in shown.splitlines()], [kept, last])
+            self.assertIn("after revision %d and up to %d are missing" % (kept, lost), notes)
 
     def check_list(self, archive, cluster):
         """The list has the cluster, and finds a damaged file."""
