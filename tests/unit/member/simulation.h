@@ -67,6 +67,8 @@ static struct run {
     uint32_t n_commands;
     bool is_confirmed[COMMANDS_MAX];
     bool is_refused[COMMANDS_MAX];
+    bool has_old_lists;
+    bool has_urls[SIM_NODES_MAX + 1]; /* has started from a snapshot */
     bool is_gone[SIM_NODES_MAX + 1];  /* was removed, and has stopped */
     bool may_fail[SIM_NODES_MAX + 1]; /* a call of the disk returns an error */
     bool is_member[SIM_NODES_MAX + 1];
@@ -464,12 +466,29 @@ static uint64_t any_member(void)
 }
 
 /* Start a member. Only the founders have a list of members. */
+/* The list may be from a time when all others had other addresses. */
+static void choose_list(uint64_t id)
+{
+    bool is_old = r.has_old_lists && r.has_urls[id];
+
+    for (uint64_t k = 1; k <= SIM_NODES_MAX; k++) {
+        sim_node_url(is_old && k != id ? 100 + k : k, r.c.urls[k]);
+    }
+    r.c.o.n = is_old ? r.n_ids : r.c.o.n;
+    r.c.o.list_age = is_old && chance(10) ? LIST_IS_OLD : LIST_MAY_BE_OLD;
+}
+
 static void start_member(uint64_t id)
 {
     r.is_starting = true;
     r.may_fail[id] = false;
     sim_vfs_heal(r.c.nodes[id].disk);
-    sim_start_now(&r.c, id, id > r.c.o.n);
+    struct sim_options usual = r.c.o;
+
+    choose_list(id);
+    sim_start_now(&r.c, id, id > usual.n);
+    r.c.o = usual;
+    r.has_urls[id] = r.c.nodes[id].node->newest.index > 0;
     r.is_starting = false;
 }
 
@@ -691,6 +710,7 @@ static void begin_case(uint64_t seed)
     }
     r.is_once = chance(50);
     r.has_checksum = chance(50);
+    r.has_old_lists = chance(30) && r.n_ids > 1;
     r.first = chance(50) ? 1000 : 0;
     r.has_faults = true;
     start();

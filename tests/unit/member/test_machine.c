@@ -5,8 +5,8 @@
  * and their disks hang or fail. Each member saves and loads its state in one of
  * the forms that member.h offers. New members begin with wrong states, commands
  * fail, and in half of the groups, writes with an unknown outcome are repeated.
- * Some groups are lost, and begin again from a backup or from
- * one survivor.
+ * Members restart with outdated lists. Some groups are lost, and begin again
+ * from a backup or from one survivor.
  *
  * SEED and CASES are as in tests/lib/property.h. SIM_LOG=1 prints the log lines
  * of the members. */
@@ -184,6 +184,12 @@ TEST(test_groups_with_faults)
             lose_group();
         }
         pass_steps(STEPS - before);
+        /* Old lists matter most if no member stays connected. */
+        for (uint64_t id = 1; r.has_old_lists && id <= r.n_ids; id++) {
+            if (is_up(id)) {
+                crash(id);
+            }
+        }
         recover();
         judge();
         end();
