@@ -23,8 +23,7 @@
 #define POLL_MS 300
 
 /* Polls before a command says why it waits, or gives up. Behind a load
- * balancer, the first responses may come from a member that lacks the change.
- */
+ * balancer, a member that lacks the change may respond at first. */
 #define PATIENCE 10
 
 /* Time limit for changes that the cluster refuses until it has a majority

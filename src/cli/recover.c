@@ -69,8 +69,7 @@ static void report_left_out(uint64_t n)
                  n);
 }
 
-/* If the log is damaged, but its newest snapshot is not, say how to use that.
- */
+/* Say how to use the newest snapshot of a damaged log, if it can be read. */
 static void offer_snapshot(const char *wal_dir, const char *snap_dir)
 {
     struct raft_snapshot *snap;

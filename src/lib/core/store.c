@@ -181,8 +181,8 @@ static int open_files(struct raft_store *st, const struct raft_store_options *o,
         return errmsg_text(
             em, rc,
             "%s: put back files that were moved. Otherwise this member must "
-            "not vote: replace it with "
-            "a new member that has a new id and an empty directory",
+            "not vote: replace it with a new member that has a new id and an "
+            "empty directory",
             em->text);
     }
     return rc < 0 ? rc : snapshotter_open(&st->snapshotter, em);
