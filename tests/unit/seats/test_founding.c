@@ -1,0 +1,212 @@
+/* Goal: a process with --members founds or restores a cluster only if no node
+ * can have data. Method: the tests write the reports of the others. */
+
+#include "tests/unit/seats/waiting_rig.h"
+
+FIXTURE(set_up, tear_down);
+
+/* Start as the first of the seats 2 to 4, beside two empty nodes. */
+static void start_first(void)
+{
+    use_list("db2=" URL(2) ",db3=" URL(3) ",db4=" URL(4));
+    set_empty(3);
+    set_empty(4);
+    start();
+}
+
+static void expect_founding(void)
+{
+    struct raftnode_config node = {0};
+
+    run(3 * TIMEOUT);
+    expect(WAITING_CLOSE, "founder", "db2 is founding");
+    run(2 * TIMEOUT);
+    assert_int_equal(st->order, WAITING_OPEN);
+    waiting_configure(w, &node);
+    assert_int_equal(node.id, 1);
+    assert_false(node.join);
+}
+
+TEST(test_first_seat_founds_after_two_rounds)
+{
+    start_first();
+    expect_founding();
+}
+
+TEST(test_list_of_one_listens_before_it_founds)
+{
+    use_list("db2=" URL(2));
+    start();
+    expect_founding();
+}
+
+TEST(test_later_seat_founds_only_after_copies)
+{
+    set_empty(1);
+    set_empty(3);
+    start();
+    expect_waiting("founder", "db1 is founding");
+    others[1].is_copy = true;
+    run(TIMEOUT);
+    assert_int_equal(st->order, WAITING_OPEN);
+}
+
+TEST(test_silent_seat_prevents_a_founding)
+{
+    start_first();
+    others[4].state = 0;
+    run(100 * TIMEOUT);
+    expect_waiting("members",
+                   "waiting for db4, which may have data: it is off");
+    assert_true(st->awaits_later);
+    set_empty(4);
+    run(1);
+    expect_founding();
+}
+
+TEST(test_new_process_begins_the_rounds_again)
+{
+    start_first();
+    for (int i = 0; i < 5; i++) {
+        run(2 * TIMEOUT);
+        others[3].process++;
+    }
+    assert_int_equal(st->order, WAITING_CLOSE);
+}
+
+TEST(test_damaged_seat_prevents_a_founding)
+{
+    start_first();
+    others[3].state = SEAT_UNUSABLE;
+    expect_waiting("disk", "db3 has unusable files");
+}
+
+TEST(test_caller_with_data_prevents_a_founding)
+{
+    start_first();
+    for (int i = 0; i < 5; i++) {
+        waiting_called(w, text_bytes(""), true);
+        run(2 * TIMEOUT);
+    }
+    assert_int_equal(st->order, WAITING_CLOSE);
+    waiting_called(w, text_bytes(URL(5)), false);
+    expect_waiting("members", URL(5));
+    set_running(5, 0);
+    expect_waiting("recover", "");
+}
+
+TEST(test_different_lists_prevent_a_founding)
+{
+    start_first();
+    others[3].list.n--;
+    expect_waiting("lists", "db3 has another --members");
+    assert_true(st->lists_differ);
+    set_empty(3)->cluster_name = 1;
+    expect_waiting("lists", "--cluster-name");
+}
+
+TEST(test_two_urls_of_one_process_prevent_a_founding)
+{
+    start_first();
+    others[4] = others[3];
+    expect_waiting("members", "its process runs as " URL(3));
+}
+
+TEST(test_if_empty_wait_of_any_seat_prevents_a_founding)
+{
+    char text[] = "it objects";
+
+    start_first();
+    others[4].refusal = text;
+    expect_waiting("archive", "db4: it objects");
+    cfg.if_empty = IF_EMPTY_WAIT;
+    start_first();
+    expect_waiting("permission", "--if-empty wait");
+}
+
+TEST(test_archive_is_restored_only_on_request)
+{
+    struct archive_rig *rig = archive_rig_begin(1, 0);
+
+    for (int i = 0; i < 8; i++) {
+        archive_rig_second(rig, i < 3 ? 5 : 0);
+    }
+    dir.cfg.archive_fs = sim_vfs_base(rig->disk);
+    cfg.archive = "archive";
+    cfg.url = URL(1);
+    use_list(URL(1));
+    start();
+    expect_waiting("archive", "--if-empty restore");
+
+    cfg.if_empty = IF_EMPTY_RESTORE;
+    sim_vfs_fail_from(rig->disk, 1, -EIO);
+    start();
+    expect_waiting("archive", "cannot be read");
+    sim_vfs_heal(rig->disk);
+    run(60 * TIMEOUT);
+    assert_int_equal(st->order, WAITING_OPEN);
+}
+
+/* The first start has the flag, too. But the path may also be wrong. */
+TEST(test_founder_says_that_it_has_nothing_to_restore)
+{
+    cfg.archive = "typo";
+    cfg.if_empty = IF_EMPTY_RESTORE;
+    start_first();
+    run(3 * TIMEOUT);
+    expect(WAITING_CLOSE, "founder", "no data of these peer URLs is in typo");
+}
+
+static void (*slow_work)(void *arg);
+static void *slow_arg;
+
+static void run_later(void (*work)(void *arg), void *arg)
+{
+    assert_null(slow_work);
+    slow_work = work;
+    slow_arg = arg;
+}
+
+static void finish_slow_work(void)
+{
+    assert_non_null(slow_work);
+    slow_work(slow_arg);
+    slow_work = NULL;
+}
+
+TEST(test_slow_archive_is_not_taken_for_none)
+{
+    struct archive_rig *rig = archive_rig_begin(1, 0);
+
+    for (int i = 0; i < 8; i++) {
+        archive_rig_second(rig, i < 3 ? 5 : 0);
+    }
+    dir.cfg.archive_fs = sim_vfs_base(rig->disk);
+    cfg.archive = "archive";
+    cfg.url = URL(1);
+    cfg.if_empty = IF_EMPTY_RESTORE;
+    cfg.run_aside = run_later;
+    use_list(URL(1));
+    start();
+    expect_waiting("archive", "waiting for a response");
+    finish_slow_work();
+    expect_waiting("founder", "is restoring");
+    for (int i = 0; i < 2 && st->order != WAITING_OPEN; i++) {
+        finish_slow_work();
+        run(TIMEOUT);
+    }
+    assert_int_equal(st->order, WAITING_OPEN);
+}
+
+TEST(test_failed_restore_is_shown_by_the_other_seats)
+{
+    char found[] = "there is an archive";
+    char failed[] = "it is damaged";
+
+    set_empty(1)->refusal = set_empty(3)->refusal = found;
+    others[1].restores = others[3].restores = true;
+    start();
+    expect_waiting("founder", "db1 is restoring");
+    set_empty(1)->refusal = failed;
+    expect_waiting("archive", "db1: it is damaged");
+}
