@@ -16,7 +16,7 @@ import unittest
 
 import clock
 from clock import TimedCluster
-from cluster import BINARY, SEED, Cluster, wait_for
+from cluster import BINARY, PATIENCE, SEED, Cluster, wait_for
 from test_commands import client_url, command, start_command
 
 prepare = clock.prepare
@@ -352,7 +352,10 @@ class Archive(unittest.TestCase):
             command("recover", node.wal_dir, "--id", 1, "--cluster", node.url, "--data-dir", new)
             node.start(archive=archive, data_dir=new)
             last = wait_archived(node)
-            shown, notes = start_command("changes", archive, "--since", "2h", "--json").communicate()
+            proc = start_command("changes", archive, "--since", "2h", "--json")
+            self.addCleanup(proc.kill)
+            shown, notes = proc.communicate(timeout=60 * PATIENCE)
+            self.assertEqual(proc.returncode, 0, notes)
             self.assertEqual([json.loads(line)["revision"] for line in shown.splitlines()], [kept, last])
             self.assertIn("after revision %d and up to %d are missing" % (kept, lost), notes)
 

@@ -493,6 +493,8 @@ class Members(unittest.TestCase):
                 "member 7 was removed": start_command("member", "replace", url, lost.id, 7, c.add_node(7).url),
             }
             for proc in waiting.values():
+                self.addCleanup(proc.kill)
+            for proc in waiting.values():
                 self.assertTrue(any(line.startswith("waiting") for line in proc.stdout))
             for change, id in (("remove", 4), ("demote", 5), ("remove", 7)):
                 command("member", change, url, id)
