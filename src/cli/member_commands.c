@@ -479,8 +479,9 @@ static int remove_old(const struct replacement *r, struct errmsg *em)
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* No list has the ids of removed members, so try to add the new member while
- * the old one has its URL. The cluster checks the id before it refuses that. */
+/* Clients cannot list the ids of removed members, so try to add the new one.
+ * The cluster refuses its id if that was used, and otherwise its URL, which the
+ * old member still has. */
 static int check_id_is_new(const struct replacement *r,
                            const Etcd__MemberListResponse *list,
                            struct errmsg *em)
