@@ -231,13 +231,15 @@ static int read_parents(struct reading *r, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    r->at = (struct archive_moment){.second = h->began};
+    r->at = (struct archive_moment){.second = h->began + 1};
     r->stop = (struct point){0};
     if (h->shared.revision != 0 && r->q->skips_lost) {
         r->at = (struct archive_moment){.revision = h->shared.revision};
         r->stop = h->shared;
     }
+    r->inherited = h->shared.revision;
     rc = reading_run(r, em);
+    r->inherited = 0;
     if (r->out->revision < r->at.revision) {
         r->out->missing = h->first->f.from.revision;
     }

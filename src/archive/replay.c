@@ -381,7 +381,8 @@ static void apply_lines(struct reading *r, uint64_t limit)
             apply_other(r, &l);
             continue;
         }
-        enum order order = order_of(&l, &r->at);
+        enum order order =
+            l.revision <= r->inherited ? BEFORE : order_of(&l, &r->at);
 
         if (order == AFTER || l.revision > limit) {
             r->is_reached = order == AFTER;

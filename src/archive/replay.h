@@ -26,6 +26,9 @@ struct reading {
     size_t history;
     struct archive_moment at; /* read changes up to this time or revision */
     struct point stop; /* and not beyond this point, unless its sum is 0 */
+    /* A later history has the changes up to this revision. They are read even
+     * if its clock says that it began before them. */
+    uint64_t inherited;
     struct archive_state *out;
 
     struct history_file *base; /* from which out->store was made, or NULL */

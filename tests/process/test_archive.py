@@ -347,7 +347,6 @@ class Archive(unittest.TestCase):
             self.assertEqual(node.stop(), 0)
             node.start()
             lost = revision_of(node.put("/b", b"1"))
-            c.hurry_until(lambda: node.status()["uptime_seconds"] > 1, "a later second")
             self.assertEqual(node.stop(), 0)
             command("recover", node.wal_dir, "--id", 1, "--cluster", node.url, "--data-dir", new)
             node.start(archive=archive, data_dir=new)

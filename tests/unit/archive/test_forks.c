@@ -501,3 +501,52 @@ TEST(test_the_timeline_of_a_restored_cluster)
     revision_times_release(&t.origins);
     buf_release(&t.notes);
 }
+
+static void append_value(void *values, const struct kv_change *c,
+                         int64_t second, struct bytes by)
+{
+    assert_int_equal(buf_append(values, c->pair.value.data, c->pair.value.len),
+                     0);
+}
+
+/* Check the values that were written in the history of `dir`. */
+static void expect_changes(const char *dir, const char *expected)
+{
+    struct buf values;
+    struct archive_query q = {
+        .dir = dir, .since.second = BEGIN, .cb = append_value, .arg = &values};
+
+    buf_init(&values, BUF_UNLIMITED);
+    assert_int_equal(read_query(q, LAST), 0);
+    assert_string_equal(buf_cstr(&values), expected);
+    assert_null(strstr(buf_cstr(&got.notes), "missing"));
+    buf_release(&values);
+}
+
+TEST(test_changes_of_the_second_of_a_restore)
+{
+    struct process *old = found();
+
+    put(old, 20, "2");
+    struct process *next = restore(BANK, old, 1000);
+
+    put(old, 20, "3");
+    put(old, 21, "4");
+    finish(old, 22);
+    put(next, 20, "5");
+    finish(next, 30);
+    expect_changes("ar/" BANK, "1235");
+}
+
+TEST(test_changes_before_a_restore_with_a_slow_clock)
+{
+    struct process *old = found();
+
+    put(old, 20, "2");
+    finish(old, 22);
+    struct process *next = restore(BANK, old, 1000);
+
+    put(next, 15, "3");
+    finish(next, 30);
+    expect_changes("ar/" BANK, "123");
+}
