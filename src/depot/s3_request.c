@@ -205,17 +205,20 @@ int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
     x.answer = s->x.answer;
     s->x = x;
     int rc = s->system.exchange(s->system.ctx, &s->x, em);
+    struct bytes head = buf_bytes(&s->x.head);
     struct bytes answer = buf_bytes(&s->x.answer);
+    bool moves_content = strcmp(x.method, "PUT") == 0 ||
+                         s3_field(text_bytes(x.fields), "range").len > 0;
 
     if (rc < 0) {
         s->x.status = 0;
         return rc == ERR_STOPPED ? rc : rc == ERR_REFUSED ? -EIO : -EAGAIN;
     }
-    /* S3 sends some errors after the status 200, and other servers accept a PUT
-     * without storing anything. */
-    bool is_whole = strcmp(s->x.method, "PUT") == 0
-                        ? s3_field(buf_bytes(&s->x.head), "etag").len > 0
-                        : end == NULL || skip_past(&answer, end);
+    /* S3 sends some errors after the status 200. Other servers accept a PUT
+     * without storing anything, or answer a GET with a page of their own. */
+    bool is_whole = moves_content ? s3_field(head, "etag").len > 0 ||
+                                        s3_field(head, "content-range").len > 0
+                                  : end == NULL || skip_past(&answer, end);
 
     return s->x.status / 100 == 2 && is_whole ? 0 : explain_refusal(s, em);
 }

@@ -377,7 +377,8 @@ static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
         refuse(x, 403, "AccessDenied");
     } else if (fault == MEM_EXPIRED) {
         refuse(x, 400, "ExpiredToken");
-    } else if (fault == MEM_LATE_ERROR && x->method[0] == 'P') {
+    } else if (fault == MEM_LATE_ERROR &&
+               (x->method[0] == 'P' || strstr(x->fields, "Range:") != NULL)) {
         refuse(x, 200, "InternalError");
     } else if (fault != MEM_LOSE_REQUEST) {
         execute(l->bucket, x);

@@ -63,7 +63,7 @@ enum mem_fault {
     MEM_SLOW_DOWN,     /* 503 SlowDown */
     MEM_DENY,          /* 403 AccessDenied */
     MEM_EXPIRED,       /* 400 ExpiredToken */
-    MEM_LATE_ERROR, /* status 200 with an error in the body, for PUT and POST */
+    MEM_LATE_ERROR,    /* an upload or download gets 200 and an error */
     MEM_N_FAULTS
 };
 

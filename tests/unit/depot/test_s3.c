@@ -270,6 +270,8 @@ TEST(test_odd_responses_are_never_a_success)
     }
     assert_int_equal(put("f"), -EIO);
     expect_message("check AWS_ENDPOINT_URL");
+    assert_int_equal(get("f", text_bytes(fixed_answer)), -EIO);
+    expect_message("check AWS_ENDPOINT_URL");
     fixed_status = 206; /* without Content-Range */
     assert_int_equal(get("f", text_bytes("")), -EIO);
 }
