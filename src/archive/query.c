@@ -491,6 +491,12 @@ static int read_once(const struct archive_query *q, struct archive_state *out,
     if (all.rc < 0 || (all.read_rc < 0 && out->is_damaged)) {
         archive_state_release(out);
         rc = errmsg_text(em, all.read_rc, "%s", all.why.text);
+    } else if (all.has_missed && out->is_damaged) {
+        archive_state_release(out);
+        rc = errmsg_text(em, ERR_CHANGED,
+                         "files of %s were joined or deleted while it was "
+                         "read: repeat the command, or read a copy",
+                         q->dir);
     }
     *is_stale = all.has_missed && !r.has_passed;
     buf_release(&r.held);

@@ -97,8 +97,8 @@ struct archive_state {
     bool is_uncertain; /* the cause is a change with an uncertain time */
 };
 
-/* Return whether the directory `dir` has an archive. Also returns true without
- * permission to read it. */
+/* Return whether the path or URL `dir` has an archive. Also returns true
+ * without permission to read it. */
 bool archive_exists(struct vfs *fs, const char *dir);
 
 /* Restore the data of the time or revision q->at. *out must be released in any
@@ -106,6 +106,7 @@ bool archive_exists(struct vfs *fs, const char *dir);
  *
  *   ERR_NOT_FOUND  there is no archive, it lacks this time or revision, or
  *                  several histories match the request; `em` has the reason
+ *   ERR_CHANGED    files have disappeared that the last state needs
  *   ERR_DAMAGED, or an error of the depot */
 MUST_CHECK int archive_read(const struct archive_query *q,
                             struct archive_state *out, struct errmsg *em);

@@ -556,6 +556,30 @@ TEST(test_an_error_of_the_disk_gives_no_older_state)
     sweep_errors(-EIO, "3");
 }
 
+static void delete_at_first_change(void *process, const struct kv_change *c,
+                                   int64_t second, struct bytes by)
+{
+    if (c->revision == 2) {
+        delete_last(process);
+    }
+}
+
+/* A member deletes the parts of a joined file while a pager holds the reader.
+ */
+TEST(test_a_file_that_disappears_gives_no_older_state)
+{
+    struct process *p = found();
+    struct archive_query q = {.dir = "ar",
+                              .since.second = BEGIN,
+                              .cb = delete_at_first_change,
+                              .arg = p};
+
+    put(p, 20, "2");
+    finish(p, 22);
+    assert_int_equal(read_query(q, LAST), ERR_CHANGED);
+    assert_non_null(strstr(em.text, "repeat the command"));
+}
+
 TEST(test_another_member_replaces_a_file_on_a_bad_sector)
 {
     struct sim_fault fault = {.ops = SIM_CALL_READ, .rc = -EIO};
