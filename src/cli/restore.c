@@ -1,6 +1,7 @@
 /* raftexample restore: create a member of a new cluster from a backup, or with
  * the state of an archive at a moment. */
 
+#include <errno.h>
 #include <inttypes.h>
 
 #include "src/backup/new_cluster.h"
@@ -140,25 +141,22 @@ static int restore_archive(const struct command_line *c,
 
 /* --- the command "restore" --- */
 
-/* Return whether `url` is that of a single file in a bucket. Any other URL is
- * read as an archive, which also reports the errors of the bucket. */
-static bool is_object(const char *url)
+/* Return 1 if `url` is that of a single file in a bucket, 0 if it is not, or an
+ * error. */
+static int find_object(const char *url, struct errmsg *em)
 {
-    const char *name = strrchr(url, '/') + 1;
-    char *folder = xasprintf("%.*s", (int)(name - 1 - url), url);
     struct depot *d = NULL;
     struct vfs_file *file = NULL;
-    struct errmsg em;
-    uint8_t byte;
-    bool is = *name != '\0' && depot_is_url(folder) &&
-              depot_open(folder, vfs_posix(), NULL, &d, &em) == 0 &&
-              depot_read(d, name, &file, &em) == 0 &&
-              vfs_pread(file, &byte, 1, 0) == 1;
+    const char *name;
+    int rc = depot_open_parent(url, &d, &name, em);
 
+    if (rc == 0 && name[0] != '\0') {
+        rc = depot_read(d, name, &file, em);
+        rc = rc < 0 ? rc : vfs_size(file) > 0;
+    }
     (void)vfs_close(file);
     depot_close(d);
-    xfree(folder);
-    return is;
+    return rc == -ENOENT ? 0 : rc;
 }
 
 static int restore(const struct command_line *c, const struct options *o,
@@ -169,8 +167,12 @@ static int restore(const struct command_line *c, const struct options *o,
     enum vfs_kind kind;
     struct archive_file f; /* a file of changes selects its history */
     bool is_dir = vfs_stat(vfs_posix(), r.from, &kind) == 0 && kind == VFS_DIR;
+    struct errmsg unread;
+    int object = depot_is_url(r.from) ? find_object(r.from, &unread) : 0;
+    /* A policy may allow the files below a prefix, but not the prefix itself.
+     */
     bool is_archive =
-        is_dir || (depot_is_url(r.from) && !is_object(r.from)) ||
+        is_dir || (depot_is_url(r.from) && object <= 0) ||
         (archive_file_parse(r.from, &f) && (!f.is_base || c->at != NULL));
 
     if (!is_archive && c->at == NULL) {
@@ -188,6 +190,10 @@ static int restore(const struct command_line *c, const struct options *o,
         return rc;
     }
     rc = restore_archive(c, o, em);
+    if (rc == ERR_NOT_FOUND && object < 0 &&
+        !archive_exists(vfs_posix(), r.from)) {
+        return errmsg_text(em, object, "%s", unread.text);
+    }
     if (rc < 0 && is_dir && !archive_exists(vfs_posix(), r.from)) {
         const struct errmsg why = *em;
 

@@ -45,6 +45,9 @@ class Buckets(unittest.TestCase):
             self.bucket.objects["x y/ä+"] = whole[:-1] + bytes([whole[-1] ^ 1])
             self.assertIn("checksum", self.command(*restore, status=1))
             self.bucket.objects["x y/ä+"] = whole
+            self.bucket.frozen.add("x y/ä+")
+            self.assertIn("403 InvalidObjectState", self.command(*restore, status=1))
+            self.bucket.frozen.clear()
             self.command(*restore)
             new.start()
             self.assertEqual(new[1].get("/a").body, b"1")
