@@ -52,20 +52,29 @@ static enum old_cluster_result read_state(struct old_cluster *o)
     const struct archive_query q = {.fs = o->fs, .dir = o->archive};
     struct errmsg em;
     int rc = archive_read(&q, &o->state, &em);
+    enum old_cluster_result ours = rc == 0 && !o->state.is_damaged
+                                       ? look(o, o->state.dir)
+                                       : OLD_CLUSTER_NONE;
 
-    if (rc == 0 && !o->state.is_damaged &&
-        look(o, o->state.dir) == OLD_CLUSTER_FOUND) {
-        return OLD_CLUSTER_FOUND;
+    if (ours == OLD_CLUSTER_FOUND) {
+        return ours;
     }
     archive_state_release(&o->state);
-    (void)errmsg_text(
-        &o->why, 0,
-        "the archive %s is not restored: %.200s. Choose a state with "
-        "raftexample archive, stop this node, and run raftexample restore "
-        "ARCHIVE --id 1 --cluster 1=%s --data-dir DIR",
-        o->archive,
-        rc < 0 ? em.text : "its last changes are damaged, or of other members",
-        o->url);
+    if (err_is_of_system(rc) || rc == ERR_CHANGED) {
+        (void)errmsg_text(&o->why, 0,
+                          "the restore has failed, and will be tried again: %s",
+                          em.text);
+    } else if (ours == OLD_CLUSTER_NONE) {
+        (void)errmsg_text(
+            &o->why, 0,
+            "the archive %s is not restored: %.200s. Choose a state with "
+            "raftexample archive, stop this node, and run raftexample restore "
+            "ARCHIVE --id 1 --cluster 1=%s --data-dir DIR",
+            o->archive,
+            rc < 0 ? em.text
+                   : "its last changes are damaged, or of other members",
+            o->url);
+    }
     return OLD_CLUSTER_UNUSABLE;
 }
 

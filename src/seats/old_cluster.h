@@ -13,7 +13,7 @@ enum old_cluster_result {
     OLD_CLUSTER_NONE,     /* the archive certainly has none */
     OLD_CLUSTER_FOUND,    /* a cluster has one of the URLs */
     OLD_CLUSTER_UNKNOWN,  /* the archive cannot be read */
-    OLD_CLUSTER_UNUSABLE, /* the state is ambiguous or damaged */
+    OLD_CLUSTER_UNUSABLE, /* the state is ambiguous, damaged or unread */
 };
 
 struct old_cluster {

@@ -1,6 +1,7 @@
 /* Goal: a process with --members founds or restores a cluster only if no node
  * can have data. Method: the tests write the reports of the others. */
 
+#include "src/seats/old_cluster.h"
 #include "tests/unit/seats/waiting_rig.h"
 
 FIXTURE(set_up, tear_down);
@@ -196,6 +197,38 @@ TEST(test_slow_archive_is_not_taken_for_none)
         run(TIMEOUT);
     }
     assert_int_equal(st->order, WAITING_OPEN);
+}
+
+/* Each read of the archive fails in turn. Nobody has to choose a state then. */
+TEST(test_passing_error_of_a_restore_is_named)
+{
+    struct archive_rig *rig = archive_rig_begin(1, 0);
+
+    for (int i = 0; i < 8; i++) {
+        archive_rig_second(rig, i < 3 ? 5 : 0);
+    }
+    use_list(URL(1));
+    for (uint64_t k = 0; k == 0 || sim_vfs_has_failed(rig->disk); k++) {
+        struct old_cluster o = {.fs = sim_vfs_base(rig->disk),
+                                .archive = "archive",
+                                .list = cfg.list,
+                                .url = URL(1),
+                                .needs_state = true};
+
+        sim_vfs_fail(rig->disk, (struct sim_fault){.ops = SIM_CALL_READ,
+                                                   .after = k,
+                                                   .rc = -ETIMEDOUT});
+        old_cluster_find(&o);
+        test_row("read %d: %s", (int)k, o.why.text);
+        assert_int_equal(o.result == OLD_CLUSTER_FOUND,
+                         !sim_vfs_has_failed(rig->disk));
+        if (o.result != OLD_CLUSTER_FOUND) {
+            assert_non_null(strstr(o.why.text, err_str(-ETIMEDOUT)));
+            assert_null(strstr(o.why.text, "Choose"));
+        }
+        archive_state_release(&o.state);
+    }
+    sim_vfs_heal(rig->disk);
 }
 
 TEST(test_failed_restore_is_shown_by_the_other_seats)
