@@ -194,6 +194,24 @@ static struct point ask_point(const struct endpoint *to)
     return p;
 }
 
+/* Refuse an undo for which `q` has not found all changes. The state before a
+ * gap may still be there. */
+static int refuse_gap(struct archive_undo *u, struct archive_query q,
+                      struct errmsg *em)
+{
+    q.at = q.since;
+    q.cb = NULL;
+    archive_state_release(&u->state);
+    const char *lack = archive_read(&q, &u->state, em) == 0
+                           ? "has this state, but not all later changes: "
+                             "export it with --at, and import it. For undo,"
+                           : "does not have this moment with all values;";
+
+    return errmsg_text(em, ERR_NOT_FOUND,
+                       "%s %s the first complete state is --to %" PRIu64, q.dir,
+                       lack, u->unknown);
+}
+
 /* Read the changes after --to. Retries while the archive lacks the cluster's
  * `revision` or point, or a base. */
 static int read_changes(struct archive_undo *u, const char *cluster,
@@ -234,11 +252,7 @@ static int read_changes(struct archive_undo *u, const char *cluster,
     u->unknown = max_u64(u->unknown, s->missing);
     return u->unknown == 0
                ? archive_moment_check(q, u->undo.period.filter.until, em)
-               : errmsg_text(
-                     em, ERR_NOT_FOUND,
-                     "%s does not have this moment with all values; the "
-                     "first complete state is --to %" PRIu64,
-                     q.dir, u->unknown);
+               : refuse_gap(u, q, em);
 }
 
 static int compare_keys(const void *a, const void *b)

@@ -333,7 +333,8 @@ class Archive(unittest.TestCase):
                 wait_archived(c[1])
                 args = ("undo", client_url(c[1]), "/", "--from", archive, "--yes")
                 said = command(*args, "--to", first - 1, status=1)
-                self.assertIn("does not have this moment with all values", said)
+                self.assertIn("does not have this moment with all values" if value == b"1"
+                              else "export it with --at", said)
                 command(*args, "--to", re.search(r"--to (\d+)$", said, re.M)[1])
                 self.assertEqual(c[1].get("/a").body, b"early")
                 self.assertEqual(c[1].stop(), 0)
