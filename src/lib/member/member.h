@@ -138,7 +138,8 @@ struct etcdraft_member_options {
     /* Address at which the other members reach this one, as "10.0.0.4:7000".
      * NULL if `members` has it. A member that starts with another address has
      * moved, and informs the others, so no list has to change. If several move
-     * at once, list the present addresses of all members. */
+     * at once, or one takes an address from the list, list the present
+     * addresses of all members. */
     const char *address;
 
     /* First argument of the functions below. */
