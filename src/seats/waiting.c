@@ -16,56 +16,10 @@
 #include "src/base/log.h"
 #include "src/base/text.h"
 #include "src/members/state.h"
-#include "src/seats/directory.h"
 #include "src/seats/leader.h"
-#include "src/seats/old_cluster.h"
-#include "src/seats/survey.h"
+#include "src/seats/waiting_internal.h"
 
-/* In election timeouts: the time between the two rounds of a founding, and
- * between two attempts to restore an archive. */
-#define FOUND_TIMEOUTS   3
-#define RESTORE_TIMEOUTS 60
-
-/* Only a person can choose between two clusters, or two histories of one. */
-#define CHOOSE_DATA                                                            \
-    "Stop the nodes whose data you do not want, empty their data "             \
-    "directories, and "
-#define TWO_HISTORIES "%s has another history. " CHOOSE_DATA "restart all nodes"
-
-struct waiting {
-    struct waiting_config cfg;
-    struct waiting_status st;
-    struct raftnode *rn;        /* NULL unless the node runs */
-    struct seat_leader *leader; /* exists with `rn` */
-    struct contacts all;
-    struct seat_report *self;    /* report of all.self */
-    struct errmsg problem;       /* why this node needs a seat */
-    struct seat_report reply;    /* the last refusal of a leader */
-    struct raftnode_peer *peers; /* for the next start; the URLs are borrowed */
-    size_t n_peers;
-    uint64_t replaced; /* the first holder of our seat that a leader reported */
-    uint64_t post;     /* number of the POST in flight, or 0 */
-    uint64_t doubted_at;    /* last tick at which a node may have had data */
-    uint64_t requested_at;  /* tick of the request to recover, or 0 */
-    uint64_t log_at;        /* tick at which to log the reason again */
-    uint64_t archive_at;    /* tick of the next look at the archive */
-    struct old_cluster old; /* the last look at the archive */
-    bool is_looking;        /* the result of `old` is still to come */
-    bool is_guest_logged;
-    bool is_away;   /* the data is of an unlisted seat, and may have moved */
-    bool has_rival; /* the node is closed, because of another cluster */
-    bool has_moved; /* the next start dials `peers` */
-    bool is_recovering; /* the node is closed for seat_dir_recover */
-};
-
-static uint64_t timeouts(const struct waiting *w, uint64_t n)
-{
-    return n * w->cfg.election_ticks;
-}
-
-/* Set what the process waits for. Logs it if it is new, and once a minute. */
-PRINTF_LIKE(3, 4)
-static void say(struct waiting *w, const char *word, const char *fmt, ...)
+void waiting_say(struct waiting *w, const char *word, const char *fmt, ...)
 {
     struct errmsg old = w->st.reason;
     va_list ap;
@@ -82,8 +36,7 @@ static void say(struct waiting *w, const char *word, const char *fmt, ...)
 
 /* --- this node and its directory --- */
 
-/* Return whether `rc` is a success. Otherwise end the process. */
-static bool check(struct waiting *w, int rc, const struct errmsg *em)
+bool waiting_check(struct waiting *w, int rc, const struct errmsg *em)
 {
     if (rc < 0) {
         w->st = (struct waiting_status){WAITING_EXIT, "disk", .reason = *em};
@@ -91,8 +44,7 @@ static bool check(struct waiting *w, int rc, const struct errmsg *em)
     return rc >= 0;
 }
 
-/* Close the node for good. It continues only with a new id. */
-static void give_up(struct waiting *w, const char *why, const char *detail)
+void waiting_give_up(struct waiting *w, const char *why, const char *detail)
 {
     struct errmsg old = w->problem;
 
@@ -105,8 +57,7 @@ static void give_up(struct waiting *w, const char *why, const char *detail)
     }
 }
 
-/* Act on what seat_dir has found, or has just written. */
-static void use_directory(struct waiting *w)
+void waiting_use_directory(struct waiting *w)
 {
     struct seat_dir *d = w->cfg.dir;
     struct errmsg em;
@@ -119,16 +70,16 @@ static void use_directory(struct waiting *w)
     w->self->state = SEAT_CLOSED;
     w->is_away = false;
     if (d->state != SEAT_DIR_USABLE) {
-        give_up(w, d->damage.text, "");
+        waiting_give_up(w, d->damage.text, "");
     } else if (d->url[0] != '\0' && strcmp(d->url, w->cfg.url) != 0) {
         w->is_away = seat_list_find(w->cfg.list, d->url) == NULL;
-        give_up(w,
-                w->is_away ? "this directory is from "
-                           : "this directory is a copy of ",
-                seat_list_name(w->cfg.list, d->url));
+        waiting_give_up(w,
+                        w->is_away ? "this directory is from "
+                                   : "this directory is a copy of ",
+                        seat_list_name(w->cfg.list, d->url));
         w->self->state = w->is_away ? SEAT_CLOSED : SEAT_UNUSABLE;
     } else if (d->url[0] != '\0' ||
-               check(w, seat_dir_set_url(d, w->cfg.url, &em), &em)) {
+               waiting_check(w, seat_dir_set_url(d, w->cfg.url, &em), &em)) {
         w->st = (struct waiting_status){WAITING_OPEN, "data",
                                         .reason = {"loading the data"}};
         w->post = w->replaced = 0;
@@ -137,8 +88,7 @@ static void use_directory(struct waiting *w)
     }
 }
 
-/* Update the report of this process from its node, if that runs. */
-static void describe(struct waiting *w)
+void waiting_describe(struct waiting *w)
 {
     struct seat_report *r = w->self;
     const struct raftnode *rn = w->rn;
@@ -167,7 +117,7 @@ static void describe(struct waiting *w)
     r->removed = xmemdup(rn->roster.removed, r->n_removed * sizeof(uint64_t));
 }
 
-static void add_peer(struct waiting *w, uint64_t id, const char *url)
+void waiting_add_peer(struct waiting *w, uint64_t id, const char *url)
 {
     w->peers = xrealloc_array(w->peers, w->n_peers + 1, sizeof(*w->peers));
     size_t i = w->n_peers++;
@@ -190,7 +140,8 @@ static void take_seat(struct waiting *w)
     w->n_peers = 0;
     for (size_t i = 0; i < r->members.n; i++) {
         if (r->members.items[i].url[0] != '\0') {
-            add_peer(w, r->members.items[i].id, r->members.items[i].url);
+            waiting_add_peer(w, r->members.items[i].id,
+                             r->members.items[i].url);
         }
     }
     /* A directory with only one member would found a cluster. */
@@ -202,11 +153,11 @@ static void take_seat(struct waiting *w)
     log_info(w->cfg.lg, "%s; it takes its seat as member %" PRI_MEMBER "%s",
              w->problem.text, r->granted,
              w->replaced != 0 && w->replaced != r->granted ? em.text : "");
-    if (check(w,
-              seat_dir_begin(w->cfg.dir, r->granted, &r->cluster, w->peers,
-                             w->n_peers, &em),
-              &em)) {
-        use_directory(w);
+    if (waiting_check(w,
+                      seat_dir_begin(w->cfg.dir, r->granted, &r->cluster,
+                                     w->peers, w->n_peers, &em),
+                      &em)) {
+        waiting_use_directory(w);
     }
 }
 
@@ -254,306 +205,7 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
     seat_report_release(&r);
 }
 
-/* --- the decisions --- */
-
-/* Put into our report why no cluster may be founded, or NULL. */
-static void object(struct waiting *w, const char *why, bool restores)
-{
-    xfree(w->self->refusal);
-    w->self->refusal = xstrdup(why);
-    w->self->restores = restores;
-}
-
-/* Take the result of a look at the archive, if it has arrived. */
-static void poll_archive(struct waiting *w)
-{
-    const struct old_cluster *o = &w->old;
-
-    if (w->is_looking && __atomic_load_n(&o->is_done, __ATOMIC_ACQUIRE)) {
-        bool is_unusable = o->result == OLD_CLUSTER_UNUSABLE;
-
-        w->is_looking = false;
-        w->archive_at = w->all.now + timeouts(w, is_unusable ? RESTORE_TIMEOUTS
-                                                             : FOUND_TIMEOUTS);
-        if (w->self->state == SEAT_EMPTY) {
-            object(w, o->result == OLD_CLUSTER_NONE ? NULL : o->why.text,
-                   o->result == OLD_CLUSTER_FOUND &&
-                       w->cfg.if_empty == IF_EMPTY_RESTORE);
-        }
-    }
-    if (!w->is_looking && w->self->state != SEAT_EMPTY) {
-        archive_state_release(&w->old.state);
-    }
-}
-
-/* Begin a look at the archive, unless one is running. Each node looks at its
- * own, because the founder may not see it. */
-static void look_at_archive(struct waiting *w, bool needs_state)
-{
-    const struct seat_dir_config *d = &w->cfg.dir->cfg;
-
-    if (w->is_looking || w->cfg.archive == NULL ||
-        w->cfg.if_empty == IF_EMPTY_WAIT) {
-        return;
-    }
-    archive_state_release(&w->old.state);
-    w->old = (struct old_cluster){.fs = d->archive_fs ? d->archive_fs : d->fs,
-                                  .archive = w->cfg.archive,
-                                  .list = w->cfg.list,
-                                  .url = w->cfg.url,
-                                  .needs_state = needs_state};
-    w->is_looking = true;
-    if (w->cfg.run_aside != NULL) {
-        w->cfg.run_aside(old_cluster_find, &w->old);
-    } else {
-        old_cluster_find(&w->old);
-        poll_archive(w);
-    }
-}
-
-/* Begin a cluster of one, empty or from the archive. The caller repeats this
- * until the archive has been read, unless a node has got data meanwhile. */
-static void found(struct waiting *w, bool restores)
-{
-    struct raftnode_peer self = {1, w->cfg.url};
-    struct cluster_identity none = {0};
-    struct errmsg em;
-    int rc;
-
-    if (restores && !w->is_looking && w->old.state.store == NULL) {
-        look_at_archive(w, true);
-    }
-    if (restores && (w->is_looking || w->old.state.store == NULL)) {
-        return;
-    }
-    rc = restores ? seat_dir_restore(w->cfg.dir, self.url, &w->old.state, &em)
-                  : seat_dir_begin(w->cfg.dir, 1, &none, &self, 1, &em);
-    if (check(w, rc, &em)) {
-        use_directory(w);
-    }
-    poll_archive(w); /* frees the state before the node loads it again */
-}
-
-/* Decide when all nodes have answered that they are empty. Answers of the same
- * processes, before and after `doubted_at`, show that all were so at once. */
-static void decide_founding(struct waiting *w, const struct survey *s)
-{
-    bool restores = s->founder != NULL && s->founder->r.restores;
-
-    if (s->differs != NULL) {
-        struct buf list;
-
-        buf_init(&list, BUF_UNLIMITED);
-        seat_list_print(&s->differs->r.list, &list);
-        say(w, "lists", "%s has another --members or --cluster-name: %s",
-            s->differs->name, buf_cstr(&list));
-        buf_release(&list);
-    } else if (s->founder == NULL) {
-        say(w, "lists", "all members have --copy, so none founds a cluster");
-    } else if (s->objector != NULL && !restores) {
-        say(w, w->cfg.if_empty == IF_EMPTY_WAIT ? "permission" : "archive",
-            "all members are empty; %s: %s", s->objector->name,
-            s->objector->r.refusal);
-    } else {
-        bool finds_none = !restores && w->cfg.if_empty == IF_EMPTY_RESTORE;
-
-        say(w, "founder", "all %zu members are empty: %s is %s a cluster%s%s",
-            w->cfg.list->n, s->founder->name,
-            restores ? "restoring" : "founding",
-            finds_none ? ", because no data of these peer URLs is in " : "",
-            finds_none ? w->cfg.archive : "");
-        if (s->founder == w->all.self &&
-            s->known_at > w->doubted_at + timeouts(w, FOUND_TIMEOUTS)) {
-            found(w, restores);
-        }
-    }
-}
-
-/* Start again with the URLs at which the members answer, if these differ from
- * the recorded ones. All listed seats must answer, most of them with data, and
- * no id twice, because the data may be a copy whose original still runs. */
-static bool maybe_move(struct waiting *w, const struct survey *s)
-{
-    const struct seat_list *known =
-        s->leader != NULL ? &s->leader->r.members : &w->self->members;
-    const struct seat *own = seat_list_find(known, w->cfg.url);
-    bool differs = w->is_away;
-    struct errmsg em;
-
-    if (w->all.self->seat == NULL ||
-        (s->leader != NULL && !(w->is_away && own && own->id == w->self->id))) {
-        return false;
-    }
-    w->n_peers = 0;
-    for_each_contact (c, &w->all) {
-        const struct seat *m = seat_list_find_id(known, c->r.id);
-        bool is_member = report_has_data_of(&c->r, w->self);
-
-        if (c->seat != NULL ? c->r.state == 0 : c->known_at == 0) {
-            return false;
-        }
-        for (struct contact *b = w->all.self; is_member && b != c;
-             b = b->next) {
-            if (b->r.id == c->r.id) {
-                return false;
-            }
-        }
-        if (c->seat != NULL && is_member) {
-            differs |= m != NULL && strcmp(m->url, c->url) != 0;
-            add_peer(w, c->r.id, c->url);
-        }
-    }
-    differs &= 2 * w->n_peers > w->cfg.list->n;
-    if (differs &&
-        check(w, seat_dir_set_url(w->cfg.dir, w->cfg.url, &em), &em)) {
-        say(w, "data", "the members have moved");
-        w->st.order = WAITING_CLOSE;
-        w->self->state = SEAT_CLOSED;
-        w->has_moved = true;
-        w->is_away = false;
-        w->post = 0;
-    }
-    return differs;
-}
-
-/* Decide when another node leads, but ours has no leader or does not run. */
-static void decide_with_leader(struct waiting *w, const struct contact *leader)
-{
-    const struct seat_report *r = &leader->r;
-    bool is_same = cluster_identity_has_id(&r->cluster) &&
-                   cluster_identity_same_id(&r->cluster, &w->self->cluster);
-    bool is_removed = false;
-    struct buf post;
-
-    for (size_t i = 0; i < r->n_removed; i++) {
-        is_removed |= is_same && r->removed[i] == w->self->id;
-    }
-    if (is_same && !is_removed &&
-        !seat_list_find_id(&r->members, w->self->id)) {
-        say(w, "cluster",
-            "the others do not know member %" PRI_MEMBER
-            ": were they set back?",
-            w->self->id);
-    } else if (w->rn != NULL && is_removed) {
-        give_up(w, "this directory is out of date: its member was removed", "");
-    } else if (w->rn != NULL &&
-               seat_is_parent(&w->self->cluster, &r->cluster)) {
-        give_up(w, "the cluster was recovered on ", leader->name);
-    } else if (w->rn != NULL) {
-        say(w, "leader", "%s leads, but does not reach this node",
-            leader->name);
-    } else {
-        const struct seat *holder = seat_list_find(&r->members, w->cfg.url);
-
-        w->replaced = w->replaced == 0 && holder ? holder->id : w->replaced;
-        say(w, w->reply.is_held ? "holder" : "seat",
-            "%s; asking %s for a seat%s%s%s", w->problem.text, leader->name,
-            w->reply.refusal ? ": " : "",
-            w->reply.refusal ? w->reply.refusal : "",
-            w->reply.is_held ? ". If two processes have it, stop one" : "");
-        if (w->post == 0 && w->all.now % (timeouts(w, 1) / 10 + 1) == 0) {
-            buf_init(&post, SEAT_REPORT_MAX);
-            seat_report_encode(w->self, &post);
-            w->post = contacts_call(&w->all, leader->url, buf_bytes(&post));
-            buf_release(&post);
-        }
-    }
-}
-
-/* If this node's files are unusable, say why first: repairing them may save
- * writes. That text is cut, to leave room for the command. */
-static void advise_recovery(struct waiting *w, const struct survey *s)
-{
-    bool has_files = w->self->state == SEAT_UNUSABLE;
-    const char *path = s->best->r.path;
-    struct buf word;
-
-    buf_init(&word, BUF_UNLIMITED);
-    text_put_shell_word(&word, path[0] != '\0' ? path : "DIR");
-    say(w, "recover",
-        "%.200s%s%zu of %zu voters have no data. Check their volumes. If they "
-        "are lost, run on %s: raftexample recover %s --in-place",
-        has_files ? w->problem.text : "", has_files ? "; " : "",
-        s->n_voters - s->n_with_data - s->n_silent, s->n_voters, s->best->name,
-        buf_cstr(&word));
-    buf_release(&word);
-}
-
-static void explain_no_leader(struct waiting *w, const struct survey *s)
-{
-    const char *gap = w->rn == NULL ? "; " : "";
-    const char *own = w->rn == NULL ? w->problem.text : "";
-
-    if (s->stranger != NULL) {
-        say(w, "cluster",
-            "%s has data of another cluster. If the members were restored from "
-            "different backups, restore one, and start the others empty",
-            s->stranger->name);
-    } else if (s->is_led_from_here) {
-        say(w, "holder",
-            "the others follow a leader at this URL. If another process runs "
-            "as %s, stop one of the two",
-            w->all.self->name);
-    } else if (s->disputed != NULL) {
-        say(w, "cluster", TWO_HISTORIES, s->disputed->name);
-    } else if (s->n_voters > 0 &&
-               2 * (s->n_with_data + s->n_silent) <= s->n_voters) {
-        advise_recovery(w, s);
-    } else if (s->silent != NULL) {
-        say(w, s->best ? "leader" : "members",
-            "waiting for %s, which may have data: %s%s%s", s->silent->name,
-            s->silent->failure, gap, own);
-    } else if (w->is_away && s->n_voters == 0) {
-        say(w, "leader",
-            "%s. A move needs the data of most members, and none at the URL of "
-            "another. If the others are lost, list only this node in "
-            "--members, run raftexample recover DIR --in-place --force, and "
-            "list all again",
-            own);
-    } else if (s->n_voters > 0 || s->closed != NULL) {
-        say(w, "leader", "waiting for a leader: %s has data%s%s", s->best->name,
-            gap, own);
-    } else {
-        say(w, "disk",
-            "%s has unusable files, and no member has data: repair them, "
-            "restore a backup, try raftexample recover DIR, or delete them for "
-            "an empty cluster, and restart it%s%s",
-            s->used->name, gap, own);
-    }
-}
-
-/* Answer `recover --in-place` when all nodes were asked after the request. */
-static void decide_recovery(struct waiting *w, const struct survey *s,
-                            bool is_forced)
-{
-    const struct contact *unknown = s->silent ? s->silent : s->closed;
-    struct errmsg why;
-
-    if (s->child != NULL) {
-        (void)errmsg_text(&why, 0, "%s has recovered the cluster already",
-                          s->child->name);
-    } else if (s->leader != NULL || 2 * s->n_with_data > s->n_voters) {
-        (void)errmsg_text(&why, 0, "enough voters have data to elect a leader");
-    } else if (s->disputed != NULL) {
-        (void)errmsg_text(&why, 0, TWO_HISTORIES, s->disputed->name);
-    } else if (s->best != w->all.self) {
-        (void)errmsg_text(
-            &why, 0, "the log of %s is at least as new: run the command there",
-            s->best->name);
-    } else if (unknown != NULL && !is_forced) {
-        (void)errmsg_text(&why, 0,
-                          "%s does not run, and may have newer data: start it, "
-                          "or add --force if it is lost for good",
-                          unknown->name);
-    } else {
-        say(w, "data", "recovering the cluster from this member");
-        w->st.order = WAITING_CLOSE;
-        w->self->state = SEAT_CLOSED;
-        w->is_recovering = true;
-        return;
-    }
-    seat_dir_answer(w->cfg.dir, false, why.text);
-}
+/* --- ticks --- */
 
 /* Open the node again, which was closed with usable data. */
 static void reopen(struct waiting *w)
@@ -572,38 +224,8 @@ static void reopen(struct waiting *w)
     if (rc == 0 && d->state == SEAT_DIR_EMPTY) {
         rc = errmsg_text(&em, ERR_NOT_FOUND, "the data is gone: start again");
     }
-    if (check(w, rc, &em)) {
-        use_directory(w);
-    }
-}
-
-/* Ask the other nodes, and act on their last answers. */
-static void decide(struct waiting *w, enum seat_recover request)
-{
-    struct survey s;
-
-    describe(w);
-    for (size_t i = 0; i < w->self->members.n; i++) {
-        (void)contacts_meet(&w->all, text_bytes(w->self->members.items[i].url));
-    }
-    (void)contacts_meet(&w->all, text_bytes(w->cfg.dir->url));
-    s = survey_count(&w->all);
-    w->st.is_leaderless = s.known_at > 0 && !s.is_led;
-    w->st.awaits_later = s.is_later_silent && w->st.is_leaderless;
-    w->st.lists_differ = s.differs != NULL;
-    if (s.silent != NULL || s.used != NULL) {
-        w->doubted_at = w->all.now;
-    }
-    if (request != SEAT_RECOVER_NONE && s.known_at >= w->requested_at) {
-        decide_recovery(w, &s, request == SEAT_RECOVER_FORCED);
-    } else if ((w->rn != NULL || w->is_away) && maybe_move(w, &s)) {
-        return;
-    } else if (s.leader != NULL) {
-        decide_with_leader(w, s.leader);
-    } else if (s.silent == NULL && s.used == NULL) {
-        decide_founding(w, &s);
-    } else if (s.known_at > 0) {
-        explain_no_leader(w, &s);
+    if (waiting_check(w, rc, &em)) {
+        waiting_use_directory(w);
     }
 }
 
@@ -645,13 +267,14 @@ size_t waiting_vacant(const struct waiting *w)
  * as large, because clients would write to both. */
 static void avoid_rival(struct waiting *w)
 {
-    describe(w);
+    waiting_describe(w);
     struct survey s = survey_count(&w->all);
 
     if (s.stranger && s.stranger->r.members.n >= w->self->members.n) {
-        say(w, "cluster",
-            "%s has data of another cluster. " CHOOSE_DATA "start them again",
-            s.stranger->name);
+        waiting_say(w, "cluster",
+                    "%s has data of another cluster. " CHOOSE_DATA
+                    "start them again",
+                    s.stranger->name);
         w->st.order = WAITING_CLOSE;
         w->self->state = SEAT_CLOSED;
         w->has_rival = true;
@@ -667,7 +290,7 @@ static void tick_running(struct waiting *w, enum seat_recover request)
 
     seat_leader_tick(w->leader);
     if (raftnode_is_cut_off(w->rn)) {
-        decide(w, request);
+        leaderless_decide(w, request);
         return;
     }
     /* If half of the seats are vacant, their nodes could be another cluster. */
@@ -687,7 +310,8 @@ static void tick_running(struct waiting *w, enum seat_recover request)
     w->st.awaits_later = w->st.is_leaderless = false;
     if (raftnode_is_forming(w->rn) ||
         (raftnode_is_learner(w->rn, id) && !raftnode_is_copy(w->rn, id))) {
-        say(w, "vote", "waiting until the new members have caught up and vote");
+        waiting_say(w, "vote",
+                    "waiting until the new members have caught up and vote");
     } else {
         w->st.word = "";
         w->st.reason.text[0] = '\0';
@@ -709,16 +333,17 @@ static void tick_closed(struct waiting *w)
     struct errmsg em;
 
     if (d->state == SEAT_DIR_EMPTY && vfs_is_locked(d->files[SEAT_RESTORE])) {
-        say(w, "data", "waiting for the restore into %s", d->cfg.data_dir);
+        waiting_say(w, "data", "waiting for the restore into %s",
+                    d->cfg.data_dir);
         return;
     }
     /* A volume may have been mounted, or a person may have deleted aside/. */
     if ((d->state == SEAT_DIR_EMPTY || d->state == SEAT_DIR_WORN) &&
-        check(w, seat_dir_inspect(d, &em), &em)) {
-        use_directory(w);
+        waiting_check(w, seat_dir_inspect(d, &em), &em)) {
+        waiting_use_directory(w);
     }
     if (w->self->state == SEAT_EMPTY && w->all.now >= w->archive_at) {
-        look_at_archive(w, false);
+        founding_look_at_archive(w, false);
     }
     if (w->st.order != WAITING_CLOSE) {
         return;
@@ -726,22 +351,25 @@ static void tick_closed(struct waiting *w)
     if (w->has_rival) {
         avoid_rival(w);
     } else if (w->self->is_disputed) {
-        say(w, "cluster", "%s; the files stay in place", w->problem.text);
+        waiting_say(w, "cluster", "%s; the files stay in place",
+                    w->problem.text);
     } else if (w->all.self->seat == NULL) {
-        say(w, "left", "%s has left the cluster, and can be switched off: %s",
-            w->cfg.url, w->problem.text);
+        waiting_say(w, "left",
+                    "%s has left the cluster, and can be switched off: %s",
+                    w->cfg.url, w->problem.text);
     } else if (d->state == SEAT_DIR_WORN) {
-        say(w, "disk", "replace this disk, or delete %s/aside to try again: %s",
-            d->cfg.data_dir, w->problem.text);
+        waiting_say(w, "disk",
+                    "replace this disk, or delete %s/aside to try again: %s",
+                    d->cfg.data_dir, w->problem.text);
     } else {
-        decide(w, SEAT_RECOVER_NONE);
+        leaderless_decide(w, SEAT_RECOVER_NONE);
     }
 }
 
 void waiting_tick(struct waiting *w)
 {
     contacts_tick(&w->all);
-    poll_archive(w);
+    founding_poll_archive(w);
     if (w->st.order == WAITING_OPEN && w->rn != NULL) {
         tick_running(w, poll_request(w));
     } else if (w->st.order != WAITING_CLOSE || w->rn != NULL) {
@@ -768,12 +396,9 @@ struct waiting *waiting_new(const struct waiting_config *cfg)
     (void)errmsg_text(&w->problem, 0, "%s has no data", w->all.self->name);
     w->st =
         (struct waiting_status){WAITING_CLOSE, "members", .reason = w->problem};
-    use_directory(w);
-    if (w->self->state == SEAT_EMPTY && cfg->if_empty == IF_EMPTY_WAIT) {
-        object(w, "--if-empty wait forbids a new cluster", false);
-    } else if (w->self->state == SEAT_EMPTY && cfg->archive != NULL) {
-        object(w, "waiting for a response from its archive", false);
-        look_at_archive(w, false);
+    waiting_use_directory(w);
+    if (w->self->state == SEAT_EMPTY) {
+        founding_begin(w);
     }
     return w;
 }
@@ -809,7 +434,7 @@ void waiting_called(struct waiting *w, struct bytes from, bool is_raft)
 
 void waiting_get(struct waiting *w, struct buf *out)
 {
-    describe(w);
+    waiting_describe(w);
     seat_report_encode(w->self, out);
 }
 
@@ -829,7 +454,7 @@ int waiting_post(struct waiting *w, struct bytes body, bool may_be_guest,
         contacts_ask(&w->all, contacts_meet(&w->all, text_bytes(r.url)));
     }
     seat_report_release(&r);
-    describe(w);
+    waiting_describe(w);
     r = *w->self;
     r.granted = v.id;
     r.refusal = v.why.text;
@@ -844,7 +469,7 @@ void waiting_configure(struct waiting *w, struct raftnode_config *cfg)
 
     if (!w->has_moved) {
         w->n_peers = 0;
-        add_peer(w, d->id, w->cfg.url);
+        waiting_add_peer(w, d->id, w->cfg.url);
     }
     /* Founders of --cluster have no recorded URL. They announce it as after a
      * move, because no other list has it now. */
@@ -877,7 +502,7 @@ void waiting_ended(struct waiting *w, int rc, const char *why)
         w->rn == NULL ? SITUATION_STORAGE_ERROR : raftnode_get_failure(w->rn);
     struct errmsg em;
 
-    describe(w);
+    waiting_describe(w);
     seat_leader_free(w->leader);
     w->leader = NULL;
     w->rn = NULL;
@@ -885,15 +510,17 @@ void waiting_ended(struct waiting *w, int rc, const char *why)
     if (end == RAFTNODE_RUNNING || w->st.order == WAITING_EXIT) {
         return;
     }
-    give_up(w, end == RAFTNODE_REMOVED ? "this directory is out of date: " : "",
-            why);
+    waiting_give_up(
+        w, end == RAFTNODE_REMOVED ? "this directory is out of date: " : "",
+        why);
     if (rc == ERR_DAMAGED) {
-        (void)check(w, seat_dir_set_unreadable(w->cfg.dir, why, &em), &em);
+        (void)waiting_check(w, seat_dir_set_unreadable(w->cfg.dir, why, &em),
+                            &em);
     } else if (failure == SITUATION_ENTRIES_LOST) {
-        (void)check(w, seat_dir_set_damaged(w->cfg.dir, why, &em), &em);
+        (void)waiting_check(w, seat_dir_set_damaged(w->cfg.dir, why, &em), &em);
     } else if (failure == SITUATION_ENTRIES_DIFFER) {
         w->self->is_disputed = true;
     } else if (end == RAFTNODE_FAILED) {
-        (void)check(w, ERR_STOPPED, &w->problem);
+        (void)waiting_check(w, ERR_STOPPED, &w->problem);
     }
 }

@@ -1,0 +1,233 @@
+/* A node without a leader acts on the reports of the others. It recovers the
+ * cluster on request, follows a move, asks another node's leader for a seat, or
+ * takes part in a founding. Otherwise it says what it waits for. */
+
+#include <inttypes.h>
+
+#include "src/base/text.h"
+#include "src/seats/waiting_internal.h"
+
+#define TWO_HISTORIES "%s has another history. " CHOOSE_DATA "restart all nodes"
+
+/* Start again with the URLs at which the members answer, if these differ from
+ * the recorded ones. All listed seats must answer, most of them with data, and
+ * no id twice, because the data may be a copy whose original still runs. */
+static bool maybe_move(struct waiting *w, const struct survey *s)
+{
+    const struct seat_list *known =
+        s->leader != NULL ? &s->leader->r.members : &w->self->members;
+    const struct seat *own = seat_list_find(known, w->cfg.url);
+    bool differs = w->is_away;
+    struct errmsg em;
+
+    if (w->all.self->seat == NULL ||
+        (s->leader != NULL && !(w->is_away && own && own->id == w->self->id))) {
+        return false;
+    }
+    w->n_peers = 0;
+    for_each_contact (c, &w->all) {
+        const struct seat *m = seat_list_find_id(known, c->r.id);
+        bool is_member = report_has_data_of(&c->r, w->self);
+
+        if (c->seat != NULL ? c->r.state == 0 : c->known_at == 0) {
+            return false;
+        }
+        for (struct contact *b = w->all.self; is_member && b != c;
+             b = b->next) {
+            if (b->r.id == c->r.id) {
+                return false;
+            }
+        }
+        if (c->seat != NULL && is_member) {
+            differs |= m != NULL && strcmp(m->url, c->url) != 0;
+            waiting_add_peer(w, c->r.id, c->url);
+        }
+    }
+    differs &= 2 * w->n_peers > w->cfg.list->n;
+    if (differs &&
+        waiting_check(w, seat_dir_set_url(w->cfg.dir, w->cfg.url, &em), &em)) {
+        waiting_say(w, "data", "the members have moved");
+        w->st.order = WAITING_CLOSE;
+        w->self->state = SEAT_CLOSED;
+        w->has_moved = true;
+        w->is_away = false;
+        w->post = 0;
+    }
+    return differs;
+}
+
+/* Decide when another node leads, but ours has no leader or does not run. */
+static void decide_with_leader(struct waiting *w, const struct contact *leader)
+{
+    const struct seat_report *r = &leader->r;
+    bool is_same = cluster_identity_has_id(&r->cluster) &&
+                   cluster_identity_same_id(&r->cluster, &w->self->cluster);
+    bool is_removed = false;
+    struct buf post;
+
+    for (size_t i = 0; i < r->n_removed; i++) {
+        is_removed |= is_same && r->removed[i] == w->self->id;
+    }
+    if (is_same && !is_removed &&
+        !seat_list_find_id(&r->members, w->self->id)) {
+        waiting_say(w, "cluster",
+                    "the others do not know member %" PRI_MEMBER
+                    ": were they set back?",
+                    w->self->id);
+    } else if (w->rn != NULL && is_removed) {
+        waiting_give_up(
+            w, "this directory is out of date: its member was removed", "");
+    } else if (w->rn != NULL &&
+               seat_is_parent(&w->self->cluster, &r->cluster)) {
+        waiting_give_up(w, "the cluster was recovered on ", leader->name);
+    } else if (w->rn != NULL) {
+        waiting_say(w, "leader", "%s leads, but does not reach this node",
+                    leader->name);
+    } else {
+        const struct seat *holder = seat_list_find(&r->members, w->cfg.url);
+
+        w->replaced = w->replaced == 0 && holder ? holder->id : w->replaced;
+        waiting_say(w, w->reply.is_held ? "holder" : "seat",
+                    "%s; asking %s for a seat%s%s%s", w->problem.text,
+                    leader->name, w->reply.refusal ? ": " : "",
+                    w->reply.refusal ? w->reply.refusal : "",
+                    w->reply.is_held ? ". If two processes have it, stop one"
+                                     : "");
+        if (w->post == 0 &&
+            w->all.now % (waiting_timeouts(w, 1) / 10 + 1) == 0) {
+            buf_init(&post, SEAT_REPORT_MAX);
+            seat_report_encode(w->self, &post);
+            w->post = contacts_call(&w->all, leader->url, buf_bytes(&post));
+            buf_release(&post);
+        }
+    }
+}
+
+/* If this node's files are unusable, say why first: repairing them may save
+ * writes. That text is cut, to leave room for the command. */
+static void advise_recovery(struct waiting *w, const struct survey *s)
+{
+    bool has_files = w->self->state == SEAT_UNUSABLE;
+    const char *path = s->best->r.path;
+    struct buf word;
+
+    buf_init(&word, BUF_UNLIMITED);
+    text_put_shell_word(&word, path[0] != '\0' ? path : "DIR");
+    waiting_say(
+        w, "recover",
+        "%.200s%s%zu of %zu voters have no data. Check their volumes. If they "
+        "are lost, run on %s: raftexample recover %s --in-place",
+        has_files ? w->problem.text : "", has_files ? "; " : "",
+        s->n_voters - s->n_with_data - s->n_silent, s->n_voters, s->best->name,
+        buf_cstr(&word));
+    buf_release(&word);
+}
+
+static void explain_no_leader(struct waiting *w, const struct survey *s)
+{
+    const char *gap = w->rn == NULL ? "; " : "";
+    const char *own = w->rn == NULL ? w->problem.text : "";
+
+    if (s->stranger != NULL) {
+        waiting_say(
+            w, "cluster",
+            "%s has data of another cluster. If the members were restored from "
+            "different backups, restore one, and start the others empty",
+            s->stranger->name);
+    } else if (s->is_led_from_here) {
+        waiting_say(
+            w, "holder",
+            "the others follow a leader at this URL. If another process runs "
+            "as %s, stop one of the two",
+            w->all.self->name);
+    } else if (s->disputed != NULL) {
+        waiting_say(w, "cluster", TWO_HISTORIES, s->disputed->name);
+    } else if (s->n_voters > 0 &&
+               2 * (s->n_with_data + s->n_silent) <= s->n_voters) {
+        advise_recovery(w, s);
+    } else if (s->silent != NULL) {
+        waiting_say(w, s->best ? "leader" : "members",
+                    "waiting for %s, which may have data: %s%s%s",
+                    s->silent->name, s->silent->failure, gap, own);
+    } else if (w->is_away && s->n_voters == 0) {
+        waiting_say(
+            w, "leader",
+            "%s. A move needs the data of most members, and none at the URL of "
+            "another. If the others are lost, list only this node in "
+            "--members, run raftexample recover DIR --in-place --force, and "
+            "list all again",
+            own);
+    } else if (s->n_voters > 0 || s->closed != NULL) {
+        waiting_say(w, "leader", "waiting for a leader: %s has data%s%s",
+                    s->best->name, gap, own);
+    } else {
+        waiting_say(
+            w, "disk",
+            "%s has unusable files, and no member has data: repair them, "
+            "restore a backup, try raftexample recover DIR, or delete them for "
+            "an empty cluster, and restart it%s%s",
+            s->used->name, gap, own);
+    }
+}
+
+/* Answer `recover --in-place` when all nodes were asked after the request. */
+static void decide_recovery(struct waiting *w, const struct survey *s,
+                            bool is_forced)
+{
+    const struct contact *unknown = s->silent ? s->silent : s->closed;
+    struct errmsg why;
+
+    if (s->child != NULL) {
+        (void)errmsg_text(&why, 0, "%s has recovered the cluster already",
+                          s->child->name);
+    } else if (s->leader != NULL || 2 * s->n_with_data > s->n_voters) {
+        (void)errmsg_text(&why, 0, "enough voters have data to elect a leader");
+    } else if (s->disputed != NULL) {
+        (void)errmsg_text(&why, 0, TWO_HISTORIES, s->disputed->name);
+    } else if (s->best != w->all.self) {
+        (void)errmsg_text(
+            &why, 0, "the log of %s is at least as new: run the command there",
+            s->best->name);
+    } else if (unknown != NULL && !is_forced) {
+        (void)errmsg_text(&why, 0,
+                          "%s does not run, and may have newer data: start it, "
+                          "or add --force if it is lost for good",
+                          unknown->name);
+    } else {
+        waiting_say(w, "data", "recovering the cluster from this member");
+        w->st.order = WAITING_CLOSE;
+        w->self->state = SEAT_CLOSED;
+        w->is_recovering = true;
+        return;
+    }
+    seat_dir_answer(w->cfg.dir, false, why.text);
+}
+
+void leaderless_decide(struct waiting *w, enum seat_recover request)
+{
+    struct survey s;
+
+    waiting_describe(w);
+    for (size_t i = 0; i < w->self->members.n; i++) {
+        (void)contacts_meet(&w->all, text_bytes(w->self->members.items[i].url));
+    }
+    (void)contacts_meet(&w->all, text_bytes(w->cfg.dir->url));
+    s = survey_count(&w->all);
+    w->st.is_leaderless = s.known_at > 0 && !s.is_led;
+    w->st.awaits_later = s.is_later_silent && w->st.is_leaderless;
+    w->st.lists_differ = s.differs != NULL;
+    if (s.silent != NULL || s.used != NULL) {
+        w->doubted_at = w->all.now;
+    }
+    if (request != SEAT_RECOVER_NONE && s.known_at >= w->requested_at) {
+        decide_recovery(w, &s, request == SEAT_RECOVER_FORCED);
+    } else if ((w->rn != NULL || w->is_away) && maybe_move(w, &s)) {
+        return;
+    } else if (s.leader != NULL) {
+        decide_with_leader(w, s.leader);
+    } else if (s.silent == NULL && s.used == NULL) {
+        founding_decide(w, &s);
+    } else if (s.known_at > 0) {
+        explain_no_leader(w, &s);
+    }
+}
