@@ -2,6 +2,8 @@
 
 #include "src/client/credentials.h"
 
+#include "src/modules/tls/tls.h"
+
 /* Return whether a token has only visible ASCII characters. A line break would
  * end the header field. */
 static bool is_token(const char *text)
@@ -84,6 +86,7 @@ int credentials_find(struct credentials *c, struct endpoint *to,
 {
     int rc = 0;
 
+    to->loaded = &c->tls;
     if (c->env_path != NULL) {
         rc = env_file_read(c->env_path, &c->env_file, em);
         rc = rc < 0 ? rc
@@ -97,4 +100,5 @@ void credentials_release(struct credentials *c)
 {
     env_file_release(&c->env_file);
     login_release(&c->login);
+    tls_free(c->tls);
 }

@@ -14,6 +14,7 @@ struct credentials {
     struct env_file env_file; /* its content */
     struct login login;       /* user and password, if endpoint.login is set */
     const char *url;          /* RAFTEXAMPLE_URL, or NULL */
+    struct tls *tls;          /* see endpoint.loaded */
 };
 
 /* Set the credentials and files of TLS that *to lacks. *to then points into *c,

@@ -258,7 +258,8 @@ static int call_once(const struct endpoint *to, const struct http_call *c,
         .trusts_all = to->tls.is_auto && to->tls.ca == NULL,
         .what = "server",
     };
-    struct tls *tls = NULL;
+    struct tls *own = NULL;
+    struct tls **tls = to->loaded != NULL ? to->loaded : &own;
     struct addr addr;
     int rc;
 
@@ -268,13 +269,14 @@ static int call_once(const struct endpoint *to, const struct http_call *c,
     if (rc < 0) {
         return rc;
     }
-    if (addr.is_tls) {
-        rc = tls_new(&to_tls, &tls, em);
+    (void)tls_refresh(*tls); /* a watch may outlive its certificate */
+    if (addr.is_tls && *tls == NULL) {
+        rc = tls_new(&to_tls, tls, em);
     }
     if (rc == 0) {
-        rc = run_request(&r, &addr, tls);
+        rc = run_request(&r, &addr, addr.is_tls ? *tls : NULL);
     }
-    tls_free(tls);
+    tls_free(own);
     return rc;
 }
 

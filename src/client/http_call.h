@@ -10,6 +10,8 @@
 #include "src/client/login.h"
 #include "src/server/options.h"
 
+struct tls;
+
 /* Destination and credentials of requests. All texts are borrowed. */
 struct endpoint {
     const char *url;      /* http://host:port or https://host:port */
@@ -19,6 +21,9 @@ struct endpoint {
     const char *ca_flag;  /* flag that sets tls.ca, for error messages */
     bool forces_changes;  /* allow member changes that stop all writes */
     bool has_path;        /* `url` may have a path, which the caller uses */
+    /* Where the first call keeps the loaded files of `tls` for later ones. NULL
+     * if each call loads them. */
+    struct tls **loaded;
     /* If the member at `chosen` refuses the connection, http_call tries the
      * spare URLs. A copy of the endpoint with another `url` does not. */
     const char *chosen;

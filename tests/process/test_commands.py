@@ -559,6 +559,39 @@ class Security(unittest.TestCase):
             self.start_as_printed(node, said.splitlines()[-1].split()[1:])
             self.wait_listed(url, allowed, node)
 
+    def test_files_from_pipes(self):
+        """A password manager passes the key in a pipe, which can be read only once."""
+        with Cluster(1, start=False) as c:
+            cert, key = self.make_certificate(c.dir)
+            c[1].start(cert=cert, key=key, client_ca=cert)
+            url = "https://127.0.0.1:%d" % c[1].port
+            command("put", url, "/a", 1, "--cacert", cert, "--cert", cert, "--key", key)
+            script = '"$0" member list $1 --cacert <(cat $2) --cert <(cat $2) --key <(cat $3)'
+            r = subprocess.run(["bash", "-c", script, BINARY, url, cert, key],
+                               capture_output=True, text=True, timeout=60 * PATIENCE)
+            self.assertRegex(r.stdout + r.stderr, " leader .* up")
+
+    def test_running_command_takes_renewed_files(self):
+        with Cluster(1, start=False) as c:
+            cert, key = self.make_certificate(c.dir)
+            c.flags.update(cert=cert, key=key, client_ca=cert)
+            c[1].start()
+            args = ["https://127.0.0.1:%d" % c[1].port, "/a", "--cacert", cert, "--cert", cert, "--key", key]
+            with start_command("watch", *args) as watch:
+                os.set_blocking(watch.stdout.fileno(), False)
+
+                def is_shown(value):
+                    command("put", *args, value)
+                    return value.encode() in (watch.stdout.buffer.read() or b"")
+                try:
+                    wait_for(lambda: is_shown("first"), "the watch")
+                    c[1].kill()
+                    self.make_certificate(c.dir)
+                    c[1].start()
+                    wait_for(lambda: is_shown("second"), "the watch with the new files")
+                finally:
+                    watch.kill()
+
     def test_user_and_ca_from_variables(self):
         """A daily backup can be made with a user, because the command gets a new
         token each time. It also works before users are enabled."""
