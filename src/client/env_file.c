@@ -101,7 +101,7 @@ static int check_mode(FILE *file, const char *path, struct errmsg *em)
     if (fstat(fileno(file), &st) < 0) {
         return errmsg_set(em, -errno, "read %s", path);
     }
-    if (!S_ISREG(st.st_mode)) {
+    if (!S_ISREG(st.st_mode) && !S_ISFIFO(st.st_mode)) {
         return errmsg_text(em, ERR_INVALID, "%s is not a regular file", path);
     }
     /* Kubernetes and Docker provide secrets that everybody in the container can

@@ -563,13 +563,21 @@ class Security(unittest.TestCase):
         """A password manager passes the key in a pipe, which can be read only once."""
         with Cluster(1, start=False) as c:
             cert, key = self.make_certificate(c.dir)
-            c[1].start(cert=cert, key=key, client_ca=cert)
+            named = c.dir + "/pipe"
+            os.mkfifo(named)
+            with subprocess.Popen(["timeout", str(60 * PATIENCE), "cp", key, named]):
+                c[1].start(cert=cert, key=named, client_ca=cert)
             url = "https://127.0.0.1:%d" % c[1].port
             command("put", url, "/a", 1, "--cacert", cert, "--cert", cert, "--key", key)
-            script = '"$0" member list $1 --cacert <(cat $2) --cert <(cat $2) --key <(cat $3)'
-            r = subprocess.run(["bash", "-c", script, BINARY, url, cert, key],
-                               capture_output=True, text=True, timeout=60 * PATIENCE)
-            self.assertRegex(r.stdout + r.stderr, " leader .* up")
+            for flags, says in (
+                    ("--cacert <(cat $2) --key <(cat $3)", " leader .* up"),
+                    ("--env-file <(echo RAFTEXAMPLE_CACERT=$2) --key $3", " leader .* up"),
+                    ("--cacert $2 --key <(false)", "pipe is empty")):
+                script = '"$0" member list $1 --cert <(cat $2) ' + flags
+                r = subprocess.run(["bash", "-c", script, BINARY, url, cert, key],
+                                   capture_output=True, text=True, timeout=60 * PATIENCE)
+                self.assertRegex(r.stdout + r.stderr, says)
+            self.assertEqual(c[1].stop(), 0)
 
     def test_running_command_takes_renewed_files(self):
         with Cluster(1, start=False) as c:

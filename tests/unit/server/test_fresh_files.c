@@ -63,9 +63,9 @@ static void set_up(void **state)
     };
     f.fd = mkstemp(f.path);
     assert_true(f.fd >= 0);
+    fresh_files_begin(&f.files);
     tick(0);
     end_job();
-    f.n_refreshes = 0;
 }
 
 static void tear_down(void **state)
