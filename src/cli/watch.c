@@ -9,6 +9,7 @@
 
 #include <uv.h>
 
+#include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/change_line.h"
 #include "src/cli/changes.h"
@@ -19,7 +20,8 @@
 
 /* Members send a line every 15 s by default, even if no key changes. */
 #define SILENCE_MS 20000
-#define PAUSE_MS   200 /* before each new connection */
+#define PAUSE_MS   200  /* before each new connection */
+#define MEMBERS_MS 5000 /* least time between two requests for the members */
 
 #define NO_CLUSTER_ID 0x1000 /* is reported until a cluster has an id */
 
@@ -27,6 +29,8 @@ struct watch {
     const struct command_line *c;
     struct buf prefix;
     Etcd__MemberListResponse *members;
+    uint64_t asked_ms; /* time of the last request for `members` */
+    char *url;         /* of the member that was followed last; owned */
     uint64_t revision; /* all changes up to this revision are printed */
     bool is_connected; /* the current connection has delivered an event */
     const char *event; /* "put" or "delete" if the current event is a change */
@@ -34,6 +38,39 @@ struct watch {
     struct change_line change;
     struct buf held; /* output that waits for an id */
 };
+
+/* --- the members of the watched cluster --- */
+
+static uint64_t cluster_of(const Etcd__MemberListResponse *list)
+{
+    return list->header == NULL ? NO_CLUSTER_ID : list->header->cluster_id;
+}
+
+static bool is_ours(const struct watch *w, const Etcd__MemberListResponse *list)
+{
+    return cluster_of(w->members) == cluster_of(list) ||
+           cluster_of(w->members) == NO_CLUSTER_ID;
+}
+
+/* Keep the list up to date, because a watch may outlive all of its members. */
+static void maybe_update_members(struct watch *w)
+{
+    struct endpoint to = w->c->to;
+    Etcd__MemberListResponse *list;
+
+    if (uv_hrtime() / 1000000 < w->asked_ms + MEMBERS_MS) {
+        return;
+    }
+    to.url = w->url;
+    if (cluster_members(&to, &list, NULL) == 0 && is_ours(w, list) &&
+        list->n_members > 0) {
+        cluster_free(w->members);
+        w->members = list;
+    } else {
+        cluster_free(list);
+    }
+    w->asked_ms = uv_hrtime() / 1000000;
+}
 
 /* --- events of a watch --- */
 
@@ -72,7 +109,10 @@ static int take_event_line(void *ctx, struct bytes line, struct errmsg *em)
         w->event = NULL;
         w->is_connected = true;
         w->revision = max_u64(w->revision, w->id);
-        return w->id == 0 ? 0 : key_text_print(&w->held, em);
+        int rc = w->id == 0 ? 0 : key_text_print(&w->held, em);
+
+        maybe_update_members(w);
+        return rc;
     }
     if (text_is(line, "event: reset")) {
         return errmsg_text(em, ERR_REFUSED,
@@ -99,7 +139,7 @@ static int take_event_line(void *ctx, struct bytes line, struct errmsg *em)
 /* --- connections of a watch --- */
 
 /* Print the changes that the member at `to` sends, until there is an error. */
-static int follow(struct watch *w, const struct endpoint *to, struct errmsg *em)
+static int follow(struct watch *w, struct endpoint to, struct errmsg *em)
 {
     struct line_splitter lines; /* on_line would get a line that is cut off */
     struct http_answer a;
@@ -110,11 +150,13 @@ static int follow(struct watch *w, const struct endpoint *to, struct errmsg *em)
                    "Accept: text/event-stream\r\nLast-Event-ID: %" PRIu64
                    "\r\n",
                    w->revision);
+    xfree(w->url);
+    to.url = w->url = xstrdup(to.url); /* it may point into w->members */
     w->event = NULL;
     w->id = 0;
     buf_reset(&w->held);
     line_splitter_init(&lines, take_event_line, w);
-    rc = key_call_prefix(to, buf_bytes(&w->prefix),
+    rc = key_call_prefix(&to, buf_bytes(&w->prefix),
                          (struct http_call){.method = "GET",
                                             .fields = fields,
                                             .silence_ms = SILENCE_MS,
@@ -124,17 +166,13 @@ static int follow(struct watch *w, const struct endpoint *to, struct errmsg *em)
     http_answer_release(&a);
     line_splitter_release(&lines);
     return rc < 0 ? rc
-                  : errmsg_text(em, ERR_EOF, "%s has ended the watch", to->url);
-}
-
-static uint64_t cluster_of(const Etcd__MemberListResponse *list)
-{
-    return list->header == NULL ? NO_CLUSTER_ID : list->header->cluster_id;
+                  : errmsg_text(em, ERR_EOF, "%s has ended the watch", to.url);
 }
 
 /* Set to->url to the `i`th URL to try: those of the command line, and then
  * those of the other members. Returns false if this one cannot be used. The URL
- * that a member announces, such as localhost, may lead to another cluster. */
+ * that a member announces, such as localhost, may lead to another cluster. It
+ * is then skipped, unless it has led to ours before. */
 static bool choose_url(const struct watch *w, size_t i, struct endpoint *to)
 {
     const Etcd__Member *m;
@@ -153,7 +191,7 @@ static bool choose_url(const struct watch *w, size_t i, struct endpoint *to)
     }
     is_same = st->header->cluster_id == cluster_of(w->members);
     cluster_free(st);
-    return is_same;
+    return is_same || strcmp(to->url, w->url) == 0;
 }
 
 /* Return whether another connection may continue after this error. */
@@ -173,12 +211,12 @@ static int resume(struct watch *w, const struct endpoint *to, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    uint64_t ours = cluster_of(w->members);
+    bool is_same = is_ours(w, list);
     uint64_t its = cluster_of(list);
 
     cluster_free(list);
-    if (ours == its || ours == NO_CLUSTER_ID) {
-        return follow(w, to, em);
+    if (is_same) {
+        return follow(w, *to, em);
     }
     /* A member without an id may still join ours, so try it again later. */
     return errmsg_text(em, its == NO_CLUSTER_ID ? ERR_NO_LEADER : ERR_REFUSED,
@@ -189,9 +227,8 @@ static int resume(struct watch *w, const struct endpoint *to, struct errmsg *em)
 
 static int follow_any(struct watch *w, struct errmsg *em)
 {
-    size_t n = w->c->n_urls + w->members->n_members;
     struct endpoint to = w->c->to;
-    int rc = follow(w, &to, em);
+    int rc = follow(w, to, em);
 
     for (size_t i = 0; is_lost_connection(rc); i++) {
         if (w->is_connected) {
@@ -202,7 +239,7 @@ static int follow_any(struct watch *w, struct errmsg *em)
             w->is_connected = false;
         }
         uv_sleep(PAUSE_MS);
-        if (choose_url(w, i % n, &to)) {
+        if (choose_url(w, i % (w->c->n_urls + w->members->n_members), &to)) {
             rc = resume(w, &to, em);
         }
     }
@@ -211,7 +248,7 @@ static int follow_any(struct watch *w, struct errmsg *em)
 
 int watch_run(const struct command_line *c, struct errmsg *em)
 {
-    struct watch w = {.c = c};
+    struct watch w = {.c = c, .asked_ms = uv_hrtime() / 1000000};
     int rc;
 
     buf_init(&w.prefix, BUF_UNLIMITED);
@@ -229,6 +266,7 @@ int watch_run(const struct command_line *c, struct errmsg *em)
         rc = follow_any(&w, em);
     }
     cluster_free(w.members);
+    xfree(w.url);
     change_line_release(&w.change);
     buf_release(&w.held);
     buf_release(&w.prefix);

@@ -11,6 +11,7 @@ import shutil
 import socket
 import subprocess
 import threading
+import time
 import unittest
 from urllib.parse import quote
 
@@ -320,6 +321,33 @@ class OneMember(unittest.TestCase):
 
 
 class Clusters(unittest.TestCase):
+    def test_watch_outlives_its_first_members(self):
+        """It also notices that the new member's cluster is replaced."""
+        with Cluster(1) as c:
+            old, new = c[1], c.add_node(2)
+            watch = start_watch(self, c, url_of(old), "/")
+
+            def write(node, key):
+                run("put", url_of(node), key, "v")
+                watch.wait_said(key)
+            run("member", "add", url_of(old), 2, new.url)
+            new.start()
+            run("member", "promote", url_of(old), 2)
+            wait_for(lambda: url_of(new).encode() in run("member", "list", url_of(old)), "its URL")
+            time.sleep(5)  # the watch asks for the members after its next event
+            write(old, "/first")
+            write(old, "/second")
+            run("member", "remove", url_of(new), 1)
+            old.wait_exit()
+            write(new, "/third")
+
+            new.stop()
+            shutil.rmtree(c.data)
+            new.urls, new.join = ["2=" + new.url], False
+            new.start()
+            self.assertEqual(watch.wait_exit(), 1)
+            self.assertTrue(watch.said("another cluster"))
+
     def test_watch_continues_at_other_members_with_tls_and_a_token(self):
         with Cluster(3, start=False, certs="certs") as c:
             c.flags["tokens"] = os.path.join(c.dir, "tokens")
