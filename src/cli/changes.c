@@ -18,6 +18,7 @@
 #include "src/cli/change_text.h"
 #include "src/cli/commands.h"
 #include "src/cli/key_prefix.h"
+#include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 
@@ -439,11 +440,19 @@ static bool is_temporary(int rc)
            rc != ERR_PERMISSION_DENIED;
 }
 
+/* Return the id of the cluster, or NO_CLUSTER_ID if `to` does not tell it. */
+static uint64_t ask_cluster(const struct endpoint *to)
+{
+    uint64_t id = NO_CLUSTER_ID;
+
+    return cluster_check_same(to, &id, NULL) < 0 ? NO_CLUSTER_ID : id;
+}
+
 /* Print the changes after `revision`, each once, until a member refuses. This
  * polls, because the events of a watch have no authors and no old values. */
 static int follow(const struct command_line *c, struct history_period *period,
-                  struct history_printer *p, uint64_t revision,
-                  struct errmsg *em)
+                  struct history_printer *p, uint64_t cluster,
+                  uint64_t revision, struct errmsg *em)
 {
     struct command_line at = *c;
     size_t n_failed = 0;
@@ -465,7 +474,10 @@ static int follow(const struct command_line *c, struct history_period *period,
         uv_sleep(FOLLOW_MS);
         (void)snprintf(period->since, sizeof(period->since), "%" PRIu64,
                        revision);
-        rc = history_list(&at, period, p, &revision, em);
+        rc = rc < 0 && cluster != NO_CLUSTER_ID
+                 ? cluster_check_same(&at.to, &cluster, em)
+                 : 0;
+        rc = rc < 0 ? rc : history_list(&at, period, p, &revision, em);
     }
     return rc;
 }
@@ -511,6 +523,8 @@ int changes_run(const struct command_line *c, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
+    uint64_t cluster = c->follow ? ask_cluster(&c->to) : NO_CLUSTER_ID;
+
     history_printer_init(&p, c->json, UINT64_MAX);
     rc = history_list(c, &period, &p, &revision, em);
     if (rc < 0 && c->since == NULL && p.n_received == 0) {
@@ -521,7 +535,7 @@ int changes_run(const struct command_line *c, struct errmsg *em)
                               history_has_keys(c));
     }
     if (rc == 0 && c->follow) {
-        rc = follow(c, &period, &p, revision, em);
+        rc = follow(c, &period, &p, cluster, revision, em);
     }
     history_printer_release(&p);
     return terminal_allow_closed_pipe(rc);

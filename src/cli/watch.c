@@ -23,11 +23,10 @@
 #define PAUSE_MS   200  /* before each new connection */
 #define MEMBERS_MS 5000 /* least time between two requests for the members */
 
-#define NO_CLUSTER_ID 0x1000 /* is reported until a cluster has an id */
-
 struct watch {
     const struct command_line *c;
     struct buf prefix;
+    uint64_t cluster; /* as for cluster_check_same */
     Etcd__MemberListResponse *members;
     uint64_t asked_ms; /* time of the last request for `members` */
     char *url;         /* of the member that was followed last; owned */
@@ -39,19 +38,6 @@ struct watch {
     struct buf held; /* output that waits for an id */
 };
 
-/* --- the members of the watched cluster --- */
-
-static uint64_t cluster_of(const Etcd__MemberListResponse *list)
-{
-    return list->header == NULL ? NO_CLUSTER_ID : list->header->cluster_id;
-}
-
-static bool is_ours(const struct watch *w, const Etcd__MemberListResponse *list)
-{
-    return cluster_of(w->members) == cluster_of(list) ||
-           cluster_of(w->members) == NO_CLUSTER_ID;
-}
-
 /* Keep the list up to date, because a watch may outlive all of its members. */
 static void maybe_update_members(struct watch *w)
 {
@@ -62,10 +48,12 @@ static void maybe_update_members(struct watch *w)
         return;
     }
     to.url = w->url;
-    if (cluster_members(&to, &list, NULL) == 0 && is_ours(w, list) &&
+    if (cluster_members(&to, &list, NULL) == 0 &&
+        (w->cluster == NO_CLUSTER_ID || w->cluster == cluster_id_of(list)) &&
         list->n_members > 0) {
         cluster_free(w->members);
         w->members = list;
+        w->cluster = cluster_id_of(list);
     } else {
         cluster_free(list);
     }
@@ -189,7 +177,7 @@ static bool choose_url(const struct watch *w, size_t i, struct endpoint *to)
         cluster_status(to, &st, NULL) < 0) {
         return false;
     }
-    is_same = st->header->cluster_id == cluster_of(w->members);
+    is_same = st->header->cluster_id == w->cluster;
     cluster_free(st);
     return is_same || strcmp(to->url, w->url) == 0;
 }
@@ -199,30 +187,6 @@ static bool is_lost_connection(int rc)
 {
     return !ferror(stdout) &&
            (cluster_may_answer_later(rc) || cluster_was_interrupted(rc));
-}
-
-/* Like follow, but fail if the cluster at `to` was replaced. Its revisions
- * would stand for other changes. */
-static int resume(struct watch *w, const struct endpoint *to, struct errmsg *em)
-{
-    Etcd__MemberListResponse *list;
-    int rc = cluster_members(to, &list, em);
-
-    if (rc < 0) {
-        return rc;
-    }
-    bool is_same = is_ours(w, list);
-    uint64_t its = cluster_of(list);
-
-    cluster_free(list);
-    if (is_same) {
-        return follow(w, *to, em);
-    }
-    /* A member without an id may still join ours, so try it again later. */
-    return errmsg_text(em, its == NO_CLUSTER_ID ? ERR_NO_LEADER : ERR_REFUSED,
-                       "%s now belongs to another cluster: read the keys "
-                       "again, and start a new watch",
-                       to->url);
 }
 
 static int follow_any(struct watch *w, struct errmsg *em)
@@ -240,7 +204,8 @@ static int follow_any(struct watch *w, struct errmsg *em)
         }
         uv_sleep(PAUSE_MS);
         if (choose_url(w, i % (w->c->n_urls + w->members->n_members), &to)) {
-            rc = resume(w, &to, em);
+            rc = cluster_check_same(&to, &w->cluster, em);
+            rc = rc < 0 ? rc : follow(w, to, em);
         }
     }
     return rc;
@@ -263,6 +228,7 @@ int watch_run(const struct command_line *c, struct errmsg *em)
         (void)fprintf(stderr,
                       "watching for changes after revision %" PRIu64 "\n",
                       w.revision);
+        w.cluster = cluster_id_of(w.members);
         rc = follow_any(&w, em);
     }
     cluster_free(w.members);

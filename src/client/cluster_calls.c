@@ -226,6 +226,34 @@ int cluster_members(const struct endpoint *to, Etcd__MemberListResponse **out,
                         &etcd__member_list_response__descriptor, out, em);
 }
 
+uint64_t cluster_id_of(const Etcd__MemberListResponse *list)
+{
+    return list->header == NULL ? NO_CLUSTER_ID : list->header->cluster_id;
+}
+
+int cluster_check_same(const struct endpoint *to, uint64_t *id,
+                       struct errmsg *em)
+{
+    Etcd__MemberListResponse *list;
+    int rc = cluster_members(to, &list, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    uint64_t its = cluster_id_of(list);
+
+    cluster_free(list);
+    if (*id == its || *id == NO_CLUSTER_ID) {
+        *id = its;
+        return 0;
+    }
+    /* A member without an id may still join ours, so try it again later. */
+    return errmsg_text(em, its == NO_CLUSTER_ID ? ERR_NO_LEADER : ERR_REFUSED,
+                       "%s now belongs to another cluster: read the keys "
+                       "again, and repeat this command",
+                       to->url);
+}
+
 int cluster_status(const struct endpoint *to, Etcd__StatusResponse **out,
                    struct errmsg *em)
 {

@@ -52,6 +52,15 @@ MUST_CHECK int cluster_status(const struct endpoint *to,
                               Etcd__StatusResponse **out, struct errmsg *em);
 void cluster_free(void *message); /* `message` may be NULL */
 
+#define NO_CLUSTER_ID 0x1000 /* is reported until a cluster has an id */
+
+uint64_t cluster_id_of(const Etcd__MemberListResponse *list);
+
+/* Return ERR_REFUSED if the cluster at `to` is not *id, so that its revisions
+ * stand for other changes. Sets *id if that is NO_CLUSTER_ID. */
+MUST_CHECK int cluster_check_same(const struct endpoint *to, uint64_t *id,
+                                  struct errmsg *em);
+
 /* Return the member with this id, or NULL. */
 const Etcd__Member *cluster_find(const Etcd__MemberListResponse *list,
                                  uint64_t id);

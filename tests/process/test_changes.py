@@ -14,7 +14,7 @@ import threading
 import unittest
 from http.server import HTTPServer
 
-from cluster import BINARY, PATIENCE, Cluster, free_port, wait_for
+from cluster import BINARY, PATIENCE, Cluster, Process, free_port, wait_for
 from test_commands import client_url
 from test_history import EarlierRelease, answer
 
@@ -353,6 +353,26 @@ class Follow(unittest.TestCase):
 
     def test_member_ignores_until(self):
         self.assertEqual(self.with_script([(3, [(2, "a"), (3, "b")], False)], "--until", 2)[1], "/a")
+
+    def test_cluster_is_replaced(self):
+        """Its revisions have the same numbers, but belong to other changes."""
+        with Cluster(1) as c:
+            c.wait_level(3)
+            c[1].put("/old", b"")
+            follow = Process(c.dir + "/follow.log").spawn([BINARY, "changes", client_url(c[1]), "--follow"])
+            self.addCleanup(follow.kill)
+            follow.wait_said("/old")
+            c[1].stop()
+            follow.wait_said("continuing")
+            follow.pause()
+            shutil.rmtree(c.data)
+            c[1].start()
+            for _ in range(3):
+                c[1].put("/new", b"")
+            follow.resume()
+            self.assertEqual(follow.wait_exit(), 1)
+            self.assertTrue(follow.said("another cluster"))
+            self.assertFalse(follow.said("/new"))
 
     def test_member_fails(self):
         """The command continues at the next URL, and ends when its reader does."""
