@@ -231,7 +231,7 @@ static int read_parents(struct reading *r, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    r->at = (struct archive_moment){.second = h->began + 1};
+    r->at = (struct archive_moment){.second = h->began == 0 ? 0 : h->began + 1};
     r->stop = (struct point){0};
     if (h->shared.revision != 0 && r->q->skips_lost) {
         r->at = (struct archive_moment){.revision = h->shared.revision};

@@ -169,8 +169,7 @@ static int restore(const struct command_line *c, const struct options *o,
     bool is_dir = vfs_stat(vfs_posix(), r.from, &kind) == 0 && kind == VFS_DIR;
     struct errmsg unread;
     int object = depot_is_url(r.from) ? find_object(r.from, &unread) : 0;
-    /* A policy may allow the files below a prefix, but not the prefix itself.
-     */
+    /* A policy may deny the prefix itself, and allow the files below it. */
     bool is_archive =
         is_dir || (depot_is_url(r.from) && object <= 0) ||
         (archive_file_parse(r.from, &f) && (!f.is_base || c->at != NULL));
