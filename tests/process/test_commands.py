@@ -577,6 +577,8 @@ class Security(unittest.TestCase):
                 r = subprocess.run(["bash", "-c", script, BINARY, url, cert, key],
                                    capture_output=True, text=True, timeout=60 * PATIENCE)
                 self.assertRegex(r.stdout + r.stderr, says)
+            self.make_certificate(c.dir)
+            c[1].wait_said("is a pipe")
             self.assertEqual(c[1].stop(), 0)
 
     def test_running_command_takes_renewed_files(self):
