@@ -31,7 +31,7 @@ struct watch {
     uint64_t asked_ms; /* time of the last request for `members` */
     char *url;         /* of the member that was followed last; owned */
     uint64_t revision; /* all changes up to this revision are printed */
-    bool is_connected; /* the current connection has delivered an event */
+    bool is_connected; /* the current connection has delivered a line */
     const char *event; /* "put" or "delete" if the current event is a change */
     uint64_t id;       /* of the current event, or 0 */
     struct change_line change;
@@ -58,6 +58,16 @@ static void maybe_update_members(struct watch *w)
         cluster_free(list);
     }
     w->asked_ms = uv_hrtime() / 1000000;
+}
+
+/* Check the cluster once the connection is open, because it may have been
+ * replaced just before. */
+static int check_cluster(struct watch *w, struct errmsg *em)
+{
+    struct endpoint to = w->c->to;
+
+    to.url = w->url;
+    return cluster_check_same(&to, &w->cluster, em);
 }
 
 /* --- events of a watch --- */
@@ -92,13 +102,16 @@ static bool take_name(struct bytes *line, const char *name)
 static int take_event_line(void *ctx, struct bytes line, struct errmsg *em)
 {
     struct watch *w = ctx;
+    int rc = w->is_connected ? 0 : check_cluster(w, em);
 
+    if (rc < 0) {
+        return rc;
+    }
+    w->is_connected = true;
     if (line.len == 0) { /* the event is complete */
         w->event = NULL;
-        w->is_connected = true;
         w->revision = max_u64(w->revision, w->id);
-        int rc = w->id == 0 ? 0 : key_text_print(&w->held, em);
-
+        rc = w->id == 0 ? 0 : key_text_print(&w->held, em);
         maybe_update_members(w);
         return rc;
     }

@@ -2,6 +2,7 @@
 see."""
 
 import base64
+import contextlib
 import hashlib
 import json
 import os
@@ -89,10 +90,13 @@ class Proxy:
     def serve(self):
         try:
             while True:
-                with self.server.accept()[0] as client, self.node.conn() as conn:
-                    self.relay(client, conn.sock)
+                threading.Thread(target=self.connect, args=self.server.accept()[:1], daemon=True).start()
         except OSError:
             pass  # the test has ended
+
+    def connect(self, client):
+        with contextlib.suppress(OSError), client, self.node.conn() as conn:
+            self.relay(client, conn.sock)
 
     def relay(self, client, node):
         request, response = b"", b""
@@ -303,6 +307,18 @@ class OneMember(unittest.TestCase):
         self.assertEqual(watch.wait_exit(), 1)
         self.assertTrue(watch.said("are not stored"))
         self.assertFalse(watch.said("put"))
+
+    def test_watch_does_not_begin_in_another_cluster(self):
+        """The cluster is replaced after the watch has asked for its members."""
+        def replace(request, _):
+            if b"member/list" in request:
+                proxy.node = other[1]
+        with Cluster(1) as other:
+            self.node.put("/a", "old")
+            for value in "123":
+                other[1].put("/a", value)
+            proxy = Proxy(self, self.node, replace)
+            self.assertIn("another cluster", run("watch", proxy.url, "/a", status=1))
 
     def test_watch_does_not_continue_in_another_cluster(self):
         """Its revisions have the same numbers, but belong to other changes."""
