@@ -26,7 +26,7 @@
 struct watch {
     const struct command_line *c;
     struct buf prefix;
-    uint64_t cluster; /* as for cluster_check_same */
+    uint64_t cluster; /* id of the cluster, or NO_CLUSTER_ID */
     Etcd__MemberListResponse *members;
     uint64_t asked_ms; /* time of the last request for `members` */
     char *url;         /* of the member that was followed last; owned */
@@ -217,6 +217,7 @@ static int follow_any(struct watch *w, struct errmsg *em)
         }
         uv_sleep(PAUSE_MS);
         if (choose_url(w, i % (w->c->n_urls + w->members->n_members), &to)) {
+            /* Another cluster may refuse the watch before its first line. */
             rc = cluster_check_same(&to, &w->cluster, em);
             rc = rc < 0 ? rc : follow(w, to, em);
         }

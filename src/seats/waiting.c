@@ -3,7 +3,7 @@
  * twice per election timeout.
  *
  *   from      to        when
- *   EMPTY     RUNNING   a leader grants the seat, or all are empty (found)
+ *   EMPTY     RUNNING   a leader grants the seat, or all are empty (founding.c)
  *   UNUSABLE  RUNNING   a leader grants the seat (waiting_answer)
  *   RUNNING   UNUSABLE  damage, removal, or the cluster was recovered elsewhere
  *   RUNNING   RUNNING   through CLOSED: a move, a recovery, or a rival cluster
