@@ -200,10 +200,20 @@ static bool is_selected(const struct history_printer *p)
                               buf_bytes(&p->line.by));
 }
 
+static int check_source(struct history_printer *p, struct errmsg *em)
+{
+    return p->source == NULL ? 0
+                             : cluster_check_same(p->source, &p->cluster, em);
+}
+
 int history_print(void *printer, struct bytes line, struct errmsg *em)
 {
     struct history_printer *p = printer;
+    int rc = p->n_received == 0 ? check_source(p, em) : 0;
 
+    if (rc < 0) {
+        return rc;
+    }
     if (!change_line_read(&p->line, line)) {
         return errmsg_text(em, ERR_MALFORMED,
                            "the response has a line that is not a change of a "
@@ -451,13 +461,14 @@ static uint64_t ask_cluster(const struct endpoint *to)
 /* Print the changes after `revision`, each once, until a member refuses. This
  * polls, because the events of a watch have no authors and no old values. */
 static int follow(const struct command_line *c, struct history_period *period,
-                  struct history_printer *p, uint64_t cluster,
-                  uint64_t revision, struct errmsg *em)
+                  struct history_printer *p, uint64_t revision,
+                  struct errmsg *em)
 {
     struct command_line at = *c;
     size_t n_failed = 0;
     int rc = 0;
 
+    p->source = p->cluster == NO_CLUSTER_ID ? NULL : &at.to;
     while (rc == 0 || is_temporary(rc)) {
         if (rc == 0) {
             n_failed = 0;
@@ -474,11 +485,11 @@ static int follow(const struct command_line *c, struct history_period *period,
         uv_sleep(FOLLOW_MS);
         (void)snprintf(period->since, sizeof(period->since), "%" PRIu64,
                        revision);
-        rc = rc < 0 && cluster != NO_CLUSTER_ID
-                 ? cluster_check_same(&at.to, &cluster, em)
-                 : 0;
+        /* Another cluster may refuse the request before its first line. */
+        rc = rc < 0 ? check_source(p, em) : 0;
         rc = rc < 0 ? rc : history_list(&at, period, p, &revision, em);
     }
+    p->source = NULL;
     return rc;
 }
 
@@ -523,9 +534,8 @@ int changes_run(const struct command_line *c, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    uint64_t cluster = c->follow ? ask_cluster(&c->to) : NO_CLUSTER_ID;
-
     history_printer_init(&p, c->json, UINT64_MAX);
+    p.cluster = c->follow ? ask_cluster(&c->to) : NO_CLUSTER_ID;
     rc = history_list(c, &period, &p, &revision, em);
     if (rc < 0 && c->since == NULL && p.n_received == 0) {
         rc = list_from_oldest(c, rc, &period, &p, &revision, em);
@@ -535,7 +545,7 @@ int changes_run(const struct command_line *c, struct errmsg *em)
                               history_has_keys(c));
     }
     if (rc == 0 && c->follow) {
-        rc = follow(c, &period, &p, cluster, revision, em);
+        rc = follow(c, &period, &p, revision, em);
     }
     history_printer_release(&p);
     return terminal_allow_closed_pipe(rc);

@@ -76,6 +76,10 @@ struct history_printer {
      * interrupted response has already delivered. */
     uint64_t n_received;
     uint64_t n_repeated;
+    /* Unless it is NULL, `source` must still belong to `cluster` when the first
+     * line of a response arrives. */
+    const struct endpoint *source;
+    uint64_t cluster;
     /* Keys that an undo does not change, because another author wrote them
      * last. Keys written up to revision `kept_after` are ignored. */
     uint64_t n_kept;

@@ -355,6 +355,12 @@ class Follow(unittest.TestCase):
         self.assertEqual(self.with_script([(3, [(2, "a"), (3, "b")], False)], "--until", 2)[1], "/a")
 
     def test_cluster_is_replaced(self):
+        self.check_replaced_cluster(sees_outage=True)
+
+    def test_cluster_is_replaced_between_two_requests(self):
+        self.check_replaced_cluster(sees_outage=False)
+
+    def check_replaced_cluster(self, sees_outage):
         """Its revisions have the same numbers, but belong to other changes."""
         with Cluster(1) as c:
             c.wait_level(3)
@@ -362,9 +368,13 @@ class Follow(unittest.TestCase):
             follow = Process(c.dir + "/follow.log").spawn([BINARY, "changes", client_url(c[1]), "--follow"])
             self.addCleanup(follow.kill)
             follow.wait_said("/old")
-            c[1].stop()
-            follow.wait_said("continuing")
-            follow.pause()
+            if sees_outage:
+                c[1].stop()
+                follow.wait_said("continuing")
+                follow.pause()
+            else:
+                follow.pause()
+                c[1].stop()
             shutil.rmtree(c.data)
             c[1].start()
             for _ in range(3):
