@@ -12,10 +12,10 @@ import shutil
 import socket
 import subprocess
 import threading
-import time
 import unittest
 from urllib.parse import quote
 
+from clock import TimedCluster
 from cluster import BINARY, PATIENCE, Cluster, Process, free_port, wait_for
 
 
@@ -339,9 +339,9 @@ class OneMember(unittest.TestCase):
 class Clusters(unittest.TestCase):
     def test_watch_outlives_its_first_members(self):
         """It also notices that the new member's cluster is replaced."""
-        with Cluster(1) as c:
+        with TimedCluster(1) as c:
             old, new = c[1], c.add_node(2)
-            watch = start_watch(self, c, url_of(old), "/")
+            watch = start_watch(self, c, url_of(old), "/", env=c.clock_env())
 
             def write(node, key):
                 run("put", url_of(node), key, "v")
@@ -350,7 +350,7 @@ class Clusters(unittest.TestCase):
             new.start()
             run("member", "promote", url_of(old), 2)
             wait_for(lambda: url_of(new).encode() in run("member", "list", url_of(old)), "its URL")
-            time.sleep(5)  # the watch asks for the members after its next event
+            c.pass_time(5)  # the watch asks for the members after its next event
             write(old, "/first")
             write(old, "/second")
             run("member", "remove", url_of(new), 1)
