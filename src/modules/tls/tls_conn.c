@@ -1,0 +1,555 @@
+/* A TLS connection, without a socket.
+ *
+ * OpenSSL uses the buffers of a connection through a BIO of this file. A memory
+ * BIO would keep the memory for the largest input until the connection ends. */
+
+/* Include OpenSSL first: it uses names that src/base/banned.h forbids. */
+#include <openssl/bio.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "src/modules/tls/cert_watch.h"
+#include "src/modules/tls/tls_files.h"
+#include "src/modules/tls/tls_internal.h"
+#include "src/modules/tls/tls_rules.h"
+#include "src/net/addr.h"
+
+/* --- errors of OpenSSL --- */
+
+/* Return the last OpenSSL error. Alerts are worded as in etcd: "remote error:
+ * tls: bad certificate". */
+static char *last_error(void)
+{
+    static const char alert[] = " alert ";
+    const char *reason = ERR_reason_error_string(ERR_peek_last_error());
+    const char *name = reason == NULL ? NULL : strstr(reason, alert);
+    bool is_plain =
+        ERR_GET_REASON(ERR_peek_error()) == SSL_R_WRONG_VERSION_NUMBER;
+    char *text =
+        name != NULL
+            ? xasprintf("remote error: tls: %s", name + strlen(alert))
+            : xasprintf("TLS: %s%s", reason == NULL ? "unknown" : reason,
+                        is_plain ? ": the other end does not use TLS" : "");
+
+    ERR_clear_error();
+    return text;
+}
+
+/* --- certificate of the other end --- */
+
+/* Record the expiry of a member's certificate, even if it has already
+ * expired. */
+static void note_member(const struct tls_conn *c, const X509 *cert)
+{
+    const struct tls_options *o = &c->t->o;
+    char *subject;
+
+    if (o->ends == NULL || c->url == NULL) {
+        return;
+    }
+    subject = tls_cert_subject(cert);
+    cert_watch_shown(o->ends,
+                     &(struct cert_end){.kind = CERT_MEMBER,
+                                        .port = o->what,
+                                        .source = c->url,
+                                        .subject = subject,
+                                        .end_s = tls_cert_end_s(cert)},
+                     o->now_s());
+    xfree(subject);
+}
+
+/* The error text is made here, because OpenSSL does not report later which
+ * certificate was wrong. */
+int tls_on_verified(int ok, X509_STORE_CTX *v)
+{
+    const SSL *ssl =
+        X509_STORE_CTX_get_ex_data(v, SSL_get_ex_data_X509_STORE_CTX_idx());
+    struct tls_conn *c = SSL_get_app_data(ssl);
+    X509 *cert = X509_STORE_CTX_get_current_cert(v);
+    int error = X509_STORE_CTX_get_error(v);
+    const char *reason = NULL;
+    char *subject;
+
+    if (cert == NULL) {
+        return ok;
+    }
+    if (ok && tls_rules_is_revoked(v, cert)) {
+        error = X509_V_ERR_CERT_REVOKED;
+        X509_STORE_CTX_set_error(v, error);
+        ok = 0;
+    }
+    if (ok && X509_STORE_CTX_get_error_depth(v) == 0 &&
+        !tls_rules_has_name(&c->t->o, cert)) {
+        error = X509_V_ERR_HOSTNAME_MISMATCH;
+        X509_STORE_CTX_set_error(v, error);
+        reason = c->url != NULL ? "none of its names is allowed"
+                                : "client certificate authentication failed: "
+                                  "none of its names is allowed";
+        ok = 0;
+    }
+    if (X509_STORE_CTX_get_error_depth(v) == 0 &&
+        (ok || error == X509_V_ERR_CERT_HAS_EXPIRED)) {
+        note_member(c, cert);
+    }
+    if (!ok) {
+        subject = tls_cert_subject(cert);
+        c->is_refused = true;
+        xfree(c->why);
+        c->why = xasprintf("certificate: %s: %s",
+                           reason != NULL ? reason : tls_verify_error(error),
+                           subject);
+        xfree(subject);
+    }
+    return ok;
+}
+
+/* Schedule the next check of the other end for the time at which a certificate
+ * of its chain expires. A member is checked more often, because cert_watch
+ * drops a certificate that was not presented for CERT_SHOWN_S. */
+static void note_end(struct tls_conn *c, const STACK_OF(X509) * chain)
+{
+    const struct tls_options *o = &c->t->o;
+
+    c->end_s = o->ends != NULL && c->url != NULL && !o->trusts_all
+                   ? o->now_s() + CERT_SHOWN_S / 2
+                   : UINT64_MAX;
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        c->end_s = min_u64(c->end_s, tls_cert_end_s(sk_X509_value(chain, i)));
+    }
+    c->t->first_end_s = min_u64(c->t->first_end_s, c->end_s);
+}
+
+/* Record the result of a complete handshake. A resumed one has no certificates,
+ * so `end_s` is that of its session. */
+static void note_handshake(struct tls_conn *c)
+{
+    if (tls_conn_is_resumed(c)) {
+        c->t->first_end_s = min_u64(c->t->first_end_s, c->end_s);
+    } else {
+        note_end(c, SSL_get0_verified_chain(c->ssl));
+    }
+}
+
+/* --- resuming sessions --- */
+
+/* Keep a session for which a ticket was sent or received. Sessions of TLS 1.2
+ * are not kept, because their secret can decrypt a recorded connection. */
+static int on_new_session(SSL *ssl, SSL_SESSION *session)
+{
+    struct tls_conn *c = SSL_get_app_data(ssl);
+    struct tls *t = c->t;
+    unsigned len = 0;
+    const uint8_t *id = SSL_SESSION_get_id(session, &len);
+
+    if (SSL_version(ssl) < TLS1_3_VERSION || c->n_loads != t->n_loads ||
+        t->o.now_s == NULL) {
+        return 0;
+    }
+    if (!c->is_open) {
+        note_handshake(c);
+    }
+    if (c->url == NULL) {
+        tls_sessions_add(&t->accepted, (struct bytes){id, len}, session,
+                         c->end_s);
+    } else {
+        tls_sessions_add(&t->dialed, text_bytes(c->url), session, c->end_s);
+    }
+    return 0; /* OpenSSL still frees its own reference */
+}
+
+/* Return a session that `c` may resume, or NULL. The session is borrowed. */
+static SSL_SESSION *find_session(struct tls_conn *c,
+                                 const struct tls_sessions *s, struct bytes key)
+{
+    const struct tls_options *o = &c->t->o;
+    const struct tls_session *kept =
+        o->now_s == NULL ? NULL : tls_sessions_find(s, key, o->now_s());
+
+    if (kept == NULL) {
+        return NULL;
+    }
+    c->end_s = kept->end_s;
+    return kept->session;
+}
+
+static SSL_SESSION *on_ticket(SSL *ssl, const unsigned char *id, int len,
+                              int *needs_reference)
+{
+    struct tls_conn *c = SSL_get_app_data(ssl);
+
+    *needs_reference = 1;
+    return find_session(c, &c->t->accepted, (struct bytes){id, (size_t)len});
+}
+
+/* With SSL_OP_NO_TICKET, a ticket of TLS 1.3 is the id of its session. */
+void tls_allow_resuming(SSL_CTX *ctx)
+{
+    static const unsigned char name[] = "raftexample";
+
+    (void)SSL_CTX_set_options(ctx, SSL_OP_NO_TICKET);
+    (void)SSL_CTX_set_num_tickets(ctx, 1);
+    (void)SSL_CTX_set_session_id_context(ctx, name, sizeof(name) - 1);
+    (void)SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_BOTH |
+                                                  SSL_SESS_CACHE_NO_INTERNAL);
+    SSL_CTX_sess_set_new_cb(ctx, on_new_session);
+    SSL_CTX_sess_set_get_cb(ctx, on_ticket);
+}
+
+/* --- input and output of OpenSSL --- */
+
+static size_t read_kept(struct tls_conn *c, char *data, size_t size)
+{
+    size_t n = min_size(c->kept.len - c->kept_done, size);
+
+    memcpy(data, c->kept.data + c->kept_done, n);
+    c->kept_done += n;
+    if (c->kept_done == c->kept.len) {
+        c->kept_done = 0;
+        buf_release(&c->kept);
+    }
+    return n;
+}
+
+static size_t read_fed(struct tls_conn *c, char *data, size_t size)
+{
+    size_t n = min_size(c->fed.len, size);
+
+    memcpy(data, c->fed.data, n);
+    c->fed.data += n;
+    c->fed.len -= n;
+    return n;
+}
+
+static int read_input(BIO *bio, char *data, int size)
+{
+    struct tls_conn *c = BIO_get_data(bio);
+
+    BIO_clear_retry_flags(bio);
+    if (c->kept.len > 0) {
+        return (int)read_kept(c, data, (size_t)size);
+    }
+    if (c->fed.len > 0) {
+        return (int)read_fed(c, data, (size_t)size);
+    }
+    BIO_set_retry_read(bio); /* more may come */
+    return -1;
+}
+
+static int write_output(BIO *bio, const char *data, int len)
+{
+    struct tls_conn *c = BIO_get_data(bio);
+
+    (void)buf_append(&c->out, data, (size_t)len);
+    return len;
+}
+
+static long control(BIO *bio, int cmd, long num, void *arg)
+{
+    (void)bio;
+    (void)num;
+    (void)arg;
+    return cmd == BIO_CTRL_FLUSH;
+}
+
+BIO_METHOD *tls_new_buffers(void)
+{
+    BIO_METHOD *m = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "buffers");
+
+    ASSERT(m != NULL);
+    (void)BIO_meth_set_read(m, read_input);
+    (void)BIO_meth_set_write(m, write_output);
+    (void)BIO_meth_set_ctrl(m, control);
+    return m;
+}
+
+/* --- TLS connections --- */
+
+static struct tls_conn *new_conn(struct tls *t, SSL_CTX *ctx)
+{
+    struct tls_conn *c = xcalloc(1, sizeof(*c));
+    BIO *buffers = BIO_new(t->buffers);
+
+    c->t = t;
+    c->n_loads = t->n_loads;
+    c->end_s = UINT64_MAX; /* unknown until the handshake is complete */
+    c->ssl = SSL_new(ctx);
+    ASSERT(c->ssl != NULL && buffers != NULL);
+    buf_init(&c->kept, BUF_UNLIMITED);
+    buf_init(&c->out, BUF_UNLIMITED);
+    buf_init(&c->held, BUF_UNLIMITED);
+    BIO_set_data(buffers, c);
+    BIO_set_init(buffers, 1);
+    SSL_set_bio(c->ssl, buffers, buffers);
+    (void)SSL_set_app_data(c->ssl, c);
+    return c;
+}
+
+struct tls_conn *tls_accept(struct tls *t, bool has_http2)
+{
+    struct tls_conn *c = new_conn(t, t->server);
+
+    c->has_http2 = has_http2;
+    SSL_set_accept_state(c->ssl);
+    return c;
+}
+
+struct tls_conn *tls_connect(struct tls *t, const struct addr *to)
+{
+    static const unsigned char names[] = "\x08http/1.1";
+    struct tls_conn *c = new_conn(t, t->client);
+    const char *host = addr_server_name(to);
+    char url[ADDR_URL_MAX];
+
+    addr_print_url(to, url);
+    c->url = xstrdup(url);
+    if (!tls_expect_host(SSL_get0_param(c->ssl), host)) {
+        (void)SSL_set_tlsext_host_name(c->ssl, host);
+    }
+    (void)SSL_set_alpn_protos(c->ssl, names, sizeof(names) - 1);
+    (void)SSL_set_session(c->ssl, find_session(c, &t->dialed, text_bytes(url)));
+    SSL_set_connect_state(c->ssl);
+    (void)SSL_do_handshake(c->ssl); /* creates the first message */
+    return c;
+}
+
+void tls_conn_free(struct tls_conn *c)
+{
+    if (c != NULL) {
+        /* Mark the connection as shut down, so that its session can be resumed
+         * even if the network has interrupted the connection. */
+        SSL_set_shutdown(c->ssl, SSL_SENT_SHUTDOWN);
+        SSL_free(c->ssl);
+        buf_release(&c->kept);
+        buf_release(&c->out);
+        buf_release(&c->held);
+        xfree(c->url);
+        xfree(c->why);
+        xfree(c);
+        ERR_clear_error();
+    }
+}
+
+void tls_conn_feed(struct tls_conn *c, struct bytes in)
+{
+    ASSERT(c->fed.len == 0);
+    c->fed = in;
+}
+
+void tls_conn_keep(struct tls_conn *c)
+{
+    if (c->fed.len > 0) {
+        (void)buf_append(&c->kept, c->fed.data, c->fed.len);
+        c->fed.len = 0;
+    }
+}
+
+/* Record why the connection is broken. If the certificate of the other end was
+ * refused, tls_on_verified has already stored the reason. */
+static int record_failure(struct tls_conn *c)
+{
+    if (!c->is_refused) {
+        xfree(c->why);
+        c->why = last_error();
+    }
+    c->is_ended = true;
+    ERR_clear_error();
+    return ERR_MALFORMED;
+}
+
+static void write_held(struct tls_conn *c)
+{
+    struct buf held = c->held;
+
+    buf_init(&c->held, BUF_UNLIMITED);
+    if (held.len > 0) {
+        tls_conn_write(c, buf_bytes(&held));
+    }
+    buf_release(&held);
+}
+
+int tls_conn_read(struct tls_conn *c, uint8_t *p, size_t size)
+{
+    int n;
+    int why;
+
+    if (ERR_peek_error() != 0) {
+        ERR_clear_error(); /* an old error would mislead SSL_get_error */
+    }
+    n = SSL_read(c->ssl, p, (int)size);
+    why = n > 0 ? SSL_ERROR_NONE : SSL_get_error(c->ssl, n);
+    if (!c->is_open && SSL_is_init_finished(c->ssl)) {
+        c->is_open = true;
+        note_handshake(c);
+        c->t->must_check |= c->n_loads != c->t->n_loads;
+        write_held(c);
+    }
+    switch (why) {
+    case SSL_ERROR_NONE:
+        return n;
+    case SSL_ERROR_WANT_READ:
+        return 0;
+    case SSL_ERROR_ZERO_RETURN:
+        return ERR_EOF;
+    default:
+        return record_failure(c);
+    }
+}
+
+bool tls_conn_has_input(const struct tls_conn *c)
+{
+    return c->fed.len > 0 || c->kept.len > 0 || SSL_has_pending(c->ssl) == 1;
+}
+
+void tls_conn_write(struct tls_conn *c, struct bytes data)
+{
+    if (!c->is_open) {
+        (void)buf_append(&c->held, data.data, data.len);
+        return;
+    }
+    while (data.len > 0) {
+        size_t n = 0;
+
+        if (SSL_write_ex(c->ssl, data.data, data.len, &n) != 1) {
+            ERR_clear_error();
+            return; /* the connection has ended; reading reports why */
+        }
+        data.data += n;
+        data.len -= n;
+    }
+}
+
+void tls_conn_end(struct tls_conn *c)
+{
+    if (!c->is_ended && c->is_open) {
+        c->is_ended = true;
+        (void)SSL_shutdown(c->ssl);
+        ERR_clear_error();
+    }
+}
+
+struct buf *tls_conn_out(struct tls_conn *c)
+{
+    return &c->out;
+}
+
+size_t tls_conn_held(const struct tls_conn *c)
+{
+    return c->held.len;
+}
+
+bool tls_conn_is_resumed(const struct tls_conn *c)
+{
+    return SSL_session_reused(c->ssl) == 1;
+}
+
+bool tls_conn_is_open(const struct tls_conn *c)
+{
+    return c->is_open;
+}
+
+/* --- checking open connections again --- */
+
+bool tls_begin_check(struct tls *t)
+{
+    if (t == NULL || t->o.now_s == NULL ||
+        (!t->must_check && t->o.now_s() < t->first_end_s)) {
+        return false;
+    }
+    t->must_check = true;
+    t->first_end_s = UINT64_MAX;
+    return true;
+}
+
+void tls_end_check(struct tls *t)
+{
+    t->must_check = false;
+}
+
+bool tls_conn_is_checked(struct tls_conn *c)
+{
+    struct tls *t = c->t;
+
+    t->first_end_s = min_u64(t->first_end_s, c->end_s);
+    return !c->is_open ||
+           (c->n_loads == t->n_loads && t->o.now_s() < c->end_s) ||
+           SSL_get_verify_mode(c->ssl) == SSL_VERIFY_NONE;
+}
+
+/* Verify the certificate of the other end with the current files, as OpenSSL
+ * does during the handshake. */
+bool tls_conn_check(struct tls_conn *c)
+{
+    X509_STORE_CTX *v = X509_STORE_CTX_new();
+    SSL_CTX *ctx = c->url == NULL ? c->t->server : c->t->client;
+    X509_VERIFY_PARAM *param;
+    int rc = v == NULL ? 0
+                       : X509_STORE_CTX_init(v, SSL_CTX_get_cert_store(ctx),
+                                             SSL_get0_peer_certificate(c->ssl),
+                                             SSL_get_peer_cert_chain(c->ssl));
+
+    ASSERT(rc == 1);
+    param = X509_STORE_CTX_get0_param(v);
+    X509_VERIFY_PARAM_set_auth_level(param, SSL_get_security_level(c->ssl));
+    (void)X509_STORE_CTX_set_ex_data(v, SSL_get_ex_data_X509_STORE_CTX_idx(),
+                                     c->ssl);
+    (void)X509_STORE_CTX_set_default(v, c->url == NULL ? "ssl_client"
+                                                       : "ssl_server");
+    (void)X509_VERIFY_PARAM_set1(param, SSL_get0_param(c->ssl));
+    X509_VERIFY_PARAM_set_time(param, (time_t)c->t->o.now_s());
+    X509_STORE_CTX_set_verify_cb(v, tls_on_verified);
+    rc = X509_verify_cert(v);
+    note_end(c, X509_STORE_CTX_get0_chain(v));
+    X509_STORE_CTX_free(v);
+    ERR_clear_error();
+    c->n_loads = c->t->n_loads;
+    return rc == 1;
+}
+
+/* Names with a 0 byte are ignored, because C functions see only the part before
+ * this byte. */
+char *tls_conn_name(const struct tls_conn *c)
+{
+    X509 *cert = SSL_get0_peer_certificate(c->ssl);
+    const X509_NAME *subject =
+        cert == NULL || c->t->o.ca == NULL ? NULL : X509_get_subject_name(cert);
+    int at = subject == NULL
+                 ? -1
+                 : X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    unsigned char *utf8 = NULL;
+    char *name = NULL;
+    int len;
+
+    if (at < 0) {
+        return NULL;
+    }
+    len = ASN1_STRING_to_UTF8(
+        &utf8, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+    if (len > 0 && memchr(utf8, '\0', (size_t)len) == NULL) {
+        name = xasprintf("%.*s", len, (const char *)utf8);
+    }
+    OPENSSL_free(utf8);
+    return name;
+}
+
+const char *tls_conn_why(const struct tls_conn *c)
+{
+    return c->why == NULL ? "" : c->why;
+}
+
+void tls_conn_warn(struct tls_conn *c, const char *other_end, uint64_t now_ms)
+{
+    struct tls *t = c->t;
+    struct log_limit *l = c->is_refused ? &t->refused_limit : &t->broken_limit;
+
+    if (c->url == NULL) {
+        log_warn_limited(t->o.lg, l, now_ms,
+                         "rejected connection on %s endpoint from %s: %s",
+                         t->o.what, other_end, tls_conn_why(c));
+    } else {
+        log_warn_limited(t->o.lg, l, now_ms, "%s %s: %s", t->o.what, other_end,
+                         tls_conn_why(c));
+    }
+}
