@@ -5,12 +5,59 @@
 
 #include "src/modules/etcdflags/etcd_log.h"
 
+#include "src/base/alloc.h"
+#include "src/kv/kvstore.h"
+#include "src/modules/etcdflags/etcd_roster.h"
+#include "src/modules/etcdflags/etcd_tail.h"
 #include "src/modules/etcdflags/etcd_v2.h"
 #include "tests/fuzz/lib/fuzz.h"
 #include "tests/lib/etcd_wal.h"
 #include "tests/lib/sim_vfs.h"
 
 #define RECORDS_MAX 32
+
+/* Append any request, or a change of one of four members. */
+static void put_committed(struct fuzz_input *in, struct etcd_wal *w,
+                          uint64_t index, uint8_t kind)
+{
+    struct bytes data = fuzz_take(in, fuzz_byte(in));
+    char *json = xasprintf("%.*s", (int)data.len,
+                           data.len == 0 ? "" : (const char *)data.data);
+
+    if (kind >= 0xe0) {
+        etcd_wal_add_request(w, index, data);
+    } else {
+        etcd_wal_add_change(w, index, kind % 4, 1 + kind / 4 % 4, json);
+    }
+    etcd_wal_commit(w, index);
+    xfree(json);
+}
+
+static void check_members(struct vfs *fs, const struct etcd_log *log)
+{
+    struct etcd_roster r = {0};
+
+    for (uint64_t id = 1; id <= 3; id++) {
+        (void)etcd_roster_put(&r, id, (struct bytes){(const uint8_t *)"{}", 2});
+    }
+    bool is_corrected = etcd_roster_correct(&r, fs, "no-snap", log) ||
+                        etcd_roster_correct(&r, fs, "snap", log);
+
+    ASSERT(is_corrected ? r.n > 0 : r.n == 3);
+    etcd_roster_release(&r);
+}
+
+static void check_tail(const struct etcd_log *log)
+{
+    struct kvstore *s = kvstore_new(0);
+
+    kvstore_begin_revisions(s);
+    if (etcd_tail_changes_nothing(log, s)) {
+        ASSERT(kvstore_len(s) == 0);
+        ASSERT(kvstore_n_leases(s) == 0);
+    }
+    kvstore_free(s);
+}
 
 static void put_records(struct fuzz_input *in, struct buf *out)
 {
@@ -22,11 +69,13 @@ static void put_records(struct fuzz_input *in, struct buf *out)
     for (int i = 0; i < RECORDS_MAX && in->left > 0; i++) {
         uint8_t kind = fuzz_byte(in);
 
-        if (kind % 4 == 0) {
+        if (kind >= 0xc0) {
+            put_committed(in, &w, (uint64_t)i + 1, kind);
+        } else if (kind % 4 == 0) {
             record_append(&w.bytes, types[kind / 4 % ARRAY_LEN(types)],
                           fuzz_take(in, fuzz_byte(in)), &w.chain);
         } else if (kind % 4 == 1) {
-            etcd_wal_add_v2(&w, kind / 4, "PUT", "/1/a");
+            etcd_wal_add_v2(&w, kind / 4, "PUT", "/1/a", "x");
         } else {
             etcd_wal_add(&w, 2, kind / 4, kind % 4 == 2 ? NULL : "x");
         }
@@ -53,10 +102,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     sim_vfs_put(v, "wal/" ETCD_WAL_NAME, buf_bytes(&segment));
     sim_vfs_put(v, "snap/0000000000000002-0000000000000003.snap",
                 (struct bytes){in.p, in.left});
-    if (etcd_log_read(fs, "wal", &log, &em) == 0) {
+    if (etcd_log_read(fs, "wal", 0, &log, &em) == 0) {
         struct entry_id at = etcd_log_state(&log, 10);
 
         ASSERT(at.index <= 10);
+        check_members(fs, &log);
+        check_tail(&log);
     }
     ASSERT(etcd_v2_count(fs, "snap", &log) <= len + RECORDS_MAX);
     etcd_log_release(&log);

@@ -93,13 +93,13 @@ def restore_here(cluster, path, *flags):
     return r.returncode, r.stdout + r.stderr
 
 
-def each_release(test):
+def each_release(test, available=releases):
     """Run a test with each release of etcd that is available."""
     @functools.wraps(test)
     def run_all(self):
-        if not releases():
+        if not available():
             self.skipTest("there is no etcd")
-        for release in releases():
+        for release in available():
             with self.subTest(release.name):
                 test(self, release)
     return run_all

@@ -1,14 +1,44 @@
 """Take over a running cluster: members of an etcd cluster are restarted as this program
 with the same flags, and later as etcd again."""
 
+import functools
 import json
 import os
+import shutil
 import subprocess
 import tempfile
 import unittest
 
+import golang
+import test_backups
 from cluster import BINARY, Process, free_port, http, wait_for
-from test_backups import all_keys, ctl, each_release, leases, new_lease, put, with_lease
+from etcd import BUILT, Release, is_built, releases, run
+from test_backups import all_keys, ctl, ctl_json, leases, new_lease, put, with_lease
+
+
+@functools.cache
+def prepare():
+    """Return the usual releases of etcd, and 3.5 with the tools of 3.4."""
+    if not releases() or not is_built():
+        return releases()
+    server = os.path.join(BUILT, "server-3.5")
+    why = golang.run(["-C", os.path.join(os.path.dirname(os.path.abspath(__file__)), "etcd-3.5"),
+                      "build", "-o", server, golang.ETCD], GOTOOLCHAIN="local")
+    assert why is None, why
+    return [*releases(), Release("3.5", server, "etcdctl", "etcdctl")]
+
+
+each_release = functools.partial(test_backups.each_release, available=prepare)
+
+
+def call(member, method, **body):
+    """Return the response to a call of etcd's API, or None if it fails."""
+    r = http(member.port, "POST", "/v3/" + method, json.dumps(body))
+    return json.loads(r.body) if r.status == 200 else None
+
+
+def initial_cluster(members):
+    return "--initial-cluster=" + ",".join("%s=%s" % (m.name, m.peer_url) for m in members)
 
 
 class Member(Process):
@@ -28,8 +58,7 @@ class Member(Process):
                     "--listen-client-urls=" + url, "--advertise-client-urls=" + url,
                     "--listen-peer-urls=" + self.peer_url,
                     "--initial-advertise-peer-urls=" + self.peer_url,
-                    "--initial-cluster=" + ",".join("%s=%s" % (m.name, m.peer_url)
-                                                    for m in members), *more])
+                    initial_cluster(members), *more])
         self.test.addCleanup(self.kill)
 
     def answers(self):
@@ -57,6 +86,12 @@ def stop_all(members):
         assert m.stop() in (0, -15), m
 
 
+def stop_when_applied(members):
+    for m in members:
+        all_keys(m)  # waits for all earlier entries
+    stop_all(members)
+
+
 class Takeover(unittest.TestCase):
     ours = (BINARY, "etcd")
 
@@ -79,6 +114,59 @@ class Takeover(unittest.TestCase):
 
     def check_v2(self, member):
         self.assertEqual(bool(member.said("3 keys of the old v2 API")), bool(self.v2))
+
+    def check_takeover(self, members, keys, held):
+        run_all(members, self.ours)
+        for m in members:
+            self.assertEqual(all_keys(m)["kvs"], keys)
+            self.assertEqual(leases(m), held)
+            self.assertCountEqual([found["peerURLs"] for found in ctl_json(m, "member", "list")["members"]],
+                                  [[other.peer_url] for other in members])
+        stop_all(members)
+
+    @each_release
+    def test_last_requests_write_no_key(self, release):
+        """etcd 3.4 does not record that it has applied them."""
+        members, keys, _ = self.found(release, ["a", "b", "c"])
+        stop_all(members)
+        run_all(members, self.etcd)
+        ctl(members[0], "del", "missing")
+        ctl(members[0], "txn", stdin=b'version("missing") = "1"\n\nput a 1\n\n\n')
+        ctl(members[0], "lease", "revoke", "%x" % new_lease(members[0]))
+        new_lease(members[0])
+        held = leases(members[0])
+        stop_when_applied(members)
+        self.check_takeover(members, keys, held)
+
+    @each_release
+    def test_promoted_learner(self, release):
+        """kubeadm adds members this way. The database of etcd 3.5 misses the promotion."""
+        (first,), keys, held = self.found(release, ["b"])
+        second = Member(self, "a")
+        added = call(first, "cluster/member/add", peerURLs=[second.peer_url], isLearner=True)
+        second.start(self.etcd, [first, second], "--initial-cluster-state=existing")
+        wait_for(lambda: call(first, "cluster/member/promote", ID=added["member"]["ID"]), "its vote")
+        second.wait_ready()
+        stop_when_applied([first, second])
+        self.check_takeover([first, second], keys, held)
+
+    @each_release
+    def test_restored_cluster(self, release):
+        """After a restore by etcdctl 3.4, the database also lists the old members."""
+        (old,), keys, held = self.found(release, ["old"])
+        backup = os.path.join(self.dir, "backup")
+        release.save(old.port, backup)
+        stop_all([old])
+        members = [Member(self, name) for name in "abc"]
+        for has_run in (True, False):
+            for m in members:
+                shutil.rmtree(m.data, ignore_errors=True)
+                run(release.tool, "snapshot", "restore", backup, "--name=" + m.name, "--data-dir=" + m.data,
+                    "--initial-advertise-peer-urls=" + m.peer_url, initial_cluster(members))
+            if has_run:
+                run_all(members, self.etcd)
+                stop_when_applied(members)
+            self.check_takeover(members, keys, held)
 
     @each_release
     def test_sole_member_with_another_name_and_address(self, release):
@@ -138,11 +226,7 @@ class Takeover(unittest.TestCase):
         keys = all_keys(moved)["kvs"]
         stop_all(members)
         for _ in range(2):
-            run_all(members, self.ours)
-            for m in members:
-                self.assertEqual(all_keys(m)["kvs"], keys)
-                self.assertEqual(leases(m), held)
-            stop_all(members)
+            self.check_takeover(members, keys, held)
         for m in members:
             m.give_back()
         run_all(members, self.etcd)

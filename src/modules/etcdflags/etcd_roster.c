@@ -1,0 +1,204 @@
+/* Replays the changes of members. etcd checks them only when it applies them,
+ * so its log also has those that it has refused. */
+
+#include "src/modules/etcdflags/etcd_roster.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "src/base/alloc.h"
+#include "src/base/json.h"
+#include "src/base/text.h"
+#include "src/client/json_field.h"
+#include "src/modules/etcdflags/etcd_v2.h"
+
+/* --- the list of etcd's members --- */
+
+static struct etcd_peer *find(const struct etcd_roster *r, uint64_t id)
+{
+    for (size_t i = 0; i < r->n; i++) {
+        if (r->peers[i].id == id) {
+            return &r->peers[i];
+        }
+    }
+    return NULL;
+}
+
+static void take_field(void *peer, const struct json_member *m)
+{
+    struct etcd_peer *p = peer;
+    char **text = text_is(m->name, "name")       ? &p->name
+                  : text_is(m->name, "peerURLs") ? &p->urls
+                                                 : NULL;
+
+    if (text != NULL && m->value.len > 0) {
+        xfree(*text);
+        *text =
+            xasprintf("%.*s", (int)m->value.len, (const char *)m->value.data);
+    }
+    p->is_learner |= text_is(m->name, "isLearner") && text_is(m->value, "true");
+}
+
+int etcd_roster_put(struct etcd_roster *r, uint64_t id, struct bytes json)
+{
+    struct etcd_peer *p = find(r, id);
+
+    if (p == NULL) {
+        r->peers = xgrow(r->peers, &r->cap, r->n + 1, sizeof(*p));
+        p = &r->peers[r->n++];
+        *p = (struct etcd_peer){id, xstrdup(""), .urls = xstrdup("")};
+    }
+    return json_read_members(json, take_field, p);
+}
+
+static void drop(struct etcd_roster *r, struct etcd_peer *p)
+{
+    xfree(p->name);
+    xfree(p->urls);
+    *p = r->peers[--r->n];
+}
+
+void etcd_roster_release(struct etcd_roster *r)
+{
+    while (r->n > 0) {
+        drop(r, &r->peers[r->n - 1]);
+    }
+    xfree(r->peers);
+    xfree(r->removed.ids);
+    *r = (struct etcd_roster){0};
+}
+
+bool etcd_roster_take_url(struct bytes *urls, struct bytes *out)
+{
+    if (!json_field_take_item(urls, out) || out->len < 2) {
+        return false;
+    }
+    *out = (struct bytes){out->data + 1, out->len - 2}; /* without the quotes */
+    return true;
+}
+
+/* --- members in etcd's snapshot and log --- */
+
+/* Return the id in a path such as /0/members/1d/attributes, or 0. */
+static uint64_t id_in(struct bytes path)
+{
+    size_t len = strlen(ETCD_V2_MEMBERS);
+    uint64_t id = 0;
+
+    if (text_starts_with(path, ETCD_V2_MEMBERS)) {
+        struct bytes rest = {path.data + len, path.len - len};
+        const uint8_t *slash = text_find(rest, '/');
+
+        rest.len = slash == NULL ? 0 : (size_t)(slash - rest.data);
+        (void)text_get_hex(rest, &id);
+    }
+    return id;
+}
+
+static void take_key(void *roster, struct bytes path, struct bytes value)
+{
+    if (id_in(path) != 0) {
+        (void)etcd_roster_put(roster, id_in(path), value);
+    }
+}
+
+/* Return whether a member other than `id` has one of these URLs. */
+static bool is_taken(const struct etcd_roster *r, uint64_t id,
+                     struct bytes urls)
+{
+    for (struct bytes url; json_field_take_item(&urls, &url);) {
+        for (size_t i = 0; i < r->n; i++) {
+            const struct etcd_peer *p = &r->peers[i];
+
+            if (p->id != id &&
+                memmem(p->urls, strlen(p->urls), url.data, url.len) != NULL) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Return whether `cc` adds a member that etcd has accepted. That depends on its
+ * flags, but the database, `stored`, never gets a member that was refused. */
+static bool is_added(const struct etcd_roster *r,
+                     const struct etcd_roster *stored,
+                     const struct conf_change *cc)
+{
+    return (cc->type == CONF_CHANGE_ADD_NODE ||
+            cc->type == CONF_CHANGE_ADD_LEARNER_NODE) &&
+           !id_list_contains(&r->removed, cc->node_id) &&
+           (find(stored, cc->node_id) != NULL ||
+            id_list_contains(&stored->removed, cc->node_id));
+}
+
+static void apply_change(struct etcd_roster *r,
+                         const struct etcd_roster *stored,
+                         const struct conf_change *cc)
+{
+    struct etcd_peer *p = find(r, cc->node_id);
+
+    if (p != NULL && cc->type == CONF_CHANGE_REMOVE_NODE) {
+        id_list_push(&r->removed, p->id);
+        drop(r, p);
+    } else if (json_field_is_true(cc->context, "isPromote")) {
+        if (p != NULL) {
+            p->is_learner = false;
+        }
+    } else if ((p != NULL ? cc->type == CONF_CHANGE_UPDATE_NODE
+                          : is_added(r, stored, cc)) &&
+               !is_taken(r, cc->node_id, json_field(cc->context, "peerURLs"))) {
+        (void)etcd_roster_put(r, cc->node_id, cc->context);
+    }
+}
+
+static void apply(struct etcd_roster *r, const struct etcd_roster *stored,
+                  const struct raft_entry *e)
+{
+    struct conf_change cc;
+    struct etcd_v2_write w;
+
+    if (e->type == RAFT_ENTRY_CONF_CHANGE) {
+        if (conf_change_decode(raft_entry_data(e), &cc) == 0) {
+            apply_change(r, stored, &cc);
+        }
+    } else if (etcd_log_read_v2(e, &w) && find(r, id_in(w.path)) != NULL) {
+        take_key(r, w.path, w.value);
+    }
+}
+
+/* Compare like the database, whose keys are the ids in hexadecimal. */
+static int by_key(const void *a, const void *b)
+{
+    char keys[2][17];
+
+    (void)snprintf(keys[0], sizeof(keys[0]), "%" PRIx64,
+                   ((const struct etcd_peer *)a)->id);
+    (void)snprintf(keys[1], sizeof(keys[1]), "%" PRIx64,
+                   ((const struct etcd_peer *)b)->id);
+    return strcmp(keys[0], keys[1]);
+}
+
+bool etcd_roster_correct(struct etcd_roster *r, struct vfs *fs,
+                         const char *snap_dir, const struct etcd_log *log)
+{
+    struct etcd_roster found = {0};
+    uint64_t since = etcd_v2_read_snapshot(fs, snap_dir, take_key, &found);
+    bool is_complete = (since == 0 || found.n > 0) && log->first <= since + 1;
+
+    for (size_t i = 0; i < log->n; i++) {
+        const struct raft_entry *e = log->entries[i].whole;
+
+        if (e != NULL && e->index > since && e->index <= log->commit) {
+            apply(&found, r, e);
+        }
+    }
+    if (!is_complete || found.n == 0) {
+        etcd_roster_release(&found);
+        return false;
+    }
+    qsort(found.peers, found.n, sizeof(*found.peers), by_key);
+    etcd_roster_release(r);
+    *r = found;
+    return true;
+}
