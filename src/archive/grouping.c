@@ -230,27 +230,54 @@ static const struct archive_file *file_with(const struct history_file *files,
     return NULL;
 }
 
+/* Compare the last changes up to `to` in both forms. Returns false if one of
+ * them has no change at this revision. */
+static bool compare_forms(struct histories *all,
+                          const struct archive_history *h,
+                          const struct history_file *old, size_t n, uint64_t to,
+                          bool *is_same)
+{
+    const struct archive_file *a = file_with(old, n, to);
+    const struct archive_file *b = file_with(h->files, h->n_files, to);
+
+    if (a == NULL || b == NULL) {
+        return false;
+    }
+    uint64_t from = max_u64(a->from.revision, b->from.revision);
+
+    *is_same = sum_between(all, a, from, to) == sum_between(all, b, from, to);
+    return true;
+}
+
 /* Return whether `h` continues the old files, which end with `last`. During an
- * upgrade, members write both forms at the same time. */
+ * upgrade, members write both forms at the same time. After a downgrade, the
+ * old files may fill a gap of `h`, unless the disks were set back, too. */
 static bool continues_old(struct histories *all,
                           const struct archive_history *h,
                           const struct history_file *old, size_t n,
                           const struct history_file *last)
 {
     uint64_t end = last->f.to.revision;
-    uint64_t to = min_u64(end, h->last->f.to.revision);
-    const struct archive_file *a = file_with(old, n, to);
-    const struct archive_file *b = file_with(h->files, h->n_files, to);
+    uint64_t own_end = h->last->f.to.revision;
+    uint64_t reach = 0;
+    bool is_same = true;
 
-    if (a == NULL || b == NULL) {
-        /* One of the forms has no change at this revision. */
-        return end == h->last->f.to.revision ||
-               (end <= first_revision(h) && !has_founding(h) &&
-                may_precede(all, last, h));
+    for (size_t i = 0; is_same && i < h->n_files; i++) {
+        if (h->files[i].f.from.revision > reach) {
+            (void)compare_forms(all, h, old, n, reach, &is_same);
+        }
+        reach = max_u64(reach, h->files[i].f.to.revision);
     }
-    uint64_t from = max_u64(a->from.revision, b->from.revision);
+    if (!is_same ||
+        compare_forms(all, h, old, n, min_u64(end, own_end), &is_same)) {
+        return is_same;
+    }
+    bool is_missing =
+        end <= first_revision(h)
+            ? !has_founding(h)
+            : end < own_end && file_with(h->files, h->n_files, end) == NULL;
 
-    return sum_between(all, a, from, to) == sum_between(all, b, from, to);
+    return end == own_end || (is_missing && may_precede(all, last, h));
 }
 
 /* Add the old files of `folder` to `h`, or all of them for SIZE_MAX. */
