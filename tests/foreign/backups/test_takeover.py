@@ -139,6 +139,19 @@ class Takeover(unittest.TestCase):
         self.check_takeover(members, keys, held)
 
     @each_release
+    def test_crash_long_ago(self, release):
+        """A crash in the second file of the log leaves a temporary file for good."""
+        (member,), keys, held = self.found(release, ["a"])
+        for _ in range(70):  # the lease is missing, so only the log grows
+            call(member, "kv/put", key="YQ==", value="YWFh" * 340000, lease=1)
+        member.wait(lambda: os.path.exists(member.data + "/member/wal/1.tmp"), "the next file")
+        self.assertIn("etcd is running", run(*self.ours, "--data-dir=" + member.data, status=1))
+        member.kill()
+        run_all([member], self.etcd)
+        stop_when_applied([member])
+        self.check_takeover([member], keys, held)
+
+    @each_release
     def test_promoted_learner(self, release):
         """kubeadm adds members this way. The database of etcd 3.5 misses the promotion."""
         (first,), keys, held = self.found(release, ["b"])
