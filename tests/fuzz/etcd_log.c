@@ -44,6 +44,7 @@ static void check_members(struct vfs *fs, const struct etcd_log *log)
                         etcd_roster_correct(&r, fs, "snap", log);
 
     ASSERT(is_corrected ? r.n > 0 : r.n == 3);
+    etcd_roster_sort(&r);
     etcd_roster_release(&r);
 }
 

@@ -3,7 +3,6 @@
 
 #include "src/modules/etcdflags/etcd_roster.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 
 #include "src/base/alloc.h"
@@ -24,19 +23,24 @@ static struct etcd_peer *find(const struct etcd_roster *r, uint64_t id)
     return NULL;
 }
 
+static void set_text(char **text, struct bytes v)
+{
+    xfree(*text);
+    *text =
+        xasprintf("%.*s", (int)v.len, v.len == 0 ? "" : (const char *)v.data);
+}
+
 static void take_field(void *peer, const struct json_member *m)
 {
     struct etcd_peer *p = peer;
-    char **text = text_is(m->name, "name")       ? &p->name
-                  : text_is(m->name, "peerURLs") ? &p->urls
-                                                 : NULL;
 
-    if (text != NULL && m->value.len > 0) {
-        xfree(*text);
-        *text =
-            xasprintf("%.*s", (int)m->value.len, (const char *)m->value.data);
+    if (text_is(m->name, "name")) {
+        set_text(&p->name, m->value);
+    } else if (text_is(m->name, "peerURLs")) {
+        set_text(&p->urls, m->value);
+    } else if (text_is(m->name, "isLearner")) {
+        p->is_learner = text_is(m->value, "true");
     }
-    p->is_learner |= text_is(m->name, "isLearner") && text_is(m->value, "true");
 }
 
 int etcd_roster_put(struct etcd_roster *r, uint64_t id, struct bytes json)
@@ -75,6 +79,28 @@ bool etcd_roster_take_url(struct bytes *urls, struct bytes *out)
     }
     *out = (struct bytes){out->data + 1, out->len - 2}; /* without the quotes */
     return true;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(((const struct etcd_peer *)a)->name,
+                  ((const struct etcd_peer *)b)->name);
+}
+
+void etcd_roster_sort(struct etcd_roster *r)
+{
+    for (size_t i = 0; i < r->n; i++) {
+        struct etcd_peer *p = &r->peers[i];
+        struct bytes urls = text_bytes(p->urls);
+        struct bytes url;
+
+        if (p->name[0] == '\0' && etcd_roster_take_url(&urls, &url)) {
+            set_text(&p->name, url);
+        }
+    }
+    if (r->n > 0) {
+        qsort(r->peers, r->n, sizeof(*r->peers), by_name);
+    }
 }
 
 /* --- members in etcd's snapshot and log --- */
@@ -167,18 +193,6 @@ static void apply(struct etcd_roster *r, const struct etcd_roster *stored,
     }
 }
 
-/* Compare like the database, whose keys are the ids in hexadecimal. */
-static int by_key(const void *a, const void *b)
-{
-    char keys[2][17];
-
-    (void)snprintf(keys[0], sizeof(keys[0]), "%" PRIx64,
-                   ((const struct etcd_peer *)a)->id);
-    (void)snprintf(keys[1], sizeof(keys[1]), "%" PRIx64,
-                   ((const struct etcd_peer *)b)->id);
-    return strcmp(keys[0], keys[1]);
-}
-
 bool etcd_roster_correct(struct etcd_roster *r, struct vfs *fs,
                          const char *snap_dir, const struct etcd_log *log)
 {
@@ -197,7 +211,6 @@ bool etcd_roster_correct(struct etcd_roster *r, struct vfs *fs,
         etcd_roster_release(&found);
         return false;
     }
-    qsort(found.peers, found.n, sizeof(*found.peers), by_key);
     etcd_roster_release(r);
     *r = found;
     return true;

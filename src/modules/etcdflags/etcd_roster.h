@@ -39,6 +39,9 @@ int etcd_roster_put(struct etcd_roster *r, uint64_t id, struct bytes json);
 bool etcd_roster_correct(struct etcd_roster *r, struct vfs *fs,
                          const char *snap_dir, const struct etcd_log *log);
 
+/* Sort the members by name. One without a name is called by its first URL. */
+void etcd_roster_sort(struct etcd_roster *r);
+
 void etcd_roster_release(struct etcd_roster *r);
 
 /* Move the first URL of *urls, the rest of etcd_peer.urls, to *out. Returns

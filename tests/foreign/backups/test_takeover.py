@@ -152,6 +152,20 @@ class Takeover(unittest.TestCase):
         self.check_takeover([member], keys, held)
 
     @each_release
+    def test_member_that_missed_a_new_name(self, release):
+        """Ids follow from the names, so it would run under the id of another member."""
+        members, keys, _ = self.found(release, ["a", "b", "c"])
+        renamed, second, stale = members
+        stop_when_applied([stale, renamed])
+        renamed.name = "d"
+        run_all([renamed], self.etcd)
+        stop_when_applied([renamed, second])
+        run_all([renamed, second], self.ours)
+        stale.start(self.ours, members)
+        stale.wait_said("another cluster")
+        self.assertEqual(all_keys(renamed)["kvs"], keys)
+
+    @each_release
     def test_promoted_learner(self, release):
         """kubeadm adds members this way. The database of etcd 3.5 misses the promotion."""
         (first,), keys, held = self.found(release, ["b"])

@@ -119,7 +119,7 @@ TEST(test_snapshot_replaces_earlier_entries)
                    "\"Value\":\"{\\\"peerURLs\\\":[\\\"s\\\"]}\","
                    "\"Children\":null}}"));
     change(CONF_CHANGE_ADD_NODE, 2, AT("b"));
-    expect(true, " 2:=b 10:=s");
+    expect(true, " 10:=s 2:=b");
 }
 
 TEST(test_snapshot_without_members)
