@@ -163,16 +163,16 @@ static void apply_change(struct etcd_roster *r,
                          const struct conf_change *cc)
 {
     struct etcd_peer *p = find(r, cc->node_id);
+    bool promotes = json_field_is_true(cc->context, "isPromote");
+    bool sets_urls = p != NULL ? cc->type == CONF_CHANGE_UPDATE_NODE
+                               : !promotes && is_added(r, stored, cc);
 
     if (p != NULL && cc->type == CONF_CHANGE_REMOVE_NODE) {
         id_list_push(&r->removed, p->id);
         drop(r, p);
-    } else if (json_field_is_true(cc->context, "isPromote")) {
-        if (p != NULL) {
-            p->is_learner = false;
-        }
-    } else if ((p != NULL ? cc->type == CONF_CHANGE_UPDATE_NODE
-                          : is_added(r, stored, cc)) &&
+    } else if (p != NULL && promotes) {
+        p->is_learner = false;
+    } else if (sets_urls &&
                !is_taken(r, cc->node_id, json_field(cc->context, "peerURLs"))) {
         (void)etcd_roster_put(r, cc->node_id, cc->context);
     }
