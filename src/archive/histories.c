@@ -378,7 +378,9 @@ int64_t histories_replaced_at(struct histories *all, size_t h, size_t next)
     bool is_kin = x == y || (x->cluster[0] != '\0' &&
                              strcmp(x->cluster, y->cluster) == 0);
     bool outlives = late.seen > early.seen + HISTORY_OVERLAP_S;
-    bool is_later = late.alive > early.alive || outlives;
+    bool is_later =
+        late.alive > early.alive || outlives ||
+        (late.alive == early.alive && b->parent == h && !b->is_fork);
     /* Until `next` has outlived `h`, an overlap may mean that both run. */
     int64_t overlap = outlives ? HISTORY_OVERLAP_S : 0;
 

@@ -365,6 +365,22 @@ TEST(test_a_second_in_which_two_machines_wrote)
     expect("ar", 30, "copy");
 }
 
+/* The times are equal, but a cluster is younger than its parent. */
+TEST(test_a_cluster_is_restored_in_its_first_second)
+{
+    struct process *p = start(SHOP, NULL);
+
+    put(p, 10, "1");
+    finish(p, 10);
+    struct process *next = restore(BANK, p, 1000);
+
+    put(next, 10, "2");
+    finish(next, 10);
+    expect("ar", LAST, "2");
+    finish(p, 11); /* both run */
+    refuse("ar", LAST, 2);
+}
+
 /* A file is cut at each length. Only a second member can replace it. */
 TEST(test_a_shortened_file)
 {
