@@ -116,10 +116,11 @@ static int add_to_hash(void *arg, struct bytes piece)
     return 0;
 }
 
-static void hash_state(struct content *content, const struct options *o,
-                       const struct raft_snapshot *snap,
-                       struct backup_hash *hash)
+static struct backup_hash *hash_state(struct content *content,
+                                      const struct options *o,
+                                      const struct raft_snapshot *snap)
 {
+    struct backup_hash *hash = backup_hash_begin();
     char line[ADDR_URL_MAX + 24];
     int n = snprintf(line, sizeof(line), "%" PRIu64 "\n", snap->index);
 
@@ -130,22 +131,34 @@ static void hash_state(struct content *content, const struct options *o,
                      o->cluster[i].url);
         backup_hash_add(hash, line, (size_t)n);
     }
+    return hash;
+}
+
+/* Ends `hash`. */
+static struct cluster_identity identity_from(struct backup_hash *hash)
+{
+    struct cluster_identity made = {.level = 3, .origin = 3};
+    uint8_t sum[BACKUP_HASH];
+
+    backup_hash_end(hash, sum);
+    memcpy(made.id, sum, sizeof(made.id));
+    return made;
+}
+
+struct cluster_identity new_cluster_identity(const char *origin)
+{
+    struct backup_hash *hash = backup_hash_begin();
+
+    backup_hash_add(hash, origin, strlen(origin));
+    return identity_from(hash);
 }
 
 static void set_identity(struct content *content, const struct new_cluster *c,
                          const struct options *o, struct raft_snapshot *snap)
 {
-    uint8_t sum[BACKUP_HASH];
-    struct backup_hash *hash = backup_hash_begin();
-
-    if (c->origin != NULL) {
-        backup_hash_add(hash, c->origin, strlen(c->origin));
-    } else {
-        hash_state(content, o, snap, hash);
-    }
-    backup_hash_end(hash, sum);
-    snap->identity = (struct cluster_identity){.level = 3, .origin = 3};
-    memcpy(snap->identity.id, sum, sizeof(snap->identity.id));
+    snap->identity = c->origin != NULL
+                         ? new_cluster_identity(c->origin)
+                         : identity_from(hash_state(content, o, snap));
     if (c->id_end != 0) {
         put_be(snap->identity.id + 8, c->id_end, 8);
     }

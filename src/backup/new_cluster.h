@@ -46,6 +46,9 @@ struct new_cluster {
     uint64_t chance;
 };
 
+/* Return the identity that follows from new_cluster.origin. */
+struct cluster_identity new_cluster_identity(const char *origin);
+
 /* Record the cluster from which the new one is made. Does nothing if `parent`
  * has no id. */
 void new_cluster_set_parent(struct new_cluster *c,

@@ -42,6 +42,9 @@ bool etcd_roster_correct(struct etcd_roster *r, struct vfs *fs,
 /* Sort the members by name. One without a name is called by its first URL. */
 void etcd_roster_sort(struct etcd_roster *r);
 
+/* Sort the members like the database, whose keys are hexadecimal ids. */
+void etcd_roster_sort_as_stored(struct etcd_roster *r);
+
 void etcd_roster_release(struct etcd_roster *r);
 
 /* Move the first URL of *urls, the rest of etcd_peer.urls, to *out. Returns

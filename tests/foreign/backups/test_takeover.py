@@ -15,6 +15,8 @@ from cluster import BINARY, Process, free_port, http, wait_for
 from etcd import BUILT, Release, is_built, releases, run
 from test_backups import all_keys, ctl, ctl_json, leases, new_lease, put, with_lease
 
+EARLIER = os.environ.get("EARLIER")
+
 
 @functools.cache
 def prepare():
@@ -151,19 +153,53 @@ class Takeover(unittest.TestCase):
         stop_when_applied([member])
         self.check_takeover([member], keys, held)
 
-    @each_release
-    def test_member_that_missed_a_new_name(self, release):
-        """Ids follow from the names, so it would run under the id of another member."""
+    def miss_a_new_name(self, release):
+        """Ids follow from the names, so the last member would take the id of the first."""
         members, keys, _ = self.found(release, ["a", "b", "c"])
         renamed, second, stale = members
         stop_when_applied([stale, renamed])
         renamed.name = "d"
         run_all([renamed], self.etcd)
         stop_when_applied([renamed, second])
-        run_all([renamed, second], self.ours)
+        return members, keys
+
+    @each_release
+    def test_outdated_member_starts_first(self, release):
+        members, keys = self.miss_a_new_name(release)
+        *others, stale = members
         stale.start(self.ours, members)
+        stale.wait_said("taken over")
+        run_all(others, self.ours)
         stale.wait_said("another cluster")
-        self.assertEqual(all_keys(renamed)["kvs"], keys)
+        self.assertEqual(all_keys(others[0])["kvs"], keys)
+
+    @each_release
+    def test_outdated_member_starts_last(self, release):
+        members, keys = self.miss_a_new_name(release)
+        *others, stale = members
+        run_all(others, self.ours)
+        stale.start(self.ours, members)
+        self.assertEqual(stale.wait_exit(), 1)
+        self.assertTrue(stale.said("member remove and member add"))
+        self.assertEqual(os.listdir(stale.data), ["member"])
+        os.rename(stale.data + "/member", stale.data + "/member.old")
+        ctl(others[0], "member", "remove", "2")
+        ctl(others[0], "member", "add", stale.name, "--peer-urls=" + stale.peer_url)
+        stale.start(self.ours, members, "--initial-cluster-state=existing")
+        stale.wait_ready()
+        self.assertEqual(all_keys(stale)["kvs"], keys)
+
+    @unittest.skipUnless(EARLIER, "no program of release 0.5: make check-backups builds it")
+    @each_release
+    def test_takeover_that_an_earlier_release_began(self, release):
+        members, _, held = self.found(release, ["a", "b", "c"])
+        put(members[0], (b"last", b"1"))  # 0.5 needs a write as the last request
+        keys = all_keys(members[0])["kvs"]
+        stop_when_applied(members)
+        run_all(members[:2], (EARLIER, "etcd"))
+        run_all(members[2:], self.ours)
+        stop_all(members)
+        self.check_takeover(members, keys, held)
 
     @each_release
     def test_promoted_learner(self, release):
