@@ -1,6 +1,7 @@
 /* Turns writes into entries, and passes committed entries to the program's
  * `apply`, except for repetitions and those that its state has already. */
 
+#include "proto/hello.h"
 #include "src/base/alloc.h"
 #include "src/lib/member/entry.h"
 #include "src/lib/member/program.h"
@@ -13,6 +14,11 @@
 /* Number of failures of save() in a row that is reported as a problem. */
 #define UNSAVED_MAX 3
 
+#define ONCE_RELEASE 6 /* earlier ones end at an ENTRY_ONCE */
+
+/* No log has this level, so such a write always goes through check_level. */
+#define LEVEL_TO_CHECK UINT8_MAX
+
 static _Thread_local struct raftnode *caller;
 
 static struct program *program_of(const struct raftnode *rn)
@@ -22,12 +28,35 @@ static struct program *program_of(const struct raftnode *rn)
 
 /* --- writes --- */
 
-/* A member that has just joined may not know the first entries of the log. */
+static bool is_once_new(const struct program *p)
+{
+    return p->o.once && p->once.n == 0;
+}
+
+const char *member_why_not_once(const struct raftnode *rn)
+{
+    size_t n = is_once_new(program_of(rn)) ? roster_size(&rn->roster) : 0;
+    struct hello h;
+
+    for (size_t i = 0; i < n; i++) {
+        if (rn->peers.hello(rn->peers.ctx, roster_at(&rn->roster, i).id, &h) &&
+            h.release < ONCE_RELEASE) {
+            return "writes with the option once need release 0.6 of the "
+                   "library on all members";
+        }
+    }
+    return NULL;
+}
+
+/* Runs after a round trip to the leader, because a member that has just started
+ * may know neither the first entries of the log nor the other members. */
 static int check_level(struct raftnode *rn, struct request *req)
 {
     (void)req;
-    return rn->membership.identity.level < CLUSTER_LEVEL_COMMANDS ? ERR_LEVEL
-                                                                  : 0;
+    return rn->membership.identity.level < CLUSTER_LEVEL_COMMANDS ||
+                   member_why_not_once(rn) != NULL
+               ? ERR_LEVEL
+               : 0;
 }
 
 static struct member_write *write_of(struct list *link)
@@ -61,7 +90,7 @@ void member_write_prepare(struct raftnode *rn, struct member_write *w,
     struct request *req = &w->req;
 
     request_init(req, REQUEST_WRITE, cb);
-    req->level = CLUSTER_LEVEL_COMMANDS;
+    req->level = is_once_new(p) ? LEVEL_TO_CHECK : CLUSTER_LEVEL_COMMANDS;
     req->read = check_level;
     req->id = raftnode_new_request_id(rn);
     req->entry = raft_entry_alloc(RAFT_ENTRY_NORMAL, head + command.len);
@@ -266,7 +295,7 @@ const char *member_problem(const struct raftnode *rn)
                          "has the same one"
            : p->n_unsaved >= UNSAVED_MAX ? p->unsaved.text
            : rn->report.is_behind        ? "this member is far behind its group"
-                                         : NULL;
+                                         : member_why_not_once(rn);
 }
 
 /* --- start and end --- */

@@ -42,7 +42,7 @@ struct machine_image *member_copy_state(struct raftnode *rn);
  * was its sink. Borrowed. */
 const char *member_explain_image(const struct machine_image *image);
 
-/* Return what is wrong with the state of the program, or NULL. Borrowed. */
+/* Return what is wrong with the program or its state, or NULL. Borrowed. */
 const char *member_problem(const struct raftnode *rn);
 
 /* --- writes --- */
@@ -63,6 +63,9 @@ struct member_write {
     uint64_t since;
     struct list link; /* in the list of writes that may be repeated */
 };
+
+/* Return why the option `once` prevents writes for now, or NULL. Static. */
+const char *member_why_not_once(const struct raftnode *rn);
 
 void member_write_init(struct member_write *w);
 

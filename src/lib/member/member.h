@@ -231,7 +231,8 @@ struct etcdraft_member_options {
     /* Version of the program, for ETCDRAFT_MEMBER_LOWEST_VERSION. */
     uint32_t version;
     /* If this is 1, a write that etcdraft_member_repeat sends again is applied
-     * only once. All members need release 0.6 of this library for it. */
+     * only once. Such writes end with ETCDRAFT_MEMBER_NOT_DONE while another
+     * member runs release 0.5 of this library. */
     uint32_t once;
 
     /* Return a checksum of the state. All members call this after the same

@@ -2,10 +2,12 @@
 compiled again. The variable EARLIER names the folder with that counter and its library."""
 
 import os
+import shutil
+import subprocess
 import tempfile
 import unittest
 
-from cluster import BINARY, Process, free_port
+from cluster import BINARY, ROOT, Process, free_port
 
 EARLIER = os.environ.get("EARLIER")
 SONAME = "libetcdraft-member.so.0"
@@ -14,10 +16,11 @@ SONAME = "libetcdraft-member.so.0"
 class Counter(Process):
     def __init__(self, folder, number, members):
         super().__init__(os.path.join(folder, "%d.log" % number))
-        self.args = [EARLIER + "/counter", str(number), os.path.join(folder, str(number)), members]
+        self.program = EARLIER + "/counter"
+        self.args = [str(number), os.path.join(folder, str(number)), members]
 
     def start(self, library):
-        self.spawn(self.args, env={"LD_LIBRARY_PATH": library})
+        self.spawn([self.program, *self.args], env={"LD_LIBRARY_PATH": library})
 
     def counts(self):
         return [int(line) for line in self.log().split("\n")[:-1] if line.isdigit()]
@@ -61,6 +64,31 @@ class Library(unittest.TestCase):
             self.assertTrue(counter.uses(library))
         answers = self.all_answers()
         self.assertCountEqual(answers, set(answers))
+
+    def compile_with_once(self):
+        program = self.present + "/counter"
+        os.mkdir(self.present + "/etcdraft")
+        shutil.copy(ROOT + "/src/lib/member/member.h", self.present + "/etcdraft")
+        with open(ROOT + "/examples/counter.c") as f:
+            source = f.read().replace(".ctx =", ".once = 1, .ctx =")
+        subprocess.run(["cc", "-I", self.present, "-o", program, "-xc", "-", "-xnone",
+                        os.path.join(self.present, SONAME)], input=source, text=True, check=True)
+        return program
+
+    def test_once_waits_for_the_last_member(self):
+        """Release 0.5 would end at such a write."""
+        program = self.compile_with_once()
+        self.found(EARLIER, EARLIER, EARLIER)
+        for counter in self.group:
+            counter.check()
+            counter.kill()
+            counter.program = program
+            counter.start(self.present)
+            if counter is not self.group[-1]:
+                counter.wait(lambda c=counter: c.counts() or c.said("release 0.6"), "a result")
+                self.assertEqual(counter.counts(), [])
+        for counter in self.group:
+            counter.wait(counter.counts, "an answer")
 
     def test_upgrade_and_downgrade(self):
         self.found(EARLIER, EARLIER, EARLIER)

@@ -269,6 +269,24 @@ static void write_now(uint64_t id)
     assert_true(r.is_confirmed[r.n_commands]);
 }
 
+TEST(test_once_waits_for_an_earlier_release)
+{
+    begin(1, (struct sim_options){.n = 3});
+    r.is_once = true;
+    r.c.nodes[3].is_earlier = true;
+    start();
+    while (r.n_commands == 0) {
+        begin_request(&r.clients[0], 1);
+        sim_run(&r.c, 2);
+    }
+    assert_true(r.is_refused[1]);
+    assert_non_null(member_problem(r.c.nodes[1].node));
+    r.c.nodes[3].is_earlier = false;
+    sim_run(&r.c, 20);
+    write_now(1);
+    end();
+}
+
 /* A crash leaves the state on disk ahead of the commit index. As leader, this
  * member cannot commit without a follower that needs a new snapshot. */
 TEST(test_leader_with_a_later_state_sends_a_snapshot)
