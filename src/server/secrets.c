@@ -8,23 +8,41 @@ bool secrets_has_pem(const char *value)
            strstr(value, "LS0tLS1CRUdJTi") != NULL;
 }
 
+/* Return whether a word with a colon may begin a login. A URL or a time without
+ * an @ has only digits or a path after its last colon. */
+static bool may_be_login(const char *word, size_t len)
+{
+    const char *rest = (const char *)memrchr(word, ':', len) + 1;
+
+    rest += strspn(rest, "0123456789");
+    return memchr(word, '@', len) != NULL ||
+           (rest < word + len && *rest != '/');
+}
+
+/* Return where the first login may begin, or the end of the text. */
+static const char *find_login(const char *text)
+{
+    while (*text != '\0') {
+        size_t len = strcspn(text, " \"");
+        const char *colon = memchr(text, ':', len);
+
+        if (colon != NULL && may_be_login(text, len)) {
+            return strncmp(colon, "://", 3) == 0 ? colon + 3 : text;
+        }
+        text += max_size(len, 1);
+    }
+    return text;
+}
+
+/* A password can have any character, so hide all up to the last @. */
 const char *secrets_hide_logins(struct errmsg *em)
 {
-    static const char separators[] = " \"";
+    const char *login = find_login(em->text);
+    const char *at = strrchr(login, '@');
 
-    for (char *word = em->text; *word != '\0';) {
-        const char *at = memrchr(word, '@', strcspn(word, separators));
-        const char *colon = strchr(word, ':');
-
-        if (at != NULL && colon != NULL && colon < at) {
-            const char *login =
-                strncmp(colon, "://", 3) == 0 ? colon + 3 : word;
-
-            (void)errmsg_text(em, 0, "%.*s***%s", (int)(login - em->text),
-                              em->text, at);
-        }
-        word += strcspn(word, separators);
-        word += strspn(word, separators);
+    if (at != NULL) {
+        (void)errmsg_text(em, 0, "%.*s***%s", (int)(login - em->text), em->text,
+                          at);
     }
     return em->text;
 }

@@ -12,8 +12,7 @@
  * It may be in base64, as Kubernetes shows it. */
 bool secrets_has_pem(const char *value);
 
-/* Replace USER:PASSWORD by *** in each URL of the message, and return its
- * text. */
+/* Replace USER:PASSWORD by *** in the message, and return its text. */
 const char *secrets_hide_logins(struct errmsg *em);
 
 #endif /* SRC_SERVER_SECRETS_H */

@@ -56,10 +56,16 @@ class MisplacedSecrets(unittest.TestCase):
 
     def test_password_in_a_url(self):
         self.refused_by_all("URL", URL, "URL")
-        for url in (URL, URL.removeprefix("http://"), URL.replace("root:", "me@example:p@")):
-            self.refused("***@127.0.0.1:1", "ls", RAFTEXAMPLE_URL=url)
+        for login in ("root:", "me@example:p@", "root:two words ", 'root:a"'):
+            for scheme in ("http://", ""):
+                self.refused("***@127.0.0.1:1", "ls",
+                             RAFTEXAMPLE_URL=URL.replace("http://root:", scheme + login))
         self.refused("http://***@", "etcd", "--listen-client-urls", URL)
         self.refused("http://***@", "etcd", URL)
+
+    def test_address_after_a_url_stays(self):
+        typed = "http://127.0.0.1:1 --by me@example"
+        self.refused(typed, "ls", RAFTEXAMPLE_URL=typed)
 
     def test_flag_of_another_program(self):
         self.refused("--password: no such flag", "--password=" + SECRET)
