@@ -3,7 +3,7 @@
  *
  *   1. refusal_of    the asker may have the seat
  *   2. claim.seen    the asker itself answers at the URL of the seat
- *   3. free_seat     the old holder is removed
+ *   3. free_seat     the old holder is removed, also if it had another URL
  *   4. add_holder    a learner with a new id is added
  *   5. answer_claim  that entry is applied, and the asker gets the id */
 
@@ -150,11 +150,32 @@ static const char *free_seat(struct raftnode *rn, struct claim *c,
     return "the leader is removing the last holder of this seat";
 }
 
+/* Return the voter whose files the asker has brought from a URL that is no
+ * longer in use, or id 0. The asker gives them up when it gets a seat. */
+static struct roster_member former_self(const struct seat_leader *l,
+                                        const struct seat_report *asker)
+{
+    const struct raftnode *rn = l->rn;
+    const char *url = roster_url(&rn->roster, asker->id);
+
+    if (url == NULL ||
+        !cluster_identity_same_id(&asker->cluster, members_identity(rn)) ||
+        raftnode_is_connected(rn, asker->id) ||
+        raftnode_is_learner(rn, asker->id) ||
+        seat_list_find(l->list, url) != NULL ||
+        seat_list_find(&asker->list, url) != NULL) {
+        return (struct roster_member){0};
+    }
+    return addresses_holder(rn, url, RAFT_NONE);
+}
+
 /* Take the next step, and return its description. The last one sets v->id. */
 static const char *answer_claim(struct seat_leader *l, struct claim *c,
-                                bool is_copy, struct seat_verdict *v)
+                                const struct seat_report *asker,
+                                struct seat_verdict *v)
 {
     struct roster_member holder = addresses_holder(l->rn, c->url, RAFT_NONE);
+    struct roster_member former = former_self(l, asker);
 
     /* Since a proposal of an earlier term, another leader may have given the
      * same id to another process. */
@@ -167,8 +188,10 @@ static const char *answer_claim(struct seat_leader *l, struct claim *c,
     } else if (holder.id != 0) {
         v->is_held = holder.heard_at > c->seen_at;
         return free_seat(l->rn, c, &holder);
+    } else if (former.id != 0) {
+        return free_seat(l->rn, c, &former);
     } else if (may_change(l->rn)) {
-        add_holder(l, c, is_copy || c->was_copy);
+        add_holder(l, c, asker->is_copy || c->was_copy);
     }
     return "the leader is adding a member for this seat";
 }
@@ -234,7 +257,7 @@ void seat_leader_ask(struct seat_leader *l, const struct seat_report *asker,
         out->is_held = c->seen != 0 && c->seen != asker->process;
         why = c->seen == 0   ? "the leader has not reached this node's URL"
               : out->is_held ? "the leader finds another process at this URL"
-                             : answer_claim(l, c, asker->is_copy, out);
+                             : answer_claim(l, c, asker, out);
     }
     (void)errmsg_text(&out->why, 0, "%s", why);
 }

@@ -9,24 +9,36 @@
 
 #define TWO_HISTORIES "%s has another history. " CHOOSE_DATA "restart all nodes"
 
+/* Return whether this node has to finish a move, although another one leads.
+ * After restarts during a move, both may dial each other's old URL. */
+static bool is_left_behind(struct waiting *w, const struct contact *leader)
+{
+    const struct seat *own = seat_list_find_id(&leader->r.members, w->self->id);
+    const struct seat *its = seat_list_find_id(&w->self->members, leader->r.id);
+
+    if (own == NULL || w->is_away) {
+        return own != NULL && strcmp(own->url, w->cfg.url) == 0;
+    }
+    /* If our data is a copy, its original may run there. */
+    (void)contacts_meet(&w->all, text_bytes(own->url));
+    return its != NULL && strcmp(its->url, leader->url) != 0;
+}
+
 /* Start again with the URLs at which the members answer, if these differ from
  * the recorded ones. All listed seats must answer, most of them with data, and
  * no id twice, because the data may be a copy whose original still runs. */
 static bool maybe_move(struct waiting *w, const struct survey *s)
 {
-    const struct seat_list *known =
-        s->leader != NULL ? &s->leader->r.members : &w->self->members;
-    const struct seat *own = seat_list_find(known, w->cfg.url);
     bool differs = w->is_away;
     struct errmsg em;
 
     if (w->all.self->seat == NULL ||
-        (s->leader != NULL && !(w->is_away && own && own->id == w->self->id))) {
+        (s->leader != NULL && !is_left_behind(w, s->leader))) {
         return false;
     }
     w->n_peers = 0;
     for_each_contact (c, &w->all) {
-        const struct seat *m = seat_list_find_id(known, c->r.id);
+        const struct seat *m = seat_list_find_id(&w->self->members, c->r.id);
         bool is_member = report_has_data_of(&c->r, w->self);
 
         if (c->seat != NULL ? c->r.state == 0 : c->known_at == 0) {

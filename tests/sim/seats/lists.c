@@ -290,12 +290,8 @@ void scene_copy(struct world *w)
     count(w, FACT_COPY);
 }
 
-/* All machines get new names, and keep their data and their ids. */
-void scene_move(struct world *w)
+static void rename_all(struct world *w, unsigned all)
 {
-    unsigned all = found(w, chance(w, 20) ? 1 : 3);
-    size_t n_members = w->confirming->n_members;
-
     stop_all(w, all);
     for_each_of (c, w, all) {
         w->names[c->number] = NULL;
@@ -304,11 +300,38 @@ void scene_move(struct world *w)
         c->flags.seats = all << COMPUTERS;
     }
     start_all(w, all);
+}
+
+/* All machines get new names, and keep their data and their ids. */
+void scene_move(struct world *w)
+{
+    unsigned all = found(w, chance(w, 20) ? 1 : 3);
+    size_t n_members = w->confirming->n_members;
+
+    rename_all(w, all);
     if (chance(w, 50)) {
         run_ms(w, draw(w, 0, 4000));
         process_crash(pick(w, all));
     }
     settle(w, all);
     EXPECT(w, w->confirming->n_members == n_members);
+    count(w, FACT_MOVED);
+}
+
+/* Nodes crash before the new URLs are in the log. One that never sees all
+ * others cannot rule out that it is a copy, and may return with a new id. */
+void scene_rough_move(struct world *w)
+{
+    unsigned all = found(w, chance(w, 50) ? 3 : 5);
+
+    rename_all(w, all);
+    for (uint32_t n = draw(w, 2, 8); n > 0; n--) {
+        struct computer *c = pick(w, all);
+
+        RUN_UNTIL(w, c->node != NULL, draw(w, 0, 4000))
+        run_ms(w, draw(w, 0, chance(w, 70) ? 100 : 2000));
+        process_crash(c);
+    }
+    settle(w, all);
     count(w, FACT_MOVED);
 }

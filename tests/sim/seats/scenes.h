@@ -142,6 +142,7 @@ void expect_heir(struct world *w, unsigned survivors);
     X(archive)                                                                 \
     X(copy)                                                                    \
     X(move)                                                                    \
+    X(rough_move)                                                              \
     X(storm)                                                                   \
     X(chaos)
 

@@ -564,3 +564,31 @@ TEST(test_removal_of_a_member_that_would_return)
     assert_int_equal(change(2, REQUEST_REMOVE_MEMBER, 3, 0, false), 0);
     expect(1, "1v 2v");
 }
+
+/* --- files from another URL --- */
+
+static void ask_with_files_of_3(void)
+{
+    start(1, "124");
+    run(4 * TIMEOUT);
+    lead(1);
+    new_asker(4, "124");
+    asker.id = 3;
+    asker.cluster = *members_identity(node(1));
+    assert_int_equal(ask(1, 4 * TIMEOUT), 4);
+}
+
+TEST(test_moved_voter_is_removed_before_it_gets_a_new_id)
+{
+    begin("123");
+    stop(3);
+    ask_with_files_of_3();
+    expect(1, "1v 2v 4l");
+}
+
+TEST(test_running_original_of_a_clone_stays)
+{
+    begin("123");
+    ask_with_files_of_3();
+    expect(1, "1v 2v 3v 4l");
+}

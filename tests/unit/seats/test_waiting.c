@@ -487,3 +487,21 @@ TEST(test_node_follows_a_member_that_has_moved)
     waiting_ended(w, 0, NULL);
     expect_move(URL(4));
 }
+
+TEST(test_node_follows_a_moved_leader_unless_its_original_runs)
+{
+    use_list(URL(1) "," URL(2) "," URL(4));
+    start_running(false);
+    members[1].url = urls[5];
+    members[2].url = urls[4];
+    set_running(1, 3);
+    set_running(4, 3)->id = 3;
+    set_running(5, 3)->id = 2;
+    run(10 * TIMEOUT);
+    expect(WAITING_OPEN, "leader", "does not reach this node");
+    others[5].state = 0;
+    run(TIMEOUT);
+    expect(WAITING_CLOSE, "data", "the members have moved");
+    waiting_ended(w, 0, NULL);
+    expect_move(URL(4));
+}
