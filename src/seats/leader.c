@@ -150,23 +150,35 @@ static const char *free_seat(struct raftnode *rn, struct claim *c,
     return "the leader is removing the last holder of this seat";
 }
 
-/* Return the voter whose files the asker has brought from a URL that is no
- * longer in use, or id 0. The asker gives them up when it gets a seat. */
-static struct roster_member former_self(const struct seat_leader *l,
-                                        const struct seat_report *asker)
+/* Return whether the asker has brought the files of the voter `m` from a URL
+ * that is no longer in use. It gives them up when it gets a seat. */
+static bool has_files_of(const struct seat_leader *l,
+                         const struct seat_report *asker,
+                         const struct roster_member *m)
 {
-    const struct raftnode *rn = l->rn;
-    const char *url = roster_url(&rn->roster, asker->id);
+    return m->id == asker->id &&
+           cluster_identity_same_id(&asker->cluster, members_identity(l->rn)) &&
+           !raftnode_is_connected(l->rn, m->id) &&
+           !raftnode_is_learner(l->rn, m->id) &&
+           seat_list_find(l->list, m->url) == NULL &&
+           seat_list_find(&asker->list, m->url) == NULL;
+}
 
-    if (url == NULL ||
-        !cluster_identity_same_id(&asker->cluster, members_identity(rn)) ||
-        raftnode_is_connected(rn, asker->id) ||
-        raftnode_is_learner(rn, asker->id) ||
-        seat_list_find(l->list, url) != NULL ||
-        seat_list_find(&asker->list, url) != NULL) {
-        return (struct roster_member){0};
+/* Return a member that has moved to the asker's seat, but whose new URL is not
+ * in the log. Its id is 0 if there is none. */
+static struct roster_member moved_holder(const struct seat_leader *l,
+                                         const struct seat_report *asker)
+{
+    for (size_t i = 0; i < roster_size(&l->rn->roster); i++) {
+        struct roster_member m = roster_at(&l->rn->roster, i);
+
+        if (m.url != NULL &&
+            (strcmp(addresses_dialed(l->rn, m.id), asker->url) == 0 ||
+             has_files_of(l, asker, &m))) {
+            return m;
+        }
     }
-    return addresses_holder(rn, url, RAFT_NONE);
+    return (struct roster_member){0};
 }
 
 /* Take the next step, and return its description. The last one sets v->id. */
@@ -175,7 +187,7 @@ static const char *answer_claim(struct seat_leader *l, struct claim *c,
                                 struct seat_verdict *v)
 {
     struct roster_member holder = addresses_holder(l->rn, c->url, RAFT_NONE);
-    struct roster_member former = former_self(l, asker);
+    struct roster_member moved = moved_holder(l, asker);
 
     /* Since a proposal of an earlier term, another leader may have given the
      * same id to another process. */
@@ -188,8 +200,8 @@ static const char *answer_claim(struct seat_leader *l, struct claim *c,
     } else if (holder.id != 0) {
         v->is_held = holder.heard_at > c->seen_at;
         return free_seat(l->rn, c, &holder);
-    } else if (former.id != 0) {
-        return free_seat(l->rn, c, &former);
+    } else if (moved.id != 0) {
+        return free_seat(l->rn, c, &moved);
     } else if (may_change(l->rn)) {
         add_holder(l, c, asker->is_copy || c->was_copy);
     }

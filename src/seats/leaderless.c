@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "src/base/text.h"
+#include "src/members/state.h"
 #include "src/seats/waiting_internal.h"
 
 #define TWO_HISTORIES "%s has another history. " CHOOSE_DATA "restart all nodes"
@@ -14,26 +15,28 @@
 static bool is_left_behind(struct waiting *w, const struct contact *leader)
 {
     const struct seat *own = seat_list_find_id(&leader->r.members, w->self->id);
-    const struct seat *its = seat_list_find_id(&w->self->members, leader->r.id);
 
     if (own == NULL || w->is_away) {
         return own != NULL && strcmp(own->url, w->cfg.url) == 0;
     }
+    const char *dialed = addresses_dialed(w->rn, leader->r.id);
+
     /* If our data is a copy, its original may run there. */
     (void)contacts_meet(&w->all, text_bytes(own->url));
-    return its != NULL && strcmp(its->url, leader->url) != 0;
+    return leader->seat != NULL && strcmp(own->url, w->cfg.url) != 0 &&
+           (dialed == NULL || strcmp(dialed, leader->url) != 0);
 }
 
 /* Start again with the URLs at which the members answer, if these differ from
  * the recorded ones. All listed seats must answer, most of them with data, and
  * no id twice, because the data may be a copy whose original still runs. */
-static bool maybe_move(struct waiting *w, const struct survey *s)
+static bool maybe_move(struct waiting *w, const struct contact *leader)
 {
-    bool differs = w->is_away;
+    bool differs = w->is_away || leader != NULL;
     struct errmsg em;
 
     if (w->all.self->seat == NULL ||
-        (s->leader != NULL && !is_left_behind(w, s->leader))) {
+        (leader != NULL && !is_left_behind(w, leader))) {
         return false;
     }
     w->n_peers = 0;
@@ -215,16 +218,26 @@ static void decide_recovery(struct waiting *w, const struct survey *s,
     seat_dir_answer(w->cfg.dir, false, why.text);
 }
 
-void leaderless_decide(struct waiting *w, enum seat_recover request)
+static struct survey look_around(struct waiting *w)
 {
-    struct survey s;
-
     waiting_describe(w);
     for (size_t i = 0; i < w->self->members.n; i++) {
         (void)contacts_meet(&w->all, text_bytes(w->self->members.items[i].url));
     }
     (void)contacts_meet(&w->all, text_bytes(w->cfg.dir->url));
-    s = survey_count(&w->all);
+    return survey_count(&w->all);
+}
+
+void leaderless_follow_move(struct waiting *w)
+{
+    (void)look_around(w);
+    (void)maybe_move(w, NULL);
+}
+
+void leaderless_decide(struct waiting *w, enum seat_recover request)
+{
+    struct survey s = look_around(w);
+
     w->st.is_leaderless = s.known_at > 0 && !s.is_led;
     w->st.awaits_later = s.is_later_silent && w->st.is_leaderless;
     w->st.lists_differ = s.differs != NULL;
@@ -233,7 +246,7 @@ void leaderless_decide(struct waiting *w, enum seat_recover request)
     }
     if (request != SEAT_RECOVER_NONE && s.known_at >= w->requested_at) {
         decide_recovery(w, &s, request == SEAT_RECOVER_FORCED);
-    } else if ((w->rn != NULL || w->is_away) && maybe_move(w, &s)) {
+    } else if ((w->rn != NULL || w->is_away) && maybe_move(w, s.leader)) {
         return;
     } else if (s.leader != NULL) {
         decide_with_leader(w, s.leader);

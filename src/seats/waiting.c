@@ -19,6 +19,8 @@
 #include "src/seats/leader.h"
 #include "src/seats/waiting_internal.h"
 
+#define STUCK_TIMEOUTS 10 /* election timeouts without a commit */
+
 void waiting_say(struct waiting *w, const char *word, const char *fmt, ...)
 {
     struct errmsg old = w->st.reason;
@@ -283,6 +285,20 @@ static void avoid_rival(struct waiting *w)
     }
 }
 
+/* Return whether this node leads, but commits nothing. A voter that has moved
+ * cannot record its URL if it needs a snapshot, which goes to the old one. */
+static bool is_stuck(struct waiting *w)
+{
+    uint64_t commit = core_state(w->rn).hard.commit;
+
+    if (!raftnode_is_leader(w->rn) || commit != w->commit ||
+        commit == rawnode_last_entry_id(w->rn->raw).index) {
+        w->commit = commit;
+        w->commit_at = w->all.now;
+    }
+    return w->all.now - w->commit_at > waiting_timeouts(w, STUCK_TIMEOUTS);
+}
+
 static void tick_running(struct waiting *w, enum seat_recover request)
 {
     uint64_t id = w->self->id;
@@ -291,6 +307,10 @@ static void tick_running(struct waiting *w, enum seat_recover request)
     seat_leader_tick(w->leader);
     if (raftnode_is_cut_off(w->rn)) {
         leaderless_decide(w, request);
+        return;
+    }
+    if (is_stuck(w) && waiting_vacant(w) > 0) {
+        leaderless_follow_move(w);
         return;
     }
     /* If half of the seats are vacant, their nodes could be another cluster. */

@@ -32,6 +32,8 @@ struct waiting {
     uint64_t post;     /* number of the POST in flight, or 0 */
     uint64_t doubted_at;    /* last tick at which a node may have had data */
     uint64_t requested_at;  /* tick of the request to recover, or 0 */
+    uint64_t commit;        /* commit index of the node */
+    uint64_t commit_at;     /* tick since which it should have grown */
     uint64_t log_at;        /* tick at which to log the reason again */
     uint64_t archive_at;    /* tick of the next look at the archive */
     struct old_cluster old; /* the last look at the archive */
@@ -73,6 +75,9 @@ void waiting_add_peer(struct waiting *w, uint64_t id, const char *url);
 
 /* Ask the other nodes, and act on their last answers. */
 void leaderless_decide(struct waiting *w, enum seat_recover request);
+
+/* Likewise, but act only on a move. For a leader that cannot commit. */
+void leaderless_follow_move(struct waiting *w);
 
 /* --- functions in founding.c --- */
 

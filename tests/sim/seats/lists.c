@@ -290,15 +290,16 @@ void scene_copy(struct world *w)
     count(w, FACT_COPY);
 }
 
-static void rename_all(struct world *w, unsigned all)
+/* Restart all machines, those in `moved` under new names. */
+static void rename_machines(struct world *w, unsigned all, unsigned moved)
 {
     stop_all(w, all);
-    for_each_of (c, w, all) {
+    for_each_of (c, w, moved) {
         w->names[c->number] = NULL;
         w->names[c->number + COMPUTERS] = c;
         c->flags.seat = c->number + COMPUTERS;
-        c->flags.seats = all << COMPUTERS;
     }
+    set_lists(w, all, (all & ~moved) | moved << COMPUTERS);
     start_all(w, all);
 }
 
@@ -308,7 +309,7 @@ void scene_move(struct world *w)
     unsigned all = found(w, chance(w, 20) ? 1 : 3);
     size_t n_members = w->confirming->n_members;
 
-    rename_all(w, all);
+    rename_machines(w, all, all);
     if (chance(w, 50)) {
         run_ms(w, draw(w, 0, 4000));
         process_crash(pick(w, all));
@@ -318,16 +319,35 @@ void scene_move(struct world *w)
     count(w, FACT_MOVED);
 }
 
-/* Nodes crash before the new URLs are in the log. One that never sees all
- * others cannot rule out that it is a copy, and may return with a new id. */
+static bool asks_for_seat(struct world *w)
+{
+    for_each_computer (c, w) {
+        if (waits_for(c, "seat")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Accidents happen before the new URLs are in the log. A node that cannot rule
+ * out that it is a copy returns with a new id. No disk is lost after that,
+ * because three voters do not survive two losses. */
 void scene_rough_move(struct world *w)
 {
     unsigned all = found(w, chance(w, 50) ? 3 : 5);
+    size_t n_members = w->confirming->n_members;
+    struct computer *c = pick(w, all);
 
-    rename_all(w, all);
+    rename_machines(w, all, chance(w, 50) ? all : draw(w, 0, all) & all);
+    if (chance(w, 50)) {
+        RUN_UNTIL(w, asks_for_seat(w), draw(w, 0, 1500))
+        if (!asks_for_seat(w) && w->confirming->n_members == n_members) {
+            drive_wipe(c);
+            process_start(c);
+        }
+    }
     for (uint32_t n = draw(w, 2, 8); n > 0; n--) {
-        struct computer *c = pick(w, all);
-
+        c = pick(w, all);
         RUN_UNTIL(w, c->node != NULL, draw(w, 0, 4000))
         run_ms(w, draw(w, 0, chance(w, 70) ? 100 : 2000));
         process_crash(c);
