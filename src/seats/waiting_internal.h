@@ -33,7 +33,7 @@ struct waiting {
     uint64_t doubted_at;    /* last tick at which a node may have had data */
     uint64_t requested_at;  /* tick of the request to recover, or 0 */
     uint64_t commit;        /* commit index of the node */
-    uint64_t commit_at;     /* tick since which it should have grown */
+    uint64_t commit_at;     /* last tick at which it was not stuck */
     uint64_t log_at;        /* tick at which to log the reason again */
     uint64_t archive_at;    /* tick of the next look at the archive */
     struct old_cluster old; /* the last look at the archive */

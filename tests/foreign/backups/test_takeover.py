@@ -174,6 +174,25 @@ class Takeover(unittest.TestCase):
         self.assertEqual(all_keys(others[0])["kvs"], keys)
 
     @each_release
+    def test_outdated_member_looks_like_an_earlier_release(self, release):
+        """Its names are in the order of etcd's ids, so its cluster has the id that 0.5 computes."""
+        members, _, _ = self.found(release, ["x", "y", "z"])
+        members.sort(key=lambda m: "%x" % all_keys(m)["header"]["member_id"])
+        stop_all(members)
+        first, renamed, stale = members
+        first.name, renamed.name, stale.name = "abc"
+        run_all(members, self.etcd)
+        stop_when_applied([stale, renamed])
+        renamed.name = "d"
+        run_all([renamed], self.etcd)
+        stop_when_applied([first, renamed])
+        stale.start(self.ours, members)
+        stale.wait_said("serves clients")
+        first.start(self.ours, members)
+        first.wait(lambda: first.said("another cluster") or first.said("leader is 1"), "a verdict")
+        self.assertTrue(first.said("another cluster"))
+
+    @each_release
     def test_outdated_member_starts_last(self, release):
         members, keys = self.miss_a_new_name(release)
         *others, stale = members
