@@ -44,11 +44,17 @@ err_close:
     return rc;
 }
 
-bool vfs_exists(struct vfs *fs, const char *path)
+int vfs_probe(struct vfs *fs, const char *path)
 {
     enum vfs_kind kind;
+    int rc = vfs_stat(fs, path, &kind);
 
-    return vfs_stat(fs, path, &kind) != -ENOENT;
+    return rc == 0 ? 1 : rc == -ENOENT ? 0 : rc;
+}
+
+bool vfs_exists(struct vfs *fs, const char *path)
+{
+    return vfs_probe(fs, path) != 0;
 }
 
 char *vfs_join(const char *dir, const char *name)

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "src/base/alloc.h"
-#include "src/os/vfs.h"
 #include "src/server/options.h"
 #include "wal/inspect.h"
 
@@ -16,9 +15,8 @@
 /* --- renaming DATA/member --- */
 
 /* Move a directory file by file. Can be repeated after an interruption. */
-static int put_aside_files(const char *from, const char *to)
+static int put_aside_files(struct vfs *fs, const char *from, const char *to)
 {
-    struct vfs *fs = vfs_posix();
     struct vfs_names names = {0};
     enum vfs_kind kind = VFS_OTHER;
     int rc = vfs_stat(fs, from, &kind);
@@ -33,7 +31,7 @@ static int put_aside_files(const char *from, const char *to)
         char *old = vfs_join(from, names.names[i]);
         char *new = vfs_join(to, names.names[i]);
 
-        rc = put_aside_files(old, new);
+        rc = put_aside_files(fs, old, new);
         xfree(old);
         xfree(new);
     }
@@ -44,59 +42,62 @@ static int put_aside_files(const char *from, const char *to)
 
 /* Rename `from` to member.etcd, or to member.etcd-N with the first free N.
  * *where gets the new path. */
-static int rename_to_free(const char *data_dir, const char *from,
-                          struct buf *where)
+static int rename_to_free(struct vfs *fs, const char *data_dir,
+                          const char *from, struct buf *where)
 {
     char *old = vfs_join(data_dir, from);
     int rc;
 
     (void)buf_printf(where, "%s/" ASIDE_DIR, data_dir);
-    for (int n = 2; vfs_exists(vfs_posix(), buf_cstr(where)); n++) {
+    for (int n = 2; (rc = vfs_probe(fs, buf_cstr(where))) > 0; n++) {
         buf_reset(where);
         (void)buf_printf(where, "%s/" ASIDE_DIR "-%d", data_dir, n);
     }
-    rc = vfs_rename(vfs_posix(), old, buf_cstr(where));
+    rc = rc < 0 ? rc : vfs_rename(fs, old, buf_cstr(where));
     xfree(old);
     return rc;
 }
 
-static int move_files(const char *data_dir, struct buf *where)
+static int move_files(struct vfs *fs, const char *data_dir, struct buf *where)
 {
     char *old = vfs_join(data_dir, ETCD_MEMBER_DIR);
     char *moving = vfs_join(data_dir, MOVING_DIR);
-    int rc = vfs_exists(vfs_posix(), old) ? put_aside_files(old, moving) : 0;
+    int rc = vfs_exists(fs, old) ? put_aside_files(fs, old, moving) : 0;
 
     if (rc == 0) {
         buf_reset(where);
-        rc = rename_to_free(data_dir, MOVING_DIR, where);
+        rc = rename_to_free(fs, data_dir, MOVING_DIR, where);
     }
     xfree(moving);
     xfree(old);
     return rc;
 }
 
-int put_aside(const char *data_dir, struct buf *where, struct errmsg *em)
+int put_aside(struct vfs *fs, const char *data_dir, struct buf *where,
+              struct errmsg *em)
 {
-    int rc = rename_to_free(data_dir, ETCD_MEMBER_DIR, where);
+    int rc = rename_to_free(fs, data_dir, ETCD_MEMBER_DIR, where);
 
     if (rc == -EXDEV) {
-        rc = move_files(data_dir, where);
+        rc = move_files(fs, data_dir, where);
     }
     return rc < 0 ? errmsg_set(em, rc, "rename %s/" ETCD_MEMBER_DIR, data_dir)
-                  : vfs_sync_names(vfs_posix(), data_dir, em);
+                  : vfs_sync_names(fs, data_dir, em);
 }
 
-int put_aside_rest(const char *data_dir, struct errmsg *em)
+int put_aside_rest(struct vfs *fs, const char *data_dir, struct errmsg *em)
 {
     char *moving = vfs_join(data_dir, MOVING_DIR);
     struct buf where;
-    int rc = 0;
+    int rc = vfs_probe(fs, moving);
 
     buf_init(&where, BUF_UNLIMITED);
-    if (vfs_exists(vfs_posix(), moving)) {
-        rc = move_files(data_dir, &where);
+    if (rc < 0) {
+        (void)errmsg_set(em, rc, "read %s", data_dir);
+    } else if (rc > 0) {
+        rc = move_files(fs, data_dir, &where);
         rc = rc < 0 ? errmsg_set(em, rc, "rename %s", moving)
-                    : vfs_sync_names(vfs_posix(), data_dir, em);
+                    : vfs_sync_names(fs, data_dir, em);
     }
     buf_release(&where);
     xfree(moving);
@@ -152,11 +153,12 @@ bool own_log_is_in_member(const char *data_dir, const char *path)
 
 /* Move the logs in DATA/`from` to DATA, except those that a running process
  * uses, or that DATA has already. Adds their number to *n_moved. */
-static int move_logs(const char *data_dir, const char *from, size_t *n_moved)
+static int move_logs(struct vfs *fs, const char *data_dir, const char *from,
+                     size_t *n_moved)
 {
     struct vfs_names names = {0};
     char *dir = vfs_join(data_dir, from);
-    int rc = vfs_list_sorted(vfs_posix(), dir, &names);
+    int rc = vfs_list_sorted(fs, dir, &names);
 
     for (size_t i = 0; i < names.n && rc == 0; i++) {
         bool is_snap;
@@ -164,10 +166,11 @@ static int move_logs(const char *data_dir, const char *from, size_t *n_moved)
         char *new = vfs_join(data_dir, names.names[i]);
 
         if (options_dir_id(names.names[i], &is_snap) != 0 && !is_snap &&
-            !vfs_exists(vfs_posix(), new) &&
-            !recovery_is_in_use(vfs_posix(), old)) {
-            rc = vfs_rename(vfs_posix(), old, new);
-            (*n_moved)++;
+            !recovery_is_in_use(fs, old)) {
+            int has = vfs_probe(fs, new);
+
+            rc = has < 0 ? has : has > 0 ? 0 : vfs_rename(fs, old, new);
+            *n_moved += has == 0;
         }
         xfree(old);
         xfree(new);
@@ -177,27 +180,27 @@ static int move_logs(const char *data_dir, const char *from, size_t *n_moved)
     return rc == -ENOENT ? 0 : rc;
 }
 
-static void remove_empty(const char *data_dir, const char *name)
+static void remove_empty(struct vfs *fs, const char *data_dir, const char *name)
 {
     char *path = vfs_join(data_dir, name);
 
-    (void)vfs_rmdir(vfs_posix(), path);
+    (void)vfs_rmdir(fs, path);
     xfree(path);
 }
 
-int own_log_repair(const char *data_dir, struct errmsg *em)
+int own_log_repair(struct vfs *fs, const char *data_dir, struct errmsg *em)
 {
     size_t n_moved = 0;
-    int rc = move_logs(data_dir, ETCD_MEMBER_DIR "/wal", &n_moved);
+    int rc = move_logs(fs, data_dir, ETCD_MEMBER_DIR "/wal", &n_moved);
 
-    rc = rc < 0 ? rc : move_logs(data_dir, ASIDE_DIR "/wal", &n_moved);
+    rc = rc < 0 ? rc : move_logs(fs, data_dir, ASIDE_DIR "/wal", &n_moved);
     if (rc < 0) {
         return errmsg_set(em, rc, "move the log to %s", data_dir);
     }
     if (n_moved == 0) {
         return 0;
     }
-    remove_empty(data_dir, ETCD_MEMBER_DIR "/wal");
-    remove_empty(data_dir, ETCD_MEMBER_DIR);
-    return vfs_sync_names(vfs_posix(), data_dir, em);
+    remove_empty(fs, data_dir, ETCD_MEMBER_DIR "/wal");
+    remove_empty(fs, data_dir, ETCD_MEMBER_DIR);
+    return vfs_sync_names(fs, data_dir, em);
 }

@@ -15,16 +15,18 @@
 
 #include "src/base/buf.h"
 #include "src/base/err.h"
+#include "src/os/vfs.h"
 
 #define ETCD_MEMBER_DIR "member"
 
 /* Rename DATA/member, the directory of etcd. *where gets the new path. Errors
  * are those of the file system. */
-MUST_CHECK int put_aside(const char *data_dir, struct buf *where,
-                         struct errmsg *em);
+MUST_CHECK int put_aside(struct vfs *fs, const char *data_dir,
+                         struct buf *where, struct errmsg *em);
 
 /* Finish a put_aside that a crash has interrupted, if any. */
-MUST_CHECK int put_aside_rest(const char *data_dir, struct errmsg *em);
+MUST_CHECK int put_aside_rest(struct vfs *fs, const char *data_dir,
+                              struct errmsg *em);
 
 /* Return whether `path` is DATA/member or below it, even if neither of them
  * exists. */
@@ -33,6 +35,7 @@ bool own_log_is_in_member(const char *data_dir, const char *path);
 /* Release 0.4 stored its log in DATA/member/wal, and could not start again.
  * Move such a log to DATA, and delete DATA/member if it is empty. Returns
  * -errno. */
-MUST_CHECK int own_log_repair(const char *data_dir, struct errmsg *em);
+MUST_CHECK int own_log_repair(struct vfs *fs, const char *data_dir,
+                              struct errmsg *em);
 
 #endif /* SRC_MODULES_ETCDFLAGS_MEMBER_DIR_H */

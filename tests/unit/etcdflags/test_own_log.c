@@ -81,16 +81,16 @@ TEST(test_directories_in_member)
 
 TEST(test_log_of_release_0_4_is_moved)
 {
-    assert_int_equal(own_log_repair(data, NULL), 0);
+    assert_int_equal(own_log_repair(vfs_posix(), data, NULL), 0);
     make("member/wal/raftexample-1");
-    assert_int_equal(own_log_repair(data, NULL), 0);
+    assert_int_equal(own_log_repair(vfs_posix(), data, NULL), 0);
     assert_true(has("raftexample-1"));
     assert_false(has("member"));
 
     make("member.etcd/wal/raftexample-2");
     make("member.etcd/snap");
     make("member.etcd/wal/raftexample-1"); /* exists already */
-    assert_int_equal(own_log_repair(data, NULL), 0);
+    assert_int_equal(own_log_repair(vfs_posix(), data, NULL), 0);
     assert_true(has("raftexample-2"));
     assert_true(has("member.etcd/wal/raftexample-1"));
 
