@@ -487,15 +487,52 @@ static int find_dirs(struct seat_dir *d, struct errmsg *em)
     return rc;
 }
 
+/* Files and directories whose mere presence decides the state. */
+enum sign {
+    HAS_ASIDE,
+    HAS_BEFORE_RECOVER,
+    HAS_NEW_LOG,
+    HAS_SNAP_DIR,
+    HAS_UNUSABLE,
+    HAS_RESTORED,
+    N_SIGNS
+};
+
+/* Fails if it cannot tell, because a guess would last until the process ends.
+ */
+static int find_signs(const struct seat_dir *d, bool has[N_SIGNS],
+                      struct errmsg *em)
+{
+    const char *const places[N_SIGNS][2] = {
+        [HAS_ASIDE] = {d->cfg.data_dir, "aside"},
+        [HAS_BEFORE_RECOVER] = {d->cfg.data_dir, "before-recover"},
+        [HAS_NEW_LOG] = {d->cfg.wal_dir, NEW_LOG},
+        [HAS_SNAP_DIR] = {d->cfg.data_dir, strrchr(d->snap_dir, '/') + 1},
+        [HAS_UNUSABLE] = {d->snap_dir, "unusable"},
+        [HAS_RESTORED] = {d->snap_dir, NOTE_RESTORED},
+    };
+
+    for (size_t i = 0; i < N_SIGNS; i++) {
+        struct path path = path_of(places[i][0], places[i][1]);
+        int rc = vfs_probe(d->cfg.fs, path.text);
+
+        if (rc < 0) {
+            return errmsg_set(em, rc, "read %s", path.text);
+        }
+        has[i] = rc > 0;
+    }
+    return 0;
+}
+
 /* Set d->damage, and return ERR_DAMAGED, if names or notes show damage. */
-static int find_damage(struct seat_dir *d, bool had_snapshots)
+static int find_damage(struct seat_dir *d, const bool has[N_SIGNS],
+                       bool had_snapshots)
 {
     struct vfs *fs = d->cfg.fs;
     struct errmsg *why = &d->damage;
 
     if (d->id == 0) {
-        return vfs_exists(fs, PATH(d->cfg.data_dir, "aside")) ||
-                       vfs_exists(fs, PATH(d->cfg.data_dir, "before-recover"))
+        return has[HAS_ASIDE] || has[HAS_BEFORE_RECOVER]
                    ? errmsg_text(
                          why, ERR_DAMAGED,
                          "%s has only old files, in aside or before-recover",
@@ -503,9 +540,12 @@ static int find_damage(struct seat_dir *d, bool had_snapshots)
                    : 0;
     }
     *why = d->unreadable;
-    if (why->text[0] != '\0' ||
+    if (why->text[0] == '\0' && has[HAS_UNUSABLE] &&
         note_read_text(fs, PATH(d->snap_dir, "unusable"), why->text,
-                       sizeof(why->text)) >= 0) {
+                       sizeof(why->text)) <= 0) {
+        (void)errmsg_text(why, 0, "%s is marked as unusable", d->snap_dir);
+    }
+    if (why->text[0] != '\0' || has[HAS_UNUSABLE]) {
         return ERR_DAMAGED;
     }
     if (!wal_exists(fs, d->log_dir)) {
@@ -513,13 +553,12 @@ static int find_damage(struct seat_dir *d, bool had_snapshots)
                            d->log_dir);
     }
     /* Wait instead of failing, because a restore needs a running container. */
-    if (vfs_exists(fs, PATH(d->snap_dir, NOTE_RESTORED)) &&
-        !offline_has_data(fs, d->log_dir, d->snap_dir)) {
+    if (has[HAS_RESTORED] && !offline_has_data(fs, d->log_dir, d->snap_dir)) {
         return errmsg_text(why, ERR_DAMAGED, "a restore was interrupted");
     }
     /* etcd's raftexample leaves this directory empty at first. */
-    return (had_snapshots ? persist_is_used(fs, d->snap_dir)
-                          : vfs_exists(fs, d->snap_dir))
+    return has[HAS_SNAP_DIR] &&
+                   (!had_snapshots || persist_is_used(fs, d->snap_dir))
                ? 0
                : errmsg_text(why, ERR_DAMAGED,
                              "the snapshots in %s are missing", d->snap_dir);
@@ -530,6 +569,7 @@ int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
     struct vfs *fs = d->cfg.fs;
     uint64_t known = d->id; /* our own node may still have its log open */
     uint64_t is_recovering = 0;
+    bool has[N_SIGNS] = {0};
     int rc;
 
     forget_content(d);
@@ -539,9 +579,11 @@ int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
     if (rc == 0 && d->id != known && recovery_is_in_use(fs, d->log_dir)) {
         rc = errmsg_text(em, ERR_LOCKED, "another process uses %s", d->log_dir);
     }
-    if (rc == 0 && wal_exists(fs, d->log_dir) && !vfs_exists(fs, d->snap_dir) &&
-        !vfs_exists(fs, PATH(d->cfg.wal_dir, NEW_LOG))) {
+    rc = rc < 0 ? rc : find_signs(d, has, em);
+    if (rc == 0 && d->id != 0 && !has[HAS_SNAP_DIR] && !has[HAS_NEW_LOG] &&
+        wal_exists(fs, d->log_dir)) {
         rc = move_dir(fs, PATH(d->cfg.data_dir, NEW_SNAP), d->snap_dir, em);
+        rc = rc < 0 ? rc : find_signs(d, has, em);
     }
     rc = rc < 0 ? rc : read_seat(d, em);
     rc = rc < 0
@@ -559,7 +601,7 @@ int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
     d->cluster = cluster_identity_has_id(&of_snap)  ? of_snap
                  : cluster_identity_has_id(&of_log) ? of_log
                                                     : d->cluster;
-    if (find_damage(d, cluster_identity_has_id(&of_log)) < 0) {
+    if (find_damage(d, has, cluster_identity_has_id(&of_log)) < 0) {
         d->state = d->id != 0 && count_damages(d) >= 2 ? SEAT_DIR_WORN
                                                        : SEAT_DIR_DAMAGED;
         return 0;

@@ -268,6 +268,49 @@ TEST(test_interrupted_restore_counts_as_damage)
     make_old_member(); /* restores, and starts */
 }
 
+/* Open copies of the disk, and let each call fail once. That may end the
+ * process, but must not give another state than `want`. */
+static void expect_despite_errors(enum seat_dir_state want)
+{
+    struct sim_vfs *before = disk;
+    bool has_failed = true;
+
+    seat_dir_close(&d);
+    for (uint64_t k = 1; has_failed; k++) {
+        disk = sim_vfs_clone(before);
+        sim_vfs_fail_once(disk, k, -EIO);
+        int rc = reopen();
+
+        has_failed = sim_vfs_has_failed(disk);
+        if (rc < 0 ? !has_failed : d.state != want) {
+            fail_msg("call %" PRIu64 " gives the state %d", k, (int)d.state);
+        }
+        seat_dir_close(&d);
+        sim_vfs_free(disk);
+    }
+    disk = before;
+}
+
+TEST(test_read_error_does_not_invent_old_files)
+{
+    expect_despite_errors(SEAT_DIR_EMPTY);
+}
+
+TEST(test_read_error_does_not_invent_damage)
+{
+    assert_ok(take_seat(2, &ours));
+    expect_despite_errors(SEAT_DIR_USABLE);
+    sim_vfs_move(disk, "d/raftexample-2-snap", "d/raftexample-new-snap");
+    expect_despite_errors(SEAT_DIR_USABLE);
+}
+
+TEST(test_read_error_does_not_hide_damage)
+{
+    make_old_member();
+    assert_ok(seat_dir_set_damaged(&d, "it was set back", &em));
+    expect_despite_errors(SEAT_DIR_DAMAGED);
+}
+
 TEST(test_shared_directory_is_refused)
 {
     struct seat_dir second;
