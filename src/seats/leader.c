@@ -150,8 +150,9 @@ static const char *free_seat(struct raftnode *rn, struct claim *c,
     return "the leader is removing the last holder of this seat";
 }
 
-/* Return whether the asker has brought the files of the voter `m` from a URL
- * that is no longer in use. It gives them up when it gets a seat. */
+/* Return whether the asker has brought the files of `m` from a URL that is no
+ * longer in use. It gives them up when it gets a seat. The files of a copy
+ * without the flag --copy are taken for a clone. */
 static bool has_files_of(const struct seat_leader *l,
                          const struct seat_report *asker,
                          const struct roster_member *m)
@@ -159,7 +160,7 @@ static bool has_files_of(const struct seat_leader *l,
     return m->id == asker->id &&
            cluster_identity_same_id(&asker->cluster, members_identity(l->rn)) &&
            !raftnode_is_connected(l->rn, m->id) &&
-           !raftnode_is_learner(l->rn, m->id) &&
+           (asker->is_copy || !is_plain_copy(l->rn, m->id)) &&
            seat_list_find(l->list, m->url) == NULL &&
            seat_list_find(&asker->list, m->url) == NULL;
 }

@@ -7,6 +7,7 @@
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
 #include "src/members/state.h"
+#include "src/node/propose.h"
 #include "src/seats/leader.h"
 #include "src/seats/report.h"
 #include "tests/lib/sim_cluster.h"
@@ -567,13 +568,14 @@ TEST(test_removal_of_a_member_that_would_return)
 
 /* --- files from another URL --- */
 
-static void ask_with_files_of_3(void)
+static void ask_with_files_of_3(bool is_copy)
 {
     start(1, "124");
     run(4 * TIMEOUT);
     lead(1);
     new_asker(4, "124");
     asker.id = 3;
+    asker.is_copy = is_copy;
     asker.cluster = *members_identity(node(1));
     assert_int_equal(ask(1, 4 * TIMEOUT), 4);
 }
@@ -582,13 +584,50 @@ TEST(test_moved_voter_is_removed_before_it_gets_a_new_id)
 {
     begin("123");
     stop(3);
-    ask_with_files_of_3();
+    ask_with_files_of_3(false);
     expect(1, "1v 2v 4l");
 }
 
 TEST(test_running_original_of_a_clone_stays)
 {
     begin("123");
-    ask_with_files_of_3();
+    ask_with_files_of_3(false);
     expect(1, "1v 2v 3v 4l");
+}
+
+static void begin_with_stopped_copy(void)
+{
+    begin("123");
+    assert_int_equal(change(1, REQUEST_ADD_MEMBER, 3, LEARNER_STAYS, true), 0);
+    stop(3);
+}
+
+TEST(test_moved_copy_leaves_no_member_behind)
+{
+    begin_with_stopped_copy();
+    ask_with_files_of_3(true);
+    expect(1, "1v 2v 4c");
+}
+
+TEST(test_files_of_a_copy_do_not_make_a_copy)
+{
+    begin_with_stopped_copy();
+    ask_with_files_of_3(false);
+    expect(1, "1v 2v 3c 4l");
+}
+
+TEST(test_lost_member_is_removed_if_another_has_moved_to_its_url)
+{
+    begin("1234");
+    stop(3);
+    propose_change(node(1), CONF_CHANGE_UPDATE_NODE, 4, c->urls[3]);
+    run(TIMEOUT);
+    stop(4);
+    sim_move(c, 4, c->urls[3]);
+    start(1, "123");
+    start(2, "123");
+    start(4, "123");
+    lead(1);
+    run(70 * TIMEOUT);
+    expect(1, "1v 2v 4v");
 }
