@@ -143,7 +143,9 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
     const char *gap = w->rn == NULL ? "; " : "";
     const char *own = w->rn == NULL ? w->problem.text : "";
 
-    if (s->stranger != NULL) {
+    if (s->stranger != NULL && s->stranger->r.leader != 0) {
+        waiting_say(w, "cluster", TWO_CLUSTERS, s->stranger->name);
+    } else if (s->stranger != NULL) {
         waiting_say(
             w, "cluster",
             "%s has data of another cluster. If the members were restored from "

@@ -115,15 +115,18 @@ bool report_has_data_of(const struct seat_report *r,
            cluster_identity_same_id(&r->cluster, &other->cluster);
 }
 
-/* Order survivors by their logs, and then by URL, alike on all nodes. */
+/* Order survivors by their logs, and then by URL, alike on all nodes. A copy
+ * needs a newer log, because the member that recovers a cluster votes in it. */
 static bool is_better(const struct contact *a, const struct contact *b)
 {
     if (a->r.last_term != b->r.last_term) {
         return a->r.last_term > b->r.last_term;
     }
-    return a->r.last_index != b->r.last_index
-               ? a->r.last_index > b->r.last_index
-               : strcmp(a->url, b->url) < 0;
+    if (a->r.last_index != b->r.last_index) {
+        return a->r.last_index > b->r.last_index;
+    }
+    return a->r.is_copy != b->r.is_copy ? b->r.is_copy
+                                        : strcmp(a->url, b->url) < 0;
 }
 
 static void add_silent(struct survey *s, const struct contact *self,

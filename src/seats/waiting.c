@@ -209,16 +209,24 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
 
 /* --- ticks --- */
 
+#define RECOVERED "this member is a new cluster, and the others join it"
+#define COPY_VOTES                                                             \
+    ". It votes now. To make it a copy again, wait until they vote, and "      \
+    "run: raftexample member remove NAME --force"
+
 /* Open the node again, which was closed with usable data. */
 static void reopen(struct waiting *w)
 {
-    struct errmsg em = {"this member is a new cluster, and the others join it"};
+    struct errmsg em;
     struct seat_dir *d = w->cfg.dir;
     int rc = 0;
 
     if (w->is_recovering) {
         rc = seat_dir_recover(d, &em);
-        seat_dir_answer(d, rc == 0, em.text);
+        seat_dir_answer(d, rc == 0,
+                        rc < 0           ? em.text
+                        : w->cfg.is_copy ? RECOVERED COPY_VOTES
+                                         : RECOVERED);
         rc = rc == ERR_INVALID || rc == ERR_DAMAGED ? 0 : rc;
         w->is_recovering = false;
     }
@@ -273,10 +281,7 @@ static void avoid_rival(struct waiting *w)
     struct survey s = survey_count(&w->all);
 
     if (s.stranger && s.stranger->r.members.n >= w->self->members.n) {
-        waiting_say(w, "cluster",
-                    "%s has data of another cluster. " CHOOSE_DATA
-                    "start them again",
-                    s.stranger->name);
+        waiting_say(w, "cluster", TWO_CLUSTERS, s.stranger->name);
         w->st.order = WAITING_CLOSE;
         w->self->state = SEAT_CLOSED;
         w->has_rival = true;

@@ -16,6 +16,8 @@
 #define CHOOSE_DATA                                                            \
     "Stop the nodes whose data you do not want, empty their data "             \
     "directories, and "
+#define TWO_CLUSTERS                                                           \
+    "%s has data of another cluster. " CHOOSE_DATA "start them again"
 
 struct waiting {
     struct waiting_config cfg;

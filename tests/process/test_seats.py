@@ -202,6 +202,34 @@ class Healing(unittest.TestCase):
             self.assertIn(node.name, [m["name"] for m in leader.status()["members"]])
             self.assertEqual(node.stop(), 0)
 
+    def test_copy_that_recovers_says_how_to_give_up_its_vote(self):
+        def run(*args):
+            with c.hurried():
+                return subprocess.run([BINARY, *args], stdout=subprocess.PIPE, text=True,
+                                      check=True, timeout=60 * PATIENCE).stdout
+
+        def learners():
+            r = voter.http("POST", "/v3/cluster/member/list", "{}")
+            return [m["peerURLs"] for m in json.loads(r.body)["members"] if m.get("isLearner")]
+
+        with SeatedCluster(2, start=False) as c:
+            voter, copy = c.nodes
+            voter.start()
+            copy.start(copy=True)
+            c.hurry_until(lambda: copy.probe("/health") == 200, "the copy")
+            self.assertEqual(copy.put("/a", "1").status, 204)
+            voter.wipe()
+            voter.start()
+            c.wait_reason(copy, "--in-place")
+            self.assertIn("member remove NAME --force", run("recover", copy.data, "--in-place"))
+            c.wait_ready()
+            self.assertEqual(learners(), [])
+            wait_for(lambda: names_of(voter) == ["db1", "db2"], "the names")
+            run("member", "remove", "http://127.0.0.1:%d" % voter.port, copy.name, "--force")
+            c.hurry_until(lambda: copy.status() and copy.id > voter.id, "a new id")
+            c.hurry_until(lambda: copy.probe("/health") == 200, "the new copy")
+            self.assertEqual((learners(), copy.get("/a").body), ([[copy.url]], b"1"))
+
     def test_tls_at_only_one_node(self):
         with SeatedCluster(2, start=False) as c:
             secure, plain = c.nodes

@@ -219,6 +219,14 @@ TEST(test_different_backups_are_named)
     expect(WAITING_OPEN, "cluster", "different backups");
 }
 
+TEST(test_no_restore_is_advised_beside_a_working_cluster)
+{
+    start_running(false);
+    set_running(1, 1)->cluster = other;
+    run(TIMEOUT);
+    expect(WAITING_OPEN, "cluster", "whose data you do not want");
+}
+
 /* Run with a leader and three members, which are a minority of the list. */
 static void start_as_minority(void)
 {
@@ -431,6 +439,22 @@ TEST(test_only_one_survivor_agrees_to_recover)
     memcpy(learner->cluster.id + 8, ours.id, 8);
     expect_recover(SEAT_RECOVER_FORCED, "db1 has recovered");
     learner->cluster = ours;
+    expect_recover(SEAT_RECOVER_ASKED, NULL);
+}
+
+TEST(test_copy_recovers_only_with_a_newer_log)
+{
+    start_running(false);
+    struct entry_id end = rawnode_last_entry_id(cluster->nodes[2].node->raw);
+    struct seat_report *copy = set_running(1, 0);
+
+    set_empty(3);
+    copy->id = 9;
+    copy->is_copy = true;
+    copy->last_term = end.term;
+    copy->last_index = end.index + 1;
+    expect_recover(SEAT_RECOVER_ASKED, "db1");
+    copy->last_index--;
     expect_recover(SEAT_RECOVER_ASKED, NULL);
 }
 
