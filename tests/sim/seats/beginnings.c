@@ -377,20 +377,6 @@ static void merge_archive(struct world *w, const char *from)
     vfs_names_release(&names);
 }
 
-/* Wipe all machines. The checks forget the cluster, as far as the archive need
- * not have its writes. */
-static void lose_everything(struct world *w, unsigned all, bool is_kept)
-{
-    uint64_t revision = w->writes[w->n_writes - 1].revision;
-
-    run_ms(w, 4000); /* an archive may lack the last 3 s */
-    for_each_of (c, w, all) {
-        drive_wipe(c);
-    }
-    check_excuse(w, is_kept ? revision : 0);
-    w->confirming = NULL;
-}
-
 /* All disks are lost, but the archive is not. */
 void scene_archive(struct world *w)
 {

@@ -73,7 +73,7 @@ static void on_client(struct world *w, struct computer *none, void *data)
             usable[n++] = c;
         }
     }
-    if (n > 0) {
+    if (n > 0 && !w->is_idle) {
         struct computer *c = usable[draw(w, 0, n - 1)];
 
         if (w->n_writes > 0 && c->reader.key == 0 && chance(w, 25)) {

@@ -108,6 +108,7 @@
     X(ARCHIVE_WAIT, "archive: --if-empty wait begins nothing")                 \
     X(COPY, "copy: the replacement of a copy is a copy")                       \
     X(MOVED, "move: all members continue at new URLs")                         \
+    X(LIFE, "life: the cluster heals after several large events")              \
     X(STORM, "storm: the cluster heals after random accidents")                \
     X(CHAOS_HEALED, "chaos: the cluster heals by itself")                      \
     X(CHAOS_RECOVERED, "chaos: the cluster asks for recover")                  \

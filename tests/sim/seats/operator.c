@@ -1,5 +1,7 @@
 /* The steps and expectations that scenes share. scenes.h has the contract. */
 
+#include <errno.h>
+
 #include "src/base/alloc.h"
 #include "tests/sim/seats/scenes.h"
 
@@ -100,6 +102,49 @@ void heal_cuts(struct world *w)
     }
 }
 
+void end_accidents(struct world *w)
+{
+    heal_cuts(w);
+    for_each_computer (c, w) {
+        c->is_asleep = false;
+        process_cancel_crash(c);
+        sim_vfs_set_capacity(c->drive->disk, UINT64_MAX);
+    }
+}
+
+void strike(struct world *w, unsigned all, struct computer *c)
+{
+    switch (draw(w, 0, 7)) {
+    case 0:
+        process_crash(c);
+        break;
+    case 1:
+        process_plan_crash(c, draw(w, 0, 40));
+        break;
+    case 2:
+        cut_off(w, SEAT(c->number) | SEAT(pick(w, all)->number));
+        break;
+    case 3:
+        accident(w, c, FACT_SLEEP);
+        c->is_asleep = c->is_running;
+        break;
+    case 4:
+        accident(w, c, FACT_FULL);
+        c->may_exit = true;
+        sim_vfs_set_capacity(c->drive->disk,
+                             sim_vfs_used(c->drive->disk) + draw(w, 0, 2000));
+        break;
+    case 5:
+        accident(w, c, FACT_DISK_ERROR);
+        c->may_exit = true;
+        process_cancel_crash(c);
+        sim_vfs_fail_once(c->drive->disk, draw(w, 1, 60), -EIO);
+        break;
+    default:
+        end_accidents(w);
+    }
+}
+
 void lose_data(struct computer *c)
 {
     if (chance(c->world, 50)) {
@@ -107,6 +152,18 @@ void lose_data(struct computer *c)
     } else {
         drive_damage(c);
     }
+}
+
+void lose_everything(struct world *w, unsigned all, bool is_kept)
+{
+    uint64_t revision = w->writes[w->n_writes - 1].revision;
+
+    run_ms(w, 4000); /* an archive may lack the last 3 s */
+    for_each_of (c, w, all) {
+        drive_wipe(c);
+    }
+    check_excuse(w, is_kept ? revision : 0);
+    w->confirming = NULL;
 }
 
 /* --- expectations --- */
@@ -160,7 +217,7 @@ void settle(struct world *w, unsigned seats)
     for (uint64_t calm_at = w->now + 15 * SECOND;; run_ms(w, 50)) {
         w->is_calm = w->now >= calm_at;
         if (is_settled(w, seats)) {
-            if (w->n_writes > n_writes) {
+            if (w->n_writes > n_writes || w->is_idle) {
                 break;
             }
             n_writes = w->n_writes;

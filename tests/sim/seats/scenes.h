@@ -6,6 +6,7 @@
  *   losses.c     lost, damaged, copied and old disks
  *   beginnings.c founding, recovery and archives
  *   lists.c      changes of --members, and rolling updates
+ *   lives.c      several large events in the life of one cluster
  *   storms.c     random accidents that overlap */
 
 #ifndef TESTS_SIM_SEATS_SCENES_H
@@ -91,7 +92,7 @@ unsigned found(struct world *w, unsigned n);
 bool is_settled(struct world *w, unsigned seats);
 
 /* End the losses of the network, wait until the machines in `seats` are
- * settled, and have confirmed another write. */
+ * settled, and have confirmed another write unless the clients are idle. */
 void settle(struct world *w, unsigned seats);
 
 /* Wait until `n` further writes are confirmed. */
@@ -101,8 +102,17 @@ bool waits_for(const struct computer *c, const char *word);
 void cut_off(struct world *w, unsigned seats);
 void heal_cuts(struct world *w);
 
+/* Let an accident happen to `c` that loses no data. It may last until
+ * end_accidents. */
+void strike(struct world *w, unsigned all, struct computer *c);
+void end_accidents(struct world *w);
+
 /* Take the data of `c` in one of the ways that it must heal from. */
 void lose_data(struct computer *c);
+
+/* Wipe all machines. The checks forget the cluster, as far as the archive need
+ * not have its writes. */
+void lose_everything(struct world *w, unsigned all, bool is_kept);
 
 /* Do as `raftexample recover DIR --in-place` does. recover_end waits for the
  * answer, and returns whether the node has agreed. It returns false if the
@@ -143,6 +153,7 @@ void expect_heir(struct world *w, unsigned survivors);
     X(copy)                                                                    \
     X(move)                                                                    \
     X(rough_move)                                                              \
+    X(life)                                                                    \
     X(storm)                                                                   \
     X(chaos)
 

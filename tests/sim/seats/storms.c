@@ -1,7 +1,5 @@
 /* Scenes in which random accidents overlap. */
 
-#include <errno.h>
-
 #include "src/node/state.h"
 #include "tests/sim/seats/scenes.h"
 
@@ -19,50 +17,6 @@ static bool may_lose(struct world *w, unsigned all,
                    c->node->conf_state.voters.n >= n_seats - 1;
     }
     return 2 * n_sound > n_seats;
-}
-
-static void end_accidents(struct world *w)
-{
-    heal_cuts(w);
-    for_each_computer (c, w) {
-        c->is_asleep = false;
-        process_cancel_crash(c);
-        sim_vfs_set_capacity(c->drive->disk, UINT64_MAX);
-    }
-}
-
-/* Let an accident happen that loses no data. */
-static void disturb(struct world *w, unsigned all, struct computer *c)
-{
-    switch (draw(w, 0, 7)) {
-    case 0:
-        process_crash(c);
-        break;
-    case 1:
-        process_plan_crash(c, draw(w, 0, 40));
-        break;
-    case 2:
-        cut_off(w, SEAT(c->number) | SEAT(pick(w, all)->number));
-        break;
-    case 3:
-        accident(w, c, FACT_SLEEP);
-        c->is_asleep = c->is_running;
-        break;
-    case 4:
-        accident(w, c, FACT_FULL);
-        c->may_exit = true;
-        sim_vfs_set_capacity(c->drive->disk,
-                             sim_vfs_used(c->drive->disk) + draw(w, 0, 2000));
-        break;
-    case 5:
-        accident(w, c, FACT_DISK_ERROR);
-        c->may_exit = true;
-        process_cancel_crash(c);
-        sim_vfs_fail_once(c->drive->disk, draw(w, 1, 60), -EIO);
-        break;
-    default:
-        end_accidents(w);
-    }
 }
 
 static void take_data(struct world *w, struct computer *c)
@@ -97,7 +51,7 @@ void scene_storm(struct world *w)
         if (chance(w, 60) && may_lose(w, all, c)) {
             take_data(w, c);
         } else {
-            disturb(w, all, c);
+            strike(w, all, c);
         }
         pause_briefly(w);
     }
@@ -160,7 +114,7 @@ void scene_chaos(struct world *w)
         } else if (kind < 6 && has_other_files(w, c)) {
             take_data(w, c);
         } else {
-            disturb(w, all, c);
+            strike(w, all, c);
         }
         pause_briefly(w);
     }

@@ -234,6 +234,7 @@ struct world {
     struct rng rng;
     struct weather weather;
     bool is_calm;                             /* no message is lost or late */
+    bool is_idle;                             /* clients send nothing */
     struct computer computers[COMPUTERS + 1]; /* from index 1 on */
     struct computer *names[SEATS + 1];        /* where each URL leads */
     struct sim_vfs *archive; /* disk with the archive of all machines */
