@@ -498,8 +498,7 @@ enum sign {
     N_SIGNS
 };
 
-/* Fails if it cannot tell, because a guess would last until the process ends.
- */
+/* Fails if it cannot tell, because a guess would last until the next start. */
 static int find_signs(const struct seat_dir *d, bool has[N_SIGNS],
                       struct errmsg *em)
 {

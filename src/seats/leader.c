@@ -151,8 +151,8 @@ static const char *free_seat(struct raftnode *rn, struct claim *c,
 }
 
 /* Return whether the asker has brought the files of `m` from a URL that is no
- * longer in use. It gives them up when it gets a seat. The files of a copy
- * without the flag --copy are taken for a clone. */
+ * longer in use. It gives them up when it gets a seat. An asker with the files
+ * of a copy, but without --copy, is taken for a clone. */
 static bool has_files_of(const struct seat_leader *l,
                          const struct seat_report *asker,
                          const struct roster_member *m)

@@ -217,8 +217,8 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
 /* Open the node again, which was closed with usable data. */
 static void reopen(struct waiting *w)
 {
-    struct errmsg em;
     struct seat_dir *d = w->cfg.dir;
+    struct errmsg em = {{0}};
     int rc = 0;
 
     if (w->is_recovering) {
