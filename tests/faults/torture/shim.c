@@ -52,6 +52,7 @@ static int (*real_connect)(int, const struct sockaddr *, socklen_t);
 static int (*real_fdatasync)(int);
 static int (*real_fsync)(int);
 static int (*real_fallocate)(int, int, off_t, off_t);
+static ssize_t (*real_pread)(int, void *, size_t, off_t);
 static ssize_t (*real_pwrite)(int, const void *, size_t, off_t);
 static ssize_t (*real_pwritev)(int, const struct iovec *, int, off_t);
 static int (*real_clock_gettime)(clockid_t, struct timespec *);
@@ -85,6 +86,7 @@ __attribute__((constructor(101))) static void init(void)
     FIND(fdatasync);
     FIND(fsync);
     FIND(fallocate);
+    FIND(pread);
     FIND(pwrite);
     FIND(pwritev);
     FIND(clock_gettime);
@@ -160,6 +162,17 @@ int fallocate(int fd, int mode, off_t at, off_t len)
                : real_fallocate(fd, mode, at, len);
 }
 
+/* A file with the sticky bit has a bad sector in its middle. */
+ssize_t pread(int fd, void *data, size_t len, off_t at)
+{
+    struct stat st;
+    bool is_bad = control != NULL && fstat(fd, &st) == 0 &&
+                  (st.st_mode & S_ISVTX) != 0 && at <= st.st_size / 2 &&
+                  at + (off_t)len > st.st_size / 2;
+
+    return is_bad && fails(EIO) ? -1 : real_pread(fd, data, len, at);
+}
+
 /* Return whether this write should end early. */
 static bool is_short(void)
 {
@@ -201,6 +214,8 @@ ssize_t pwritev(int fd, const struct iovec *iov, int n, off_t at)
 }
 
 /* Programs with 64-bit file offsets call these names. */
+ssize_t pread64(int fd, void *data, size_t len, off_t at)
+    __attribute__((alias("pread")));
 ssize_t pwrite64(int fd, const void *data, size_t len, off_t at)
     __attribute__((alias("pwrite")));
 ssize_t pwritev64(int fd, const struct iovec *iov, int n, off_t at)
