@@ -3,6 +3,7 @@
 
 #include "src/node/owner.h"
 
+#include <errno.h>
 #include <inttypes.h>
 
 #include "proto/command.h"
@@ -79,8 +80,12 @@ struct owner owner_read(struct vfs *fs, const char *dir)
 {
     char *path = vfs_join(dir, FILE_NAME);
     char text[TEXT_BYTES + 1];
+    int rc = note_read_text(fs, path, text, sizeof(text));
 
-    (void)note_read_text(fs, path, text, sizeof(text));
+    /* A single error must not hide the owner. A lasting one is like damage. */
+    if (rc < 0 && rc != -ENOENT) {
+        (void)note_read_text(fs, path, text, sizeof(text));
+    }
     xfree(path);
     return parse_owner(text);
 }

@@ -199,6 +199,21 @@ TEST(test_one_directory_of_another_member_or_cluster)
     sim_vfs_free(disk);
 }
 
+TEST(test_one_error_does_not_hide_another_owner)
+{
+    static const struct place mixed = {"b/wal", "snap", 3, 0, 0};
+    struct sim_vfs *disk = sim_vfs_new();
+    uint64_t k = 0;
+
+    make(disk, &own, 'a', 3);
+    make(disk, &(struct place){"b/wal", "b/snap", 2, 0, 0}, 'a', 3);
+    do {
+        sim_vfs_fail_once(disk, ++k, -EIO);
+        assert_true(start(disk, &mixed) < 0);
+    } while (sim_vfs_has_failed(disk));
+    sim_vfs_free(disk);
+}
+
 /* Releases 0.2 to 0.4 write only the first line, or an empty file, next to the
  * snapshots. */
 TEST(test_directories_of_earlier_releases)
@@ -276,6 +291,9 @@ TEST(test_damaged_file)
     make(disk, &own, 'a', 3);
     sim_vfs_put(disk, "wal/member", (struct bytes){zeros, sizeof(zeros)});
     sim_vfs_put(disk, "snap/member", (struct bytes){zeros, 17});
+    assert_int_equal(start(disk, &own), 0);
+    assert_int_equal(start(disk, &other_member), ERR_INVALID);
+    sim_vfs_make_unreadable(disk, "wal/member");
     assert_int_equal(start(disk, &own), 0);
     assert_int_equal(start(disk, &other_member), ERR_INVALID);
     sim_vfs_free(disk);
