@@ -18,11 +18,14 @@
 #define SILENCE_TO_REMOVE  60 /* likewise, if the member's list is unknown */
 #define PAUSE_MS_MAX       600000 /* wait for a seat whose holders never catch up */
 
+#define NOT_REACHED "the leader has not reached this node's URL"
+
 /* What this node knows about the requests for one seat. */
 struct claim {
     char *url;
     uint64_t seen;       /* process that has last answered at `url`, or 0 */
     uint64_t seen_at;    /* tick of its first answer */
+    uint64_t idle_at;    /* tick of its last answer without a running node */
     uint64_t id, term;   /* id that was proposed for `seen` in `term`, or 0 */
     uint64_t added_at;   /* tick of that proposal */
     uint64_t n_unproven; /* holders in a row that have not caught up */
@@ -132,6 +135,9 @@ static const char *free_seat(struct raftnode *rn, struct claim *c,
 
     if (!is_silent(rn, m, SILENCE_TO_REPLACE)) {
         return "the last holder of this seat has just responded";
+    }
+    if (c->idle_at < m->heard_at) { /* it may be an old request of the holder */
+        return NOT_REACHED;
     }
     if (c->n_unproven > 0 && rn->now - c->added_at < pause) {
         return "the last holder of this seat never caught up, so the leader "
@@ -268,7 +274,7 @@ void seat_leader_ask(struct seat_leader *l, const struct seat_report *asker,
             l->n_claims++;
         }
         out->is_held = c->seen != 0 && c->seen != asker->process;
-        why = c->seen == 0   ? "the leader has not reached this node's URL"
+        why = c->seen == 0   ? NOT_REACHED
               : out->is_held ? "the leader finds another process at this URL"
                              : answer_claim(l, c, asker, out);
     }
@@ -284,6 +290,9 @@ void seat_leader_saw(struct seat_leader *l, const char *url,
         l->claims[i].seen = found->process;
         l->claims[i].seen_at = l->rn->now;
         l->claims[i].id = 0;
+    }
+    if (i < l->n_claims && found->state != SEAT_RUNNING) {
+        l->claims[i].idle_at = l->rn->now;
     }
 }
 

@@ -426,6 +426,17 @@ TEST(test_cluster_of_other_flags_continues_at_1001)
     assert_int_equal(ask(1, TIMEOUT), 1001);
 }
 
+/* A request arrives after its sender has taken the seat, and has stopped. */
+TEST(test_late_request_does_not_remove_its_own_member)
+{
+    begin("123");
+    stop(3);
+    run(3 * TIMEOUT);
+    seat_leader_ask(leaders[1], &asker, true, &verdict);
+    run(TIMEOUT);
+    expect(1, "1v 2v 3v");
+}
+
 /* --- guests and lists --- */
 
 TEST(test_who_may_ask)
