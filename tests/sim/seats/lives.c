@@ -8,10 +8,6 @@
 #define COPY_URLS (SEAT(COPY) | SEAT(COPY + COMPUTERS))
 #define MACHINES  FIRST(COPY)
 
-/* The first member of a new cluster needs this time to record in the archive
- * which cluster it continues. Until then, only its own disk says so. */
-#define LINK_MS 4000
-
 /* Return the set with only the copy, or 0 if the cluster has none. */
 static unsigned copies(const struct world *w)
 {
@@ -33,6 +29,18 @@ static void list_voters(struct world *w, unsigned all)
 {
     set_lists(w, MACHINES, seats_of(w, chance(w, 50) ? all : all | copies(w)));
     set_lists(w, copies(w), seats_of(w, all | copies(w)));
+}
+
+/* The first member of a new cluster records in its first file which cluster it
+ * continues. Until then, only its own disk says so. */
+static void await_archives(struct world *w, unsigned machines)
+{
+    for_each_of (c, w, machines) {
+        AWAIT(w,
+              !c->flags.has_archive ||
+                  (c->node != NULL && c->archive.n_files > 0),
+              PATIENCE_MS);
+    }
 }
 
 /* --- other sizes --- */
@@ -162,7 +170,7 @@ static unsigned lose_most(struct world *w, unsigned all)
     run_ms(w, 7000);
     if (recover_any(w, survivors | copies(w), false)->number == COPY) {
         settle(w, all | SEAT(COPY)); /* it votes until it is replaced */
-        run_ms(w, LINK_MS);
+        await_archives(w, SEAT(COPY));
         drive_wipe(&w->computers[COPY]);
         start_all(w, SEAT(COPY));
     }
@@ -208,7 +216,7 @@ static void settle_with_copy(struct world *w, unsigned all)
     }
     stop_all(w, MACHINES & ~all & ~copies(w));
     wipe_strangers(w);
-    run_ms(w, LINK_MS);
+    await_archives(w, all);
 }
 
 /* The cluster heals after each event, and keeps no member that is gone. The
