@@ -133,6 +133,42 @@ static int read_seat(struct seat_dir *d, struct errmsg *em)
     return rc == -ENOENT ? 0 : rc;
 }
 
+static bool is_writable(struct vfs *fs, const char *dir)
+{
+    return note_write(fs, dir, "seat.tmp", 1, NULL) == 0 &&
+           note_write(fs, dir, "seat.tmp", 0, NULL) == 0;
+}
+
+bool seat_dir_may_have_bad_sector(const struct seat_dir *d, int rc)
+{
+    return rc == -EIO && d->id != 0 &&
+           is_writable(d->cfg.fs, d->cfg.data_dir) &&
+           is_writable(d->cfg.fs, d->cfg.wal_dir);
+}
+
+/* Read the notes `recovering` and `seat`. A bad sector sets d->unreadable. */
+static int read_notes(struct seat_dir *d, uint64_t *is_recovering,
+                      struct errmsg *em)
+{
+    struct errmsg why;
+
+    for (int i = 0; i < BAD_SECTOR_TRIES; i++) {
+        int rc = note_read(d->cfg.fs, d->snap_dir, NOTE_RECOVERING,
+                           is_recovering, &why);
+
+        rc = rc < 0 ? rc : read_seat(d, &why);
+        if (rc == 0 || (rc == -EIO && d->unreadable_rc < 0)) {
+            return 0;
+        }
+        if (!seat_dir_may_have_bad_sector(d, rc)) {
+            return errmsg_text(em, rc, "%s", why.text);
+        }
+    }
+    d->unreadable = why;
+    d->unreadable_rc = -EIO;
+    return 0;
+}
+
 int seat_dir_set_url(struct seat_dir *d, const char *url, struct errmsg *em)
 {
     int rc = write_seat(d->cfg.fs, d->snap_dir, url, &d->cluster, NULL, 0, em);
@@ -140,10 +176,10 @@ int seat_dir_set_url(struct seat_dir *d, const char *url, struct errmsg *em)
     return rc < 0 ? rc : seat_dir_inspect(d, em);
 }
 
-int seat_dir_set_unreadable(struct seat_dir *d, const char *why,
+int seat_dir_set_unreadable(struct seat_dir *d, int rc, const char *why,
                             struct errmsg *em)
 {
-    (void)errmsg_text(&d->unreadable, 0, "%s", why);
+    d->unreadable_rc = errmsg_text(&d->unreadable, rc, "%s", why);
     return seat_dir_inspect(d, em);
 }
 
@@ -244,8 +280,11 @@ static int set_aside(struct seat_dir *d, const struct cluster_identity *cluster,
         path_of(d->cfg.data_dir, is_kept ? "before-recover" : "aside");
     const char *log_name = strrchr(d->log_dir, '/') + 1;
     struct path log = path_of(logs.text, log_name);
-    bool is_resumed = !vfs_exists(fs, d->log_dir) && vfs_exists(fs, log.text);
-    int rc = vfs_make_dirs(fs, snaps.text, em);
+    int has_log = vfs_probe(fs, d->log_dir);
+    int is_resumed = has_log == 0 ? vfs_probe(fs, log.text) : 0;
+    int rc = has_log < 0      ? errmsg_set(em, has_log, "read %s", d->log_dir)
+             : is_resumed < 0 ? errmsg_set(em, is_resumed, "read %s", log.text)
+                              : vfs_make_dirs(fs, snaps.text, em);
 
     rc = rc < 0 ? rc : vfs_make_dirs(fs, logs.text, em);
     rc = rc < 0 || is_kept || is_resumed ? rc : clear_aside(d, false, em);
@@ -324,6 +363,7 @@ static int begin_with(struct seat_dir *d, struct new_cluster *c, uint64_t id,
     rc = rc < 0 ? rc : remove_dir(fs, log.text, em);
     rc = rc < 0 || d->id == 0 ? rc : set_aside(d, cluster, em);
     d->unreadable.text[0] = '\0';
+    d->unreadable_rc = 0;
     rc = rc < 0 ? rc : clear_aside(d, true, em);
     rc = rc < 0 ? rc : wal_create(&wo, &wal, em);
     rc = rc < 0 ? rc : wal_close(wal, em);
@@ -584,10 +624,7 @@ int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
         rc = move_dir(fs, PATH(d->cfg.data_dir, NEW_SNAP), d->snap_dir, em);
         rc = rc < 0 ? rc : find_signs(d, has, em);
     }
-    rc = rc < 0 ? rc : read_seat(d, em);
-    rc = rc < 0
-             ? rc
-             : note_read(fs, d->snap_dir, NOTE_RECOVERING, &is_recovering, em);
+    rc = rc < 0 ? rc : read_notes(d, &is_recovering, em);
     if (rc == 0 && is_recovering != 0 && d->url[0] != '\0') {
         rc = recover_alone(d, true, em);
     }

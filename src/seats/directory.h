@@ -68,6 +68,7 @@ struct seat_dir {
     size_t n_members;
     struct vfs_file *files[SEAT_FILES];
     struct errmsg unreadable; /* see seat_dir_set_unreadable; or empty */
+    int unreadable_rc;        /* its error, or 0 */
 };
 
 /* Create and lock the directory, and call seat_dir_inspect. Close `d` even
@@ -90,10 +91,18 @@ bool seat_dir_read_url(struct vfs *fs, const char *data_dir,
 MUST_CHECK int seat_dir_set_url(struct seat_dir *d, const char *url,
                                 struct errmsg *em);
 
+/* Return whether `rc` is an I/O error although both volumes accept writes. The
+ * cause is then a bad sector, or a wrong checksum in Btrfs or ZFS. It counts as
+ * damage after BAD_SECTOR_TRIES times in a row. A volume that fails as a whole
+ * must not cost the member its id, because it may return with all data. */
+bool seat_dir_may_have_bad_sector(const struct seat_dir *d, int rc);
+#define BAD_SECTOR_TRIES 2
+
 /* Record damage that the start of the node has found. The next process reads
- * the files again, because somebody may have repaired them. */
-MUST_CHECK int seat_dir_set_unreadable(struct seat_dir *d, const char *why,
-                                       struct errmsg *em);
+ * the files again, because somebody may have repaired them. With 0 and "",
+ * this process does so. */
+MUST_CHECK int seat_dir_set_unreadable(struct seat_dir *d, int rc,
+                                       const char *why, struct errmsg *em);
 
 /* Record damage on disk, because a start would not find it again. */
 MUST_CHECK int seat_dir_set_damaged(struct seat_dir *d, const char *why,

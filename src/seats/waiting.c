@@ -5,12 +5,15 @@
  *   from      to        when
  *   EMPTY     RUNNING   a leader grants the seat, or all are empty (founding.c)
  *   UNUSABLE  RUNNING   a leader grants the seat (waiting_answer)
+ *   UNUSABLE  RUNNING   a read error has passed (tick_closed)
  *   RUNNING   UNUSABLE  damage, removal, or the cluster was recovered elsewhere
- *   RUNNING   RUNNING   through CLOSED: a move, a recovery, or a rival cluster
+ *   RUNNING   RUNNING   through CLOSED: a move, recovery, rival, or read error
  *
  * No step leads back to EMPTY. The founding relies on that. */
 
 #include "src/seats/waiting.h"
+
+#include <errno.h>
 
 #include "src/base/alloc.h"
 #include "src/base/log.h"
@@ -19,7 +22,8 @@
 #include "src/seats/leader.h"
 #include "src/seats/waiting_internal.h"
 
-#define STUCK_TIMEOUTS 10 /* election timeouts without a commit */
+#define STUCK_TIMEOUTS  10 /* election timeouts without a commit */
+#define REREAD_TIMEOUTS 60 /* between attempts to read a bad sector */
 
 void waiting_say(struct waiting *w, const char *word, const char *fmt, ...)
 {
@@ -212,7 +216,7 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
 #define RECOVERED "this member is a new cluster, and the others join it"
 #define COPY_VOTES                                                             \
     ". It votes now. To make it a copy again, wait until they vote, and "      \
-    "run: raftexample member remove NAME --force"
+    "run: raftexample member demote %" PRI_MEMBER
 
 /* Open the node again, which was closed with usable data. */
 static void reopen(struct waiting *w)
@@ -223,10 +227,11 @@ static void reopen(struct waiting *w)
 
     if (w->is_recovering) {
         rc = seat_dir_recover(d, &em);
+        if (rc == 0 && w->cfg.is_copy) {
+            (void)errmsg_text(&em, 0, RECOVERED COPY_VOTES, d->id);
+        }
         seat_dir_answer(d, rc == 0,
-                        rc < 0           ? em.text
-                        : w->cfg.is_copy ? RECOVERED COPY_VOTES
-                                         : RECOVERED);
+                        rc < 0 || w->cfg.is_copy ? em.text : RECOVERED);
         rc = rc == ERR_INVALID || rc == ERR_DAMAGED ? 0 : rc;
         w->is_recovering = false;
     }
@@ -361,6 +366,12 @@ static void tick_closed(struct waiting *w)
         waiting_say(w, "data", "waiting for the restore into %s",
                     d->cfg.data_dir);
         return;
+    }
+    /* A read error may pass, and the others may need this data for a leader. */
+    if (d->unreadable_rc == -EIO && w->post == 0 &&
+        w->all.now % waiting_timeouts(w, REREAD_TIMEOUTS) == 0 &&
+        waiting_check(w, seat_dir_set_unreadable(d, 0, "", &em), &em)) {
+        waiting_use_directory(w);
     }
     /* A volume may have been mounted, or a person may have deleted aside/. */
     if ((d->state == SEAT_DIR_EMPTY || d->state == SEAT_DIR_WORN) &&
@@ -515,6 +526,7 @@ void waiting_started(struct waiting *w, struct raftnode *rn)
     w->leader = seat_leader_new(rn, w->cfg.list, w->cfg.cluster_name);
     w->self->state = SEAT_RUNNING;
     w->has_moved = false;
+    w->n_io_errors = 0;
     w->st = (struct waiting_status){WAITING_OPEN, .word = ""};
     seat_report_release(&w->reply);
 }
@@ -538,9 +550,14 @@ void waiting_ended(struct waiting *w, int rc, const char *why)
     waiting_give_up(
         w, end == RAFTNODE_REMOVED ? "this directory is out of date: " : "",
         why);
-    if (rc == ERR_DAMAGED) {
-        (void)waiting_check(w, seat_dir_set_unreadable(w->cfg.dir, why, &em),
-                            &em);
+    bool is_suspect = seat_dir_may_have_bad_sector(w->cfg.dir, rc);
+
+    if (is_suspect && ++w->n_io_errors < BAD_SECTOR_TRIES) {
+        w->self->state = SEAT_CLOSED; /* the next tick opens the node again */
+    } else if (is_suspect || rc == ERR_DAMAGED) {
+        w->n_io_errors = 0;
+        (void)waiting_check(
+            w, seat_dir_set_unreadable(w->cfg.dir, rc, why, &em), &em);
     } else if (failure == SITUATION_ENTRIES_LOST) {
         (void)waiting_check(w, seat_dir_set_damaged(w->cfg.dir, why, &em), &em);
     } else if (failure == SITUATION_ENTRIES_DIFFER) {

@@ -39,6 +39,7 @@ struct waiting {
     uint64_t log_at;        /* tick at which to log the reason again */
     uint64_t archive_at;    /* tick of the next look at the archive */
     struct old_cluster old; /* the last look at the archive */
+    int n_io_errors;        /* starts in a row that may have met a bad sector */
     bool is_looking;        /* the result of `old` is still to come */
     bool is_guest_logged;
     bool is_away;   /* the data is of an unlisted seat, and may have moved */

@@ -10,10 +10,19 @@
 #include "src/server/options.h"
 #include "src/server/peer_urls.h"
 
+static bool is_of_device(int rc)
+{
+    return rc == -EIO || rc == -ENODEV || rc == -ENXIO || rc == -ESTALE;
+}
+
 /* Return what the operator can do about an error of the file system, or
  * NULL. */
 static const char *remedy(int rc)
 {
+    if (is_of_device(rc)) {
+        return "if the disk has failed (see dmesg), run raftexample member "
+               "replace; otherwise check its connection";
+    }
     switch (rc) {
     case -ENOSPC:
         return "free space";
@@ -27,12 +36,6 @@ static const char *remedy(int rc)
     case -ENFILE:
         return "raise the limit of open files (ulimit -n, LimitNOFILE= of "
                "systemd)";
-    case -EIO:
-    case -ENODEV:
-    case -ENXIO:
-    case -ESTALE:
-        return "if the disk has failed (see dmesg), run raftexample member "
-               "replace; otherwise check its connection";
     case -ENOTDIR:
         return "a part of this path is a file: move the file, or set another "
                "--data-dir";
@@ -46,7 +49,8 @@ static const char *remedy(int rc)
 
 /* Add advice about an error of the file system. `stops` must be true if the
  * node stops because of this error. */
-static void explain_error(int rc, bool stops, struct errmsg *text)
+static void explain_error(const struct options *o, int rc, bool stops,
+                          struct errmsg *text)
 {
     struct errmsg cause = *text;
 
@@ -55,6 +59,9 @@ static void explain_error(int rc, bool stops, struct errmsg *text)
                           "%.300s; give the user of this process, uid %u, read "
                           "and write access, for example with chown -R",
                           cause.text, vfs_posix_user());
+    } else if (is_of_device(rc) && o->given.members != NULL) {
+        (void)errmsg_text(text, rc, "%.300s; check the disk (see dmesg)",
+                          cause.text);
     } else if (remedy(rc) != NULL) {
         (void)errmsg_text(text, rc, "%.300s; %s%s", cause.text, remedy(rc),
                           stops ? ", then start again" : "");
@@ -215,10 +222,10 @@ static void complete_text(void *ctx, enum situation s, int rc,
     }
     switch (s) {
     case SITUATION_STORAGE_ERROR:
-        explain_error(rc, true, em);
+        explain_error(o, rc, true, em);
         break;
     case SITUATION_SNAPSHOT_ERROR:
-        explain_error(rc, false, em);
+        explain_error(o, rc, false, em);
         break;
     case SITUATION_HALF_RESTORED:
         (void)errmsg_text(

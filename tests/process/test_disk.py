@@ -7,12 +7,14 @@ import hashlib
 import json
 import os
 import shutil
+import stat
 import sys
 import unittest
 
 import clock
 from clock import TimedCluster
 from cluster import ROOT, Closed, Cluster, KeepAlive, preloaded_library, preloading, wait_for
+from seated import SeatedCluster
 from test_commands import command
 
 sys.path.append(os.path.join(ROOT, "tests", "faults", "torture"))
@@ -217,6 +219,47 @@ class WithShim(unittest.TestCase):
     def env(self, c, name="control"):
         self.disk = Control(os.path.join(c.dir, name))
         return preloading(prepare(), {"TORTURE_CONTROL": self.disk.path})
+
+
+class BadSectors(WithShim):
+    def break_newest(self, pattern):
+        path = max(glob.glob(pattern))
+        os.chmod(path, stat.S_ISVTX | 0o600)  # see pread in the library
+        return os.path.basename(path)
+
+    def test_seated_node_heals_if_its_disk_still_writes(self):
+        with SeatedCluster() as c:
+            env = self.env(c)
+            node = c.others(c.wait_leader())[0]
+            self.assertEqual(node.put("/k", "kept").status, 204)
+            self.assertEqual(node.stop(), 0)
+            name = self.break_newest(node.data + "/raftexample-*/*.wal")
+            self.disk["write_errno"] = errno.EIO
+            self.assertEqual(node.start(env=env, wait=False).wait_exit(), 1)
+            self.disk.heal()
+            node.start(env=env)
+            c.wait_ready()
+            self.assertEqual((node.id, node.get("/k").body), (4, b"kept"))
+            self.assertTrue(glob.glob(node.data + "/aside/*/" + name))
+            self.assertIn(name, node.log())
+            self.assertNotRegex(node.log(), "member replace|start again")
+
+    def test_backup_succeeds_again_without_a_write(self):
+        with TimedCluster(1, start=False) as c:
+            node = c[1].start(env=self.env(c))
+            backup = ("backup", "127.0.0.1:%d" % node.port)
+            c.pass_time(2)  # the first ticks add entries, which would lead to a new snapshot
+            self.assertEqual(node.put("/k", "v" * 500000).status, 204)
+            command(*backup, c.dir + "/first")
+            node.wait_snapshots()
+            self.break_newest(node.snap_dir + "/*.snap2")
+            n_saved = len(node.said("snapshot saved"))
+            self.assertIn("cannot be read", command(*backup, c.dir + "/second", status=1))
+            c.hurry_until(lambda: len(node.said("snapshot saved")) > n_saved, "another snapshot")
+            self.assertTrue(node.said("is damaged"))
+            command(*backup, c.dir + "/second")
+            self.assertEqual(node.stop(), 0)
+            self.assertEqual(len(glob.glob(node.snap_dir + "/*.snap2")), 2)  # one to fall back on
 
 
 class Faults(WithShim):

@@ -221,13 +221,12 @@ class Healing(unittest.TestCase):
             voter.wipe()
             voter.start()
             c.wait_reason(copy, "--in-place")
-            self.assertIn("member remove NAME --force", run("recover", copy.data, "--in-place"))
+            said = run("recover", copy.data, "--in-place")
+            self.assertIn("raftexample member demote %d" % copy.id, said)
             c.wait_ready()
             self.assertEqual(learners(), [])
-            wait_for(lambda: names_of(voter) == ["db1", "db2"], "the names")
-            run("member", "remove", "http://127.0.0.1:%d" % voter.port, copy.name, "--force")
-            c.hurry_until(lambda: copy.status() and copy.id > voter.id, "a new id")
-            c.hurry_until(lambda: copy.probe("/health") == 200, "the new copy")
+            run("member", "demote", "http://127.0.0.1:%d" % voter.port, str(copy.id))
+            c.hurry_until(lambda: voter.put("/b", "2").status == 204, "a write")
             self.assertEqual((learners(), copy.get("/a").body), ([[copy.url]], b"1"))
 
     def test_tls_at_only_one_node(self):

@@ -2,6 +2,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/crc32c.h"
+#include "src/base/text.h"
 #include "src/node/persist.h"
 #include "tests/sim/seats/world.h"
 #include "wal/record.h"
@@ -83,25 +84,29 @@ bool drive_has(const struct drive *d, const char *dir, uint64_t id,
     return has;
 }
 
-/* Return the path of segment `i` of the log, counted from the newest, or NULL.
- * The caller frees it. */
-static char *segment_path(const struct drive *d, size_t i)
+/* Return the path of the member's file `i` with this suffix, counted from the
+ * newest, or NULL. `half` is as for log_path. The caller frees the path. */
+static char *file_path(const struct drive *d, const char *half,
+                       const char *suffix, size_t i)
 {
-    char *dir = log_path(DATA_DIR, d->id, "");
+    char *dir = log_path(DATA_DIR, d->id, half);
     struct vfs_names names;
     char *path = NULL;
 
     sim_vfs_names(d->disk, dir, &names);
     for (size_t k = names.n; k-- > 0 && path == NULL;) {
-        const char *dot = strrchr(names.names[k], '.');
-
-        if (dot != NULL && strcmp(dot, ".wal") == 0 && i-- == 0) {
+        if (text_ends_in(names.names[k], suffix) && i-- == 0) {
             path = vfs_join(dir, names.names[k]);
         }
     }
     vfs_names_release(&names);
     xfree(dir);
     return path;
+}
+
+static char *segment_path(const struct drive *d, size_t i)
+{
+    return file_path(d, "", ".wal", i);
 }
 
 uint32_t drive_hash_log(const struct drive *d)
@@ -220,12 +225,49 @@ static bool flip_bit(struct world *w, struct drive *d)
     return is_done;
 }
 
+bool drive_break_sector(struct computer *c)
+{
+    static const char *const files[][2] = {
+        {"", ".wal"}, {"", "lock"}, {"-snap", "seat"}};
+    uint32_t i = draw(c->world, 0, ARRAY_LEN(files) - 1);
+    char *path = file_path(c->drive, files[i][0], files[i][1], 0);
+
+    if (path == NULL) {
+        return false;
+    }
+    accident(c->world, c, FACT_BAD_SECTOR);
+    sim_vfs_make_unreadable(c->drive->disk, path);
+    xfree(path);
+    return true;
+}
+
+void drive_damage_snapshot(struct computer *c)
+{
+    struct world *w = c->world;
+    struct sim_vfs *disk = c->drive->disk;
+    char *path = file_path(c->drive, "-snap", ".snap2", 0);
+    uint32_t at = draw(w, 0, (uint32_t)sim_vfs_size(disk, path) - 1);
+
+    accident(w, c, FACT_SNAPSHOT_DAMAGE);
+    if (chance(w, 30)) {
+        sim_vfs_make_unreadable(disk, path);
+    } else if (chance(w, 30)) {
+        sim_vfs_cut(disk, path, at);
+    } else {
+        sim_vfs_flip(disk, path, at, (uint8_t)(1U << draw(w, 0, 7)));
+    }
+    xfree(path);
+}
+
 void drive_damage(struct computer *c)
 {
     struct world *w = c->world;
     char *half;
 
     process_stop(c);
+    if (chance(w, 25) && drive_break_sector(c)) {
+        return;
+    }
     if (chance(w, 70) && flip_bit(w, c->drive)) {
         accident(w, c, FACT_FLIP);
         return;

@@ -22,6 +22,8 @@
     X(HIDE, "a volume is not mounted")                                         \
     X(RETURN, "a volume returns")                                              \
     X(FLIP, "a bit of a log changes")                                          \
+    X(BAD_SECTOR, "a file cannot be read any more")                            \
+    X(SNAPSHOT_DAMAGE, "the snapshot of a running node is damaged")            \
     X(HALF, "one of the two directories is lost")                              \
     X(SET_BACK, "a disk is set back to an old image")                          \
     X(FULL, "a disk is full")                                                  \

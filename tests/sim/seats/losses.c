@@ -448,6 +448,9 @@ void scene_damage(struct world *w)
             settle(w, all);
             return;
         }
+        /* While it loads its files, it counts as a member with data. */
+        AWAIT(w, kind == 0 || all == damaged || waits_for(c, "recover"),
+              PATIENCE_MS);
     }
     if (kind == 1 || kind == 2) {
         struct computer *survivor = pick(w, all & ~damaged);
@@ -460,6 +463,51 @@ void scene_damage(struct world *w)
     if (all != damaged) {
         settle(w, all);
     }
+}
+
+/* Read errors on any number of machines pass by themselves. The network often
+ * returns around the time at which the nodes read their files again. */
+void scene_sectors(struct world *w)
+{
+    unsigned all = found(w, 1 + 2 * draw(w, 0, 2));
+    unsigned struck = (draw(w, 0, all) & all) | SEAT(pick(w, all)->number);
+
+    stop_all(w, struck);
+    for_each_of (c, w, struck) {
+        EXPECT(w, drive_break_sector(c));
+    }
+    cut_off(w, struck);
+    start_all(w, struck);
+    run_ms(w, draw(w, 0, 3000));
+    for_each_of (c, w, struck) {
+        sim_vfs_make_readable(c->drive->disk);
+    }
+    run_ms(w, chance(w, 70) ? draw(w, 52000, 62000) : 0);
+    heal_cuts(w);
+    settle(w, all);
+}
+
+/* The snapshot that a follower needs is damaged. Without that follower, no
+ * write is committed that would lead to a newer one. */
+void scene_rot(struct world *w)
+{
+    unsigned all = found(w, 3);
+    struct computer *late = pick(w, all);
+    struct computer *source = pick(w, without(all, late));
+    unsigned third = without(without(all, late), source);
+
+    process_stop(late);
+    await_writes(w, draw(w, 1, 60));
+    AWAIT(w, check_has_all(source), PATIENCE_MS);
+    stop_all(w, third);
+    AWAIT(w, raftnode_leader(source->node) == RAFT_NONE, PATIENCE_MS);
+    (void)raftnode_request_snapshot(source->node);
+    run_ms(w, draw(w, 0, 3000));
+    drive_damage_snapshot(source);
+    process_start(late);
+    await_writes(w, 1);
+    start_all(w, third);
+    settle(w, all);
 }
 
 /* Leave room for the data of the member, but not for its old files, too. */

@@ -142,6 +142,8 @@ void expect_heir(struct world *w, unsigned survivors);
     X(image)                                                                   \
     X(sleeper)                                                                 \
     X(damage)                                                                  \
+    X(rot)                                                                     \
+    X(sectors)                                                                 \
     X(disk)                                                                    \
     X(founding)                                                                \
     X(empty)                                                                   \

@@ -352,6 +352,12 @@ void drive_damage(struct computer *c);
 void drive_hide(struct computer *c); /* the volume becomes c->spare */
 void drive_swap(struct computer *c); /* exchange it with c->spare */
 
+/* Give a bad sector to a file that each start reads, if that file exists. */
+bool drive_break_sector(struct computer *c);
+
+/* Damage the newest snapshot, while the process continues. */
+void drive_damage_snapshot(struct computer *c);
+
 /* Restart the process. If its log still has `damaged_hash` and a flipped bit,
  * correct that bit first, and return true. */
 bool drive_repair(struct computer *c, uint32_t damaged_hash);

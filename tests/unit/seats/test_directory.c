@@ -311,6 +311,28 @@ TEST(test_read_error_does_not_hide_damage)
     expect_despite_errors(SEAT_DIR_DAMAGED);
 }
 
+TEST(test_bad_sector_is_damage_unless_a_volume_fails)
+{
+    wal_dir = "w";
+    assert_ok(reopen());
+    make_old_member();
+    assert_ok(seat_dir_set_url(&d, OWN_URL, &em));
+    sim_vfs_make_unreadable(disk, "d/raftexample-2-snap/seat");
+    uint32_t before = sim_vfs_hash(disk, "");
+
+    for (uint64_t n = 0; n < 4; n++) { /* two volumes, after two reads */
+        sim_vfs_fail(disk, (struct sim_fault){
+                               .ops = SIM_CALL_SYNC, .after = n, .rc = -EIO});
+        assert_int_equal(reopen(), -EIO);
+        assert_contains(em.text, "raftexample-2-snap/seat");
+    }
+    assert_ok(reopen());
+    assert_int_equal(d.state, SEAT_DIR_DAMAGED);
+    assert_contains(d.damage.text, "raftexample-2-snap/seat");
+    assert_true(cluster_identity_has_id(&d.cluster));
+    assert_int_equal(sim_vfs_hash(disk, ""), before);
+}
+
 TEST(test_shared_directory_is_refused)
 {
     struct seat_dir second;
@@ -423,6 +445,29 @@ TEST(test_log_is_set_aside_on_its_own_volume)
     assert_ok(reopen());
     damage_twice();
     crash_everywhere(take_4, check_replaced);
+}
+
+TEST(test_error_after_a_crash_keeps_the_log_that_is_aside)
+{
+    struct sim_vfs *before = disk;
+    bool has_failed = true;
+
+    damage_twice();
+    sim_vfs_move(disk, "d/raftexample-3", "d/aside/raftexample-3");
+    seat_dir_close(&d);
+    for (uint64_t k = 1; has_failed; k++) {
+        disk = sim_vfs_clone(before);
+        assert_ok(reopen());
+        sim_vfs_fail_once(disk, k, -EIO);
+        int rc = take_4();
+
+        has_failed = sim_vfs_has_failed(disk);
+        assert_true(has_failed || rc == 0);
+        assert_true(sim_vfs_size(disk, "d/aside/raftexample-3/lock") >= 0);
+        seat_dir_close(&d);
+        sim_vfs_free(disk);
+    }
+    disk = before;
 }
 
 static void check_one_member(void)

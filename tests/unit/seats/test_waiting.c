@@ -19,6 +19,7 @@ TEST(test_failing_disk_ends_the_process)
 {
     put_data(2, URL(2));
     start();
+    sim_vfs_fail_from(disk, 1, -EIO);
     waiting_ended(w, -EIO, "read log: I/O error");
     run(1);
     expect(WAITING_EXIT, "disk", "read log: I/O error");
@@ -102,6 +103,37 @@ TEST(test_damaged_files_stay_until_the_grant)
     assert_false(exists("d/aside"));
     expect_return();
     assert_true(exists("d/aside/raftexample-2"));
+}
+
+TEST(test_second_read_error_on_a_working_disk_is_damage)
+{
+    put_data(2, URL(2));
+    set_running(1, 1);
+    start();
+    waiting_ended(w, -EIO, "read log: I/O error");
+    run(1);
+    assert_int_equal(st->order, WAITING_OPEN);
+    assert_int_equal(dir.id, 2);
+    waiting_ended(w, -EIO, "read log: I/O error");
+    expect_waiting("seat", "read log: I/O error");
+    expect_return();
+}
+
+TEST(test_files_are_read_again_while_nobody_can_replace_them)
+{
+    put_data(2, URL(2));
+    start();
+    for (int i = 0; i < BAD_SECTOR_TRIES; i++) {
+        waiting_ended(w, -EIO, "read log: I/O error");
+        run(1);
+    }
+    assert_int_equal(reported_state(), SEAT_UNUSABLE);
+    run(100 * TIMEOUT);
+    assert_int_equal(st->order, WAITING_OPEN);
+    assert_int_equal(dir.id, 2);
+    waiting_ended(w, ERR_DAMAGED, "crc mismatch"); /* this does not pass */
+    run(100 * TIMEOUT);
+    assert_int_equal(reported_state(), SEAT_UNUSABLE);
 }
 
 static enum seat_dir_state state_after_restart(void)
