@@ -99,8 +99,8 @@ bool seat_dir_may_have_bad_sector(const struct seat_dir *d, int rc);
 #define BAD_SECTOR_TRIES 2
 
 /* Record damage that the start of the node has found. The next process reads
- * the files again, because somebody may have repaired them. With 0 and "",
- * this process does so. */
+ * the files again, because somebody may have repaired them. An `rc` of 0 and
+ * an empty `why` clear the record. */
 MUST_CHECK int seat_dir_set_unreadable(struct seat_dir *d, int rc,
                                        const char *why, struct errmsg *em);
 

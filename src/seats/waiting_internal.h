@@ -62,7 +62,7 @@ void waiting_say(struct waiting *w, const char *word, const char *fmt, ...);
 /* Return whether `rc` is a success. Otherwise end the process. */
 bool waiting_check(struct waiting *w, int rc, const struct errmsg *em);
 
-/* Close the node for good. It continues only with a new id. */
+/* Close the node, and report its data as unusable. */
 void waiting_give_up(struct waiting *w, const char *why, const char *detail);
 
 /* Act on what seat_dir has found, or has just written. */

@@ -131,7 +131,7 @@ TEST(test_files_are_read_again_while_nobody_can_replace_them)
     run(100 * TIMEOUT);
     assert_int_equal(st->order, WAITING_OPEN);
     assert_int_equal(dir.id, 2);
-    waiting_ended(w, ERR_DAMAGED, "crc mismatch"); /* this does not pass */
+    waiting_ended(w, ERR_DAMAGED, "crc mismatch"); /* such damage lasts */
     run(100 * TIMEOUT);
     assert_int_equal(reported_state(), SEAT_UNUSABLE);
 }
