@@ -57,6 +57,7 @@ void waiting_give_up(struct waiting *w, const char *why, const char *detail)
     w->self->state = SEAT_UNUSABLE;
     w->st.order = WAITING_CLOSE;
     w->is_recovering = w->has_moved = w->has_rival = false;
+    w->reread_at = w->all.now + waiting_timeouts(w, REREAD_TIMEOUTS);
     (void)errmsg_text(&w->problem, 0, "%s%s", why, detail);
     if (strcmp(old.text, w->problem.text) != 0) {
         log_warn(w->cfg.lg, "%s", w->problem.text);
@@ -369,7 +370,7 @@ static void tick_closed(struct waiting *w)
     }
     /* A read error may pass, and the others may need this data for a leader. */
     if (d->unreadable_rc == -EIO && w->post == 0 &&
-        w->all.now % waiting_timeouts(w, REREAD_TIMEOUTS) == 0 &&
+        w->all.now >= w->reread_at &&
         waiting_check(w, seat_dir_set_unreadable(d, 0, "", &em), &em)) {
         waiting_use_directory(w);
     }

@@ -38,6 +38,7 @@ struct waiting {
     uint64_t commit_at;     /* last tick at which it was not stuck */
     uint64_t log_at;        /* tick at which to log the reason again */
     uint64_t archive_at;    /* tick of the next look at the archive */
+    uint64_t reread_at;     /* tick of the next attempt after a read error */
     struct old_cluster old; /* the last look at the archive */
     int n_io_errors;        /* starts in a row that may have met a bad sector */
     bool is_looking;        /* the result of `old` is still to come */

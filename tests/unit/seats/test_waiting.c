@@ -136,6 +136,24 @@ TEST(test_files_are_read_again_while_nobody_can_replace_them)
     assert_int_equal(reported_state(), SEAT_UNUSABLE);
 }
 
+TEST(test_unanswered_requests_do_not_prevent_reading_again)
+{
+    put_data(2, URL(2));
+    set_running(1, 1);
+    start();
+    for (int i = 0; i < BAD_SECTOR_TRIES; i++) {
+        waiting_ended(w, -EIO, "read log: I/O error");
+        run(1);
+    }
+    run(TIMEOUT);
+    for (int i = 0; i < 100 * TIMEOUT; i++) {
+        waiting_tick(w);
+    }
+    assert_int_equal(st->order, WAITING_CLOSE); /* a grant may be on its way */
+    run(2);
+    assert_int_equal(st->order, WAITING_OPEN);
+}
+
 static enum seat_dir_state state_after_restart(void)
 {
     struct seat_dir_config same = dir.cfg;
