@@ -244,6 +244,20 @@ class BadSectors(WithShim):
             self.assertIn(name, node.log())
             self.assertNotRegex(node.log(), "member replace|start again")
 
+    def test_start_uses_the_older_snapshot(self):
+        with Cluster(1, dict(snapshot_count=5)) as c:
+            node = c[1]
+            wait_for(lambda: node.put("/k", "old").status == 204 and len(node.said("snapshot saved")) >= 3,
+                     "3 snapshots")
+            self.assertEqual(node.put("/k", "kept").status, 204)
+            node.wait_snapshots()
+            self.assertEqual(node.stop(), 0)
+            name = self.break_newest(node.snap_dir + "/*.snap2")
+            node.start(env=self.env(c))
+            self.assertEqual(node.get("/k").body, b"kept")
+            node.wait_said(name + " cannot be read")
+            self.assertFalse(glob.glob(node.snap_dir + "/*.broken"))  # the error may pass
+
     def test_backup_succeeds_again_without_a_write(self):
         with TimedCluster(1, start=False) as c:
             node = c[1].start(env=self.env(c))

@@ -75,6 +75,46 @@ TEST(test_older_snapshot_gets_the_skipped_segments)
     assert_int_equal(start_at(r, 10), 290);
 }
 
+/* Like rig_load_one, but the snapshot 290 has a bad sector. */
+static int load_with_bad_sector(void *ctx, struct entry_id id,
+                                struct raft_snapshot **out, struct errmsg *em)
+{
+    return id.index == 290 ? errmsg_set(em, -EIO, "read 290")
+                           : rig_load_one(ctx, id, out, em);
+}
+
+TEST(test_read_error_leads_to_the_older_snapshot)
+{
+    struct wal_rig *r = *state;
+    struct wal_contents c;
+
+    write_long_log(r, 290);
+    assert_int_equal(wal_open(&r->o, &r->w, &r->em), 0);
+    assert_int_equal(
+        wal_start(r->w, load_with_bad_sector, &(uint64_t){10}, &c, NULL), 0);
+    assert_int_equal(c.entries.len, 290);
+    wal_contents_release(&c);
+}
+
+/* It may pass, so it is not reported as damage. */
+TEST(test_read_error_is_returned_if_nothing_else_loads)
+{
+    struct wal_rig *r = *state;
+    struct wal_contents c;
+
+    rig_must_create(r, SMALL);
+    rig_fill(r, 1, 300);
+    assert_int_equal(rig_snapshot(r, 280), 0);
+    assert_int_equal(rig_snapshot(r, 290), 0);
+    assert_int_equal(rig_release_to(r, 280), 0);
+    assert_int_equal(rig_close(r), 0);
+    assert_int_equal(wal_open(&r->o, &r->w, &r->em), 0);
+    assert_int_equal(
+        wal_start(r->w, load_with_bad_sector, &(uint64_t){0}, &c, &r->em),
+        -EIO);
+    assert_contains(r->em.text, "read 290");
+}
+
 TEST(test_damage_after_skipped_segments_is_refused)
 {
     struct wal_rig *r = *state;
