@@ -21,8 +21,9 @@
 /* --- reading the disk of a stopped node --- */
 
 /* If the newest snapshot is ahead of the log, use only this snapshot. This
- * happens if the end of the log was lost. */
-static void take_newer(struct snapshotter *s, struct raftnode_recovered *found)
+ * happens if the end of the log was lost. Returns 0 or -errno. */
+static int take_newer(struct snapshotter *s, struct raftnode_recovered *found,
+                      struct errmsg *em)
 {
     const struct raft_entries *e = &found->entries;
     uint64_t last = e->len > 0                ? e->items[e->len - 1]->index
@@ -30,10 +31,14 @@ static void take_newer(struct snapshotter *s, struct raftnode_recovered *found)
                                               : 0;
     struct raft_snapshot *snap;
     struct entry_id newest;
+    int rc = snapshotter_newest(s, &newest, em);
 
-    if (snapshotter_newest(s, &newest, NULL) < 0 || newest.index <= last ||
-        snapshotter_load(s, newest, &snap, NULL) < 0) {
-        return;
+    if (rc < 0 || newest.index <= last) {
+        return rc;
+    }
+    rc = snapshotter_load(s, newest, &snap, em);
+    if (rc < 0) {
+        return rc == ERR_DAMAGED || rc == ERR_NO_SNAPSHOT ? 0 : rc;
     }
     log_warn(s->lg,
              "the log ends at index %" PRIu64
@@ -46,6 +51,7 @@ static void take_newer(struct snapshotter *s, struct raftnode_recovered *found)
     raft_entries_release(&found->entries);
     raft_snapshot_unref(found->snapshot);
     found->snapshot = snap;
+    return 0;
 }
 
 static int read_disk(struct vfs *fs, const struct logger *lg,
@@ -74,8 +80,12 @@ static int read_disk(struct vfs *fs, const struct logger *lg,
         found->entries = contents.entries;
     }
     if (rc == 0 || rc == ERR_WAL_NOT_FOUND || rc == -ENOENT) {
-        take_newer(&snapshots, found);
-        rc = found->snapshot != NULL ? 0 : rc;
+        struct errmsg why;
+        int taken = take_newer(&snapshots, found, &why);
+
+        rc = taken < 0                 ? errmsg_text(em, taken, "%s", why.text)
+             : found->snapshot != NULL ? 0
+                                       : rc;
     }
     snapshotter_release(&snapshots);
     recovery_release(&rec);

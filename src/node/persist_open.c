@@ -11,8 +11,8 @@
  *   half of new data         Fail (check_complete).
  *   the log is too short     Fail if entries are certainly lost
  *                            (check_log_end).
- *   a damaged snapshot       Use an older snapshot, if the log still has all
- *                            entries after it. Otherwise fail. */
+ *   a damaged or unreadable  Use an older snapshot, if the log still has all
+ *   snapshot                 entries after it. Otherwise fail. */
 
 #include "src/node/persist.h"
 
@@ -93,14 +93,17 @@ static int check_log_end(struct persist *st, uint64_t id,
 {
     uint64_t last = wal_last_index(st->wal);
     struct raft_snapshot *snap;
-    int rc = 0;
+    int rc;
 
+    if (newest.index <= last) {
+        return 0;
+    }
     /* Only the list of voters is needed. Unlike snapshotter_load,
      * snapshotter_open_to_send does not read the whole file, or rename a
-     * damaged one. An unreadable file proves nothing about the log. */
-    if (newest.index <= last ||
-        snapshotter_open_to_send(&st->snapshotter, newest, &snap, NULL) < 0) {
-        return 0;
+     * damaged one. A damaged file proves nothing about the log. */
+    rc = snapshotter_open_to_send(&st->snapshotter, newest, &snap, em);
+    if (rc < 0) {
+        return rc == ERR_DAMAGED || rc == ERR_NO_SNAPSHOT ? 0 : rc;
     }
     if (is_only_voter(&snap->conf_state, id)) {
         rc = errmsg_text(em, ERR_DAMAGED,

@@ -4,6 +4,7 @@
 
 #include "src/backup/offline_read.h"
 
+#include <errno.h>
 #include <inttypes.h>
 
 #include "src/base/alloc.h"
@@ -205,6 +206,27 @@ TEST(test_end_of_the_log_is_lost)
     assert_true(has(&s, "old"));
     kvstore_free(s.store);
     roster_release(&s.roster);
+    sim_vfs_free(disk);
+}
+
+TEST(test_no_error_leads_to_an_older_state)
+{
+    struct sim_vfs *disk = sim_vfs_new();
+    struct offline_state s;
+    struct errmsg em;
+    uint64_t k = 0;
+
+    use(disk, write_beginning);
+    do {
+        sim_vfs_fail_once(disk, ++k, -EIO);
+        if (read(disk, false, &s, &em) == 0) {
+            assert_int_equal(s.index, 5);
+            kvstore_free(s.store);
+            roster_release(&s.roster);
+        } else {
+            assert_true(sim_vfs_has_failed(disk));
+        }
+    } while (sim_vfs_has_failed(disk));
     sim_vfs_free(disk);
 }
 
