@@ -266,9 +266,12 @@ static int check_period(const struct undo *u, uint64_t revision,
                         struct errmsg *em)
 {
     const struct history_period *p = &u->period;
+    int is_future = history_is_future(&u->c->to, p->start.second, em);
 
-    if (p->start.revision > revision ||
-        history_is_future(&u->c->to, p->start.second)) {
+    if (is_future < 0) {
+        return is_future;
+    }
+    if (is_future || p->start.revision > revision) {
         return errmsg_text(em, ERR_NOT_FOUND,
                            "--to: this revision or time is still to come");
     }

@@ -36,22 +36,27 @@ struct times {
     bool is_view;
 };
 
-/* The result is all 0 if the member is of a release without this page, or if
- * the client may not read it. */
-static struct times get_times(const struct endpoint *to)
+/* *out is all 0 if the member is of a release without this page, or if the
+ * client may not read it. A failure that may pass is an error, because the
+ * caller would go by the clock of this machine. */
+static int get_times(const struct endpoint *to, struct times *out,
+                     struct errmsg *em)
 {
     const struct http_call call = {.method = "GET", .target = "/times"};
     struct http_answer a;
-    struct times t = {0};
+    int rc = cluster_call(to, &call, &a, em);
 
-    if (http_call(to, &call, &a, NULL) == 0 && a.status == 200) {
-        t.now = json_field_u64(buf_bytes(&a.body), "now");
-        t.latest = json_field_u64(buf_bytes(&a.body), "latest");
-        t.oldest = json_field_u64(buf_bytes(&a.body), "oldest");
-        t.is_view = json_field(buf_bytes(&a.body), "shown").len > 0;
+    *out = (struct times){0};
+    if (rc == 0) {
+        out->now = json_field_u64(buf_bytes(&a.body), "now");
+        out->latest = json_field_u64(buf_bytes(&a.body), "latest");
+        out->oldest = json_field_u64(buf_bytes(&a.body), "oldest");
+        out->is_view = json_field(buf_bytes(&a.body), "shown").len > 0;
+    } else if (a.status / 100 == 4 && a.status != 408 && a.status != 429) {
+        rc = 0;
     }
     http_answer_release(&a);
-    return t;
+    return rc;
 }
 
 /* Return whether the member accepts an age such as 10m. While its time is
@@ -76,13 +81,14 @@ static bool accepts_age(const struct endpoint *to, const char *age)
 static int relative_moment(const struct endpoint *to, const char *flag,
                            const char *text, int64_t *second, struct errmsg *em)
 {
-    const struct times t = get_times(to);
     bool is_since = strcmp(flag, "--since") == 0;
+    struct times t;
     int64_t last;
+    int rc = get_times(to, &t, em);
 
-    if (t.is_view || max_u64(t.now, t.latest) > INT64_MAX ||
+    if (rc < 0 || t.is_view || max_u64(t.now, t.latest) > INT64_MAX ||
         (t.now == 0 && (t.latest == 0 || is_since))) {
-        return 0;
+        return rc;
     }
     (void)time_text_parse(text_bytes(text), (int64_t)t.now, second);
     (void)time_text_parse(text_bytes(text),
@@ -155,12 +161,14 @@ int history_period(const struct command_line *c, struct history_period *out,
     return 0;
 }
 
-bool history_is_future(const struct endpoint *to, int64_t second)
+int history_is_future(const struct endpoint *to, int64_t second,
+                      struct errmsg *em)
 {
-    const struct times t = get_times(to);
+    struct times t = {0};
+    int rc = second > 0 ? get_times(to, &t, em) : 0;
 
-    return t.now != 0 && second > 0 &&
-           (uint64_t)second > max_u64(t.now, t.latest);
+    return rc < 0 ? rc
+                  : t.now != 0 && (uint64_t)second > max_u64(t.now, t.latest);
 }
 
 /* --- printing the history of changes --- */
@@ -501,9 +509,9 @@ static int list_from_oldest(const struct command_line *c, int rc,
                             struct history_printer *p, uint64_t *revision,
                             struct errmsg *em)
 {
-    const struct times t = get_times(&c->to);
+    struct times t;
 
-    if (t.is_view &&
+    if (get_times(&c->to, &t, NULL) == 0 && t.is_view &&
         t.now < (uint64_t)archive_moment_of(period->since).second) {
         time_text_print((int64_t)t.now - 600, period->since);
         rc = history_list(c, period, p, revision, em);

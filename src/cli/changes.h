@@ -36,8 +36,9 @@ struct history_period {
 MUST_CHECK int history_period(const struct command_line *c,
                               struct history_period *out, struct errmsg *em);
 
-/* Return whether the clock of a member shows that `second` is in the future. */
-bool history_is_future(const struct endpoint *to, int64_t second);
+/* Return 1 if `second` is in the future by a member's clock, 0, or an error. */
+MUST_CHECK int history_is_future(const struct endpoint *to, int64_t second,
+                                 struct errmsg *em);
 
 /* Return the beginning of the keys that the command selects: "" for all keys.
  */

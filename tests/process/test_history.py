@@ -155,10 +155,15 @@ class OtherClock(EarlierRelease):
     """A member whose clock shows a time in 2001. Stores the fields of requests."""
 
     times = {"now": 1000000000}
+    failures = []  # statuses for the next requests of the time; None closes the connection
     seen = []
 
     def do_GET(self):
-        if self.path == "/times":
+        if self.path == "/times" and self.failures:
+            status = self.failures.pop()
+            if status:
+                self.answer(status, "try later\n")
+        elif self.path == "/times":
             self.answer(200, json.dumps(dict(self.times, revision=1, oldest=0, rows=[[1, 2]])))
         elif self.headers["X-Revision"] == "10m":
             self.answer(409, "a clock was wrong\n")
@@ -188,6 +193,13 @@ class Clock(unittest.TestCase):
         self.assertEqual(OtherClock.seen[-1]["X-Undo-To"], "2001-09-09T00:46:40Z")
         command("export", self.url, "--at", "2026-12-21T14:02Z")
         self.assertEqual(OtherClock.seen[-1]["X-Revision"], "2026-12-21T14:02:00Z")
+
+    def test_failed_request_does_not_select_the_clock_of_this_machine(self):
+        n = len(OtherClock.seen)
+        for status in (None, 408, 429, 502, 503):
+            with self.subTest(status), unittest.mock.patch.object(OtherClock, "failures", [status]):
+                self.assertIn(self.url, command("undo", self.url, "/", "--to", "1h", "--yes", status=1))
+        self.assertEqual(len(OtherClock.seen), n)
 
     def test_uncertain_time(self):
         with unittest.mock.patch.dict(OtherClock.times, latest=1000000005):

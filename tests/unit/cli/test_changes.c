@@ -10,8 +10,8 @@
 #include "src/client/http_call.h"
 #include "tests/lib/test.h"
 
-/* No server listens there, so times are by the clock of this machine. */
-static const struct endpoint nowhere = {.url = "http://127.0.0.1:1"};
+/* As for an archive, times are by the clock of this machine. */
+static const struct endpoint nowhere = {.url = NULL};
 
 TEST(test_moments)
 {
