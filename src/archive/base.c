@@ -31,8 +31,8 @@ int base_load(struct vfs_file *file, const char *path, struct kvstore *store,
               struct errmsg *em)
 {
     struct backup_file b;
-    struct entry_id at;
-    uint64_t size;
+    struct backup_origin at;
+    uint64_t size = 0;
     int rc = find_size(file, &size);
 
     if (rc < 0) {

@@ -164,17 +164,18 @@ static int open_snapshot(struct vfs_file *file, const struct backup_file *b,
 }
 
 int backup_file_load(struct vfs_file *file, const struct backup_file *b,
-                     struct kvstore *store, struct entry_id *at,
+                     struct kvstore *store, struct backup_origin *out,
                      struct errmsg *em)
 {
     struct raft_snapshot *snap = NULL;
     int rc = open_snapshot(file, b, &snap, em);
 
     if (rc == 0) {
-        *at = (struct entry_id){.term = snap->term, .index = snap->index};
         rc = kvstore_restore_from(store, raft_snapshot_read,
                                   &(struct raft_snapshot_reader){.snap = snap},
                                   em);
+        *out = (struct backup_origin){snap->identity, kvstore_revision(store),
+                                      snap->index, snap->term};
     }
     raft_snapshot_unref(snap);
     return rc;
@@ -253,6 +254,7 @@ int backup_file_origin(struct vfs_file *file, const char *path,
     if (rc == 0) {
         out->cluster = snap->identity;
         out->index = snap->index;
+        out->term = snap->term;
         rc = kv_content_revision(raft_snapshot_read,
                                  &(struct raft_snapshot_reader){.snap = snap},
                                  &out->revision, em);

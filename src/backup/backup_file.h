@@ -34,20 +34,20 @@ MUST_CHECK int backup_file_read(struct vfs_file *file, const char *path,
  * the returned file. */
 struct raft_file *backup_file_content(struct vfs_file *file, uint64_t end);
 
-/* Load a backup of this program into the store. *at receives its last log
- * entry. */
-MUST_CHECK int backup_file_load(struct vfs_file *file,
-                                const struct backup_file *b,
-                                struct kvstore *store, struct entry_id *at,
-                                struct errmsg *em);
-
 /* Origin of a backup: the cluster, and the last revision and log entry. All
  * fields are 0 for a database of etcd. */
 struct backup_origin {
     struct cluster_identity cluster; /* may have no id */
     uint64_t revision;
     uint64_t index; /* index of the last log entry */
+    uint64_t term;
 };
+
+/* Load a backup of this program into the store. */
+MUST_CHECK int backup_file_load(struct vfs_file *file,
+                                const struct backup_file *b,
+                                struct kvstore *store,
+                                struct backup_origin *out, struct errmsg *em);
 
 /* Read the origin of a backup, without verifying the checksum. Returns
  * ERR_DAMAGED if the file is not a complete backup. */

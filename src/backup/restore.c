@@ -97,12 +97,12 @@ static int load_database(struct raft_file *content, const struct backup_file *b,
     return rc;
 }
 
-/* Load the backup. *out gets its state, index and term. */
+/* Load the backup. *out gets its state, index, term and parent. */
 static int load(struct vfs_file *file, const struct restore *r,
                 const struct logger *lg, struct new_cluster *out,
                 struct errmsg *em)
 {
-    struct entry_id at = {0};
+    struct backup_origin at = {0};
     struct backup_file b;
     int rc = backup_file_check(file, r->from, &b, em);
 
@@ -118,6 +118,9 @@ static int load(struct vfs_file *file, const struct restore *r,
         rc = backup_file_load(file, &b, out->store, &at, em);
         out->index = at.index;
         out->term = at.term;
+        if (r->origin == NULL) {
+            new_cluster_set_parent(out, &at.cluster);
+        }
         if (rc == 0 && r->skips_users) {
             (void)kvstore_load_users(out->store, (struct bytes){0});
         }
@@ -298,7 +301,6 @@ int restore_backup(const struct restore *r, const struct logger *lg,
                    struct errmsg *em)
 {
     struct new_cluster c = {.store = NULL};
-    struct backup_origin origin;
     struct vfs_file *file = NULL;
     int rc = new_cluster_check(r->o, em);
 
@@ -314,10 +316,6 @@ int restore_backup(const struct restore *r, const struct logger *lg,
         c.origin = r->origin;
         c.index = r->at.index;
         c.term = r->at.term;
-    }
-    if (rc == 0 && r->origin == NULL &&
-        backup_file_origin(file, r->from, &origin, NULL) == 0) {
-        new_cluster_set_parent(&c, &origin.cluster);
     }
     (void)vfs_close(file); /* frees the space of a temporary copy */
     if (rc == 0) {
