@@ -33,15 +33,17 @@ static void put_committed(struct fuzz_input *in, struct etcd_wal *w,
     xfree(json);
 }
 
-static void check_members(struct vfs *fs, const struct etcd_log *log)
+static void check_members(const struct etcd_v2_snapshot *snap,
+                          const struct etcd_log *log)
 {
     struct etcd_roster r = {0};
 
     for (uint64_t id = 1; id <= 3; id++) {
         (void)etcd_roster_put(&r, id, (struct bytes){(const uint8_t *)"{}", 2});
     }
-    bool is_corrected = etcd_roster_correct(&r, fs, "no-snap", log) ||
-                        etcd_roster_correct(&r, fs, "snap", log);
+    bool is_corrected =
+        etcd_roster_correct(&r, &(struct etcd_v2_snapshot){0}, log) ||
+        etcd_roster_correct(&r, snap, log);
 
     ASSERT(is_corrected ? r.n > 0 : r.n == 3);
     etcd_roster_sort(&r);
@@ -90,6 +92,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct fuzz_input in = {data, len};
     struct sim_vfs *v = sim_vfs_new();
     struct vfs *fs = sim_vfs_base(v);
+    struct etcd_v2_snapshot snap;
     struct etcd_log log;
     struct errmsg em;
     struct buf segment;
@@ -103,14 +106,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     sim_vfs_put(v, "wal/" ETCD_WAL_NAME, buf_bytes(&segment));
     sim_vfs_put(v, "snap/0000000000000002-0000000000000003.snap",
                 (struct bytes){in.p, in.left});
+    int rc = etcd_v2_read(fs, "snap", &snap, &em);
+
+    ASSERT(rc == 0);
     if (etcd_log_read(fs, "wal", 0, &log, &em) == 0) {
         struct entry_id at = etcd_log_state(&log, 10);
 
         ASSERT(at.index <= 10);
-        check_members(fs, &log);
+        check_members(&snap, &log);
         check_tail(&log);
     }
-    ASSERT(etcd_v2_count(fs, "snap", &log) <= len + RECORDS_MAX);
+    ASSERT(etcd_v2_count(&snap, &log) <= len + RECORDS_MAX);
+    xfree(snap.data);
     etcd_log_release(&log);
     buf_release(&segment);
     sim_vfs_free(v);

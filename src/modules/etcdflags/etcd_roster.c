@@ -10,7 +10,6 @@
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/client/json_field.h"
-#include "src/modules/etcdflags/etcd_v2.h"
 
 /* --- the list of etcd's members --- */
 
@@ -212,11 +211,14 @@ static void apply(struct etcd_roster *r, const struct etcd_roster *stored,
     }
 }
 
-bool etcd_roster_correct(struct etcd_roster *r, struct vfs *fs,
-                         const char *snap_dir, const struct etcd_log *log)
+bool etcd_roster_correct(struct etcd_roster *r,
+                         const struct etcd_v2_snapshot *snap,
+                         const struct etcd_log *log)
 {
     struct etcd_roster found = {0};
-    uint64_t since = etcd_v2_read_snapshot(fs, snap_dir, take_key, &found);
+    uint64_t since = snap->index;
+
+    etcd_v2_each_key(snap, take_key, &found);
     bool is_complete = (since == 0 || found.n > 0) && log->first <= since + 1;
 
     for (size_t i = 0; i < log->n; i++) {

@@ -12,7 +12,7 @@
 #define SRC_MODULES_ETCDFLAGS_ETCD_ROSTER_H
 
 #include "src/base/buf.h"
-#include "src/modules/etcdflags/etcd_log.h"
+#include "src/modules/etcdflags/etcd_v2.h"
 
 struct etcd_peer {
     uint64_t id;
@@ -34,10 +34,11 @@ struct etcd_roster {
 int etcd_roster_put(struct etcd_roster *r, uint64_t id, struct bytes json);
 
 /* Replace the members of the database, which are in `r`, with those of the
- * snapshot in `snap_dir` and the committed log. Returns false, and changes
- * nothing, if these do not tell the members. */
-bool etcd_roster_correct(struct etcd_roster *r, struct vfs *fs,
-                         const char *snap_dir, const struct etcd_log *log);
+ * snapshot and the committed log. Returns false, and changes nothing, if
+ * these do not tell the members. */
+bool etcd_roster_correct(struct etcd_roster *r,
+                         const struct etcd_v2_snapshot *snap,
+                         const struct etcd_log *log);
 
 /* Sort the members by name. One without a name is called by its first URL. */
 void etcd_roster_sort(struct etcd_roster *r);

@@ -4,6 +4,7 @@
 
 #include "src/modules/etcdflags/etcd_roster.h"
 
+#include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "tests/lib/etcd_wal.h"
 #include "tests/lib/sim_vfs.h"
@@ -30,6 +31,7 @@ static void setup(void **state)
 {
     (void)state;
     t.v = sim_vfs_new();
+    assert_int_equal(vfs_mkdir(sim_vfs_base(t.v), "snap"), 0);
     t.last = 0;
     etcd_wal_begin(&t.w, 1, 500);
     change(CONF_CHANGE_ADD_NODE, 1, AT("a"));
@@ -49,6 +51,7 @@ static void expect(bool is_corrected, const char *members)
 {
     struct vfs *fs = sim_vfs_base(t.v);
     struct etcd_roster r = {0};
+    struct etcd_v2_snapshot snap;
     struct etcd_log log;
     struct buf b;
 
@@ -58,7 +61,9 @@ static void expect(bool is_corrected, const char *members)
     id_list_push(&r.removed, 4);
     sim_vfs_put(t.v, "wal/" ETCD_WAL_NAME, buf_bytes(&t.w.bytes));
     assert_int_equal(etcd_log_read(fs, "wal", t.last, &log, NULL), 0);
-    assert_int_equal(etcd_roster_correct(&r, fs, "snap", &log), is_corrected);
+    assert_int_equal(etcd_v2_read(fs, "snap", &snap, NULL), 0);
+    assert_int_equal(etcd_roster_correct(&r, &snap, &log), is_corrected);
+    xfree(snap.data);
     buf_init(&b, BUF_UNLIMITED);
     for (size_t i = 0; i < r.n; i++) {
         struct bytes urls = text_bytes(r.peers[i].urls);
