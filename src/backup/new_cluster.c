@@ -22,6 +22,7 @@
 #include "src/base/alloc.h"
 #include "src/base/endian.h"
 #include "src/base/log.h"
+#include "src/kv/alarms.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
 #include "src/members/members.h"
@@ -280,6 +281,27 @@ int new_cluster_open(const struct options *o, const struct logger *lg,
     return open_disk(&(struct new_cluster){.fs = vfs_posix()}, o, lg, out, em);
 }
 
+/* End the alarms CORRUPT, except for member `kept`. They name members of the
+ * old cluster, whose ids the new one may give to others. */
+static void end_alarms(struct kvstore *store, uint64_t kept,
+                       const struct logger *lg)
+{
+    const struct alarms *all = kvstore_alarms(store);
+
+    for (size_t i = all->n; i-- > 0;) {
+        struct kv_alarm a = all->items[i];
+
+        if (a.kind == ALARM_CORRUPT && a.member != kept) {
+            log_warn(lg,
+                     "member %" PRI_MEMBER
+                     " of the old cluster had the alarm CORRUPT: if this data "
+                     "is from that member, prefer that of another",
+                     a.member);
+            (void)kvstore_set_alarm(store, &a, false);
+        }
+    }
+}
+
 int new_cluster_replace(const struct new_cluster *given,
                         const struct options *o, const struct logger *lg,
                         struct errmsg *em)
@@ -300,6 +322,7 @@ int new_cluster_replace(const struct new_cluster *given,
         return rc;
     }
     rc = c.parent.is_recorded ? 0 : note_parent(&c, o, em);
+    end_alarms(c.store, o->id, lg);
     if (!kvstore_has_revisions(c.store)) {
         kvstore_begin_revisions(c.store);
     }
@@ -393,6 +416,7 @@ int new_cluster_write(const struct new_cluster *c, const struct options *o,
     rc = rc < 0 ? rc : new_cluster_check(o, em);
     rc = rc < 0 ? rc : make_data_dir(o->data_dir, lg, em);
     if (rc == 0) {
+        end_alarms(c->store, RAFT_NONE, lg);
         rc = new_cluster_replace(c, o, lg, em);
         /* Do this after a failure, too, because files may be left. */
         give_to_owner(o->wal_dir, lg);
