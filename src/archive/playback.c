@@ -17,18 +17,14 @@ void playback_begin(struct playback *r, struct kvstore *store)
     r->store = store;
     r->n = 0;
     buf_init(&r->pending, BUF_UNLIMITED);
-    /* Do not apply the size limit yet: leases without a key need space, too,
-     * until playback_end removes them. */
-    r->max_data = kvstore_max_data(store);
-    if (r->max_data > 0) {
-        kvstore_set_max_data(store, UINT64_MAX);
-    }
+    /* Settings have no lines, so those of a base may be out of date. */
+    kvstore_reset_settings(store);
 }
 
 /* --- applying archived changes to a store --- */
 
 /* Create the lease of a pair, if there is none. */
-static void ensure_lease(struct kvstore *s, struct kv_pair *pair)
+static void ensure_lease(struct kvstore *s, const struct kv_pair *pair)
 {
     int64_t id = pair->numbers.lease;
     uint64_t want = pair->ttl == 0 ? LOST_TTL : pair->ttl;
@@ -40,8 +36,8 @@ static void ensure_lease(struct kvstore *s, struct kv_pair *pair)
         (void)kvstore_revoke(s, id);
         is_there = false;
     }
-    if (id != 0 && !is_there && kvstore_grant(s, id, want) < 0) {
-        pair->numbers.lease = 0;
+    if (id != 0 && !is_there) {
+        kvstore_load_lease(s, &pair->numbers, want);
     }
 }
 
@@ -175,8 +171,5 @@ void playback_end(struct playback *r)
     xfree(unused.items);
     kvstore_forget_deletions(r->store);
     kvstore_tidy(r->store, SIZE_MAX);
-    if (r->max_data > 0) {
-        kvstore_set_max_data(r->store, r->max_data);
-    }
     buf_release(&r->pending);
 }

@@ -16,7 +16,6 @@ struct playback {
     bool is_partial;
     playback_cb *cb; /* NULL if changes are not needed */
     void *arg;
-    uint64_t max_data;  /* size limit that playback_end sets in the store */
     struct buf pending; /* lines of a revision that is not complete yet */
     size_t n;
 };
