@@ -8,10 +8,6 @@
 
 #define TIDY_LINES 4096 /* call kvstore_tidy after this number of lines */
 
-/* TTL in seconds of a lease that had already ended when its key was archived.
- * The real TTL is unknown. */
-#define LOST_TTL 600
-
 void playback_begin(struct playback *r, struct kvstore *store)
 {
     r->store = store;
@@ -90,6 +86,7 @@ static bool apply_change(struct playback *r, const struct line *l)
     }
     if (!c.is_deletion) {
         ensure_lease(r->store, &c.pair);
+        r->has_guessed |= c.pair.numbers.lease != 0 && c.pair.ttl == 0;
     }
     lease = exists ? c.before.numbers.lease : 0;
     kvstore_load(r->store, &c);
@@ -140,24 +137,26 @@ struct ids {
     int64_t *items;
     size_t n;
     size_t cap;
+    bool has_lost_ttl; /* among the leases that are used */
 };
 
 static int note_unused(void *arg, int64_t id, uint64_t ttl)
 {
     struct ids *ids = arg;
 
-    (void)ttl;
     if (!kvstore_lease_has_many(ids->store, id, 0)) {
         ids->items =
             xgrow(ids->items, &ids->cap, ids->n + 1, sizeof(*ids->items));
         ids->items[ids->n++] = id;
+    } else {
+        ids->has_lost_ttl |= ttl == LOST_TTL;
     }
     return 0;
 }
 
 /* Remove leases without a key, and records of deleted keys. Otherwise, members
  * that were restored from different backups could have different states. */
-void playback_end(struct playback *r)
+bool playback_end(struct playback *r)
 {
     struct ids unused = {.store = r->store};
     struct kv_view *view = kvstore_freeze(r->store);
@@ -172,4 +171,5 @@ void playback_end(struct playback *r)
     kvstore_forget_deletions(r->store);
     kvstore_tidy(r->store, SIZE_MAX);
     buf_release(&r->pending);
+    return r->has_guessed && unused.has_lost_ttl;
 }

@@ -6,6 +6,9 @@
 #include "src/archive/record.h"
 #include "src/base/buf.h"
 
+/* TTL in seconds of a lease whose real TTL the archive lacks. */
+#define LOST_TTL 600
+
 /* Receives a change before it is applied. `c` and `l` are borrowed. */
 typedef void playback_cb(void *arg, const struct kv_change *c,
                          const struct line *l);
@@ -14,7 +17,8 @@ struct playback {
     struct kvstore *store; /* borrowed */
     /* Reading began without a base, so older keys are missing. */
     bool is_partial;
-    playback_cb *cb; /* NULL if changes are not needed */
+    bool has_guessed; /* a lease got LOST_TTL */
+    playback_cb *cb;  /* NULL if changes are not needed */
     void *arg;
     struct buf pending; /* lines of a revision that is not complete yet */
     size_t n;
@@ -29,7 +33,8 @@ void playback_begin(struct playback *r, struct kvstore *store);
 bool playback_line(struct playback *r, const struct line *l);
 
 /* Complete the state in the store: remove leases without a key, and records of
- * deleted keys. An incomplete last revision is not applied. */
-void playback_end(struct playback *r);
+ * deleted keys. An incomplete last revision is not applied. Returns whether a
+ * remaining lease may have LOST_TTL in place of its own. */
+bool playback_end(struct playback *r);
 
 #endif /* SRC_ARCHIVE_PLAYBACK_H */

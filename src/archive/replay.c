@@ -433,7 +433,12 @@ static void end_lines(struct reading *r)
     if (r->users.len > 0 && r->q->cb == NULL) {
         take_users_of_others(r);
     }
-    playback_end(&r->playback);
+    if (playback_end(&r->playback) && r->q->cb == NULL) {
+        (void)buf_printf(&out->notes,
+                         "keys with a TTL of %d seconds may have had another "
+                         "one, which the archive lacks\n",
+                         LOST_TTL);
+    }
     out->is_partial = r->playback.is_partial;
     if (out->until == 0) {
         out->until = chain_until(&r->lines);

@@ -123,7 +123,7 @@ static void load_lines(struct loading *l, uint64_t last)
 static void close_lines(struct loading *l)
 {
     if (l->playback.store != NULL) {
-        playback_end(&l->playback);
+        (void)playback_end(&l->playback);
         l->playback.store = NULL;
     }
     chain_close(&l->lines);

@@ -2,6 +2,7 @@
 
 #include "tests/sim/record.h"
 
+#include "src/archive/playback.h"
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
 #include "src/base/crc32c.h"
@@ -11,10 +12,6 @@
 #include "src/machine/steps.h"
 #include "src/members/members.h"
 #include "tests/sim/state.h"
-
-/* Must be equal to the constant in src/archive/playback.c. No client of
- * these clusters requests this TTL. */
-#define LOST_TTL 600
 
 void record_fork(struct record *r, const struct record *from, size_t n)
 {
@@ -59,6 +56,7 @@ static bool add_pair(void *arg, const struct kv_pair *pair)
 
     s->sum.keys += number;
     s->sum.with_ttls += number * (2 * ttl + 1);
+    /* No client of these clusters requests LOST_TTL. */
     s->sum.has_unknown_ttl |= pair->numbers.lease != 0 && ttl == LOST_TTL;
     return true;
 }

@@ -50,6 +50,7 @@ static bool on_event(void *arg, const struct watch_event *e)
     struct feed *f = arg;
     bool is_deletion = e->kind == WATCH_DELETE;
     struct revision_origin origin;
+    struct kv_pair pair;
     uint64_t revision;
 
     if (f->is_lost || (e->kind != WATCH_PUT && !is_deletion)) {
@@ -64,6 +65,8 @@ static bool on_event(void *arg, const struct watch_event *e)
         return false;
     }
     origin = machine_origin_of(f->node, revision);
+    pair = *e->pair;
+    pair.ttl = kv_pair_granted_ttl(&pair);
     add_line(f, &(struct line){
                     .kind = is_deletion ? LINE_DELETION : LINE_PUT,
                     .is_followed = e->id == 0,
@@ -73,7 +76,7 @@ static bool on_event(void *arg, const struct watch_event *e)
                     .second = origin.second,
                     .latest = origin.latest,
                     .by = origin.author,
-                    .pair = *e->pair,
+                    .pair = pair,
                 });
     return !is_full(f);
 }

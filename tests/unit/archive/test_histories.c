@@ -6,10 +6,39 @@
 
 #include <errno.h>
 
+#include "src/archive/playback.h"
 #include "src/archive/spans.h"
 #include "tests/unit/archive/machines.h"
 
 /* --- one history --- */
+
+static void put_leased(struct process *p, int64_t second, uint64_t ttl)
+{
+    struct line l = {.kind = LINE_PUT};
+
+    p->at.revision = kvstore_set(p->store, text_bytes("/a"), text_bytes("x"));
+    assert_true(kvstore_get_pair(p->store, text_bytes("/a"), &l.pair));
+    l.pair.numbers.lease = second;
+    l.pair.ttl = ttl;
+    p->at.sum += change_sum(p->at.revision, false, &l.pair);
+    add_line(p, l, second);
+}
+
+TEST(test_guessed_ttl_is_reported)
+{
+    static const uint64_t ttls[] = {LOST_TTL, 0, 5};
+    struct process *p = found();
+
+    for (size_t i = 0; i < ARRAY_LEN(ttls); i++) {
+        int64_t second = 20 + 10 * (int64_t)i;
+
+        put_leased(p, second, ttls[i]);
+        finish(p, second + 5);
+        expect("ar", second + 1, "x");
+        assert_int_equal(strstr(buf_cstr(&got.notes), "TTL of 600") != NULL,
+                         ttls[i] == 0);
+    }
+}
 
 TEST(test_restarts_and_quiet_files)
 {

@@ -145,7 +145,7 @@ TEST(test_leases_are_as_they_were)
 }
 
 /* While the disk does not respond, a lease ends, and a client uses its id again
- * with a short TTL. A key of the first lease must not get this TTL. */
+ * with a short TTL. A key of the first lease must keep its own. */
 TEST(test_a_lease_id_that_is_used_again)
 {
     struct archive_rig *r = archive_rig_begin(31, 0);
@@ -176,7 +176,7 @@ TEST(test_a_lease_id_that_is_used_again)
     assert_int_equal(archive_read(&q, &got, &em), 0);
     assert_true(kvstore_get_pair(got.store, text_bytes("/a"), &pair));
     assert_int_equal(pair.numbers.lease, 7);
-    assert_int_equal(pair.ttl, 600); /* LOST_TTL in playback.c */
+    assert_int_equal(pair.ttl, 5000);
     archive_state_release(&got);
 }
 
