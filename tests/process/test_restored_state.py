@@ -10,7 +10,7 @@ import unittest
 
 import clock
 from clock import TimedCluster
-from cluster import Cluster
+from cluster import ELECTION_S, Cluster
 from test_archive import bases_in, replace_data, wait_archived, wait_begun
 from test_commands import client_url, command, start_command
 
@@ -113,3 +113,13 @@ class Alarms(unittest.TestCase):
                     new[1].stop()
                     self.assertEqual(answer.body, b"good")
                     self.assertIn("member 1 of the old cluster had the alarm CORRUPT", said)
+
+    def test_corrupt_member_gives_a_backup_only_as_the_last_one(self):
+        with TimedCluster(3, clock.FEW_TICKS) as c:
+            backup = ("backup", client_url(c[1]), c.dir + "/backup")
+            set_alarm(c[1], "CORRUPT")
+            self.assertIn("back up another member", command(*backup, status=1))
+            c[2].kill()
+            c[3].kill()
+            c.pass_time(8 * ELECTION_S)
+            self.assertIn("checksum verified", command(*backup))
