@@ -123,3 +123,8 @@ class Alarms(unittest.TestCase):
             c[3].kill()
             c.pass_time(8 * ELECTION_S)
             self.assertIn("checksum verified", command(*backup))
+
+    def test_only_member_gives_a_backup_even_if_corrupt(self):
+        with Cluster(1) as c:
+            set_alarm(c[1], "CORRUPT")
+            self.assertIn("checksum verified", command("backup", client_url(c[1]), c.dir + "/backup"))
