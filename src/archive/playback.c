@@ -132,24 +132,24 @@ bool playback_line(struct playback *r, const struct line *l)
 
 /* --- cleaning up after the archived changes --- */
 
-struct ids {
+struct lease_survey {
     const struct kvstore *store;
-    int64_t *items;
+    int64_t *unused; /* ids of leases without a key */
     size_t n;
     size_t cap;
-    bool has_lost_ttl; /* among the leases that are used */
+    bool has_lost_ttl; /* among the others */
 };
 
-static int note_unused(void *arg, int64_t id, uint64_t ttl)
+static int survey_lease(void *arg, int64_t id, uint64_t ttl)
 {
-    struct ids *ids = arg;
+    struct lease_survey *found = arg;
 
-    if (!kvstore_lease_has_many(ids->store, id, 0)) {
-        ids->items =
-            xgrow(ids->items, &ids->cap, ids->n + 1, sizeof(*ids->items));
-        ids->items[ids->n++] = id;
+    if (!kvstore_lease_has_many(found->store, id, 0)) {
+        found->unused = xgrow(found->unused, &found->cap, found->n + 1,
+                              sizeof(*found->unused));
+        found->unused[found->n++] = id;
     } else {
-        ids->has_lost_ttl |= ttl == LOST_TTL;
+        found->has_lost_ttl |= ttl == LOST_TTL;
     }
     return 0;
 }
@@ -158,18 +158,18 @@ static int note_unused(void *arg, int64_t id, uint64_t ttl)
  * that were restored from different backups could have different states. */
 bool playback_end(struct playback *r)
 {
-    struct ids unused = {.store = r->store};
+    struct lease_survey found = {.store = r->store};
     struct kv_view *view = kvstore_freeze(r->store);
-    int rc = kv_view_each_lease(view, note_unused, &unused);
+    int rc = kv_view_each_lease(view, survey_lease, &found);
 
     ASSERT(rc == 0);
     kv_view_free(view);
-    for (size_t i = 0; i < unused.n; i++) {
-        (void)kvstore_revoke(r->store, unused.items[i]);
+    for (size_t i = 0; i < found.n; i++) {
+        (void)kvstore_revoke(r->store, found.unused[i]);
     }
-    xfree(unused.items);
+    xfree(found.unused);
     kvstore_forget_deletions(r->store);
     kvstore_tidy(r->store, SIZE_MAX);
     buf_release(&r->pending);
-    return r->has_guessed && unused.has_lost_ttl;
+    return r->has_guessed && found.has_lost_ttl;
 }
