@@ -13,7 +13,7 @@ void playback_begin(struct playback *r, struct kvstore *store)
     r->store = store;
     r->n = 0;
     buf_init(&r->pending, BUF_UNLIMITED);
-    /* Settings have no lines, so those of a base may be out of date. */
+    /* Changes of settings are not archived, so a base may have old ones. */
     kvstore_reset_settings(store);
 }
 

@@ -37,7 +37,7 @@ struct times {
 };
 
 /* *out is all 0 if the member is of a release without this page, or if the
- * client may not read it. A failure that may pass is an error, because the
+ * client may not read it. A temporary failure is an error, because the
  * caller would go by the clock of this machine. */
 static int get_times(const struct endpoint *to, struct times *out,
                      struct errmsg *em)

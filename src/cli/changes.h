@@ -36,7 +36,7 @@ struct history_period {
 MUST_CHECK int history_period(const struct command_line *c,
                               struct history_period *out, struct errmsg *em);
 
-/* Return 1 if `second` is in the future by a member's clock, 0, or an error. */
+/* Return 1 if a member's clock is before `second`, 0 if not, or an error. */
 MUST_CHECK int history_is_future(const struct endpoint *to, int64_t second,
                                  struct errmsg *em);
 

@@ -6,13 +6,14 @@ import json
 import os
 import pathlib
 import shutil
+import subprocess
 import unittest
 
 import clock
 from clock import TimedCluster
-from cluster import ELECTION_S, Cluster
+from cluster import BINARY, ELECTION_S, PATIENCE, Cluster
 from test_archive import bases_in, replace_data, wait_archived, wait_begun
-from test_commands import client_url, command, start_command
+from test_commands import client_url, command
 
 prepare = clock.prepare
 
@@ -106,13 +107,14 @@ class Alarms(unittest.TestCase):
             for source in (("restore", c.dir + "/backup"), ("recover", c[2].wal_dir)):
                 with self.subTest(source[0]):
                     shutil.rmtree(new.data)
-                    _, said = start_command(*source, "--id", 1, "--cluster", new[1].url,
-                                            "--data-dir", new.data).communicate()
+                    done = subprocess.run(
+                        [BINARY, *source, "--id", "1", "--cluster", new[1].url, "--data-dir", new.data],
+                        capture_output=True, text=True, check=True, timeout=60 * PATIENCE)
                     new[1].start()
                     answer = new[1].get("/k")
                     new[1].stop()
                     self.assertEqual(answer.body, b"good")
-                    self.assertIn("member 1 of the old cluster had the alarm CORRUPT", said)
+                    self.assertIn("member 1 of the old cluster had the alarm CORRUPT", done.stderr)
 
     def test_corrupt_member_gives_a_backup_only_as_the_last_one(self):
         with TimedCluster(3, clock.FEW_TICKS) as c:

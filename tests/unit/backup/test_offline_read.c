@@ -209,7 +209,7 @@ TEST(test_end_of_the_log_is_lost)
     sim_vfs_free(disk);
 }
 
-TEST(test_no_error_leads_to_an_older_state)
+TEST(test_read_error_never_yields_an_older_state)
 {
     struct sim_vfs *disk = sim_vfs_new();
     struct offline_state s;

@@ -96,7 +96,7 @@ TEST(test_read_error_leads_to_the_older_snapshot)
     wal_contents_release(&c);
 }
 
-/* It may pass, so it is not reported as damage. */
+/* A read error may be temporary, so it is not reported as damage. */
 TEST(test_read_error_is_returned_if_nothing_else_loads)
 {
     struct wal_rig *r = *state;
