@@ -114,7 +114,6 @@ int snapshots_adopt(void *machine, const struct raft_snapshot *snap,
     }
     times_restore(m, snap);
     steps_restore(m, snap);
-    alarms_report(m);
     return rc;
 }
 

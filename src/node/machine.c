@@ -98,6 +98,13 @@ static void compare_nothing(void *ctx, uint64_t index)
     (void)index;
 }
 
+static bool distrust_nobody(void *ctx, uint64_t id)
+{
+    (void)ctx;
+    (void)id;
+    return false;
+}
+
 void machine_fill_in(struct machine *m)
 {
 #define DEFAULT(field, function)                                               \
@@ -118,5 +125,6 @@ void machine_fill_in(struct machine *m)
     DEFAULT(can_hold, accept_member);
     DEFAULT(has_room, accept_member);
     DEFAULT(compare, compare_nothing);
+    DEFAULT(distrusts, distrust_nobody);
 #undef DEFAULT
 }

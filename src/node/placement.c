@@ -92,6 +92,7 @@ void placement_review(struct raftnode *rn, const struct placement_sample *s)
     uint64_t shown_us = s->sync_us > 0 ? own_us : quorum_us;
     bool is_fit = quorum_us > 0 && p->own.sync_us > 0 && !rn->is_draining &&
                   raftnode_healthy(rn, &why) &&
+                  !raftnode_distrusts(rn, rn->id) &&
                   !rawnode_transfer_pending(rn->raw);
     uint64_t us = is_fit ? candidate_offer(rn, p) : UINT64_MAX;
 

@@ -6,7 +6,7 @@
 #include "src/node/placement.h"
 
 #include "src/node/state.h"
-#include "tests/lib/sim_cluster.h"
+#include "tests/lib/sim_corruption.h"
 #include "tests/lib/test.h"
 
 #define MS     UINT64_C(1000)
@@ -350,4 +350,15 @@ TEST(test_failed_transfer_is_repeated_ever_more_rarely)
     assert_int_equal(n_said, 3);
     c->lost = 0;
     assert_int_equal(pass(8 * MINUTE), 1);
+}
+
+TEST(test_corrupt_member_is_no_candidate)
+{
+    begin(3, 1);
+    models[1].sync_us = 100 * MS;
+    models[3].sync_us = 20 * MS;
+    sim_set_corrupt(c, 2, true);
+    assert_int_equal(pass(5 * MINUTE), 1);
+    assert_int_equal(n_said, 1);
+    assert_int_equal(leader(), 3);
 }
