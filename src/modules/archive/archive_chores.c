@@ -93,6 +93,12 @@ static void maybe_begin_base(struct archive *a)
     struct point written = archive_written(a);
     struct point p;
 
+    if (machine_is_distrusted(a->o.node)) {
+        archive_report(a, ARCHIVE_BASES,
+                       &(struct errmsg){"this member has the alarm CORRUPT"});
+        end_base(a);
+        return;
+    }
     if (a->now_ms < a->base_ms || latest == 0 || latest >= UINT32_MAX) {
         return;
     }
@@ -112,6 +118,22 @@ static void maybe_begin_base(struct archive *a)
                                     .until = archive_bound_of_now(a)}};
         archive_name_file(a, &a->chores);
         archive_begin_job(a, &a->chores, write_base, on_base);
+    }
+}
+
+/* A member is found corrupt some time after the damage, so the newest base may
+ * have it. Supersede that base, by one that is begun after the alarm. */
+static void notice_corruption(struct archive *a)
+{
+    const struct roster *roster = raftnode_roster(a->o.node);
+    size_t n = 0;
+
+    for (size_t i = 0; i < roster_size(roster); i++) {
+        n += raftnode_distrusts(a->o.node, roster_at(roster, i).id);
+    }
+    if (a->base_index == 0) {
+        a->needs_base |= n > a->n_corrupt;
+        a->n_corrupt = n;
     }
 }
 
@@ -291,6 +313,7 @@ void archive_maybe_do_chore(struct archive *a)
     bool is_well = !archive_has(a, ARCHIVE_CHANGES);
     bool tidies = is_well && a->now_ms >= a->tidy_ms;
 
+    notice_corruption(a);
     if (a->needs_base && is_well && !a->stands_by && !a->must_list) {
         maybe_begin_base(a);
     } else {

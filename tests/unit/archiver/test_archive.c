@@ -12,6 +12,8 @@
 #include "src/kv/watch.h"
 #include "src/machine/machine.h"
 #include "src/modules/archive/archive_internal.h"
+#include "src/node/state.h"
+#include "tests/lib/sim_corruption.h"
 
 static void tear_down(void **state)
 {
@@ -501,4 +503,25 @@ TEST(test_a_damaged_file_is_not_joined)
     archive_rig_skip(r, 600);
     archive_rig_settle(r);
     archive_rig_expect_all(r);
+}
+
+TEST(test_corrupt_member_writes_no_base)
+{
+    struct archive_rig *r = archive_rig_begin(1, 0);
+
+    archive_rig_pass(r, 20, 2);
+    sim_set_corrupt(r->c, 1, true);
+    archive_rig_skip(r, 86400);
+    r->c->nodes[1].node->cfg.log_bytes = 1;
+    for (int i = 0; i < 100; i++) { /* a long log forces a snapshot */
+        sim_set_corrupt(r->c, 1, true);
+        archive_rig_pass(r, 1, 0);
+    }
+    assert_null(archive_rig_file(r, true, 1));
+    assert_non_null(archive_problem(&r->a));
+    assert_contains(archive_problem(&r->a), "CORRUPT");
+    sim_set_corrupt(r->c, 1, false);
+    archive_rig_pass(r, 30, 0);
+    assert_non_null(archive_rig_file(r, true, 1));
+    assert_null(archive_problem(&r->a));
 }

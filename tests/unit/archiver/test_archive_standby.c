@@ -9,7 +9,7 @@
 #include "src/machine/machine.h"
 #include "src/machine/state.h"
 #include "tests/lib/mem_bucket.h"
-#include "tests/lib/sim_cluster.h"
+#include "tests/lib/sim_corruption.h"
 #include "tests/lib/test.h"
 
 #define URL   "s3://bucket/prefix"
@@ -131,6 +131,7 @@ static void expect_all(void)
     struct archive_query q = {
         .fs = sim_vfs_base(disk), .s3 = &w.links[0].system, .dir = URL};
     struct archive_state got;
+    struct bytes value;
     struct errmsg em;
 
     pass(5, 0);
@@ -138,6 +139,9 @@ static void expect_all(void)
         fail_msg("%s", em.text);
     }
     assert_int_equal(kvstore_len(got.store), w.n_keys);
+    if (kvstore_get(got.store, text_bytes("/0"), &value)) {
+        assert_true(text_is(value, "v"));
+    }
     for (uint64_t id = 1; id <= N; id++) {
         if (!w.is_denied[id]) {
             assert_true(archive_is_ok(&w.archives[id]));
@@ -342,4 +346,23 @@ TEST(test_a_lifecycle_rule_deletes_everything)
     pass(5, 0);
     expect_all();
     assert_int_equal(count_bases(), 1);
+}
+
+/* The leader writes the first base before its damage is noticed. */
+TEST(test_base_of_a_corrupt_member_is_superseded)
+{
+    uint64_t leader = begin(0);
+
+    assert_int_equal(sim_put_now(w.c, leader, "/0", "v"), 0);
+    w.n_keys++;
+    w.is_denied[leader] = true; /* the change waits in the feed */
+    pass(2, 0);
+    sim_flip_bit(w.c, leader, "/0");
+    w.is_denied[leader] = false;
+    pass(30, leader);
+    assert_int_equal(count_bases(), 1);
+    sim_set_corrupt(w.c, leader, true);
+    pass(60, 0);
+    expect_all();
+    assert_int_equal(count_bases(), 2);
 }
