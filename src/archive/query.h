@@ -65,6 +65,7 @@ struct archive_state {
     int64_t until;   /* the state was current until then; 0 if unknown */
     char *folder;    /* folder that was read last, owned */
     bool is_damaged; /* the newest changes cannot be read */
+    bool lacks_ttl;  /* a lease may have LOST_TTL in place of its own */
     struct archive_moment stuck; /* for spans_find; also set after an error */
     /* `store` lacks keys, because there was no base. Always false if
      * archive_query.cb is NULL. */

@@ -242,6 +242,7 @@ static struct kvstore *state_of_parent(const struct reading *r)
         (h->shared.sum == 0 || parent.sum == h->shared.sum)) {
         store = parent.store;
         parent.store = NULL;
+        r->out->lacks_ttl = parent.lacks_ttl;
         kvstore_go_on_at(store, h->first->f.from.revision);
     }
     archive_state_release(&parent);
@@ -302,6 +303,7 @@ static bool load_first(struct reading *r)
     r->base = NULL;
     r->source = h->first;
     use_store(r, store, h->first->f.from, is_partial);
+    r->playback.has_guessed = r->out->lacks_ttl;
     return true;
 }
 
@@ -433,7 +435,8 @@ static void end_lines(struct reading *r)
     if (r->users.len > 0 && r->q->cb == NULL) {
         take_users_of_others(r);
     }
-    if (playback_end(&r->playback) && r->q->cb == NULL) {
+    out->lacks_ttl = playback_end(&r->playback);
+    if (out->lacks_ttl && r->q->cb == NULL) {
         (void)buf_printf(&out->notes,
                          "keys with a TTL of %d seconds may have had another "
                          "one, which the archive lacks\n",

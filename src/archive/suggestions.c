@@ -75,7 +75,7 @@ int reading_refuse_moment(const struct reading *r, struct errmsg *em)
     rc = errmsg_text(em, ERR_NOT_FOUND,
                      "%s does not have this moment; it has %s", r->q->dir,
                      text.len > 0  ? buf_cstr(&text)
-                     : spans.n > 0 ? "only its last state"
+                     : spans.n > 0 ? "only some revisions"
                                    : "no backup of all keys");
     propose(r, &spans);
     buf_release(&text);

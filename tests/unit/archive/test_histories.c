@@ -40,6 +40,18 @@ TEST(test_guessed_ttl_is_reported)
     }
 }
 
+TEST(test_guessed_ttl_of_the_parent_is_reported)
+{
+    struct process *parent = found();
+
+    put_leased(parent, 20, 0);
+    finish(parent, 25);
+    finish(restore(BANK, parent, 1000), 40);
+    expect("ar/" BANK, LAST, "x");
+    assert_int_equal(got.revision, 1000);
+    assert_contains(buf_cstr(&got.notes), "TTL of 600");
+}
+
 TEST(test_restarts_and_quiet_files)
 {
     struct process *p = start(SHOP, found());
