@@ -11,7 +11,7 @@
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
 #include "src/node/state.h"
-#include "tests/lib/sim_cluster.h"
+#include "tests/lib/sim_corruption.h"
 #include "tests/lib/test.h"
 
 #define SEGMENT 4096
@@ -165,6 +165,20 @@ static void assert_explains(uint64_t id, const char *text)
 
     machine_explain_space(c->nodes[id].node, why);
     assert_contains(why, text);
+}
+
+/* With a full volume, it could not store the entry that ends its alarm. */
+TEST(test_corrupt_follower_keeps_room_for_its_log)
+{
+    uint64_t leader = begin(3);
+    uint64_t small = sim_other(leader);
+
+    set_volume(small, VOLUME);
+    sim_set_corrupt(c, small, true);
+    overwrite(leader, 1000);
+    sim_set_corrupt(c, small, false);
+    sim_run(c, 1000);
+    assert_int_equal(put(small, 0, 2000), 0);
 }
 
 TEST(test_follower_with_a_small_volume_shortens_the_history)
