@@ -54,18 +54,9 @@ def at_terminal(*args, answer=None, env=None):
     return proc.returncode, said.replace(b"\r\n", b"\n")
 
 
-def etcd(node, method, **fields):
-    """Call etcd's API, which compares the bytes of keys, as for etcdctl."""
-    r = node.http("POST", "/v3/" + method, json.dumps(
-        {k: base64.b64encode(v).decode() if isinstance(v, bytes) else v
-         for k, v in fields.items()}))
-    assert r.status == 200, r
-    return json.loads(r.body)
-
-
 def stored(node):
     return {base64.b64decode(kv["key"]): base64.b64decode(kv.get("value", ""))
-            for kv in etcd(node, "kv/range", key=b"\0", range_end=b"\0").get("kvs", [])}
+            for kv in node.call("kv/range", key=b"\0", range_end=b"\0").get("kvs", [])}
 
 
 def start_watch(test, c, *args, env=None):
@@ -165,7 +156,7 @@ class OneMember(unittest.TestCase):
                 b"/it's\\x41\t", b"/my keys/a", b"/my%20keys/a", b"http://localhost:1/a", "“a”".encode(),
                 "–a".encode(), b"user:7", b"localhost:1/a"]
         for i, key in enumerate(keys):
-            etcd(self.node, "kv/put", key=key, value=b"%d" % i)
+            self.node.call("kv/put", key=key, value=b"%d" % i)
         lines = run("ls", self.url).splitlines()
         self.assertEqual([run("get", line, env={"RAFTEXAMPLE_URL": self.url}) for line in lines],
                          [b"%d" % keys.index(key) for key in sorted(keys)])
@@ -184,10 +175,10 @@ class OneMember(unittest.TestCase):
 
     def test_terminal_gets_no_control_characters(self):
         odd = "\x1b[2J\x9b\x7f\r"
-        etcd(self.node, "kv/put", key=("/k" + odd).encode(), value=b"v")
+        self.node.call("kv/put", key=("/k" + odd).encode(), value=b"v")
         self.node.put("/v", "a\tb\n" + odd)
         watch = start_watch(self, self.c, self.url)
-        etcd(self.node, "kv/put", key=("/w" + odd).encode(), value=odd.encode())
+        self.node.call("kv/put", key=("/w" + odd).encode(), value=odd.encode())
         watch.wait_said("  put  ")
         outputs = [watch.log().encode()] + [at_terminal(args[0], self.url, *args[1:])[1] for args in (
             ["get", "/v"], ["get", "/v", "--json"], ["ls"], ["ls", "--json"], ["get", "/x" + odd],
@@ -217,7 +208,7 @@ class OneMember(unittest.TestCase):
     def test_deletion_of_a_prefix(self):
         doomed = ["/ö 5%/a".encode(), b"/%C3%B6%205%25/b", "/ö 5%25/c".encode()]
         for key in doomed + ["/ö 5".encode(), b"other"]:
-            etcd(self.node, "kv/put", key=key, value=b"v")
+            self.node.call("kv/put", key=key, value=b"v")
         args = ("del", self.url, "--prefix", "/ö 5%")
         self.assertEqual(len(run("ls", self.url, args[-1]).splitlines()), 3)
         self.assertIn("add --yes to delete 3 keys", run(*args, stdin=b"y\n", status=1))
@@ -226,7 +217,7 @@ class OneMember(unittest.TestCase):
         self.assertIn(b"delete 3 keys that begin with", said)
 
         def yes_after_a_write():
-            etcd(self.node, "kv/put", key="/ö 5%/new".encode(), value=b"v")
+            self.node.call("kv/put", key="/ö 5%/new".encode(), value=b"v")
             return b"y\n"
         self.assertIn(b"none were deleted", at_terminal(*args, answer=yes_after_a_write)[1])
         self.assertEqual(len(stored(self.node)), 6)
@@ -302,7 +293,7 @@ class OneMember(unittest.TestCase):
         self.node.start()
         for value in "123":
             revision = self.node.put("/a", value).headers["etag"].strip('"')
-        etcd(self.node, "kv/compaction", revision=revision, physical=True)
+        self.node.call("kv/compaction", revision=revision, physical=True)
         watch.resume()
         self.assertEqual(watch.wait_exit(), 1)
         self.assertTrue(watch.said("are not stored"))
@@ -397,14 +388,14 @@ class Clusters(unittest.TestCase):
         with Cluster(1) as c:
             node, url = c[1], url_of(c[1])
             for user in ("root", "anna"):
-                etcd(node, "auth/user/add", name=user, password="secret")
-                etcd(node, "auth/role/add", name=user)
-                etcd(node, "auth/user/grant", user=user, role=user)
-            etcd(node, "auth/role/grant", name="anna", perm={
+                node.call("auth/user/add", name=user, password="secret")
+                node.call("auth/role/add", name=user)
+                node.call("auth/user/grant", user=user, role=user)
+            node.call("auth/role/grant", name="anna", perm={
                 "permType": "READWRITE", "key": base64.b64encode("/ä b/".encode()).decode(),
                 "range_end": base64.b64encode("/ä b0".encode()).decode()})
             node.put("/secret", "v")
-            etcd(node, "auth/enable")
+            node.call("auth/enable")
             env = {"RAFTEXAMPLE_USER": "anna:secret"}
             watch = start_watch(self, c, url, "/ä b/", env=env)
             run("put", url, "/ä b/1", "v", "--ttl", "1h", env=env)

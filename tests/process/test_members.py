@@ -2,7 +2,6 @@
 on every member, includes stopped members, and survives restarts. The last test changes
 the memory of a member, which the others must detect."""
 
-import json
 import re
 import shutil
 import subprocess
@@ -105,16 +104,13 @@ class Memory(unittest.TestCase):
             for node in good:
                 self.assertEqual(node.page("/health").status, 200)
                 self.assertEqual(node.get("/a").body, value.encode())
-                r = node.http("POST", "/v3/maintenance/alarm", "{}")
-                self.assertEqual(json.loads(r.body)["alarms"],
+                self.assertEqual(node.call("maintenance/alarm")["alarms"],
                                  [{"memberID": str(bad.id), "alarm": "CORRUPT"}])
             # The data on the disk of the member is still right.
             self.assertEqual(bad.stop(), 0)
             bad.start()
             c.wait_leader()
-            r = good[0].http("POST", "/v3/maintenance/alarm", json.dumps(
-                {"action": "DEACTIVATE", "memberID": bad.id, "alarm": "CORRUPT"}))
-            self.assertEqual(r.status, 200)
+            good[0].call("maintenance/alarm", action="DEACTIVATE", memberID=bad.id, alarm="CORRUPT")
             wait_for(lambda: bad.get("/a").body == value.encode(), "the member")
 
 

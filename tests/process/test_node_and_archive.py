@@ -39,10 +39,7 @@ class History(unittest.TestCase):
         self.revision = 1
 
     def call(self, author, method, **body):
-        r = self.node.http("POST", "/v3/" + method, json.dumps(body).encode(),
-                           headers={"Authorization": "Bearer " + author})
-        self.assertEqual(r.status, 200, r)
-        reply = json.loads(r.body)
+        reply = self.node.call(method, {"Authorization": "Bearer " + author}, **body)
         self.revision = int(reply["header"]["revision"])
         return reply
 

@@ -2,7 +2,6 @@
 are equal, so the state must not depend on the base with which a restore begins."""
 
 import glob
-import json
 import os
 import pathlib
 import shutil
@@ -18,14 +17,9 @@ from test_commands import client_url, command
 prepare = clock.prepare
 
 
-def call(node, method, **request):
-    answer = node.http("POST", "/v3/" + method, json.dumps(request))
-    assert answer.status == 200, answer
-
-
 def set_alarm(node, kind, action="ACTIVATE"):
     """Change an alarm of member 1."""
-    call(node, "maintenance/alarm", action=action, memberID=1, alarm=kind)
+    node.call("maintenance/alarm", action=action, memberID=1, alarm=kind)
 
 
 def begin_archive(c, name):
@@ -60,9 +54,9 @@ class Bases(unittest.TestCase):
         def change(node):
             self.assertEqual(node.http("PUT", "/own", "1", headers={"X-TTL": "100000"}).status, 204)
             for lease in (7, -7, 8):  # the last one gets no key
-                call(node, "lease/grant", ID=lease, TTL=100000)
-            call(node, "kv/put", key="YQ==", lease=7)
-            call(node, "kv/put", key="Yg==", lease=-7)
+                node.call("lease/grant", ID=lease, TTL=100000)
+            node.call("kv/put", key="YQ==", lease=7)
+            node.call("kv/put", key="Yg==", lease=-7)
         self.check_early_and_late_base(change)
 
     def test_limit_for_all_data(self):

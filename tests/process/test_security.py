@@ -648,10 +648,7 @@ class Tokens(unittest.TestCase):
         wait_for(lambda: self.status("GET", "/none", "deploy") == 404, "the new token")
 
         def post(path, **fields):
-            r = self.node.http("POST", "/v3/" + path, json.dumps(fields),
-                               {"Authorization": "Bearer deploy"})
-            self.assertEqual(r.status, 200, r)
-            return json.loads(r.body)
+            return self.node.call(path, {"Authorization": "Bearer deploy"}, **fields)
 
         def b64(text):
             return base64.b64encode(text.encode()).decode()

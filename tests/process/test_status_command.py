@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 from cluster import BINARY, PATIENCE, Cluster, Process, wait_for
-from test_key_commands import at_terminal, etcd, run, url_of
+from test_key_commands import at_terminal, run, url_of
 from test_lost_disks import lose_majority, start, wait_ready
 
 
@@ -116,7 +116,7 @@ class Status(unittest.TestCase):
                           run("status", url, "--wait", "--may-restart", 2, status=1))
             self.assertIn("while member 2 restarts",
                           run("status", url, "--wait", "--may-restart", "raftexample2", status=1))
-            etcd(c[1], "maintenance/alarm", action="ACTIVATE", memberID=1, alarm="NOSPACE")
+            c[1].call("maintenance/alarm", action="ACTIVATE", memberID=1, alarm="NOSPACE")
             code, report, _ = status(url)
             self.assertEqual(code, 1)
             self.assertIn("NOSPACE", " ".join(report["warnings"]))

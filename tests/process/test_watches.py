@@ -13,13 +13,6 @@ def text64(text):
     return base64.b64encode(text.encode()).decode()
 
 
-def call(node, method, request):
-    r = node.http("POST", "/v3/" + method, json.dumps(request).encode())
-    if r.status != 200:
-        raise OSError(r.body)
-    return json.loads(r.body)
-
-
 class WebSocket:
     """A client of a WebSocket. The masks of its frames are zero."""
 
@@ -89,8 +82,8 @@ class Watches(unittest.TestCase):
                 node.pause()
                 for i in range(n):
                     self.assertEqual(other.put("/w/k", "%d" % i).status, 204)
-                last = call(other, "kv/put", {"key": text64("/w/k"), "value": text64("last")})
-                call(other, "kv/compaction", {"revision": last["header"]["revision"]})
+                last = other.call("kv/put", key=b"/w/k", value=b"last")
+                other.call("kv/compaction", revision=last["header"]["revision"])
                 node.resume()
                 lines = sse.until(b'"value":"last"')
                 self.assertEqual(lines.count(b"event: put\n"), n + 1)
@@ -117,7 +110,7 @@ class Watches(unittest.TestCase):
         """The first member that starts has no leader until the others have started.
         Watches that require a leader wait for it."""
         with Cluster(3) as c:
-            revision = call(c[1], "kv/put", {"key": text64("/w/k")})["header"]["revision"]
+            revision = c[1].call("kv/put", key=b"/w/k")["header"]["revision"]
             for node in c.nodes:
                 node.kill()
             c[1].start()
@@ -135,13 +128,13 @@ class Watches(unittest.TestCase):
         already been removed from the history."""
         with Cluster(1, flags={"history": "1s", "snapshot-count": 100}) as c:
             node = c[1]
-            revision = call(node, "kv/put", {"key": text64("/w/k")})["header"]["revision"]
+            revision = node.call("kv/put", key=b"/w/k")["header"]["revision"]
 
             def is_compacted():
                 for i in range(30):
                     key = {"key": text64("/busy/%d" % i)}
-                    call(node, "kv/put", key)
-                    call(node, "kv/deleterange", key)
+                    node.call("kv/put", **key)
+                    node.call("kv/deleterange", **key)
                 return node.http("GET", "/w/k", headers={
                     "X-Revision": revision, "Accept": "application/x-ndjson"}).status == 410
 

@@ -11,7 +11,7 @@ import unittest
 
 from cluster import PATIENCE, Cluster, Conn, free_port, http, request_bytes, wait_for
 from serving import FD_LIMIT, limit_descriptors
-from test_key_commands import at_terminal, etcd, run, url_of
+from test_key_commands import at_terminal, run, url_of
 
 ADMIN, READER, WEB = "admin-" + "a" * 20, "reader-" + "r" * 20, "web-" + "w" * 20
 WATCH = request_bytes("GET", "/w", headers={"Accept": "text/event-stream"})
@@ -93,7 +93,7 @@ class Names(unittest.TestCase):
             c[2].start(max_data="1MiB")
             c.wait_ready()
             url = url_of(c[1])
-            etcd(c[1], "lease/grant", TTL=600)
+            c[1].call("lease/grant", TTL=600)
             with c[2].conn() as a, c[2].conn() as b:
                 for conn in (a, b):
                     conn.send(WATCH)

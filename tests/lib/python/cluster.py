@@ -6,6 +6,7 @@ wait_for with a condition and a generous time limit. No timer of the nodes fires
 the test moves their clock (clock.py). This needs only Python's standard library.
 """
 
+import base64
 import glob
 import itertools
 import json
@@ -540,6 +541,14 @@ class Node(Process):
 
     def get_local(self, key, **kw):
         return self.http("GET", key, headers={"X-Consistency": "local"}, **kw)
+
+    def call(self, method, headers=None, **fields):
+        """Call etcd's API as JSON, expect success, and return the response. Bytes are sent
+        as base64."""
+        body = json.dumps(fields, default=lambda data: base64.b64encode(data).decode())
+        r = self.http("POST", "/v3/" + method, body, headers)
+        assert r.status == 200, r
+        return json.loads(r.body)
 
     def conn(self, timeout=30):
         return Conn(self.port, timeout, tls=self.cluster.tls)

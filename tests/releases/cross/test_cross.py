@@ -2,7 +2,6 @@
 between them. tests/releases/cross/run builds the programs."""
 
 import base64
-import json
 import os
 import subprocess
 import unittest
@@ -36,13 +35,6 @@ def b64(text):
     return base64.b64encode(text.encode()).decode()
 
 
-def call(node, path, **request):
-    """Call a method of etcd's API."""
-    r = node.http("POST", "/v3/" + path, json.dumps(request))
-    assert r.status == 200, r
-    return json.loads(r.body)
-
-
 def cluster_of_three_kinds(certs=None, **flags):
     c = Cluster(3, dict(EMULATED, **flags), start=False, certs=certs)
     for node in c.nodes:
@@ -55,8 +47,8 @@ class Kinds(unittest.TestCase):
     def check_alike(self, c):
         """All members have the same data. The checksum covers every change."""
         c.wait_caught_up()
-        revision = max(int(call(n, "maintenance/status")["header"]["revision"]) for n in c.nodes)
-        hashes = {call(n, "maintenance/hash", revision=revision)["hash"] for n in c.nodes}
+        revision = max(int(n.call("maintenance/status")["header"]["revision"]) for n in c.nodes)
+        hashes = {n.call("maintenance/hash", revision=revision)["hash"] for n in c.nodes}
         self.assertEqual(len(hashes), 1, hashes)
 
     def lead(self, c, node):
@@ -71,17 +63,17 @@ class Kinds(unittest.TestCase):
             self.assertEqual(node.put(key, value).status, 204)
             for n in c.nodes:
                 self.assertEqual(n.get(key).body, value)
-        lease = call(node, "lease/grant", TTL=1000)["ID"]
+        lease = node.call("lease/grant", TTL=1000)["ID"]
         key = b64("/txn/%d" % node.id)
         txn = {"compare": [{"key": key, "target": "VERSION", "result": "EQUAL", "version": 0}],
                "success": [{"requestPut": {"key": key, "value": b64("1"), "lease": lease}}],
                "failure": [{"requestRange": {"key": key}}]}
-        self.assertTrue(call(node, "kv/txn", **txn)["succeeded"])
+        self.assertTrue(node.call("kv/txn", **txn)["succeeded"])
         for n in c.nodes:
-            r = call(n, "kv/txn", **txn)
+            r = n.call("kv/txn", **txn)
             self.assertNotIn("succeeded", r)
             self.assertEqual(r["responses"][0]["response_range"]["kvs"][0]["lease"], lease)
-            self.assertEqual(call(n, "lease/timetolive", ID=lease, keys=True)["keys"], [key])
+            self.assertEqual(n.call("lease/timetolive", ID=lease, keys=True)["keys"], [key])
 
     def test_each_leads_and_serves(self):
         with cluster_of_three_kinds() as c:
