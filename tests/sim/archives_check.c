@@ -200,6 +200,7 @@ static void check_all(struct archiving *g, const struct raftnode *rn)
         check_second(g, rn);
         check_any_second(g);
     }
+    place_check_bases(g->archivist.place);
 }
 
 void archives_end(struct sim *s)

@@ -196,4 +196,9 @@ void place_make_folder(struct place *p, const char *cluster);
 void place_begin_copy(const struct place *from, struct place *to);
 void place_end_copy(struct place *from, struct place *to);
 
+/* --- bases.c --- */
+
+/* Check that no restored state depends on the base with which it begins. */
+void place_check_bases(struct place *p);
+
 #endif /* TESTS_SIM_PLACES_H */
