@@ -132,7 +132,7 @@ static void notice_corruption(struct archive *a)
         n += raftnode_distrusts(a->o.node, roster_at(roster, i).id);
     }
     if (a->base_index == 0) {
-        a->needs_base |= n > a->n_corrupt;
+        a->needs_base |= n > a->n_corrupt && !machine_is_distrusted(a->o.node);
         a->n_corrupt = n;
     }
 }

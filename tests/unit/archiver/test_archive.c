@@ -525,3 +525,16 @@ TEST(test_corrupt_member_writes_no_base)
     assert_non_null(archive_rig_file(r, true, 1));
     assert_null(archive_problem(&r->a));
 }
+
+/* To disarm the alarm repairs nothing. */
+TEST(test_own_alarm_is_no_reason_for_a_base)
+{
+    struct archive_rig *r = archive_rig_begin(1, 0);
+
+    archive_rig_pass(r, 20, 2);
+    sim_set_corrupt(r->c, 1, true);
+    archive_rig_pass(r, 20, 0);
+    sim_set_corrupt(r->c, 1, false);
+    archive_rig_pass(r, 20, 0);
+    assert_null(archive_rig_file(r, true, 1));
+}
