@@ -7,8 +7,10 @@
 #include "tests/sim/check.h"
 #include "tests/sim/places.h"
 
-/* Append the state at the point `to`. Returns false if the archive lacks it, or
- * says that it has guessed. */
+#define SKIPPED 1000000000 /* revisions, as in src/backup/new_cluster.c */
+
+/* Append the state that `restore` would write for the point `to`. Returns false
+ * if the archive lacks that state, or a TTL in it. */
 static bool read_state(const struct reading *r, struct point to,
                        struct buf *out)
 {
@@ -18,7 +20,7 @@ static bool read_state(const struct reading *r, struct point to,
                    got.sum == to.sum && !got.lacks_ttl;
 
     if (is_read) {
-        kvstore_go_on_at(got.store, to.revision + 1000000000); /* as restore */
+        kvstore_go_on_at(got.store, to.revision + SKIPPED);
         int rc = kvstore_snapshot(got.store, out);
 
         ASSERT(rc == 0);
