@@ -53,6 +53,9 @@ static int code_of(int status)
 
 static const char *advice(int status, const char *target, const char *text)
 {
+    if (strstr(text, "bad leader transferee") != NULL) {
+        return "; choose a voter without the alarm CORRUPT";
+    }
     switch (status) {
     case 404: /* a peer port sends "page not found" */
         return strstr(text, "page not found") != NULL ? "; " CLUSTER_OTHER_URL

@@ -361,7 +361,7 @@ static void follow_list(struct raftnode *rn, const struct seat_list *list)
 {
     struct id_list listed = {0};
     uint64_t guest = RAFT_NONE;
-    uint64_t voter = RAFT_NONE;
+    uint64_t heir = RAFT_NONE;
     bool are_ready = true;
     struct buf b;
 
@@ -370,7 +370,7 @@ static void follow_list(struct raftnode *rn, const struct seat_list *list)
 
         id_list_push(&listed, id);
         guest = raftnode_is_guest(rn, id) ? id : guest;
-        voter = raftnode_is_learner(rn, id) ? voter : id;
+        heir = raftnode_may_lead(rn, id) ? id : heir;
         are_ready &= readiness_of(rn, id).lacks == MEMBER_LACKS_NOTHING;
     }
     if (guest != RAFT_NONE) { /* learners.c then gives it the vote */
@@ -381,8 +381,8 @@ static void follow_list(struct raftnode *rn, const struct seat_list *list)
             (struct seat_marks){.stage = CLUSTER_FORMED}, &b);
         ASSERT(rc == 0);
         propose_end(rn, &b);
-    } else if (are_ready && voter != RAFT_NONE) {
-        remove_unlisted(rn, &listed, voter);
+    } else if (are_ready && heir != RAFT_NONE) {
+        remove_unlisted(rn, &listed, heir);
     }
     xfree(listed.ids);
 }

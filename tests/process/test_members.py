@@ -8,6 +8,7 @@ import subprocess
 import unittest
 
 from cluster import Cluster, wait_for
+from test_commands import client_url, command
 
 ETCDCTL = shutil.which("etcdctl")
 
@@ -106,6 +107,7 @@ class Memory(unittest.TestCase):
                 self.assertEqual(node.get("/a").body, value.encode())
                 self.assertEqual(node.call("maintenance/alarm")["alarms"],
                                  [{"memberID": str(bad.id), "alarm": "CORRUPT"}])
+            self.assertIn("CORRUPT", command("move-leader", client_url(good[0]), bad.id, status=1))
             # The data on the disk of the member is still right.
             self.assertEqual(bad.stop(), 0)
             bad.start()

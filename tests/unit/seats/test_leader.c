@@ -10,7 +10,7 @@
 #include "src/node/propose.h"
 #include "src/seats/leader.h"
 #include "src/seats/report.h"
-#include "tests/lib/sim_cluster.h"
+#include "tests/lib/sim_corruption.h"
 #include "tests/lib/test.h"
 
 #define TIMEOUT SIM_ELECTION_TICKS
@@ -546,6 +546,25 @@ TEST(test_unlisted_leader_hands_over_and_is_removed)
         start(id, "3");
     }
     lead(1);
+    run(8 * TIMEOUT);
+    expect(3, "3v");
+}
+
+TEST(test_cluster_does_not_shrink_to_a_corrupt_member)
+{
+    uint64_t term;
+
+    begin("123");
+    sim_set_corrupt(c, 3, true);
+    for (uint64_t id = 1; id <= 3; id++) {
+        start(id, "3");
+    }
+    lead(1);
+    term = node(1)->term;
+    run(20 * TIMEOUT);
+    expect(3, "1v 2v 3v");
+    assert_int_equal(node(3)->term, term);
+    sim_set_corrupt(c, 3, false);
     run(8 * TIMEOUT);
     expect(3, "3v");
 }
