@@ -11,7 +11,8 @@
  *   paths.c      proves by checksums which files lead to each end
  *   grouping.c   joins them across gaps, and adds files of the old form
  *   histories.c  finds the times and the parent of each history
- *   spans.c      what can be restored, and descriptions for users */
+ *   spans.c      what can be restored, and descriptions for users
+ *   verify.c     finds damaged files */
 
 #ifndef SRC_ARCHIVE_HISTORIES_H
 #define SRC_ARCHIVE_HISTORIES_H
@@ -198,6 +199,12 @@ void histories_close_file(struct histories *all, struct file_lines *l);
 MUST_CHECK int histories_read_base(struct histories *all,
                                    const struct history_file *base,
                                    struct kvstore *store, struct errmsg *em);
+
+/* Read all files of a history. Append a line to `problems` for each that cannot
+ * be read completely, and for each base that contradicts the files before it.
+ */
+void histories_verify(struct histories *all, size_t history,
+                      struct buf *problems);
 
 /* Return the index of the first file that begins at `revision` or later.
  * `files` are sorted by `from`. */

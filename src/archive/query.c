@@ -522,6 +522,7 @@ void archive_state_release(struct archive_state *s)
 {
     kvstore_free(s->store);
     xfree(s->folder);
+    xfree(s->base);
     xfree(s->dir);
     xfree(s->name);
     xfree(s->later.dir);

@@ -64,6 +64,7 @@ struct archive_state {
     int64_t second;  /* time of the last write; 0 if unknown */
     int64_t until;   /* the state was current until then; 0 if unknown */
     char *folder;    /* folder that was read last, owned */
+    char *base;      /* base from which it was made, or NULL; owned */
     bool is_damaged; /* the newest changes cannot be read */
     bool lacks_ttl;  /* a lease may have LOST_TTL in place of its own */
     struct archive_moment stuck; /* for spans_find; also set after an error */

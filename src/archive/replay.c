@@ -426,8 +426,8 @@ static void take_users_of_others(struct reading *r)
     kvstore_free(other);
 }
 
-/* Finish the restored store after its last change. Record which folder was read
- * last, and whether a file was damaged. */
+/* Finish the restored store after its last change. Record from where it was
+ * read, and whether a file was damaged. */
 static void end_lines(struct reading *r)
 {
     struct archive_state *out = r->out;
@@ -452,6 +452,9 @@ static void end_lines(struct reading *r)
             out->stuck = (struct archive_moment){out->until, out->revision};
         }
     }
+    xfree(out->base);
+    out->base =
+        r->base == NULL ? NULL : histories_path(r->all, r->base->f.name);
     xfree(out->folder);
     out->folder =
         histories_path(r->all, r->all->folders[r->source->folder].name);

@@ -1,8 +1,7 @@
-/* Splits a history into spans at its gaps, and describes and verifies it. */
+/* Splits a history into spans at its gaps, and describes it. */
 
 #include "src/archive/spans.h"
 
-#include <errno.h>
 #include <inttypes.h>
 
 #include "src/base/alloc.h"
@@ -160,32 +159,5 @@ void histories_print(struct histories *all, size_t history,
             print_last(all, h, b);
             break;
         }
-    }
-}
-
-void histories_verify(struct histories *all, size_t history,
-                      struct buf *problems)
-{
-    const struct archive_history *h = &all->items[history];
-
-    for (size_t i = 0; i < h->n_files; i++) {
-        struct kvstore *store = kvstore_new(0);
-        struct file_lines l = {0};
-        struct line line;
-
-        if (h->files[i].f.is_base) {
-            l.rc = histories_read_base(all, &h->files[i], store, &l.why);
-        } else {
-            file_lines_open(&l, all->depot, &h->files[i].f);
-            while (file_lines_next(&l, &line)) {
-            }
-            file_lines_close(&l);
-            l.rc = l.rc == ERR_EOF ? 0 : l.rc;
-        }
-        /* A member may have deleted the file since the listing. */
-        if (l.rc < 0 && l.rc != -ENOENT) {
-            (void)buf_printf(problems, "%s\n", l.why.text);
-        }
-        kvstore_free(store);
     }
 }

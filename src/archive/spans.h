@@ -45,9 +45,4 @@ void histories_print_members(const struct histories *all, size_t history,
 void histories_print(struct histories *all, size_t history,
                      struct time_zone zone, struct buf *b);
 
-/* Read all files of a history. Append a line to `problems` for each that cannot
- * be read completely. */
-void histories_verify(struct histories *all, size_t history,
-                      struct buf *problems);
-
 #endif /* SRC_ARCHIVE_SPANS_H */

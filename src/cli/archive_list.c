@@ -187,13 +187,13 @@ static bool print_history(const struct command_line *c, struct histories *all,
 
     buf_init(&b, BUF_UNLIMITED);
     buf_init(&e.problems, BUF_UNLIMITED);
+    if (c->verify) { /* before e.last takes memory, too */
+        histories_verify(all, index, &e.problems);
+    }
     e.has_last = archive_read(&q, &e.last, &em) == 0;
     spans_find(all, index, e.last.stuck, &e.spans);
     if (!e.has_last) {
         (void)buf_printf(&e.problems, "%s\n", em.text);
-    }
-    if (c->verify) {
-        histories_verify(all, index, &e.problems);
     }
     /* The last state may also need a file that is not there to be verified. */
     if (!c->verify || (e.problems.len == 0 && e.last.is_damaged)) {

@@ -51,6 +51,19 @@ static void check_base(struct place *p, const struct reading *r,
     buf_release(&without);
 }
 
+/* Accidents damage files, but no memory. */
+static void check_verification(struct place *p, const struct reading *r)
+{
+    struct buf problems;
+
+    buf_init(&problems, BUF_UNLIMITED);
+    histories_verify(r->all, r->history, &problems);
+    if (strstr(buf_cstr(&problems), "damaged memory") != NULL) {
+        checker_fail(p->checker, "I43", "%s", buf_cstr(&problems));
+    }
+    buf_release(&problems);
+}
+
 void place_check_bases(struct place *p)
 {
     struct archive_query q = {.dir = place_location(p)};
@@ -64,6 +77,7 @@ void place_check_bases(struct place *p)
     for (; rc == 0 && r.history < all.n; r.history++) {
         const struct archive_history *h = reading_history(&r);
 
+        check_verification(p, &r);
         for (size_t i = h->n_files; i-- > 0;) {
             if (h->files[i].f.is_base) {
                 check_base(p, &r, &h->files[i]);

@@ -538,3 +538,58 @@ TEST(test_own_alarm_is_no_reason_for_a_base)
     archive_rig_pass(r, 20, 0);
     assert_null(archive_rig_file(r, true, 1));
 }
+
+/* Let a day pass, so that a base is written. */
+static void write_next_base(struct archive_rig *r)
+{
+    archive_rig_pass(r, 5, 2);
+    archive_rig_skip(r, 86400);
+    archive_rig_pass(r, 30, 2);
+}
+
+/* `want` has an 'x' for each base that must be named, and else a '.'. */
+static void expect_verdicts(struct archive_rig *r, const char *want)
+{
+    struct histories all;
+    struct buf problems;
+
+    buf_init(&problems, BUF_UNLIMITED);
+    assert_int_equal(
+        histories_open(sim_vfs_base(r->disk), NULL, "archive", &all, NULL), 0);
+    histories_verify(&all, 0, &problems);
+    for (size_t i = 0; want[i] != '\0'; i++) {
+        const char *path = archive_rig_file(r, true, i);
+
+        assert_non_null(path);
+        assert_int_equal(strstr(buf_cstr(&problems), path) != NULL,
+                         want[i] == 'x');
+    }
+    assert_true(problems.len == 0 ||
+                strstr(buf_cstr(&problems), "the key \"old\"") != NULL);
+    histories_release(&all);
+    buf_release(&problems);
+}
+
+/* A single node has nobody to compare its data with, and each file has a valid
+ * checksum. */
+TEST(test_verification_finds_a_base_from_damaged_memory)
+{
+    struct archive_rig *r = archive_rig_begin(1, 0);
+
+    assert_int_equal(sim_put_now(r->c, 1, "old", "v"), 0);
+    archive_rig_pass(r, 20, 2);
+    write_next_base(r);
+    expect_verdicts(r, "..");
+    sim_flip_bit(r->c, 1, "old");
+    write_next_base(r);
+    write_next_base(r);
+    expect_verdicts(r, ".xx.");
+    sim_flip_bit(r->c, 1, "old");
+    write_next_base(r);
+    expect_verdicts(r, ".xxxx");
+    for (size_t i = 2; i <= 3; i++) {
+        assert_int_equal(
+            vfs_unlink(sim_vfs_base(r->disk), archive_rig_file(r, true, i)), 0);
+    }
+    expect_verdicts(r, ".....");
+}
