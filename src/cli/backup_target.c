@@ -203,7 +203,7 @@ static int take_name(struct backup_target *t, struct errmsg *em)
     xfree(t->part);
     t->part = NULL;
     t->is_named = true;
-    return depot_sync_result(vfs_sync_parent(fs, t->path, em));
+    return vfs_sync_result(vfs_sync_parent(fs, t->path, em));
 }
 
 static int upload(struct backup_target *t, struct errmsg *em)
@@ -229,7 +229,7 @@ int backup_target_finish(struct backup_target *t, uint64_t len,
     if (t->path == NULL && t->dir == NULL) {
         return copy_to_pipe(t->file, len, em);
     }
-    rc = depot_sync_result(vfs_datasync(t->file));
+    rc = vfs_sync_result(vfs_datasync(t->file));
     if (rc < 0) {
         return backup_target_fail(t, rc, em);
     }

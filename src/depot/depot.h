@@ -98,9 +98,6 @@ void depot_abandon(struct depot_upload *u);
 MUST_CHECK int depot_put(struct depot *d, const char *name,
                          struct bytes content, struct errmsg *em);
 
-/* Return the result of a sync, or 0 if the file system has no syncs. */
-int depot_sync_result(int rc);
-
 /* --- reading a file --- */
 
 /* Open a file for vfs_pread, vfs_size and vfs_close. A bucket sends it in

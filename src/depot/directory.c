@@ -37,11 +37,6 @@ static char *path_of(const struct depot *d, const char *name)
     return name[0] == '\0' ? xstrdup(d->location) : vfs_join(d->location, name);
 }
 
-int depot_sync_result(int rc)
-{
-    return rc == -EINVAL || rc == -ENOSYS || rc == -ENOTSUP ? 0 : rc;
-}
-
 /* --- writing a file --- */
 
 /* Create a directory and its missing parents. `is_list` is for vfs_share. The
@@ -64,11 +59,13 @@ static int make_path(struct depot *d, const char *path, bool is_list)
             vfs_share(fs_of(d), path, is_list);
         }
         if (is_new || rc == -EEXIST) {
-            rc = depot_sync_result(vfs_sync_dir(fs_of(d), parent));
+            rc = vfs_sync_result(vfs_sync_dir(fs_of(d), parent));
         }
-        if (rc < 0 && is_new) { /* so that the next call syncs again */
+        if (rc < 0 && is_new) { /* the next call must not excuse the error */
             (void)vfs_rmdir(fs_of(d), path);
         }
+    } else if (rc == 0) {
+        rc = vfs_sync_found(fs_of(d), path);
     }
     xfree(parent);
     return rc;
@@ -130,7 +127,7 @@ static int commit_part(struct depot_upload *u)
 {
     struct part *p = container_of(u, struct part, upload);
     struct vfs *fs = fs_of(u->depot);
-    int rc = part_result(p, depot_sync_result(vfs_datasync(p->file)), "sync");
+    int rc = part_result(p, vfs_sync_result(vfs_datasync(p->file)), "sync");
     int closed = vfs_close(p->file);
 
     p->file = NULL;
@@ -148,8 +145,7 @@ static int commit_part(struct depot_upload *u)
                                       p->path, size, u->size);
     }
     rc = part_result(p, vfs_rename(fs, p->part_path, p->path), "rename");
-    return rc < 0 ? rc
-                  : depot_sync_result(vfs_sync_parent(fs, p->path, &u->why));
+    return rc < 0 ? rc : vfs_sync_result(vfs_sync_parent(fs, p->path, &u->why));
 }
 
 static void release_part(struct depot_upload *u)

@@ -78,6 +78,11 @@ char *vfs_parent(const char *path)
     return n == 0 ? xstrdup(".") : xasprintf("%.*s", (int)n, path);
 }
 
+int vfs_sync_result(int rc)
+{
+    return rc == -EINVAL || rc == -ENOSYS || rc == -ENOTSUP ? 0 : rc;
+}
+
 int vfs_sync_names(struct vfs *fs, const char *dir, struct errmsg *em)
 {
     int rc = vfs_sync_dir(fs, dir);
@@ -94,13 +99,21 @@ int vfs_sync_parent(struct vfs *fs, const char *path, struct errmsg *em)
     return rc;
 }
 
+int vfs_sync_found(struct vfs *fs, const char *path)
+{
+    int rc = vfs_sync_result(vfs_sync_parent(fs, path, NULL));
+
+    return rc == -EACCES || rc == -EPERM || rc == -EROFS ? 0 : rc;
+}
+
 int vfs_make_dirs(struct vfs *fs, const char *path, struct errmsg *em)
 {
+    int rc = vfs_probe(fs, path);
     char *parent;
-    int rc;
 
-    if (vfs_exists(fs, path)) {
-        return 0;
+    if (rc != 0) { /* if it cannot be read, its first use reports why */
+        rc = rc < 0 ? 0 : vfs_sync_found(fs, path);
+        return rc < 0 ? errmsg_set(em, rc, "sync the parent of %s", path) : 0;
     }
     parent = vfs_parent(path);
     /* "." and "/" are their own parents and always exist. */

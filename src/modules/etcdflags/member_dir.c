@@ -24,8 +24,7 @@ static int put_aside_files(struct vfs *fs, const char *from, const char *to)
     if (rc < 0 || kind != VFS_DIR) {
         return rc < 0 ? rc : vfs_rename(fs, from, to);
     }
-    rc = vfs_mkdir(fs, to);
-    rc = rc == -EEXIST ? 0 : rc;
+    rc = vfs_make_dirs(fs, to, NULL);
     rc = rc < 0 ? rc : vfs_list_sorted(fs, from, &names);
     for (size_t i = 0; i < names.n && rc == 0; i++) {
         char *old = vfs_join(from, names.names[i]);

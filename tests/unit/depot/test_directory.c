@@ -74,6 +74,24 @@ TEST(test_file_is_durable_or_failed_whichever_call_fails)
     }
 }
 
+/* The first process is killed at its k-th call. */
+TEST(test_folders_of_a_killed_process_become_durable)
+{
+    bool was_killed = true;
+
+    for (uint64_t k = 1; was_killed; k++) {
+        tear_down(state);
+        set_up(state);
+        sim_vfs_fail_from(disk, k, -EIO);
+        was_killed = depot_make_folder(depot, "a/b", &em) < 0;
+        sim_vfs_heal(disk);
+        assert_int_equal(depot_make_folder(depot, "a/c", &em), 0);
+        assert_int_equal(put("a/c/f"), 0);
+        sim_vfs_crash(disk, SIM_CRASH_DROP, NULL);
+        expect_listing("", "a/c/f:7 ");
+    }
+}
+
 TEST(test_only_file_system_without_syncs_is_excused)
 {
     static const int errors[] = {EINVAL, ENOSYS, ENOTSUP, ETIMEDOUT, EIO,
