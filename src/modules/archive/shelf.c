@@ -157,7 +157,8 @@ int shelf_list(struct shelf *s, struct depot_listing *out, struct errmsg *em)
 void shelf_take_stock(const struct shelf *s, const char *folder,
                       struct depot_listing *l, size_t end)
 {
-    int ignored = depot_sweep(s->depot, folder, NULL); /* they do no harm */
+    /* Unfinished files do no harm, and a listing notices lost ones. */
+    int ignored = depot_sweep(s->depot, folder, NULL);
 
     (void)ignored;
     for (size_t i = end - min_size(end, LAST_FILES); i < end; i++) {
