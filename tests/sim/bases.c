@@ -6,13 +6,20 @@
 #include "tests/lib/kv_whole.h"
 #include "tests/sim/check.h"
 #include "tests/sim/places.h"
+#include "tests/sim/record.h"
 
 #define SKIPPED 1000000000 /* revisions, as in src/backup/new_cluster.c */
 
-/* Append the state that `restore` would write for the point `to`. Returns false
- * if the archive lacks that state, or a TTL in it. */
+/* The state that `restore` would write. */
+struct restored {
+    struct buf bytes;
+    bool has_unknown_ttl;
+    bool is_from_parent; /* the reading began in the files of the parent */
+};
+
+/* Returns false if the archive lacks the state at `to`, or a TTL in it. */
 static bool read_state(const struct reading *r, struct point to,
-                       struct buf *out)
+                       struct restored *out)
 {
     struct archive_moment at = {.revision = to.revision};
     struct archive_state got;
@@ -20,8 +27,11 @@ static bool read_state(const struct reading *r, struct point to,
                    got.sum == to.sum && !got.lacks_ttl;
 
     if (is_read) {
+        out->has_unknown_ttl = record_sum_of(got.store).has_unknown_ttl;
+        out->is_from_parent =
+            got.base == NULL && reading_history(r)->parent != NO_HISTORY;
         kvstore_go_on_at(got.store, to.revision + SKIPPED);
-        int rc = kvstore_snapshot(got.store, out);
+        int rc = kvstore_snapshot(got.store, &out->bytes);
 
         ASSERT(rc == 0);
     }
@@ -29,26 +39,36 @@ static bool read_state(const struct reading *r, struct point to,
     return is_read;
 }
 
+/* A cluster may have been restored with an invented TTL, while another file of
+ * its parent has the true one. check_verification still compares the keys. */
+static bool may_differ(const struct restored *with,
+                       const struct restored *without)
+{
+    return without->is_from_parent &&
+           (with->has_unknown_ttl || without->has_unknown_ttl);
+}
+
 /* Compare the states with and without `base`, which then stays unused. */
 static void check_base(struct place *p, const struct reading *r,
                        struct history_file *base)
 {
-    struct buf with;
-    struct buf without;
+    struct restored with;
+    struct restored without;
 
-    buf_init(&with, BUF_UNLIMITED);
-    buf_init(&without, BUF_UNLIMITED);
+    buf_init(&with.bytes, BUF_UNLIMITED);
+    buf_init(&without.bytes, BUF_UNLIMITED);
     bool is_read = read_state(r, base->f.to, &with);
 
     base->is_bad = true;
     if (is_read && read_state(r, base->f.to, &without) &&
-        !bytes_equal(buf_bytes(&with), buf_bytes(&without))) {
+        !may_differ(&with, &without) &&
+        !bytes_equal(buf_bytes(&with.bytes), buf_bytes(&without.bytes))) {
         checker_fail(p->checker, "I43",
                      "%s gives another state than the files before it",
                      base->f.name);
     }
-    buf_release(&with);
-    buf_release(&without);
+    buf_release(&with.bytes);
+    buf_release(&without.bytes);
 }
 
 /* Accidents damage files, but no memory. */
