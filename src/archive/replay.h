@@ -1,6 +1,7 @@
 /* Reads one history of an archive. The following files share these functions:
  *
  *   query.c        chooses the history that a request means
+ *   verify.c       compares each base with the files before it
  *   replay.c       reads this history up to the requested moment
  *   suggestions.c  errors that list what can be read instead */
 
