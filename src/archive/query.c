@@ -39,8 +39,13 @@ static bool is_preferred(const struct reading *r, size_t j, size_t i)
     if (is_later) {
         return !is_before;
     }
-    return is_before && r->at.second <= histories_replaced_at(r->all, j, i) &&
-           !histories_left_before(r->all, i, j, r->at.second);
+    int64_t start = is_before ? histories_replaced_at(r->all, j, i) : 0;
+
+    /* Changes from before `start` show an earlier process, whose files are
+     * lost. It may have run at the requested time. */
+    return is_before && r->at.second <= start &&
+           !histories_left_before(r->all, i, j, r->at.second) &&
+           !histories_left_before(r->all, i, j, start - HISTORY_OVERLAP_S);
 }
 
 /* Set may[i] for the histories in `from` that may be meant, and return their

@@ -351,6 +351,21 @@ TEST(test_a_late_restart_does_not_replace_a_copy)
     refuse("ar", LAST, 2);
 }
 
+/* The files of the copy's first process are lost, and its second one writes
+ * their changes again. Nothing shows when the copy began to run. */
+TEST(test_a_copy_whose_beginning_is_lost)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    put(p, 20, "original");
+    finish(p, 30);
+    put(copy, 31, "copy");
+    finish(copy, 50);
+    refuse("ar", 25, 2);
+    expect(p->dir, 25, "original");
+}
+
 /* The original restarts just before its copy ends. */
 TEST(test_a_change_before_a_restart_is_not_left_out)
 {
