@@ -426,11 +426,27 @@ bool place_same_cluster(const struct place_file *a, const struct place_file *b)
     return strncmp(a->name, b->name, strcspn(a->name, "/") + 1) == 0;
 }
 
-static bool contains(const struct place_file *f, const struct spot *at)
+/* Return whether `from` is before `to`. A point that no archivist has seen has
+ * no rank, but a file from one to the other also shows their order. */
+static bool precedes(const struct medium *v, const struct spot *from,
+                     const struct spot *to)
+{
+    bool is = spot_is_before(from, to);
+
+    for (size_t i = 0; !is && from->rank == 0 && i < v->n; i++) {
+        is = point_equal(v->files[i].from.point, from->point) &&
+             point_equal(v->files[i].to.point, to->point);
+    }
+    return is;
+}
+
+static bool contains(const struct medium *v, const struct place_file *f,
+                     const struct spot *at)
 {
     return point_equal(f->from.point, at->point) ||
            point_equal(f->to.point, at->point) ||
-           (spot_is_before(&f->from, at) && spot_is_before(at, &f->to));
+           (f->from.point.revision <= at->point.revision &&
+            spot_is_before(at, &f->to) && precedes(v, &f->from, at));
 }
 
 static bool goes_further(const struct place_file *f,
@@ -459,8 +475,8 @@ static bool is_bridged(const struct medium *v, unsigned fates,
     }
     for (const struct place_file *it = v->files; it < v->files + v->n; it++) {
         if (it->record != f->record && (it->fate & fates) != 0 &&
-            !it->f.is_base && contains(it, at) && contains(it, &f->from) &&
-            place_same_cluster(it, f) &&
+            !it->f.is_base && contains(v, it, at) &&
+            contains(v, it, &f->from) && place_same_cluster(it, f) &&
             record_has_point(it->record, f->f.from)) {
             return true;
         }
@@ -481,7 +497,7 @@ follow(const struct medium *v, const struct selection *s, const struct spot *at)
             const struct place_file *f = &v->files[i];
 
             if (!f->f.is_base && goes_further(f, last) && selection_has(s, f) &&
-                (contains(f, at) ||
+                (contains(v, f, at) ||
                  (f->record != NULL && spot_is_before(at, &f->from) &&
                   is_bridged(v, s->fates, at, f)))) {
                 last = f;
