@@ -143,8 +143,7 @@ MUST_CHECK int depot_delete(struct depot *d, const char *name,
                             struct errmsg *em);
 
 /* Delete what unfinished uploads have left in and below `folder`, for example
- * after a crash, and make the finished files in it durable. An upload that is
- * still running there fails. */
+ * after a crash. An upload that is still running there fails. */
 MUST_CHECK int depot_sweep(struct depot *d, const char *folder,
                            struct errmsg *em);
 

@@ -249,13 +249,8 @@ static int remove_file(struct depot *d, const char *name, struct errmsg *em)
 static int sweep_parts(struct depot *d, const char *folder, struct errmsg *em)
 {
     struct depot_listing parts = {0};
-    char *path = path_of(d, folder);
-    int rc = vfs_sync_result(vfs_sync_names(fs_of(d), path, em));
+    int rc = visit(&(struct walk){d, true, &parts, em}, folder, 0);
 
-    xfree(path);
-    rc = rc < 0 && rc != -ENOENT
-             ? rc
-             : visit(&(struct walk){d, true, &parts, em}, folder, 0);
     for (size_t i = 0; rc == 0 && i < parts.n; i++) {
         if (text_ends_in(parts.items[i].name, PART)) {
             rc = remove_file(d, parts.items[i].name, em);

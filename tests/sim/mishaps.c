@@ -20,8 +20,6 @@ static void recover(struct place *p, struct place_file *f)
 
     buf_init(&content, BUF_UNLIMITED);
     if (!place_get(p, f->name, &content)) {
-        /* A later process may have continued a file whose put had failed. */
-        p->has_lost_files |= f->fate == FATE_PRESENT && f->is_in_doubt;
         f->fate = f->fate == FATE_PRESENT ? FATE_UNSYNCED : f->fate;
     } else if (key_compare(buf_bytes(&content), buf_bytes(&f->content)) == 0) {
         f->fate = FATE_PRESENT;

@@ -283,14 +283,7 @@ static int remove_dir(struct vfs *fs, const char *path)
 
 static int sync_dir(struct vfs *fs, const char *path)
 {
-    struct access *a = access_of(fs);
-    struct medium *v = &a->place->v;
-    int rc = is_killed(a) ? -EIO : vfs_sync_dir(disk_of(fs), path);
-
-    if (rc < 0 && v->n > 0) {
-        v->files[v->n - 1].is_in_doubt = true;
-    }
-    return rc;
+    return is_killed(access_of(fs)) ? -EIO : vfs_sync_dir(disk_of(fs), path);
 }
 
 static int list_dir(struct vfs *fs, const char *path, vfs_list_cb *cb,

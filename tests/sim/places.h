@@ -42,8 +42,7 @@ struct place_file {
     struct spot to;
     struct buf content;
     enum fate fate;
-    bool is_in_doubt; /* the sync of its folder has failed, or never came */
-    bool is_orphan;   /* the process that wrote it has ended */
+    bool is_orphan; /* the process that wrote it has ended */
     int64_t written_s;
     uint64_t keep_s;             /* --archive-for of its writer */
     const struct record *record; /* of its cluster; only in branches.c */

@@ -384,6 +384,9 @@ static void list_files(void *arg)
     if (job->rc == 0) {
         job->rc = shelf_list(&job->shelf, &a->listing, &job->em);
     }
+    if (job->rc == 0 && a->is_placing && !a->is_bucket) {
+        job->rc = shelf_sync(&job->shelf, &a->listing, &job->em);
+    }
     if (job->rc == 0 && a->must_sweep) {
         take_stock(a);
     }
@@ -406,7 +409,7 @@ static void use_listing(struct archive *a)
     check_own(a, &files);
     check_twins(a, &files);
     check_uploader(a, &files);
-    if (needs_place(a)) {
+    if (a->is_placing && needs_place(a)) {
         place_feed(a, &files);
         a->is_placed = a->needs_file = true;
     }
@@ -463,6 +466,7 @@ void archive_maybe_list(struct archive *a)
     if (a->now_ms >= a->retry_ms && machine_point(a->o.node).sum != 0 &&
         (a->must_list || (a->now_ms >= a->list_ms && !a->is_stopping))) {
         a->n_listings++;
+        a->is_placing = needs_place(a);
         a->list_ms = UINT64_MAX; /* others may request the next one meanwhile */
         a->announced = a->uploader_revision;
         archive_begin_job(a, &a->changes, list_files, on_listed);

@@ -154,11 +154,33 @@ int shelf_list(struct shelf *s, struct depot_listing *out, struct errmsg *em)
     return rc;
 }
 
+int shelf_sync(const struct shelf *s, const struct depot_listing *l,
+               struct errmsg *em)
+{
+    const char *last = "";
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < l->n; i++) {
+        const char *name = l->items[i].name;
+
+        if (strncmp(name, last, archive_folder_len(name) + 1) != 0) {
+            char *path = vfs_join(s->depot->location, name);
+
+            rc = vfs_sync_found(s->fs, path);
+            rc = rc == 0 || rc == -ENOENT
+                     ? 0
+                     : errmsg_set(em, rc, "sync the folder of %s", path);
+            xfree(path);
+        }
+        last = name;
+    }
+    return rc;
+}
+
 void shelf_take_stock(const struct shelf *s, const char *folder,
                       struct depot_listing *l, size_t end)
 {
-    /* Unfinished files do no harm, and a listing notices lost ones. */
-    int ignored = depot_sweep(s->depot, folder, NULL);
+    int ignored = depot_sweep(s->depot, folder, NULL); /* they do no harm */
 
     (void)ignored;
     for (size_t i = end - min_size(end, LAST_FILES); i < end; i++) {

@@ -51,8 +51,14 @@ MUST_CHECK int shelf_read_notes(struct shelf *s, struct shelf_notes *out,
 MUST_CHECK int shelf_list(struct shelf *s, struct depot_listing *out,
                           struct errmsg *em);
 
-/* Call depot_sweep for `folder`, and read its last files of changes, which
- * precede the entry `end`. Sets the sizes of damaged ones to 0. */
+/* Make the listed files of a directory durable. Their writer may have been
+ * killed before it synced their names. */
+MUST_CHECK int shelf_sync(const struct shelf *s, const struct depot_listing *l,
+                          struct errmsg *em);
+
+/* Delete the unfinished uploads in `folder`, and read its last files of
+ * changes, which precede the entry `end`. Sets the sizes of damaged ones to 0.
+ */
 void shelf_take_stock(const struct shelf *s, const char *folder,
                       struct depot_listing *l, size_t end);
 

@@ -64,6 +64,39 @@ TEST(test_a_failed_sync_is_repeated)
     }
 }
 
+/* A process leaves a file whose name is not synced, and another one continues
+ * it. The first may have been this member, or another one. */
+TEST(test_a_continued_file_becomes_durable)
+{
+    static const char members[] = {'1', '2'};
+
+    for_each_row (i, members) {
+        struct archive_rig *r = archive_rig_begin(27, 0);
+        struct vfs *fs = sim_vfs_base(r->disk);
+
+        archive_rig_pass(r, 6, 1);
+        char *folder = vfs_parent(archive_rig_file(r, false, 0));
+        char *renamed = xstrdup(folder);
+
+        strrchr(renamed, '/')[1] = members[i];
+        sim_vfs_fail(r->disk, (struct sim_fault){.ops = SIM_CALL_SYNC_DIR,
+                                                 .rc = -EIO,
+                                                 .forever = true});
+        archive_rig_pass(r, 3, 1);
+        archive_rig_restart(r, false);
+        if (strcmp(folder, renamed) != 0) {
+            assert_int_equal(vfs_rename(fs, folder, renamed), 0);
+        }
+        xfree(folder);
+        xfree(renamed);
+        archive_rig_pass(r, 2, 1);
+        sim_vfs_heal(r->disk);
+        archive_rig_settle(r);
+        sim_vfs_crash(r->disk, SIM_CRASH_DROP, &r->rng);
+        archive_rig_expect_all(r);
+    }
+}
+
 /* The calls write changes, write bases and delete old files. */
 TEST(test_each_call_of_the_disk_may_fail)
 {

@@ -92,18 +92,6 @@ TEST(test_folders_of_a_killed_process_become_durable)
     }
 }
 
-/* The next process continues this file, in another folder. */
-TEST(test_sweep_syncs_the_last_file_of_a_killed_process)
-{
-    assert_int_equal(depot_make_folder(depot, "a", &em), 0);
-    sim_vfs_fail(disk,
-                 (struct sim_fault){.ops = SIM_CALL_SYNC_DIR, .rc = -EIO});
-    assert_int_equal(put("a/f"), -EIO);
-    assert_int_equal(depot_sweep(depot, "a", &em), 0);
-    sim_vfs_crash(disk, SIM_CRASH_DROP, NULL);
-    expect_listing("", "a/f:7 ");
-}
-
 TEST(test_only_file_system_without_syncs_is_excused)
 {
     static const int errors[] = {EINVAL, ENOSYS, ENOTSUP, ETIMEDOUT, EIO,
