@@ -467,6 +467,26 @@ static bool has_named(const struct histories *all)
     return false;
 }
 
+/* Fail if the result is incomplete, and a file could not be read. What seems to
+ * be missing may be there. */
+static int check_errors(const struct reading *r, struct errmsg *em)
+{
+    const struct histories *all = r->all;
+    bool lacks_changes = r->out->is_damaged || r->has_gap;
+    bool lacks_base = r->out->missing != 0 || r->was_partial;
+
+    if (all->rc < 0 || (all->read_rc < 0 && (lacks_changes || lacks_base))) {
+        return errmsg_text(em, all->read_rc, "%s", all->why.text);
+    }
+    if (all->has_missed && lacks_changes) {
+        return errmsg_text(em, ERR_CHANGED,
+                           "files of %s were joined or deleted while it was "
+                           "read: repeat the command, or read a copy",
+                           r->q->dir);
+    }
+    return 0;
+}
+
 /* List and read the archive once. Sets *is_stale if a file has disappeared
  * meanwhile, and q->cb has not been called. */
 static int read_once(const struct archive_query *q, struct archive_state *out,
@@ -492,16 +512,11 @@ static int read_once(const struct archive_query *q, struct archive_state *out,
                  : errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", q->dir);
     }
     chain_close(&r.lines);
-    /* What seems to be missing may be there. */
-    if (all.rc < 0 || (all.read_rc < 0 && out->is_damaged)) {
+    int unsure = check_errors(&r, em);
+
+    if (unsure < 0) {
         archive_state_release(out);
-        rc = errmsg_text(em, all.read_rc, "%s", all.why.text);
-    } else if (all.has_missed && out->is_damaged) {
-        archive_state_release(out);
-        rc = errmsg_text(em, ERR_CHANGED,
-                         "files of %s were joined or deleted while it was "
-                         "read: repeat the command, or read a copy",
-                         q->dir);
+        rc = unsure;
     }
     *is_stale = all.has_missed && !r.has_passed;
     buf_release(&r.held);

@@ -108,7 +108,7 @@ bool archive_exists(struct vfs *fs, const char *dir);
  *
  *   ERR_NOT_FOUND  there is no archive, it lacks this time or revision, or
  *                  several histories match the request; `em` has the reason
- *   ERR_CHANGED    files have disappeared that the last state needs
+ *   ERR_CHANGED    files have disappeared that the last state or q->cb needs
  *   ERR_DAMAGED, or an error of the depot */
 MUST_CHECK int archive_read(const struct archive_query *q,
                             struct archive_state *out, struct errmsg *em);

@@ -51,6 +51,7 @@ static void pass(struct reading *r, const struct kv_change *c,
                  const struct line *l)
 {
     r->has_passed = true;
+    r->was_partial |= r->playback.is_partial;
     r->out->is_expired = l->is_expired;
     r->out->may_be_expired =
         l->is_old && c->is_deletion && c->before.numbers.lease != 0;
@@ -625,8 +626,12 @@ int reading_run(struct reading *r, struct errmsg *em)
     while (begin(r, lists ? &r->q->since : &r->at)) {
         note_beginning(r);
         do {
-            apply_lines(r, limit_of(r));
+            uint64_t limit = limit_of(r);
+
+            apply_lines(r, limit);
             end_lines(r);
+            r->has_gap |= lists && !r->is_reached && !is_at_end(r) &&
+                          r->out->revision < limit;
         } while (!r->is_reached && lists && go_on(r));
         if (lists || r->base == NULL ||
             !(r->lines.is_wrong || has_missed_stop(r))) {

@@ -319,7 +319,7 @@ void timeline_read(const struct timeline_query *q, struct timeline *out)
                 : l.until;
     }
     close_lines(&l);
-    if (rc < 0 || l.all.rc < 0) {
+    if (rc < 0 || l.all.read_rc < 0) {
         (void)buf_printf(&out->notes, "%s\n",
                          rc < 0 ? em.text : l.all.why.text);
     }

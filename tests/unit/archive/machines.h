@@ -186,6 +186,31 @@ static inline struct process *found(void)
     return p;
 }
 
+/* Write the lines so far as a member of an earlier release. */
+static inline void write_old(const struct process *p, const char *dir)
+{
+    char *path = archive_old_path(dir, 1);
+
+    archive_stream_append(
+        sim_vfs_base(disk), path,
+        text_bytes("{\"time\":\"2026-12-22T14:00:01Z\",\"revision\":1,"
+                   "\"begins\":true}\n"));
+    archive_stream_append(sim_vfs_base(disk), path, buf_bytes(&p->lines));
+    xfree(path);
+}
+
+/* Start the new release with the data of `from`. Its first line is a step. */
+static inline struct process *upgrade(const struct process *from,
+                                      int64_t second)
+{
+    struct process *p = start(SHOP, from);
+
+    p->file.from.sum = 0;
+    p->file.since = 0;
+    change_user(p, second, AUTH_USER_ADD);
+    return p;
+}
+
 /* --- reading --- */
 
 #define LAST 0 /* as a time */

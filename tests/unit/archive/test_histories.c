@@ -4,8 +4,6 @@
 
 #include "src/archive/histories.h"
 
-#include <errno.h>
-
 #include "src/archive/playback.h"
 #include "src/archive/spans.h"
 #include "tests/unit/archive/machines.h"
@@ -550,107 +548,6 @@ TEST(test_a_later_head_corrects_times)
 }
 
 /* --- the old form --- */
-
-/* Write the lines so far as a member of an earlier release. */
-static void write_old(const struct process *p, const char *dir)
-{
-    char *path = archive_old_path(dir, 1);
-
-    archive_stream_append(
-        sim_vfs_base(disk), path,
-        text_bytes("{\"time\":\"2026-12-22T14:00:01Z\",\"revision\":1,"
-                   "\"begins\":true}\n"));
-    archive_stream_append(sim_vfs_base(disk), path, buf_bytes(&p->lines));
-    xfree(path);
-}
-
-/* Start the new release with the data of `from`. Its first line is a step. */
-static struct process *upgrade(const struct process *from, int64_t second)
-{
-    struct process *p = start(SHOP, from);
-
-    p->file.from.sum = 0;
-    p->file.since = 0;
-    change_user(p, second, AUTH_USER_ADD);
-    return p;
-}
-
-/* Let each call of a reader fail in turn. It must give the last state, or none.
- */
-static void sweep_errors(int error, const char *value)
-{
-    for (uint64_t k = 1; k == 1 || sim_vfs_has_failed(disk); k++) {
-        test_row("%s at call %d", err_str(error), (int)k);
-        sim_vfs_fail_once(disk, k, error);
-        if (read_query((struct archive_query){.dir = "ar"}, LAST) == 0) {
-            expect_value(value);
-            assert_false(got.is_damaged);
-        }
-    }
-    sim_vfs_heal(disk);
-    expect("ar", LAST, value);
-}
-
-/* The error of a share may pass, so the file must not count as lost. */
-TEST(test_an_error_of_the_disk_gives_no_older_state)
-{
-    struct process *p = start(SHOP, NULL);
-
-    put(p, 10, "1");
-    write_old(p, "ar/" SHOP "/1");
-    sweep_errors(-ESTALE, "1");
-    sweep_errors(-EIO, "1");
-    p = upgrade(p, 15);
-    put(p, 20, "2");
-    finish(p, 22);
-    sweep_errors(-ESTALE, "2");
-    sweep_errors(-EIO, "2");
-    put(p, 30, "3");
-    p = start(SHOP, p);
-    write_base(p, 40);
-    finish(p, 50);
-    sweep_errors(-ETIMEDOUT, "3");
-    sweep_errors(-EIO, "3");
-}
-
-static void delete_at_first_change(void *process, const struct kv_change *c,
-                                   int64_t second, struct bytes by)
-{
-    if (c->revision == 2) {
-        delete_last(process);
-    }
-}
-
-/* A member deletes the parts of a joined file while a pager holds the reader.
- */
-TEST(test_a_file_that_disappears_gives_no_older_state)
-{
-    struct process *p = found();
-    struct archive_query q = {.dir = "ar",
-                              .since.second = BEGIN,
-                              .cb = delete_at_first_change,
-                              .arg = p};
-
-    put(p, 20, "2");
-    finish(p, 22);
-    assert_int_equal(read_query(q, LAST), ERR_CHANGED);
-    assert_non_null(strstr(em.text, "repeat the command"));
-}
-
-TEST(test_another_member_replaces_a_file_on_a_bad_sector)
-{
-    struct sim_fault fault = {.ops = SIM_CALL_READ, .rc = -EIO};
-
-    (void)found();
-    (void)found();
-    do {
-        sim_vfs_fail(disk, fault);
-        expect("ar", LAST, "1");
-        fault.after++;
-    } while (sim_vfs_has_failed(disk));
-    assert_true(fault.after > 2);
-    sim_vfs_heal(disk);
-}
 
 TEST(test_an_unpacked_file_of_the_old_form)
 {
