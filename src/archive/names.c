@@ -227,18 +227,6 @@ static size_t first_ending(const struct archive_files *sorted,
     return low;
 }
 
-static bool has_changes_up_to(const struct archive_files *sorted,
-                              struct point p)
-{
-    bool has = false;
-
-    for (size_t i = first_ending(sorted, p.revision);
-         i < sorted->n && sorted->items[i].to.revision == p.revision; i++) {
-        has |= !sorted->items[i].is_base && sorted->items[i].to.sum == p.sum;
-    }
-    return has;
-}
-
 static bool are_of_one_process(const struct archive_file *a,
                                const struct archive_file *b)
 {
@@ -263,8 +251,8 @@ static bool is_continued(const struct archive_files *sorted,
 }
 
 /* Return whether the process that wrote `f` also wrote a base within it. A base
- * at its first revision is before it, if it is older or another file ends
- * there. One at its last revision may be in the next file. */
+ * at its first revision may be in the previous file, if there ever was one. One
+ * at its last revision may be in the next file. */
 static bool has_base_within(const struct archive_files *sorted,
                             const struct archive_file *f)
 {
@@ -274,8 +262,8 @@ static bool has_base_within(const struct archive_files *sorted,
 
         if (b->is_base && are_of_one_process(b, f) &&
             (b->to.revision < f->to.revision || !is_continued(sorted, f)) &&
-            (b->to.revision > f->from.revision ||
-             (b->until >= f->since && !has_changes_up_to(sorted, b->to)))) {
+            (b->to.revision > f->from.revision || f->from.sum == 0 ||
+             point_is_first(f->from))) {
             return true;
         }
     }

@@ -757,13 +757,14 @@ TEST(test_a_base_before_a_gap_leads_nowhere)
     assert_false(has_base(p->at));
 }
 
-/* The same, but no file ends at the base. Only its time shows the gap. */
+/* The same, but no file ends at the base. Its name has the time of its upload,
+ * which may be after the step. */
 TEST(test_a_base_is_not_within_a_later_file)
 {
     struct process *p = start(SHOP, NULL);
 
     put(p, 10, "1");
-    write_base(p, 11);
+    write_base(p, 22);
     change_user(p, 20, AUTH_USER_ADD);
     finish(p, 21);
     delete_last(p);
