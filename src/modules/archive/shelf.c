@@ -166,10 +166,8 @@ int shelf_sync(const struct shelf *s, const struct depot_listing *l,
         if (strncmp(name, last, archive_folder_len(name) + 1) != 0) {
             char *path = vfs_join(s->depot->location, name);
 
-            rc = vfs_sync_found(s->fs, path);
-            rc = rc == 0 || rc == -ENOENT
-                     ? 0
-                     : errmsg_set(em, rc, "sync the folder of %s", path);
+            rc = vfs_sync_result(vfs_sync_parent(s->fs, path, em));
+            rc = rc == -ENOENT ? 0 : rc; /* it has expired since the listing */
             xfree(path);
         }
         last = name;

@@ -80,7 +80,7 @@ TEST(test_a_continued_file_becomes_durable)
 
         strrchr(renamed, '/')[1] = members[i];
         sim_vfs_fail(r->disk, (struct sim_fault){.ops = SIM_CALL_SYNC_DIR,
-                                                 .rc = -EIO,
+                                                 .rc = -EROFS,
                                                  .forever = true});
         archive_rig_pass(r, 3, 1);
         archive_rig_restart(r, false);
