@@ -31,6 +31,7 @@ void histories_note_error(struct histories *all, int rc,
     if (all->rc == 0 && file_lines_is_unread(rc)) {
         all->rc = is_of_one_file(all->depot, rc) ? 0 : rc;
         all->read_rc = rc;
+        all->is_unsure = true;
         all->why = *why;
     }
 }
@@ -92,6 +93,8 @@ static void read_old_head(struct histories *all, struct history_folder *f)
 static void read_new_head(struct histories *all, struct history_folder *f,
                           size_t first_file)
 {
+    bool was_unsure = all->is_unsure;
+
     for (size_t i = all->n_files;
          !f->has_head && all->rc == 0 && i-- > first_file;) {
         struct file_lines l;
@@ -102,6 +105,7 @@ static void read_new_head(struct histories *all, struct history_folder *f,
             histories_close_file(all, &l);
         }
     }
+    all->is_unsure &= was_unsure || !f->has_head;
 }
 
 /* Return whether two folders are in the same place, and of the same cluster. */

@@ -191,6 +191,7 @@ static void join_across_gaps(struct histories *all, size_t first)
             (void)paths_add(h, &part->files[n]);
         }
         paths_sort(h);
+        all->has_gaps = true;
         h->is_across_gap |= part->is_across_gap;
         paths_remove(all, i--);
     }

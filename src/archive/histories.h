@@ -124,6 +124,8 @@ struct histories {
     char *unread;     /* first cluster that cannot be read, or NULL; owned */
     struct buf notes; /* texts about problems, each with a newline */
     bool has_missed;  /* a listed file was deleted before it was read */
+    bool has_gaps;    /* histories were joined across a gap */
+    bool is_unsure;   /* a skipped file might show which history is meant */
     int rc;           /* first failure of the whole depot */
     int read_rc;      /* that, or the error of the last file that was skipped */
     struct errmsg why;

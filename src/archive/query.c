@@ -160,6 +160,13 @@ static size_t find_meant(const struct reading *r, bool *may)
     return n;
 }
 
+static int refuse_own(const struct reading *r, struct errmsg *em)
+{
+    return errmsg_text(em, ERR_NOT_FOUND,
+                       "%s does not have the history of this cluster",
+                       r->q->dir);
+}
+
 /* Let only the history of a running cluster count as named. If the archive does
  * not have its point yet, all that may still get it remain. */
 static int name_own(struct reading *r, struct errmsg *em)
@@ -187,11 +194,21 @@ static int name_own(struct reading *r, struct errmsg *em)
     }
     r->stop = own->point;
     r->out->is_behind &= found == NO_HISTORY;
-    return found != NO_HISTORY || n > 0
-               ? 0
-               : errmsg_text(em, ERR_NOT_FOUND,
-                             "%s does not have the history of this cluster",
-                             r->q->dir);
+    return found != NO_HISTORY || n > 0 ? 0 : refuse_own(r, em);
+}
+
+/* Check that the changes have led to the point of the running cluster. Those
+ * before a gap may be from a copy of its machine. */
+static int check_own(const struct reading *r, struct errmsg *em)
+{
+    struct point own = r->q->own.point;
+    const struct archive_state *s = r->out;
+
+    return own.sum != 0 && !s->is_behind && moment_is_last(&r->at) &&
+                   s->revision >= own.revision && s->sum != 0 &&
+                   s->sum != own.sum
+               ? refuse_own(r, em)
+               : 0;
 }
 
 /* --- reading the history that is meant --- */
@@ -208,10 +225,15 @@ static bool is_since_lost(const struct reading *r,
         return false;
     }
     if (r->q->since.second != 0) {
-        /* For a time after the parent's end, this yields its last revision. */
-        (void)reading_restore(r, h->parent, &r->q->since, (struct point){0},
-                              &s);
-        revision = s.revision;
+        const struct archive_history *parent = &r->all->items[h->parent];
+        bool is_known =
+            reading_restore(r, h->parent, &r->q->since, (struct point){0}, &s);
+
+        /* In a gap, or after its end, the parent may have had its last state.
+         */
+        revision = is_known || r->q->since.second <= parent->began
+                       ? s.revision
+                       : parent->last->f.to.revision;
         archive_state_release(&s);
     }
     return revision > h->shared.revision;
@@ -367,13 +389,16 @@ static struct point quiet_point(const struct reading *r)
 static int read_history(struct reading *r, struct errmsg *em)
 {
     struct point stop = r->stop.sum != 0 ? r->stop : quiet_point(r);
+    bool was_unsure = r->all->is_unsure;
     int rc = read_parents(r, em);
 
     r->at = r->q->at;
     r->stop = stop;
     rc = rc < 0 ? rc : reading_run(r, em);
+    r->all->is_unsure = was_unsure; /* checksums connect these files */
     rc = rc < 0 ? rc : reading_check_end(r, em);
     rc = rc < 0 ? rc : check_past(r, em);
+    rc = rc < 0 ? rc : check_own(r, em);
     if (r->since_doubt.first == 0) {
         reading_pass_held(r);
     } else if (rc == 0) {
@@ -467,15 +492,17 @@ static bool has_named(const struct histories *all)
     return false;
 }
 
-/* Fail if the result is incomplete, and a file could not be read. What seems to
- * be missing may be there. */
+/* Fail if a file could not be read, and the result is incomplete or may be of
+ * the wrong history. What seems to be missing may be there. */
 static int check_errors(const struct reading *r, struct errmsg *em)
 {
     const struct histories *all = r->all;
     bool lacks_changes = r->out->is_damaged || r->has_gap;
     bool lacks_base = r->out->missing != 0 || r->was_partial;
+    bool may_be_other = all->is_unsure && (all->n > 1 || all->has_gaps);
 
-    if (all->rc < 0 || (all->read_rc < 0 && (lacks_changes || lacks_base))) {
+    if (all->rc < 0 ||
+        (all->read_rc < 0 && (lacks_changes || lacks_base || may_be_other))) {
         return errmsg_text(em, all->read_rc, "%s", all->why.text);
     }
     if (all->has_missed && lacks_changes) {

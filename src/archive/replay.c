@@ -630,8 +630,8 @@ int reading_run(struct reading *r, struct errmsg *em)
 
             apply_lines(r, limit);
             end_lines(r);
-            r->has_gap |= lists && !r->is_reached && !is_at_end(r) &&
-                          r->out->revision < limit;
+            r->has_gap |=
+                !r->is_reached && !is_at_end(r) && r->out->revision < limit;
         } while (!r->is_reached && lists && go_on(r));
         if (lists || r->base == NULL ||
             !(r->lines.is_wrong || has_missed_stop(r))) {

@@ -43,8 +43,8 @@ struct reading {
     struct buf held;
     struct doubt since_doubt; /* changes in `held` while a clock was wrong */
     bool has_passed;          /* q->cb has received a change */
-    bool has_gap;     /* it has missed some before the end of a history */
-    bool was_partial; /* it has received some without a base */
+    bool was_partial;         /* it has received one without a base */
+    bool has_gap; /* the lines have ended before `at` and their history */
     /* Last users of the old form that seem to be from after `at`. A member may
      * have noticed them late, which a later change from before `at` shows. */
     struct buf users;

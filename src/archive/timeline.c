@@ -23,6 +23,7 @@ struct loading {
     uint64_t revision;    /* last revision in out->store */
     int64_t until;        /* it was the last one until this time */
     uint64_t last_origin; /* last revision in out->origins */
+    int64_t first_second; /* time of its row while it has only one, or 0 */
     size_t n;             /* number of lines read */
     bool is_over;         /* the rest of the history is left out */
     bool is_cut;          /* the beginning is left out, to save memory */
@@ -62,14 +63,38 @@ static void add_origin(struct loading *l, uint64_t revision,
     }
 }
 
+/* Forget all times. The first state is that of `revision`, and is known from
+ * `second` on. */
+static void begin_times(struct loading *l, uint64_t revision, int64_t second)
+{
+    revision_times_release(&l->out->origins);
+    revision_times_init(&l->out->origins);
+    l->last_origin = 0;
+    l->first_second = second;
+    if (second != 0) {
+        set_time(l, second, second);
+        add_origin(l, revision, &(struct line){0});
+    }
+}
+
+/* Record the time and the author of a revision after the first state. A base
+ * has the time of its upload, so the next revision may be older. */
+static void add_revision(struct loading *l, const struct line *line)
+{
+    if (line->second != 0 && line->second < l->first_second) {
+        begin_times(l, l->last_origin, line->second);
+    }
+    l->first_second = 0;
+    set_time(l, line->second, line->latest);
+    add_origin(l, line->revision, line);
+}
+
 /* Implements playback_cb. */
 static void on_change(void *arg, const struct kv_change *c,
                       const struct line *line)
 {
-    struct loading *l = arg;
-
-    set_time(l, line->second, line->latest);
-    add_origin(l, c->revision, line);
+    (void)c;
+    add_revision(arg, line);
 }
 
 /* Limit the memory of the store. Before q->revision is loaded, forgets old
@@ -150,26 +175,24 @@ static void begin_again(struct loading *l, size_t history,
     close_lines(l);
     kvstore_free(l->out->store);
     l->out->store = store;
-    revision_times_release(&l->out->origins);
-    revision_times_init(&l->out->origins);
-    l->last_origin = 0;
-    if (second != 0) {
-        set_time(l, second, second);
-        add_origin(l, from.revision, &(struct line){0});
-    }
+    begin_times(l, from.revision, second);
     open_lines(l, history, from);
 }
 
 /* Continue with the changes of a restored cluster or a fork. Between the last
  * shared state and its beginning, the parent had other states or none, so these
- * times are made uncertain. */
+ * times are made uncertain. A parent that runs on may keep that state for
+ * longer. */
 static void enter_child(struct loading *l, size_t history, struct point from)
 {
     int64_t began = l->all.items[history].began;
+    int64_t until = l->until != 0 ? l->until : l->out->origins.second;
 
-    if (l->until != 0) {
-        set_time(l, l->until, began > l->until ? began : l->until);
-        add_origin(l, from.revision, &(struct line){0});
+    if (until != 0) {
+        began = began != 0 ? began : until;
+        add_revision(l, &(struct line){.revision = from.revision,
+                                       .second = began < until ? began : until,
+                                       .latest = began});
     }
     open_lines(l, history, from);
 }

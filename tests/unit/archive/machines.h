@@ -7,6 +7,7 @@
 #include "proto/command.h"
 #include "src/archive/histories.h"
 #include "src/archive/query.h"
+#include "src/archive/timeline.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/kv/users.h"
@@ -34,7 +35,16 @@ static struct sim_vfs *disk;
 static struct process processes[8];
 static size_t n_processes;
 static struct archive_state got;
+static struct timeline shown;
 static struct errmsg em;
+
+static void release_shown(void)
+{
+    kvstore_free(shown.store);
+    revision_times_release(&shown.origins);
+    buf_release(&shown.notes);
+    shown = (struct timeline){0};
+}
 
 static void set_up(void **state)
 {
@@ -52,6 +62,7 @@ static void tear_down(void **state)
         xfree(p->path);
     }
     archive_state_release(&got);
+    release_shown();
     sim_vfs_free(disk);
 }
 
@@ -262,6 +273,18 @@ static inline void follow_choices(void)
         assert_int_equal(read_query(q, LAST), 0);
     }
     archive_state_release(&refusal);
+}
+
+/* Load the history around the last result into `shown`, as `view` does. */
+static inline void show(void)
+{
+    release_shown();
+    timeline_read(&(struct timeline_query){.fs = sim_vfs_base(disk),
+                                           .dir = "ar",
+                                           .history = got.dir,
+                                           .revision = got.revision,
+                                           .bytes_max = UINT64_MAX},
+                  &shown);
 }
 
 static inline bool has_anna(void)

@@ -2,7 +2,6 @@
  * choices. Method: imagined machines write the files directly. They are copied,
  * set back and restored. */
 
-#include "src/archive/timeline.h"
 #include "src/base/rng.h"
 #include "tests/unit/archive/machines.h"
 
@@ -486,12 +485,22 @@ TEST(test_a_gap_does_not_lead_to_the_parent)
     expect(p->dir, 11, "1");
 }
 
+/* Return the revision that `shown` has for a time, or 0 if it is uncertain. */
+static uint64_t shown_at(int64_t second)
+{
+    struct revision_times_moment at =
+        revision_times_at(&shown.origins, (uint64_t)(BEGIN + second));
+
+    return at.first != at.last ? 0
+           : at.first == NULL  ? kvstore_revision(shown.store)
+                               : at.first->revision - 1;
+}
+
 /* The parent has lost a change. No time after it leads to a wrong state. */
 TEST(test_the_timeline_of_a_restored_cluster)
 {
     struct process *p = found();
     struct process *child = restore(BANK, p, 1000);
-    struct timeline t;
 
     put(p, 20, "lost");
     finish(p, 30);
@@ -499,22 +508,45 @@ TEST(test_the_timeline_of_a_restored_cluster)
     put(child, 110, "2");
     finish(child, 120);
     expect("ar", LAST, "2");
-    timeline_read(&(struct timeline_query){.fs = sim_vfs_base(disk),
-                                           .dir = "ar",
-                                           .history = got.dir,
-                                           .revision = got.revision,
-                                           .bytes_max = UINT64_MAX},
-                  &t);
-    assert_int_equal(t.second, BEGIN + 120);
+    show();
+    assert_int_equal(shown.second, BEGIN + 120);
     for (int64_t s = 2; s <= 110; s++) {
-        struct revision_times_moment at =
-            revision_times_at(&t.origins, (uint64_t)(BEGIN + s));
-
-        assert_int_equal(at.first != at.last, s > 20 && s <= 100);
+        assert_int_equal(shown_at(s) == 0, s > 20 && s <= 100);
     }
-    kvstore_free(t.store);
-    revision_times_release(&t.origins);
-    buf_release(&t.notes);
+}
+
+TEST(test_the_timeline_of_a_cluster_whose_parent_runs_on)
+{
+    struct process *p = found();
+    struct process *child = restore(BANK, p, 1000);
+
+    finish(child, 20);
+    put(child, 30, "2");
+    put(child, 40, "3");
+    finish(child, 60);
+    finish(p, 50);
+    expect(child->dir, LAST, "3");
+    show();
+    assert_int_equal(shown_at(35), 1001);
+    assert_int_equal(shown_at(45), 1002);
+}
+
+/* The base was uploaded some time after its snapshot. */
+TEST(test_the_timeline_after_a_late_base)
+{
+    struct process *p = start(SHOP, NULL);
+
+    put(p, 10, "1");
+    p = start(SHOP, p);
+    write_base(p, 50);
+    put(p, 20, "2");
+    put(p, 30, "3");
+    put(p, 40, "4");
+    finish(p, 60);
+    expect("ar", LAST, "4");
+    show();
+    assert_int_equal(shown_at(25), 3);
+    assert_int_equal(shown_at(45), 5);
 }
 
 static void append_value(void *values, const struct kv_change *c,
@@ -564,4 +596,56 @@ TEST(test_changes_before_a_restore_with_a_slow_clock)
     put(next, 15, "3");
     finish(next, 30);
     expect_changes("ar/" BANK, "123");
+}
+
+/* Read the changes of `p` since a time, as `undo --from` does. */
+static int read_for_undo(const struct process *p, int64_t since)
+{
+    struct buf values;
+
+    buf_init(&values, BUF_UNLIMITED);
+    int rc = read_query((struct archive_query){.dir = "ar",
+                                               .since.second = BEGIN + since,
+                                               .cb = append_value,
+                                               .arg = &values,
+                                               .skips_lost = true,
+                                               .refuses_lost = true,
+                                               .own = {p->head.cluster, p->at}},
+                        LAST);
+
+    buf_release(&values);
+    return rc;
+}
+
+TEST(test_no_undo_to_a_gap_of_the_parent)
+{
+    struct process *p = found();
+    struct process *child = restore(BANK, p, 1000);
+
+    put(p, 20, "lost");
+    finish(p, 22);
+    delete_last(p);
+    put(p, 30, "lost, too");
+    finish(p, 32);
+    put(child, 110, "2");
+    finish(child, 120);
+    assert_int_equal(read_for_undo(child, 11), 0);
+    assert_int_equal(read_for_undo(child, 25), ERR_NOT_FOUND);
+}
+
+/* The only file that shows the fork is lost. */
+TEST(test_no_undo_with_the_changes_of_a_copy)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    put(p, 20, "original");
+    finish(p, 22);
+    delete_last(p);
+    change_user(p, 23, AUTH_USER_ADD);
+    finish(p, 24);
+    put(copy, 30, "copy");
+    put(copy, 31, "more");
+    finish(copy, 32);
+    assert_int_equal(read_for_undo(p, 11), ERR_NOT_FOUND);
 }

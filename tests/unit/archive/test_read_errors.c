@@ -6,7 +6,6 @@
 
 #include <errno.h>
 
-#include "src/archive/timeline.h"
 #include "tests/unit/archive/machines.h"
 
 /* Let each call of a reader fail in turn. It must give the last state, or none.
@@ -45,6 +44,25 @@ TEST(test_an_error_of_the_disk_gives_no_older_state)
     finish(p, 50);
     sweep_errors(-ETIMEDOUT, "3");
     sweep_errors(-EIO, "3");
+}
+
+/* Only the lines of the last files show that neither continues the other. */
+TEST(test_an_error_of_the_disk_hides_no_fork)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    put(p, 20, "original");
+    finish(p, 22);
+    put(copy, 20, "copy");
+    put(copy, 21, "more");
+    finish(copy, 22);
+    for (uint64_t k = 1; k == 1 || sim_vfs_has_failed(disk); k++) {
+        test_row("call %d", (int)k);
+        sim_vfs_fail_once(disk, k, -EIO);
+        assert_true(read_query((struct archive_query){.dir = "ar"}, LAST) < 0);
+    }
+    sim_vfs_heal(disk);
 }
 
 /* Count each change, and its previous value. */
@@ -183,22 +201,12 @@ TEST(test_a_short_timeline_names_the_error)
     finish(p, 22);
     expect("ar", 11, "1");
     for (uint64_t k = 1; k == 1 || sim_vfs_has_failed(disk); k++) {
-        struct timeline t;
-
         test_row("call %d", (int)k);
         sim_vfs_fail_once(disk, k, -EIO);
-        timeline_read(&(struct timeline_query){.fs = sim_vfs_base(disk),
-                                               .dir = "ar",
-                                               .history = got.dir,
-                                               .revision = got.revision,
-                                               .bytes_max = UINT64_MAX},
-                      &t);
-        if (t.second != BEGIN + 22) {
-            assert_non_null(strstr(buf_cstr(&t.notes), err_str(-EIO)));
+        show();
+        if (shown.second != BEGIN + 22) {
+            assert_non_null(strstr(buf_cstr(&shown.notes), err_str(-EIO)));
         }
-        kvstore_free(t.store);
-        revision_times_release(&t.origins);
-        buf_release(&t.notes);
     }
     sim_vfs_heal(disk);
 }
