@@ -8,6 +8,7 @@
 #include "src/machine/machine.h"
 #include "src/machine/times.h"
 #include "src/members/members.h"
+#include "tests/sim/hindsight.h"
 #include "tests/sim/world.h"
 
 #define WELL_US  (90 * SIM_S) /* time to complete all archives */
@@ -35,6 +36,36 @@ static uint64_t sum_of(const struct kvstore *store)
 
     ASSERT(!more);
     return sum;
+}
+
+/* Check that an undo of the last state to `at`, and a view of `at`, refuse or
+ * have the keys of `revision`. */
+static void check_hindsight(struct archiving *g, struct archive_moment at,
+                            uint64_t revision)
+{
+    struct place *p = g->archivist.place;
+    struct archive_state last;
+
+    if (place_read(p, &(struct archive_query){0}, &last, NULL) == 0 &&
+        revision <= last.revision) {
+        const struct archive_own own = {last.cluster,
+                                        {last.revision, last.sum}};
+        uint64_t want = state_sum_at(checker_state(g->s->checker), revision,
+                                     (struct bytes){0});
+        uint64_t keys = sum_of(last.store);
+        bool is_undo = hindsight_undo(p, own, at, &keys) && keys != want;
+        struct timeline t;
+
+        hindsight_open(p, NULL, &last, &t);
+        if (is_undo || (hindsight_show(&t, at, &keys) != 0 && keys != want)) {
+            checker_fail(g->s->checker, "I43",
+                         "%s of second %" PRIi64
+                         " lacks the keys of revision %" PRIu64,
+                         is_undo ? "an undo" : "a view", at.second, revision);
+        }
+        hindsight_close(&t);
+    }
+    archive_state_release(&last);
 }
 
 /* Read a moment, and compare its state with that of `revision`, or with that of
@@ -75,6 +106,9 @@ static uint64_t check_moment(struct archiving *g, struct archive_moment at,
         checker_fail(s->checker, "I43",
                      "revision %" PRIu64 " of the archive cannot be read: %s",
                      revision, em.text);
+    }
+    if (!moment_is_last(&at) && revision != 0 && !p->is_failing) {
+        check_hindsight(g, at, revision);
     }
     s->n_archived += rc == 0;
     archive_state_release(&got);

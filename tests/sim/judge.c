@@ -2,22 +2,28 @@
 
 #include "tests/sim/judge.h"
 
+#include <errno.h>
 #include <inttypes.h>
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
+#include "tests/sim/hindsight.h"
 
 /* Times of one cluster may be wrong by this at its beginning and its end. */
 #define OVERLAP_S 3
+
+/* One in this number of the first reads of a query is made to fail. */
+#define ERROR_STRIDE 16
+#define ERROR_READS  48
 
 /* One read, and its result. */
 struct reading {
     const struct judge *j;
     struct place *place;
     const struct archive_moment *at;
-    char *dir; /* folder that is read, or NULL; owned */
-    const struct archive_state *got;
-    struct record_sum sum; /* of got->store */
+    char *dir;                       /* folder that is read, or NULL; owned */
+    const struct archive_state *got; /* NULL if only sum.keys is known */
+    struct record_sum sum;           /* of got->store */
 };
 
 NORETURN static void fail(const struct reading *r, const char *why,
@@ -108,7 +114,8 @@ static struct judge_state answer_of(const struct reading *r,
 
     for (size_t i = of->n_states; i-- > 0;) {
         if (is_at_moment(r, of, i) &&
-            record_is_same(&r->sum, &of->states[i].sum)) {
+            (r->got == NULL ? r->sum.keys == of->states[i].sum.keys
+                            : record_is_same(&r->sum, &of->states[i].sum))) {
             return (struct judge_state){of, i};
         }
     }
@@ -356,7 +363,155 @@ static void check_refusal(const struct reading *r, const struct place_file *f,
     }
 }
 
+/* --- other ways to read --- */
+
+/* Return whether a cluster with the state `anchor` had these keys then. */
+static bool had_keys(const struct reading *r, struct judge_state anchor,
+                     struct archive_moment at, uint64_t keys)
+{
+    const struct reading other = {
+        .j = r->j, .place = r->place, .at = &at, .sum.keys = keys};
+
+    return find_answer(&other, anchor).record != NULL;
+}
+
+/* Return whether the files of the history `of` reach this second. */
+static bool is_archived(const struct place *p, const struct record *of,
+                        int64_t second)
+{
+    bool is = false;
+
+    for (const struct place_file *f = p->v.files; f < p->v.files + p->v.n;
+         f++) {
+        is |= f->fate == FATE_PRESENT && f->f.until >= second &&
+              record_has(of, f->record, f->state);
+    }
+    return is;
+}
+
+/* Return whether `second` is between the end of a lost cluster's archive and
+ * its restore, which had these keys. Nothing better is known for that time. */
+static bool is_in_outage(const struct place *p, const struct record *of,
+                         int64_t second, uint64_t keys)
+{
+    for (; of->parent != NULL && second != 0; of = of->parent) {
+        if (second <= of->founded && !is_archived(p, of->parent, second) &&
+            keys == of->states[0].sum.keys) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Undo the changes since r->at, for a cluster that is at the end of `f`. */
+static void check_undo(const struct reading *r, const struct place_file *f)
+{
+    const struct record_state *now = &f->record->states[f->state];
+    const struct archive_own own = {f->record->cluster, f->f.to};
+    uint64_t keys = now->sum.keys;
+
+    if (!moment_is_last(r->at) && r->at->second <= now->second &&
+        r->at->revision <= now->point.revision &&
+        hindsight_undo(r->place, own, *r->at, &keys) &&
+        !had_keys(r, (struct judge_state){f->record, f->state}, *r->at, keys) &&
+        !is_in_outage(r->place, f->record, r->at->second, keys)) {
+        fail(r, "is not what an undo gives after ", f->name);
+    }
+}
+
+/* Check a view at each revision and second of the history of `s`. After `s`, it
+ * may continue with a fork or a restored cluster. */
+static void check_shown(const struct reading *r, const struct timeline *t,
+                        struct judge_state s, size_t end)
+{
+    const struct record_state *states = s.record->states;
+
+    for (size_t i = 0; i <= end; i++) {
+        const struct archive_moment moments[] = {
+            {.second = states[i].second},
+            {.revision = states[i].point.revision}};
+        struct judge_state anchor = {s.record, min_size(i, s.i)};
+
+        for (size_t k = 0; k <= (i <= s.i); k++) {
+            uint64_t keys;
+            uint64_t revision = hindsight_show(t, moments[k], &keys);
+
+            if (revision != 0 &&
+                (i <= s.i || revision <= states[end].point.revision) &&
+                !had_keys(r, anchor, moments[k], keys)) {
+                fail(r, "has a view with wrong keys at ",
+                     xasprintf("second %" PRIi64 ", revision %" PRIu64,
+                               moments[k].second, revision));
+            }
+        }
+    }
+    if (s.record->parent != NULL) {
+        s = (struct judge_state){s.record->parent, s.record->restored};
+        check_shown(r, t, s, s.i);
+    }
+}
+
+static void check_view(const struct reading *r, struct judge_state found)
+{
+    struct timeline t;
+
+    /* Otherwise `found` only has the same keys, and maybe another past. */
+    if (found.record->states[found.i].point.revision == r->got->revision) {
+        hindsight_open(r->place, r->dir, r->got, &t);
+        check_shown(r, &t, found, found.record->n_states - 1);
+        hindsight_close(&t);
+    }
+}
+
+/* Repeat the query, whose result was `rc`, while one read of the disk fails. */
+static void check_read_errors(const struct reading *r, int rc)
+{
+    const struct archive_query q = {.dir = r->dir, .at = *r->at};
+    struct sim_fault fault = {.ops = SIM_CALL_READ,
+                              .after = r->place->version % ERROR_STRIDE,
+                              .rc = -EIO};
+    struct sim_vfs *disk = r->place->v.disk;
+
+    for (bool goes_on = true; goes_on; fault.after += ERROR_STRIDE) {
+        struct archive_state again;
+
+        sim_vfs_fail(disk, fault);
+        if (place_read(r->place, &q, &again, NULL) == 0 &&
+            (rc < 0 || record_sum_of(again.store).keys != r->sum.keys)) {
+            fail(r, "is replaced after a read error by one of ", again.folder);
+        }
+        goes_on = sim_vfs_has_failed(disk) &&
+                  fault.after + ERROR_STRIDE < ERROR_READS;
+        sim_vfs_heal(disk);
+        archive_state_release(&again);
+    }
+}
+
 /* --- reading --- */
+
+static struct judge_state check_result(struct reading *r,
+                                       const struct place_file *f)
+{
+    bool is_last = moment_is_last(r->at);
+    bool is_failing = r->place->is_failing;
+
+    r->sum = record_sum_of(r->got->store);
+    struct judge_state found = check_state(r, f);
+
+    if (is_last && !(is_failing && r->got->is_damaged)) {
+        check_newest(r, record_read(r, found), found.i);
+    }
+    if (f == NULL && !is_failing) {
+        check_choice(r, found.record);
+    }
+    if (f == NULL && is_last && !r->got->is_damaged) {
+        check_trial(r, found);
+    }
+    if (!is_failing) {
+        check_view(r, found);
+    }
+    return found;
+}
 
 struct judge_state judge_read(struct judge *j, struct place *p,
                               const struct place_file *f,
@@ -376,21 +531,16 @@ struct judge_state judge_read(struct judge *j, struct place *p,
                     &em);
     if (rc < 0) {
         check_refusal(&r, f, rc, &em);
-        xfree(r.dir);
-        return found;
+    } else {
+        found = check_result(&r, f);
+        j->n_returned++;
     }
-    r.sum = record_sum_of(out->store);
-    found = check_state(&r, f);
-    if (moment_is_last(at) && !(p->is_failing && out->is_damaged)) {
-        check_newest(&r, record_read(&r, found), found.i);
+    if (f != NULL && !p->is_failing) {
+        check_undo(&r, f);
     }
-    if (f == NULL && !p->is_failing) {
-        check_choice(&r, found.record);
+    if (!p->is_bucket && !p->is_failing) {
+        check_read_errors(&r, rc);
     }
-    if (f == NULL && moment_is_last(at) && !out->is_damaged) {
-        check_trial(&r, found);
-    }
-    j->n_returned++;
     xfree(r.dir);
     return found;
 }

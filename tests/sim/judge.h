@@ -27,6 +27,8 @@ struct judge_state {
  * - The result is from one of several clusters that may be meant.
  * - The last state is requested, and files lead further than the result.
  * - The moment is refused, although files of the folder's history have it.
+ * - An undo to the moment, or a view of its history, has wrong keys.
+ * - An error of the disk leads to another state.
  *
  * Returns the state of the result, whose `record` is NULL after a refusal. *out
  * must be released. */

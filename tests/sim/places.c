@@ -346,12 +346,17 @@ void access_init(struct access *a, struct place *p)
     a->s3.part_bytes = 1024; /* larger files are sent in parts */
 }
 
+char *place_path(const struct place *p, const char *folder)
+{
+    return folder == NULL ? xstrdup(place_location(p))
+                          : vfs_join(place_location(p), folder);
+}
+
 int place_read(struct place *p, const struct archive_query *q,
                struct archive_state *out, struct errmsg *em)
 {
     struct archive_query whole = *q;
-    char *dir = q->dir == NULL ? xstrdup(place_location(p))
-                               : vfs_join(place_location(p), q->dir);
+    char *dir = place_path(p, q->dir);
     struct access a;
     int rc;
 

@@ -150,6 +150,10 @@ bool place_get(struct place *p, const char *name, struct buf *out);
 void place_set(struct place *p, const char *name, struct bytes content);
 void place_remove(struct place *p, const char *name);
 
+/* Return the path or URL of a folder, or of the place if it is NULL. The caller
+ * owns it. */
+char *place_path(const struct place *p, const char *folder);
+
 /* Read an archive like archive_read. q->dir is relative to the place. */
 MUST_CHECK int place_read(struct place *p, const struct archive_query *q,
                           struct archive_state *out, struct errmsg *em);

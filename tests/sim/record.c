@@ -93,6 +93,11 @@ struct record_sum record_sum_of(const struct kvstore *store)
     return sum;
 }
 
+uint64_t record_keys_at(const struct kvstore *store, uint64_t revision)
+{
+    return sum_at(store, revision, NULL).keys;
+}
+
 bool record_is_same(const struct record_sum *got, const struct record_sum *want)
 {
     /* A cluster may have been restored with an invented TTL, while another file

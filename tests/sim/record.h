@@ -72,6 +72,9 @@ bool record_descends(const struct record *r, const struct record *other);
 /* Return the checksums of a store that was read from an archive. */
 struct record_sum record_sum_of(const struct kvstore *store);
 
+/* Return record_sum.keys for an earlier revision of a store. */
+uint64_t record_keys_at(const struct kvstore *store, uint64_t revision);
+
 /* Return whether `got`, from an archive, is right for the state `want`. */
 bool record_is_same(const struct record_sum *got,
                     const struct record_sum *want);
