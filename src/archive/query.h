@@ -33,6 +33,7 @@ struct archive_query {
     /* Leave out changes that were lost when the cluster was restored. */
     bool skips_lost;
     bool refuses_lost; /* fail if the state at `since` had lost changes */
+    bool needs_times;  /* fail if a change without a time may precede `since` */
     void *arg;
     struct archive_own own;
     int64_t now;           /* the current time for history_last_second, or 0 */

@@ -90,6 +90,13 @@ void reading_pass_held(struct reading *r)
     buf_reset(&r->held);
 }
 
+/* Forget the held changes, because a later line is from before q->since. */
+static void drop_held(struct reading *r)
+{
+    buf_reset(&r->held);
+    r->since_doubt = (struct doubt){0};
+}
+
 /* Pass a change to q->cb, unless it was made before q->since. Keep the first
  * changes in r->held while their time is uncertain. */
 static void on_change(void *arg, const struct kv_change *c,
@@ -99,11 +106,10 @@ static void on_change(void *arg, const struct kv_change *c,
     enum order order = order_of(l, &r->q->since);
 
     if (order == BEFORE) {
-        buf_reset(&r->held);
-        r->since_doubt = (struct doubt){0};
+        drop_held(r);
     } else if (order == UNCERTAIN && !r->has_passed) {
         hold(r, c, l);
-        if (l->second != 0) {
+        if (l->second != 0 || r->q->needs_times) {
             add_doubt(&r->since_doubt, l);
         }
     } else if (r->since_doubt.first == 0) {
@@ -339,6 +345,9 @@ static void apply_event(struct reading *r, const struct line *l,
         return;
     }
     r->source = &reading_history(r)->files[r->lines.index];
+    if (!is_change && r->held.len > 0 && order_of(l, &r->q->since) == BEFORE) {
+        drop_held(r);
+    }
     if (is_doubtful) {
         add_doubt(&r->at_doubt, l);
     } else if (order == BEFORE) {

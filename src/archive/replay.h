@@ -41,7 +41,7 @@ struct reading {
     /* Changes that may have been made before q->since. They wait here until a
      * later change shows whether they were. */
     struct buf held;
-    struct doubt since_doubt; /* changes in `held` while a clock was wrong */
+    struct doubt since_doubt; /* those in `held` that must not be passed */
     bool has_passed;          /* q->cb has received a change */
     bool was_partial;         /* it has received one without a base */
     bool has_gap; /* the lines have ended before `at` and their history */

@@ -457,6 +457,9 @@ static void check_view(const struct reading *r, struct judge_state found)
 
     /* Otherwise `found` only has the same keys, and maybe another past. */
     if (found.record->states[found.i].point.revision == r->got->revision) {
+        /* A view has no users, so it may follow a fork from before a step. */
+        found.i =
+            record_find(found.record, (struct point){r->got->revision, 0});
         hindsight_open(r->place, r->dir, r->got, &t);
         check_shown(r, &t, found, found.record->n_states - 1);
         hindsight_close(&t);

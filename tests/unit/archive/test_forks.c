@@ -610,11 +610,26 @@ static int read_for_undo(const struct process *p, int64_t since)
                                                .arg = &values,
                                                .skips_lost = true,
                                                .refuses_lost = true,
+                                               .needs_times = true,
                                                .own = {p->head.cluster, p->at}},
                         LAST);
 
     buf_release(&values);
     return rc;
+}
+
+/* Only the step shows that the change is older than some moments. */
+TEST(test_no_undo_of_a_change_without_a_time)
+{
+    struct process *p = found();
+
+    put(p, -BEGIN, "2");
+    change_user(p, 30, AUTH_USER_ADD);
+    put(p, 40, "3");
+    finish(p, 42);
+    assert_int_equal(read_for_undo(p, 20), ERR_NOT_FOUND);
+    assert_true(got.is_uncertain);
+    assert_int_equal(read_for_undo(p, 35), 0);
 }
 
 TEST(test_no_undo_to_a_gap_of_the_parent)
