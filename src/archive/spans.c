@@ -42,8 +42,13 @@ static size_t add_span(const struct archive_history *h, size_t i,
                 stuck.revision < end.revision) {
                 end = stuck;
             }
+            /* A copy may have stayed at an earlier revision for longer. */
+            if (end.revision == span.last
+                    ? end.second > span.to
+                    : end.revision > span.last && end.second != 0) {
+                span.to = end.second;
+            }
             span.last = max_u64(span.last, end.revision);
-            span.to = end.second > span.to ? end.second : span.to;
         }
     }
     if (span.first != 0) {

@@ -3,6 +3,7 @@
  * set back and restored. */
 
 #include "src/base/rng.h"
+#include "src/archive/spans.h"
 #include "tests/unit/archive/machines.h"
 
 /* --- forks --- */
@@ -483,6 +484,24 @@ TEST(test_a_gap_does_not_lead_to_the_parent)
     assert_string_equal(got.choices[1].dir, before_gap->dir);
     expect(before_gap->dir, 25, "2");
     expect(p->dir, 11, "1");
+}
+
+/* A machine that was set back has stayed at an earlier revision for longer. */
+TEST(test_a_span_ends_with_its_last_revision)
+{
+    struct process *p = found();
+    struct archive_spans spans;
+    struct histories all;
+
+    finish(start(SHOP, p), 50);
+    put(p, 20, "2");
+    finish(p, 22);
+    assert_int_equal(histories_open(sim_vfs_base(disk), NULL, "ar", &all, &em),
+                     0);
+    spans_find(&all, 0, (struct archive_moment){0}, &spans);
+    assert_int_equal(spans.items[0].to, BEGIN + 22);
+    spans_release(&spans);
+    histories_release(&all);
 }
 
 /* Return the revision that `shown` has for a time, or 0 if it is uncertain. */
