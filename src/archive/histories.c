@@ -365,7 +365,11 @@ int64_t histories_replaced_at(struct histories *all, size_t h, size_t next)
     const struct archive_history *x = oldest_ancestor(all, a);
     const struct archive_history *y = oldest_ancestor(all, b);
     struct branch early = branch_of(all, a, b, INT64_MAX);
-    struct branch late = branch_of(all, b, a, early.alive + HISTORY_OVERLAP_S);
+    bool outlives =
+        branch_of(all, b, a, early.seen).seen > early.seen + HISTORY_OVERLAP_S;
+    /* Until `next` has outlived `h`, an overlap may mean that both run. */
+    int64_t overlap = outlives ? HISTORY_OVERLAP_S : 0;
+    struct branch late = branch_of(all, b, a, early.alive + overlap);
 
     /* An old folder only shows that its machine has left its own parent. */
     if (b->last->f.is_old && (b->is_fork ? b->parent != h : x != y)) {
@@ -377,12 +381,9 @@ int64_t histories_replaced_at(struct histories *all, size_t h, size_t next)
                         : late.alive;
     bool is_kin = x == y || (x->cluster[0] != '\0' &&
                              strcmp(x->cluster, y->cluster) == 0);
-    bool outlives = late.seen > early.seen + HISTORY_OVERLAP_S;
     bool is_later =
         late.alive > early.alive || outlives ||
         (late.alive == early.alive && b->parent == h && !b->is_fork);
-    /* Until `next` has outlived `h`, an overlap may mean that both run. */
-    int64_t overlap = outlives ? HISTORY_OVERLAP_S : 0;
 
     if (!is_kin || !is_later || early.seen > start + overlap) {
         return 0;

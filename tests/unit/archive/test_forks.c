@@ -486,6 +486,24 @@ TEST(test_a_gap_does_not_lead_to_the_parent)
     expect(p->dir, 11, "1");
 }
 
+/* The original was quiet just after the first change of its copy, and has then
+ * restarted. It was not set back, although its process began last. */
+TEST(test_a_restart_beside_a_young_copy)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    put(copy, 20, "copy");
+    finish(copy, 20);
+    finish(p, 21);
+    put(copy, 24, "more");
+    finish(copy, 24);
+    p = start(SHOP, p);
+    put(p, 24, "original");
+    finish(p, 24);
+    refuse("ar", LAST, 2);
+}
+
 /* A machine that was set back has stayed at an earlier revision for longer. */
 TEST(test_a_span_ends_with_its_last_revision)
 {
