@@ -105,7 +105,9 @@ static void read_new_head(struct histories *all, struct history_folder *f,
             histories_close_file(all, &l);
         }
     }
-    all->is_unsure &= was_unsure || !f->has_head;
+    if (f->has_head) { /* each one names the cluster and its parent */
+        all->is_unsure = was_unsure;
+    }
 }
 
 /* Return whether two folders are in the same place, and of the same cluster. */

@@ -203,12 +203,10 @@ static int check_own(const struct reading *r, struct errmsg *em)
 {
     struct point own = r->q->own.point;
     const struct archive_state *s = r->out;
+    bool is_due = own.sum != 0 && !s->is_behind && moment_is_last(&r->at) &&
+                  s->revision >= own.revision;
 
-    return own.sum != 0 && !s->is_behind && moment_is_last(&r->at) &&
-                   s->revision >= own.revision && s->sum != 0 &&
-                   s->sum != own.sum
-               ? refuse_own(r, em)
-               : 0;
+    return is_due && s->sum != 0 && s->sum != own.sum ? refuse_own(r, em) : 0;
 }
 
 /* --- reading the history that is meant --- */
@@ -229,8 +227,7 @@ static bool is_since_lost(const struct reading *r,
         bool is_known =
             reading_restore(r, h->parent, &r->q->since, (struct point){0}, &s);
 
-        /* In a gap, or after its end, the parent may have had its last state.
-         */
+        /* In a gap, or after its end, assume its last state. */
         revision = is_known || r->q->since.second <= parent->began
                        ? s.revision
                        : parent->last->f.to.revision;
@@ -539,11 +536,11 @@ static int read_once(const struct archive_query *q, struct archive_state *out,
                  : errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", q->dir);
     }
     chain_close(&r.lines);
-    int unsure = check_errors(&r, em);
+    int read_rc = check_errors(&r, em);
 
-    if (unsure < 0) {
+    if (read_rc < 0) {
         archive_state_release(out);
-        rc = unsure;
+        rc = read_rc;
     }
     *is_stale = all.has_missed && !r.has_passed;
     buf_release(&r.held);

@@ -44,7 +44,7 @@ struct reading {
     struct doubt since_doubt; /* those in `held` that must not be passed */
     bool has_passed;          /* q->cb has received a change */
     bool was_partial;         /* it has received one without a base */
-    bool has_gap; /* the lines have ended before `at` and their history */
+    bool has_gap;             /* lines are missing before `at` */
     /* Last users of the old form that seem to be from after `at`. A member may
      * have noticed them late, which a later change from before `at` shows. */
     struct buf users;

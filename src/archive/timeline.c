@@ -23,7 +23,7 @@ struct loading {
     uint64_t revision;    /* last revision in out->store */
     int64_t until;        /* it was the last one until this time */
     uint64_t last_origin; /* last revision in out->origins */
-    int64_t first_second; /* time of its row while it has only one, or 0 */
+    int64_t first_second; /* time of the first state until the next, or 0 */
     size_t n;             /* number of lines read */
     bool is_over;         /* the rest of the history is left out */
     bool is_cut;          /* the beginning is left out, to save memory */
@@ -181,8 +181,8 @@ static void begin_again(struct loading *l, size_t history,
 
 /* Continue with the changes of a restored cluster or a fork. Between the last
  * shared state and its beginning, the parent had other states or none, so these
- * times are made uncertain. A parent that runs on may keep that state for
- * longer. */
+ * times are made uncertain. Later times belong to the child, even if the parent
+ * still had that state. */
 static void enter_child(struct loading *l, size_t history, struct point from)
 {
     int64_t began = l->all.items[history].began;

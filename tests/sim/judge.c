@@ -419,8 +419,9 @@ static void check_undo(const struct reading *r, const struct place_file *f)
     }
 }
 
-/* Check a view at each revision and second of the history of `s`. After `s`, it
- * may continue with a fork or a restored cluster. */
+/* Check a view of `s` at the states of its record up to `end`, and at those of
+ * its ancestors. After `s`, the view may continue with a fork or a restored
+ * cluster, so later states are only requested by their times. */
 static void check_shown(const struct reading *r, const struct timeline *t,
                         struct judge_state s, size_t end)
 {
@@ -431,8 +432,9 @@ static void check_shown(const struct reading *r, const struct timeline *t,
             {.second = states[i].second},
             {.revision = states[i].point.revision}};
         struct judge_state anchor = {s.record, min_size(i, s.i)};
+        size_t n = i <= s.i ? ARRAY_LEN(moments) : 1;
 
-        for (size_t k = 0; k <= (i <= s.i); k++) {
+        for (size_t k = 0; k < n; k++) {
             uint64_t keys;
             uint64_t revision = hindsight_show(t, moments[k], &keys);
 

@@ -163,14 +163,15 @@ int shelf_sync(const struct shelf *s, const struct depot_listing *l,
     for (size_t i = 0; rc == 0 && i < l->n; i++) {
         const char *name = l->items[i].name;
 
-        if (strncmp(name, last, archive_folder_len(name) + 1) != 0) {
+        if (l->items[i].size >= 0 &&
+            strncmp(name, last, archive_folder_len(name) + 1) != 0) {
             char *path = vfs_join(s->depot->location, name);
 
             rc = vfs_sync_result(vfs_sync_parent(s->fs, path, em));
             rc = rc == -ENOENT ? 0 : rc; /* it has expired since the listing */
             xfree(path);
+            last = name;
         }
-        last = name;
     }
     return rc;
 }
