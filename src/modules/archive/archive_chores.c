@@ -118,6 +118,8 @@ static void maybe_begin_base(struct archive *a)
                                     .until = archive_bound_of_now(a)}};
         archive_name_file(a, &a->chores);
         archive_begin_job(a, &a->chores, write_base, on_base);
+    } else if (a->lacks_base && a->feed.whole > 0 && !a->changes.is_busy) {
+        a->needs_file = true; /* a restore may be impossible until then */
     }
 }
 

@@ -348,6 +348,21 @@ TEST(test_a_lifecycle_rule_deletes_everything)
     assert_int_equal(count_bases(), 1);
 }
 
+/* A base follows the file that has its last change. */
+TEST(test_the_first_base_does_not_wait_for_the_usual_upload)
+{
+    uint64_t leader = begin(0);
+
+    w.archives[leader].base_ms = UINT64_MAX;
+    pass(10, leader);
+    for (uint64_t n = w.buckets[0].n_puts; n == w.buckets[0].n_puts;) {
+        pass(1, leader);
+    }
+    w.archives[leader].base_ms = 0;
+    pass(2, leader);
+    assert_int_equal(count_bases(), 1);
+}
+
 /* The leader writes the first base before its damage is noticed. */
 TEST(test_base_of_a_corrupt_member_is_superseded)
 {
