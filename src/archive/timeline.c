@@ -316,6 +316,19 @@ static size_t find_next(struct loading *l, size_t history)
     return next;
 }
 
+/* Do not prefer the times of a named folder that ends before q->revision. Its
+ * machine may have been set back, and repeated changes later. */
+static void set_trust(struct loading *l, struct archive_history *h)
+{
+    for (const struct history_file *f = h->files; f < h->files + h->n_files;
+         f++) {
+        if (f->is_named && f->f.to.revision >= l->q->revision) {
+            return;
+        }
+    }
+    history_set_trust(&l->all, h, INT64_MAX);
+}
+
 void timeline_read(const struct timeline_query *q, struct timeline *out)
 {
     struct loading l = {.q = q, .out = out};
@@ -330,6 +343,7 @@ void timeline_read(const struct timeline_query *q, struct timeline *out)
         history = strcmp(l.all.items[i].dir, q->history) == 0 ? i : history;
     }
     for (size_t i = history; i != NO_HISTORY; i = find_next(&l, i)) {
+        set_trust(&l, &l.all.items[i]);
         history = i;
     }
     if (history != NO_HISTORY) {

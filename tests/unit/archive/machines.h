@@ -276,11 +276,11 @@ static inline void follow_choices(void)
 }
 
 /* Load the history around the last result into `shown`, as `view` does. */
-static inline void show(void)
+static inline void show(const char *dir)
 {
     release_shown();
     timeline_read(&(struct timeline_query){.fs = sim_vfs_base(disk),
-                                           .dir = "ar",
+                                           .dir = dir,
                                            .history = got.dir,
                                            .revision = got.revision,
                                            .bytes_max = UINT64_MAX},

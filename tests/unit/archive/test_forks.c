@@ -545,7 +545,7 @@ TEST(test_the_timeline_of_a_restored_cluster)
     put(child, 110, "2");
     finish(child, 120);
     expect("ar", LAST, "2");
-    show();
+    show("ar");
     assert_int_equal(shown.second, BEGIN + 120);
     for (int64_t s = 2; s <= 110; s++) {
         assert_int_equal(shown_at(s) == 0, s > 20 && s <= 100);
@@ -563,9 +563,26 @@ TEST(test_the_timeline_of_a_cluster_whose_parent_runs_on)
     finish(child, 60);
     finish(p, 50);
     expect(child->dir, LAST, "3");
-    show();
+    show("ar");
     assert_int_equal(shown_at(35), 1001);
     assert_int_equal(shown_at(45), 1002);
+}
+
+/* The named machine was set back, and has repeated a change much later. */
+TEST(test_the_timeline_beyond_a_named_folder)
+{
+    struct process *p = found();
+    struct process *late = start(SHOP, p);
+
+    put(p, 20, "2");
+    put(p, 30, "3");
+    put(p, 40, "4");
+    finish(p, 60);
+    put(late, 50, "2");
+    finish(late, 52);
+    expect(late->dir, LAST, "4");
+    show(late->dir);
+    assert_int_equal(shown_at(35), 4);
 }
 
 /* The base was uploaded some time after its snapshot. */
@@ -581,7 +598,7 @@ TEST(test_the_timeline_after_a_late_base)
     put(p, 40, "4");
     finish(p, 60);
     expect("ar", LAST, "4");
-    show();
+    show("ar");
     assert_int_equal(shown_at(25), 3);
     assert_int_equal(shown_at(45), 5);
 }

@@ -203,7 +203,7 @@ TEST(test_a_short_timeline_names_the_error)
     for (uint64_t k = 1; k == 1 || sim_vfs_has_failed(disk); k++) {
         test_row("call %d", (int)k);
         sim_vfs_fail_once(disk, k, -EIO);
-        show();
+        show("ar");
         if (shown.second != BEGIN + 22) {
             assert_non_null(strstr(buf_cstr(&shown.notes), err_str(-EIO)));
         }
