@@ -12,7 +12,8 @@
 /* Times of one cluster may be wrong by this at its beginning and its end. */
 #define OVERLAP_S 3
 
-/* One in this number of the first reads of a query is made to fail. */
+/* Of the first ERROR_READS reads of a query, one in ERROR_STRIDE fails, each in
+ * a repetition of its own. */
 #define ERROR_STRIDE 16
 #define ERROR_READS  48
 
