@@ -366,6 +366,21 @@ static void check_refusal(const struct reading *r, const struct place_file *f,
 
 /* --- other ways to read --- */
 
+/* Return whether `second` is between two restores that gave the same id and
+ * revision, of which `of` is the later one. Its files then look like those of a
+ * machine that was set back to its first state. */
+static bool is_between_twins(const struct judge *j, const struct record *of,
+                             int64_t second)
+{
+    bool is = false;
+
+    for (size_t i = 0; i < j->n_records && second <= of->founded; i++) {
+        is |=
+            j->records[i]->founded < second && record_has(j->records[i], of, 0);
+    }
+    return is;
+}
+
 /* Return whether a cluster with the state `anchor` had these keys then. */
 static bool had_keys(const struct reading *r, struct judge_state anchor,
                      struct archive_moment at, uint64_t keys)
@@ -373,7 +388,9 @@ static bool had_keys(const struct reading *r, struct judge_state anchor,
     const struct reading other = {
         .j = r->j, .place = r->place, .at = &at, .sum.keys = keys};
 
-    return find_answer(&other, anchor).record != NULL;
+    return find_answer(&other, anchor).record != NULL ||
+           (keys == anchor.record->states[0].sum.keys &&
+            is_between_twins(r->j, anchor.record, at.second));
 }
 
 /* Return whether the files of the history `of` reach this second. */
