@@ -397,6 +397,19 @@ int64_t histories_replaced_at(struct histories *all, size_t h, size_t next)
 
 /* --- the path of a history --- */
 
+/* Return whether the process of `f` has also written a later revision. */
+static bool is_followed(const struct histories *all,
+                        const struct history_file *f)
+{
+    bool is = false;
+
+    for (size_t i = 0; i < all->n_files; i++) {
+        is |= all->files[i].folder == f->folder &&
+              all->files[i].f.to.revision > f->f.to.revision;
+    }
+    return is;
+}
+
 /* Return the shortest path that selects only this history: its cluster, the
  * folder of its last file, or this file. */
 static char *path_of_history(const struct histories *all, size_t history)
@@ -405,7 +418,7 @@ static char *path_of_history(const struct histories *all, size_t history)
     const struct history_folder *in = &all->folders[last->folder];
     char *name = xstrdup(last->f.name);
     bool is_alone = true;
-    bool has_folder = true;
+    bool has_folder = !is_followed(all, last);
 
     for (size_t i = 0; i < all->n; i++) {
         size_t other = all->items[i].last->folder;

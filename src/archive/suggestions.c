@@ -262,6 +262,8 @@ int reading_check_gap(const struct reading *r, int rc, struct errmsg *em)
               reading_restore(r, i, &r->at, (struct point){0}, &s) &&
               (rc < 0 || may_be_later(r, &s));
         if (has) {
+            const char *dir = r->all->items[i].dir;
+
             if (rc == 0) {
                 add_choice(
                     r, r->q->dir, moment_of(r, r->out),
@@ -270,7 +272,8 @@ int reading_check_gap(const struct reading *r, int rc, struct errmsg *em)
                         r->out->revision));
             }
             add_choice(
-                r, s.folder, moment_of(r, &s),
+                r, archive_is_below(dir, s.folder) ? dir : s.folder,
+                moment_of(r, &s),
                 xasprintf("the state of another process, revision %" PRIu64,
                           s.revision));
             rc = errmsg_text(

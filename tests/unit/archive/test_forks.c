@@ -504,6 +504,49 @@ TEST(test_a_restart_beside_a_young_copy)
     refuse("ar", LAST, 2);
 }
 
+/* A process has written files again, and has a gap just after them. They seem
+ * to be a history of their own, which its folder does not select. */
+TEST(test_a_choice_within_a_folder)
+{
+    struct process *p = start(SHOP, found());
+
+    put(p, 18, "before the gap");
+    finish(p, 19);
+    put(p, 20, "2");
+    finish(p, 21);
+    delete_last(p);
+    put(p, 21, "after the gap");
+    write_file(p, 22);
+    struct process *part = start(SHOP, p);
+
+    xfree(part->dir);
+    part->dir = xstrdup(p->dir);
+    put(part, 22, "3");
+    finish(part, 23);
+    put(p, 22, "3");
+    change_user(p, 23, AUTH_USER_ADD);
+    finish(p, 23);
+    write_base(p, 24);
+    put(p, 25, "4");
+    finish(p, 26);
+    delete_last(p);
+    put(p, 27, "5");
+    finish(p, 28);
+    p = start(SHOP, p);
+    put(p, 30, "6");
+    finish(p, 31);
+    struct archive_query q = {.dir = part->dir,
+                              .at.revision = part->at.revision};
+
+    assert_int_equal(read_query(q, LAST), ERR_NOT_FOUND);
+    char *choice = xstrdup(got.choices[got.n_choices - 1].dir);
+
+    q.dir = choice;
+    assert_int_equal(read_query(q, LAST), 0);
+    expect_value("3");
+    xfree(choice);
+}
+
 /* A machine that was set back has stayed at an earlier revision for longer. */
 TEST(test_a_span_ends_with_its_last_revision)
 {
