@@ -141,6 +141,11 @@ bool history_begins_empty(const struct archive_history *h)
                                      : point_equal(f->from, POINT_OF_NOTHING));
 }
 
+bool history_follows_gap(const struct archive_history *h)
+{
+    return !h->first->f.is_old && !point_is_first(h->first->f.from);
+}
+
 bool history_joins_parent(const struct archive_history *h, bool with_users)
 {
     struct point first = h->first->f.from;

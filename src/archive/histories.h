@@ -172,6 +172,9 @@ bool history_joins_parent(const struct archive_history *h, bool with_users);
 /* Return whether `h` begins with the empty store. */
 bool history_begins_empty(const struct archive_history *h);
 
+/* Return whether the first changes of the cluster are known to be missing. */
+bool history_follows_gap(const struct archive_history *h);
+
 /* Return the last time for which `h` has a state. A quiet cluster writes only
  * once a minute, so this may be after h->until if the current time `now` is
  * not 0. */

@@ -105,12 +105,11 @@ static bool is_before_cluster(const struct reading *r,
 static bool is_of_parent(const struct reading *r,
                          const struct archive_history *h)
 {
-    bool follows_gap = !h->first->f.is_old && !point_is_first(h->first->f.from);
-
     if (h->parent == NO_HISTORY || !is_earlier(r, h)) {
         return false;
     }
-    return r->at.second == 0 || !follows_gap || is_before_cluster(r, h);
+    return r->at.second == 0 || !history_follows_gap(h) ||
+           is_before_cluster(r, h);
 }
 
 /* Replace each history in `from` by those that it may continue, if r->at is

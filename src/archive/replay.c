@@ -552,8 +552,10 @@ int reading_check_end(struct reading *r, struct errmsg *em)
 /* Warn about requested changes that are older than the archive. */
 static void note_beginning(struct reading *r)
 {
+    const struct archive_history *h = reading_history(r);
+
     if (r->q->cb != NULL && r->out->revision > REVISION_OF_NOTHING &&
-        reading_history(r)->parent == NO_HISTORY &&
+        (h->parent == NO_HISTORY || history_follows_gap(h)) &&
         !is_before(r->base == NULL ? INT64_MAX : r->base->f.until,
                    r->out->revision, &r->q->since)) {
         r->out->missing = r->out->revision;

@@ -745,6 +745,22 @@ TEST(test_no_undo_to_a_gap_of_the_parent)
     assert_int_equal(read_for_undo(child, 25), ERR_NOT_FOUND);
 }
 
+TEST(test_no_undo_across_the_lost_beginning_of_a_child)
+{
+    struct process *child = restore(BANK, found(), 1000);
+
+    put(child, 110, "2");
+    finish(child, 112);
+    delete_last(child);
+    write_base(child, 115);
+    put(child, 120, "3");
+    finish(child, 122);
+    assert_int_equal(read_for_undo(child, 118), 0);
+    assert_int_equal(got.missing, 0);
+    assert_int_equal(read_for_undo(child, 11), 0);
+    assert_int_equal(got.missing, 1001);
+}
+
 /* The only file that shows the fork is lost. */
 TEST(test_no_undo_with_the_changes_of_a_copy)
 {
