@@ -84,6 +84,15 @@ static uint64_t rank_of(const struct chain *c, size_t i)
                : 0;
 }
 
+/* A file that was cut is from another fork, and has the times of that one. */
+static bool goes_further(const struct archive_file *f,
+                         const struct archive_file *than)
+{
+    return f->to.revision != than->to.revision
+               ? f->to.revision > than->to.revision
+               : f->is_cut < than->is_cut;
+}
+
 /* Find the best of the files from `first` on, and then the one that goes
  * furthest. Returns SIZE_MAX if none has at least the rank `least`. */
 static size_t choose_file(const struct chain *c, size_t first, uint64_t least)
@@ -97,8 +106,7 @@ static size_t choose_file(const struct chain *c, size_t first, uint64_t least)
 
         if (rank > least ||
             (rank == least &&
-             (best == SIZE_MAX ||
-              files[i].f.to.revision > files[best].f.to.revision))) {
+             (best == SIZE_MAX || goes_further(&files[i].f, &files[best].f)))) {
             best = i;
             least = rank;
         }

@@ -547,6 +547,23 @@ TEST(test_a_choice_within_a_folder)
     xfree(choice);
 }
 
+/* Both forks have the same change, as after the end of a lease. */
+TEST(test_the_file_of_another_fork_is_the_second_choice)
+{
+    struct process *p = found();
+    struct process *late = start(SHOP, p);
+
+    put(p, 20, "2");
+    put(p, 21, "original");
+    finish(p, 22);
+    put(late, 50, "2");
+    finish(late, 52);
+    late = start(SHOP, late);
+    put(late, 60, "3");
+    finish(late, 62);
+    expect(late->dir, 40, "1");
+}
+
 /* A machine that was set back has stayed at an earlier revision for longer. */
 TEST(test_a_span_ends_with_its_last_revision)
 {
