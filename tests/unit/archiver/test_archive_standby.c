@@ -381,3 +381,44 @@ TEST(test_base_of_a_corrupt_member_is_superseded)
     expect_all();
     assert_int_equal(count_bases(), 2);
 }
+
+/* Return the second before which the bucket claims to have all changes. */
+static int64_t complete_until(void)
+{
+    struct archive_file f;
+    int64_t until = 0;
+
+    for (size_t i = 0; i < w.buckets[0].objects.n; i++) {
+        if (archive_file_parse(
+                w.buckets[0].objects.items[i].key + strlen("prefix/"), &f) &&
+            !f.is_base && f.until > until) {
+            until = f.until;
+        }
+    }
+    return until;
+}
+
+/* A write gets its time when it enters the log. Reads succeed while it waits
+ * there for slow disks. */
+TEST(test_a_write_that_waits_for_its_commit_ends_the_quiet_time)
+{
+    uint64_t leader = begin(0);
+
+    pass(10, leader);
+    pass(30, 0);
+    int64_t logged = (int64_t)now_s();
+
+    w.c->lost = RAFT_MSG_APP_RESP;
+    struct sim_op *put = sim_put(w.c, leader, "/late", "v");
+
+    sim_settle(w.c);
+    w.now_ms += 60000;
+    pass(1, 0);
+    assert_false(put->done);
+    assert_true(complete_until() <= logged);
+    w.c->lost = 0;
+    w.n_keys++;
+    pass(20, 0);
+    assert_true(complete_until() > logged + 60);
+    expect_all();
+}
