@@ -52,6 +52,30 @@ static const struct place_file *last_changes(const struct archivist *g,
     return last;
 }
 
+/* Return the end of the archive if the store lacks it, or else 0s. */
+static struct point lacked_end(const struct archivist *g)
+{
+    const struct place_file *last = last_changes(g, g->place->v.n);
+
+    return last != NULL && !machine_has_point(g->n->node, last->f.to)
+               ? last->f.to
+               : (struct point){0};
+}
+
+/* Return whether the member is about to write its first file to a directory. It
+ * reports no gap then, because the other members write on. */
+static bool is_newcomer(const struct archivist *g)
+{
+    const struct medium *v = &g->place->v;
+    bool is = !g->place->is_bucket && g->a.folder != NULL && !g->a.is_placed;
+
+    for (size_t i = 0; is && i < v->n; i++) {
+        is = strncmp(v->files[i].name, g->a.folder,
+                     strcspn(g->a.folder, "-") + 1) != 0;
+    }
+    return is;
+}
+
 static void on_line(void *ctx, enum log_level level, const char *line)
 {
     struct archivist *g = ctx;
@@ -62,18 +86,14 @@ static void on_line(void *ctx, enum log_level level, const char *line)
                      line);
     }
     if (strstr(line, "the store no longer has them") != NULL) {
-        const struct place_file *last = last_changes(g, g->place->v.n);
-
-        if (last != NULL && !machine_has_point(g->n->node, last->f.to)) {
-            g->lacked = last->f.to;
-        }
+        g->lacked = lacked_end(g);
     }
 }
 
 /* --- files that are put and deleted --- */
 
 /* Check that `f` continues an earlier file, if the store can do so. A snapshot
- * with a longer history may have arrived only after the gap was reported. */
+ * with a longer history may have arrived only after the gap was accepted. */
 static void check_gap(const struct archivist *g, const struct place_file *f)
 {
     const struct place_file *last =
@@ -267,6 +287,9 @@ static void enter(struct archivist *g)
     /* Requests are signed by the clock of the machine. */
     g->access.link.skew_s = (int64_t)wall_s - g->place->bucket.now_s;
     place_see(g->place, machine_point(g->n->node), g->n->node->applied);
+    if (is_newcomer(g)) {
+        g->lacked = lacked_end(g);
+    }
 }
 
 bool archivist_work(struct archivist *g)

@@ -37,7 +37,7 @@ struct archivist {
     uint64_t version;    /* place.version when `restorable` was computed */
     uint64_t restorable; /* last revision to which the files have led */
     uint64_t checked;    /* last value of a.durable that was checked */
-    struct point lacked; /* the store lacked it when a gap was reported */
+    struct point lacked; /* the store lacked it when a gap was accepted */
 };
 
 /* Start the archive of a node that has just started. */
