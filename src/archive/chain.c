@@ -40,6 +40,7 @@ static void leave_file(struct chain *c)
     c->has_searched = !c->is_joined;
     c->marks[c->index] = is_used ? FILE_USED : FILE_SEARCHED;
     histories_close_file(c->all, &c->lines);
+    c->lines = (struct file_lines){0};
     c->index = SIZE_MAX;
 }
 
@@ -147,12 +148,18 @@ static int64_t reached_at(const struct archive_history *h,
     return 0;
 }
 
+static size_t choose_next(struct chain *c)
+{
+    size_t i = choose_beginning(c, c->trust); /* usually there is one */
+
+    return i != SIZE_MAX ? i : choose_file(c, 0, 1);
+}
+
 static bool enter_file(struct chain *c)
 {
     const struct archive_history *h = c->h;
 
-    c->index = choose_beginning(c, c->trust); /* usually there is one */
-    c->index = c->index != SIZE_MAX ? c->index : choose_file(c, 0, 1);
+    c->index = choose_next(c);
     if (c->index == SIZE_MAX || c->all->rc < 0) {
         c->index = SIZE_MAX;
         return false;
@@ -273,6 +280,44 @@ void chain_reject(struct chain *c)
     c->is_wrong = true;
     c->is_joined = true;
     leave_file(c);
+}
+
+/* --- the end of the chain --- */
+
+/* Return whether a file that may have the point `p` has it by its name. Names
+ * do not show the steps at their first and last revision. */
+static bool surely_has(const struct archive_file *f, struct point p)
+{
+    return f->is_old || p.sum == 0 || point_equal(f->from, p) ||
+           (f->from.revision < p.revision && p.revision < f->to.revision);
+}
+
+/* Go to the end of the open or the next file, unless it must be read. */
+static bool skip_file(struct chain *c)
+{
+    bool is_open = c->index != SIZE_MAX;
+    size_t i = is_open ? c->index : choose_next(c);
+    const struct history_file *file = i == SIZE_MAX ? NULL : &c->h->files[i];
+
+    if (file == NULL || file->is_bad ||
+        !(is_open ? c->is_joined : surely_has(&file->f, c->at))) {
+        return false;
+    }
+    c->index = i;
+    c->is_joined = true;
+    c->trust = file->trust;
+    c->at = file->f.to;
+    c->second = file->f.until != 0 ? file->f.until : c->second;
+    leave_file(c);
+    return true;
+}
+
+void chain_skip_all(struct chain *c)
+{
+    struct line l;
+
+    while (skip_file(c) || chain_next(c, &l)) {
+    }
 }
 
 int64_t chain_until(const struct chain *c)

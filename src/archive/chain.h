@@ -44,6 +44,10 @@ bool chain_next(struct chain *c, struct line *out);
  * line is from another file. */
 void chain_reject(struct chain *c);
 
+/* Go to the last line. Reads a file only if it is marked as bad, or if its name
+ * does not show whether it continues the chain. */
+void chain_skip_all(struct chain *c);
+
 /* After the last line: return the time up to which nothing else has happened,
  * or 0. */
 int64_t chain_until(const struct chain *c);

@@ -57,7 +57,7 @@ struct history_file {
     struct archive_file f; /* each history corrects the times in its copy */
     struct old_ends ends;
     bool is_named;
-    bool is_bad;   /* a base that cannot be used */
+    bool is_bad;   /* an unusable base, or changes that may be damaged */
     size_t index;  /* in histories.files */
     size_t folder; /* index in histories.folders */
     size_t home;   /* that of its folder */

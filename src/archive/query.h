@@ -68,7 +68,7 @@ struct archive_state {
     char *base;      /* base from which it was made, or NULL; owned */
     bool is_damaged; /* the newest changes cannot be read */
     bool lacks_ttl;  /* a lease may have LOST_TTL in place of its own */
-    struct archive_moment stuck; /* for spans_find; also set after an error */
+    uint64_t stuck;  /* for spans_find; also set after an error */
     /* `store` lacks keys, because there was no base. Always false if
      * archive_query.cb is NULL. */
     bool is_partial;

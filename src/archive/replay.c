@@ -459,7 +459,7 @@ static void end_lines(struct reading *r)
     if (r->lines.damage.text[0] != '\0') {
         (void)buf_printf(&out->notes, "%s\n", r->lines.damage.text);
         if (!r->is_reached && r->q->cb == NULL) {
-            out->stuck = (struct archive_moment){out->until, out->revision};
+            out->stuck = out->revision;
         }
     }
     xfree(out->base);

@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 
+#include "src/archive/chain.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
@@ -17,57 +18,76 @@ void spans_release(struct archive_spans *s)
     *s = (struct archive_spans){0};
 }
 
-/* Add the span of the files from the i-th on, up to the next gap. Returns the
- * index of the file after the gap. */
-static size_t add_span(const struct archive_history *h, size_t i,
-                       struct archive_moment stuck, struct archive_spans *out)
+/* Add the span from a state that is known at `second`, unless it leads to
+ * `end`, where the previous span ends. Returns where it ends. */
+static struct point add_span(struct histories *all, size_t history,
+                             struct point from, int64_t second,
+                             struct point end, struct archive_spans *out)
 {
-    struct archive_span span = {.last = h->files[i].f.from.revision};
+    struct chain c;
 
-    /* Only the first state is known without a base. */
-    if (i == 0 && (history_begins_empty(h) || history_joins_parent(h, true))) {
-        span = (struct archive_span){max_u64(span.last, 1), span.last, h->began,
-                                     0};
-    }
-    for (; i < h->n_files && h->files[i].f.from.revision <= span.last; i++) {
-        const struct archive_file *f = &h->files[i].f;
+    chain_open(&c, all, history, from);
+    chain_skip_all(&c);
+    if (out->n == 0 || !point_equal(c.at, end)) {
+        int64_t until = chain_until(&c);
 
-        if (f->is_base && span.first == 0) {
-            span.first = f->to.revision;
-            span.from = f->until;
-        } else if (!f->is_base) {
-            struct archive_moment end = {f->until, f->to.revision};
-
-            if (stuck.revision != 0 && f->from.revision <= stuck.revision &&
-                stuck.revision < end.revision) {
-                end = stuck;
-            }
-            /* A copy may have stayed at an earlier revision for longer. */
-            if (end.revision == span.last
-                    ? end.second > span.to
-                    : end.revision > span.last && end.second != 0) {
-                span.to = end.second;
-            }
-            span.last = max_u64(span.last, end.revision);
-        }
-    }
-    if (span.first != 0) {
-        span.from = span.from != 0 && span.from < span.to ? span.from + 1 : 0;
         out->items =
             xgrow(out->items, &out->cap, out->n + 1, sizeof(*out->items));
-        out->items[out->n++] = span;
+        out->items[out->n++] = (struct archive_span){
+            .first = max_u64(from.revision, 1),
+            .last = c.at.revision,
+            .from = second != 0 && second < until ? second + 1 : 0,
+            .to = until};
     }
-    return i;
+    end = c.at;
+    chain_close(&c);
+    return end;
 }
 
-void spans_find(const struct histories *all, size_t history,
-                struct archive_moment stuck, struct archive_spans *out)
+/* Return whether the state at the first point of `h` is known without a base of
+ * its own. */
+static bool has_first_state(struct histories *all,
+                            const struct archive_history *h)
+{
+    struct archive_spans s = {0};
+    bool has = history_begins_empty(h);
+
+    if (history_joins_parent(h, true) &&
+        (h->shared.sum == 0 ||
+         histories_have_point(all, h->parent, h->shared))) {
+        spans_find(all, h->parent, 0, &s);
+    }
+    for (size_t i = 0; i < s.n; i++) {
+        has |= s.items[i].first <= h->shared.revision &&
+               h->shared.revision <= s.items[i].last;
+    }
+    spans_release(&s);
+    return has;
+}
+
+void spans_find(struct histories *all, size_t history, uint64_t stuck,
+                struct archive_spans *out)
 {
     const struct archive_history *h = &all->items[history];
+    struct point end = {0};
 
     *out = (struct archive_spans){0};
-    for (size_t i = 0; i < h->n_files;) {
-        i = add_span(h, i, stuck, out);
+    for (size_t i = 0; stuck != 0 && i < h->n_files; i++) {
+        const struct archive_file *f = &h->files[i].f;
+
+        h->files[i].is_bad |=
+            !f->is_base && f->from.revision <= stuck && stuck <= f->to.revision;
+    }
+    if (has_first_state(all, h)) {
+        end = add_span(all, history, h->first->f.from, h->began, end, out);
+    }
+    for (size_t i = 0; i < h->n_files; i++) {
+        const struct archive_file *f = &h->files[i].f;
+
+        if (f->is_base && !h->files[i].is_bad &&
+            f->to.revision >= end.revision) {
+            end = add_span(all, history, f->to, f->until, end, out);
+        }
     }
 }
 

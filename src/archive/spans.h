@@ -20,11 +20,11 @@ struct archive_spans {
     size_t cap;
 };
 
-/* Find the time spans that can be restored. Uses only the names of the files,
- * and therefore misses damage. If a reader has met damage, pass the revision
- * and time that it reached as `stuck`: a span ends there. Otherwise pass 0s. */
-void spans_find(const struct histories *all, size_t history,
-                struct archive_moment stuck, struct archive_spans *out);
+/* Find the time spans that can be restored. Reads few files, and therefore only
+ * knows the damage that was found before. If a reader has met some, pass the
+ * revision that it reached as `stuck`. Otherwise pass 0. */
+void spans_find(struct histories *all, size_t history, uint64_t stuck,
+                struct archive_spans *out);
 void spans_release(struct archive_spans *s);
 
 /* Append "FROM to TO" for each span of time. */

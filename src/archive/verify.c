@@ -82,7 +82,6 @@ static int verify_base(const struct reading *r, struct history_file *base,
         compare_with_past(r, &base->f, store, problems);
     }
     kvstore_free(store);
-    base->is_bad = rc < 0;
     return rc;
 }
 
@@ -117,6 +116,7 @@ void histories_verify(struct histories *all, size_t history,
         int rc = f->f.is_base ? verify_base(&r, f, problems, &em)
                               : verify_lines(all->depot, &f->f, &em);
 
+        f->is_bad = rc < 0 && (f->f.is_base || rc != -ENOENT);
         /* A member may have deleted the file since the listing. */
         if (rc < 0 && rc != -ENOENT) {
             (void)buf_printf(problems, "%s\n", em.text);

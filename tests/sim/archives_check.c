@@ -235,6 +235,7 @@ static void check_all(struct archiving *g, const struct raftnode *rn)
         check_any_second(g);
     }
     place_check_bases(g->archivist.place);
+    place_check_spans(g->archivist.place);
 }
 
 void archives_end(struct sim *s)

@@ -515,6 +515,7 @@ void branches_run(struct sim *s)
     }
     finish(&b);
     place_check_bases(&b.w.place);
+    place_check_spans(&b.w.place);
     s->n_archived += b.judge.n_returned;
     release(&b);
 }

@@ -204,4 +204,9 @@ void place_end_copy(struct place *from, struct place *to);
 /* Check that no restored state depends on the base with which it begins. */
 void place_check_bases(struct place *p);
 
+/* --- spans.c --- */
+
+/* Check that the moments which the archive lists can be restored. */
+void place_check_spans(struct place *p);
+
 #endif /* TESTS_SIM_PLACES_H */

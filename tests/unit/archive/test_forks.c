@@ -576,7 +576,7 @@ TEST(test_a_span_ends_with_its_last_revision)
     finish(p, 22);
     assert_int_equal(histories_open(sim_vfs_base(disk), NULL, "ar", &all, &em),
                      0);
-    spans_find(&all, 0, (struct archive_moment){0}, &spans);
+    spans_find(&all, 0, 0, &spans);
     assert_int_equal(spans.items[0].to, BEGIN + 22);
     spans_release(&spans);
     histories_release(&all);

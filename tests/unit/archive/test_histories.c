@@ -118,11 +118,37 @@ TEST(test_members_with_other_files)
     }
 }
 
+/* Check the spans of the history that `dir` selects, given as their seconds. */
+static void expect_spans(const char *dir, const char *want)
+{
+    struct archive_spans spans;
+    struct histories all;
+    struct buf text;
+    size_t named = 0;
+
+    assert_int_equal(histories_open(sim_vfs_base(disk), NULL, dir, &all, &em),
+                     0);
+    while (!all.items[named].is_named) {
+        named++;
+    }
+    spans_find(&all, named, 0, &spans);
+    buf_init(&text, BUF_UNLIMITED);
+    for (size_t i = 0; i < spans.n; i++) {
+        if (spans.items[i].from != 0) {
+            (void)buf_printf(&text, "%s%d-%d", text.len == 0 ? "" : " ",
+                             (int)(spans.items[i].from - BEGIN),
+                             (int)(spans.items[i].to - BEGIN));
+        }
+    }
+    assert_string_equal(buf_cstr(&text), want);
+    buf_release(&text);
+    spans_release(&spans);
+    histories_release(&all);
+}
+
 TEST(test_a_gap)
 {
     struct process *p = found();
-    struct histories all;
-    struct archive_spans spans;
 
     put(p, 20, "2");
     finish(p, 22);
@@ -138,15 +164,52 @@ TEST(test_a_gap)
     finish(p, 50);
     expect("ar", 45, "3");
     expect("ar", 12, "1");
-    assert_int_equal(histories_open(sim_vfs_base(disk), NULL, "ar", &all, &em),
-                     0);
-    assert_int_equal(all.n, 1);
-    spans_find(&all, 0, (struct archive_moment){0}, &spans);
-    assert_int_equal(spans.n, 2);
-    assert_int_equal(spans.items[0].to, BEGIN + 12);
-    assert_int_equal(spans.items[1].from, BEGIN + 41);
-    spans_release(&spans);
-    histories_release(&all);
+    expect_spans("ar", "2-12 41-50");
+}
+
+TEST(test_a_missing_change_of_users_ends_a_span)
+{
+    struct process *p = found();
+
+    change_user(p, 20, AUTH_USER_ADD);
+    finish(p, 22);
+    delete_last(p);
+    put(p, 30, "2");
+    finish(p, 32);
+    write_base(p, 40);
+    finish(p, 50);
+    refuse("ar", 31, 1);
+    expect_spans("ar", "2-12 41-50");
+}
+
+/* No name has the point of this base. */
+TEST(test_a_span_goes_on_from_a_base_between_two_steps)
+{
+    struct process *p = found();
+
+    delete_last(p);
+    change_user(p, 20, AUTH_USER_ADD);
+    write_base(p, 21);
+    change_user(p, 22, AUTH_USER_DELETE);
+    finish(p, 23);
+    put(p, 30, "2");
+    finish(p, 32);
+    expect_spans("ar", "22-32");
+}
+
+TEST(test_a_restored_state_is_not_offered_if_its_files_are_lost)
+{
+    struct process *p = found();
+
+    delete_last(p);
+    p = restore(BANK, p, 1000);
+    put(p, 20, "2");
+    finish(p, 22);
+    write_base(p, 30);
+    finish(p, 40);
+    refuse("ar/" BANK, 25, 1);
+    follow_choices();
+    expect_spans("ar/" BANK, "31-40");
 }
 
 /* Nothing shows that the process after a gap is not that of a copy. */

@@ -1,0 +1,92 @@
+/* Checks that an archive has the moments that `raftexample archive` lists. The
+ * list comes from the names of the files, and a restore from their content. */
+
+#include "tests/sim/places.h"
+
+#include <inttypes.h>
+
+#include "src/archive/spans.h"
+
+static bool is_offered(struct place *p, const struct archive_moment *at,
+                       const struct archive_state *refusal)
+{
+    bool is = false;
+
+    for (size_t i = 0; i < refusal->n_choices && !is; i++) {
+        struct archive_state got;
+
+        is = place_read_choice(p, &refusal->choices[i], at, &got) == 0 ||
+             got.is_uncertain;
+        archive_state_release(&got);
+    }
+    return is;
+}
+
+/* Names show neither damage nor uncertain times. A restore may also ask which
+ * of several histories is meant. */
+static void check_listed(struct place *p, const struct archive_history *h,
+                         struct archive_moment at)
+{
+    struct archive_state got;
+    int rc = place_read_choice(p, &(struct archive_choice){.dir = h->dir}, &at,
+                               &got);
+
+    if (rc < 0 && !got.is_uncertain && !is_offered(p, &at, &got)) {
+        checker_fail(p->checker, "I46",
+                     "%s lists second %" PRIi64 ", revision %" PRIu64
+                     ", but refuses it",
+                     h->dir, at.second, at.revision);
+    }
+    archive_state_release(&got);
+}
+
+static void check_span(struct place *p, const struct archive_history *h,
+                       const struct archive_span *s)
+{
+    const int64_t steps = 4;
+
+    check_listed(p, h, (struct archive_moment){.revision = s->first});
+    check_listed(p, h, (struct archive_moment){.revision = s->last});
+    for (int64_t i = 0; s->from != 0 && i <= steps; i++) {
+        int64_t second = s->from + (s->to - s->from) * i / steps;
+
+        check_listed(p, h, (struct archive_moment){.second = second});
+    }
+}
+
+static bool has_damaged_file(struct place *p)
+{
+    struct buf content;
+    bool has = false;
+
+    buf_init(&content, BUF_UNLIMITED);
+    for (size_t i = 0; i < p->v.n && !has; i++) {
+        has = p->v.files[i].fate == FATE_DESTROYED &&
+              place_get(p, p->v.files[i].name, &content);
+    }
+    buf_release(&content);
+    return has;
+}
+
+void place_check_spans(struct place *p)
+{
+    struct histories all;
+    struct access a;
+
+    if (p->is_failing || has_damaged_file(p)) {
+        return;
+    }
+    access_init(&a, p);
+    int rc = histories_open(&a.fs, &a.s3, place_location(p), &all, NULL);
+
+    for (size_t i = 0; rc == 0 && i < all.n; i++) {
+        struct archive_spans spans;
+
+        spans_find(&all, i, 0, &spans);
+        for (size_t k = 0; k < spans.n; k++) {
+            check_span(p, &all.items[i], &spans.items[k]);
+        }
+        spans_release(&spans);
+    }
+    histories_release(&all);
+}
