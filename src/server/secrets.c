@@ -2,6 +2,8 @@
 
 #include "src/server/secrets.h"
 
+#define LONG_PASSWORD 64 /* longer than any mistyped port */
+
 bool secrets_has_pem(const char *value)
 {
     return strstr(value, "-----BEGIN ") != NULL ||
@@ -34,15 +36,27 @@ static const char *find_login(const char *text)
     return text;
 }
 
-/* A password can have any character, so hide all up to the last @. */
+/* Return the end of a login, or NULL if it is none. A password can have any
+ * character, so this is the last @, unless the message has cut that off. */
+static const char *end_of_login(const char *login)
+{
+    const char *at = strrchr(login, '@');
+    const char *colon = login + strcspn(login, ": \"");
+
+    return at == NULL && *colon == ':' &&
+                   strcspn(colon + 1, ": \"") >= LONG_PASSWORD
+               ? colon + strcspn(colon, " \"")
+               : at;
+}
+
 const char *secrets_hide_logins(struct errmsg *em)
 {
     const char *login = find_login(em->text);
-    const char *at = strrchr(login, '@');
+    const char *end = end_of_login(login);
 
-    if (at != NULL) {
+    if (end != NULL) {
         (void)errmsg_text(em, 0, "%.*s***%s", (int)(login - em->text), em->text,
-                          at);
+                          end);
     }
     return em->text;
 }

@@ -63,6 +63,14 @@ class MisplacedSecrets(unittest.TestCase):
         self.refused("http://***@", "etcd", "--listen-client-urls", URL)
         self.refused("http://***@", "etcd", URL)
 
+    def test_password_that_is_split_or_cut(self):
+        for rest in (",more", "x" * 300, "x" * 900):
+            url = URL.replace("@", rest + "@")
+            self.refused_by_all("URL", url, "--help")
+            self.refused("***", "ls", url)
+            self.refused("***", "etcd", "--listen-client-urls", url)
+            self.refused("***", "etcd", "--name=a", "--initial-cluster", "a=" + url)
+
     def test_address_after_a_url_stays(self):
         typed = "http://127.0.0.1:1 --by me@example"
         self.refused(typed, "ls", RAFTEXAMPLE_URL=typed)
