@@ -59,15 +59,14 @@ static int64_t latest_in(struct histories *all, const struct history_file *f)
     return has ? line.latest : 0;
 }
 
-/* Return whether the times allow `f` to be in `h`, before its next file. While
- * clocks disagree, names have the earliest possible time, so the latest one at
- * that revision counts; a file without lines has none. The time of a base is
- * always late enough, and a writer's own clock does not count if it is behind
- * the time of the changes. */
+/* Return whether the times allow `f` to be in `h`, before the file `next`.
+ * While clocks disagree, names have the earliest possible time, so the latest
+ * one at that revision counts; a file without lines has none. The time of a
+ * base is always late enough, and a writer's own clock does not count if it is
+ * behind the time of the changes. */
 static bool may_precede(struct histories *all, const struct history_file *f,
-                        const struct archive_history *h)
+                        const struct archive_history *h, size_t next)
 {
-    size_t next = history_files_find(h->files, h->n_files, f->f.to.revision);
     uint64_t from = h->files[min_size(next, h->n_files - 1)].f.from.revision;
     size_t end = history_files_find(h->files, h->n_files, from + 1);
     const struct archive_file *after = &h->files[end - 1].f;
@@ -129,10 +128,18 @@ static bool may_be_in(struct histories *all, const struct archive_history *part,
 {
     uint64_t own = first_revision(part);
     uint64_t other = first_revision(h);
+    size_t next =
+        history_files_find(h->files, h->n_files, part->last->f.to.revision);
 
+    /* A file that both have is from before the last steps of `part`. */
+    while (next < h->n_files &&
+           part->up_to[h->files[next].index] == WHOLE_FILE) {
+        next++;
+    }
     return is_empty(part) ||
            ((own == other || !has_founding(own > other ? part : h)) &&
-            may_precede(all, part->last, h) && !paths_differ(all, part, h));
+            may_precede(all, part->last, h, next) &&
+            !paths_differ(all, part, h));
 }
 
 /* Mark the history `named`, and the forks that also have all its named files.
@@ -277,8 +284,9 @@ static bool continues_old(struct histories *all,
         end <= first_revision(h)
             ? !has_founding(h)
             : end < own_end && file_with(h->files, h->n_files, end) == NULL;
+    size_t next = history_files_find(h->files, h->n_files, end);
 
-    return end == own_end || (is_missing && may_precede(all, last, h));
+    return end == own_end || (is_missing && may_precede(all, last, h, next));
 }
 
 /* Add the old files of `folder` to `h`, or all of them for SIZE_MAX. */

@@ -231,6 +231,25 @@ TEST(test_a_folder_does_not_reach_across_a_gap)
     assert_string_equal(got.choices[1].dir, p->dir);
 }
 
+/* The member that was cut off has the older base, at the same revision. */
+TEST(test_a_step_before_a_gap_begins_no_history)
+{
+    struct process *cut_off = found();
+    struct process *other = start(SHOP, cut_off);
+
+    write_base(cut_off, 13);
+    change_user(other, 20, AUTH_USER_ADD);
+    finish(other, 22);
+    change_user(cut_off, 20, AUTH_USER_ADD);
+    put(cut_off, 30, "2");
+    finish(cut_off, 32);
+    delete_last(cut_off);
+    write_base(cut_off, 40);
+    finish(cut_off, 50);
+    expect_spans("ar", "2-22 41-50");
+    expect("ar", LAST, "2");
+}
+
 /* A member whose clock is hours behind gives its file too early an end. */
 TEST(test_a_wrong_clock_after_a_gap_begins_no_history)
 {
