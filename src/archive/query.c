@@ -573,6 +573,7 @@ void archive_state_release(struct archive_state *s)
     for (size_t i = 0; i < s->n_choices; i++) {
         xfree(s->choices[i].dir);
         xfree(s->choices[i].text);
+        xfree(s->choices[i].refusal);
     }
     xfree(s->choices);
     *s = (struct archive_state){0};

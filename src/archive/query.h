@@ -46,6 +46,7 @@ struct archive_choice {
     char *dir;                /* archive_query.dir to use instead; owned */
     struct archive_moment at; /* archive_query.at to use instead */
     char *text;               /* description for the user; owned */
+    char *refusal;            /* why it was tried in vain, or NULL; owned */
 };
 
 /* Changes in the archive that are later than a state, and not part of it: the
@@ -114,5 +115,11 @@ bool archive_exists(struct vfs *fs, const char *dir);
 MUST_CHECK int archive_read(const struct archive_query *q,
                             struct archive_state *out, struct errmsg *em);
 void archive_state_release(struct archive_state *s);
+
+/* Try the first choices in `s`, the result of a refused query without a
+ * callback. One that is refused, too, is followed by what that refusal
+ * suggests. Frees s->store. */
+void archive_try_choices(const struct archive_query *refused,
+                         struct archive_state *s);
 
 #endif /* SRC_ARCHIVE_QUERY_H */

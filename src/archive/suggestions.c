@@ -70,6 +70,11 @@ int reading_refuse_moment(const struct reading *r, struct errmsg *em)
     int rc;
 
     spans_find(r->all, r->history, r->out->stuck, &spans);
+    if (spans.n == 0 && !reading_history(r)->is_named) {
+        struct reading named = *r; /* it may have more than its parent */
+
+        return reading_refuse_all(&named, em);
+    }
     buf_init(&text, BUF_UNLIMITED);
     spans_print(&spans, r->q->zone, &text);
     rc = errmsg_text(em, ERR_NOT_FOUND,

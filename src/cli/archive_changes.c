@@ -89,7 +89,7 @@ int changes_of_archive(const struct command_line *c, struct errmsg *em)
     key_prefix_init(&p.prefix, history_prefix(c));
     history_printer_init(&p.lines, c->json, UINT64_MAX);
     p.lines.filter = &period.filter;
-    rc = archive_moment_report(c, &p.state, archive_read(&q, &p.state, em), em);
+    rc = archive_moment_read(c, &q, &p.state, em);
     rc = rc < 0 ? rc : p.rc;
     if (rc == 0 && p.lines.n == 0) {
         each_key(&p, note_key);
@@ -126,8 +126,7 @@ int export_of_archive(const struct command_line *c, struct errmsg *em)
 {
     struct archive_query q = archive_moment_query(c);
     struct printing p = {.em = em};
-    int rc =
-        archive_moment_report(c, &p.state, archive_read(&q, &p.state, em), em);
+    int rc = archive_moment_read(c, &q, &p.state, em);
 
     key_prefix_init(&p.prefix, history_prefix(c));
     buf_init(&p.line, BUF_UNLIMITED);

@@ -119,14 +119,32 @@ int archive_moment_report(const struct command_line *c,
     }
     buf_init(&b, BUF_UNLIMITED);
     for (size_t i = 0; i < s->n_choices; i++) {
-        (void)buf_printf(&b, "%s:\n", s->choices[i].text);
-        archive_moment_suggest(c, s->choices[i].dir, s->choices[i].at, 0, &b);
+        const struct archive_choice *choice = &s->choices[i];
+
+        (void)buf_printf(&b, "%s:\n", choice->text);
+        if (choice->refusal != NULL) {
+            (void)buf_printf(&b, "  not possible: %s\n", choice->refusal);
+        } else {
+            archive_moment_suggest(c, choice->dir, choice->at, 0, &b);
+        }
     }
     (void)fprintf(stderr, "raftexample %s: %s\n%s", c->command->name, em->text,
                   buf_cstr(&b));
     buf_release(&b);
     em->text[0] = '\0';
     return rc;
+}
+
+int archive_moment_read(const struct command_line *c,
+                        const struct archive_query *q,
+                        struct archive_state *out, struct errmsg *em)
+{
+    int rc = archive_read(q, out, em);
+
+    if (rc < 0 && q->cb == NULL) {
+        archive_try_choices(q, out);
+    }
+    return archive_moment_report(c, out, rc, em);
 }
 
 void archive_moment_describe(const struct command_line *c,

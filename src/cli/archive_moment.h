@@ -37,6 +37,12 @@ MUST_CHECK int archive_moment_report(const struct command_line *c,
                                      const struct archive_state *s, int rc,
                                      struct errmsg *em);
 
+/* Call archive_read, try what a refusal suggests, and report the result. */
+MUST_CHECK int archive_moment_read(const struct command_line *c,
+                                   const struct archive_query *q,
+                                   struct archive_state *out,
+                                   struct errmsg *em);
+
 /* Append "revision 7, written at TIME, from FOLDER of the cluster NAME". */
 void archive_moment_describe(const struct command_line *c,
                              const struct archive_state *s, struct buf *b);

@@ -130,7 +130,7 @@ static int restore_archive(const struct command_line *c,
 {
     struct archive_query q = archive_moment_query(c);
     struct archive_state state = {0};
-    int rc = archive_moment_report(c, &state, archive_read(&q, &state, em), em);
+    int rc = archive_moment_read(c, &q, &state, em);
 
     if (rc == 0) {
         rc = write_member(&state, &q, c, o, em);

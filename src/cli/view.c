@@ -136,8 +136,7 @@ static void on_open(struct server_fixed *node, const char *url)
 /* Read the requested state, and also the history if the archive is small. */
 static int read_data(struct view *v, struct errmsg *em)
 {
-    int rc = archive_moment_report(v->c, &v->state,
-                                   archive_read(&v->q, &v->state, em), em);
+    int rc = archive_moment_read(v->c, &v->q, &v->state, em);
 
     if (rc < 0) {
         return rc;

@@ -4,6 +4,7 @@ commands then say what is wrong, and promise only what can still be restored."""
 import glob
 import json
 import os
+import re
 import subprocess
 import unittest
 
@@ -57,6 +58,12 @@ class HandledArchive(unittest.TestCase):
         span, = json.loads(command("archive", self.archive, "--json"))["spans"]
         self.assertEqual(span["last_revision"], self.first)
         command("export", self.archive, "--at", span["to"])
+
+    def test_no_command_is_suggested_that_meets_damage(self):
+        os.truncate(self.file_with(self.last), 9)
+        said = command("export", self.archive, "--at", self.last + 1, status=1)
+        self.assertIn("revision %d:\n  not possible: " % self.last, said)
+        self.assertEqual(re.findall(r"--at (\d+)", said), [str(self.second)])
 
     def test_the_last_files_are_unpacked(self):
         paths = [path for path, _, last in self.files() if last == self.last]

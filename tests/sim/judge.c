@@ -564,6 +564,9 @@ struct judge_state judge_read(struct judge *j, struct place *p,
     if (!p->is_bucket && !p->is_failing) {
         check_read_errors(&r, rc);
     }
+    if (rc < 0 && !p->is_failing) {
+        place_check_way_out(p, r.dir, out);
+    }
     xfree(r.dir);
     return found;
 }

@@ -1,5 +1,5 @@
-/* Checks that an archive has the moments that `raftexample archive` lists. The
- * list comes from the names of the files, and a restore from their content. */
+/* Checks that an archive has the moments that it lists or suggests. These come
+ * from the names of the files, and a restore from their content. */
 
 #include "tests/sim/places.h"
 
@@ -89,4 +89,27 @@ void place_check_spans(struct place *p)
         spans_release(&spans);
     }
     histories_release(&all);
+}
+
+void place_check_way_out(struct place *p, const char *folder,
+                         struct archive_state *refusal)
+{
+    struct archive_state last = {0};
+    bool has_way = false;
+    struct access a;
+
+    access_init(&a, p);
+    archive_try_choices(&(struct archive_query){.fs = &a.fs, .s3 = &a.s3},
+                        refusal);
+    for (size_t i = 0; i < refusal->n_choices; i++) {
+        has_way |= refusal->choices[i].refusal == NULL;
+    }
+    if (!has_way && place_read(p, &(struct archive_query){.dir = folder}, &last,
+                               NULL) == 0) {
+        checker_fail(p->checker, "I46",
+                     "a refusal suggests nothing that works, although %s has "
+                     "revision %" PRIu64,
+                     last.dir, last.revision);
+    }
+    archive_state_release(&last);
 }

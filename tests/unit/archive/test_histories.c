@@ -212,6 +212,22 @@ TEST(test_a_restored_state_is_not_offered_if_its_files_are_lost)
     expect_spans("ar/" BANK, "31-40");
 }
 
+TEST(test_a_parent_without_a_base_does_not_hide_its_child)
+{
+    struct process *p = start(SHOP, NULL);
+
+    put(p, 5, "1");
+    finish(p, 6);
+    delete_last(p);
+    put(p, 10, "2");
+    finish(p, 12);
+    p = restore(BANK, p, 1000);
+    write_base(p, 30);
+    finish(p, 40);
+    refuse("ar/" BANK, 11, 1);
+    assert_int_equal(got.choices[0].at.revision, 1000);
+}
+
 /* Nothing shows that the process after a gap is not that of a copy. */
 TEST(test_a_folder_does_not_reach_across_a_gap)
 {
