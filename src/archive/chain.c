@@ -320,10 +320,21 @@ void chain_skip_all(struct chain *c)
     }
 }
 
+/* Return whether a file may be from another machine than the rest of the
+ * history: the user has not named it, or its process has written a fork. */
+static bool may_be_of_copy(const struct chain *c, const struct history_file *f)
+{
+    bool may = c->h->is_named && !f->is_named;
+
+    for (size_t i = 0; i < c->all->n && f->folder != c->h->last->folder; i++) {
+        may |= c->all->items[i].last->folder == f->folder;
+    }
+    return may;
+}
+
 int64_t chain_until(const struct chain *c)
 {
-    /* Before a gap, another process may have stayed at this point because its
-     * machine is a copy. */
+    /* Before a gap, a copy may have stayed at this point for longer. */
     bool is_end = c->at.sum == 0 || point_equal(c->at, c->h->last->f.to);
     int64_t until = c->second;
 
@@ -331,7 +342,7 @@ int64_t chain_until(const struct chain *c)
         const struct archive_file *f = &c->h->files[i].f;
 
         if (!f->is_base && f->until > until &&
-            (is_end || !c->h->is_named || c->h->files[i].is_named) &&
+            (is_end || !may_be_of_copy(c, &c->h->files[i])) &&
             (point_equal(f->to, c->at) ||
              (f->is_old && f->to.revision == c->at.revision))) {
             until = f->until;

@@ -63,6 +63,21 @@ static void propose(const struct reading *r, const struct archive_spans *spans)
     }
 }
 
+/* Return whether the user has named a descendant of r->history. */
+static bool precedes_named(const struct reading *r)
+{
+    const struct archive_history *items = r->all->items;
+    bool does = false;
+
+    for (size_t i = 0; i < r->all->n; i++) {
+        for (size_t k = i; items[i].is_named && k != NO_HISTORY;
+             k = items[k].parent) {
+            does |= items[k].parent == r->history;
+        }
+    }
+    return does;
+}
+
 int reading_refuse_moment(const struct reading *r, struct errmsg *em)
 {
     struct archive_spans spans;
@@ -70,8 +85,8 @@ int reading_refuse_moment(const struct reading *r, struct errmsg *em)
     int rc;
 
     spans_find(r->all, r->history, r->out->stuck, &spans);
-    if (spans.n == 0 && !reading_history(r)->is_named) {
-        struct reading named = *r; /* it may have more than its parent */
+    if (spans.n == 0 && precedes_named(r)) {
+        struct reading named = *r;
 
         return reading_refuse_all(&named, em);
     }

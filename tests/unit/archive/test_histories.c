@@ -226,6 +226,27 @@ TEST(test_a_parent_without_a_base_does_not_hide_its_child)
     finish(p, 40);
     refuse("ar/" BANK, 11, 1);
     assert_int_equal(got.choices[0].at.revision, 1000);
+    refuse("ar", 11, 2);
+}
+
+/* The original has lost its change of second 15. */
+TEST(test_a_quiet_copy_does_not_fill_a_gap_of_the_original)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    finish(copy, 20);
+    put(p, 15, "lost");
+    finish(p, 16);
+    delete_last(p);
+    for (int second = 30; second <= 40; second += 10) {
+        put(p, second, "original");
+        finish(p, second + 2);
+        put(copy, second, "copy");
+        finish(copy, second + 2);
+    }
+    expect(copy->dir, 18, "1");
+    refuse("ar", 18, 2);
 }
 
 /* Nothing shows that the process after a gap is not that of a copy. */
