@@ -282,6 +282,22 @@ void chain_reject(struct chain *c)
     leave_file(c);
 }
 
+int64_t chain_second_of(struct histories *all, size_t history,
+                        struct point from, struct point to)
+{
+    struct chain c;
+    struct line l;
+
+    chain_open(&c, all, history, from);
+    while (!point_equal(c.at, to) && c.at.revision <= to.revision &&
+           chain_next(&c, &l)) {
+    }
+    int64_t second = point_equal(c.at, to) ? c.second : 0;
+
+    chain_close(&c);
+    return second;
+}
+
 /* --- the end of the chain --- */
 
 /* Return whether a file that may have the point `p` has it by its name. Names

@@ -52,4 +52,9 @@ void chain_skip_all(struct chain *c);
  * or 0. */
 int64_t chain_until(const struct chain *c);
 
+/* Return when a history reached the point `to`, by its lines from `from` on, or
+ * 0 if they do not show it. */
+int64_t chain_second_of(struct histories *all, size_t history,
+                        struct point from, struct point to);
+
 #endif /* SRC_ARCHIVE_CHAIN_H */

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "src/archive/base.h"
+#include "src/archive/chain.h"
 #include "src/archive/paths.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
@@ -170,8 +171,21 @@ static bool has_folder_named(const struct histories *all,
     return false;
 }
 
+/* Return whether a history reached `p` only after `child` began. A machine that
+ * was set back may have repeated changes. */
+static bool is_too_late(struct histories *all, size_t history, struct point p,
+                        size_t child)
+{
+    const struct archive_history *h = &all->items[history];
+    size_t i = history_files_find(h->files, h->n_files, p.revision);
+
+    return i > 0 && chain_second_of(all, history, h->files[i - 1].f.from, p) >
+                        all->items[child].began;
+}
+
 /* Return the only history that fits to `p` and can be the parent of `child`, or
- * NO_HISTORY. Any history with the point of `p` is as good as another. */
+ * NO_HISTORY. Any history that had the point of `p` in time is as good as
+ * another. */
 static size_t find_parent(struct histories *all, size_t child,
                           const struct head_parent *p)
 {
@@ -187,7 +201,8 @@ static size_t find_parent(struct histories *all, size_t child,
         }
         if (p->point.sum == 0) {
             found = n++ == 0 ? i : NO_HISTORY;
-        } else if (found == NO_HISTORY &&
+        } else if ((found == NO_HISTORY ||
+                    is_too_late(all, found, p->point, child)) &&
                    histories_have_point(all, i, p->point)) {
             found = i;
         }

@@ -131,18 +131,9 @@ static bool is_ahead(const struct reading *r, const struct history_file *b,
 
     for (const struct history_file *f = h->files; !is && f < h->files + end;
          f++) {
-        struct chain c;
-        struct line l;
-
-        if (f->trust > b->trust && !f->f.is_old && f->f.until >= second &&
-            f->f.to.revision >= b->f.to.revision) {
-            chain_open(&c, r->all, r->history, f->f.from);
-            while (!point_equal(c.at, b->f.to) &&
-                   c.at.revision <= b->f.to.revision && chain_next(&c, &l)) {
-            }
-            is = point_equal(c.at, b->f.to) && c.second >= second;
-            chain_close(&c);
-        }
+        is = f->trust > b->trust && !f->f.is_old && f->f.until >= second &&
+             f->f.to.revision >= b->f.to.revision &&
+             chain_second_of(r->all, r->history, f->f.from, b->f.to) >= second;
     }
     return is;
 }

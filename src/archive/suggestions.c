@@ -63,18 +63,21 @@ static void propose(const struct reading *r, const struct archive_spans *spans)
     }
 }
 
-/* Return whether the user has named a descendant of r->history. */
-static bool precedes_named(const struct reading *r)
+/* Return whether only other named histories may have a state to suggest, given
+ * that r->history has none. */
+static bool leaves_it_to_others(const struct reading *r)
 {
-    const struct archive_history *items = r->all->items;
+    const struct archive_history *h = reading_history(r);
+    struct archive_spans parent = {0};
     bool does = false;
 
-    for (size_t i = 0; i < r->all->n; i++) {
-        for (size_t k = i; items[i].is_named && k != NO_HISTORY;
-             k = items[k].parent) {
-            does |= items[k].parent == r->history;
-        }
+    if (h->parent != NO_HISTORY && h->shared.revision != 0) {
+        spans_find(r->all, h->parent, 0, &parent);
     }
+    for (size_t i = 0; i < r->all->n && parent.n == 0; i++) {
+        does |= i != r->history && r->all->items[i].is_named;
+    }
+    spans_release(&parent);
     return does;
 }
 
@@ -85,7 +88,7 @@ int reading_refuse_moment(const struct reading *r, struct errmsg *em)
     int rc;
 
     spans_find(r->all, r->history, r->out->stuck, &spans);
-    if (spans.n == 0 && precedes_named(r)) {
+    if (spans.n == 0 && leaves_it_to_others(r)) {
         struct reading named = *r;
 
         return reading_refuse_all(&named, em);

@@ -316,13 +316,14 @@ static size_t find_next(struct loading *l, size_t history)
     return next;
 }
 
-/* Do not prefer the times of a named folder that ends before q->revision. Its
- * machine may have been set back, and repeated changes later. */
+/* Do not prefer the times of a named folder that ends before q->revision, or
+ * in another history. A machine may have been set back, and repeated changes
+ * later. */
 static void set_trust(struct loading *l, struct archive_history *h)
 {
     for (const struct history_file *f = h->files; f < h->files + h->n_files;
          f++) {
-        if (f->is_named && f->f.to.revision >= l->q->revision) {
+        if (h->is_named && f->is_named && f->f.to.revision >= l->q->revision) {
             return;
         }
     }

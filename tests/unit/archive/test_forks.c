@@ -794,3 +794,43 @@ TEST(test_no_undo_with_the_changes_of_a_copy)
     finish(copy, 32);
     assert_int_equal(read_for_undo(p, 11), ERR_NOT_FOUND);
 }
+
+/* The view goes on from the named folder to the machine that was set back, and
+ * has repeated one of its changes. */
+TEST(test_a_view_has_the_times_of_the_fork_that_it_follows)
+{
+    struct process *p = found();
+    struct process *back = start(SHOP, p);
+
+    put(p, 20, "2");
+    finish(p, 22);
+    put(p, 30, "lost");
+    finish(p, 32);
+    put(back, 60, "2");
+    put(back, 61, "3");
+    finish(back, 62);
+    expect(p->dir, 11, "1");
+    show(p->dir);
+    assert_int_equal(shown_at(40), 2);
+}
+
+TEST(test_the_parent_is_no_fork_that_had_the_state_only_later)
+{
+    struct process *p = found();
+    struct process *back = start(SHOP, p);
+
+    put(p, 20, "2");
+    struct process *child = restore(BANK, p, 1000);
+
+    put(p, 21, "lost");
+    finish(p, 22);
+    put(child, 30, "3");
+    finish(child, 90);
+    put(back, 60, "2");
+    put(back, 61, "other");
+    put(back, 62, "longer");
+    finish(back, 63);
+    expect(child->dir, LAST, "3");
+    show(child->dir);
+    assert_int_equal(shown_at(40), 1001);
+}
