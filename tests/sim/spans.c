@@ -1,5 +1,5 @@
-/* Checks that an archive has the moments that it lists or suggests. These come
- * from the names of the files, and a restore from their content. */
+/* Checks that an archive has the moments that it lists or suggests. It derives
+ * them from the names of its files. */
 
 #include "tests/sim/places.h"
 
@@ -22,7 +22,7 @@ static bool is_offered(struct place *p, const struct archive_moment *at,
     return is;
 }
 
-/* Names show neither damage nor uncertain times. A restore may also ask which
+/* Names do not show uncertain times. A restore may also ask which
  * of several histories is meant. */
 static void check_listed(struct place *p, const struct archive_history *h,
                          struct archive_moment at)
@@ -54,6 +54,7 @@ static void check_span(struct place *p, const struct archive_history *h,
     }
 }
 
+/* A file that a fault has shortened still has its name. */
 static bool has_damaged_file(struct place *p)
 {
     struct buf content;

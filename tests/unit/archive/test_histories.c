@@ -182,6 +182,27 @@ TEST(test_a_missing_change_of_users_ends_a_span)
     expect_spans("ar", "2-12 41-50");
 }
 
+TEST(test_damage_that_was_verified_ends_a_span)
+{
+    struct process *p = found();
+    struct archive_spans spans;
+    struct histories all;
+
+    put(p, 20, "2");
+    buf_reset(&p->lines); /* the file lacks what its name says */
+    finish(p, 22);
+    write_base(p, 40);
+    finish(p, 50);
+    assert_int_equal(histories_open(sim_vfs_base(disk), NULL, "ar", &all, &em),
+                     0);
+    histories_verify(&all, 0, &all.notes);
+    spans_find(&all, 0, 0, &spans);
+    assert_int_equal(spans.n, 2);
+    assert_int_equal(spans.items[0].to, BEGIN + 12);
+    spans_release(&spans);
+    histories_release(&all);
+}
+
 /* No name has the point of this base. */
 TEST(test_a_span_goes_on_from_a_base_between_two_steps)
 {
