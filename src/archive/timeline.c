@@ -197,8 +197,8 @@ static void enter_child(struct loading *l, size_t history, struct point from)
     open_lines(l, history, from);
 }
 
-/* Read the first readable base after `revision` into `store`. Returns NULL if
- * there is none. */
+/* Read the first readable base from `revision` on into `store`, except one at
+ * the current point. Returns NULL if there is none. */
 static const struct archive_file *read_next_base(struct loading *l,
                                                  size_t history,
                                                  uint64_t revision,
@@ -207,11 +207,13 @@ static const struct archive_file *read_next_base(struct loading *l,
     const struct archive_history *h = &l->all.items[history];
     struct errmsg em;
 
-    for (size_t i = history_files_find(h->files, h->n_files, revision + 1);
+    for (size_t i = history_files_find(h->files, h->n_files, revision);
          i < h->n_files; i++) {
-        if (!h->files[i].f.is_base) {
+        if (!h->files[i].f.is_base || h->files[i].is_bad ||
+            (l->lines.h == h && point_equal(h->files[i].f.to, l->lines.at))) {
             continue;
         }
+        h->files[i].is_bad = true; /* so that it is not read again */
         if (histories_read_base(&l->all, &h->files[i], store, &em) == 0) {
             return &h->files[i].f;
         }
@@ -220,13 +222,13 @@ static const struct archive_file *read_next_base(struct loading *l,
     return NULL;
 }
 
-/* Begin again with the next readable base after the revision `after`, unless
- * the loaded part of the history has q->revision. Returns false at the end of
- * the history. */
-static bool go_on(struct loading *l, size_t history, uint64_t after)
+/* Begin again with the next readable base, unless the loaded part of the
+ * history has q->revision. If only a step is missing, that base has the last
+ * loaded revision, `from`. Returns false at the end of the history. */
+static bool go_on(struct loading *l, size_t history, uint64_t from)
 {
     struct kvstore *store = kvstore_new(0);
-    const struct archive_file *b = read_next_base(l, history, after, store);
+    const struct archive_file *b = read_next_base(l, history, from, store);
 
     if (b == NULL || (l->out->store != NULL && l->revision >= l->q->revision)) {
         kvstore_free(store);
