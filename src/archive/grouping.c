@@ -142,22 +142,23 @@ static bool may_be_in(struct histories *all, const struct archive_history *part,
             !paths_differ(all, part, h));
 }
 
-/* Mark the history `named`, and the forks that also have all its named files.
- * Nothing shows which of them the named process would have written. */
-static void name_forks(struct histories *all, size_t first, size_t named)
+/* Return whether `h` ends in the named folder, or has all files of that
+ * folder's last revision. Several forks may have them, and nothing shows which
+ * one the named process would have written. */
+static bool continues_named(const struct archive_history *h,
+                            const struct history_file *files, size_t n)
 {
-    const struct archive_history *own = &all->items[named];
+    uint64_t last = 0;
+    bool has = false;
 
-    for (struct archive_history *h = all->items + first;
-         h < all->items + all->n; h++) {
-        h->is_named = true;
-        for (size_t i = 0; i < own->n_files; i++) {
-            size_t index = own->files[i].index;
-
-            h->is_named &=
-                !own->files[i].is_named || h->up_to[index] >= own->up_to[index];
+    for (const struct history_file *f = files; f < files + n; f++) {
+        if (f->is_named && f->f.to.revision >= last) {
+            has = (has || f->f.to.revision > last) &&
+                  h->up_to[f->index] == WHOLE_FILE;
+            last = f->f.to.revision;
         }
     }
+    return has || h->last->is_named;
 }
 
 /* Return the last history from `first` on that may continue `part`. */
@@ -369,10 +370,9 @@ static void group_cluster(struct histories *all, struct history_file *files,
         n_new += !files[i].f.is_old;
         n_named += files[i].is_named;
     }
-    size_t named = paths_find(all, files, n_new);
-
-    if (named != NO_HISTORY && n_named < n) {
-        name_forks(all, first, named);
+    paths_find(all, files, n_new);
+    for (size_t i = first; n_named < n && i < all->n; i++) {
+        all->items[i].is_named = continues_named(&all->items[i], files, n_new);
     }
     join_across_gaps(all, first);
     group_old_files(all, first, files + n_new, n - n_new);

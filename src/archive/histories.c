@@ -417,43 +417,26 @@ int64_t histories_replaced_at(struct histories *all, size_t h, size_t next)
 
 /* --- the path of a history --- */
 
-/* Return whether the process of `f` has also written a later revision. */
-static bool is_followed(const struct histories *all,
+char *histories_path_to(const struct histories *all, size_t history,
                         const struct history_file *f)
 {
-    bool is = false;
+    const struct history_folder *in = &all->folders[f->folder];
+    size_t len = archive_folder_len(in->name);
+    char *name = xstrdup(f->f.name);
+    bool has_folder = true;
+    bool has_cluster =
+        archive_is_cluster((struct bytes){(uint8_t *)name, len}) ||
+        (len == 0 && in->home == 0 &&
+         all->folders[all->n_folders - 1].home == 0);
 
     for (size_t i = 0; i < all->n_files; i++) {
-        is |= all->files[i].folder == f->folder &&
-              all->files[i].f.to.revision > f->f.to.revision;
-    }
-    return is;
-}
-
-/* Return the shortest path that selects only this history: its cluster, the
- * folder of its last file, or this file. */
-static char *path_of_history(const struct histories *all, size_t history)
-{
-    const struct history_file *last = all->items[history].last;
-    const struct history_folder *in = &all->folders[last->folder];
-    char *name = xstrdup(last->f.name);
-    bool is_alone = true;
-    bool has_folder = !is_followed(all, last);
-
-    for (size_t i = 0; i < all->n; i++) {
-        size_t other = all->items[i].last->folder;
-
-        is_alone &= i == history || all->folders[other].home != in->home;
-        has_folder &= i == history || other != last->folder;
+        if (all->items[history].up_to[i] != WHOLE_FILE) {
+            has_folder &= all->files[i].folder != f->folder;
+            has_cluster &= all->files[i].home != f->home;
+        }
     }
     if (has_folder) {
-        size_t len = archive_folder_len(in->name);
-        bool is_cluster =
-            archive_is_cluster((struct bytes){(uint8_t *)name, len}) ||
-            (len == 0 && in->home == 0 &&
-             all->folders[all->n_folders - 1].home == 0);
-
-        name[is_alone && is_cluster ? len : strlen(in->name)] = '\0';
+        name[has_cluster ? len : strlen(in->name)] = '\0';
     }
     char *path = histories_path(all, name);
 
@@ -461,20 +444,33 @@ static char *path_of_history(const struct histories *all, size_t history)
     return path;
 }
 
-/* If no history ends below the opened path, mark one that has its files. */
-static void mark_named(struct histories *all)
+bool histories_have_named(const struct histories *all)
 {
-    size_t found = NO_HISTORY;
+    bool has = false;
 
     for (size_t i = 0; i < all->n; i++) {
-        if (all->items[i].is_named) {
-            return;
-        }
+        has |= all->items[i].is_named;
     }
-    for (size_t i = all->n_files; found == NO_HISTORY && i-- > 0;) {
-        if (all->files[i].is_named) {
-            found = paths_with(all, 0, &all->files[i], NO_HISTORY);
-            all->items[found].is_named = true;
+    return has;
+}
+
+/* Mark a history for each named file that the marked ones lack. It may go on
+ * with the changes of a copy, so it only counts as named if no other does. */
+static void mark_named(struct histories *all)
+{
+    for (size_t i = all->n_files; i-- > 0;) {
+        const struct history_file *f = &all->files[i];
+        size_t first = paths_with(all, 0, f, NO_HISTORY);
+        size_t named = first;
+
+        while (named != NO_HISTORY && !all->items[named].is_named) {
+            named = paths_with(all, named + 1, f, NO_HISTORY);
+        }
+        if (f->is_named && first != NO_HISTORY && named == NO_HISTORY) {
+            struct archive_history *h = &all->items[first];
+
+            h->is_named = !histories_have_named(all);
+            h->is_across_gap |= !h->is_named;
         }
     }
 }
@@ -503,7 +499,7 @@ static int find_histories(struct histories *all, struct errmsg *em)
             add_facts(all, h, &h->files[k]);
         }
         h->has_rest |= histories_unpacked_after(all, h->last->f.to);
-        h->dir = path_of_history(all, i);
+        h->dir = histories_path_to(all, i, h->last);
         h->left_second = h->began;
     }
     for (size_t i = 0; i < all->n; i++) {

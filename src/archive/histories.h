@@ -151,6 +151,9 @@ MUST_CHECK int histories_open_in(struct depot *d, const char *named,
                                  struct histories *out, struct errmsg *em);
 void histories_release(struct histories *all);
 
+/* Return whether the opened path has a history. */
+bool histories_have_named(const struct histories *all);
+
 /* Return when `next` replaced `h`, or 0 if it has not. Both must be from the
  * same original cluster, and `next` must have begun after the end of `h`. They
  * are indexes in all->items. */
@@ -192,6 +195,11 @@ void history_set_trust(const struct histories *all, struct archive_history *h,
 
 /* Return the path or URL of a name in the depot, owned by the caller. */
 char *histories_path(const struct histories *all, const char *name);
+
+/* Return the shortest path that has `f`, and only files of its history: that of
+ * its cluster, of its folder, or of `f` itself. The caller owns it. */
+char *histories_path_to(const struct histories *all, size_t history,
+                        const struct history_file *f);
 
 /* Record an error that occurred while a file was read. */
 void histories_note_error(struct histories *all, int rc,

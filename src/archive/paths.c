@@ -223,17 +223,26 @@ static bool files_differ(struct histories *all, const struct archive_file *f,
            leads_through(all, g, f->to) == ANSWER_NO;
 }
 
+static bool differs_from(struct histories *all, const struct history_file *f,
+                         const struct archive_history *h)
+{
+    bool does = false;
+
+    for (size_t i = 0; !does && i < h->n_files &&
+                       h->files[i].f.from.revision <= f->f.to.revision;
+         i++) {
+        does = files_differ(all, &f->f, &h->files[i].f);
+    }
+    return does;
+}
+
 bool paths_differ(struct histories *all, const struct archive_history *a,
                   const struct archive_history *b)
 {
     for (const struct history_file *f = a->files; f < a->files + a->n_files;
          f++) {
-        for (size_t i = 0; b->up_to[f->index] != WHOLE_FILE && i < b->n_files &&
-                           b->files[i].f.from.revision <= f->f.to.revision;
-             i++) {
-            if (files_differ(all, &f->f, &b->files[i].f)) {
-                return true;
-            }
+        if (b->up_to[f->index] != WHOLE_FILE && differs_from(all, f, b)) {
+            return true;
         }
     }
     return false;
@@ -338,15 +347,33 @@ static struct point find_junction(const struct tracing *t,
     return junction;
 }
 
+/* Return whether the process of `f` has written a later file of `h`. `reach` is
+ * from paths_reach. */
+static bool is_followed(const struct archive_history *h, const uint64_t *reach,
+                        const struct history_file *f)
+{
+    uint64_t end = f->f.to.revision;
+    bool is = end < reach[f->folder];
+
+    for (size_t i = 0; end == reach[f->folder] && i < h->n_files; i++) {
+        const struct history_file *own = &h->files[i];
+
+        is |= own->folder == f->folder && own->f.to.revision == end &&
+              !own->f.is_cut && own->f.until > f->f.until;
+    }
+    return is;
+}
+
 /* Add the files of a strand from `junction` on that end within `h`. So does a
- * file before a gap, if its process has written a later one of `h`. `reach` is
- * from paths_reach. Returns the last shared point. */
+ * file before a gap, if its process has written a later one of `h`. Returns the
+ * last shared point. */
 static struct point add_ends(const struct tracing *t, struct archive_history *h,
                              size_t s, struct point junction,
                              const uint64_t *reach)
 {
     size_t n_sorted = h->n_files;
     uint64_t limit = UINT64_MAX;
+    bool has_fork = false;
 
     for (size_t i = t->n; i-- > 0 && t->by_end[i]->f.to.revision <= limit;) {
         const struct history_file *f = t->by_end[i];
@@ -358,9 +385,12 @@ static struct point add_ends(const struct tracing *t, struct archive_history *h,
         }
         enum answer a =
             find_point(t->all, (struct file_set){h->files, n_sorted, 0}, end);
+        bool is_own = a != ANSWER_YES && is_followed(h, reach, f);
 
+        /* Unless a file proves a fork, `h` may only lack the last steps. */
+        has_fork |= is_own && a == ANSWER_NO && differs_from(t->all, f, h);
         if (a == ANSWER_YES ||
-            (a == ANSWER_UNKNOWN && end.revision < reach[f->folder])) {
+            (is_own && (a == ANSWER_UNKNOWN || (!has_fork && !f->f.is_base)))) {
             (void)paths_add(h, f);
             junction = end.revision > junction.revision ? end : junction;
         }
@@ -446,7 +476,7 @@ static void trace_rest(const struct tracing *t, size_t first)
     }
 }
 
-size_t paths_find(struct histories *all, struct history_file *files, size_t n)
+void paths_find(struct histories *all, struct history_file *files, size_t n)
 {
     struct tracing t = {.all = all,
                         .files = files,
@@ -454,7 +484,6 @@ size_t paths_find(struct histories *all, struct history_file *files, size_t n)
                         .by_end = xcalloc(n + 1, sizeof(struct history_file *)),
                         .strands = xcalloc(n + 1, sizeof(*t.strands))};
     size_t first = all->n;
-    size_t named = NO_HISTORY;
 
     for (size_t i = 0; i < n; i++) {
         t.by_end[i] = &files[i];
@@ -470,13 +499,6 @@ size_t paths_find(struct histories *all, struct history_file *files, size_t n)
         }
     }
     trace_rest(&t, first); /* what only a removed one has reached */
-    for (size_t i = 0; named == NO_HISTORY && i < n; i++) {
-        if (t.by_end[i]->is_named) {
-            named = paths_with(all, first, t.strands[t.by_end[i]->strand].last,
-                               NO_HISTORY);
-        }
-    }
     xfree(t.by_end);
     xfree(t.strands);
-    return named;
 }

@@ -11,9 +11,8 @@
 #include "src/archive/histories.h"
 
 /* Add a history to all->items for each leaf of the `n` files, the longest
- * first. The files have the new form, and are sorted by history_files_order.
- * Returns the history of the latest named file, or NO_HISTORY. */
-size_t paths_find(struct histories *all, struct history_file *files, size_t n);
+ * first. They have the new form, and are sorted by history_files_order. */
+void paths_find(struct histories *all, struct history_file *files, size_t n);
 
 /* Return whether a file of each history proves that they are not one. */
 bool paths_differ(struct histories *all, const struct archive_history *a,

@@ -478,16 +478,6 @@ static int read_moment(struct reading *r, struct errmsg *em)
                : rc;
 }
 
-static bool has_named(const struct histories *all)
-{
-    for (size_t i = 0; i < all->n; i++) {
-        if (all->items[i].is_named) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Fail if a file could not be read, and the result is incomplete or may be of
  * the wrong history. What seems to be missing may be there. */
 static int check_errors(const struct reading *r, struct errmsg *em)
@@ -529,7 +519,7 @@ static int read_once(const struct archive_query *q, struct archive_state *out,
     }
     if (rc == 0) {
         out->is_behind = q->own.point.sum != 0; /* until name_own finds it */
-        rc = has_named(&all) ? read_moment(&r, em)
+        rc = histories_have_named(&all) ? read_moment(&r, em)
              : all.unread != NULL
                  ? reading_refuse_unread(&r, em)
                  : errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", q->dir);

@@ -151,9 +151,36 @@ static bool is_base_before(const struct reading *r,
            (at->second == 0 || !is_ahead(r, b, at->second));
 }
 
-/* Return the base before `at` with the revision of `b` whose files go furthest.
- * A step between two such bases may be missing, and the later one written
- * first. */
+/* Return the version of the users in a base, or 0 if it cannot be read. */
+static uint64_t users_version_of(const struct reading *r,
+                                 const struct history_file *b)
+{
+    struct kvstore *store = kvstore_new(0);
+    struct errmsg em;
+    uint64_t version = histories_read_base(r->all, b, store, &em) < 0
+                           ? 0
+                           : kvstore_users_version(store);
+
+    kvstore_free(store);
+    return version;
+}
+
+/* Return whether the base `a` leads further than `b`, which has its revision.
+ * If a step between them is missing, only their users show the order, because a
+ * member that lags may write the earlier base later. */
+static bool leads_further(const struct reading *r, const struct history_file *a,
+                          const struct history_file *b)
+{
+    if (a->f.is_old || a->strand == b->strand) {
+        return false;
+    }
+    uint64_t of_a = users_version_of(r, a);
+    uint64_t of_b = users_version_of(r, b);
+
+    return of_a != of_b ? of_a > of_b : a->strand < b->strand;
+}
+
+/* Return the base before `at` with the revision of `b` that leads furthest. */
 static struct history_file *furthest_base(const struct reading *r,
                                           struct history_file *b,
                                           const struct archive_moment *at)
@@ -165,7 +192,7 @@ static struct history_file *furthest_base(const struct reading *r,
          i < h->n_files && h->files[i].f.from.revision == revision; i++) {
         struct history_file *f = &h->files[i];
 
-        if (!f->f.is_old && f->strand < b->strand && is_base_before(r, f, at)) {
+        if (is_base_before(r, f, at) && leads_further(r, f, b)) {
             b = f;
         }
     }
@@ -219,6 +246,7 @@ bool reading_restore(const struct reading *r, size_t history,
     buf_init(&own.users, BUF_UNLIMITED);
     bool ok = reading_run(&own, &em) == 0 && reading_check_end(&own, &em) == 0;
 
+    out->dir = ok ? histories_path_to(r->all, history, own.source) : NULL;
     chain_close(&own.lines);
     buf_release(&own.users);
     return ok;

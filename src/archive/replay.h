@@ -70,8 +70,8 @@ void reading_note_gap(struct reading *r, uint64_t after, uint64_t last);
 MUST_CHECK int reading_check_end(struct reading *r, struct errmsg *em);
 
 /* Restore the state of another history at the moment `at`, or at `stop`.
- * Returns false if the archive lacks it. *out must be released in both cases.
- */
+ * Returns false if the archive lacks it. out->dir selects the file that was
+ * read last. *out must be released in both cases. */
 bool reading_restore(const struct reading *r, size_t history,
                      const struct archive_moment *at, struct point stop,
                      struct archive_state *out);

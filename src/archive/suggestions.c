@@ -274,19 +274,16 @@ static bool may_be_later(const struct reading *r, const struct archive_state *s)
 
 int reading_check_gap(const struct reading *r, int rc, struct errmsg *em)
 {
-    const struct archive_history *h = reading_history(r);
-    bool has = false;
+    bool looks = reading_history(r)->is_named &&
+                 (rc == ERR_NOT_FOUND || moment_is_last(&r->at));
+    bool was_read = rc == 0;
 
-    for (size_t i = 0; !has && i < r->all->n; i++) {
+    for (size_t i = 0; looks && i < r->all->n; i++) {
         struct archive_state s = {0};
 
-        has = h->is_named && r->all->items[i].is_across_gap &&
-              (rc == ERR_NOT_FOUND || moment_is_last(&r->at)) &&
-              reading_restore(r, i, &r->at, (struct point){0}, &s) &&
-              (rc < 0 || may_be_later(r, &s));
-        if (has) {
-            const char *dir = r->all->items[i].dir;
-
+        if (r->all->items[i].is_across_gap &&
+            reading_restore(r, i, &r->at, (struct point){0}, &s) &&
+            (!was_read || may_be_later(r, &s))) {
             if (rc == 0) {
                 add_choice(
                     r, r->q->dir, moment_of(r, r->out),
@@ -295,15 +292,14 @@ int reading_check_gap(const struct reading *r, int rc, struct errmsg *em)
                         r->out->revision));
             }
             add_choice(
-                r, archive_is_below(dir, s.folder) ? dir : s.folder,
-                moment_of(r, &s),
+                r, s.dir, moment_of(r, &s),
                 xasprintf("the state of another process, revision %" PRIu64,
                           s.revision));
             rc = errmsg_text(
                 em, ERR_NOT_FOUND,
                 "after a gap, it is unknown whether %s has the same history "
                 "as %s",
-                s.folder, r->q->dir);
+                s.dir, r->q->dir);
         }
         archive_state_release(&s);
     }

@@ -504,9 +504,9 @@ TEST(test_a_restart_beside_a_young_copy)
     refuse("ar", LAST, 2);
 }
 
-/* A process has written files again, and has a gap just after them. They seem
- * to be a history of their own, which its folder does not select. */
-TEST(test_a_choice_within_a_folder)
+/* A folder has two gaps, and between them a file that ends before a step of
+ * another one. They are one history, so the folder needs no choice. */
+TEST(test_a_revision_between_two_gaps_of_a_folder)
 {
     struct process *p = start(SHOP, found());
 
@@ -538,13 +538,8 @@ TEST(test_a_choice_within_a_folder)
     struct archive_query q = {.dir = part->dir,
                               .at.revision = part->at.revision};
 
-    assert_int_equal(read_query(q, LAST), ERR_NOT_FOUND);
-    char *choice = xstrdup(got.choices[got.n_choices - 1].dir);
-
-    q.dir = choice;
     assert_int_equal(read_query(q, LAST), 0);
     expect_value("3");
-    xfree(choice);
 }
 
 /* Both forks have the same change, as after the end of a lease. */
@@ -833,4 +828,23 @@ TEST(test_the_parent_is_no_fork_that_had_the_state_only_later)
     expect(child->dir, LAST, "3");
     show(child->dir);
     assert_int_equal(shown_at(40), 1001);
+}
+
+/* The memory of a machine was copied, so two processes write one folder. */
+TEST(test_a_choice_names_no_folder_that_has_both_forks)
+{
+    struct process *p = found();
+    struct process *twin = start(SHOP, p);
+
+    xfree(twin->dir);
+    twin->dir = xstrdup(p->dir);
+    put(p, 20, "original");
+    finish(p, 40);
+    put(twin, 20, "twin");
+    finish(twin, 22);
+    twin = start(SHOP, twin);
+    put(twin, 30, "later");
+    finish(twin, 40);
+    refuse("ar", LAST, 2);
+    follow_choices();
 }
