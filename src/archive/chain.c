@@ -322,18 +322,21 @@ static bool skip_file(struct chain *c)
     c->index = i;
     c->is_joined = true;
     c->trust = file->trust;
+    c->before = c->at;
     c->at = file->f.to;
-    c->second = file->f.until != 0 ? file->f.until : c->second;
     leave_file(c);
     return true;
 }
 
-void chain_skip_all(struct chain *c)
+/* Return whether h->dir, with which a listed moment is restored, has `f`. */
+static bool is_in_dir(const struct chain *c, const struct history_file *f)
 {
-    struct line l;
+    char *path = histories_path(c->all, f->f.name);
+    bool is = archive_is_below(path, c->h->dir) ||
+              strcmp(c->h->dir, c->all->depot->location) == 0;
 
-    while (skip_file(c) || chain_next(c, &l)) {
-    }
+    xfree(path);
+    return is;
 }
 
 /* Return whether a file may be from another machine than the rest of the
@@ -345,7 +348,7 @@ static bool may_be_of_copy(const struct chain *c, const struct history_file *f)
     for (size_t i = 0; i < c->all->n && f->folder != c->h->last->folder; i++) {
         may |= c->all->items[i].last->folder == f->folder;
     }
-    return may;
+    return may || (c->is_listed && c->h->last->is_named && !is_in_dir(c, f));
 }
 
 int64_t chain_until(const struct chain *c)
@@ -358,11 +361,30 @@ int64_t chain_until(const struct chain *c)
         const struct archive_file *f = &c->h->files[i].f;
 
         if (!f->is_base && f->until > until &&
-            (is_end || !may_be_of_copy(c, &c->h->files[i])) &&
             (point_equal(f->to, c->at) ||
-             (f->is_old && f->to.revision == c->at.revision))) {
+             (f->is_old && f->to.revision == c->at.revision)) &&
+            (is_end || !may_be_of_copy(c, &c->h->files[i]))) {
             until = f->until;
         }
+    }
+    return until;
+}
+
+int64_t chain_skip_all(struct chain *c)
+{
+    struct line l;
+
+    c->is_listed = true;
+    c->before = c->at;
+    while (skip_file(c) || chain_next(c, &l)) {
+    }
+    int64_t until = chain_until(c);
+
+    if (until == c->second) { /* no name has a time that counts */
+        int64_t last = chain_second_of(c->all, (size_t)(c->h - c->all->items),
+                                       c->before, c->at);
+
+        until = last > until ? last : until;
     }
     return until;
 }

@@ -11,7 +11,7 @@ struct chain {
     const struct archive_history *h;
     /* The point after the returned lines. Its sum is 0 in the old form. */
     struct point at;
-    struct point before; /* value of `at` before the last line */
+    struct point before; /* value of `at` before the last line or skip */
     int64_t second;      /* latest time of a returned line, or 0 */
 
     uint8_t *marks;    /* for each file of `h`: how far it was used; owned */
@@ -19,6 +19,7 @@ struct chain {
     uint64_t trust;    /* of the open file, or the previous one */
     size_t ahead;      /* the files before this index begin before `at` */
     bool has_searched; /* the previous file lacked `at` */
+    bool is_listed;    /* chain_skip_all was called */
     struct file_lines lines;
     int64_t reached_at;  /* another process was at its end by then; or 0 */
     bool is_joined;      /* the open file has reached `at` */
@@ -44,13 +45,14 @@ bool chain_next(struct chain *c, struct line *out);
  * line is from another file. */
 void chain_reject(struct chain *c);
 
-/* Go to the last line. Reads a file only if it is marked as bad, or if its name
- * does not show whether it continues the chain. */
-void chain_skip_all(struct chain *c);
-
 /* After the last line: return the time up to which nothing else has happened,
  * or 0. */
 int64_t chain_until(const struct chain *c);
+
+/* Go to the last line, and return chain_until as a restore from h->dir would
+ * find it. Reads a file only if it is marked as bad, or if names do not show
+ * whether it continues the chain, or that time. */
+int64_t chain_skip_all(struct chain *c);
 
 /* Return when a history reached the point `to`, by its lines from `from` on, or
  * 0 if they do not show it. */

@@ -27,10 +27,9 @@ static struct point add_span(struct histories *all, size_t history,
     struct chain c;
 
     chain_open(&c, all, history, from);
-    chain_skip_all(&c);
-    if (out->n == 0 || !point_equal(c.at, end)) {
-        int64_t until = chain_until(&c);
+    int64_t until = chain_skip_all(&c);
 
+    if (out->n == 0 || !point_equal(c.at, end)) {
         out->items =
             xgrow(out->items, &out->cap, out->n + 1, sizeof(*out->items));
         out->items[out->n++] = (struct archive_span){

@@ -848,3 +848,38 @@ TEST(test_a_choice_names_no_folder_that_has_both_forks)
     refuse("ar", LAST, 2);
     follow_choices();
 }
+
+/* Before the gap, only another process shows that nothing has changed. The
+ * folder that selects the history gives none of those seconds. */
+TEST(test_a_span_of_a_fork_ends_where_its_folder_does)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+    struct archive_spans spans;
+    struct histories all;
+
+    put(copy, 15, "copy");
+    finish(copy, 70);
+    p = start(SHOP, p);
+    put(p, 20, "2");
+    finish(p, 22);
+    finish(p, 40);
+    put(p, 45, "lost");
+    finish(p, 46);
+    delete_last(p);
+    struct process *other = start(SHOP, p);
+
+    put(p, 50, "3");
+    finish(p, 51);
+    put(other, 50, "3");
+    put(other, 60, "4");
+    finish(other, 70);
+    assert_int_equal(histories_open(sim_vfs_base(disk), NULL, "ar", &all, &em),
+                     0);
+    assert_string_equal(all.items[0].dir, other->dir);
+    spans_find(&all, 0, 0, &spans);
+    expect(other->dir, spans.items[0].to - BEGIN, "1");
+    refuse(other->dir, spans.items[0].to - BEGIN + 1, 1);
+    spans_release(&spans);
+    histories_release(&all);
+}
