@@ -139,7 +139,7 @@ static bool may_be_in(struct histories *all, const struct archive_history *part,
     return is_empty(part) ||
            ((own == other || !has_founding(own > other ? part : h)) &&
             may_precede(all, part->last, h, next) &&
-            !paths_differ(all, part, h));
+            !paths_differ(all, part, h) && !paths_differ(all, h, part));
 }
 
 /* Return whether `h` ends in the named folder, or has all files of that

@@ -223,10 +223,43 @@ static bool files_differ(struct histories *all, const struct archive_file *f,
            leads_through(all, g, f->to) == ANSWER_NO;
 }
 
+/* Return whether `f` ends after the state of `base`, by revision or by time. */
+static bool ends_after(const struct archive_file *f,
+                       const struct archive_file *base)
+{
+    return f->to.revision != base->to.revision
+               ? f->to.revision > base->to.revision
+               : !f->is_base && base->until != 0 &&
+                     f->until > base->until + HISTORY_OVERLAP_S;
+}
+
+/* Return whether a strand of `h` begins before `base` and ends after it, but
+ * lacks its point. A strand has no gap, so no lost step can explain that. */
+static bool bypasses(struct histories *all, const struct archive_history *h,
+                     const struct archive_file *base)
+{
+    const struct history_file *end = h->files + h->n_files;
+    struct point p = base->to;
+    bool goes_past = false;
+
+    for (const struct history_file *f = h->files;
+         f < end && f->f.from.revision < p.revision; f++) {
+        for (const struct history_file *next = f;
+             !goes_past && f->f.to.revision >= p.revision && next < end;
+             next++) {
+            goes_past = next->strand == f->strand && ends_after(&next->f, base);
+        }
+    }
+    return goes_past &&
+           find_point(all, (struct file_set){h->files, h->n_files, 0}, p) ==
+               ANSWER_NO;
+}
+
+/* Return whether `f` proves that it is from another fork than `h`. */
 static bool differs_from(struct histories *all, const struct history_file *f,
                          const struct archive_history *h)
 {
-    bool does = false;
+    bool does = f->f.is_base && bypasses(all, h, &f->f);
 
     for (size_t i = 0; !does && i < h->n_files &&
                        h->files[i].f.from.revision <= f->f.to.revision;

@@ -14,7 +14,7 @@
  * first. They have the new form, and are sorted by history_files_order. */
 void paths_find(struct histories *all, struct history_file *files, size_t n);
 
-/* Return whether a file of each history proves that they are not one. */
+/* Return whether a file of `a` proves that it is another history than `b`. */
 bool paths_differ(struct histories *all, const struct archive_history *a,
                   const struct archive_history *b);
 

@@ -883,3 +883,19 @@ TEST(test_a_span_of_a_fork_ends_where_its_folder_does)
     spans_release(&spans);
     histories_release(&all);
 }
+
+/* Only a base is left of the copy. It is the newest one, and leads nowhere. */
+TEST(test_a_base_beside_whole_files_is_no_part_of_them)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    put(copy, 20, "copy");
+    write_base(copy, 21);
+    for (int second = 20; second <= 30; second += 10) {
+        put(p, second, "original");
+        finish(p, second + 5);
+        refuse("ar", LAST, 2);
+        expect(p->dir, LAST, "original");
+    }
+}

@@ -4,6 +4,7 @@
 
 #include "src/archive/query.h"
 
+#include "src/archive/spans.h"
 #include "tests/lib/property.h"
 #include "tests/unit/archive/machines.h"
 
@@ -319,7 +320,44 @@ SLOW_PROPERTY(test_a_folder_gives_no_state_of_the_other_side, COST)
     }
 }
 
-/* --- view and undo --- */
+/* --- lists, view and undo --- */
+
+/* Return whether `dir` or one of the choices that it offers has a second. */
+static bool has_second(struct property *p, const char *dir, int64_t second)
+{
+    struct archive_moment at = {.second = second};
+    bool has = read_moment(p, dir, at);
+
+    for (size_t i = 0; i < got.n_choices; i++) {
+        has |= got.choices[i].at.second == second &&
+               got.choices[i].refusal == NULL;
+    }
+    return has;
+}
+
+/* This does not hold beside a copy of which little more than a base is left,
+ * because it may pass for a part of the original. */
+SLOW_PROPERTY(test_listed_seconds_can_be_restored, COST)
+{
+    struct archive_spans spans;
+    struct histories all;
+
+    write_cluster(p);
+    int rc = histories_open(sim_vfs_base(disk), NULL, "ar", &all, &em);
+
+    for (size_t i = 0; rc == 0 && i < all.n; i++) {
+        spans_find(&all, i, 0, &spans);
+        for (size_t k = 0; k < spans.n; k++) {
+            const struct archive_span *s = &spans.items[k];
+
+            PROPERTY_CHECK(p, s->from == 0 ||
+                                  (has_second(p, all.items[i].dir, s->from) &&
+                                   has_second(p, all.items[i].dir, s->to)));
+        }
+        spans_release(&spans);
+    }
+    histories_release(&all);
+}
 
 /* Return the revision that `shown` has for a second, or 0 if it is unsure. */
 static uint64_t shown_revision(int64_t second)
