@@ -48,6 +48,20 @@ static bool is_preferred(const struct reading *r, size_t j, size_t i)
            !histories_left_before(r->all, i, j, start - HISTORY_OVERLAP_S);
 }
 
+/* Return whether a history is a trial, and no cluster with writes has inherited
+ * the requested revision from it. */
+static bool is_trial(const struct reading *r, size_t history)
+{
+    const struct archive_history *items = r->all->items;
+    bool is = items[history].is_trial;
+
+    for (size_t i = 0; is && r->at.revision != 0 && i < r->all->n; i++) {
+        is = items[i].parent != history ||
+             items[i].shared.revision < r->at.revision || is_trial(r, i);
+    }
+    return is;
+}
+
 /* Set may[i] for the histories in `from` that may be meant, and return their
  * number. Looks either at the trials, or at all others. */
 static size_t pick(const struct reading *r, const bool *from, bool trials,
@@ -58,7 +72,7 @@ static size_t pick(const struct reading *r, const bool *from, bool trials,
     size_t n = 0;
 
     for (size_t i = 0; i < r->all->n; i++) {
-        fits[i] = from[i] && items[i].is_trial == trials &&
+        fits[i] = from[i] && is_trial(r, i) == trials &&
                   !is_earlier(r, &items[i]) &&
                   r->at.revision <= items[i].last->f.to.revision;
     }

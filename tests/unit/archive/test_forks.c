@@ -899,3 +899,26 @@ TEST(test_a_base_beside_whole_files_is_no_part_of_them)
         expect(p->dir, LAST, "original");
     }
 }
+
+/* Two restores lead to the same revision. One had no writes, but a cluster that
+ * was restored from it has. */
+TEST(test_an_inherited_revision_is_not_that_of_a_trial)
+{
+    struct process *p = found();
+    struct process *trial = restore(BANK, p, 1000);
+    struct archive_query q = {.dir = "ar", .at.revision = 1000};
+
+    put(p, 20, "2");
+    finish(p, 21);
+    finish(trial, 30);
+    p = restore("c2c2c2c2c2c2c2c2c2c2c2c2c2c2c2c2", p, 1000);
+    put(p, 40, "3");
+    finish(p, 50);
+    assert_int_equal(read_query(q, LAST), 0);
+    expect_value("2");
+    p = restore("d3d3d3d3d3d3d3d3d3d3d3d3d3d3d3d3", trial, 2000);
+    put(p, 40, "4");
+    finish(p, 50);
+    assert_int_equal(read_query(q, LAST), ERR_NOT_FOUND);
+    assert_int_equal(got.n_choices, 2);
+}
