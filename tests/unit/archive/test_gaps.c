@@ -322,27 +322,22 @@ SLOW_PROPERTY(test_a_folder_gives_no_state_of_the_other_side, COST)
 
 /* --- lists, view and undo --- */
 
-/* Return whether `dir` or one of the choices that it offers has a second. */
 static bool has_second(struct property *p, const char *dir, int64_t second)
 {
-    struct archive_moment at = {.second = second};
-    bool has = read_moment(p, dir, at);
-
-    for (size_t i = 0; i < got.n_choices; i++) {
-        has |= got.choices[i].at.second == second &&
-               got.choices[i].refusal == NULL;
-    }
-    return has;
+    return read_moment(p, dir, (struct archive_moment){.second = second});
 }
 
-/* This does not hold beside a copy of which little more than a base is left,
- * because it may pass for a part of the original. */
+/* The list may have too much if a lone base could be from a copy: after a lost
+ * step, or if little else is left of a real copy. */
 SLOW_PROPERTY(test_listed_seconds_can_be_restored, COST)
 {
     struct archive_spans spans;
     struct histories all;
 
     write_cluster(p);
+    if (is_ambiguous(&model.original.files)) {
+        return;
+    }
     int rc = histories_open(sim_vfs_base(disk), NULL, "ar", &all, &em);
 
     for (size_t i = 0; rc == 0 && i < all.n; i++) {
