@@ -35,6 +35,7 @@ static struct point add_span(struct histories *all, size_t history,
         out->items[out->n++] = (struct archive_span){
             .first = max_u64(from.revision, 1),
             .last = c.at.revision,
+            .sum = c.at.sum,
             .from = second != 0 && second < until ? second + 1 : 0,
             .to = until};
     }
@@ -49,16 +50,20 @@ static bool has_first_state(struct histories *all,
                             const struct archive_history *h)
 {
     struct archive_spans s = {0};
+    struct point p = h->shared;
     bool has = history_begins_empty(h);
 
     if (history_joins_parent(h, true) &&
-        (h->shared.sum == 0 ||
-         histories_have_point(all, h->parent, h->shared))) {
+        (p.sum == 0 || histories_have_point(all, h->parent, p))) {
         spans_find(all, h->parent, 0, &s);
     }
     for (size_t i = 0; i < s.n; i++) {
-        has |= s.items[i].first <= h->shared.revision &&
-               h->shared.revision <= s.items[i].last;
+        const struct archive_span *in = &s.items[i];
+
+        /* The point may be after a gap, at the last revision before it. */
+        has |= in->first <= p.revision &&
+               (p.revision < in->last ||
+                (p.revision == in->last && (p.sum == 0 || p.sum == in->sum)));
     }
     spans_release(&s);
     return has;

@@ -10,6 +10,7 @@
 struct archive_span {
     uint64_t first;
     uint64_t last;
+    uint64_t sum; /* checksum of the last point; 0 if unknown */
     int64_t from; /* 0 if the times of the revisions are unknown */
     int64_t to;
 };
