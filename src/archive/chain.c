@@ -148,6 +148,25 @@ static int64_t reached_at(const struct archive_history *h,
     return 0;
 }
 
+/* Return until when the named folder had no change after the current point, if
+ * `next` is from another process with less trust. Otherwise return 0. */
+static int64_t named_until(const struct chain *c,
+                           const struct history_file *next)
+{
+    int64_t until = 0;
+
+    for (size_t i = 0; !next->is_named && i < c->h->n_files; i++) {
+        const struct history_file *f = &c->h->files[i];
+
+        if (f->is_named && f->trust > next->trust && !f->f.is_base &&
+            c->at.sum != 0 && point_equal(f->f.to, c->at) &&
+            f->f.until > until) {
+            until = f->f.until;
+        }
+    }
+    return until;
+}
+
 static size_t choose_next(struct chain *c)
 {
     size_t i = choose_beginning(c, c->trust); /* usually there is one */
@@ -166,6 +185,9 @@ static bool enter_file(struct chain *c)
     }
     file_lines_open(&c->lines, c->all->depot, &h->files[c->index].f);
     c->reached_at = reached_at(h, &h->files[c->index]);
+    if (h->files[c->index].trust < c->trust) {
+        c->not_before = named_until(c, &h->files[c->index]);
+    }
     c->trust = h->files[c->index].trust;
     c->is_joined = false;
     return true;
@@ -236,6 +258,12 @@ static void pass_line(struct chain *c, struct line *l)
     /* A fork has repeated the change, and only knows when it did so. */
     if (c->reached_at != 0 && l->second > c->reached_at + HISTORY_OVERLAP_S) {
         l->second = c->second;
+    }
+    /* A copy has made the change while the named machine was still quiet. */
+    if (l->second != 0 && l->second < c->not_before) {
+        l->second = c->not_before;
+        l->latest =
+            l->latest != 0 && l->latest < l->second ? l->second : l->latest;
     }
     if (l->second > c->second && (l->kind != LINE_USERS || l->sum != 0)) {
         c->second = l->second;

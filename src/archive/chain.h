@@ -22,6 +22,7 @@ struct chain {
     bool is_listed;    /* chain_skip_all was called */
     struct file_lines lines;
     int64_t reached_at;  /* another process was at its end by then; or 0 */
+    int64_t not_before;  /* earliest time of the next lines, or 0 */
     bool is_joined;      /* the open file has reached `at` */
     struct line users;   /* time and revision of the last users */
     size_t users_folder; /* folder of `users` */

@@ -121,7 +121,8 @@ static void on_change(void *arg, const struct kv_change *c,
 /* --- finding and loading bases --- */
 
 /* Return whether a file with more trust reaches the point of the base `b` only
- * at `second` or later. Then `b` is from a copy that got there earlier. */
+ * at `second` or later, or a named one is still before it. Then `b` is from a
+ * copy that got there earlier. */
 static bool is_ahead(const struct reading *r, const struct history_file *b,
                      int64_t second)
 {
@@ -132,8 +133,10 @@ static bool is_ahead(const struct reading *r, const struct history_file *b,
     for (const struct history_file *f = h->files; !is && f < h->files + end;
          f++) {
         is = f->trust > b->trust && !f->f.is_old && f->f.until >= second &&
-             f->f.to.revision >= b->f.to.revision &&
-             chain_second_of(r->all, r->history, f->f.from, b->f.to) >= second;
+             (f->f.to.revision < b->f.to.revision
+                  ? f->is_named && !b->is_named && !f->f.is_base
+                  : chain_second_of(r->all, r->history, f->f.from, b->f.to) >=
+                        second);
     }
     return is;
 }

@@ -922,3 +922,48 @@ TEST(test_an_inherited_revision_is_not_that_of_a_trial)
     assert_int_equal(read_query(q, LAST), ERR_NOT_FOUND);
     assert_int_equal(got.n_choices, 2);
 }
+
+/* Both machines have the same change, and then only the copy has another. */
+TEST(test_a_copy_adds_no_change_to_the_seconds_of_a_folder)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    put(copy, 20, "2");
+    put(copy, 22, "copy");
+    finish(copy, 30);
+    put(p, 20, "2");
+    finish(p, 25);
+    expect(p->dir, 25, "2");
+    expect(copy->dir, 25, "copy");
+    write_base(copy, 23);
+    expect(p->dir, 25, "2");
+}
+
+/* The parent's files lead to the restored revision, but in another fork. */
+TEST(test_the_first_state_is_not_listed_if_a_fork_has_it)
+{
+    struct process *p = found();
+    struct process *again = start(SHOP, p);
+    struct archive_spans spans;
+    struct histories all;
+
+    put(p, 20, "2");
+    finish(p, 21);
+    put(again, 30, "lost");
+    finish(again, 31);
+    delete_last(again);
+    p = restore(BANK, again, 1000);
+    put(again, 40, "3");
+    finish(again, 41);
+    put(p, 50, "4");
+    write_base(p, 51);
+    finish(p, 60);
+    assert_int_equal(histories_open(sim_vfs_base(disk), NULL, "ar", &all, &em),
+                     0);
+    assert_string_equal(all.items[all.n - 1].cluster, BANK);
+    spans_find(&all, all.n - 1, 0, &spans);
+    assert_int_equal(spans.items[0].first, 1001);
+    spans_release(&spans);
+    histories_release(&all);
+}
