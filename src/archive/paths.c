@@ -272,8 +272,10 @@ static bool differs_from(struct histories *all, const struct history_file *f,
 bool paths_differ(struct histories *all, const struct archive_history *a,
                   const struct archive_history *b)
 {
-    for (const struct history_file *f = a->files; f < a->files + a->n_files;
-         f++) {
+    size_t n =
+        history_files_find(a->files, a->n_files, b->last->f.to.revision + 1);
+
+    for (const struct history_file *f = a->files; f < a->files + n; f++) {
         if (b->up_to[f->index] != WHOLE_FILE && differs_from(all, f, b)) {
             return true;
         }
@@ -459,6 +461,9 @@ static void add_up_to(const struct tracing *t, struct archive_history *h,
 /* Add what `h` shares with a strand. Returns whether that was anything new. */
 static bool extend(const struct tracing *t, struct archive_history *h, size_t s)
 {
+    if (t->strands[s].first > h->last->f.to.revision) {
+        return false; /* do not search `h` for each file after a gap */
+    }
     uint64_t *reach = paths_reach(t->all, h);
     size_t n = h->n_files;
 
