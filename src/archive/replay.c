@@ -249,7 +249,15 @@ bool reading_restore(const struct reading *r, size_t history,
     buf_init(&own.users, BUF_UNLIMITED);
     bool ok = reading_run(&own, &em) == 0 && reading_check_end(&own, &em) == 0;
 
-    out->dir = ok ? histories_path_to(r->all, history, own.source) : NULL;
+    if (ok) { /* the last applied file may be shared with another fork */
+        const struct history_file *f =
+            own.lines.index == SIZE_MAX
+                ? own.source
+                : &reading_history(&own)->files[own.lines.index];
+
+        out->dir =
+            histories_path_to(r->all, history, f->f.is_cut ? own.source : f);
+    }
     chain_close(&own.lines);
     buf_release(&own.users);
     return ok;

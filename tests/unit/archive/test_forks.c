@@ -967,3 +967,24 @@ TEST(test_the_first_state_is_not_listed_if_a_fork_has_it)
     spans_release(&spans);
     histories_release(&all);
 }
+
+/* At that second, the copy still had a state from the original's folder. */
+TEST(test_a_choice_across_a_gap_selects_its_own_fork)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    put(p, 15, "original");
+    finish(p, 90);
+    put(copy, 20, "copy");
+    finish(copy, 22);
+    put(copy, 30, "lost");
+    struct process *later = start(SHOP, copy);
+
+    later->file.since = 0;
+    put(later, 40, "later");
+    finish(later, 42);
+    refuse(later->dir, 18, 1);
+    assert_string_equal(got.choices[0].dir, copy->dir);
+    expect(copy->dir, 18, "1");
+}
