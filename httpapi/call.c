@@ -6,7 +6,7 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/machine/machine.h"
-#include "src/members/members.h"
+#include "src/node/members/members.h"
 
 /* Maximum size of the header fields of a response, including the ETag. */
 #define FIELDS_MAX 256

@@ -3,7 +3,8 @@
 # includes and calls against it. docs/architecture.md describes the folders.
 #
 # A folder is named by the last part of its path, unless DIR_NAME gives its path. The
-# path of a header allows only what this header declares.
+# path of a header allows only what this header declares. Subfolders, such as those of
+# src/node, are part of their folder.
 
 # The core makes a write durable on a majority.
 USES_base      :=
@@ -19,11 +20,10 @@ USES_kv        := base proto/command.h
 USES_machine   := $(USES_node) node kv
 
 # The server connects the members, and serves clients.
-USES_members   := $(USES_node) node
 USES_net       := base
 USES_transport := base proto net src/os/time_text.h
-USES_host      := $(USES_members) members net transport
-USES_httpapi   := base proto kv net src/node/raftnode.h src/node/startup.h src/members/members.h \
+USES_host      := $(USES_node) node net transport
+USES_httpapi   := base proto kv net src/node/raftnode.h src/node/policy/startup.h src/node/members/members.h \
                   $(patsubst %,src/machine/%.h,machine moment requests times) src/os/time_text.h
 USES_server    := $(USES_host) host kv machine httpapi
 

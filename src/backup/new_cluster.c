@@ -25,10 +25,10 @@
 #include "src/kv/alarms.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
-#include "src/members/members.h"
-#include "src/members/offline.h"
-#include "src/node/notes.h"
-#include "src/node/persist.h"
+#include "src/node/members/members.h"
+#include "src/node/members/offline.h"
+#include "src/node/storage/notes.h"
+#include "src/node/storage/persist.h"
 #include "src/os/vfs.h"
 #include "src/server/advice.h"
 
@@ -192,7 +192,7 @@ static struct raft_snapshot *new_snapshot(const struct new_cluster *c,
 /* --- data directory of a new member --- */
 
 /* Return the time in microseconds since 1970, or 1 if the clock cannot be read.
- * Notes cannot store 0 (src/node/notes.h). */
+ * Notes cannot store 0 (src/node/storage/notes.h). */
 static uint64_t clock_us(void)
 {
     uv_timeval64_t now;
@@ -337,7 +337,7 @@ int new_cluster_replace(const struct new_cluster *given,
 }
 
 /* Write a log without entries, and the file NOTE_JOINING. Both together make
- * the node join the existing cluster (src/members/joining.c). */
+ * the node join the existing cluster (src/node/members/joining.c). */
 int new_cluster_join(const struct options *o, const struct logger *lg,
                      struct errmsg *em)
 {

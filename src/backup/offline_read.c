@@ -4,8 +4,8 @@
 
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
-#include "src/members/members.h"
-#include "src/members/offline.h"
+#include "src/node/members/members.h"
+#include "src/node/members/offline.h"
 #include "src/node/state.h"
 
 int offline_read(struct vfs *fs, const struct logger *lg, const char *wal_dir,

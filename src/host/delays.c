@@ -1,6 +1,7 @@
-/* Measures what delays the commits of this member, for src/node/placement.h.
- * While the log is written, a timer samples how late the event loop runs. Its
- * time is random, because a tick falls into step with a throttled processor. */
+/* Measures what delays the commits of this member, for
+ * src/node/policy/placement.h. While the log is written, a timer samples how
+ * late the event loop runs. Its time is random, because a tick falls into step
+ * with a throttled processor. */
 
 #include "src/host/host.h"
 

@@ -3,7 +3,7 @@
 #include "src/host/host.h"
 
 #include "src/host/fence.h"
-#include "src/members/members.h"
+#include "src/node/members/members.h"
 #include "src/net/http.h"
 
 uint64_t host_random(void)

@@ -29,8 +29,8 @@
 #include "src/host/standby.h"
 #include "src/host/ticker.h"
 #include "src/host/workers.h"
-#include "src/node/persist.h"
-#include "src/node/placement.h"
+#include "src/node/storage/persist.h"
+#include "src/node/policy/placement.h"
 #include "src/node/raftnode.h"
 #include "transport/transport.h"
 
@@ -94,7 +94,7 @@ struct host {
     uint64_t tick_ms;
     /* URL of this node for other members, until its log has one. Optional. */
     const char *url;
-    bool moves_leader; /* take part in src/node/placement.h */
+    bool moves_leader; /* take part in src/node/policy/placement.h */
 
     /* --- for the program --- */
 

@@ -4,7 +4,7 @@
 #include "src/base/log.h"
 #include "src/base/text.h"
 #include "src/host/host.h"
-#include "src/members/members.h"
+#include "src/node/members/members.h"
 
 /* --- functions that the transport calls --- */
 

@@ -11,7 +11,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/members/state.h"
+#include "src/node/members/state.h"
 #include "src/node/propose.h"
 
 #define SILENCE_TO_REPLACE 2  /* election timeouts without a response */

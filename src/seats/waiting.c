@@ -18,7 +18,7 @@
 #include "src/base/alloc.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
-#include "src/members/state.h"
+#include "src/node/members/state.h"
 #include "src/seats/leader.h"
 #include "src/seats/waiting_internal.h"
 

@@ -5,7 +5,7 @@
 
 #include <errno.h>
 
-#include "src/node/notes.h"
+#include "src/node/storage/notes.h"
 #include "src/os/vfs.h"
 #include "src/server/options.h"
 #include "src/server/peer_urls.h"

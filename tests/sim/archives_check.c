@@ -7,7 +7,7 @@
 
 #include "src/machine/machine.h"
 #include "src/machine/times.h"
-#include "src/members/members.h"
+#include "src/node/members/members.h"
 #include "tests/sim/hindsight.h"
 #include "tests/sim/world.h"
 

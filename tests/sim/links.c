@@ -3,7 +3,7 @@
 #include "tests/sim/links.h"
 
 #include "src/base/alloc.h"
-#include "src/node/placement.h"
+#include "src/node/policy/placement.h"
 #include "tests/sim/world.h"
 #include "transport/pipeline.h"
 #include "transport/stream.h"

@@ -10,7 +10,7 @@
 #include "src/kv/users.h"
 #include "src/machine/machine.h"
 #include "src/machine/steps.h"
-#include "src/members/members.h"
+#include "src/node/members/members.h"
 #include "tests/sim/state.h"
 
 void record_fork(struct record *r, const struct record *from, size_t n)

@@ -1,9 +1,9 @@
 /* Saving of entries, hard states and snapshots. The order of the writes is
- * described in src/node/persist.h. */
+ * described in src/node/storage/persist.h. */
 
 #include "src/base/log.h"
 #include "src/lib/core/store_internal.h"
-#include "src/node/persist.h"
+#include "src/node/storage/persist.h"
 
 /* --- saving a Ready --- */
 

@@ -13,8 +13,8 @@
 #include "proto/hello.h"
 #include "src/lib/member/entry.h"
 #include "src/lib/member/program.h"
-#include "src/node/notes.h"
-#include "src/node/persist.h"
+#include "src/node/storage/notes.h"
+#include "src/node/storage/persist.h"
 #include "src/node/propose.h"
 #include "src/node/state.h"
 
@@ -155,7 +155,7 @@ void agreement_turn(struct program *p)
 
     /* A new member that received the first entry would apply the commands to
      * its own state. Without that entry, it gets a snapshot. Until the first
-     * election, the node needs the entry (src/node/founding.c). */
+     * election, the node needs the entry (src/node/policy/founding.c). */
     if (rn->compaction.unfit == 0 && raftnode_term(rn) > 1) {
         rn->compaction.unfit = 1;
         rn->compaction.is_due = true;

@@ -4,7 +4,7 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/lib/member/state.h"
-#include "src/members/members.h"
+#include "src/node/members/members.h"
 #include "src/node/state.h"
 
 static bool get_peer(const struct etcdraft_member *m, uint64_t id,

@@ -5,7 +5,7 @@
 #include "src/base/alloc.h"
 #include "src/lib/member/entry.h"
 #include "src/lib/member/program.h"
-#include "src/node/requests.h"
+#include "src/node/loop/requests.h"
 #include "src/node/state.h"
 
 /* Longest time for applying commands in one turn. */

@@ -7,7 +7,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/lib/member/state.h"
-#include "src/members/members.h"
+#include "src/node/members/members.h"
 #include "src/node/state.h"
 #include "src/os/vfs.h"
 

@@ -10,9 +10,9 @@
 #include "src/base/crc32c.h"
 #include "src/base/endian.h"
 #include "src/base/text.h"
-#include "src/members/offline.h"
-#include "src/node/notes.h"
-#include "src/node/owner.h"
+#include "src/node/members/offline.h"
+#include "src/node/storage/notes.h"
+#include "src/node/storage/owner.h"
 #include "src/node/state.h"
 #include "src/os/vfs.h"
 

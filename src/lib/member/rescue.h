@@ -5,7 +5,7 @@
 #define SRC_LIB_MEMBER_RESCUE_H
 
 #include "src/lib/member/machine.h"
-#include "src/node/persist.h"
+#include "src/node/storage/persist.h"
 
 /* A frozen state, for a backup. */
 struct rescue_state {

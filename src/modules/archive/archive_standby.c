@@ -5,7 +5,7 @@
 
 #include "src/base/crc32c.h"
 #include "src/base/log.h"
-#include "src/members/members.h"
+#include "src/node/members/members.h"
 
 /* A member that stands by takes over if no other one has announced uploads for
  * this time. Each member with a lower id adds a turn, so that one goes first.

@@ -13,7 +13,7 @@
 #include "src/base/bounds.h"
 #include "src/base/crc32c.h"
 #include "src/base/text.h"
-#include "src/node/notes.h"
+#include "src/node/storage/notes.h"
 
 #define NOTE_PARENT "archive.json"   /* written by src/backup/new_cluster.c */
 #define NOTE_PLACE  "archive-place"  /* checksum of the path DIR/CLUSTER */

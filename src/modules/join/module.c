@@ -1,9 +1,10 @@
 /* What a node without data asks of the running members before it starts. With
  * --join, it joins their cluster. Otherwise see older_cluster.h.
  *
- * New members begin as learners (src/members/learners.c). A voter without data
- * has therefore lost its data, and must not join. If no other member responds,
- * src/members/joining.c keeps this node from voting too early. */
+ * New members begin as learners (src/node/members/learners.c). A voter without
+ * data has therefore lost its data, and must not join. If no other member
+ * responds, src/node/members/joining.c keeps this node from voting too early.
+ */
 
 #include <inttypes.h>
 

@@ -20,7 +20,7 @@
 #include "src/base/alloc.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
-#include "src/members/members.h"
+#include "src/node/members/members.h"
 #include "src/node/state.h"
 #include "src/raft/raft_internal.h"
 #include "tests/sim/seats/world.h"

@@ -3,7 +3,7 @@
 #include "src/base/alloc.h"
 #include "src/base/crc32c.h"
 #include "src/base/text.h"
-#include "src/node/persist.h"
+#include "src/node/storage/persist.h"
 #include "tests/sim/seats/world.h"
 #include "wal/record.h"
 

@@ -9,7 +9,7 @@
 #include "proto/message_check.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/members/members.h"
+#include "src/node/members/members.h"
 #include "tests/sim/seats/world.h"
 
 #define PROBE_INTERVAL (4 * SECOND)

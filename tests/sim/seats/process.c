@@ -6,8 +6,8 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/machine/machine.h"
-#include "src/members/members.h"
-#include "src/node/persist.h"
+#include "src/node/members/members.h"
+#include "src/node/storage/persist.h"
 #include "tests/sim/seats/world.h"
 
 #define BEGIN_S UINT64_C(1797948000) /* wall clock at the time 0 */

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "src/node/persist.h"
+#include "src/node/storage/persist.h"
 #include "tests/sim/sweep/host.h"
 
 #define PREFIXES_MAX 24

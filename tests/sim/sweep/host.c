@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "src/base/alloc.h"
-#include "src/node/persist.h"
+#include "src/node/storage/persist.h"
 
 static void watch(const struct host *m, bool in_program)
 {

@@ -8,7 +8,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "src/node/persist.h"
+#include "src/node/storage/persist.h"
 #include "src/node/raftnode.h"
 #include "tests/lib/sim_cluster.h"
 #include "tests/sim/sweep/allocs.h"

@@ -11,7 +11,7 @@
 #include "src/base/text.h"
 #include "src/kv/gob.h"
 #include "src/kv/kvstore.h"
-#include "src/node/persist.h"
+#include "src/node/storage/persist.h"
 #include "src/node/propose.h"
 #include "src/node/state.h"
 #include "tests/lib/sim_vfs.h"

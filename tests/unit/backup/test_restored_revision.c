@@ -5,8 +5,8 @@
 
 #include "src/base/text.h"
 #include "src/machine/state.h"
-#include "src/node/notes.h"
-#include "src/node/persist.h"
+#include "src/node/storage/notes.h"
+#include "src/node/storage/persist.h"
 #include "src/node/state.h"
 #include "tests/lib/sim_cluster.h"
 #include "tests/lib/sim_restore.h"

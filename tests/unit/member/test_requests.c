@@ -4,7 +4,7 @@
 
 #include <stdatomic.h>
 
-#include "src/node/proposals.h"
+#include "src/node/loop/proposals.h"
 #include "src/node/state.h"
 #include "tests/unit/member/group.h"
 

@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_NODE_STORAGE_H
 #define TESTS_UNIT_NODE_STORAGE_H
 
-#include "src/node/persist.h"
+#include "src/node/storage/persist.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -3,7 +3,7 @@
  * before its leader. Time passes only in sim_run, so sim_settle does not end
  * the delay. */
 
-#include "src/node/commit_delay.h"
+#include "src/node/policy/commit_delay.h"
 
 #include "src/kv/watch.h"
 #include "src/machine/machine.h"

@@ -2,7 +2,7 @@
  * other members send, and that no write is lost or stuck for it. Whole nodes
  * run in one process, and some of their disks hang. */
 
-#include "src/node/flow.h"
+#include "src/node/policy/flow.h"
 
 #include "src/base/bounds.h"
 #include "src/kv/kvstore.h"

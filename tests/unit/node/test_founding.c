@@ -1,7 +1,7 @@
 /* Check in a simulated cluster that nodes without data do not found a second
  * cluster beside a member that has data, in any order of starts. */
 
-#include "src/node/founding.h"
+#include "src/node/policy/founding.h"
 
 #include "src/node/state.h"
 #include "tests/lib/sim_cluster.h"

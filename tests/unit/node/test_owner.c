@@ -1,12 +1,12 @@
 /* Check that a node refuses directories of other members and clusters, and that
  * directories of earlier releases get an owner. */
 
-#include "src/node/owner.h"
+#include "src/node/storage/owner.h"
 
 #include <errno.h>
 
 #include "src/base/alloc.h"
-#include "src/node/persist.h"
+#include "src/node/storage/persist.h"
 #include "tests/lib/sim_vfs.h"
 #include "tests/lib/test.h"
 

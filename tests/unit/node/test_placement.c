@@ -3,7 +3,7 @@
  * (tests/lib/sim_cluster.h), and get their measurements from a model of disks,
  * processors and links. */
 
-#include "src/node/placement.h"
+#include "src/node/policy/placement.h"
 
 #include "src/node/state.h"
 #include "tests/lib/sim_corruption.h"

@@ -2,7 +2,7 @@
  * that slow links and disks depose no leader. Whole nodes run in one
  * process. */
 
-#include "src/node/stall.h"
+#include "src/node/policy/stall.h"
 
 #include "src/node/state.h"
 #include "tests/lib/sim_cluster.h"

@@ -3,7 +3,7 @@
  *
  * Whole nodes run in one process (tests/lib/sim_cluster.h). */
 
-#include "src/node/startup.h"
+#include "src/node/policy/startup.h"
 
 #include "src/node/state.h"
 #include "tests/lib/sim_cluster.h"

@@ -2,7 +2,7 @@
  * others fill. The plan is tested alone, and then with whole nodes on disks in
  * memory, whose segments have 4 KiB. */
 
-#include "src/node/volume.h"
+#include "src/node/storage/volume.h"
 
 #include "proto/command.h"
 #include "src/base/alloc.h"

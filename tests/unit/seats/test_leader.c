@@ -6,7 +6,7 @@
 #include "src/base/bounds.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
-#include "src/members/state.h"
+#include "src/node/members/state.h"
 #include "src/node/propose.h"
 #include "src/seats/leader.h"
 #include "src/seats/report.h"

@@ -8,7 +8,7 @@
 #include <errno.h>
 
 #include "src/base/text.h"
-#include "src/members/members.h"
+#include "src/node/members/members.h"
 #include "src/node/state.h"
 #include "src/os/vfs.h"
 #include "src/seats/directory.h"

@@ -1,0 +1,172 @@
+/* Applies committed entries and snapshots, and answers the waiting requests.
+ * src/node/members/membership.c applies the membership changes.
+ *
+ * Counterpart: etcd contrib/raftexample raft.go, publishEntries,
+ * publishSnapshot; kvstore.go, readCommits. */
+
+#include "src/node/loop/apply.h"
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/node/policy/founding.h"
+#include "src/node/loop/requests.h"
+#include "src/node/loop/snapshot_receive.h"
+#include "src/node/state.h"
+#include "src/raft/confchange.h"
+
+/* Record where each term begins. Snapshots carry this list, so that a follower
+ * can tell whether they continue its log [raft-rules FIT-1]. */
+static void record_term(struct applying *a, struct entry_id id)
+{
+    if (a->n_terms > 0 && a->terms[a->n_terms - 1].term == id.term) {
+        return;
+    }
+    if (a->n_terms == SNAPSHOT_TERMS_MAX) {
+        a->n_terms--;
+        memmove(a->terms, a->terms + 1, a->n_terms * sizeof(id));
+    }
+    a->terms[a->n_terms++] = id;
+}
+
+static void set_applied(struct raftnode *rn, uint64_t index, uint64_t term)
+{
+    if (term != rn->applying.term) {
+        rn->applying.earlier_term = rn->applying.term;
+        rn->applying.term = term;
+    }
+    record_term(&rn->applying, (struct entry_id){term, index});
+    rn->applied = index;
+}
+
+int apply_replace_state(struct raftnode *rn, const struct raft_snapshot *snap,
+                        struct errmsg *em)
+{
+    struct raft_snapshot *head;
+    int rc = rn->machine.adopt(rn->machine.ctx, snap,
+                               snapshot_receive_take_image(rn, snap), em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    rn->members.restore(rn, snap);
+    rn->applying.n_terms = 0;
+    for (size_t i = 0; i < snap->n_terms; i++) {
+        record_term(&rn->applying, snap->terms[i]);
+    }
+    set_applied(rn, snap->index, snap->term);
+    rn->newest.index = snap->index;
+    rn->newest.bytes = raft_snapshot_data_len(snap);
+    rn->take.begun_at_bytes = rn->applying.bytes;
+    rn->take.ticket = 0;
+    rn->compaction.lacks_snapshot = false; /* the log now begins at `snap` */
+    /* Raft needs only the metadata of the snapshot, not its content. */
+    head = raft_snapshot_head(snap);
+    rc = memory_storage_apply_snapshot(&rn->log, head);
+    ASSERT(rc == 0);
+    raft_snapshot_unref(head);
+    return 0;
+}
+
+/* --- applying committed entries --- */
+
+static void apply_change(struct raftnode *rn, const struct raft_entry *e)
+{
+    struct request *req;
+    uint64_t id = 0;
+    int rc = rn->members.apply(rn, e, &id);
+
+    req = proposals_applied(&rn->proposals, id, e->term);
+    if (req == NULL) {
+        return;
+    }
+    if (rc == MEMBER_EXISTED) {
+        rc = req->is_new ? ERR_MEMBER_URL_DIFFERS : 0;
+    }
+    raftnode_finish(rn, req, rc);
+}
+
+/* Return the lowest level of the cluster at which the entry may exist. */
+static uint64_t required_level(const struct raftnode *rn,
+                               const struct raft_entry *e)
+{
+    return command_is_one(raft_entry_data(e)) ? CLUSTER_LEVEL_COMMANDS
+                                              : rn->machine.level;
+}
+
+/* Apply an entry that is not a membership change. Returns true if another part
+ * of the entry is left. */
+static bool apply_normal(struct raftnode *rn, struct raft_entry *e)
+{
+    if (e->len == 0) {
+        return false; /* a new leader's first entry, or a refused change */
+    }
+    if (command_kind_of(raft_entry_data(e)) == COMMAND_LEVEL) {
+        founding_begin_level(rn, e);
+        return false;
+    }
+    if (rn->membership.identity.level < required_level(rn, e)) {
+        founding_fail_lists(rn);
+        return false;
+    }
+    return rn->machine.apply(rn->machine.ctx, e, &rn->applying.items_left);
+}
+
+/* Apply an entry, or the next part of a long one. Returns true if another part
+ * is left. */
+static bool apply_one_entry(struct raftnode *rn, struct raft_entry *e)
+{
+    switch (e->type) {
+    case RAFT_ENTRY_NORMAL:
+        return apply_normal(rn, e);
+    case RAFT_ENTRY_CONF_CHANGE:
+    case RAFT_ENTRY_CONF_CHANGE_V2:
+        apply_change(rn, e);
+        return false;
+    default:
+        raftnode_fail(rn, RAFTNODE_FAILED,
+                      "entry %" PRIu64 " is of the unknown type %" PRIu64,
+                      e->index, e->type);
+        return false;
+    }
+}
+
+size_t apply_entries(struct raftnode *rn, struct raft_entry *const *entries,
+                     size_t n)
+{
+    ASSERT(n > 0);
+    for (size_t i = 0; i < n; i++) {
+        struct raft_entry *e = entries[i];
+
+        if (e->index <= rn->applied) {
+            continue; /* already in the snapshot */
+        }
+        ASSERT(e->index == rn->applied + 1);
+        if (rn->applying.items_left == 0) {
+            return i;
+        }
+        rn->applying.is_half_done = apply_one_entry(rn, e);
+        if (rn->applying.is_half_done) {
+            rn->applying.items_left = 0;
+            return i;
+        }
+        if (rn->condition == RAFTNODE_FAILED) {
+            return i;
+        }
+        /* Each KiB counts as an item, because the log and old versions are
+         * freed only between turns. */
+        rn->applying.items_left -=
+            min_size(rn->applying.items_left, 1 + e->len / KiB);
+        set_applied(rn, e->index, e->term);
+        rn->applying.bytes += sizeof(*e) + e->len;
+        rn->flow.logged -= min_u64(rn->flow.logged, sizeof(*e) + e->len);
+    }
+    requests_repeat_lost(rn, entries[n - 1]->term);
+    return n;
+}
+
+bool apply_is_possible(const struct raftnode *rn, const struct raft_entry *e)
+{
+    return e->type != RAFT_ENTRY_NORMAL
+               ? rn->members.can_apply(rn, e)
+               : e->len == 0 || rn->machine.can_apply(rn->machine.ctx, e);
+}

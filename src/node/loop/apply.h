@@ -1,0 +1,25 @@
+/* Effects of committed entries and snapshots on the node. */
+
+#ifndef SRC_NODE_LOOP_APPLY_H
+#define SRC_NODE_LOOP_APPLY_H
+
+#include "proto/raftpb.h"
+#include "src/base/err.h"
+
+struct raftnode;
+
+/* Replace the data and the members by those in `snap`, and clear raft's log. */
+MUST_CHECK int apply_replace_state(struct raftnode *rn,
+                                   const struct raft_snapshot *snap,
+                                   struct errmsg *em);
+
+/* Apply committed entries, and answer the requests that made them. Returns the
+ * number of applied entries. Pass the others again later. */
+size_t apply_entries(struct raftnode *rn, struct raft_entry *const *entries,
+                     size_t n);
+
+/* Return whether every member can apply the entry, even one that runs etcd's
+ * raftexample. Must be checked before the entry enters a log. */
+bool apply_is_possible(const struct raftnode *rn, const struct raft_entry *e);
+
+#endif /* SRC_NODE_LOOP_APPLY_H */

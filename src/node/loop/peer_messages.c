@@ -1,0 +1,355 @@
+/* Checks messages from other members, and passes them to raft.
+ *
+ * Counterpart: etcd contrib/raftexample raft.go, Process.
+ * Differs: refuses entries that a member could not apply, delays a membership
+ * change until earlier ones are applied, and has flow control (flow.h). */
+
+#include "src/node/loop/peer_messages.h"
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/node/loop/apply.h"
+#include "src/node/policy/commit_delay.h"
+#include "src/node/policy/compaction.h"
+#include "src/node/policy/failover.h"
+#include "src/node/policy/founding.h"
+#include "src/node/loop/requests.h"
+#include "src/node/loop/snapshot_receive.h"
+#include "src/node/policy/startup.h"
+#include "src/node/state.h"
+
+/* Refuse a proposal if a member could not apply its entries. */
+static int screen_proposal(struct raftnode *rn, const struct raft_message *m)
+{
+    for (size_t i = 0; i < m->entries.len; i++) {
+        if (!apply_is_possible(rn, m->entries.items[i])) {
+            log_warn(rn->lg,
+                     "proposal of member %" PRI_MEMBER
+                     " refused: it could not be applied",
+                     m->from);
+            return ERR_REFUSED;
+        }
+    }
+    return 0;
+}
+
+/* Stop this node if its log does not fit that of its leader, because a disk
+ * has lost entries, or because this node has founded another cluster. Only a
+ * heartbeat proves that the disk is our own. */
+static int screen_leader(struct raftnode *rn, const struct raft_message *m)
+{
+    bool is_heartbeat = m->type == RAFT_MSG_HEARTBEAT;
+    struct errmsg em;
+
+    rn->founding.is_counted_on |= is_heartbeat && m->commit > 0;
+    if (rawnode_check_log(rn->raw, m, &em) == 0) {
+        return 0;
+    }
+    if (!is_heartbeat && founding_made_second_cluster(rn)) {
+        founding_fail(rn);
+        return ERR_STOPPED;
+    }
+    raftnode_fail_with_advice(
+        rn, is_heartbeat ? SITUATION_ENTRIES_LOST : SITUATION_ENTRIES_DIFFER,
+        "%s: %s lost data", em.text,
+        is_heartbeat ? "this disk" : "this node or the others");
+    return ERR_STOPPED;
+}
+
+static int screen(struct raftnode *rn, const struct raft_message *m)
+{
+    switch (m->type) {
+    case RAFT_MSG_PROP:
+        return screen_proposal(rn, m);
+    case RAFT_MSG_HEARTBEAT:
+    case RAFT_MSG_APP:
+    case RAFT_MSG_SNAP:
+        return screen_leader(rn, m);
+    default:
+        return 0;
+    }
+}
+
+/* --- membership changes from other members --- */
+
+static bool change_has_to_wait(const struct raftnode *rn,
+                               const struct raft_message *m)
+{
+    bool waits = rawnode_conf_change_pending(rn->raw) ||
+                 rawnode_transfer_pending(rn->raw);
+
+    for (size_t i = 0; i < m->entries.len; i++) {
+        waits = waits || rn->members.awaits(rn, m->entries.items[i]);
+    }
+    return waits;
+}
+
+static int step_change(struct raftnode *rn, const struct raft_message *m)
+{
+    struct raft_message filtered = *m;
+    int rc;
+
+    filtered.entries = (struct raft_entries){0};
+    for (size_t i = 0; i < m->entries.len; i++) {
+        raft_entries_take(&filtered.entries,
+                          rn->members.filter(rn, m->entries.items[i]));
+    }
+    rc = rawnode_step(rn->raw, &filtered);
+    rn->flow.arrived += rc < 0 ? 0 : flow_size(&filtered.entries);
+    raft_entries_release(&filtered.entries);
+    return rc;
+}
+
+/* A forwarded proposal that waits. A membership change waits until an earlier
+ * one is applied. Otherwise raft would replace it by an empty entry, and its
+ * sender would get no result [raft-rules CC-21]. */
+struct parked {
+    struct list link;
+    uint64_t deadline; /* tick at which the proposal is dropped */
+    struct raft_message m;
+};
+
+static void park(struct raftnode *rn, struct list *queue,
+                 const struct raft_message *m)
+{
+    struct parked *p = xcalloc(1, sizeof(*p));
+
+    raft_message_copy(&p->m, m);
+    p->deadline = rn->now + rn->cfg.request_timeout_ticks;
+    list_push_back(queue, &p->link);
+}
+
+static void free_one_parked(struct parked *p)
+{
+    list_remove(&p->link);
+    raft_message_release(&p->m);
+    xfree(p);
+}
+
+void peer_messages_free_parked(struct raftnode *rn)
+{
+    list_splice(&rn->parked.changes, &rn->parked.writes);
+    list_for_each_safe (it, &rn->parked.changes) {
+        free_one_parked(container_of(it, struct parked, link));
+    }
+}
+
+static void park_change(struct raftnode *rn, const struct raft_message *m)
+{
+    /* Drop a change that does not fit, because raft allows lost messages. */
+    if (rn->parked.n < PARKED_CONF_CHANGES_MAX) {
+        park(rn, &rn->parked.changes, m);
+        rn->parked.n++;
+    }
+}
+
+/* Return whether the membership change `p` can still be applied. It has waited
+ * while earlier changes were applied. */
+static bool is_still_possible(const struct raftnode *rn, const struct parked *p)
+{
+    for (size_t i = 0; i < p->m.entries.len; i++) {
+        const struct raft_entry *e = p->m.entries.items[i];
+
+        if (e->type != RAFT_ENTRY_NORMAL && !rn->members.can_apply(rn, e)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void peer_messages_step_parked(struct raftnode *rn)
+{
+    list_for_each_safe (it, &rn->parked.changes) {
+        struct parked *p = container_of(it, struct parked, link);
+
+        if (p->deadline > rn->now) {
+            if (change_has_to_wait(rn, &p->m)) {
+                return;
+            }
+            bool may_be_logged =
+                !requests_is_late(rn, &p->m) && is_still_possible(rn, p);
+            int rc = may_be_logged ? step_change(rn, &p->m) : ERR_REFUSED;
+
+            if (rc < 0) {
+                log_debug(rn->lg, "parked membership change: %s", err_str(rc));
+            }
+        }
+        rn->parked.n--;
+        free_one_parked(p);
+    }
+}
+
+/* --- writes from other members --- */
+
+static int step_write(struct raftnode *rn, const struct raft_message *m)
+{
+    bool is_stamped = m->entries.len > 0 && raftnode_is_leader(rn);
+    int rc;
+
+    if (is_stamped) {
+        rn->machine.stamp(rn->machine.ctx, m->entries.items, m->entries.len);
+    }
+    rc = rawnode_step(rn->raw, m);
+    if (is_stamped && rc < 0) {
+        rn->machine.stamp(rn->machine.ctx, NULL, 0);
+    }
+    rn->flow.arrived += rc < 0 ? 0 : flow_size(&m->entries);
+    return rc;
+}
+
+static uint64_t parked_size(const struct raft_message *m)
+{
+    return sizeof(struct parked) + flow_size(&m->entries);
+}
+
+/* Raft drops proposals during a transfer of leadership. If the transfer fails,
+ * the term stays, so their sender would never learn that they are lost. */
+static bool write_has_to_wait(const struct raftnode *rn)
+{
+    return raftnode_is_leader(rn) &&
+           (flow_room(rn) == 0 || rawnode_transfer_pending(rn->raw) ||
+            (!rn->startup.is_over && startup_holds_writes(rn)));
+}
+
+/* Propose the writes, or queue them until the log takes them. Only followers
+ * that ignore the window (flow.h) can fill the queue. */
+static int take_write(struct raftnode *rn, const struct raft_message *m)
+{
+    uint64_t most = 2 * rn->cfg.window_bytes +
+                    roster_size(&rn->roster) * RAFT_MAX_SIZE_PER_MSG;
+
+    if (rn->parked.write_bytes == 0 && !write_has_to_wait(rn)) {
+        return step_write(rn, m);
+    }
+    if (rn->parked.write_bytes >= most) {
+        return ERR_PROPOSAL_DROPPED;
+    }
+    park(rn, &rn->parked.writes, m);
+    rn->parked.write_bytes += parked_size(m);
+    return 0;
+}
+
+bool peer_messages_step_write(struct raftnode *rn)
+{
+    if (rn->parked.write_bytes == 0) {
+        return false;
+    }
+    struct parked *p =
+        container_of(rn->parked.writes.next, struct parked, link);
+    bool is_wanted = p->deadline > rn->now && !requests_is_late(rn, &p->m);
+
+    if (is_wanted && write_has_to_wait(rn)) {
+        return false;
+    }
+    rn->parked.write_bytes -= parked_size(&p->m);
+    if (is_wanted) {
+        (void)step_write(rn, &p->m);
+    }
+    free_one_parked(p);
+    return true;
+}
+
+/* --- passing messages to raft --- */
+
+/* Remove the committed entries from an append that also has later ones, because
+ * raft would ignore all of it. An announcement can commit entries that the
+ * leader is sending again [raft-rules FC-1]. */
+static void skip_committed(const struct raftnode *rn, struct raft_message *m)
+{
+    uint64_t commit = core_state(rn).hard.commit;
+
+    if (m->index < commit && commit - m->index < m->entries.len) {
+        size_t n = (size_t)(commit - m->index);
+
+        m->log_term = m->entries.items[n - 1]->term;
+        m->index = commit;
+        m->entries.items += n;
+        m->entries.len -= n;
+    }
+}
+
+/* `m` is a shallow copy, whose list of entries may be shortened. */
+static int step_screened(struct raftnode *rn, struct raft_message *m)
+{
+    int rc = screen(rn, m);
+
+    if (rc < 0) {
+        return rc;
+    }
+    commit_delay_on_message(rn, m);
+    compaction_on_message(rn, m);
+    if (m->type == RAFT_MSG_SNAP) {
+        return snapshot_receive_take(rn, m);
+    }
+    if (m->type == RAFT_MSG_PROP && requests_is_late(rn, m)) {
+        return 0; /* the sender proposes the entries again */
+    }
+    bool is_change =
+        m->type == RAFT_MSG_PROP &&
+        raft_entries_change_members(m->entries.items, m->entries.len);
+    if (is_change && change_has_to_wait(rn, m)) {
+        park_change(rn, m);
+        return 0;
+    }
+    if (m->type == RAFT_MSG_APP && m->entries.len > 0) {
+        skip_committed(rn, m);
+        if (!flow_admits(rn, m)) {
+            return 0; /* the leader sends the entries again */
+        }
+        rn->flow.arrived += flow_size(&m->entries);
+        /* Clear the last acknowledgement, so that the response to these entries
+         * is not suppressed as a duplicate. */
+        rn->writer.acked.to = RAFT_NONE;
+    }
+    if (m->type == RAFT_MSG_PROP) {
+        rc = is_change ? step_change(rn, m) : take_write(rn, m);
+    } else {
+        rc = rawnode_step(rn->raw, m);
+    }
+    if (rc < 0) {
+        /* Errors are normal without a leader, or if the sender was removed. */
+        log_debug(rn->lg, "%s of member %" PRI_MEMBER ": %s",
+                  raft_message_type_name(m->type), m->from, err_str(rc));
+    }
+    if (m->type == RAFT_MSG_PRE_VOTE || m->type == RAFT_MSG_VOTE) {
+        failover_on_vote_request(rn, m);
+    }
+    if (m->type == RAFT_MSG_HEARTBEAT || m->type == RAFT_MSG_HEARTBEAT_RESP) {
+        stall_on_message(rn, m);
+    } else if (m->type == RAFT_MSG_TIMEOUT_NOW && m->index == 1) {
+        rn->placement.chosen_term = m->term + 1;
+    }
+    rn->members.on_message(rn, m);
+    return 0;
+}
+
+int raftnode_step(struct raftnode *rn, const struct raft_message *m)
+{
+    /* A shallow copy, which borrows the content. */
+    struct raft_message part = *m;
+
+    if (rn->condition != RAFTNODE_RUNNING) {
+        return ERR_STOPPED;
+    }
+    if (founding_refuses(rn, m)) {
+        return ERR_REFUSED;
+    }
+    if (rn->membership.is_joining && !rn->members.screen(rn, &part)) {
+        return ERR_REFUSED;
+    }
+    return step_screened(rn, &part);
+}
+
+void raftnode_report_unreachable(struct raftnode *rn, uint64_t id)
+{
+    rawnode_report_unreachable(rn->raw, id);
+    if (id == rn->soft.lead) {
+        rn->members.on_loss(rn);
+    }
+}
+
+void raftnode_report_snapshot(struct raftnode *rn, uint64_t id, bool ok)
+{
+    rawnode_report_snapshot(rn->raw, id,
+                            ok ? SNAPSHOT_FINISH : SNAPSHOT_FAILURE);
+}

@@ -1,0 +1,314 @@
+/* Proposes writes in batches, and membership changes singly. A proposed request
+ * is both in `sent`, in the order of terms, and in `by_id`. */
+
+#include "src/node/loop/proposals.h"
+
+#include "proto/command.h"
+#include "proto/raftpb.h"
+#include "src/base/alloc.h"
+#include "src/base/buf.h"
+#include "src/base/bounds.h"
+#include "src/raft/rawnode.h"
+
+static struct bytes request_key(const void *item)
+{
+    const struct request *req = item;
+
+    return (struct bytes){(const uint8_t *)&req->id, sizeof(req->id)};
+}
+
+void proposals_init(struct proposals *p)
+{
+    *p = (struct proposals){.bytes_max = PENDING_PROPOSAL_BYTES_MAX,
+                            .room = UINT64_MAX};
+    list_init(&p->writes);
+    list_init(&p->changes);
+    list_init(&p->sent);
+    /* The hash needs no secret seed, because this node chooses the ids. */
+    map_init(&p->by_id, request_key, 0);
+}
+
+void proposals_release(struct proposals *p)
+{
+    ASSERT(p->n == 0);
+    map_release(&p->by_id);
+    xfree(p->batch);
+    *p = (struct proposals){0};
+}
+
+int proposals_add(struct proposals *p, struct request *req)
+{
+    size_t len = req->entry == NULL ? 0 : req->entry->len;
+    size_t most =
+        p->bytes_max + (len <= QUEUE_SMALL_BYTES ? QUEUE_RESERVE_BYTES : 0);
+
+    if (p->n >= PENDING_PROPOSALS_MAX ||
+        (p->bytes > 0 && p->bytes + len > most)) {
+        return ERR_OVERLOADED;
+    }
+    req->stage = REQUEST_WAITING;
+    list_push_back(request_is_change(req) ? &p->changes : &p->writes,
+                   &req->link);
+    p->n++;
+    p->bytes += len;
+    return 0;
+}
+
+static void forget_entry(struct proposals *p, struct request *req)
+{
+    if (req->entry != NULL) {
+        size_t *bytes =
+            req->stage == REQUEST_PROPOSED ? &p->kept_bytes : &p->bytes;
+
+        ASSERT(*bytes >= req->entry->len);
+        *bytes -= req->entry->len;
+        raft_entry_unref(req->entry);
+        req->entry = NULL;
+    }
+}
+
+/* Keep the entry of a request, in case it must be proposed again. Does nothing
+ * if the kept entries already take too much memory. */
+static void keep_entry(struct proposals *p, struct request *req,
+                       struct raft_entry *e)
+{
+    if (p->kept_bytes + e->len <= p->bytes_max / 4) {
+        req->entry = raft_entry_ref(e);
+        p->kept_bytes += e->len;
+    }
+}
+
+/* Move a request from a waiting list to the table of proposed requests. */
+static void mark_sent(struct proposals *p, struct request *req, uint64_t term)
+{
+    struct request *other;
+
+    ASSERT(req->entry == NULL);
+    list_remove(&req->link);
+    list_push_back(&p->sent, &req->link);
+    req->stage = REQUEST_PROPOSED;
+    req->term = term;
+    p->sent_bytes += req->proposed_len;
+    req->is_bound = p->are_bound;
+    other = map_put(&p->by_id, req);
+    ASSERT(other == NULL);
+}
+
+static void mark_done(struct proposals *p, struct request *req,
+                      struct list *done)
+{
+    proposals_remove(p, req);
+    list_push_back(done, &req->link);
+}
+
+/* Move the entries of waiting writes to p->batch, up to the size of one
+ * message or to p->room. */
+static size_t fill_batch(struct proposals *p)
+{
+    uint64_t most = min_u64(p->room, RAFT_MAX_SIZE_PER_MSG);
+    size_t n = 0;
+    size_t size = 0;
+
+    list_for_each (it, &p->writes) {
+        struct request *req = container_of(it, struct request, link);
+
+        ASSERT(req->entry != NULL);
+        if (n > 0 && size + req->entry->len > most) {
+            break;
+        }
+        if (n == p->batch_cap) {
+            p->batch_cap = grow_cap(p->batch_cap, n + 1);
+            p->batch =
+                xrealloc_array(p->batch, p->batch_cap, sizeof(*p->batch));
+        }
+        req->proposed_len = req->entry->len;
+        size += req->entry->len;
+        p->batch[n++] = req->entry;
+        req->entry = NULL;
+    }
+    ASSERT(p->bytes >= size);
+    p->bytes -= size;
+    p->room -= min_u64(p->room, size);
+    return n;
+}
+
+/* Propose a batch of writes. Either all of it is accepted, or nothing. */
+static void flush_writes(struct proposals *p, struct rawnode *raw,
+                         uint64_t term, struct proposals_outcome *out)
+{
+    size_t n = fill_batch(p);
+    int rc;
+
+    if (p->stamps != NULL) {
+        p->stamps->stamp(p->stamps->ctx, p->batch, n);
+    }
+    rc = rawnode_propose_batch(raw, p->batch, n);
+    if (p->stamps != NULL && rc < 0) {
+        p->stamps->stamp(p->stamps->ctx, NULL, 0);
+    }
+
+    for (size_t i = 0; i < n; i++) {
+        struct request *req =
+            container_of(p->writes.next, struct request, link);
+
+        if (rc < 0) {
+            mark_done(p, req, &out->refused);
+        } else if (req->respond_async) {
+            mark_done(p, req, &out->handed);
+        } else {
+            mark_sent(p, req, term);
+            if (req->is_bound) {
+                keep_entry(p, req, p->batch[i]);
+            }
+        }
+    }
+}
+
+/* Propose a membership change. The previous one must already be applied.
+ * Otherwise raft silently replaces this one by an empty entry [raft-rules
+ * CC-21]. */
+static void flush_change(struct proposals *p, struct rawnode *raw,
+                         struct request *req, uint64_t term,
+                         struct proposals_outcome *out)
+{
+    struct conf_change cc = {
+        .id = req->id,
+        .type = req->change,
+        .node_id = req->member_id,
+    };
+    struct buf b;
+    int rc;
+
+    if (req->url != NULL) {
+        cc.context = (struct bytes){(uint8_t *)req->url, strlen(req->url)};
+    }
+    buf_init(&b, BUF_UNLIMITED);
+    rc = conf_change_encode(&cc, &b);
+    if (req->learner == LEARNER_STAYS) {
+        rc |= conf_change_add_stays_learner(&b);
+    }
+    if (req->is_forced) {
+        rc |= conf_change_add_forced(&b);
+    }
+    ASSERT(rc == 0); /* the buffer has no limit */
+    if (rawnode_propose(
+            raw, raft_entry_new(RAFT_ENTRY_CONF_CHANGE, buf_bytes(&b))) < 0) {
+        mark_done(p, req, &out->refused);
+    } else {
+        mark_sent(p, req, term);
+    }
+    buf_release(&b);
+}
+
+/* Return whether this node has proposed a membership change that is not applied
+ * yet. */
+static bool change_in_flight(const struct proposals *p)
+{
+    list_for_each (it, &p->sent) {
+        const struct request *req = container_of(it, struct request, link);
+
+        if (request_is_change(req)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct request *proposals_next_change(const struct proposals *p,
+                                      const struct rawnode *raw)
+{
+    if (list_is_empty(&p->changes) || rawnode_conf_change_pending(raw) ||
+        change_in_flight(p)) {
+        return NULL;
+    }
+    return container_of(p->changes.next, struct request, link);
+}
+
+void proposals_flush(struct proposals *p, struct rawnode *raw, uint64_t term,
+                     struct proposals_outcome *out)
+{
+    struct request *change;
+
+    list_init(&out->refused);
+    list_init(&out->handed);
+    while (p->room > 0 && !list_is_empty(&p->writes)) {
+        flush_writes(p, raw, term, out);
+    }
+    change = proposals_next_change(p, raw);
+    if (change != NULL && !p->holds_changes) {
+        flush_change(p, raw, change, term, out);
+    }
+}
+
+struct request *proposals_find(const struct proposals *p, uint64_t id,
+                               uint64_t term)
+{
+    struct request *req =
+        map_find(&p->by_id, (struct bytes){(uint8_t *)&id, sizeof(id)});
+
+    /* An entry of an earlier term was made before this request was sent. */
+    return req == NULL || term < req->term ? NULL : req;
+}
+
+struct request *proposals_applied(struct proposals *p, uint64_t id,
+                                  uint64_t term)
+{
+    struct request *req = proposals_find(p, id, term);
+
+    if (req != NULL) {
+        proposals_remove(p, req);
+    }
+    return req;
+}
+
+struct request *proposals_before(const struct proposals *p, uint64_t term)
+{
+    struct request *req = container_of(p->sent.next, struct request, link);
+
+    /* Terms never decrease, so the first request has the lowest one. */
+    return !list_is_empty(&p->sent) && req->term < term ? req : NULL;
+}
+
+bool proposals_take_back(struct proposals *p, struct request *req)
+{
+    struct raft_entry *kept = req->entry;
+
+    ASSERT(req->stage == REQUEST_PROPOSED && req->is_bound);
+    if (!request_is_change(req) && kept == NULL) {
+        return false;
+    }
+    if (kept != NULL) {
+        kept = raft_entry_with(kept, 0, 0); /* clears term and index */
+    }
+    /* Clear the time that this node has added as the leader. The next leader
+     * replaces it only in the first entry of each second. */
+    if (kept != NULL && kept->len > req->proposed_len) {
+        kept = raft_entry_extend(kept, COMMAND_STAMP_MAX);
+        kept->len = command_stamp(kept->data, kept->len, 0);
+    }
+    proposals_remove(p, req);
+    req->entry = kept;
+    return true;
+}
+
+void proposals_unbind(struct proposals *p)
+{
+    list_for_each (it, &p->sent) {
+        container_of(it, struct request, link)->is_bound = false;
+    }
+}
+
+void proposals_remove(struct proposals *p, struct request *req)
+{
+    ASSERT(p->n > 0);
+    if (req->stage == REQUEST_PROPOSED) {
+        void *item = map_take(&p->by_id, request_key(req));
+
+        ASSERT(item == req);
+        p->sent_bytes -= req->proposed_len;
+    }
+    forget_entry(p, req);
+    list_remove(&req->link);
+    req->stage = REQUEST_IDLE;
+    p->n--;
+}

@@ -1,0 +1,307 @@
+/* Moves whole batches from `asked` to `confirmed`. A response confirms each
+ * batch that was asked no later than its ReadIndex, so responses may be lost,
+ * or come in any order. */
+
+#include "src/node/loop/reads.h"
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/endian.h"
+#include "src/raft/rawnode.h"
+
+/* Requests that share one ReadIndex. The list can be empty, because requests
+ * can be cancelled. */
+struct read_batch {
+    struct list link;
+    struct list requests;
+    uint64_t seq;      /* that of the first ReadIndex for it */
+    uint64_t index;    /* read index; valid after the confirmation */
+    uint64_t asked_at; /* tick at which the last one was requested */
+};
+
+/* A ReadIndex and its response contain the node id and a sequence number, 8
+ * bytes each. */
+#define CONTEXT_LEN  16
+#define QUESTION_LEN (CONTEXT_LEN + MACHINE_QUESTION_SIZE)
+
+struct bytes reads_question(struct bytes ctx)
+{
+    return ctx.len == QUESTION_LEN
+               ? (struct bytes){ctx.data + CONTEXT_LEN, MACHINE_QUESTION_SIZE}
+               : (struct bytes){0};
+}
+
+void reads_put_answer(struct bytes ctx,
+                      const uint8_t answer[MACHINE_ANSWER_SIZE],
+                      uint64_t applied, uint8_t out[READ_ANSWER_SIZE])
+{
+    ASSERT(ctx.len == QUESTION_LEN);
+    memcpy(out, ctx.data, QUESTION_LEN);
+    memcpy(out + QUESTION_LEN, answer, MACHINE_ANSWER_SIZE);
+    put_be(out + QUESTION_LEN + MACHINE_ANSWER_SIZE, applied, 8);
+}
+
+void reads_init(struct reads *r, uint64_t node_id, uint64_t first_seq)
+{
+    *r = (struct reads){.node_id = node_id, .next_seq = first_seq};
+    list_init(&r->queued);
+    list_init(&r->asked);
+    list_init(&r->confirmed);
+}
+
+static void free_batches(struct list *batches)
+{
+    struct list *it;
+
+    while ((it = list_pop_front(batches)) != NULL) {
+        struct read_batch *b = container_of(it, struct read_batch, link);
+
+        ASSERT(list_is_empty(&b->requests));
+        xfree(b);
+    }
+}
+
+void reads_release(struct reads *r)
+{
+    ASSERT(r->n == 0);
+    ASSERT(list_is_empty(&r->queued));
+    free_batches(&r->asked);
+    free_batches(&r->confirmed);
+}
+
+int reads_add(struct reads *r, struct request *req)
+{
+    if (r->n >= PENDING_READS_MAX) {
+        return ERR_OVERLOADED;
+    }
+    req->stage = REQUEST_READ_QUEUED;
+    list_push_back(&r->queued, &req->link);
+    r->n++;
+    return 0;
+}
+
+static void set_stage(struct list *requests, enum request_stage stage)
+{
+    list_for_each (it, requests) {
+        container_of(it, struct request, link)->stage = stage;
+    }
+}
+
+static struct read_batch *new_batch(struct reads *r, uint64_t now)
+{
+    struct read_batch *b = xmalloc(sizeof(*b));
+
+    *b = (struct read_batch){.seq = r->next_seq, .asked_at = now};
+    list_init(&b->requests);
+    list_push_back(&r->asked, &b->link);
+    return b;
+}
+
+/* Return the question that a batch has for another member, or NULL. */
+static const uint8_t *question_of(const struct reads *r,
+                                  const struct read_batch *b)
+{
+    const struct request *first =
+        container_of(b->requests.next, struct request, link);
+
+    return !list_is_empty(&b->requests) && first->asks && !r->is_leader
+               ? first->question
+               : NULL;
+}
+
+static void request_read_index(struct reads *r, struct rawnode *raw,
+                               const uint8_t *question)
+{
+    uint8_t ctx[QUESTION_LEN];
+
+    put_be(ctx, r->node_id, 8);
+    put_be(ctx + 8, r->next_seq++, 8);
+    if (question != NULL) {
+        memcpy(ctx + CONTEXT_LEN, question, MACHINE_QUESTION_SIZE);
+    }
+    rawnode_read_index(
+        raw,
+        (struct bytes){ctx, question != NULL ? QUESTION_LEN : CONTEXT_LEN});
+}
+
+/* Repeat the questions that are overdue. Returns whether other reads are. */
+static bool repeat_overdue(struct reads *r, struct rawnode *raw, uint64_t now)
+{
+    bool has_plain = false;
+
+    list_for_each_safe (it, &r->asked) {
+        struct read_batch *b = container_of(it, struct read_batch, link);
+
+        if (b->asked_at >= r->overdue_before) {
+            continue;
+        }
+        b->asked_at = now;
+        if (list_is_empty(&b->requests)) {
+            list_remove(it);
+            xfree(b);
+        } else if (question_of(r, b) != NULL) {
+            request_read_index(r, raw, question_of(r, b));
+        } else {
+            has_plain = true;
+        }
+    }
+    r->overdue_before = 0;
+    return has_plain;
+}
+
+void reads_flush(struct reads *r, struct rawnode *raw, uint64_t now)
+{
+    bool has_plain = r->overdue_before != 0 && repeat_overdue(r, raw, now);
+    struct read_batch *plain = NULL;
+    /* Reads that need information from the leader, such as how long a lease
+     * still lasts. They have their own batch, because they may wait longer. */
+    struct read_batch *asking = NULL;
+    struct list *it;
+
+    while ((it = list_pop_front(&r->queued)) != NULL) {
+        struct request *req = container_of(it, struct request, link);
+        struct read_batch **b = req->asks ? &asking : &plain;
+
+        if (*b == NULL) {
+            *b = new_batch(r, now);
+        }
+        list_push_back(&(*b)->requests, it);
+        req->stage = REQUEST_READ_ASKED;
+        if (req->asks && !r->is_leader) {
+            request_read_index(r, raw, req->question);
+            asking = NULL;
+        }
+    }
+    if (has_plain || plain != NULL || asking != NULL) {
+        request_read_index(r, raw, NULL);
+    }
+}
+
+void reads_repeat(struct reads *r, uint64_t before)
+{
+    list_for_each (it, &r->asked) {
+        if (container_of(it, struct read_batch, link)->asked_at < before) {
+            r->overdue_before = before;
+            return;
+        }
+    }
+}
+
+void reads_restart(struct reads *r)
+{
+    struct list again;
+    struct list *it;
+
+    list_init(&again);
+    while ((it = list_pop_front(&r->asked)) != NULL) {
+        struct read_batch *b = container_of(it, struct read_batch, link);
+
+        set_stage(&b->requests, REQUEST_READ_QUEUED);
+        list_splice(&again, &b->requests);
+        xfree(b);
+    }
+    /* Put the restarted reads first, because they are older than the queued
+     * ones. */
+    list_splice(&again, &r->queued);
+    list_splice(&r->queued, &again);
+}
+
+void reads_restart_uncommitted(struct reads *r, uint64_t commit)
+{
+    list_for_each (it, &r->confirmed) {
+        struct read_batch *b = container_of(it, struct read_batch, link);
+
+        if (b->index > commit) {
+            set_stage(&b->requests, REQUEST_READ_QUEUED);
+            list_splice(&r->queued, &b->requests);
+            b->index = 0; /* reads_applied frees the empty batch */
+        }
+    }
+}
+
+void reads_wait(struct reads *r, struct request *req, uint64_t index)
+{
+    struct read_batch *b = new_batch(r, 0);
+
+    b->index = index;
+    req->stage = REQUEST_READ_CONFIRMED;
+    list_push_back(&b->requests, &req->link);
+    list_remove(&b->link);
+    list_push_back(&r->confirmed, &b->link);
+    r->n++;
+}
+
+/* Store the answer of the leader. The reads then wait until this node has
+ * applied the entries on which the answer is based. */
+static void take_answer(struct read_batch *b, const uint8_t *ctx)
+{
+    const uint8_t *answer = ctx + QUESTION_LEN;
+
+    b->index = max_u64(b->index, get_be(answer + MACHINE_ANSWER_SIZE, 8));
+    list_for_each (it, &b->requests) {
+        memcpy(container_of(it, struct request, link)->answer, answer,
+               MACHINE_ANSWER_SIZE);
+    }
+}
+
+void reads_confirmed(struct reads *r, const struct read_state *rs)
+{
+    if ((rs->ctx_len != CONTEXT_LEN && rs->ctx_len != QUESTION_LEN &&
+         rs->ctx_len != READ_ANSWER_SIZE) ||
+        get_be(rs->ctx, 8) != r->node_id) {
+        return;
+    }
+    uint64_t seq = get_be(rs->ctx + 8, 8);
+
+    list_for_each_safe (it, &r->asked) {
+        struct read_batch *b = container_of(it, struct read_batch, link);
+        const uint8_t *question = question_of(r, b);
+
+        if (seq - b->seq >= r->next_seq - b->seq) {
+            return; /* it is older than `b`, or from before a restart */
+        }
+        if (question == NULL || (rs->ctx_len > CONTEXT_LEN &&
+                                 memcmp(rs->ctx + CONTEXT_LEN, question,
+                                        MACHINE_QUESTION_SIZE) == 0)) {
+            b->index = rs->index;
+            if (question != NULL && rs->ctx_len == READ_ANSWER_SIZE) {
+                take_answer(b, rs->ctx);
+            }
+            set_stage(&b->requests, REQUEST_READ_CONFIRMED);
+            list_remove(it);
+            list_push_back(&r->confirmed, it);
+        }
+    }
+}
+
+struct request *reads_applied(struct reads *r, uint64_t applied)
+{
+    list_for_each_safe (it, &r->confirmed) {
+        struct read_batch *b = container_of(it, struct read_batch, link);
+
+        if (b->index > applied) {
+            continue;
+        }
+        if (!list_is_empty(&b->requests)) {
+            struct request *req =
+                container_of(b->requests.next, struct request, link);
+
+            if (req->asks && r->holds_questions) {
+                continue;
+            }
+            reads_remove(r, req);
+            return req;
+        }
+        list_remove(&b->link);
+        xfree(b);
+    }
+    return NULL;
+}
+
+void reads_remove(struct reads *r, struct request *req)
+{
+    ASSERT(r->n > 0);
+    list_remove(&req->link);
+    req->stage = REQUEST_IDLE;
+    r->n--;
+}

@@ -1,0 +1,551 @@
+/* Requests of clients, from raftnode_submit to their callback. request.h has
+ * the stages.
+ *
+ * Counterpart: etcd server/etcdserver/v3_server.go (processInternalRaftRequest,
+ * linearizableReadLoop). */
+
+#include "src/node/loop/requests.h"
+
+#include "proto/hello.h"
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/node/policy/handover.h"
+#include "src/node/policy/hung_disk.h"
+#include "src/node/loop/snapshot_receive.h"
+#include "src/node/loop/snapshot_take.h"
+#include "src/node/policy/startup.h"
+#include "src/node/state.h"
+
+/* --- submitting requests --- */
+
+void raftnode_init_member(struct raftnode *rn, struct request *req,
+                          enum request_kind kind, uint64_t id, const char *url,
+                          request_cb *cb)
+{
+    request_init(req, kind, cb);
+    ASSERT(request_is_change(req));
+    req->id = raftnode_new_request_id(rn);
+    req->member_id = id;
+    req->is_forced = rn->cfg.forces_changes;
+    req->url = xstrdup(url);
+}
+
+/* Return whether the request must wait until this node has caught up with the
+ * leader. A write waits only for its level. */
+static bool begins_as_read(const struct raftnode *rn, const struct request *req)
+{
+    return req->kind != REQUEST_WRITE ||
+           rn->membership.logged.level < req->level;
+}
+
+static int queue_request(struct raftnode *rn, struct request *req)
+{
+    return begins_as_read(rn, req) ? reads_add(&rn->reads, req)
+                                   : proposals_add(&rn->proposals, req);
+}
+
+static int hold_request(struct raftnode *rn, struct request *req)
+{
+    if (rn->startup.n_held >= PENDING_READS_MAX) {
+        return ERR_OVERLOADED;
+    }
+    req->stage = REQUEST_HELD;
+    list_push_back(&rn->startup.held, &req->link);
+    rn->startup.n_held++;
+    return 0;
+}
+
+static void set_deadline(struct raftnode *rn, struct request *req)
+{
+    req->deadline = rn->now + rn->cfg.request_timeout_ticks;
+    list_push_back(&rn->requests.due, &req->due_link);
+}
+
+void requests_add_own_read(struct raftnode *rn, struct request *req)
+{
+    if (reads_add(&rn->reads, req) == 0) {
+        set_deadline(rn, req);
+    }
+}
+
+void raftnode_submit(struct raftnode *rn, struct request *req)
+{
+    int rc;
+
+    if (rn->condition == RAFTNODE_REMOVED || rn->membership.is_leaving) {
+        raftnode_finish(rn, req, ERR_SELF_REMOVED);
+        return;
+    }
+    if (rn->condition == RAFTNODE_FAILED || rn->is_stopped) {
+        raftnode_finish(rn, req, ERR_STOPPED);
+        return;
+    }
+    if (req->needs != 0) {
+        rc = hold_request(rn, req);
+    } else if ((rc = rn->machine.check(rn->machine.ctx, req)) == 0) {
+        rc = queue_request(rn, req);
+    }
+    if (rc < 0) {
+        raftnode_finish(rn, req, rc);
+        return;
+    }
+    set_deadline(rn, req);
+}
+
+/* --- proposing writes and beginning reads --- */
+
+/* Check the next membership change again, because the members may have changed
+ * since it was queued. */
+static void check_next_change(struct raftnode *rn)
+{
+    struct request *req;
+    int rc;
+
+    while ((req = proposals_next_change(&rn->proposals, rn->raw)) != NULL &&
+           !rn->members.check(rn, req, &rc)) {
+        raftnode_finish(rn, req, rc);
+    }
+}
+
+/* Return the first queued write that needs a higher level than the log has, or
+ * NULL. */
+static struct request *first_without_level(const struct raftnode *rn)
+{
+    list_for_each (it, &rn->proposals.writes) {
+        struct request *req = container_of(it, struct request, link);
+
+        if (begins_as_read(rn, req)) {
+            return req;
+        }
+    }
+    return NULL;
+}
+
+/* Delay queued writes that need a higher level than the log uses. The log can
+ * return to a lower level if a new leader replaces uncommitted entries. */
+static void take_back_writes(struct raftnode *rn)
+{
+    struct request *req;
+
+    while ((req = first_without_level(rn)) != NULL) {
+        struct raft_entry *e = raft_entry_ref(req->entry);
+
+        proposals_remove(&rn->proposals, req);
+        req->entry = e;
+        if (reads_add(&rn->reads, req) < 0) {
+            raftnode_finish(rn, req, ERR_OVERLOADED);
+        }
+    }
+}
+
+/* Proposals wait at most this many ticks for a new connection to the leader. */
+#define RECONNECT_TICKS 10
+
+bool requests_can_reach_leader(struct raftnode *rn)
+{
+    struct hello h = {0};
+
+    rn->proposals.are_bound = raftnode_is_leader(rn);
+    if (raftnode_is_leader(rn) || rn->cfg.level < CLUSTER_LEVEL_IDENTITY) {
+        return true;
+    }
+    if (rn->peers.hello(rn->peers.ctx, rn->soft.lead, &h)) {
+        rn->last.connected = rn->now;
+        rn->proposals.are_bound = h.binds > 0;
+        return true;
+    }
+    return rn->now - rn->last.connected >=
+           min_u64(rn->cfg.election_ticks, RECONNECT_TICKS);
+}
+
+/* Return whether raft can accept a proposal now. Returns false if rn->soft or
+ * rn->term is out of date. */
+static bool may_propose(const struct raftnode *rn)
+{
+    struct core_state now = core_state(rn);
+
+    return rn->soft.lead != RAFT_NONE && now.soft.lead == rn->soft.lead &&
+           now.hard.term == rn->term && !hung_disk_ends_leadership(rn);
+}
+
+/* Return whether writes have to wait for one of these:
+ *
+ *   - proposals that may be lost with an earlier leader, and would then follow
+ *     later writes
+ *   - a snapshot that this node may need
+ *   - memory that the key-value store will soon free
+ *   - the clocks of the other members, after a start
+ *   - a disk that hangs */
+static bool writes_wait(const struct raftnode *rn)
+{
+    return proposals_before(&rn->proposals, rn->term) != NULL ||
+           comparison_holds_writes(rn) ||
+           (rn->report.is_short && rn->report.is_freeing) ||
+           (!rn->startup.is_over && startup_holds_writes(rn)) ||
+           hung_disk_blocks_writes(rn);
+}
+
+static void finish_all(struct raftnode *rn, struct list *requests, int rc)
+{
+    while (!list_is_empty(requests)) {
+        raftnode_finish(rn, container_of(requests->next, struct request, link),
+                        rc);
+    }
+}
+
+static bool has_unsent(const struct raftnode *rn)
+{
+    return !list_is_empty(&rn->reads.queued) || rn->reads.overdue_before != 0 ||
+           !list_is_empty(&rn->proposals.writes) ||
+           !list_is_empty(&rn->proposals.changes);
+}
+
+void requests_flush(struct raftnode *rn)
+{
+    struct proposals_outcome out;
+    struct request *change;
+
+    if (!has_unsent(rn) || !may_propose(rn) || raftnode_is_forming(rn)) {
+        return;
+    }
+    /* CLUSTER_LEVEL_COMMANDS is the highest level, and allows all writes. */
+    if (rn->membership.logged.level < CLUSTER_LEVEL_COMMANDS) {
+        take_back_writes(rn);
+    }
+    rn->reads.is_leader = raftnode_is_leader(rn);
+    /* A ReadIndex confirms that its sender knows no newer leader. A joining
+     * node may have forgotten one, if it lost its disk. */
+    if (!rn->membership.is_joining) {
+        reads_flush(&rn->reads, rn->raw, rn->now);
+    }
+    if ((list_is_empty(&rn->proposals.writes) &&
+         list_is_empty(&rn->proposals.changes)) ||
+        !requests_can_reach_leader(rn) || rawnode_transfer_pending(rn->raw)) {
+        return;
+    }
+    check_next_change(rn);
+    change = proposals_next_change(&rn->proposals, rn->raw);
+    rn->proposals.holds_changes =
+        change != NULL &&
+        (rn->members.holds(rn, change) || hung_disk_blocks_writes(rn));
+    if (!rn->proposals.holds_changes && handover_is_awaited(rn, change)) {
+        return;
+    }
+    rn->proposals.room = writes_wait(rn) ? 0 : flow_own_room(rn);
+    rn->proposals.stamps = raftnode_is_leader(rn) ? &rn->machine : NULL;
+    proposals_flush(&rn->proposals, rn->raw, rn->term, &out);
+    finish_all(rn, &out.refused, ERR_PROPOSAL_DROPPED);
+    finish_all(rn, &out.handed, 0);
+}
+
+/* Repeat a read that the leader could not answer yet. A new leader must first
+ * apply the entries of earlier leaders. */
+static int repeat_question(struct raftnode *rn, struct request *req)
+{
+    if (!raftnode_is_leader(rn)) {
+        return reads_add(&rn->reads, req);
+    }
+    reads_wait(&rn->reads, req, rn->applied + 1);
+    return 0;
+}
+
+/* Called when this node has applied all entries for which the request had to
+ * wait. Finish a read, or propose a write or membership change. */
+static void finish_read(struct raftnode *rn, struct request *req)
+{
+    int rc = req->read == NULL ? 0 : req->read(rn, req);
+    bool is_done = req->kind == REQUEST_READ;
+
+    if (rc == ERR_PENDING) {
+        is_done = false;
+        rc = repeat_question(rn, req);
+    } else if (rc == 0 && !is_done) {
+        is_done = request_is_change(req) && !rn->members.check(rn, req, &rc);
+        rc = is_done ? rc : proposals_add(&rn->proposals, req);
+    }
+    if (rc < 0 || is_done) {
+        raftnode_finish(rn, req, rc);
+    }
+}
+
+void requests_finish_reads(struct raftnode *rn)
+{
+    struct request *req;
+
+    /* Reads that need the leader's answer must not see a partly applied
+     * entry. */
+    rn->reads.holds_questions = rn->applying.is_half_done;
+    while ((req = reads_applied(&rn->reads, rn->applied)) != NULL) {
+        finish_read(rn, req);
+    }
+}
+
+/* --- finishing requests --- */
+
+/* Remove the request from the queue of its stage. */
+static void unqueue(struct raftnode *rn, struct request *req)
+{
+    switch (req->stage) {
+    case REQUEST_IDLE:
+        break;
+    case REQUEST_HELD:
+        rn->startup.n_held--;
+        req->stage = REQUEST_IDLE;
+        break;
+    case REQUEST_WAITING:
+    case REQUEST_PROPOSED:
+        proposals_remove(&rn->proposals, req);
+        break;
+    case REQUEST_READ_QUEUED:
+    case REQUEST_READ_ASKED:
+    case REQUEST_READ_CONFIRMED:
+        reads_remove(&rn->reads, req);
+        break;
+    }
+    list_remove(&req->link);
+    list_remove(&req->due_link);
+}
+
+bool request_was_not_possible(int rc)
+{
+    switch (rc) {
+    case ERR_NO_LEADER:
+    case ERR_PROPOSAL_DROPPED:
+    case ERR_OVERLOADED:
+    case ERR_STOPPED:
+    case ERR_SELF_REMOVED:
+    case ERR_MEMBER_NEEDED:
+    case ERR_TIMED_OUT:
+    case ERR_DISK_HANGS:
+        return true;
+    default:
+        return false;
+    }
+}
+
+static bool is_write(const struct request *req)
+{
+    return req->kind != REQUEST_READ || req->is_for_write;
+}
+
+static void release_request(struct raftnode *rn, struct request *req)
+{
+    unqueue(rn, req);
+    raft_entry_unref(req->entry);
+    xfree(req->data);
+    xfree(req->url);
+    req->entry = NULL;
+    req->data = NULL;
+    req->url = NULL;
+}
+
+/* Return whether a cancelled write counts as failed, because its client has
+ * probably waited too long. */
+static bool is_given_up(const struct raftnode *rn, const struct request *req)
+{
+    return rn->soft.lead == RAFT_NONE ||
+           req->deadline - rn->now + rn->cfg.election_ticks / 2 <
+               rn->cfg.request_timeout_ticks;
+}
+
+void raftnode_cancel(struct raftnode *rn, struct request *req)
+{
+    if (req->stage != REQUEST_IDLE && is_write(req) && is_given_up(rn, req)) {
+        rn->requests.n_failed++;
+    }
+    release_request(rn, req);
+}
+
+void raftnode_finish(struct raftnode *rn, struct request *req, int rc)
+{
+    rn->requests.n_failed += is_write(req) && (request_was_not_possible(rc) ||
+                                               rc == ERR_OUTCOME_UNKNOWN);
+    release_request(rn, req);
+    req->cb(req, rc);
+}
+
+void raftnode_count_refused_write(struct raftnode *rn)
+{
+    rn->requests.n_failed++;
+}
+
+/* --- requests that fail or are repeated --- */
+
+/* Return the result of a request whose deadline has passed. */
+static int expired_outcome(const struct raftnode *rn, const struct request *req)
+{
+    if (req->stage == REQUEST_PROPOSED) {
+        return ERR_OUTCOME_UNKNOWN;
+    }
+    if (req->stage == REQUEST_HELD &&
+        ((req->needs & STARTUP_LEADER) == 0 || rn->soft.lead != RAFT_NONE)) {
+        return 0;
+    }
+    if (hung_disk_blocks_writes(rn)) {
+        return ERR_DISK_HANGS;
+    }
+    if (rn->soft.lead == RAFT_NONE) {
+        return ERR_NO_LEADER;
+    }
+    if (req->kind == REQUEST_READ) {
+        return ERR_TIMED_OUT;
+    }
+    return rn->members.holds(rn, req) ? ERR_MEMBER_NEEDED
+                                      : ERR_PROPOSAL_DROPPED;
+}
+
+/* End the requests that are not proposed yet, and have a deadline before tick
+ * `before`. */
+static void refuse_requests(struct raftnode *rn, uint64_t before, int rc)
+{
+    struct list all;
+    struct list kept;
+    struct list *it;
+
+    /* Take the first request each time, because a callback may cancel any of
+     * the others. */
+    list_init(&all);
+    list_init(&kept);
+    list_splice(&all, &rn->requests.due);
+    while ((it = list_pop_front(&all)) != NULL) {
+        struct request *req = container_of(it, struct request, due_link);
+
+        if (req->stage == REQUEST_PROPOSED || req->deadline >= before) {
+            list_push_back(&kept, it);
+        } else {
+            raftnode_finish(rn, req, rc);
+        }
+    }
+    list_splice(&kept, &rn->requests.due);
+    list_splice(&rn->requests.due, &kept);
+}
+
+void raftnode_refuse_queued(struct raftnode *rn, int rc)
+{
+    refuse_requests(rn, UINT64_MAX, rc);
+}
+
+void requests_expire(struct raftnode *rn)
+{
+    /* While the disk hangs, refuse requests that are older than one tick. These
+     * are mostly writes, because reads need no disk and finish earlier. */
+    if (hung_disk_redirects_clients(rn)) {
+        refuse_requests(rn, rn->now + rn->cfg.request_timeout_ticks - 1,
+                        ERR_DISK_HANGS);
+    }
+    while (!list_is_empty(&rn->requests.due)) {
+        struct request *req =
+            container_of(rn->requests.due.next, struct request, due_link);
+
+        if (req->deadline > rn->now) {
+            return;
+        }
+        raftnode_finish(rn, req, expired_outcome(rn, req));
+    }
+}
+
+/* Queue a request again after its entry was lost. */
+static void queue_again(struct raftnode *rn, struct request *req)
+{
+    int rc = ERR_PROPOSAL_DROPPED;
+
+    if (rn->membership.is_leaving) {
+        rc = ERR_SELF_REMOVED;
+    } else if (proposals_take_back(&rn->proposals, req)) {
+        rc = queue_request(rn, req);
+    }
+    if (rc < 0) {
+        raftnode_finish(rn, req, rc);
+    }
+}
+
+void requests_repeat_lost(struct raftnode *rn, uint64_t term)
+{
+    struct request *req;
+    struct list later; /* writes that must stay behind the lost ones */
+
+    list_init(&later);
+    list_splice(&later, &rn->proposals.writes);
+    while ((req = proposals_before(&rn->proposals, term)) != NULL) {
+        if (req->is_bound) {
+            queue_again(rn, req);
+        } else {
+            raftnode_finish(rn, req, ERR_OUTCOME_UNKNOWN);
+        }
+    }
+    list_splice(&rn->proposals.writes, &later);
+}
+
+void requests_end_unknown(struct raftnode *rn, uint64_t term)
+{
+    struct request *req;
+
+    proposals_unbind(&rn->proposals);
+    while ((req = proposals_before(&rn->proposals, term)) != NULL) {
+        raftnode_finish(rn, req, ERR_OUTCOME_UNKNOWN);
+    }
+}
+
+/* --- data about requests in raft messages --- */
+
+void requests_bind(const struct raftnode *rn, struct raft_message *m)
+{
+    if (m->from == rn->id) {
+        m->log_term = rn->term;
+    }
+}
+
+bool requests_is_late(const struct raftnode *rn, const struct raft_message *m)
+{
+    struct core_state now = core_state(rn);
+
+    return m->log_term != 0 &&
+           (now.soft.role != RAFT_LEADER || now.hard.term != m->log_term);
+}
+
+void requests_answer(struct raftnode *rn, struct raft_message *m)
+{
+    struct bytes ctx = raft_entry_data(m->entries.items[0]);
+    struct bytes question = reads_question(ctx);
+    uint8_t answer[MACHINE_ANSWER_SIZE];
+    uint8_t out[READ_ANSWER_SIZE];
+    bool is_answered;
+
+    if (question.data == NULL) {
+        return;
+    }
+    is_answered = rn->machine.answer(rn->machine.ctx, question, answer);
+    /* If there is no answer yet, the other node applies one more entry before
+     * it repeats the question. */
+    reads_put_answer(ctx, answer, rn->applied + !is_answered, out);
+    raft_entry_unref(m->entries.items[0]);
+    m->entries.items[0] =
+        raft_entry_new(RAFT_ENTRY_NORMAL, (struct bytes){out, sizeof(out)});
+}
+
+/* --- stopping the requests of a node --- */
+
+void raftnode_drain(struct raftnode *rn)
+{
+    rn->is_draining = true;
+    comparison_stop(rn);
+}
+
+void raftnode_stop(struct raftnode *rn)
+{
+    snapshot_take_stop(rn);
+    snapshot_receive_stop(rn);
+    rn->is_draining = true;
+    rn->is_stopped = true;
+    refuse_requests(rn, UINT64_MAX, ERR_STOPPED);
+    while (!list_is_empty(&rn->requests.due)) {
+        raftnode_finish(
+            rn, container_of(rn->requests.due.next, struct request, due_link),
+            ERR_OUTCOME_UNKNOWN);
+    }
+}
+
+size_t raftnode_pending(const struct raftnode *rn)
+{
+    return rn->proposals.n + rn->reads.n + rn->startup.n_held;
+}

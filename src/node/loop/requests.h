@@ -1,0 +1,69 @@
+/* Requests of clients, from raftnode_submit to the response.
+ *
+ * A request (request.h) waits in the queues of proposals.h or reads.h. Entries
+ * that a node proposes by itself go through propose.h. */
+
+#ifndef SRC_NODE_LOOP_REQUESTS_H
+#define SRC_NODE_LOOP_REQUESTS_H
+
+#include "proto/raftpb.h"
+
+struct raftnode;
+struct request;
+
+/* Return the id for the next request of this node, which is never 0.
+ *
+ * A node answers a request when it applies an entry with its id, so no other
+ * process of any member may use that id. A member id has 64 bits itself, and
+ * does not fit into it. Each process therefore counts up from its own random
+ * number of 62 bits. After a billion requests each, two processes have an id in
+ * common with a probability of 1 in 2 billion. A wrong answer also requires
+ * that both use this id at the same moment. */
+uint64_t raftnode_new_request_id(struct raftnode *rn);
+
+/* Queue a read of the node itself, which the state machine does not check. Does
+ * nothing if too many reads are waiting. */
+void requests_add_own_read(struct raftnode *rn, struct request *req);
+
+/* Remove the request from all lists, then call its callback. */
+void raftnode_finish(struct raftnode *rn, struct request *req, int rc);
+
+/* End the requests whose deadline has passed. If the disk hangs, also refuse
+ * waiting ones, so that clients use another member. */
+void requests_expire(struct raftnode *rn);
+
+/* Called after an entry of `term` was applied. Repeats the requests of earlier
+ * terms that are certainly lost, and ends the others with
+ * ERR_OUTCOME_UNKNOWN. */
+void requests_repeat_lost(struct raftnode *rn, uint64_t term);
+
+/* Called when a snapshot of `term` has replaced the log. Ends the requests of
+ * earlier terms with ERR_OUTCOME_UNKNOWN. */
+void requests_end_unknown(struct raftnode *rn, uint64_t term);
+
+/* Return whether to send proposals to the leader now. They wait for a short
+ * time after the connection was lost. Also called once per tick, to update
+ * rn->last.connected. */
+bool requests_can_reach_leader(struct raftnode *rn);
+
+/* Add the current term to this node's proposal, so that only the leader of that
+ * term accepts it. */
+void requests_bind(const struct raftnode *rn, struct raft_message *m);
+
+/* Return whether the proposal `m` is for another leader or term. */
+bool requests_is_late(const struct raftnode *rn, const struct raft_message *m);
+
+/* Some reads need an answer that only the leader can give, for example how long
+ * a lease still lasts. Add this answer to `m`, the MsgReadIndexResp to the
+ * member that has sent the read. Does nothing for other reads. */
+void requests_answer(struct raftnode *rn, struct raft_message *m);
+
+/* Propose the queued requests, and request a ReadIndex for the queued reads.
+ * All of them stay queued while there is no leader. */
+void requests_flush(struct raftnode *rn);
+
+/* Process the requests that waited until this node caught up with the
+ * leader. */
+void requests_finish_reads(struct raftnode *rn);
+
+#endif /* SRC_NODE_LOOP_REQUESTS_H */

@@ -1,0 +1,195 @@
+/* Receives a snapshot from a leader.
+ *
+ * If nothing fails, a worker thread reads the content of the snapshot, while
+ * this thread continues. Then raft gets the message, and the leader gets its
+ * response. When the snapshot is on disk, its content replaces the state of
+ * this node (apply.c).
+ *
+ *   RECEIVE_NONE    -> RECEIVE_READING  a message arrived
+ *   RECEIVE_READING -> RECEIVE_READ     the worker is done
+ *   RECEIVE_READ    -> RECEIVE_STEPPED  raft has got the message
+ *   RECEIVE_READ    -> RECEIVE_NONE     the content cannot be read, or does
+ *                                       not fit the log; raft never gets it
+ *   RECEIVE_STEPPED -> RECEIVE_NONE     the content has replaced the state, or
+ *                                       raft does not use the snapshot
+ *
+ * If more snapshots arrive in the meantime, the newest one waits. It is not
+ * dropped, because a leader that runs etcd's example program would never send
+ * it again.
+ *
+ * Raft gets the message only after all queued entries are applied. Otherwise,
+ * an older membership change could replace the members in the snapshot. */
+
+#include "src/node/loop/snapshot_receive.h"
+
+#include "src/node/state.h"
+
+/* --- reading the content of a received snapshot --- */
+
+static void read_content(void *arg)
+{
+    struct snapshot_receive *in = arg;
+
+    in->rc = in->read(in->image, &in->em);
+}
+
+static void on_content_read(void *arg)
+{
+    struct snapshot_receive *in = arg;
+
+    ASSERT(in->state == RECEIVE_READING);
+    in->state = RECEIVE_READ;
+}
+
+static void begin_reception(struct raftnode *rn, const struct raft_message *m)
+{
+    struct snapshot_receive *in = &rn->receive;
+
+    ASSERT(in->state == RECEIVE_NONE);
+    comparison_on_snapshot(rn);
+    raft_message_copy(&in->m, m);
+    in->snap = raft_snapshot_ref(m->snapshot);
+    in->image = rn->machine.expect(rn->machine.ctx, in->snap);
+    in->read = rn->machine.read;
+    in->state = RECEIVE_READING;
+    raftnode_work(&rn->cfg.worker, false, read_content, on_content_read, in);
+}
+
+/* --- passing a received snapshot to raft --- */
+
+static void forget_received(struct raftnode *rn)
+{
+    struct snapshot_receive *in = &rn->receive;
+
+    raft_message_release(&in->m);
+    rn->machine.free_image(in->image);
+    raft_snapshot_unref(in->snap);
+    in->image = NULL;
+    in->snap = NULL;
+    in->state = RECEIVE_NONE;
+}
+
+/* Pass the MsgSnap to raft. Returns the result for its sender, or ERR_PENDING
+ * until all older entries are applied. */
+static int pass_to_raft(struct raftnode *rn)
+{
+    struct snapshot_receive *in = &rn->receive;
+    int rc;
+
+    ASSERT(in->state == RECEIVE_READ);
+    if (in->rc >= 0) {
+        /* More entries may have been committed since the message arrived. */
+        in->rc = rawnode_check_log(rn->raw, &in->m, &in->em);
+    }
+    if (in->rc < 0) {
+        log_warn(rn->lg, "snapshot of member %" PRI_MEMBER " refused: %s",
+                 in->m.from, in->em.text);
+        forget_received(rn);
+        return ERR_REFUSED;
+    }
+    if (!list_is_empty(&rn->applying.queue)) {
+        return ERR_PENDING;
+    }
+    rc = rawnode_step(rn->raw, &in->m);
+    ASSERT(rc == 0);
+    raft_message_release(&in->m);
+    in->state = RECEIVE_STEPPED;
+    return 0;
+}
+
+/* Return whether raft will use nothing of `m` except its term. */
+static bool is_old(const struct raftnode *rn, const struct raft_message *m)
+{
+    struct hard_state hard = core_state(rn).hard;
+
+    return m->term < hard.term || m->snapshot->index <= hard.commit;
+}
+
+int snapshot_receive_take(struct raftnode *rn, const struct raft_message *m)
+{
+    struct snapshot_receive *in = &rn->receive;
+
+    if (m->snapshot == NULL) {
+        return ERR_REFUSED;
+    }
+    if (is_old(rn, m)) {
+        return rawnode_step(rn->raw, m);
+    }
+    if (rn->is_draining) {
+        return ERR_STOPPED; /* the node stops and needs no snapshot */
+    }
+    /* A snapshot file must contain the cluster id. A leader that runs etcd's
+     * example program does not send the id, so add it here. */
+    if (m->snapshot->identity.level == 0 &&
+        cluster_identity_has_id(&rn->membership.identity)) {
+        m->snapshot->identity = rn->membership.identity;
+    }
+    if (in->state == RECEIVE_NONE) {
+        begin_reception(rn, m);
+        return in->state == RECEIVE_READ ? pass_to_raft(rn) : ERR_PENDING;
+    }
+    if (in->next.type == RAFT_MSG_SNAP) {
+        rn->peers.answer(rn->peers.ctx, in->next.from, ERR_REFUSED);
+        raft_message_release(&in->next);
+    }
+    raft_message_copy(&in->next, m);
+    return ERR_PENDING;
+}
+
+static void report_result(struct raftnode *rn, uint64_t from, int rc)
+{
+    if (rc != ERR_PENDING) {
+        rn->peers.answer(rn->peers.ctx, from, rc);
+    }
+}
+
+void snapshot_receive_progress(struct raftnode *rn)
+{
+    struct snapshot_receive *in = &rn->receive;
+
+    if (in->state == RECEIVE_STEPPED && in->snap->refs == 1) {
+        forget_received(rn); /* raft has dropped the snapshot */
+    }
+    if (in->state == RECEIVE_NONE && in->next.type == RAFT_MSG_SNAP) {
+        struct raft_message next = in->next;
+
+        in->next = (struct raft_message){0};
+        report_result(rn, next.from, snapshot_receive_take(rn, &next));
+        raft_message_release(&next);
+    }
+    if (in->state == RECEIVE_READ) {
+        uint64_t from = in->m.from;
+
+        report_result(rn, from, pass_to_raft(rn));
+    }
+}
+
+struct machine_image *
+snapshot_receive_take_image(struct raftnode *rn,
+                            const struct raft_snapshot *snap)
+{
+    struct snapshot_receive *in = &rn->receive;
+    struct machine_image *image = in->image;
+
+    if (in->state != RECEIVE_STEPPED || in->snap != snap) {
+        return NULL;
+    }
+    in->image = NULL;
+    forget_received(rn);
+    return image;
+}
+
+/* --- stopping the reception of a snapshot --- */
+
+void snapshot_receive_stop(struct raftnode *rn)
+{
+    if (rn->receive.state == RECEIVE_READING && rn->receive.image != NULL) {
+        rn->machine.stop(rn->receive.image);
+    }
+}
+
+void snapshot_receive_release(struct raftnode *rn)
+{
+    forget_received(rn);
+    raft_message_release(&rn->receive.next);
+}

@@ -1,0 +1,176 @@
+/* Sends snapshots to members that need entries which the log no longer has.
+ *
+ * When raft requests a MsgSnap, this node sends the file of its newest
+ * snapshot. If the members have changed since that snapshot, the message waits
+ * for a newer one, because a new member ignores a snapshot that does not list
+ * it.
+ *
+ * If a snapshot cannot be sent, raft is informed, and requests one again with
+ * each heartbeat. The transport decides when the next attempt is due.
+ *
+ * Counterpart: etcd contrib/raftexample raft.go, processMessages.
+ * Differs: etcd writes the current members into an old snapshot. The receiver
+ * then applies the same membership changes twice. */
+
+#include "src/node/loop/snapshot_send.h"
+
+#include "proto/hello.h"
+#include "src/base/alloc.h"
+#include "src/node/policy/hung_disk.h"
+#include "src/node/state.h"
+
+/* A MsgSnap that waits for a snapshot with the current members. */
+struct held_snapshot {
+    struct list link;
+    struct raft_message m;
+};
+
+static void free_held(struct held_snapshot *h)
+{
+    list_remove(&h->link);
+    raft_message_release(&h->m);
+    xfree(h);
+}
+
+void snapshot_send_hold(struct raftnode *rn, struct raft_message *m)
+{
+    struct held_snapshot *h = xcalloc(1, sizeof(*h));
+
+    ASSERT(m->type == RAFT_MSG_SNAP);
+    list_for_each_safe (it, &rn->held_snapshots) {
+        struct held_snapshot *old =
+            container_of(it, struct held_snapshot, link);
+
+        if (old->m.to == m->to) {
+            free_held(old);
+        }
+    }
+    h->m = *m;
+    *m = (struct raft_message){0};
+    list_push_back(&rn->held_snapshots, &h->link);
+}
+
+/* Return whether this node is still the leader that created the message. */
+static bool is_current(const struct raftnode *rn, const struct raft_message *m)
+{
+    struct core_state now = core_state(rn);
+
+    return now.soft.role == RAFT_LEADER && now.hard.term == m->term;
+}
+
+static int send_newest(struct raftnode *rn, struct raft_message *m)
+{
+    const struct raft_snapshot *newest = rn->log.snapshot;
+    struct raft_snapshot *snap;
+    struct errmsg em = {{0}};
+    int rc = rn->disk.open_snapshot(rn->disk.ctx, newest->term, newest->index,
+                                    &snap, &em);
+
+    if (rc < 0) {
+        log_error(rn->lg,
+                  "snapshot at index %" PRIu64
+                  " cannot be sent to member %" PRI_MEMBER ": %s",
+                  newest->index, m->to, em.text);
+        return rc;
+    }
+    raft_snapshot_unref(m->snapshot);
+    m->snapshot = snap;
+    rn->peers.send(rn->peers.ctx, m, 1);
+    return 0;
+}
+
+bool snapshot_send_is_too_large(const struct raftnode *rn,
+                                const struct raft_message *m)
+{
+    struct hello h;
+
+    return (m->type == RAFT_MSG_SNAP || m->entries.len > 0) &&
+           id_list_contains(&rn->conf_state.learners, m->to) &&
+           rn->cfg.level >= CLUSTER_LEVEL_IDENTITY &&
+           rn->peers.hello(rn->peers.ctx, m->to, &h) &&
+           !rn->machine.has_room(rn->machine.ctx, m->to, &h);
+}
+
+static bool has_current_members(const struct raftnode *rn)
+{
+    return conf_state_equivalent(&rn->log.snapshot->conf_state,
+                                 &rn->conf_state);
+}
+
+static bool is_due(const struct raftnode *rn, uint64_t to)
+{
+    return rn->peers.takes_snapshot == NULL ||
+           rn->peers.takes_snapshot(rn->peers.ctx, to);
+}
+
+void snapshot_send_held(struct raftnode *rn)
+{
+    if (hung_disk_blocks_writes(rn)) {
+        return; /* opening the snapshot file could hang, too */
+    }
+    list_for_each_safe (it, &rn->held_snapshots) {
+        struct held_snapshot *h = container_of(it, struct held_snapshot, link);
+        uint64_t to = h->m.to;
+        bool failed = false;
+
+        if (is_current(rn, &h->m)) {
+            if (snapshot_send_is_too_large(rn, &h->m)) {
+                failed = true;
+            } else if (has_current_members(rn)) {
+                failed = !is_due(rn, to) || send_newest(rn, &h->m) < 0;
+            } else if (rn->now >= rn->take.retry_at) {
+                continue; /* wait for the next snapshot */
+            } else {
+                failed = true;
+            }
+        }
+        free_held(h);
+        if (failed) {
+            rawnode_report_snapshot(rn->raw, to, SNAPSHOT_FAILURE);
+        }
+    }
+}
+
+uint64_t raftnode_request_snapshot(struct raftnode *rn)
+{
+    rn->take.backup_index = rn->applied;
+    return rn->applied;
+}
+
+uint64_t raftnode_spare_disk(const struct raftnode *rn, uint64_t bytes)
+{
+    return volume_spare(rn->disk.volume, bytes);
+}
+
+void raftnode_count_loans(struct raftnode *rn, int change)
+{
+    if (rn->disk.count_loans != NULL) {
+        rn->disk.count_loans(rn->disk.ctx, change);
+    }
+}
+
+bool raftnode_has_replaced(const struct raftnode *rn,
+                           const struct raft_snapshot *snap)
+{
+    return snap->index < rn->newest.index;
+}
+
+int raftnode_open_snapshot(struct raftnode *rn, uint64_t index,
+                           struct raft_snapshot **out, struct errmsg *em)
+{
+    const struct raft_snapshot *newest = rn->log.snapshot;
+
+    if (rn->newest.index < index || newest->index < index ||
+        hung_disk_blocks_writes(rn)) {
+        return ERR_PENDING;
+    }
+    return rn->disk.open_snapshot(rn->disk.ctx, newest->term, newest->index,
+                                  out, em);
+}
+
+void snapshot_send_release(struct raftnode *rn)
+{
+    list_for_each_safe (it, &rn->held_snapshots) {
+        free_held(container_of(it, struct held_snapshot, link));
+    }
+}

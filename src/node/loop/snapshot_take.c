@@ -1,0 +1,443 @@
+/* Snapshots that this node takes of its own state.
+ *
+ * When a snapshot is due, the state of the machine is frozen and the metadata
+ * is copied. A worker writes the file from them while the node continues. When
+ * the file is durable, the next write of the log adds a record, the marker,
+ * which makes the snapshot valid. Then the log in memory is compacted, and the
+ * worker deletes the files that are no longer needed.
+ *
+ *   TAKE_NONE    -> TAKE_SAVING   a snapshot is due, and its turn has come
+ *   TAKE_SAVING  -> TAKE_SAVED    the file is durable
+ *   TAKE_SAVING  -> TAKE_NONE     saving failed, and is tried again later
+ *   TAKE_SAVED   -> TAKE_MARKING  a write with the marker has begun
+ *   TAKE_MARKING -> TAKE_PURGING  the marker is durable
+ *   TAKE_PURGING -> TAKE_NONE     old files are deleted
+ *
+ * Somebody may delete the file of the newest snapshot while the node runs, or a
+ * reader may find it damaged. Then another snapshot is taken, even if the state
+ * is the same, because a member may need it before anything can be committed:
+ *
+ *   TAKE_NONE     -> TAKE_CHECKING  a tick begins to check the file
+ *   TAKE_CHECKING -> TAKE_NONE      the result is known
+ *
+ * That check also measures the volume (volume.h). Old files are deleted without
+ * a new snapshot if the volume has become short, or if the leader has sent a
+ * snapshot:
+ *
+ *   TAKE_NONE -> TAKE_PURGING  there are more snapshots than the plan allows
+ *
+ * The marker waits until the commit index has reached the snapshot. Otherwise,
+ * a restarted node would ignore the snapshot.
+ *
+ * A snapshot from the leader, which replaces the log, waits until the state is
+ * no longer TAKE_SAVING, TAKE_SAVED or TAKE_MARKING. */
+
+#include "src/node/loop/snapshot_take.h"
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/node/policy/compaction.h"
+#include "src/node/policy/hung_disk.h"
+#include "src/node/state.h"
+
+/* Periodic snapshots are delayed, to reduce the wear of flash:
+ *
+ *   - The log must first grow by the size of the last snapshot.
+ *   - A pause follows each snapshot. It lasts PAUSE_TICKS, plus the duration of
+ *     the snapshot multiplied by PAUSE_TIMES.
+ *   - The pause ends early if the log grows by more than PAUSE_LOG_BYTES plus
+ *     half the size of the last snapshot. */
+#define PAUSE_TICKS     5
+#define PAUSE_TIMES     3
+#define PAUSE_LOG_BYTES (8 * MiB)
+
+/* If --snapshot-count is lower than this, there is no pause between
+ * snapshots. */
+#define PAUSE_COUNT_MIN 1000
+
+/* The pause after a failed snapshot doubles up to this number of times. */
+#define RETRIES_MAX 4
+
+struct raft_snapshot *snapshot_take_head(struct raftnode *rn)
+{
+    struct raft_snapshot *snap = raft_snapshot_new();
+    int rc;
+
+    snap->index = rn->applied;
+    rc = rn->log.base.ops->term(&rn->log.base, rn->applied, &snap->term);
+    ASSERT(rc == 0);
+    conf_state_copy(&snap->conf_state, &rn->conf_state);
+    rn->members.save(rn, snap);
+    snap->identity = rn->membership.identity;
+    rn->machine.describe(rn->machine.ctx, snap);
+    snap->n_terms = rn->applying.n_terms;
+    snap->terms =
+        xmemdup(rn->applying.terms, snap->n_terms * sizeof(*snap->terms));
+    return snap;
+}
+
+/* Called when the worker has saved a snapshot, checked its file, or deleted old
+ * files. */
+static void on_take_job_done(void *arg, int rc, bool fatal,
+                             const struct errmsg *em)
+{
+    struct raftnode *rn = arg;
+    struct snapshot_take *take = &rn->take;
+
+    ASSERT(take->state == TAKE_SAVING || take->state == TAKE_PURGING ||
+           take->state == TAKE_CHECKING);
+    ASSERT(!take->is_done);
+    take->is_done = true;
+    take->rc = rc;
+    if (rc < 0 && fatal) {
+        raftnode_fail(rn, RAFTNODE_FAILED, "%s", em->text);
+    } else if (rc < 0 && rc != ERR_STOPPED && take->state == TAKE_SAVING) {
+        log_error(rn->lg, "snapshot at index %" PRIu64 " not saved: %s",
+                  take->snap->index, em->text);
+    }
+}
+
+/* Return whether a snapshot from the leader is about to replace the state and
+ * the log. */
+static bool is_being_replaced(const struct raftnode *rn)
+{
+    if (rn->receive.state != RECEIVE_NONE) {
+        return true;
+    }
+    if (rn->writer.phase != PHASE_IDLE && rn->writer.write.snapshot != NULL) {
+        return true;
+    }
+    list_for_each (it, &rn->writer.queue) {
+        const struct append *a = container_of(it, struct append, link);
+
+        if (!raft_snapshot_is_empty(a->m.snapshot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool raftnode_needs_snapshot(const struct raftnode *rn)
+{
+    return !list_is_empty(&rn->held_snapshots) || rn->compaction.lacks_snapshot;
+}
+
+/* Return whether a member, a backup or the state machine needs a snapshot. */
+static bool is_requested(const struct raftnode *rn)
+{
+    return raftnode_needs_snapshot(rn) || rn->take.is_wanted ||
+           rn->take.backup_index > rn->newest.index;
+}
+
+/* Return whether a snapshot neither waits for a turn nor is paced. */
+static bool is_urgent(const struct raftnode *rn)
+{
+    const struct volume *v = rn->disk.volume;
+
+    return rn->newest.bytes < LARGE_SNAPSHOT_BYTES || is_requested(rn) ||
+           rn->take.is_lost || rn->report.is_short || v->plan.is_full ||
+           v->use.log > v->plan.log_max / 4 * 3 || is_being_replaced(rn);
+}
+
+/* Return how large the log may grow. This is `wanted`, unless memory is scarce,
+ * because a restart holds the state and all later entries in memory. The
+ * entries may take half of the memory that the state leaves, and the memory of
+ * the clients, who are not served yet. That is twice cfg.log_bytes. With large
+ * snapshots, a third of this is left for the wait for a turn. */
+static uint64_t log_bytes_max(const struct raftnode *rn, uint64_t wanted)
+{
+    uint64_t state = max_u64(rn->report.memory, rn->newest.bytes);
+    uint64_t left = rn->cfg.start_bytes - min_u64(rn->cfg.start_bytes, state);
+    uint64_t least =
+        min_u64(rn->cfg.log_bytes, LOG_BYTES_MAX + rn->newest.bytes);
+    uint64_t most = left / 2 + 2 * least;
+    bool is_large = rn->newest.bytes >= LARGE_SNAPSHOT_BYTES;
+
+    return max_u64(least, min_u64(wanted, is_large ? most / 3 * 2 : most));
+}
+
+static bool has_paused(const struct raftnode *rn)
+{
+    uint64_t bytes = unsaved_bytes(rn);
+
+    return rn->cfg.snapshot_count < PAUSE_COUNT_MIN ||
+           (bytes >= rn->newest.bytes &&
+            (rn->now >= rn->take.paused_until ||
+             bytes > PAUSE_LOG_BYTES + rn->newest.bytes / 2));
+}
+
+/* Return whether the volume needs a snapshot, so that the log can be deleted.
+ * On a full volume, a snapshot can also replace a larger one. After a failure,
+ * the next attempt must come before the log has taken the remaining space. */
+static bool is_space_needed(const struct raftnode *rn)
+{
+    const struct volume *v = rn->disk.volume;
+    const struct snapshot_take *take = &rn->take;
+    bool may_retry = rn->now >= take->retry_at;
+
+    /* During a restart, a snapshot would take space and free little. */
+    if (rn->applied <= rn->newest.index ||
+        rn->applied < rn->applying.recovered) {
+        return false;
+    }
+    if (rn->applying.bytes - take->saved_at_bytes > v->plan.log_between) {
+        return may_retry || unsaved_bytes(rn) > v->plan.log_between / 4;
+    }
+    return (v->plan.is_full || v->use.log > v->plan.log_max) && may_retry &&
+           rn->now >= take->paused_until;
+}
+
+/* Return whether the state in memory was found corrupt, so that it should reach
+ * neither the disk nor other members. This ends with a restart, because the
+ * state is then as good as the files from which it was loaded. */
+static bool is_withheld(const struct raftnode *rn)
+{
+    return rn->take.was_trusted && raftnode_distrusts(rn, rn->id);
+}
+
+static void watch_trust(struct raftnode *rn)
+{
+    bool blocks = is_withheld(rn) && raftnode_is_leader(rn) &&
+                  raftnode_needs_snapshot(rn);
+
+    if (blocks && !rn->take.blocks_member) {
+        log_error(rn->lg,
+                  "another member needs a snapshot, but the data in memory is "
+                  "corrupt: restart this node to load the data from its disk");
+    }
+    rn->take.blocks_member = blocks;
+    rn->take.was_trusted |= rn->applied >= rn->applying.recovered &&
+                            !raftnode_distrusts(rn, rn->id);
+}
+
+/* Return whether a snapshot is due: because the log has grown, because one was
+ * requested, because the volume is small, or because the newest file is
+ * lost. A restarted node first applies its whole log. A corrupt state is
+ * withheld until the log is too long for the memory or the volume. */
+static bool is_snapshot_due(const struct raftnode *rn)
+{
+    /* The first comparison saves computing the limit in most turns. */
+    bool is_long =
+        unsaved_bytes(rn) > min_u64(rn->cfg.log_bytes, LOG_BYTES_MAX) &&
+        unsaved_bytes(rn) > log_bytes_max(rn, rn->newest.bytes);
+    bool by_count =
+        ((rn->applied - rn->newest.index > rn->cfg.snapshot_count &&
+          has_paused(rn)) ||
+         is_long || rn->take.ticket > TICKET_SAVING) &&
+        rn->applied >= max_u64(rn->take.next_at, rn->applying.recovered);
+    bool is_wanted = ((is_requested(rn) && rn->applied > rn->newest.index) ||
+                      rn->take.is_lost) &&
+                     rn->now >= rn->take.retry_at;
+    bool has_reason = (by_count || is_wanted) && (is_long || !is_withheld(rn));
+
+    if (rn->disk.save_snapshot == NULL) {
+        return false;
+    }
+    return (has_reason || is_space_needed(rn)) && rn->take.state == TAKE_NONE &&
+           !rn->applying.is_half_done && !is_being_replaced(rn);
+}
+
+/* Begin the snapshot that is due. Returns false if it waits for its turn. */
+static bool maybe_begin_take(struct raftnode *rn)
+{
+    struct snapshot_take *take = &rn->take;
+    uint64_t between = rn->disk.volume->plan.log_between;
+    uint64_t most = min_u64(log_bytes_max(rn, 2 * rn->newest.bytes), between);
+    /* The next snapshot is due when the log is as large as this one. */
+    uint64_t next = min_u64(log_bytes_max(rn, rn->report.memory), between);
+
+    if (!snapshot_turn_begin(rn, is_urgent(rn) ? 0 : most + most / 2,
+                             max_u64(next, unsaved_bytes(rn)))) {
+        return false;
+    }
+    take->snap = snapshot_take_head(rn);
+    take->image = rn->machine.freeze(rn->machine.ctx);
+    take->state = TAKE_SAVING;
+    take->is_done = false;
+    take->is_lost = false;
+    take->begun_at = rn->now;
+    take->job_at_bytes = rn->applying.bytes;
+    snapshot_turn_pace(rn, is_urgent(rn));
+    /* A failed snapshot also delays the next one. */
+    rn->take.begun_at_bytes = rn->applying.bytes;
+    log_debug(rn->lg, "snapshot at index %" PRIu64 " begins",
+              take->snap->index);
+    rn->disk.save_snapshot(
+        rn->disk.ctx, take->snap,
+        &(struct snapshot_content){take->image, rn->machine.write},
+        on_take_job_done, rn);
+    return true;
+}
+
+static void end_take(struct raftnode *rn)
+{
+    raft_snapshot_unref(rn->take.snap);
+    rn->take.snap = NULL;
+    rn->take.state = TAKE_NONE;
+    if (rn->take.ticket == TICKET_SAVING) {
+        rn->take.ticket = 0;
+    }
+}
+
+static uint64_t free_space(const struct raftnode *rn)
+{
+    const struct volume_use *use = &rn->disk.volume->use;
+
+    return use->is_known ? use->snapshot_free : UINT64_MAX;
+}
+
+static void finish_saving(struct raftnode *rn)
+{
+    struct snapshot_take *take = &rn->take;
+
+    take->bytes = take->image->bytes;
+    rn->machine.free_image(take->image);
+    take->image = NULL;
+    if (take->rc == 0) {
+        take->state = TAKE_SAVED;
+        take->saved_at_bytes = take->begun_at_bytes;
+        take->n_retries = 0;
+        take->paused_until =
+            rn->now + PAUSE_TICKS + PAUSE_TIMES * (rn->now - take->begun_at);
+        return;
+    }
+    rn->take.next_at = rn->applied + rn->cfg.snapshot_count;
+    take->retry_at = rn->now + (rn->cfg.election_ticks << take->n_retries);
+    take->free_at_failure = free_space(rn);
+    take->n_retries += take->n_retries < RETRIES_MAX;
+    take->n_failed += take->rc != ERR_STOPPED;
+    end_take(rn);
+}
+
+const struct raft_snapshot *snapshot_take_marker(const struct raftnode *rn,
+                                                 uint64_t commit)
+{
+    commit = max_u64(commit, rn->log.hard_state.commit);
+    return rn->take.state == TAKE_SAVED && rn->take.snap->index <= commit
+               ? rn->take.snap
+               : NULL;
+}
+
+static void begin_purge(struct raftnode *rn)
+{
+    rn->take.state = TAKE_PURGING;
+    rn->take.is_done = false;
+    rn->take.job_at_bytes = rn->applying.bytes;
+    snapshot_turn_pace(rn, is_urgent(rn));
+    rn->disk.compact(rn->disk.ctx, on_take_job_done, rn);
+}
+
+void snapshot_take_marked(struct raftnode *rn)
+{
+    struct snapshot_take *take = &rn->take;
+    int rc;
+
+    ASSERT(take->state == TAKE_MARKING);
+    rc = memory_storage_create_snapshot(&rn->log, take->snap);
+    /* The log already has this snapshot if its file was lost and written
+     * again. */
+    ASSERT(rc == 0 || take->snap->index == rn->newest.index);
+    /* The first snapshot of a new cluster only records its level. */
+    bool is_for_format = rn->newest.index == 0 && take->is_wanted &&
+                         take->snap->index <= rn->cfg.snapshot_count;
+    LOG_IF(rn->lg, is_for_format ? LOG_DEBUG : LOG_INFO,
+           "snapshot saved at index %" PRIu64 ", %zu bytes", take->snap->index,
+           take->bytes);
+    rn->newest.index = take->snap->index;
+    rn->newest.bytes = take->bytes;
+    rn->compaction.lacks_snapshot = false;
+    rn->take.is_wanted &= take->snap->identity.level < CLUSTER_LEVEL_COMMANDS;
+    rn->compaction.marked_at_bytes = rn->applying.bytes;
+    rn->compaction.is_due = true;
+    compaction_turn(rn);
+    begin_purge(rn);
+}
+
+bool snapshot_take_is_open(const struct raftnode *rn)
+{
+    return rn->take.state == TAKE_SAVING || rn->take.state == TAKE_SAVED ||
+           rn->take.state == TAKE_MARKING;
+}
+
+bool snapshot_take_frees_space(const struct raftnode *rn)
+{
+    return rn->take.state != TAKE_NONE || is_snapshot_due(rn);
+}
+
+void snapshot_take_tick(struct raftnode *rn)
+{
+    struct snapshot_take *take = &rn->take;
+    struct raft_snapshot *newest = rn->log.snapshot;
+
+    watch_trust(rn);
+    snapshot_turn_pace(rn, is_urgent(rn));
+    if (free_space(rn) / 2 > take->free_at_failure) {
+        take->retry_at = 0;
+    }
+    if (rn->disk.check_snapshot == NULL || take->state != TAKE_NONE ||
+        newest->index != rn->newest.index ||
+        (!rn->writer.lacks_space &&
+         (is_being_replaced(rn) || hung_disk_blocks_writes(rn)))) {
+        return;
+    }
+    take->snap = raft_snapshot_ref(newest);
+    take->state = TAKE_CHECKING;
+    take->is_done = false;
+    rn->disk.check_snapshot(rn->disk.ctx, take->snap, on_take_job_done, rn);
+}
+
+static void finish_checking(struct raftnode *rn)
+{
+    struct snapshot_take *take = &rn->take;
+    bool is_lost = take->rc < 0 && take->snap->index == rn->newest.index;
+
+    if (is_lost && !take->is_lost) {
+        log_error(
+            rn->lg,
+            "the file of the snapshot at index %" PRIu64
+            " %s: do not stop this node before it has saved another snapshot",
+            take->snap->index,
+            take->rc == ERR_DAMAGED ? "is damaged"
+                                    : "was deleted while this node is running");
+    }
+    take->is_lost = is_lost;
+    end_take(rn);
+}
+
+bool snapshot_take_progress(struct raftnode *rn)
+{
+    if (rn->take.state == TAKE_SAVING && rn->take.is_done) {
+        finish_saving(rn);
+        return true;
+    }
+    if (rn->take.state == TAKE_PURGING && rn->take.is_done) {
+        end_take(rn);
+        return true;
+    }
+    if (rn->take.state == TAKE_CHECKING && rn->take.is_done) {
+        finish_checking(rn);
+        return true;
+    }
+    if (rn->disk.volume->n_snapshots > rn->disk.volume->plan.n_snapshots &&
+        rn->take.state == TAKE_NONE && rn->writer.phase == PHASE_IDLE) {
+        begin_purge(rn);
+        return true;
+    }
+    return is_snapshot_due(rn) && maybe_begin_take(rn);
+}
+
+void snapshot_take_stop(struct raftnode *rn)
+{
+    rn->take.turn_bytes = 0;
+    snapshot_turn_pace(rn, true);
+    if (rn->take.image != NULL) {
+        rn->machine.stop(rn->take.image);
+    }
+}
+
+void snapshot_take_release(struct raftnode *rn)
+{
+    rn->machine.free_image(rn->take.image);
+    rn->take.image = NULL;
+    end_take(rn);
+}

@@ -1,0 +1,183 @@
+/* Manages learners, which are members that do not vote.
+ *
+ * A new member is added as a learner. The leader makes it a voter once it is
+ * connected and has caught up [Thesis 4.2.1]. If it were a voter from the
+ * beginning, a mistyped URL could leave the cluster without a majority.
+ *
+ * The removal of a connected voter waits until a learner has become a voter, if
+ * the other voters alone would have no majority.
+ *
+ * An operator can make a learner permanent. It is then called a copy, and no
+ * majority ever depends on it. A voter can become a copy, too. The leader
+ * promotes a copy only after an operator has ended this state.
+ *
+ * A learner has caught up when its log reaches the commit index of one to two
+ * election timeouts ago. It must also be able to vote. A new node refuses
+ * heartbeats until it can (joining.c), and is not promoted before that.
+ *
+ * Counterpart: etcd's learners, which all remain learners until an operator
+ * promotes them. */
+
+#include "proto/hello.h"
+#include "src/base/alloc.h"
+#include "src/base/buf.h"
+#include "src/node/members/state.h"
+#include "src/node/propose.h"
+#include "src/node/state.h"
+
+/* Return whether a connected voter runs an older release or etcd's example
+ * program. New members must then vote immediately, because the example program
+ * connects only to voters. */
+static bool has_go_voter(const struct raftnode *rn)
+{
+    for (size_t i = 0; i < rn->conf_state.voters.n; i++) {
+        uint64_t id = rn->conf_state.voters.ids[i];
+        struct hello h;
+
+        if (id != rn->id && rn->peers.hello(rn->peers.ctx, id, &h) &&
+            h.takes == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_in_use(const struct raftnode *rn)
+{
+    return rn->cfg.level >= CLUSTER_LEVEL_IDENTITY &&
+           rn->membership.identity.level >= CLUSTER_LEVEL_IDENTITY;
+}
+
+bool learners_needed(const struct raftnode *rn)
+{
+    return is_in_use(rn) && !has_go_voter(rn);
+}
+
+bool learners_will_vote(const struct raftnode *rn)
+{
+    const struct id_list *learners = &rn->conf_state.learners;
+
+    for (size_t i = 0; i < learners->n; i++) {
+        if (!raftnode_is_copy(rn, learners->ids[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool learners_hold(const struct raftnode *rn, const struct request *req)
+{
+    return request_takes_vote(req) && is_in_use(rn) && learners_will_vote(rn) &&
+           majority_needs(rn, req->member_id);
+}
+
+bool learners_check(const struct raftnode *rn, struct request *req)
+{
+    bool stays = raftnode_is_copy(rn, req->member_id);
+
+    if (req->learner == LEARNER_STAYS) {
+        req->change = CONF_CHANGE_ADD_LEARNER_NODE;
+        return !stays || raftnode_is_guest(rn, req->member_id);
+    }
+    /* An UpdateNode without a URL allows the leader to promote a permanent
+     * learner. It has no other effect. */
+    req->change = CONF_CHANGE_UPDATE_NODE;
+    req->is_forced = true; /* so that learners_keep allows the promotion */
+    xfree(req->url);
+    req->url = NULL;
+    return stays;
+}
+
+/* Return `e`, or a copy that cannot give a vote to a permanent learner. Members
+ * propose UpdateNode entries for several reasons, but only an operator may
+ * allow such a learner to vote. */
+struct raft_entry *learners_keep(const struct raftnode *rn,
+                                 struct raft_entry *e)
+{
+    struct conf_change cc;
+    struct buf b;
+    int rc;
+
+    if (e->type != RAFT_ENTRY_CONF_CHANGE ||
+        conf_change_decode(raft_entry_data(e), &cc) < 0 ||
+        cc.type != CONF_CHANGE_UPDATE_NODE || cc.context.len > 0 ||
+        !raftnode_is_copy(rn, cc.node_id) ||
+        conf_change_is_forced(raft_entry_data(e))) {
+        return e;
+    }
+    buf_init(&b, BUF_UNLIMITED);
+    (void)buf_append(&b, raft_entry_data(e).data, raft_entry_data(e).len);
+    rc = conf_change_add_stays_learner(&b);
+    ASSERT(rc == 0);
+    raft_entry_unref(e);
+    e = raft_entry_new(RAFT_ENTRY_CONF_CHANGE, buf_bytes(&b));
+    buf_release(&b);
+    return e;
+}
+
+/* Return whether the learner is connected, has enough space for the data, and
+ * has the log up to `index` (learners.reached). */
+static bool learner_has_log(struct raftnode *rn, uint64_t id, uint64_t index)
+{
+    struct raft_status st;
+    struct hello h;
+    uint64_t match = 0;
+
+    rawnode_status(rn->raw, &st);
+    for (size_t i = 0; i < st.n_progress; i++) {
+        if (st.progress[i].id == id) {
+            match = st.progress[i].match;
+        }
+    }
+    raft_status_release(&st);
+    return match > 0 && match >= index &&
+           rn->peers.hello(rn->peers.ctx, id, &h) &&
+           rn->machine.can_hold(rn->machine.ctx, id, &h);
+}
+
+/* Warn if this node is a permanent learner and has had no leader for long. All
+ * voters may be lost. */
+static void warn_of_lost_voters(struct raftnode *rn)
+{
+    struct members *own = rn->members.own;
+    bool is_cut_off = raftnode_is_cut_off(rn);
+
+    if (is_cut_off && !own->was_cut_off && raftnode_is_copy(rn, rn->id)) {
+        log_warn(rn->lg, "%s", raftnode_explain_no_leader(rn));
+    }
+    own->was_cut_off = is_cut_off;
+}
+
+void learners_tick(struct raftnode *rn)
+{
+    struct learners *l = &rn->members.own->learners;
+
+    warn_of_lost_voters(rn);
+    if (rn->now >= l->next_at) {
+        *l = (struct learners){l->next, core_state(rn).hard.commit,
+                               rn->now + rn->cfg.election_ticks};
+        /* A leader that has become a learner must transfer its leadership. Try
+         * this again until another member leads. */
+        if (raftnode_is_learner(rn, rn->id)) {
+            (void)raftnode_hand_over(rn);
+        }
+    }
+    if (rn->now <= rn->cfg.election_ticks) {
+        /* No commit index is as old as an election timeout yet. */
+        l->reached = l->next = core_state(rn).hard.commit;
+    }
+}
+
+void learners_on_message(struct raftnode *rn, const struct raft_message *m)
+{
+    if (m->type == RAFT_MSG_HEARTBEAT_RESP && !m->reject &&
+        id_list_contains(&rn->conf_state.learners, m->from) &&
+        !raftnode_is_copy(rn, m->from) && is_in_use(rn) &&
+        may_propose_change(rn) &&
+        learner_has_log(rn, m->from, rn->members.own->learners.reached)) {
+        /* Include the URL of the new voter. Members that run etcd's example
+         * program need it to connect to the voter. */
+        propose_change(rn, CONF_CHANGE_ADD_NODE, m->from,
+                       roster_url(&rn->roster, m->from));
+    }
+}

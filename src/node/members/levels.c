@@ -1,0 +1,219 @@
+/* Begins level 3 of the cluster (proto/cluster_identity.h). From then on, the
+ * log contains commands (src/machine/commands.c), which older releases cannot
+ * read.
+ *
+ * New clusters begin at level 3. Each founding member begins its log with the
+ * same entries: one for each member, and one that begins level 3. If most
+ * members do not support level 3, they elect a leader without the last entry.
+ * This leader removes the entry from the other logs.
+ *
+ * If --cluster differs between founding members, their logs begin with
+ * different entries. A node with a wrong list would count wrong majorities. It
+ * stops when it receives an entry that shows the difference.
+ *
+ * Clusters of earlier releases begin level 3 when every member is connected and
+ * supports it. If the cluster was founded by a release without level 3, each
+ * member also needs the flag --level 3, because the change cannot be undone. */
+
+#include "proto/command.h"
+#include "proto/hello.h"
+#include "src/node/members/state.h"
+#include "src/node/propose.h"
+#include "src/node/state.h"
+
+/* Wait for this number of election timeouts before logging which member does
+ * not support the next level. A member that has just started may only need time
+ * to connect. */
+#define PATIENCE 10
+
+uint64_t members_highest_level(const struct raftnode *rn)
+{
+    const struct cluster_identity *c = &rn->membership.logged;
+
+    if (!rn->cfg.level_is_default || rn->cfg.level < CLUSTER_LEVEL_COMMANDS) {
+        return rn->cfg.level;
+    }
+    if (c->level >= CLUSTER_LEVEL_COMMANDS) {
+        return CLUSTER_LEVEL_COMMANDS;
+    }
+    return (cluster_identity_has_id(c) ? c->origin : rn->members.own->origin) >=
+                   CLUSTER_LEVEL_COMMANDS
+               ? CLUSTER_LEVEL_COMMANDS
+               : CLUSTER_LEVEL_COMMANDS - 1;
+}
+
+/* --- level of new clusters --- */
+
+struct raft_entry *levels_founding_entry(void)
+{
+    return command_entry(&(struct command){.kind = COMMAND_LEVEL,
+                                           .level = CLUSTER_LEVEL_COMMANDS});
+}
+
+/* Return whether the log contains only founding entries. These have term 1. The
+ * first leader has term 2. */
+static bool has_only_founding_entries(const struct raftnode_recovered *found)
+{
+    const struct raft_entries *log = &found->entries;
+
+    return found->snapshot == NULL && log->len > 0 &&
+           log->items[log->len - 1]->term == 1;
+}
+
+bool levels_found(const struct raftnode *rn, struct raftnode_recovered *found)
+{
+    bool takes_part = members_highest_level(rn) >= CLUSTER_LEVEL_COMMANDS;
+    struct raft_entries *log = &found->entries;
+    const struct raft_entry *last;
+
+    if (found->is_new && !rn->cfg.join) {
+        return takes_part;
+    }
+    if (rn->cfg.join || !has_only_founding_entries(found)) {
+        return false;
+    }
+    last = log->items[log->len - 1];
+    if (command_level(raft_entry_data(last)) == 0) {
+        return takes_part;
+    }
+    if (!takes_part && found->hard_state.commit < last->index) {
+        raft_entries_truncate(log, log->len - 1);
+    }
+    return false;
+}
+
+/* --- level of clusters of earlier releases --- */
+
+static const char not_level_3[] = "does not accept level 3";
+
+/* If `why` is that a member does not accept level 3, add what the operator can
+ * do. */
+static void advise_level(const struct raftnode *rn, const char *why,
+                         struct errmsg *em)
+{
+    if (why == not_level_3) {
+        (void)advise(&rn->cfg.advisor, SITUATION_LEVEL_3_REFUSED, 0, em);
+    }
+}
+
+static const char *obstacle(bool connected, const struct hello *h,
+                            uint64_t level)
+{
+    if (!connected) {
+        return "is not connected";
+    }
+    if (h->takes == 0) {
+        return "runs an older release or a Go program";
+    }
+    if (h->takes >= level) {
+        return NULL;
+    }
+    return level == CLUSTER_LEVEL_IDENTITY ? "accepts only level 1"
+                                           : not_level_3;
+}
+
+struct announced_levels levels_summarize(const struct raftnode *rn,
+                                         uint64_t level)
+{
+    struct announced_levels announced = {0};
+
+    for (size_t i = 0; i < roster_size(&rn->roster); i++) {
+        uint64_t id = roster_at(&rn->roster, i).id;
+        struct hello h = {0};
+        bool connected;
+        const char *why;
+
+        if (id == rn->id) {
+            continue;
+        }
+        connected = rn->peers.hello(rn->peers.ctx, id, &h);
+        why = obstacle(connected, &h, level);
+        announced.n_others++;
+        /* Report a connected member first, because the operator must upgrade it
+         * or change its --level. A member without a connection may only need
+         * more time. */
+        if (why != NULL && (announced.member == 0 || connected)) {
+            announced.member = id;
+            announced.why = why;
+        } else if (why == NULL && h.cluster.level == 0) {
+            announced.one_lacks_it = true;
+        }
+        if (cluster_identity_has_id(&h.cluster)) {
+            announced.known = h.cluster;
+        }
+    }
+    return announced;
+}
+
+void levels_log_waiting(struct raftnode *rn,
+                        const struct announced_levels *announced,
+                        uint64_t level)
+{
+    struct level_wait *w = &rn->members.own->level_wait;
+    struct errmsg em;
+
+    if (announced->member != w->member || announced->why != w->why) {
+        *w = (struct level_wait){announced->member, announced->why, rn->now,
+                                 false};
+    }
+    if (w->member != 0 && !w->is_logged &&
+        rn->now - max_u64(w->since, rn->members.own->followed_at) >=
+            PATIENCE * rn->cfg.election_ticks) {
+        w->is_logged = true;
+        (void)errmsg_text(&em, 0,
+                          "level %" PRIu64 "%s waits for member %" PRI_MEMBER
+                          ": it %s",
+                          level,
+                          level == CLUSTER_LEVEL_IDENTITY
+                              ? ", which keeps other clusters out,"
+                              : "",
+                          w->member, w->why);
+        advise_level(rn, w->why, &em);
+        log_info(rn->lg, "%s", em.text);
+    }
+}
+
+void levels_tick(struct raftnode *rn)
+{
+    struct members *own = rn->members.own;
+    struct announced_levels announced;
+
+    if (rn->membership.identity.level != 2 ||
+        members_highest_level(rn) < CLUSTER_LEVEL_COMMANDS ||
+        rn->now < own->level_retry_at) {
+        return;
+    }
+    announced = levels_summarize(rn, CLUSTER_LEVEL_COMMANDS);
+    levels_log_waiting(rn, &announced, CLUSTER_LEVEL_COMMANDS);
+    if (announced.member != 0) {
+        return;
+    }
+    if (propose_command(rn,
+                        &(struct command){.kind = COMMAND_LEVEL,
+                                          .level = CLUSTER_LEVEL_COMMANDS})) {
+        own->level_retry_at = rn->now + rn->cfg.election_ticks;
+        rn->membership.raised_in = rn->term;
+    }
+}
+
+void members_explain_level(const struct raftnode *rn, char out[LEVEL_TEXT_MAX])
+{
+    struct announced_levels announced = {.member = rn->id, .why = not_level_3};
+    struct errmsg em;
+
+    if (members_highest_level(rn) >= CLUSTER_LEVEL_COMMANDS) {
+        announced = levels_summarize(rn, CLUSTER_LEVEL_COMMANDS);
+    }
+    if (announced.member == 0) {
+        (void)snprintf(out, LEVEL_TEXT_MAX,
+                       "this needs level 3 of the cluster, which has not begun "
+                       "yet");
+        return;
+    }
+    (void)errmsg_text(
+        &em, 0,
+        "this needs level 3 of the cluster, and member %" PRI_MEMBER " %s",
+        announced.member, announced.why);
+    advise_level(rn, announced.why, &em);
+    (void)snprintf(out, LEVEL_TEXT_MAX, "%.*s", LEVEL_TEXT_MAX - 1, em.text);
+}

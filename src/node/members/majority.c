@@ -1,0 +1,340 @@
+/* Refuses membership changes after which no write would be possible, and warns
+ * of clusters with only two voters.
+ *
+ * For example, if one of three voters is not running, the removal of another
+ * one leaves two voters. Only one of them is running, which is no majority.
+ * Therefore, a change is refused if the running voters would be no majority
+ * after it, or if it leaves only corrupt ones. A change is always allowed if it
+ * neither removes a running voter nor adds one that is not running. An operator
+ * can force any change.
+ *
+ * The leader checks each change immediately before adding it to the log. To
+ * refuse a change that another member has forwarded, the leader adds an entry
+ * with the reason. This entry changes no member. Earlier releases report an
+ * error to their clients when they apply this entry.
+ *
+ * Counterpart: etcd server/etcdserver server.go, mayRemoveMember, mayAddMember.
+ * Differs: etcd adds no member while a voter is not running. Here, this is
+ * allowed, because a new member has no vote at first (learners.c). */
+
+#include "src/base/buf.h"
+#include "src/base/text.h"
+#include "src/node/members/state.h"
+#include "src/node/state.h"
+#include "src/raft/confchange.h"
+
+static bool is_member_connected(const struct raftnode *rn, uint64_t id)
+{
+    return rn->cfg.level < CLUSTER_LEVEL_IDENTITY ||
+           raftnode_is_connected(rn, id);
+}
+
+static bool has_responded_recently(const struct raftnode *rn,
+                                   const struct roster_member *m)
+{
+    return m->heard_at > 0 && rn->now - m->heard_at <= rn->cfg.election_ticks;
+}
+
+/* A leader requires a recent response, because a process that hangs stays
+ * connected for a while. */
+bool majority_has_contact(const struct raftnode *rn,
+                          const struct roster_member *m)
+{
+    return is_member_connected(rn, m->id) &&
+           (m->id == rn->id || core_state(rn).soft.role != RAFT_LEADER ||
+            has_responded_recently(rn, m));
+}
+
+/* Return whether the member can help to commit entries now. A joining member
+ * cannot, because it stores only entries that are already committed
+ * (joining.c). */
+static bool is_up(const struct raftnode *rn, const struct roster_member *m)
+{
+    return majority_has_contact(rn, m) &&
+           (m->id == rn->id || core_state(rn).soft.role != RAFT_LEADER ||
+            !m->is_joining);
+}
+
+/* Return whether the member may be helping to commit entries, even if this node
+ * cannot dial it. A member whose recorded URL is wrong still responds over its
+ * own connections. */
+static bool may_be_needed(const struct raftnode *rn,
+                          const struct roster_member *m)
+{
+    return core_state(rn).soft.role == RAFT_LEADER && !m->is_joining &&
+           has_responded_recently(rn, m);
+}
+
+/* Return whether to wait longer for the first response of a voter. A new leader
+ * waits for one election timeout. */
+static bool may_still_respond(const struct raftnode *rn,
+                              const struct roster_member *m)
+{
+    uint64_t since = rn->members.own->followed_at;
+
+    return m->id != rn->id && m->heard_at < since &&
+           is_member_connected(rn, m->id) &&
+           rn->now - since <= rn->cfg.election_ticks;
+}
+
+static bool votes_after(const struct raftnode *rn,
+                        const struct conf_change_v2 *cc, uint64_t id)
+{
+    bool votes = id_list_contains(&rn->conf_state.voters, id);
+
+    for (size_t i = 0; i < cc->n_changes; i++) {
+        if (cc->changes[i].node_id == id &&
+            cc->changes[i].type != CONF_CHANGE_UPDATE_NODE) {
+            votes = cc->changes[i].type == CONF_CHANGE_ADD_NODE;
+        }
+    }
+    return votes;
+}
+
+/* The voters that would remain after a membership change. */
+struct after {
+    size_t n;
+    size_t n_up;
+    size_t n_sound; /* running, and not corrupt */
+    bool had_sound; /* there is such a voter before the change */
+    bool is_worse;  /* a running voter is removed, or an absent one is added */
+    bool is_open;   /* a voter may be running, but has not responded yet */
+    char away[128]; /* ids and names of absent voters, as many as fit */
+};
+
+/* List an absent voter. Leave out what does not fit, because the beginning of
+ * an id may be the id of another member. */
+static void add_away(struct after *a, const struct roster_member *m)
+{
+    size_t len = strlen(a->away);
+    size_t room = sizeof(a->away) - len;
+    size_t n = (size_t)snprintf(a->away + len, room, "%s%" PRI_MEMBER,
+                                len == 0 ? "" : ", ", m->id);
+
+    if (n >= room) {
+        a->away[len] = '\0';
+    } else if (m->name[0] != '\0' && n + strlen(m->name) + 3 < room) {
+        (void)snprintf(a->away + len + n, room - n, " (%s)", m->name);
+    }
+}
+
+static void count_voter(const struct raftnode *rn,
+                        const struct conf_change_v2 *cc,
+                        const struct roster_member *m, struct after *a)
+{
+    bool voted = id_list_contains(&rn->conf_state.voters, m->id);
+    bool votes = votes_after(rn, cc, m->id);
+    bool open = voted && may_still_respond(rn, m);
+    bool up = is_up(rn, m);
+    bool sound = up && !raftnode_distrusts(rn, m->id);
+
+    a->is_open |= open;
+    a->n += votes;
+    a->n_up += votes && up;
+    a->n_sound += votes && sound;
+    a->had_sound |= voted && sound;
+    a->is_worse |= voted && !votes && (up || open || may_be_needed(rn, m));
+    a->is_worse |= !voted && votes && !up;
+    if (votes && !up) {
+        add_away(a, m);
+    }
+}
+
+static bool has_majority(const struct after *a)
+{
+    return a->n_up > a->n / 2;
+}
+
+static bool stops_writes(const struct raftnode *rn,
+                         const struct conf_change_v2 *cc, struct after *a)
+{
+    *a = (struct after){0};
+    for (size_t i = 0; i < roster_size(&rn->roster); i++) {
+        struct roster_member m = roster_at(&rn->roster, i);
+
+        count_voter(rn, cc, &m, a);
+    }
+    for (size_t i = 0; i < cc->n_changes; i++) {
+        struct roster_member m = {.id = cc->changes[i].node_id, .name = ""};
+
+        if (m.id != RAFT_NONE && !roster_has(&rn->roster, m.id)) {
+            count_voter(rn, cc, &m, a);
+        }
+    }
+    return a->is_worse &&
+           (!has_majority(a) || (a->had_sound && a->n_sound == 0));
+}
+
+bool majority_needs(const struct raftnode *rn, uint64_t id)
+{
+    struct conf_change_single one = {CONF_CHANGE_REMOVE_NODE, id};
+    struct conf_change_v2 cc = {.changes = &one, .n_changes = 1};
+    struct after a;
+
+    return stops_writes(rn, &cc, &a);
+}
+
+/* --- refusing membership changes --- */
+
+enum verdict {
+    TAKE,
+    WAIT,
+    REFUSE
+};
+
+/* Return whether to propose, delay or refuse a change. A cluster with one voter
+ * may always add a second one, even if that one is not running yet. */
+static enum verdict decide_change(const struct raftnode *rn,
+                                  const struct conf_change_v2 *cc,
+                                  struct after *a)
+{
+    if (core_state(rn).soft.role != RAFT_LEADER || !stops_writes(rn, cc, a) ||
+        (rn->conf_state.voters.n == 1 && a->n > 1)) {
+        return TAKE;
+    }
+    return a->is_open ? WAIT : REFUSE;
+}
+
+/* Return whether the leader refuses the change. If so, store the reason for the
+ * client. */
+static bool refuse_change(struct raftnode *rn, const struct conf_change_v2 *cc)
+{
+    struct errmsg em;
+    struct after a;
+
+    if (decide_change(rn, cc, &a) != REFUSE) {
+        return false;
+    }
+    if (has_majority(&a)) {
+        (void)errmsg_text(&em, 0,
+                          "writes would stop: all other connected voters have "
+                          "the alarm CORRUPT. Replace these first");
+    } else {
+        (void)errmsg_text(
+            &em, 0,
+            "writes would stop: %zu of %zu voters would be "
+            "connected; away: %s. Start these or remove them first",
+            a.n_up, a.n, a.away);
+    }
+    (void)advise(&rn->cfg.advisor, SITUATION_CHANGE_NEEDS_FORCE, 0, &em);
+    (void)snprintf(rn->members.own->refusal, REFUSAL_SIZE, "%.*s",
+                   REFUSAL_SIZE - 1, em.text);
+    log_warn(rn->lg, "membership change refused: %s", em.text);
+    return true;
+}
+
+bool majority_refuses(struct raftnode *rn, const struct request *req)
+{
+    struct conf_change_single one = {req->change, req->member_id};
+    struct conf_change_v2 cc = {.changes = &one, .n_changes = 1};
+
+    return req->stage == REQUEST_WAITING && !req->is_forced &&
+           refuse_change(rn, &cc);
+}
+
+bool majority_holds(const struct raftnode *rn, const struct request *req)
+{
+    struct conf_change_single one = {req->change, req->member_id};
+    struct conf_change_v2 cc = {.changes = &one, .n_changes = 1};
+    struct after a;
+
+    return !req->is_forced && decide_change(rn, &cc, &a) == WAIT;
+}
+
+bool majority_awaits(const struct raftnode *rn, const struct raft_entry *e)
+{
+    struct conf_change_v2 cc;
+    struct after a;
+    bool waits = conf_change_of_entry(e, &cc) == 1 &&
+                 !conf_change_is_forced(raft_entry_data(e)) &&
+                 decide_change(rn, &cc, &a) == WAIT;
+
+    conf_change_v2_release(&cc);
+    return waits;
+}
+
+struct raft_entry *majority_filter_change(struct raftnode *rn,
+                                          struct raft_entry *e)
+{
+    struct conf_change refusal = {.type = CONF_CHANGE_ADD_LEARNER_NODE};
+    struct conf_change asked = {0};
+    struct conf_change_v2 cc;
+    struct buf b;
+    int rc = conf_change_of_entry(e, &cc);
+    bool refused = rc == 1 && !conf_change_is_forced(raft_entry_data(e)) &&
+                   refuse_change(rn, &cc);
+
+    conf_change_v2_release(&cc);
+    if (!refused) {
+        return raft_entry_ref(e);
+    }
+    if (e->type == RAFT_ENTRY_CONF_CHANGE) {
+        rc = conf_change_decode(raft_entry_data(e), &asked);
+        ASSERT(rc == 0);
+    }
+    refusal.id = asked.id;
+    refusal.context = text_bytes(rn->members.own->refusal);
+    buf_init(&b, BUF_UNLIMITED);
+    rc = conf_change_encode(&refusal, &b);
+    ASSERT(rc == 0);
+    e = raft_entry_new(RAFT_ENTRY_CONF_CHANGE, buf_bytes(&b));
+    buf_release(&b);
+    return e;
+}
+
+bool majority_store_refusal(struct raftnode *rn, const struct conf_change *cc)
+{
+    if (cc->type != CONF_CHANGE_ADD_LEARNER_NODE || cc->node_id != RAFT_NONE) {
+        return false;
+    }
+    (void)snprintf(rn->members.own->refusal, REFUSAL_SIZE, "%.*s",
+                   (int)min_u64(cc->context.len, REFUSAL_SIZE),
+                   (const char *)cc->context.data);
+    return true;
+}
+
+/* --- warning of clusters with only two voters --- */
+
+/* Number of election timeouts before the warning that the cluster has only two
+ * voters. A third voter may join in the meantime. */
+#define PATIENCE 60
+
+static bool has_two_voters(const struct raftnode *rn)
+{
+    return rn->conf_state.voters.n == 2 && !learners_will_vote(rn) &&
+           !rn->membership.is_leaving;
+}
+
+bool members_warning(const struct raftnode *rn, struct errmsg *em)
+{
+    if (!has_two_voters(rn)) {
+        return false;
+    }
+    (void)errmsg_text(em, 0,
+                      "two voters: the loss of either stops all writes; add a "
+                      "third member while both run");
+    (void)advise(&rn->cfg.advisor, SITUATION_TWO_VOTERS, 0, em);
+    return true;
+}
+
+void majority_tick(struct raftnode *rn)
+{
+    struct members *own = rn->members.own;
+    struct errmsg em;
+
+    if (!has_two_voters(rn)) {
+        own->two_voters_since = rn->now;
+        own->two_voters_logged = false;
+    } else if (!own->two_voters_logged &&
+               rn->now - own->two_voters_since >
+                   PATIENCE * rn->cfg.election_ticks &&
+               members_warning(rn, &em)) {
+        own->two_voters_logged = true;
+        log_warn(rn->lg, "%s", em.text);
+    }
+}
+
+const char *members_explain_refusal(const struct raftnode *rn)
+{
+    return rn->members.own->refusal;
+}

@@ -1,0 +1,101 @@
+/* Manages the members of the cluster, their votes and URLs, and the cluster id.
+ *
+ * src/node/members/hooks.h has the functions that the node itself calls. */
+
+#ifndef SRC_NODE_MEMBERS_MEMBERS_H
+#define SRC_NODE_MEMBERS_MEMBERS_H
+
+#include "src/node/raftnode.h"
+
+/* Name of a small file that exists while this node joins a cluster and must not
+ * vote yet (joining.c). */
+#define NOTE_JOINING "joining"
+
+/* Create the value of raftnode_config.members. raftnode_new takes ownership. */
+struct raftnode_members members_new(void);
+
+/* Record that the peer `from` has removed this node. The node stops with
+ * RAFTNODE_REMOVED when a majority of the other voters has reported this. */
+void members_report_removed(struct raftnode *rn, uint64_t from);
+
+/* Record that the peer `from` does not know this node. The report only confirms
+ * an earlier removal. A peer that is behind also sends it to new members. */
+void members_report_unknown(struct raftnode *rn, uint64_t from);
+
+/* Process the hello of a peer that hello_check has accepted. Call this before
+ * any message that follows the hello. A node with --members fails with
+ * SITUATION_ENTRIES_LOST if the hello shows that its disk was set back. */
+void members_report_hello(struct raftnode *rn, const struct hello *h);
+
+/* Return the URL at which the other members dial this node, or NULL if it is
+ * not known. Borrowed until the next call that changes the node. */
+const char *members_own_url(const struct raftnode *rn);
+
+/* Return the cluster id and the level that this node sends to its peers.
+ * Borrowed. */
+const struct cluster_identity *members_identity(const struct raftnode *rn);
+
+/* Return whether the founding member `id` has not confirmed the cluster id yet
+ * (identity.c). */
+bool members_awaits(const struct raftnode *rn, uint64_t id);
+
+/* Fill in the description of this node that it sends to other members when it
+ * connects (proto/hello.h). The caller adds the process number, the name and
+ * the URLs for clients. */
+void members_hello(const struct raftnode *rn, struct hello *out);
+
+/* Let all later hellos of this node contain `u`. */
+struct hello_upload;
+void members_announce_upload(struct raftnode *rn, const struct hello_upload *u);
+
+/* Get the last hello of member `id`. Returns false if it is not connected. */
+bool members_hello_of(const struct raftnode *rn, uint64_t id,
+                      struct hello *out);
+
+/* Return the highest level (proto/cluster_identity.h) that this node accepts
+ * for its cluster. */
+uint64_t members_highest_level(const struct raftnode *rn);
+
+/* What a member still needs before it can help to form a majority of voters. */
+enum member_lack {
+    MEMBER_LACKS_NOTHING,
+    MEMBER_LACKS_CONNECTION,
+    MEMBER_LACKS_SNAPSHOT,
+    MEMBER_LACKS_ENTRIES,
+    MEMBER_LACKS_VOTE, /* has caught up, but does not vote yet */
+};
+
+struct member_state {
+    uint64_t id;
+    enum member_lack lacks;
+    uint64_t entries; /* number of log entries that the member lacks */
+    uint64_t seconds; /* estimated time to catch up; 0 if unknown */
+    bool may_restart; /* writes continue while the member restarts */
+};
+
+/* State of all members, in ascending order of their ids. */
+struct members_state {
+    struct member_state *items;
+    size_t n;
+    int spare; /* number of voters that may fail; < 0: no majority */
+    /* Set if this node leads. Only a leader can determine which members have
+     * caught up. On other nodes, `spare` may be too high, and `may_restart` is
+     * reliable only if it is false. */
+    bool is_known;
+};
+void members_get_state(const struct raftnode *rn, struct members_state *out);
+void members_state_release(struct members_state *st);
+
+/* Return whether the cluster has only two voters, and no learner that will
+ * become the third. If so, `em` gets a warning for the operator. */
+bool members_warning(const struct raftnode *rn, struct errmsg *em);
+
+/* Return a line for clients that explains why the last membership change was
+ * refused with ERR_UNHEALTHY. Borrowed until the next refusal. */
+const char *members_explain_refusal(const struct raftnode *rn);
+
+/* Explain to clients, in one line, why the cluster is not at level 3 yet
+ * (proto/cluster_identity.h). */
+void members_explain_level(const struct raftnode *rn, char out[LEVEL_TEXT_MAX]);
+
+#endif /* SRC_NODE_MEMBERS_MEMBERS_H */

@@ -1,0 +1,526 @@
+/* Adds and removes members.
+ *
+ * Each membership change is checked before it is proposed, and again when it is
+ * applied. Other changes may have been applied in between.
+ *
+ * Counterpart: etcd contrib/raftexample raft.go, publishEntries.
+ * Differs: a malformed URL or an unknown id causes only a warning. etcd's
+ * raftexample panics. */
+
+#include "src/base/alloc.h"
+#include "src/node/members/state.h"
+#include "src/node/state.h"
+#include "src/raft/confchange.h"
+#include "src/raft/quorum.h"
+
+/* --- connections to the current members --- */
+
+static bool is_in_conf_state(const struct conf_state *cs, uint64_t id)
+{
+    return id_list_contains(&cs->voters, id) ||
+           id_list_contains(&cs->learners, id) ||
+           id_list_contains(&cs->voters_outgoing, id);
+}
+
+static void add_missing_members(struct raftnode *rn, const struct id_list *ids)
+{
+    for (size_t i = 0; i < ids->n; i++) {
+        if (!roster_has(&rn->roster, ids->ids[i])) {
+            roster_set(&rn->roster, ids->ids[i],
+                       raftnode_listed_url(rn, ids->ids[i]));
+        }
+    }
+}
+
+static void set_guest(struct raftnode *rn, uint64_t id, bool is_guest)
+{
+    (void)(is_guest ? id_set_add : id_set_remove)(&rn->membership.guests, id);
+}
+
+/* Restore the members from a snapshot. Snapshots of etcd's example program
+ * contain no URLs. */
+static void add_members_of_snapshot(struct raftnode *rn,
+                                    const struct raft_snapshot *snap)
+{
+    const struct conf_state *cs = &snap->conf_state;
+
+    for (size_t i = 0; i < snap->n_members; i++) {
+        if (is_in_conf_state(cs, snap->members[i].id)) {
+            roster_set(&rn->roster, snap->members[i].id, snap->members[i].url);
+            roster_set_stays_learner(&rn->roster, snap->members[i].id,
+                                     snap->members[i].stays_learner);
+            set_guest(rn, snap->members[i].id, snap->members[i].is_guest);
+            addresses_recorded(rn, snap->members[i].id, 0);
+        }
+    }
+    add_missing_members(rn, &cs->voters);
+    add_missing_members(rn, &cs->voters_outgoing);
+    add_missing_members(rn, &cs->learners);
+    attributes_apply(rn,
+                     (struct bytes){snap->attributes, snap->attributes_len});
+    rn->members.own->sole_member =
+        snap->always_one && cs->voters.n == 1 ? cs->voters.ids[0] : 0;
+}
+
+void membership_restore(struct raftnode *rn, const struct raft_snapshot *snap)
+{
+    struct id_list old = raftnode_member_ids(rn);
+
+    roster_clear(&rn->roster);
+    add_members_of_snapshot(rn, snap);
+    for (size_t i = 0; i < old.n; i++) {
+        if (old.ids[i] != rn->id && !roster_has(&rn->roster, old.ids[i])) {
+            rn->peers.remove(rn->peers.ctx, old.ids[i]);
+        }
+    }
+    xfree(old.ids);
+    addresses_reset_peers(rn);
+    conf_state_release(&rn->conf_state);
+    conf_state_copy(&rn->conf_state, &snap->conf_state);
+    rn->membership.stage = snap->stage;
+}
+
+void membership_save(const struct raftnode *rn, struct raft_snapshot *snap)
+{
+    const struct members *own = rn->members.own;
+    size_t n = roster_size(&rn->roster);
+
+    snap->members = xcalloc(n + 1, sizeof(*snap->members));
+    for (size_t i = 0; i < n; i++) {
+        struct roster_member m = roster_at(&rn->roster, i);
+
+        if (m.url != NULL) {
+            snap->members[snap->n_members++] =
+                (struct snapshot_member){m.id, xstrdup(m.url), m.stays_learner,
+                                         id_set_contains(&own->awaited, m.id),
+                                         raftnode_is_guest(rn, m.id)};
+        }
+    }
+    snap->stage = min_u64(rn->membership.stage, CLUSTER_FORMED) & 3;
+    /* Snapshots written with --level 1 do not record whether the cluster has
+     * always had only one member. */
+    if (rn->cfg.level >= CLUSTER_LEVEL_IDENTITY) {
+        snap->always_one = own->sole_member != 0;
+    }
+}
+
+/* --- checking requested membership changes --- */
+
+static bool is_last_voter(const struct raftnode *rn, const struct request *req)
+{
+    const struct id_list *voters = &rn->conf_state.voters;
+
+    return voters->n == 1 && voters->ids[0] == req->member_id &&
+           request_takes_vote(req) && !learners_hold(rn, req);
+}
+
+/* Check a request that gives a vote to an existing member, or takes it away. */
+static bool check_vote(struct raftnode *rn, struct request *req, int *rc)
+{
+    const char *url = roster_url(&rn->roster, req->member_id);
+
+    if (url != NULL && req->url != NULL && strcmp(url, req->url) != 0) {
+        *rc = ERR_MEMBER_URL_DIFFERS;
+        return false;
+    }
+    if (!learners_check(rn, req)) {
+        return false;
+    }
+    *rc = is_last_voter(rn, req) ? ERR_LAST_VOTER : 0;
+    return *rc == 0;
+}
+
+static bool check_addition(struct raftnode *rn, struct request *req, int *rc)
+{
+    const char *url = roster_url(&rn->roster, req->member_id);
+
+    if (url != NULL) {
+        req->change = CONF_CHANGE_UPDATE_NODE;
+    } else {
+        req->change = learners_needed(rn) ? CONF_CHANGE_ADD_LEARNER_NODE
+                                          : CONF_CHANGE_ADD_NODE;
+    }
+    if (req->is_new && roster_has(&rn->roster, req->member_id)) {
+        *rc = ERR_MEMBER_URL_DIFFERS;
+        return false;
+    }
+    if (req->learner != LEARNER_FOR_NOW &&
+        roster_has(&rn->roster, req->member_id)) {
+        return check_vote(rn, req, rc);
+    }
+    if (req->url == NULL) { /* a request to promote a removed member */
+        *rc = ERR_NO_MEMBER;
+        return false;
+    }
+    if (req->learner == LEARNER_STAYS) {
+        req->change = CONF_CHANGE_ADD_LEARNER_NODE;
+    }
+    if (addresses_is_announcement(rn, req)) {
+        return addresses_check_announcement(rn, rc);
+    }
+    if (url != NULL && strcmp(url, req->url) == 0) {
+        return false;
+    }
+    if (roster_was_removed(&rn->roster, req->member_id)) {
+        *rc = ERR_MEMBER_REMOVED;
+    } else if (addresses_holder(rn, req->url, req->member_id).id != 0) {
+        *rc = ERR_MEMBER_URL_TAKEN;
+    }
+    return *rc == 0;
+}
+
+/* Return whether the member would take its seat again after its removal. If so,
+ * store the reason for the client. */
+static bool would_return(struct raftnode *rn, uint64_t id)
+{
+    struct errmsg em;
+    struct hello h;
+
+    if (rn->cfg.level < CLUSTER_LEVEL_IDENTITY ||
+        !rn->peers.hello(rn->peers.ctx, id, &h) || !h.is_listed) {
+        return false;
+    }
+    (void)errmsg_text(&em, 0,
+                      "member %" PRI_MEMBER
+                      " runs, and would return with fresh "
+                      "data. Take it out of the list on all members",
+                      id);
+    (void)advise(&rn->cfg.advisor, SITUATION_CHANGE_NEEDS_FORCE, 0, &em);
+    (void)snprintf(rn->members.own->refusal, REFUSAL_SIZE, "%.*s",
+                   REFUSAL_SIZE - 1, em.text);
+    return true;
+}
+
+static bool check_removal(struct raftnode *rn, struct request *req, int *rc)
+{
+    req->change = CONF_CHANGE_REMOVE_NODE;
+    if (!roster_has(&rn->roster, req->member_id)) {
+        *rc = ERR_NO_MEMBER;
+    } else if (is_last_voter(rn, req)) {
+        *rc = ERR_LAST_VOTER;
+    } else if (!req->is_forced && would_return(rn, req->member_id)) {
+        *rc = ERR_UNHEALTHY;
+    }
+    return *rc == 0;
+}
+
+bool membership_holds(const struct raftnode *rn, const struct request *req)
+{
+    return majority_holds(rn, req) || learners_hold(rn, req);
+}
+
+bool membership_check(struct raftnode *rn, struct request *req, int *rc)
+{
+    *rc = 0;
+    if (!(req->kind == REQUEST_ADD_MEMBER ? check_addition(rn, req, rc)
+                                          : check_removal(rn, req, rc))) {
+        return false;
+    }
+    if (!learners_hold(rn, req) && majority_refuses(rn, req)) {
+        *rc = ERR_UNHEALTHY;
+    }
+    return *rc == 0;
+}
+
+/* Return whether the change adds a member at the `url` of another, a voter that
+ * must begin as a learner, or a member that was removed in the meantime.
+ *
+ * While an earlier change is pending, our members may be older than the
+ * sender's. src/node/loop/peer_messages.c then parks `cc`, and asks again
+ * later. */
+static bool adds_wrongly(const struct raftnode *rn,
+                         const struct conf_change *cc, const char *url)
+{
+    if (!change_adds_member(cc) || rawnode_conf_change_pending(rn->raw)) {
+        return false;
+    }
+    if (url != NULL && addresses_holder(rn, url, cc->node_id).id != 0) {
+        return true;
+    }
+    return !roster_has(&rn->roster, cc->node_id) && learners_needed(rn) &&
+           (cc->type == CONF_CHANGE_ADD_NODE ||
+            roster_was_removed(&rn->roster, cc->node_id));
+}
+
+bool membership_can_apply(const struct raftnode *rn, const struct raft_entry *e)
+{
+    struct conf_change cc;
+    struct conf_change_v2 v2;
+    char *url = NULL;
+    bool ok = true;
+
+    switch (e->type) {
+    case RAFT_ENTRY_CONF_CHANGE:
+        if (conf_change_decode(raft_entry_data(e), &cc) < 0 ||
+            conf_change_type_name(cc.type) == NULL) {
+            return false;
+        }
+        if (cc.context.len > 0) {
+            url = rn->peers.check_url(rn->peers.ctx, cc.context);
+            ok = url != NULL;
+        }
+        ok = ok && !adds_wrongly(rn, &cc, url);
+        xfree(url);
+        return ok;
+    case RAFT_ENTRY_CONF_CHANGE_V2:
+        if (conf_change_v2_decode(raft_entry_data(e), &v2) < 0) {
+            return false;
+        }
+        for (size_t i = 0; i < v2.n_changes; i++) {
+            ok = ok && conf_change_type_name(v2.changes[i].type) != NULL;
+        }
+        conf_change_v2_release(&v2);
+        return ok;
+    default:
+        return false;
+    }
+}
+
+/* --- applying a membership change --- */
+
+/* Return whether the change can be applied. Otherwise, every node ignores it.
+ * *url is the URL in the change, owned by the caller, or NULL. */
+static bool is_applicable(const struct raftnode *rn,
+                          const struct conf_change *cc, char **url)
+{
+    struct conf_change_single one;
+    struct conf_change_v2 v2;
+
+    *url = NULL;
+    conf_change_as_v2(cc, &one, &v2);
+    if (cc->node_id == RAFT_NONE || !rawnode_can_apply(rn->raw, &v2)) {
+        return false;
+    }
+    if (cc->type == CONF_CHANGE_REMOVE_NODE) {
+        return is_in_conf_state(&rn->conf_state, cc->node_id);
+    }
+    if (cc->context.len == 0) {
+        /* The URL may be missing, for example in the first entries of a
+         * cluster. */
+        return true;
+    }
+    *url = rn->peers.check_url(rn->peers.ctx, cc->context);
+    return *url != NULL;
+}
+
+/* Record whether the member is a permanent learner. An UpdateNode with a URL
+ * changes only the URL. */
+static void set_learner(struct raftnode *rn, const struct conf_change *cc,
+                        struct bytes data)
+{
+    if (cc->type == CONF_CHANGE_ADD_LEARNER_NODE || cc->context.len == 0) {
+        roster_set_stays_learner(&rn->roster, cc->node_id,
+                                 conf_change_stays_learner(data));
+    }
+    if (cc->type == CONF_CHANGE_ADD_LEARNER_NODE) {
+        set_guest(rn, cc->node_id, conf_change_marks(data).is_guest);
+    }
+}
+
+static void member_added(struct raftnode *rn, uint64_t id, const char *url,
+                         const struct raft_entry *e)
+{
+    const char *known = roster_url(&rn->roster, id);
+    bool votes = id_list_contains(&rn->conf_state.voters, id);
+    bool stays = conf_change_stays_learner(raft_entry_data(e));
+
+    if (known != NULL) {
+        log_change(rn, "member %" PRI_MEMBER " %s", id,
+                   votes   ? "votes now"
+                   : stays ? "is a copy now, without a vote"
+                           : "is a learner now");
+        return; /* AddNode never changes the URL of a member */
+    }
+    roster_set(&rn->roster, id,
+               url == NULL ? raftnode_listed_url(rn, id) : url);
+    if (url != NULL) {
+        addresses_recorded(rn, id, e->index);
+    }
+    known = roster_url(&rn->roster, id);
+    /* The founders have term 1, and the operator has listed them. */
+    LOG_IF(rn->lg, e->term == 1 ? LOG_DEBUG : log_level_of_change(rn),
+           "member %" PRI_MEMBER " added at %s%s", id,
+           known == NULL ? "an unknown address" : known,
+           votes ? ""
+           : conf_change_marks(raft_entry_data(e)).is_guest
+               ? " as a guest, without a vote until a leader lists it"
+           : stays ? " as a copy, without a vote until it is promoted"
+                   : "; it votes once it is connected and has caught up");
+    addresses_dial(rn, id);
+}
+
+static void member_removed(struct raftnode *rn, uint64_t id)
+{
+    roster_remove(&rn->roster, id);
+    (void)id_set_remove(&rn->members.own->awaited, id);
+    log_change(rn, "member %" PRI_MEMBER " removed", id);
+    if (id == rn->id) {
+        leaving_begin(rn);
+        return;
+    }
+    rn->peers.remove(rn->peers.ctx, id);
+}
+
+static void member_moved(struct raftnode *rn, uint64_t id, const char *url,
+                         uint64_t index)
+{
+    if (url == NULL || !roster_has(&rn->roster, id)) {
+        return;
+    }
+    roster_set(&rn->roster, id, url);
+    addresses_recorded(rn, id, index);
+    log_change(rn, "member %" PRI_MEMBER " is at %s now", id, url);
+    addresses_dial(rn, id);
+}
+
+static void member_changed(struct raftnode *rn, const struct conf_change *cc,
+                           const char *url, const struct raft_entry *e)
+{
+    switch (cc->type) {
+    case CONF_CHANGE_ADD_NODE:
+    case CONF_CHANGE_ADD_LEARNER_NODE:
+        member_added(rn, cc->node_id, url, e);
+        break;
+    case CONF_CHANGE_REMOVE_NODE:
+        member_removed(rn, cc->node_id);
+        break;
+    case CONF_CHANGE_UPDATE_NODE:
+        member_moved(rn, cc->node_id, url, e->index);
+        break;
+    default:
+        break;
+    }
+}
+
+static int change_outcome(const struct raftnode *rn,
+                          const struct conf_change *cc, bool applies,
+                          const char *url)
+{
+    const char *known = roster_url(&rn->roster, cc->node_id);
+
+    if (cc->type == CONF_CHANGE_REMOVE_NODE &&
+        !is_in_conf_state(&rn->conf_state, cc->node_id)) {
+        return ERR_NO_MEMBER;
+    }
+    if (cc->type == CONF_CHANGE_UPDATE_NODE &&
+        !is_in_conf_state(&rn->conf_state, cc->node_id)) {
+        return ERR_MEMBER_REMOVED;
+    }
+    if (!applies) {
+        return ERR_LAST_VOTER; /* membership_check finds all other errors */
+    }
+    if (change_adds_member(cc) && url != NULL && known != NULL) {
+        return strcmp(url, known) != 0 ? ERR_MEMBER_URL_DIFFERS
+                                       : MEMBER_EXISTED;
+    }
+    return 0;
+}
+
+/* Update members.sole_member. Call this before applying a change that affects
+ * `id`. */
+static void update_sole_member(struct raftnode *rn, uint64_t id)
+{
+    struct members *own = rn->members.own;
+    bool is_first = rn->conf_state.voters.n == 0 && !own->lacks_first_entries;
+
+    if (is_first) {
+        own->sole_member = id;
+    } else if (id != own->sole_member) {
+        own->sole_member = 0;
+    }
+}
+
+int membership_apply(struct raftnode *rn, const struct raft_entry *e,
+                     uint64_t *id)
+{
+    struct conf_change cc;
+    char *url = NULL;
+    bool applies;
+    int outcome;
+
+    if (conf_change_decode(raft_entry_data(e), &cc) < 0) {
+        raftnode_fail(rn, RAFTNODE_FAILED,
+                      "entry %" PRIu64 ": its membership change is unreadable",
+                      e->index);
+        return 0;
+    }
+    *id = cc.id;
+    if (majority_store_refusal(rn, &cc)) {
+        return ERR_UNHEALTHY;
+    }
+    applies = is_applicable(rn, &cc, &url);
+    outcome = change_outcome(rn, &cc, applies, url);
+    if (!applies) {
+        log_warn(rn->lg,
+                 "entry %" PRIu64 ": change of member %" PRI_MEMBER
+                 " ignored: there is no such member, its URL is malformed, or "
+                 "no voter would be left",
+                 e->index, cc.node_id);
+    } else {
+        update_sole_member(rn, cc.node_id);
+        conf_state_release(&rn->conf_state);
+        rawnode_apply_conf_change(rn->raw, &cc, &rn->conf_state);
+        member_changed(rn, &cc, url, e);
+        set_learner(rn, &cc, raft_entry_data(e));
+        rn->membership.stage = max_u64(
+            rn->membership.stage, conf_change_marks(raft_entry_data(e)).stage);
+        identity_apply(rn, e, cc.node_id);
+        attributes_apply(rn, conf_change_attributes(raft_entry_data(e)));
+        if (conf_change_is_check(raft_entry_data(e))) {
+            rn->machine.compare(rn->machine.ctx, e->index);
+        }
+    }
+    xfree(url);
+    return outcome;
+}
+
+/* Remove the members that are no longer in the configuration. */
+static void drop_removed_members(struct raftnode *rn)
+{
+    for (size_t i = roster_size(&rn->roster); i-- > 0;) {
+        uint64_t id = roster_at(&rn->roster, i).id;
+
+        if (!is_in_conf_state(&rn->conf_state, id)) {
+            member_removed(rn, id);
+        }
+    }
+}
+
+/* No client waits for the outcome of a ConfChangeV2, because only tools of
+ * operators propose it. */
+void membership_apply_v2(struct raftnode *rn, const struct raft_entry *e)
+{
+    struct conf_change_v2 cc;
+
+    if (conf_change_v2_decode(raft_entry_data(e), &cc) < 0) {
+        raftnode_fail(rn, RAFTNODE_FAILED,
+                      "entry %" PRIu64 ": its membership change is unreadable",
+                      e->index);
+        return;
+    }
+    if (!rawnode_can_apply(rn->raw, &cc)) {
+        log_warn(rn->lg,
+                 "entry %" PRIu64
+                 ": membership change ignored: it does not fit the current "
+                 "members, or no voter would be left",
+                 e->index);
+        conf_change_v2_release(&cc);
+        return;
+    }
+    rn->members.own->sole_member = 0;
+    conf_state_release(&rn->conf_state);
+    rawnode_apply_conf_change_v2(rn->raw, &cc, &rn->conf_state);
+    for (size_t i = 0; i < cc.n_changes; i++) {
+        struct conf_change one = {
+            .type = cc.changes[i].type,
+            .node_id = cc.changes[i].node_id,
+        };
+
+        if (one.type != CONF_CHANGE_REMOVE_NODE &&
+            is_in_conf_state(&rn->conf_state, one.node_id)) {
+            member_changed(rn, &one, NULL, e);
+        }
+    }
+    drop_removed_members(rn);
+    conf_change_v2_release(&cc);
+}

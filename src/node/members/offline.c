@@ -1,0 +1,305 @@
+/* The directories of a stopped node. See offline.h.
+ *
+ * A temporary node without disk and network applies the log entries. */
+
+#include "src/node/members/offline.h"
+
+#include <errno.h>
+
+#include "snap/snapshotter.h"
+#include "src/base/alloc.h"
+#include "src/node/members/members.h"
+#include "src/node/storage/notes.h"
+#include "src/node/state.h"
+#include "src/os/vfs.h"
+#include "wal/inspect.h"
+
+#define NO_MEMBER (RAFT_LOCAL_APPLY_THREAD - 1)
+
+#define USE_ANOTHER "use the directory of another member, or a backup"
+
+/* --- reading the disk of a stopped node --- */
+
+/* If the newest snapshot is ahead of the log, use only this snapshot. This
+ * happens if the end of the log was lost. Returns 0 or -errno. */
+static int take_newer(struct snapshotter *s, struct raftnode_recovered *found,
+                      struct errmsg *em)
+{
+    const struct raft_entries *e = &found->entries;
+    uint64_t last = e->len > 0                ? e->items[e->len - 1]->index
+                    : found->snapshot != NULL ? found->snapshot->index
+                                              : 0;
+    struct raft_snapshot *snap;
+    struct entry_id newest;
+    int rc = snapshotter_newest(s, &newest, em);
+
+    if (rc < 0 || newest.index <= last) {
+        return rc;
+    }
+    rc = snapshotter_load(s, newest, &snap, em);
+    if (rc < 0) {
+        return rc == ERR_DAMAGED || rc == ERR_NO_SNAPSHOT ? 0 : rc;
+    }
+    log_warn(s->lg,
+             "the log ends at index %" PRIu64
+             ", but the newest snapshot is at index %" PRIu64
+             ": files of the log are missing. Later writes are lost unless you "
+             "find these files, which may be in another directory",
+             last, newest.index);
+    found->hard_state.term = max_u64(found->hard_state.term, snap->term);
+    found->hard_state.commit = snap->index;
+    raft_entries_release(&found->entries);
+    raft_snapshot_unref(found->snapshot);
+    found->snapshot = snap;
+    return 0;
+}
+
+static int read_disk(struct vfs *fs, const struct logger *lg,
+                     const char *wal_dir, const char *snap_dir,
+                     struct raftnode_recovered *found, struct errmsg *em)
+{
+    struct wal_options wo = {.fs = fs, .lg = lg, .dir = wal_dir};
+    struct snapshotter snapshots;
+    struct wal_contents contents;
+    struct recovery rec;
+    int rc = recovery_inspect(&wo, NULL, &rec, em);
+
+    snapshotter_init(&snapshots, fs, snap_dir, lg);
+    snapshots.only_reads = true;
+    if (rc == 0) {
+        rc = replay_take(&rec.replay, snapshotter_load, &snapshots, &contents,
+                         em);
+        if (rc == ERR_DAMAGED) {
+            (void)errmsg_text(
+                em, rc,
+                "%s: the snapshot that the log needs is missing or damaged",
+                snap_dir);
+        }
+        found->snapshot = contents.snapshot;
+        found->hard_state = contents.hard_state;
+        found->entries = contents.entries;
+    }
+    if (rc == 0 || rc == ERR_WAL_NOT_FOUND || rc == -ENOENT) {
+        struct errmsg why;
+        int taken = take_newer(&snapshots, found, &why);
+
+        rc = taken < 0                 ? errmsg_text(em, taken, "%s", why.text)
+             : found->snapshot != NULL ? 0
+                                       : rc;
+    }
+    snapshotter_release(&snapshots);
+    recovery_release(&rec);
+    return rc;
+}
+
+/* --- applying the log of a stopped node --- */
+
+static void ignore_messages(void *ctx, const struct raft_message *m, size_t n)
+{
+    (void)ctx;
+    (void)m;
+    (void)n;
+}
+
+static void ignore_url(void *ctx, uint64_t id, const char *url)
+{
+    (void)ctx;
+    (void)id;
+    (void)url;
+}
+
+static void ignore_id(void *ctx, uint64_t id)
+{
+    (void)ctx;
+    (void)id;
+}
+
+static char *keep_url(void *ctx, struct bytes url)
+{
+    (void)ctx;
+    return xasprintf("%.*s", (int)url.len, (const char *)url.data);
+}
+
+static enum url_relation compare_urls(void *ctx, const char *a, const char *b)
+{
+    (void)ctx;
+    return strcmp(a, b) == 0 ? URLS_SAME : URLS_DIFFERENT;
+}
+
+/* Remove the entries that the node did not know to be committed. With
+ * `is_whole`, treat them as committed instead. Returns their number. */
+static uint64_t settle_end(struct raftnode_recovered *found, bool is_whole)
+{
+    struct raft_entries *e = &found->entries;
+    uint64_t *commit = &found->hard_state.commit;
+    uint64_t last = e->len == 0 ? 0 : e->items[e->len - 1]->index;
+    uint64_t n = last > *commit ? last - *commit : 0;
+
+    if (is_whole) {
+        *commit += n;
+    } else {
+        raft_entries_truncate(e, e->len - (size_t)n);
+    }
+    return n;
+}
+
+static int new_node(struct raftnode_recovered *found, const struct logger *lg,
+                    struct machine machine, struct raftnode **out,
+                    struct errmsg *em)
+{
+    struct raftnode_config cfg = {
+        .id = NO_MEMBER,
+        .join = true,
+        .is_moved = true,
+        .election_ticks = 10,
+        .heartbeat_ticks = 1,
+        .snapshot_count = UINT64_MAX,
+        .turn_items = SIZE_MAX,
+        .level = 3,
+        .machine = machine,
+        .lg = lg,
+        .members = members_new(),
+        .peers_seam = {.send = ignore_messages,
+                       .remove = ignore_id,
+                       .update = ignore_url,
+                       .check_url = keep_url,
+                       .compare_urls = compare_urls},
+        .persist_seam = {.submit = raftnode_store_nothing},
+    };
+
+    return raftnode_new(&cfg, found, out, em);
+}
+
+static int apply_log(struct raftnode_recovered *found, const struct logger *lg,
+                     struct machine machine, struct offline_node *out,
+                     struct errmsg *em)
+{
+    uint64_t commit = found->hard_state.commit;
+    const char *why;
+    int rc;
+
+    out->term = found->hard_state.term;
+    rc = new_node(found, lg, machine, &out->rn, em);
+    if (rc < 0) {
+        return rc;
+    }
+    while (raftnode_process(out->rn)) {
+    }
+    if (out->rn->applied < commit) {
+        (void)raftnode_get_condition(out->rn, &why);
+        rc = errmsg_text(em, ERR_DAMAGED,
+                         "the log cannot be applied beyond entry %" PRIu64
+                         ": %s",
+                         out->rn->applied, why);
+        offline_release(out);
+    }
+    return rc;
+}
+
+int offline_replay(struct vfs *fs, const struct logger *lg, const char *wal_dir,
+                   const char *snap_dir, bool is_whole, struct machine machine,
+                   struct offline_node *out, struct errmsg *em)
+{
+    struct raftnode_recovered found = {0};
+    int rc =
+        recovery_is_in_use(fs, wal_dir)
+            ? errmsg_text(em, ERR_LOCKED,
+                          "a node is running on %s: stop it first", wal_dir)
+            : read_disk(fs, lg, wal_dir, snap_dir, &found, em);
+
+    *out = (struct offline_node){0};
+    if (rc == ERR_DAMAGED && em != NULL) {
+        (void)errmsg_text(em, rc, "%s: " USE_ANOTHER, em->text);
+    } else if (rc == 0 && found.hard_state.commit == 0) {
+        rc = errmsg_text(em, ERR_INVALID,
+                         "%s: the log has no committed entries: " USE_ANOTHER,
+                         wal_dir);
+    }
+    if (rc == 0) {
+        out->n_uncommitted = settle_end(&found, is_whole);
+        rc = apply_log(&found, lg, machine, out, em);
+    } else {
+        machine.free(machine.ctx);
+    }
+    raftnode_recovered_release(&found);
+    return rc;
+}
+
+void offline_release(struct offline_node *n)
+{
+    raftnode_stop(n->rn);
+    raftnode_free(n->rn);
+    n->rn = NULL;
+}
+
+/* --- writing the disk of a stopped node --- */
+
+/* Return whether the log has content. An interrupted command may have left an
+ * empty log. */
+static bool has_log(struct vfs *fs, const char *dir)
+{
+    struct wal_options wo = {.fs = fs, .dir = dir};
+    struct recovery rec;
+    bool has = recovery_inspect(&wo, NULL, &rec, NULL) < 0 ||
+               rec.replay.entries.len > 0 || rec.replay.n_snapshots > 0 ||
+               !hard_state_is_empty(&rec.replay.hs);
+
+    recovery_release(&rec);
+    return has;
+}
+
+bool offline_has_data(struct vfs *fs, const char *wal_dir, const char *snap_dir)
+{
+    return wal_exists(fs, wal_dir) ? has_log(fs, wal_dir)
+                                   : persist_is_used(fs, snap_dir);
+}
+
+struct outcome {
+    int rc;
+    struct errmsg em;
+};
+
+static void on_written(void *arg, int rc, bool fatal, const struct errmsg *em)
+{
+    struct outcome *out = arg;
+
+    (void)fatal;
+    out->rc = rc;
+    if (rc < 0) {
+        out->em = *em;
+    }
+}
+
+int offline_write(struct persist *disk, const struct raft_snapshot *snap,
+                  const struct snapshot_content *content, uint64_t term,
+                  struct errmsg *em)
+{
+    struct raftnode_storage seam = persist_seam(disk);
+    /* An earlier start may have waited here for the data of a leader. */
+    struct raftnode_write marker = {
+        .ended_notes = {NOTE_JOINING}, .marker = snap, .must_sync = true};
+    struct raftnode_write commit = {
+        .hard_state = {.term = term, .commit = snap == NULL ? 0 : snap->index},
+        .must_sync = true,
+    };
+    struct outcome out = {.rc = 0};
+
+    if (snap != NULL) {
+        seam.save_snapshot(seam.ctx, snap, content, on_written, &out);
+    }
+    /* An interrupted attempt with another backup may have left its snapshot. */
+    if (snap != NULL && out.rc == 0) {
+        out.rc = persist_drop_later(
+            disk, (struct entry_id){snap->term, snap->index}, &out.em);
+    }
+    if (snap != NULL && out.rc == 0) {
+        seam.submit(seam.ctx, &marker, on_written, &out);
+    }
+    if (out.rc == 0) { /* mark the snapshot as committed */
+        seam.submit(seam.ctx, &commit, on_written, &out);
+    }
+    if (snap != NULL && out.rc == 0) {
+        out.rc = seam.set_note(seam.ctx, NOTE_RECOVERING, 0, &out.em);
+    }
+    return out.rc < 0 ? errmsg_text(em, out.rc, "%s", out.em.text) : 0;
+}

@@ -1,0 +1,263 @@
+/* Compaction of the log in memory.
+ *
+ * After a snapshot, old entries are dropped. Only the last ones are kept for
+ * slow members, limited by --snapshot-catchup-entries and CATCHUP_BYTES_MAX. A
+ * leader keeps more for a member that is catching up, or receives a snapshot.
+ *
+ * If the log grows beyond spare_bytes() before the next snapshot, applied
+ * entries are dropped earlier. The files of the log still have these entries. A
+ * leader keeps entries that a member still needs, unless the log exceeds
+ * `log_bytes`, or the memory that is left. A member that needs a dropped entry
+ * gets a new snapshot.
+ *
+ * On a small machine, the log holds only the writes of a moment. A member that
+ * pauses for a snapshot of its own would fall out of it, and never catch up. So
+ * such a leader first delays new writes for a connected member. It gives up if
+ * it has to wait more than half of the time, or until requests would time out.
+ *
+ * Counterpart: etcd 3.6 server.go, compactRaftLog. */
+
+#include "src/node/policy/compaction.h"
+
+#include "proto/hello.h"
+#include "src/base/bounds.h"
+#include "src/node/loop/snapshot_take.h"
+#include "src/node/state.h"
+
+/* Maximum number of entries that one call of compaction_turn drops. */
+#define COMPACT_PER_TURN 4096
+
+/* After a member was too slow, the leader waits for no member during this many
+ * election timeouts. */
+#define IMPATIENT_ELECTIONS 30
+
+/* Return how much of the log stays in memory although all members have it. Such
+ * entries are useful after a change of the leader, because a member that needs
+ * a dropped entry gets a snapshot. If there is little data, a snapshot costs
+ * little, so fewer entries stay. */
+static uint64_t spare_bytes(const struct raftnode *rn)
+{
+    return min_u64(rn->cfg.spare_log_bytes,
+                   max_u64(rn->newest.bytes / 8, SPARE_LOG_BYTES_MIN));
+}
+
+/* Return the index of the last entry that was dropped. */
+static uint64_t dropped_index(const struct raftnode *rn)
+{
+    return memory_storage_first_index(&rn->log) - 1;
+}
+
+/* Return whether so many entries follow the newest snapshot that it pays to
+ * take another. Unlike a snapshot, entries are sent without compression. */
+static bool is_snapshot_stale(const struct raftnode *rn)
+{
+    return rn->applying.bytes - rn->compaction.marked_at_bytes >
+               max_u64(rn->newest.bytes / 16, SPARE_LOG_BYTES) &&
+           rn->applied > rn->newest.index && rn->take.n_retries == 0 &&
+           !raftnode_distrusts(rn, rn->id);
+}
+
+/* Get a snapshot for raft to send. Implements raft_storage_ops.snapshot. */
+static int get_snapshot_to_send(struct raft_storage *s,
+                                struct raft_snapshot **out)
+{
+    struct memory_storage *log = container_of(s, struct memory_storage, base);
+    struct raftnode *rn = container_of(log, struct raftnode, log);
+
+    rn->compaction.lacks_snapshot =
+        log->snapshot->index < dropped_index(rn) || is_snapshot_stale(rn);
+    if (rn->compaction.lacks_snapshot) {
+        return ERR_SNAPSHOT_TEMPORARILY_UNAVAILABLE;
+    }
+    *out = raft_snapshot_ref(log->snapshot);
+    return 0;
+}
+
+void compaction_init(struct raftnode *rn)
+{
+    rn->compaction.ops = *rn->log.base.ops;
+    rn->compaction.ops.snapshot = get_snapshot_to_send;
+    rn->log.base.ops = &rn->compaction.ops;
+}
+
+static void take_least_match(void *ctx, const struct raft_progress_status *pr)
+{
+    uint64_t *least = ctx;
+
+    *least = min_u64(*least, pr->match);
+}
+
+/* Return the last applied index. On a leader, return at most the last index
+ * that all members have stored. */
+static uint64_t unneeded_index(const struct raftnode *rn)
+{
+    uint64_t index = rn->applied;
+
+    if (rn->soft.role == RAFT_LEADER) {
+        rawnode_with_progress(rn->raw, &index, take_least_match);
+    }
+    return index;
+}
+
+struct awaited {
+    const struct raftnode *rn;
+    uint64_t index; /* last entry that no connected member needs */
+    bool has_room;  /* the entries fit, so they delay no writes */
+};
+
+void compaction_on_message(struct raftnode *rn, const struct raft_message *m)
+{
+    if (m->type == RAFT_MSG_HEARTBEAT_RESP &&
+        roster_has(&rn->roster, m->from) &&
+        !raftnode_is_connected(rn, m->from)) {
+        rn->compaction.returning = m->from;
+        rn->compaction.returned_at = rn->now;
+    }
+}
+
+static bool is_returning(const struct raftnode *rn, uint64_t id)
+{
+    return id == rn->compaction.returning &&
+           rn->now < rn->compaction.returned_at + rn->cfg.election_ticks;
+}
+
+static void take_least_needed(void *ctx, const struct raft_progress_status *pr)
+{
+    struct awaited *a = ctx;
+    const struct raftnode *rn = a->rn;
+    uint64_t has = pr->inflight > 0 ? pr->match : pr->next - 1;
+
+    /* A member that needs a snapshot also needs the entries after it. */
+    if (has < dropped_index(rn)) {
+        has =
+            snapshot_take_is_open(rn) ? rn->take.snap->index : rn->newest.index;
+    }
+    /* The transfer of a snapshot continues after a cut. */
+    if (has >= dropped_index(rn) && has < a->index &&
+        (raftnode_is_connected(rn, pr->id) || is_returning(rn, pr->id)
+             ? a->has_room || pr->match + 1 != rn->compaction.stuck_at
+             : a->has_room && pr->pending_snapshot != 0)) {
+        a->index = has;
+    }
+}
+
+/* Return the index up to which entries may be dropped for lack of memory. */
+static uint64_t unawaited_index(const struct raftnode *rn, uint64_t most)
+{
+    struct awaited a = {rn, rn->applied, false};
+
+    if (raftnode_is_leader(rn) && most < 2 * CATCHUP_BYTES_MAX &&
+        rn->cfg.level >= CLUSTER_LEVEL_IDENTITY &&
+        rn->now >= rn->compaction.patient_at) {
+        rawnode_with_progress(rn->raw, &a, take_least_needed);
+    }
+    return a.index;
+}
+
+/* Return the index up to which a snapshot allows dropping entries. Those that a
+ * member needs next stay, while they fit and are cheaper than a snapshot. */
+static uint64_t replaced_index(const struct raftnode *rn, uint64_t most)
+{
+    struct awaited a = {rn, rn->newest.index, true};
+
+    if (a.index > dropped_index(rn) && raftnode_is_leader(rn) &&
+        rn->log.bytes <= min_u64(most, rn->newest.bytes + CATCHUP_BYTES_MAX)) {
+        rawnode_with_progress(rn->raw, &a, take_least_needed);
+        /* With much data, even a restart takes a minute. */
+        if (rn->newest.bytes > CATCHUP_BYTES_MAX) {
+            a.index = min_u64(a.index, unneeded_index(rn));
+        }
+    }
+    return a.index;
+}
+
+/* Call memory_storage_compact_point for the entries of one turn. A restarted
+ * member has millions, which it must not read again in each turn. */
+static uint64_t next_point(const struct raftnode *rn, uint64_t index,
+                           uint64_t limit, uint64_t bytes_max)
+{
+    limit = min_u64(limit, dropped_index(rn) + COMPACT_PER_TURN);
+    return memory_storage_compact_point(&rn->log, index, limit, bytes_max);
+}
+
+/* Return the index up to which entries may be dropped. */
+static uint64_t compact_point(struct raftnode *rn)
+{
+    uint64_t most = flow_borrow(rn, rn->cfg.log_bytes);
+    uint64_t unawaited = unawaited_index(rn, most);
+    uint64_t replaced = replaced_index(rn, most);
+    uint64_t to = rn->newest.index > rn->cfg.snapshot_catchup_entries
+                      ? rn->newest.index - rn->cfg.snapshot_catchup_entries
+                      : 0;
+
+    rn->compaction.is_due =
+        replaced < rn->newest.index || rn->compaction.unfit > dropped_index(rn);
+    to = max_u64(min_u64(to, replaced), rn->compaction.unfit);
+    if (to <= dropped_index(rn)) {
+        to = next_point(rn, to, min_u64(replaced, unawaited),
+                        min_u64(CATCHUP_BYTES_MAX, most / 2));
+    }
+    if (to <= dropped_index(rn) && rn->log.bytes > spare_bytes(rn)) {
+        to = next_point(rn, 0, unneeded_index(rn), spare_bytes(rn));
+    }
+    if (to <= dropped_index(rn) && rn->log.bytes > most) {
+        to = next_point(rn, 0, unawaited, most / 2);
+        rn->compaction.awaits_member =
+            to <= dropped_index(rn) && unawaited < rn->applied;
+    }
+    return to;
+}
+
+/* Drop the next entry of a returning member that is too far behind for its
+ * volume, so that it gets a snapshot. The entries that it lacks may be from a
+ * time when the history was not limited for it. */
+static void check_volume(void *ctx, const struct raft_progress_status *pr)
+{
+    struct raftnode *rn = ctx;
+    struct hello h;
+
+    if (pr->id != rn->id && !pr->recent_active &&
+        pr->next > dropped_index(rn) && pr->next <= rn->applied &&
+        rn->peers.hello(rn->peers.ctx, pr->id, &h) && h.disk != 0 &&
+        rn->log.bytes > h.disk / 4 &&
+        pr->next < memory_storage_compact_point(&rn->log, 0, rn->applied,
+                                                h.disk / 4)) {
+        rn->compaction.unfit = max_u64(rn->compaction.unfit, pr->next);
+        rn->compaction.is_due = true;
+    }
+}
+
+void compaction_tick(struct raftnode *rn)
+{
+    struct compaction *c = &rn->compaction;
+
+    if (raftnode_is_leader(rn) && rn->cfg.level >= CLUSTER_LEVEL_IDENTITY) {
+        rawnode_with_progress(rn->raw, rn, check_volume);
+    }
+    if (!c->awaits_member) {
+        c->waited -= c->waited > 0;
+    } else if (++c->waited > rn->cfg.request_timeout_ticks / 2) {
+        c->stuck_at = unneeded_index(rn) + 1;
+        c->patient_at = rn->now + IMPATIENT_ELECTIONS * rn->cfg.election_ticks;
+    }
+}
+
+void compaction_turn(struct raftnode *rn)
+{
+    uint64_t to;
+    int rc;
+
+    rn->compaction.awaits_member = false;
+    if (!rn->compaction.is_due && rn->log.bytes <= spare_bytes(rn)) {
+        return;
+    }
+    /* Keep the entries after raft's own applied index. Raft searches them for
+     * membership changes before a campaign. */
+    to = min_u64(compact_point(rn), core_state(rn).applied);
+    if (to > dropped_index(rn)) {
+        rn->compaction.is_due = true;
+        rc = memory_storage_compact(
+            &rn->log, min_u64(to, dropped_index(rn) + COMPACT_PER_TURN));
+        ASSERT(rc == 0);
+    }
+}

@@ -1,0 +1,64 @@
+/* The comparison is an ordinary read, which is repeated until it succeeds. */
+
+#include "src/node/policy/comparison.h"
+
+#include "src/node/loop/requests.h"
+#include "src/node/state.h"
+
+static void on_compared(struct request *req, int rc)
+{
+    struct comparison *c = container_of(req, struct comparison, read);
+
+    c->is_done = rc == 0; /* if not, comparison_step tries again */
+    c->has_snapshot |= c->is_done;
+}
+
+void comparison_init(struct raftnode *rn)
+{
+    request_init(&rn->comparison.read, REQUEST_READ, on_compared);
+}
+
+void comparison_repeat(struct raftnode *rn)
+{
+    comparison_stop(rn);
+    rn->comparison.is_done = false;
+    /* A new leader has all committed entries. */
+    rn->comparison.has_snapshot |= core_state(rn).soft.role == RAFT_LEADER;
+}
+
+void comparison_on_snapshot(struct raftnode *rn)
+{
+    comparison_repeat(rn);
+    rn->comparison.has_snapshot = false;
+}
+
+void comparison_step(struct raftnode *rn)
+{
+    struct comparison *c = &rn->comparison;
+
+    if (!comparison_is_good(rn) && c->read.stage == REQUEST_IDLE &&
+        rn->soft.lead != RAFT_NONE && !rn->is_draining &&
+        !rn->membership.is_joining) {
+        requests_add_own_read(rn, &c->read);
+    }
+}
+
+void comparison_stop(struct raftnode *rn)
+{
+    if (rn->comparison.read.stage != REQUEST_IDLE) {
+        raftnode_cancel(rn, &rn->comparison.read);
+    }
+}
+
+bool comparison_is_good(const struct raftnode *rn)
+{
+    return raftnode_is_leader(rn) || rn->comparison.is_done;
+}
+
+/* Joining and stopping members do not compare, so their writes must not wait
+ * for a comparison. */
+bool comparison_holds_writes(const struct raftnode *rn)
+{
+    return !raftnode_is_leader(rn) && !rn->comparison.has_snapshot &&
+           !rn->membership.is_joining && !rn->is_draining;
+}

@@ -1,0 +1,185 @@
+/* Counts the backlog as entries arrive, and scans the log only if the count is
+ * stale. flow_room limits a leader, and flow_admits a follower. */
+
+#include "src/node/policy/flow.h"
+
+#include "proto/hello.h"
+#include "src/base/bounds.h"
+#include "src/node/loop/snapshot_take.h"
+#include "src/node/state.h"
+
+/* A small volume limits the window, because no snapshot can free the space of
+ * entries that are not applied. These are about the same size. */
+#define WINDOWS_PER_LOG  12 /* windows in volume_plan.log_max */
+#define WINDOWS_PER_DISK 16 /* windows in hello.disk */
+
+/* --- counting the backlog --- */
+
+static int add_sizes(void *ctx, struct raft_entry *const *entries, size_t n)
+{
+    uint64_t *bytes = ctx;
+
+    for (size_t i = 0; i < n; i++) {
+        *bytes += sizeof(*entries[i]) + entries[i]->len;
+    }
+    return 0;
+}
+
+uint64_t flow_size(const struct raft_entries *v)
+{
+    uint64_t bytes = 0;
+
+    (void)add_sizes(&bytes, v->items, v->len);
+    return bytes;
+}
+
+void flow_on_ready(struct raftnode *rn, const struct raft_message *to_write)
+{
+    struct flow *f = &rn->flow;
+    uint64_t bytes = 0;
+
+    f->arrived = 0;
+    if (to_write != NULL && to_write->entries.len > 0) {
+        const struct raft_entries *v = &to_write->entries;
+
+        bytes = flow_size(v);
+        f->logged += bytes;
+        f->unstored += bytes;
+        f->is_stale |= v->items[0]->index != f->last + 1;
+        f->last = v->items[v->len - 1]->index;
+    }
+    /* The scan fails while a snapshot waits to replace the log. */
+    bytes = 0;
+    if (f->is_stale &&
+        rawnode_scan_log(rn->raw, rn->applied, &bytes, add_sizes) == 0) {
+        f->logged = bytes;
+        f->is_stale = false;
+    }
+}
+
+static uint64_t backlog(const struct raftnode *rn)
+{
+    return rn->flow.logged + rn->flow.arrived;
+}
+
+uint64_t raftnode_held_bytes(const struct raftnode *rn)
+{
+    return rn->log.bytes + rn->flow.unstored + rn->proposals.bytes +
+           rn->parked.write_bytes;
+}
+
+/* --- limits that depend on the members and on the free memory --- */
+
+static uint64_t minus(uint64_t a, uint64_t b)
+{
+    return a - min_u64(a, b);
+}
+
+uint64_t flow_borrow(const struct raftnode *rn, uint64_t most)
+{
+    uint64_t left = minus(rn->cfg.start_bytes, rn->report.memory);
+
+    return min_u64(most, max_u64(left / 2, 2 * rn->flow.window));
+}
+
+/* Return the smaller one of the windows of this node and of member `id`. */
+static uint64_t window_with(const struct raftnode *rn, uint64_t id)
+{
+    struct hello h;
+
+    if (id == RAFT_NONE || id == rn->id ||
+        rn->cfg.level < CLUSTER_LEVEL_IDENTITY ||
+        !rn->peers.hello(rn->peers.ctx, id, &h) || h.room == 0) {
+        return rn->flow.window;
+    }
+    return min_u64(min_u64(rn->flow.window, h.room / WINDOWS_PER_ROOM + 1),
+                   h.disk == 0 ? UINT64_MAX : h.disk / WINDOWS_PER_DISK + 1);
+}
+
+void flow_adapt(struct raftnode *rn)
+{
+    size_t n = roster_size(&rn->roster);
+
+    rn->flow.window = min_u64(rn->cfg.window_bytes,
+                              rn->disk.volume->plan.log_max / WINDOWS_PER_LOG);
+    for (size_t i = 0; raftnode_is_leader(rn) && i < n; i++) {
+        uint64_t id = roster_at(&rn->roster, i).id;
+
+        /* If the transport's queue overflowed, raft would repeat all of it. */
+        rawnode_limit_inflight(
+            rn->raw, id,
+            min_u64(window_with(rn, id), PEER_QUEUE_BYTES_MAX / 2));
+    }
+    rn->flow.share = window_with(rn, rn->soft.lead) / (max_size(n, 2) - 1) + 1;
+    rn->proposals.bytes_max = (size_t)flow_borrow(rn, rn->cfg.proposal_bytes);
+}
+
+/* --- deciding whether there is room for entries --- */
+
+/* Return whether new entries must wait for the snapshot that is being saved. It
+ * keeps old versions in memory, and a restart must read all entries since the
+ * previous snapshot. They also wait if the log has used up its share of the
+ * volume, and a snapshot will soon shorten it. */
+static bool awaits_snapshot(const struct raftnode *rn)
+{
+    if (rn->disk.volume->use.log > rn->disk.volume->plan.log_max &&
+        snapshot_take_frees_space(rn)) {
+        return true;
+    }
+    return rn->take.state == TAKE_SAVING &&
+           (rn->report.is_short ||
+            rn->applying.bytes - rn->take.begun_at_bytes > rn->cfg.log_bytes);
+}
+
+uint64_t flow_room(const struct raftnode *rn)
+{
+    return awaits_snapshot(rn) || rn->compaction.awaits_member
+               ? 0
+               : minus(rn->flow.window, backlog(rn));
+}
+
+uint64_t flow_own_room(const struct raftnode *rn)
+{
+    uint64_t own = minus(rn->flow.share, rn->proposals.sent_bytes);
+
+    if (!raftnode_is_leader(rn)) {
+        return awaits_snapshot(rn) ? 0 : own;
+    }
+    /* Leave room for the writes of other members if some are waiting. */
+    return rn->parked.write_bytes > 0 ? min_u64(own, flow_room(rn))
+                                      : flow_room(rn);
+}
+
+/* Return whether the backlog can shrink without more entries from the sender of
+ * `m`. It cannot if all of it is stored, uncommitted and of earlier terms,
+ * because a leader commits such entries only with one of its own
+ * [Raft 5.4.2]. */
+static bool can_drain(const struct raftnode *rn, const struct raft_message *m)
+{
+    return rn->flow.unstored + rn->flow.arrived > 0 ||
+           rn->applied < core_state(rn).hard.commit ||
+           rawnode_last_entry_id(rn->raw).term == m->term;
+}
+
+bool flow_admits(struct raftnode *rn, struct raft_message *m)
+{
+    uint64_t last;
+
+    if (!awaits_snapshot(rn) &&
+        (backlog(rn) < 2 * rn->flow.window || !can_drain(rn, m))) {
+        return true;
+    }
+    last = rawnode_last_entry_id(rn->raw).index;
+    if (m->index > last || m->entries.len <= last - m->index) {
+        return true; /* `m` does not make the log longer */
+    }
+    /* Acknowledge the entries that this node has, because the leader may need
+     * that to commit them. Do so only once per tick, because the leader sends
+     * further entries after each acknowledgement. */
+    if (rn->now < rn->flow.respond_at) {
+        return false;
+    }
+    rn->flow.respond_at = rn->now + 1;
+    m->entries.len = (size_t)(last - m->index);
+    return true;
+}

@@ -1,0 +1,66 @@
+/* Flow control: limits the bytes of log entries that a node holds.
+ *
+ * The backlog of a node is the size of the entries that it has not applied yet,
+ * stored or not. All limits derive from raftnode_config.window_bytes, the
+ * window. The window of another member is computed from the memory that it
+ * announces (proto/hello.h).
+ *
+ *   what                        limit                   beyond the limit
+ *   backlog of a leader         its window              proposals wait
+ *   appends in flight           smaller window, 32 MiB  the leader waits
+ *   proposals of all followers  the smaller window      their writes wait
+ *   log of a leader             compaction.c            proposals wait
+ *   backlog of a follower       twice its window        appends are dropped
+ *
+ * The last row is for leaders that ignore the window, such as Go nodes, and for
+ * followers that apply slowly. Each limit may be exceeded by one message, so
+ * that an entry of any size can pass. Messages without entries never wait.
+ *
+ * Counterpart: etcd limits the number of appends in flight, and refuses writes
+ * while 5000 entries are not applied. */
+
+#ifndef SRC_NODE_POLICY_FLOW_H
+#define SRC_NODE_POLICY_FLOW_H
+
+#include "proto/raftpb.h"
+
+struct raftnode;
+
+struct flow {
+    uint64_t window; /* window_bytes, or less on a small volume */
+    /* Size of the entries that were passed to the disk, and are not applied. */
+    uint64_t logged;
+    uint64_t last;     /* index of the last of these entries */
+    bool is_stale;     /* `logged` must be counted again */
+    uint64_t arrived;  /* size of the entries received since the last Ready */
+    uint64_t unstored; /* size of the entries that wait for the disk */
+    uint64_t share;    /* limit of this node's proposals in flight */
+    /* Tick from which a full follower responds to an append again. */
+    uint64_t respond_at;
+};
+
+/* Return the memory that the entries take, in bytes. */
+uint64_t flow_size(const struct raft_entries *v);
+
+/* Count the entries of a Ready. `to_write` may be NULL. */
+void flow_on_ready(struct raftnode *rn, const struct raft_message *to_write);
+
+/* Adapt the limits to the members and to the free memory. Called at each tick,
+ * and when the leader changes. */
+void flow_adapt(struct raftnode *rn);
+
+/* Return how much of `most` bytes the log or the waiting proposals may take
+ * now. Each may borrow half of the memory that the state machine leaves. */
+uint64_t flow_borrow(const struct raftnode *rn, uint64_t most);
+
+/* Return how many bytes a leader may append now. */
+uint64_t flow_room(const struct raftnode *rn);
+
+/* Return how many bytes of its own clients' writes this node may propose. */
+uint64_t flow_own_room(const struct raftnode *rn);
+
+/* Return whether raft may process the MsgApp `m`. If there is no room for its
+ * new entries, this may shorten m->entries without releasing them. */
+bool flow_admits(struct raftnode *rn, struct raft_message *m);
+
+#endif /* SRC_NODE_POLICY_FLOW_H */

@@ -1,0 +1,42 @@
+/* Keeps nodes without data from founding a second cluster beside one that has
+ * data, and stops nodes that have done so.
+ *
+ * A majority of the members can found a cluster. The member with the data may
+ * be in the minority, for example if a single node is scaled to three. */
+
+#ifndef SRC_NODE_POLICY_FOUNDING_H
+#define SRC_NODE_POLICY_FOUNDING_H
+
+#include "src/base/common.h"
+
+struct raft_entry;
+struct raft_message;
+struct raftnode;
+
+/* Return whether this node must not campaign yet, because it would found a
+ * cluster although another founding member has data, or has not responded. Call
+ * this once in each tick. Logs the reason. */
+bool founding_waits(struct raftnode *rn);
+
+/* Return whether this node must not respond to the vote request `m`, because a
+ * founding member already belongs to a cluster with data. */
+bool founding_refuses(const struct raftnode *rn, const struct raft_message *m);
+
+/* Return whether this node has founded a new cluster by mistake. Call this only
+ * if its log differs from that of a running cluster. */
+bool founding_made_second_cluster(struct raftnode *rn);
+
+/* Stop this node, because it has founded a new cluster by mistake. */
+void founding_fail(struct raftnode *rn);
+
+/* Stop this node, because its leader founded the cluster with another list of
+ * members. */
+void founding_fail_lists(struct raftnode *rn);
+
+/* Apply the command LEVEL in the entry `e`, which begins level 3 of the cluster
+ * (proto/cluster_identity.h). In a new cluster, it is the last founding entry
+ * (src/node/members/levels.c). A second one shows that the founding members had
+ * different lists of members, and stops this node. */
+void founding_begin_level(struct raftnode *rn, const struct raft_entry *e);
+
+#endif /* SRC_NODE_POLICY_FOUNDING_H */

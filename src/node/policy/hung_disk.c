@@ -1,0 +1,181 @@
+/* A disk that does not finish a write of the log. Cloud disks can hang for
+ * seconds to minutes, and then continue as if nothing had happened.
+ *
+ * If a write takes longer than half an election timeout, raftnode_healthy
+ * returns false, and new writes of clients have to wait. A leader transfers
+ * leadership to a member that has already stored the entries of this write.
+ *
+ * If the write takes longer than an election timeout, the node does not
+ * campaign. A leader sends nothing, so that the other members elect a new one.
+ * After the election, this node refuses requests, because clients can use
+ * another member.
+ *
+ * When the disk responds again, the node continues where it was.
+ *
+ * An idle leader writes no log, but a member may wait for its snapshot. It then
+ * appends empty entries, to tell a disk that hangs from a large snapshot.
+ *
+ * A long entry may take longer than these limits on a working disk. The limits
+ * therefore grow with the size of the write.
+ *
+ * If the log was deleted or moved, the node reacts as if the disk were hanging,
+ * but refuses clients at once. It also reacts like this while the disk has no
+ * space for the next write. */
+
+#include "src/node/policy/hung_disk.h"
+
+#include "src/base/bounds.h"
+#include "src/node/policy/handover.h"
+#include "src/node/propose.h"
+#include "src/node/state.h"
+
+/* A disk that writes fewer bytes per second counts as hanging. */
+#define SLOWEST_DISK_BYTES (16 * MiB)
+
+void hung_disk_begin_write(struct raftnode *rn)
+{
+    const struct raft_entries *v = &rn->writer.entries;
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < v->len; i++) {
+        bytes += v->items[i]->len;
+    }
+    rn->writer.began_at = rn->now;
+    rn->writer.size_ticks = bytes * 1000 / SLOWEST_DISK_BYTES / rn->cfg.tick_ms;
+}
+
+/* Return the duration of the current write, without the time that a slow disk
+ * needs for its size. */
+static uint64_t writing_ticks(const struct raftnode *rn)
+{
+    uint64_t ticks = rn->now - rn->writer.began_at;
+
+    return rn->writer.phase == PHASE_WRITING && ticks > rn->writer.size_ticks
+               ? ticks - rn->writer.size_ticks
+               : 0;
+}
+
+static bool is_slow(const struct raftnode *rn)
+{
+    return writing_ticks(rn) > rn->cfg.election_ticks / 2;
+}
+
+bool hung_disk_blocks_writes(const struct raftnode *rn)
+{
+    return rn->writer.is_gone || rn->writer.lacks_space || is_slow(rn);
+}
+
+bool hung_disk_stops_ticks(const struct raftnode *rn)
+{
+    return writing_ticks(rn) > rn->cfg.election_ticks;
+}
+
+/* Return whether another member could lead. */
+static bool has_other_voters(const struct raftnode *rn)
+{
+    return rn->conf_state.voters.n + rn->conf_state.voters_outgoing.n > 1;
+}
+
+bool hung_disk_ends_leadership(const struct raftnode *rn)
+{
+    return hung_disk_stops_ticks(rn) && raftnode_is_leader(rn) &&
+           has_other_voters(rn);
+}
+
+bool hung_disk_redirects_clients(const struct raftnode *rn)
+{
+    return rn->writer.is_gone ||
+           ((hung_disk_stops_ticks(rn) || rn->writer.lacks_space) &&
+            rn->soft.lead != RAFT_NONE && rn->soft.lead != rn->id);
+}
+
+/* Return the last index of the current write, or of the log if the write has no
+ * entries. */
+static uint64_t last_awaited(const struct raftnode *rn)
+{
+    const struct raft_entries *v = &rn->writer.entries;
+
+    return v->len > 0 ? v->items[v->len - 1]->index
+                      : memory_storage_last_index(&rn->log);
+}
+
+/* Transfer leadership to a member that has stored the entries of the current
+ * write. The disks of other members may hang, too. */
+static void hand_over(struct raftnode *rn)
+{
+    if (!rawnode_transfer_pending(rn->raw)) {
+        (void)handover_begin(rn, last_awaited(rn));
+    }
+}
+
+/* Return whether only a write of the log can show that the disk hangs. */
+static bool must_probe(const struct raftnode *rn)
+{
+    return raftnode_is_leader(rn) && has_other_voters(rn) &&
+           raftnode_needs_snapshot(rn) && rn->take.state != TAKE_NONE &&
+           !rn->take.is_done && rn->writer.phase == PHASE_IDLE &&
+           rn->now - rn->writer.began_at > rn->cfg.election_ticks;
+}
+
+static void log_hung_disk(struct raftnode *rn, bool is_hung)
+{
+    struct errmsg em;
+
+    if (is_hung) {
+        (void)errmsg_text(
+            &em, 0,
+            "the disk does not answer: a write of the log has taken more "
+            "than %" PRIu64 " ms",
+            rn->cfg.election_ticks / 2 * rn->cfg.tick_ms);
+        (void)advise(&rn->cfg.advisor, SITUATION_DISK_HANGS, 0, &em);
+        log_warn(rn->lg, "%s", em.text);
+    } else {
+        log_info(rn->lg, "the disk answers again, after about %" PRIu64 " ms",
+                 (rn->now - rn->writer.hung_since) * rn->cfg.tick_ms);
+    }
+}
+
+static void log_full_disk(struct raftnode *rn)
+{
+    const struct volume_use *use = &rn->disk.volume->use;
+
+    if (rn->writer.is_full) {
+        log_error(rn->lg,
+                  "the disk is full, so writes are refused or wait: the log "
+                  "takes %" PRIu64 " bytes, and the snapshots %" PRIu64
+                  "; free space on the volume, or delete data",
+                  use->log, use->snapshots);
+    } else {
+        log_info(rn->lg, "the disk has space again, and writes continue");
+    }
+}
+
+void hung_disk_tick(struct raftnode *rn)
+{
+    bool is_hung;
+
+    if (rn->disk.is_in_place != NULL) {
+        rn->writer.is_gone = !rn->disk.is_in_place(rn->disk.ctx);
+    }
+    if (rn->writer.is_full != rn->disk.volume->plan.is_full) {
+        rn->writer.is_full = !rn->writer.is_full;
+        log_full_disk(rn);
+    }
+    is_hung = is_slow(rn) && !rn->writer.is_gone;
+    if (is_hung != rn->writer.is_hung) {
+        rn->writer.is_hung = is_hung;
+        log_hung_disk(rn, is_hung);
+    }
+    if (is_hung) {
+        rn->writer.hung_since = rn->writer.began_at;
+    }
+    if (must_probe(rn)) {
+        propose_empty(rn);
+    }
+    /* A leader also transfers leadership if its state differs from that of the
+     * other members. */
+    if ((hung_disk_blocks_writes(rn) || raftnode_distrusts(rn, rn->id)) &&
+        raftnode_is_leader(rn) && !hung_disk_stops_ticks(rn)) {
+        hand_over(rn);
+    }
+}

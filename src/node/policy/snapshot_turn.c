@@ -1,0 +1,65 @@
+/* Turns and pace of large snapshots. snapshot_take.h has the contract.
+ *
+ * A large snapshot slows its member down, so the voters save theirs one after
+ * the other. When one is due, a member announces its applied index as a ticket
+ * (proto/hello.h), and the connected voter with the lowest ticket goes first.
+ * Nobody waits longer than its log may grow, so no member can block another. */
+
+#include "src/node/loop/snapshot_take.h"
+
+#include "proto/hello.h"
+#include "src/base/pace.h"
+#include "src/node/state.h"
+
+#define ANNOUNCE_MS 5000 /* members exchange a hello at least this often */
+
+/* Take a ticket if this node has none. Returns whether it is the lowest. */
+static bool is_first_in_line(struct raftnode *rn)
+{
+    struct snapshot_take *t = &rn->take;
+    struct hello h;
+
+    if (t->ticket == 0) {
+        t->ticket = TICKET_SAVING + rn->applied;
+        t->announced_at = rn->now + ANNOUNCE_MS / rn->cfg.tick_ms;
+    }
+    for (size_t i = 0; i < rn->conf_state.voters.n; i++) {
+        uint64_t id = rn->conf_state.voters.ids[i];
+
+        if (rn->peers.hello(rn->peers.ctx, id, &h) && h.turn != 0 &&
+            (h.turn == t->ticket ? id < rn->id : h.turn < t->ticket)) {
+            return false;
+        }
+    }
+    return rn->now >= t->announced_at;
+}
+
+bool snapshot_turn_begin(struct raftnode *rn, uint64_t log_max,
+                         uint64_t round_bytes)
+{
+    size_t n = max_size(rn->conf_state.voters.n, 1);
+
+    if (unsaved_bytes(rn) < log_max && n > 1 &&
+        rn->cfg.level >= CLUSTER_LEVEL_IDENTITY && !is_first_in_line(rn)) {
+        return false;
+    }
+    rn->take.ticket =
+        rn->newest.bytes >= LARGE_SNAPSHOT_BYTES ? TICKET_SAVING : 0;
+    rn->take.turn_bytes = min_u64(round_bytes / n, rn->cfg.log_bytes) / 2;
+    return true;
+}
+
+void snapshot_turn_pace(struct raftnode *rn, bool is_urgent)
+{
+    uint64_t grown = rn->applying.bytes - rn->take.job_at_bytes;
+    uint64_t total = max_u64(rn->report.memory, rn->newest.bytes);
+    /* Writes wait if the log grows by cfg.log_bytes in a turn (flow.c). */
+    bool is_late = grown > rn->cfg.log_bytes / 4 * 3;
+    uint64_t due = is_urgent || is_late || rn->take.turn_bytes == 0
+                       ? PACE_ALL
+                       : total / KiB * (grown * KiB / rn->take.turn_bytes);
+
+    if (rn->disk.pace != NULL) {
+        __atomic_store_n(&rn->disk.pace->due, due, __ATOMIC_RELAXED);
+    }
+}

@@ -1,0 +1,125 @@
+/* Delay of log writes, as sync_delay.h describes. The transitions are:
+ *
+ *   DELAY_NONE -> DELAY_ON    an append may wait, and the timer is started
+ *   any        -> DELAY_OVER  the timer expired, or an append must not wait
+ *   any        -> DELAY_NONE  a write has begun with all queued appends
+ *
+ * The timer also runs during a write, so no append is delayed by more than
+ * --sync-delay. */
+
+#include "src/node/policy/sync_delay.h"
+
+#include "src/base/bounds.h"
+#include "src/node/state.h"
+
+/* Queues larger than this are written without a delay. */
+#define DELAYED_BYTES_MAX MiB
+#define SLOW_SYNC_NS      6000000 /* timers are too coarse for shorter syncs */
+#define RETURNS_NEEDED    4 /* independent writes seldom score this by chance */
+
+/* Return whether all entries are client writes, which may wait. An empty entry
+ * must not wait, because a new leader needs it to commit anything. */
+static bool has_only_writes(const struct raft_entries *v)
+{
+    for (size_t i = 0; i < v->len; i++) {
+        if (v->items[i]->type != RAFT_ENTRY_NORMAL || v->items[i]->len == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Return whether all responses are acknowledgements, which may wait. The leader
+ * needs a rejection at once, to find the entries that this node lacks. */
+static bool has_only_acknowledgements(const struct raft_message *m)
+{
+    for (size_t i = 0; i < m->n_responses; i++) {
+        const struct raft_message *r = &m->responses[i];
+
+        if (r->reject || (r->type != RAFT_MSG_APP_RESP &&
+                          r->type != RAFT_MSG_STORAGE_APPEND_RESP)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool may_wait(const struct raftnode *rn, const struct append *a)
+{
+    const struct hard_state *on_disk = &rn->log.hard_state;
+
+    return has_only_writes(&a->m.entries) && has_only_acknowledgements(&a->m) &&
+           a->m.snapshot == NULL && a->n_held == 0 &&
+           (a->m.entries.len > 0 || !a->must_sync) &&
+           (a->m.term == 0 ||
+            (a->m.term == on_disk->term && a->m.vote == on_disk->vote));
+}
+
+void sync_delay_update(struct raftnode *rn, const struct append *a)
+{
+    struct log_writer *w = &rn->writer;
+    struct sync_delay *d = &w->delay;
+
+    if (rn->cfg.sync_delay_ms + w->n_expected + w->n_returns == 0) {
+        return;
+    }
+    w->n_returns += w->n_expected > 0 && a->m.entries.len >= w->n_expected;
+    w->n_expected -= min_u64(w->n_expected, a->m.entries.len);
+    d->bytes += raft_entries_size(a->m.entries.items, a->m.entries.len);
+    if (!may_wait(rn, a) || d->bytes > DELAYED_BYTES_MAX) {
+        d->state = DELAY_OVER;
+    } else if (a->must_sync && d->state == DELAY_NONE &&
+               rn->cfg.sync_delay_ms > 0) {
+        d->state = DELAY_ON;
+        rn->cfg.sync_timer.start(rn->cfg.sync_timer.ctx, rn->cfg.sync_delay_ms);
+    }
+}
+
+/* Lower the score if entries are still missing. One miss does not end the
+ * waiting, because the members only fall into step while all of them wait. */
+static void stop_expecting(struct log_writer *w)
+{
+    w->n_returns -= w->n_expected > 0 ? min_u64(w->n_returns, 2) : 0;
+    w->n_expected = 0;
+}
+
+void sync_delay_expect(struct raftnode *rn)
+{
+    struct log_writer *w = &rn->writer;
+    uint64_t ns = rn->disk.syncs == NULL ? 0 : rn->disk.syncs->last_ns;
+
+    if (ns < SLOW_SYNC_NS) {
+        w->n_returns = w->n_expected = 0;
+    } else if (w->entries.len > 0 && rn->cfg.sync_delay_ms == 0 &&
+               w->entries.items[0]->index <= rn->applied + 1) {
+        stop_expecting(w);
+        w->n_returns = min_u64(w->n_returns, UINT64_C(2) * RETURNS_NEEDED);
+        w->n_expected = w->entries.len;
+        rn->cfg.sync_timer.start(
+            rn->cfg.sync_timer.ctx,
+            min_u64(ns * 2 / 3 / 1000000, rn->cfg.tick_ms));
+    }
+}
+
+bool sync_delay_holds(const struct raftnode *rn)
+{
+    const struct log_writer *w = &rn->writer;
+    bool expects = w->n_expected > 0 && w->n_returns >= RETURNS_NEEDED;
+
+    return w->delay.state == (expects ? DELAY_NONE : DELAY_ON) &&
+           !rn->is_draining;
+}
+
+void sync_delay_restart(struct raftnode *rn)
+{
+    rn->writer.delay = (struct sync_delay){
+        .state = list_is_empty(&rn->writer.queue) ? DELAY_NONE : DELAY_OVER};
+}
+
+void raftnode_on_sync_timer(struct raftnode *rn)
+{
+    stop_expecting(&rn->writer);
+    if (rn->writer.delay.state == DELAY_ON) {
+        rn->writer.delay.state = DELAY_OVER;
+    }
+}

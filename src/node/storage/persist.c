@@ -1,0 +1,632 @@
+/* Writing the log and the files of snapshots. persist.h has the contract, and
+ * persist_open.c the start.
+ *
+ * A write of the log passes through these functions:
+ *
+ *   persist_submit   on the thread of the node; passes the job to the worker
+ *   do_log_job       on the worker: persist_write, then wal_sync. When wal_sync
+ *                    returns, a crash loses nothing of the write
+ *   finish_log_job   on the thread of the node again; reports the result
+ *
+ * After a failed write the log is not used any more: wal.c returns the error
+ * again for every later write, and raftnode stops at the first one. A full disk
+ * is usually noticed before the write, which can then be repeated. */
+
+#include "src/node/storage/persist.h"
+
+#include <errno.h>
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/log.h"
+#include "src/node/storage/notes.h"
+#include "src/node/storage/persist_state.h"
+
+/* Largest write that counts as brief. Writing this much data takes little time
+ * compared with the sync that follows. */
+#define BRIEF_WRITE_BYTES (16 * KiB)
+
+/* The disk counts as quick if the slowest recent sync took at most this long.
+ * Each later sync takes FADE_NS off that time, about what it costs to use
+ * another thread. A sync of 30 ms is therefore recent for 290 syncs. */
+#define QUICK_SYNC_NS 1000000
+#define FADE_NS       100000
+
+/* Writes check whether the log is still at its path, with at least this
+ * interval between two checks, to save system calls. After the log was deleted,
+ * writes may therefore still be acknowledged for this long. */
+#define CHECK_EVERY_NS 10000000
+
+/* Interval at which ticks check whether the log and the newest snapshot file
+ * still exist. More checks would keep an idle node awake. */
+#define IDLE_CHECK_NS UINT64_C(5000000000)
+
+/* Interval at which the volume is measured while the log grows, or while the
+ * volume is full. */
+#define BUSY_CHECK_NS UINT64_C(500000000)
+
+/* Time that another thread may take to close the file of a backup. */
+#define LOAN_RETURN_NS UINT64_C(2000000000)
+
+/* Upper bounds of the size of a record without the data of its entry, and of
+ * the other records of a write. */
+#define ENTRY_RECORD_BYTES  64
+#define OTHER_RECORDS_BYTES UINT64_C(512)
+
+/* A write of entries leaves as much space as it takes, up to this size, so that
+ * large values cannot use up the space for deletions and markers. */
+#define LEFT_BYTES_MAX (32 * KiB)
+
+/* --- writing the log --- */
+
+static uint64_t now_ns(const struct persist *st)
+{
+    return st->now_ns == NULL ? 0 : st->now_ns();
+}
+
+/* Return whether the write needs a sync. Otherwise it may stay in memory until
+ * a later write is synced. */
+static bool needs_sync(const struct raftnode_write *w)
+{
+    return w->must_sync || w->snapshot != NULL || w->marker != NULL;
+}
+
+/* Delete the small files that the node no longer needs (notes.h). */
+static int remove_ended_notes(struct persist *st,
+                              const char *const names[ENDED_NOTES_MAX],
+                              struct errmsg *em)
+{
+    const struct snapshotter *s = &st->snapshotter;
+    int rc = 0;
+
+    for (size_t i = 0; i < ENDED_NOTES_MAX && names[i] != NULL && rc == 0;
+         i++) {
+        rc = note_write(s->fs, s->dir, names[i], 0, em);
+    }
+    return rc;
+}
+
+/* Return whether at least `ns` have passed since the time `since`. Without a
+ * clock, always return true. */
+static bool has_passed(const struct persist *st, uint64_t since, uint64_t ns)
+{
+    return st->now_ns == NULL || st->now_ns() - since >= ns;
+}
+
+/* Return whether the log is at its path, checked at most once in
+ * CHECK_EVERY_NS. */
+static bool is_log_there(struct persist *st)
+{
+    if (has_passed(st, st->seen_ns, CHECK_EVERY_NS)) {
+        if (!wal_is_in_place(st->wal)) {
+            return false;
+        }
+        st->seen_ns = now_ns(st);
+    }
+    return true;
+}
+
+static bool disk_is_full(int rc)
+{
+    return rc == -ENOSPC || rc == -EDQUOT;
+}
+
+/* Allocate the space for a write that needs a sync. */
+static int reserve(struct persist *st, struct log_job *job)
+{
+    uint64_t left = job->bytes == 0 ? 0
+                                    : min_u64(job->bytes, LEFT_BYTES_MAX) +
+                                          2 * OTHER_RECORDS_BYTES;
+    int rc =
+        wal_reserve(st->wal, job->bytes + OTHER_RECORDS_BYTES + left, &job->em);
+
+    job->is_short = wal_is_short(st->wal);
+    return rc;
+}
+
+/* Write st->job.write, and sync it if necessary. Runs on the worker for the
+ * log, or on the thread of the node if the write stays in memory. */
+static void do_log_job(void *arg)
+{
+    struct persist *st = arg;
+    struct log_job *job = &st->job;
+    const struct raftnode_write *w = job->write;
+
+    job->is_missing = needs_sync(w) && !is_log_there(st);
+    if (job->is_missing) {
+        return;
+    }
+    job->rc = needs_sync(w) ? reserve(st, job) : 0;
+    if (job->rc == 0) {
+        job->rc = remove_ended_notes(st, w->ended_notes, &job->em);
+    }
+    if (job->rc == 0) {
+        job->rc = persist_write(w, st->wal, &st->snapshotter, &job->em);
+    }
+    /* If the log still works, only the file of the snapshot did not fit. */
+    if (w->snapshot != NULL && disk_is_full(job->rc) &&
+        wal_sync(st->wal, NULL) == 0) {
+        job->rc = ERR_NO_SPACE;
+        job->is_short = true;
+    }
+    if (job->rc == 0 && needs_sync(w)) {
+        uint64_t began = now_ns(st);
+
+        job->rc = wal_sync(st->wal, &job->em);
+        job->sync_ns = now_ns(st) - began;
+    }
+    (void)advise(&st->advisor, SITUATION_STORAGE_ERROR, job->rc, &job->em);
+}
+
+/* Warn that the files of the log are missing, or report that they are back. The
+ * node keeps running, because its memory may have the only copy of the data. */
+static void report_missing_log(struct persist *st, bool is_gone)
+{
+    struct errmsg em;
+
+    if (is_gone && !st->is_gone) {
+        (void)errmsg_text(&em, 0,
+                          "%s was deleted or moved while this node is running: "
+                          "writes wait until it is back",
+                          wal_dir(st->wal));
+        (void)advise(&st->advisor, SITUATION_LOG_MOVED, 0, &em);
+        log_error(st->lg, "%s", em.text);
+    } else if (st->is_gone && !is_gone) {
+        log_info(st->lg, "%s is back, and writes continue", wal_dir(st->wal));
+    }
+    st->is_gone = is_gone;
+}
+
+/* Report the result of the write. If the log is missing, the write stays in
+ * st->job until finish_check repeats it. */
+static void finish_log_job(void *arg)
+{
+    struct persist *st = arg;
+    struct log_job *job = &st->job;
+    const struct raftnode_write *w = job->write;
+    struct sync_times *t = &st->syncs;
+
+    st->state = LOG_IDLE;
+    if (job->is_missing) {
+        report_missing_log(st, true);
+        return;
+    }
+    if (job->is_short) {
+        st->is_short = true;
+        st->volume.plan.is_full = true;
+    }
+    if (job->rc == 0 && needs_sync(w)) {
+        t->last_ns = job->sync_ns;
+        t->sum_ns += t->last_ns;
+        t->n++;
+        t->slowest_ns = max_u64(t->slowest_ns, t->last_ns + FADE_NS) - FADE_NS;
+        observe(&st->observer, NODE_SYNCED, job->sync_ns);
+        st->logged += job->bytes;
+        st->volume.use.log += job->bytes;
+        st->volume.n_snapshots += w->snapshot != NULL || w->marker != NULL;
+    }
+    observe(&st->observer, NODE_WRITE_ENDS, 0);
+    job->write = NULL;
+    job->done(job->arg, job->rc, job->rc < 0 && job->rc != ERR_NO_SPACE,
+              &job->em);
+}
+
+/* Return whether the event loop may wait for the write. */
+static bool is_brief(const struct persist *st, const struct raftnode_write *w)
+{
+    uint64_t bytes = st->job.bytes - ENTRY_RECORD_BYTES * w->n_entries;
+    bool is_lone = w->n_entries == 1 && st->syncs.last_ns <= QUICK_SYNC_NS;
+
+    if (needs_sync(w) &&
+        st->syncs.slowest_ns >
+            max_u64(QUICK_SYNC_NS, is_lone ? st->lone_sync_ns : 0)) {
+        return false;
+    }
+    return w->snapshot == NULL && w->ended_notes[0] == NULL &&
+           bytes <= BRIEF_WRITE_BYTES && !wal_is_full(st->wal);
+}
+
+/* Return whether the WAL only keeps the write in memory until the next sync. */
+static bool stays_in_memory(const struct persist *st,
+                            const struct raftnode_write *w)
+{
+    return !needs_sync(w) && w->n_entries == 0 && w->ended_notes[0] == NULL &&
+           !wal_is_full(st->wal);
+}
+
+static void begin_log_job(struct persist *st)
+{
+    const struct raftnode_write *w = st->job.write;
+
+    ASSERT(st->state == LOG_IDLE);
+    st->state = LOG_WRITING;
+    wal_limit_segments(st->wal, st->volume.plan.segment_bytes);
+    if (stays_in_memory(st, w)) {
+        do_log_job(st);
+        finish_log_job(st);
+    } else {
+        raftnode_work(&st->worker, is_brief(st, w), do_log_job, finish_log_job,
+                      st);
+    }
+}
+
+static void persist_submit(void *ctx, const struct raftnode_write *w,
+                           raftnode_written_cb *done, void *arg)
+{
+    struct persist *st = ctx;
+
+    ASSERT(st->job.write == NULL && st->state != LOG_WRITING);
+    st->job = (struct log_job){.write = w, .done = done, .arg = arg};
+    for (size_t i = 0; i < w->n_entries; i++) {
+        st->job.bytes += w->entries[i]->len + ENTRY_RECORD_BYTES;
+    }
+    observe(&st->observer, NODE_WRITE_BEGINS, 0);
+    if (st->state == LOG_IDLE) {
+        begin_log_job(st);
+    } /* otherwise a check is running, and finish_check begins the write */
+}
+
+/* --- checking whether the log is missing --- */
+
+static void check_log(void *arg)
+{
+    struct persist *st = arg;
+
+    st->is_missing = !wal_is_in_place(st->wal);
+    if (!st->is_missing) {
+        st->seen_ns = now_ns(st);
+    }
+}
+
+static void begin_deletion(struct persist *st);
+
+/* Begin the write, or the deletion of old files, that waited for check_log.
+ * While the log is missing, a write that needs a sync continues to wait. */
+static void finish_check(void *arg)
+{
+    struct persist *st = arg;
+    const struct raftnode_write *w = st->job.write;
+
+    st->state = LOG_IDLE;
+    report_missing_log(st, st->is_missing);
+    if (st->deletion_waits) {
+        begin_deletion(st);
+    }
+    if (w != NULL && (!st->is_gone || !needs_sync(w))) {
+        begin_log_job(st);
+    }
+}
+
+/* Return whether the last check found the log at its path, and begin the next
+ * one if it is due. The worker does the check, which blocks while the disk
+ * hangs. */
+static bool is_in_place(void *ctx)
+{
+    struct persist *st = ctx;
+
+    if (st->state == LOG_IDLE &&
+        (st->is_gone || has_passed(st, st->seen_ns, IDLE_CHECK_NS))) {
+        st->state = LOG_CHECKING;
+        raftnode_work(&st->worker, st->syncs.slowest_ns <= QUICK_SYNC_NS,
+                      check_log, finish_check, st);
+    }
+    return !st->is_gone;
+}
+
+/* --- measuring the volume --- */
+
+/* Prepare st->snapshot_job to end with a measurement. */
+static void begin_measuring(struct persist *st)
+{
+    st->snapshot_job.logged = st->logged;
+    st->snapshot_job.is_short = st->is_short;
+    st->snapshot_job.drops_broken = st->volume.plan.is_full;
+    st->is_short = false;
+}
+
+static void measure(struct persist *st)
+{
+    struct snapshot_job *job = &st->snapshot_job;
+
+    if (job->drops_broken) {
+        volume_drop_broken(st->snapshotter.fs, wal_dir(st->wal), st->lg);
+        volume_drop_broken(st->snapshotter.fs, st->snapshotter.dir, st->lg);
+    }
+    job->use = volume_measure(st->snapshotter.fs, wal_dir(st->wal),
+                              st->snapshotter.dir, job->is_short);
+}
+
+static void finish_measuring(struct persist *st)
+{
+    struct snapshot_job *job = &st->snapshot_job;
+    struct volume *v = &st->volume;
+
+    job->use.has_failed_snapshot = v->use.has_failed_snapshot;
+    v->use = job->use;
+    if (st->n_loans > 0 || now_ns(st) < st->lent_until_ns) {
+        v->use.lent = st->room - min_u64(st->room, volume_room(&v->use));
+    } else {
+        st->room = volume_room(&v->use);
+    }
+    v->plan = volume_plan(&v->use, st->segment_bytes);
+    v->plan.is_full |= st->is_short;
+    /* The measurement may lack the writes during the job. */
+    v->use.log += st->logged - job->logged;
+}
+
+static void count_loans(void *ctx, int change)
+{
+    struct persist *st = ctx;
+
+    st->n_loans += change;
+    ASSERT(st->n_loans >= 0);
+    st->lent_until_ns = st->now_ns == NULL ? 0 : now_ns(st) + LOAN_RETURN_NS;
+}
+
+/* --- writing snapshot files --- */
+
+static void finish_snapshot_job(void *arg)
+{
+    struct persist *st = arg;
+    struct snapshot_job job = st->snapshot_job;
+
+    st->snapshot_job = (struct snapshot_job){0};
+    job.done(job.arg, job.rc, job.fatal, &job.em);
+}
+
+/* Write the file of a snapshot. An error is not fatal, because the log and the
+ * older snapshots are unchanged. */
+static void write_snapshot_file(void *arg)
+{
+    struct persist *st = arg;
+    struct snapshot_job *job = &st->snapshot_job;
+    uint64_t began = now_ns(st);
+
+    st->pace.done = 0;
+    job->rc = snapshotter_save_content(&st->snapshotter, job->snap,
+                                       &job->content, &job->em);
+    if (job->rc == 0) {
+        owner_record_cluster(st, &job->snap->identity);
+    }
+    job->took_ns = now_ns(st) - began;
+    (void)advise(&st->advisor, SITUATION_SNAPSHOT_ERROR, job->rc, &job->em);
+}
+
+static void finish_snapshot_file(void *arg)
+{
+    struct persist *st = arg;
+
+    st->volume.use.has_failed_snapshot = disk_is_full(st->snapshot_job.rc);
+    observe(&st->observer, NODE_SNAPSHOT_WRITTEN, st->snapshot_job.took_ns);
+    finish_snapshot_job(st);
+}
+
+static void save_snapshot(void *ctx, const struct raft_snapshot *snap,
+                          const struct snapshot_content *content,
+                          raftnode_written_cb *done, void *arg)
+{
+    struct persist *st = ctx;
+    const struct volume_use *use = &st->volume.use;
+    /* If space is scarce, measuring keeps a snapshot from filling it. */
+    bool may_guess = use->newest >= LARGE_SNAPSHOT_BYTES &&
+                     use->newest < use->snapshot_free / 4;
+
+    ASSERT(st->snapshot_job.done == NULL);
+    st->snapshotter.guess = may_guess ? (size_t)use->newest : 0;
+    st->snapshot_job = (struct snapshot_job){
+        .snap = snap, .content = *content, .done = done, .arg = arg};
+    raftnode_work(&st->snapshot_worker, false, write_snapshot_file,
+                  finish_snapshot_file, st);
+}
+
+static void check_snapshot_file(void *arg)
+{
+    struct persist *st = arg;
+    struct snapshot_job *job = &st->snapshot_job;
+
+    if (!raft_snapshot_is_empty(job->snap)) {
+        job->rc = snapshotter_check(&st->snapshotter, job->snap);
+    }
+    if (job->rc == 0) {
+        st->snapshot_seen_ns = now_ns(st);
+    }
+    measure(st);
+}
+
+static void finish_snapshot_check(void *arg)
+{
+    finish_measuring(arg);
+    finish_snapshot_job(arg);
+}
+
+static void check_snapshot(void *ctx, const struct raft_snapshot *snap,
+                           raftnode_written_cb *done, void *arg)
+{
+    struct persist *st = ctx;
+    bool is_busy =
+        st->volume.plan.is_full || st->logged - st->checked_at > WAL_STEP_BYTES;
+
+    ASSERT(st->snapshot_job.done == NULL);
+    if (!has_passed(st, st->snapshot_seen_ns,
+                    is_busy ? BUSY_CHECK_NS : IDLE_CHECK_NS)) {
+        done(arg, 0, false, NULL);
+        return;
+    }
+    st->snapshot_job =
+        (struct snapshot_job){.snap = snap, .done = done, .arg = arg};
+    st->checked_at = st->logged;
+    begin_measuring(st);
+    raftnode_work(&st->snapshot_worker, false, check_snapshot_file,
+                  finish_snapshot_check, st);
+}
+
+/* --- deleting old files --- */
+
+/* Determine which files to delete. No worker may be using the WAL. */
+static void choose_old_files(struct persist *st)
+{
+    struct snapshot_job *job = &st->snapshot_job;
+    struct volume *v = &st->volume;
+
+    memcpy(job->kept, wal_kept_snapshots(st->wal), sizeof(job->kept));
+    /* The plan is from the last measurement, and the log has grown since. */
+    job->n_kept = v->use.log > v->plan.log_max ? 1 : v->plan.n_snapshots;
+    job->rc = wal_release_to(st->wal, job->kept[job->n_kept - 1].index,
+                             &job->released, &job->em);
+    job->fatal = job->rc < 0;
+    v->n_snapshots = job->n_kept;
+    begin_measuring(st);
+}
+
+static void delete_old_files(void *arg)
+{
+    struct persist *st = arg;
+    struct snapshot_job *job = &st->snapshot_job;
+
+    st->pace.done = 0;
+    snapshotter_purge(&st->snapshotter, job->kept[0].index, job->kept,
+                      job->n_kept);
+    if (job->released != NULL) {
+        job->rc = wal_released_delete(job->released, &st->pace, &job->em);
+        job->fatal = job->rc < 0;
+        (void)advise(&st->advisor, SITUATION_STORAGE_ERROR, job->rc, &job->em);
+    }
+    measure(st);
+}
+
+static void finish_deletion(void *arg)
+{
+    struct persist *st = arg;
+    struct snapshot_job *job = &st->snapshot_job;
+
+    if (job->released != NULL && job->rc < 0) {
+        st->undeleted = job->released;
+    } else if (job->released != NULL) {
+        wal_release_end(st->wal, job->released);
+    }
+    finish_measuring(st);
+    finish_snapshot_job(st);
+}
+
+static void begin_deletion(struct persist *st)
+{
+    ASSERT(st->state == LOG_IDLE);
+    st->deletion_waits = false;
+    choose_old_files(st);
+    raftnode_work(&st->snapshot_worker, false, delete_old_files,
+                  finish_deletion, st);
+}
+
+static void persist_compact(void *ctx, raftnode_written_cb *done, void *arg)
+{
+    struct persist *st = ctx;
+
+    ASSERT(st->job.write == NULL); /* no log write may be in progress */
+    ASSERT(st->snapshot_job.done == NULL && st->undeleted == NULL);
+    st->snapshot_job = (struct snapshot_job){.done = done, .arg = arg};
+    if (st->state == LOG_IDLE) {
+        begin_deletion(st);
+    } else {
+        st->deletion_waits = true; /* finish_check begins the deletion */
+    }
+}
+
+void persist_make_room(void *persist)
+{
+    struct persist *st = persist;
+    struct snapshot_job *job = &st->snapshot_job;
+
+    st->volume.n_snapshots = SNAPSHOTS_KEPT;
+    measure(st);
+    finish_measuring(st);
+    if (st->volume.plan.n_snapshots < SNAPSHOTS_KEPT) {
+        choose_old_files(st);
+        /* No snapshot is being saved, so files without a marker are left from
+         * a crash. persist_open reports it if the directory cannot be used. */
+        if (snapshotter_open(&st->snapshotter, NULL) == 0) {
+            snapshotter_purge(&st->snapshotter, UINT64_MAX, job->kept,
+                              job->n_kept);
+        }
+        delete_old_files(st);
+        wal_release_end(st->wal, job->released);
+        finish_measuring(st);
+    }
+    wal_limit_segments(st->wal, st->volume.plan.segment_bytes);
+    *job = (struct snapshot_job){0};
+}
+
+static int open_snapshot(void *ctx, uint64_t term, uint64_t index,
+                         struct raft_snapshot **out, struct errmsg *em)
+{
+    struct persist *st = ctx;
+
+    return snapshotter_open_to_send(
+        &st->snapshotter, (struct entry_id){.term = term, .index = index}, out,
+        em);
+}
+
+struct raft_file *persist_new_file(struct persist *st, uint64_t len)
+{
+    return snapshotter_new_file(&st->snapshotter, ++st->n_files, len);
+}
+
+/* --- functions for struct raftnode_storage --- */
+
+static int persist_read_note(void *ctx, const char *name, uint64_t *value,
+                             struct errmsg *em)
+{
+    struct persist *st = ctx;
+    const struct snapshotter *s = &st->snapshotter;
+    int rc = note_read(s->fs, s->dir, name, value, em);
+
+    return advise(&st->advisor, SITUATION_STORAGE_ERROR, rc, em);
+}
+
+static int persist_set_note(void *ctx, const char *name, uint64_t value,
+                            struct errmsg *em)
+{
+    struct persist *st = ctx;
+    const struct snapshotter *s = &st->snapshotter;
+    int rc = note_write(s->fs, s->dir, name, value, em);
+
+    return advise(&st->advisor, SITUATION_STORAGE_ERROR, rc, em);
+}
+
+struct raftnode_storage persist_seam(struct persist *st)
+{
+    return (struct raftnode_storage){
+        .ctx = st,
+        .submit = persist_submit,
+        .is_in_place = is_in_place,
+        .save_snapshot = save_snapshot,
+        .check_snapshot = check_snapshot,
+        .compact = persist_compact,
+        .open_snapshot = open_snapshot,
+        .read_note = persist_read_note,
+        .set_note = persist_set_note,
+        .count_loans = count_loans,
+        .volume = &st->volume,
+        .syncs = &st->syncs,
+        .pace = &st->pace,
+    };
+}
+
+int persist_close(struct persist *st, struct errmsg *em)
+{
+    int rc;
+
+    if (st == NULL) {
+        return 0;
+    }
+    /* st->job may still have a write that could not begin, because the log was
+     * deleted or moved. */
+    ASSERT(st->state == LOG_IDLE);
+    ASSERT(st->snapshot_job.done == NULL);
+    if (st->undeleted != NULL) {
+        wal_release_end(st->wal, st->undeleted);
+    }
+    rc = wal_close(st->wal, em);
+    snapshotter_release(&st->snapshotter);
+    xfree(st);
+    return rc;
+}

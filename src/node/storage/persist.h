@@ -1,0 +1,116 @@
+/* The write-ahead log (WAL) and the snapshot files of one node, behind one
+ * interface.
+ *
+ * persist_open selects the snapshot to start from, and checks that no data is
+ * missing. The node then uses struct raftnode_storage (raftnode.h), whose
+ * functions report their results with callbacks.
+ *
+ * A snapshot file is valid only if the log has a record for it, the marker. A
+ * write of the log has up to five parts, in this order:
+ *
+ *   1. Remove small files that are no longer needed (notes.h).
+ *   2. Write the file of a snapshot from the leader, sync it, and write its
+ *      marker.
+ *   3. Write entries and the HardState.
+ *   4. Write the marker of this node's own snapshot, whose file is already
+ *      synced.
+ *   5. Sync the log.
+ *
+ * The file is written before its marker, because a node could not start from a
+ * marker without a file [etcd #12691]. The marker of this node's own snapshot
+ * is written after the entries, because a marker beyond the last entry would
+ * replace the log (wal/replay.h).
+ *
+ * Two workers do the slow operations, so that the event loop does not wait for
+ * the disk. One of them writes the log. The other one writes this node's own
+ * snapshots, and deletes old files.
+ *
+ * Counterpart: etcd server/storage/storage.go; contrib/raftexample raft.go,
+ * openWAL, replayWAL, saveSnap. */
+
+#ifndef SRC_NODE_STORAGE_PERSIST_H
+#define SRC_NODE_STORAGE_PERSIST_H
+
+#include "proto/raftpb.h"
+#include "src/base/err.h"
+#include "src/node/raftnode.h"
+
+struct logger;
+struct persist; /* opaque */
+struct vfs;
+struct wal;
+
+struct persist_options {
+    struct vfs *fs;          /* borrowed */
+    const struct logger *lg; /* borrowed */
+    struct advisor advisor;  /* optional; advice for operators */
+    const char *wal_dir;
+    const char *snap_dir;
+    uint64_t id; /* id of the member; 0 if not known */
+    /* As transport_options.cluster_id. If it is 0, the data may belong to any
+     * cluster. */
+    uint64_t cluster_id;
+    /* Highest level that the node accepts (proto/cluster_identity.h), or 0 if
+     * unknown. */
+    uint64_t level;
+    /* The caller replaces the data, so it may be incomplete. */
+    bool replaces_data;
+    uint64_t segment_bytes;        /* 0 selects the default of the WAL */
+    uint64_t spare_bytes;          /* memory limit for reading the log */
+    struct raftnode_worker worker; /* writes the WAL */
+    struct raftnode_worker snapshot_worker; /* its jobs may take long */
+    /* A monotonic clock, which the workers also call. If it is NULL, all times
+     * are 0. */
+    uint64_t (*now_ns)(void);
+    /* While syncs are quick again, a single entry is a brief write, unless a
+     * recent sync took longer than this. Nothing could overlap with it, but
+     * reads wait if the disk is slow once more. */
+    uint64_t lone_sync_ns;
+    void (*sleep_ms)(unsigned ms); /* optional; paces the snapshot_worker */
+    struct node_observer observer; /* optional; for measurements */
+};
+
+/* Open the log and the snapshots. If there are none, create a log. The caller
+ * frees *out with persist_close. *found is the state on disk, which the caller
+ * frees with raftnode_recovered_release.
+ *
+ * Errors (`em` is the complete line for the operator):
+ *   ERR_LOCKED   another process uses the log
+ *   ERR_INVALID  the data belongs to another member or cluster (owner.h), or a
+ *                restore or recovery was interrupted (notes.h)
+ *   ERR_DAMAGED  the data is damaged or incomplete (docs/guarantees.md); the
+ *                log is unchanged, but damaged snapshot files may be renamed
+ *                to NAME.broken
+ *   -errno       from the file system */
+MUST_CHECK int persist_open(const struct persist_options *o,
+                            struct persist **out,
+                            struct raftnode_recovered *found,
+                            struct errmsg *em);
+
+/* Return the interface for raftnode, valid until persist_close. */
+struct raftnode_storage persist_seam(struct persist *st);
+
+/* Return whether the snapshot directory contains files. Also returns true if
+ * the directory cannot be read. */
+bool persist_is_used(struct vfs *fs, const char *snap_dir);
+
+/* If the log was empty at persist_open, but a snapshot file is later than `id`,
+ * delete all except that of `id`, durably. No job may be in progress. */
+MUST_CHECK int persist_drop_later(struct persist *st, struct entry_id id,
+                                  struct errmsg *em);
+
+/* Write the content of `w` to disk: the snapshot, the entries and the
+ * HardState. Also write the log record that makes a snapshot file valid. The
+ * caller must sync the log afterwards. */
+MUST_CHECK int persist_write(const struct raftnode_write *w, struct wal *wal,
+                             struct snapshotter *s, struct errmsg *em);
+
+/* Return a temporary file for receiving a snapshot of `len` bytes. The caller
+ * owns the file. */
+struct raft_file *persist_new_file(struct persist *st, uint64_t len);
+
+/* Sync and close the log, and free `st`. Returns the result of the sync. No job
+ * may be in progress. Does nothing if `st` is NULL. */
+int persist_close(struct persist *st, struct errmsg *em);
+
+#endif /* SRC_NODE_STORAGE_PERSIST_H */

@@ -1,0 +1,256 @@
+/* Opening the WAL and the snapshot files of one node. persist.h has the
+ * contract.
+ *
+ * persist_open locks and reads the log. It returns the newest valid snapshot,
+ * and the entries after that snapshot. A snapshot is valid only if the log has
+ * a record for it. If something is missing or damaged, persist_open does this:
+ *
+ *   data of another member   Fail (owner.h).
+ *   no files at all          Create a log, because the node is new.
+ *   no log, but other files  Fail, because the node would forget its votes.
+ *   half of new data         Fail (check_complete).
+ *   the log is too short     Fail if entries are certainly lost
+ *                            (check_log_end).
+ *   a damaged or unreadable  Use an older snapshot, if the log still has all
+ *   snapshot                 entries after it. Otherwise fail. */
+
+#include "src/node/storage/persist.h"
+
+#include <errno.h>
+
+#include "src/base/alloc.h"
+#include "src/base/log.h"
+#include "src/node/storage/notes.h"
+#include "src/node/storage/persist_state.h"
+#include "src/os/vfs.h"
+#include "wal/newest.h"
+
+static void see_name(void *arg, const char *name)
+{
+    bool *is_used = arg;
+
+    *is_used = *is_used || strcmp(name, VFS_LOST_FOUND) != 0;
+}
+
+/* Ignore lost+found, which is in the root of a new volume. An unreadable
+ * directory counts as used. */
+bool persist_is_used(struct vfs *fs, const char *snap_dir)
+{
+    bool used = false;
+    int rc = vfs_list(fs, snap_dir, see_name, &used);
+
+    return rc < 0 ? rc != -ENOENT : used;
+}
+
+int persist_drop_later(struct persist *st, struct entry_id id,
+                       struct errmsg *em)
+{
+    struct snapshotter *s = &st->snapshotter;
+    struct entry_id newest = {0};
+    int rc = st->was_new ? snapshotter_newest(s, &newest, em) : 0;
+
+    if (rc < 0 || newest.index <= id.index) {
+        return rc;
+    }
+    snapshotter_purge(s, UINT64_MAX, &id, 1);
+    return vfs_sync_names(s->fs, s->dir, em);
+}
+
+/* Return ERR_INVALID if a recovery or a restore has begun, but not ended. */
+static int check_complete(struct persist *st, struct errmsg *em)
+{
+    const struct snapshotter *s = &st->snapshotter;
+    uint64_t recovering;
+    uint64_t restoring = 0;
+    int rc = note_read(s->fs, s->dir, NOTE_RECOVERING, &recovering, em);
+
+    if (rc == 0 && wal_last_index(st->wal) == 0) {
+        rc = note_read(s->fs, s->dir, NOTE_RESTORED, &restoring, em);
+    }
+    if (recovering == 0 && restoring == 0) {
+        return rc;
+    }
+    rc = errmsg_text(em, ERR_INVALID, "a %s was interrupted",
+                     recovering ? "recovery" : "restore");
+    return advise(&st->advisor,
+                  recovering ? SITUATION_HALF_RECOVERED
+                             : SITUATION_HALF_RESTORED,
+                  rc, em);
+}
+
+static bool is_only_voter(const struct conf_state *cs, uint64_t id)
+{
+    return cs->voters.n == 1 && cs->voters.ids[0] == id &&
+           cs->voters_outgoing.n == 0;
+}
+
+/* Return ERR_DAMAGED if this node is the only voter and its log ends before the
+ * newest snapshot. A node takes snapshots only of entries that are in its log,
+ * so the end of the log is missing. If there are other voters, a leader may
+ * have sent the snapshot, and a crash may have prevented its marker. */
+static int check_log_end(struct persist *st, uint64_t id,
+                         struct entry_id newest, struct errmsg *em)
+{
+    uint64_t last = wal_last_index(st->wal);
+    struct raft_snapshot *snap;
+    int rc;
+
+    if (newest.index <= last) {
+        return 0;
+    }
+    /* Only the list of voters is needed. Unlike snapshotter_load,
+     * snapshotter_open_to_send does not read the whole file, or rename a
+     * damaged one. A damaged file proves nothing about the log. */
+    rc = snapshotter_open_to_send(&st->snapshotter, newest, &snap, em);
+    if (rc < 0) {
+        return rc == ERR_DAMAGED || rc == ERR_NO_SNAPSHOT ? 0 : rc;
+    }
+    if (is_only_voter(&snap->conf_state, id)) {
+        rc = errmsg_text(em, ERR_DAMAGED,
+                         "the log ends at index %" PRIu64
+                         ", but %s has a snapshot at %" PRIu64
+                         ": files of the log are missing",
+                         last, st->snapshotter.dir, newest.index);
+        (void)advise(&st->advisor, SITUATION_LOG_CUT_OFF, rc, em);
+    } else {
+        struct errmsg warning;
+
+        (void)errmsg_text(&warning, 0,
+                          "the log ends at index %" PRIu64
+                          ", before the snapshot at %" PRIu64
+                          ": the leader sends the rest",
+                          last, newest.index);
+        (void)advise(&st->advisor, SITUATION_LOG_TOO_SHORT, 0, &warning);
+        log_warn(st->lg, "%s", warning.text);
+    }
+    raft_snapshot_unref(snap);
+    return rc;
+}
+
+/* Add advice if `rc`, a result of the WAL, means damage. Returns `rc`. */
+static int advise_on_log(const struct persist *st, int rc, struct errmsg *em)
+{
+    if (rc != ERR_DAMAGED || em == NULL) {
+        return rc;
+    }
+    return advise(&st->advisor,
+                  strstr(em->text, NEWEST_IS_MISSING) != NULL
+                      ? SITUATION_LOG_CUT_OFF
+                      : SITUATION_LOG_DAMAGED,
+                  rc, em);
+}
+
+static int load_data(struct persist *st, struct raftnode_recovered *found,
+                     struct errmsg *em)
+{
+    struct wal_contents c;
+    int rc = wal_start(st->wal, snapshotter_load, &st->snapshotter, &c, em);
+
+    if (rc < 0) {
+        return advise_on_log(st, rc, em);
+    }
+    found->snapshot = c.snapshot;
+    found->hard_state = c.hard_state;
+    found->entries = c.entries;
+    found->is_new = c.snapshot == NULL && c.entries.len == 0 &&
+                    hard_state_is_empty(&c.hard_state);
+    return 0;
+}
+
+static int open_wal(struct persist *st, const struct persist_options *o,
+                    struct raftnode_recovered *found, struct errmsg *em)
+{
+    struct wal_options wo = {
+        .fs = o->fs,
+        .lg = o->lg,
+        .dir = o->wal_dir,
+        .segment_bytes = o->segment_bytes,
+        .spare_bytes = o->spare_bytes,
+        .make_room = persist_make_room,
+        .ctx = st,
+    };
+
+    if (wal_exists(o->fs, o->wal_dir)) {
+        struct entry_id newest;
+        int rc = snapshotter_newest(&st->snapshotter, &newest, em);
+
+        wo.newest_index = newest.index;
+        rc = rc < 0 ? rc : advise_on_log(st, wal_open(&wo, &st->wal, em), em);
+        if (rc == 0 && !o->replaces_data) {
+            rc = check_complete(st, em);
+            rc = rc < 0 ? rc : check_log_end(st, o->id, newest, em);
+        }
+        return rc < 0 ? rc : load_data(st, found, em);
+    }
+    if (persist_is_used(o->fs, o->snap_dir)) {
+        (void)errmsg_text(em, ERR_DAMAGED,
+                          "the log %s is missing, but %s has its snapshots",
+                          o->wal_dir, o->snap_dir);
+        return advise(&o->advisor, SITUATION_LOG_LOST, ERR_DAMAGED, em);
+    }
+    found->is_new = true;
+    return advise_on_log(st, wal_create(&wo, &st->wal, em), em);
+}
+
+static int make_parent(struct vfs *fs, const char *path, struct errmsg *em)
+{
+    char *parent = vfs_parent(path);
+    int rc = vfs_make_dirs(fs, parent, em);
+
+    xfree(parent);
+    return rc;
+}
+
+int persist_open(const struct persist_options *o, struct persist **out,
+                 struct raftnode_recovered *found, struct errmsg *em)
+{
+    struct persist *st = xcalloc(1, sizeof(*st));
+    int rc;
+
+    *found = (struct raftnode_recovered){0};
+    st->lg = o->lg;
+    st->advisor = o->advisor;
+    st->worker = o->worker;
+    st->snapshot_worker = o->snapshot_worker;
+    st->now_ns = o->now_ns;
+    st->lone_sync_ns = o->lone_sync_ns;
+    st->observer = o->observer;
+    st->segment_bytes =
+        o->segment_bytes > 0 ? o->segment_bytes : WAL_SEGMENT_BYTES_DEFAULT;
+    snapshotter_init(&st->snapshotter, o->fs, o->snap_dir, o->lg);
+    st->pace = (struct pacer){o->now_ns, o->sleep_ms, PACE_ALL, 0, 0};
+    st->snapshotter.pace = &st->pace;
+    rc = make_parent(o->fs, o->snap_dir, em);
+    if (rc == 0) {
+        rc = make_parent(o->fs, o->wal_dir, em);
+    }
+    if (rc == 0) {
+        rc = owner_check(o, em);
+    }
+    if (rc == 0) {
+        rc = open_wal(st, o, found, em);
+    }
+    /* Create files in the snapshot directory only after the log is durable.
+     * After a crash, such files without a log would look like a lost log. */
+    if (rc == 0) {
+        rc = snapshotter_open(&st->snapshotter, em);
+    }
+    if (rc == 0) {
+        rc = owner_record(st, o, found, em);
+    }
+    if (rc < 0) {
+        raftnode_recovered_release(found);
+        (void)wal_close(st->wal, NULL);
+        snapshotter_release(&st->snapshotter);
+        xfree(st);
+        /* This adds advice about errors of the file system. ERR_DAMAGED already
+         * has its own. */
+        return advise(&o->advisor, SITUATION_STORAGE_ERROR, rc, em);
+    }
+    st->was_new = found->is_new;
+    if (found->is_new) {
+        persist_make_room(st);
+    }
+    *out = st;
+    return 0;
+}

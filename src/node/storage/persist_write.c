@@ -1,0 +1,24 @@
+/* Implements persist_write, which appends to raft's log. The new records may
+ * stay in memory until the caller syncs the log. The node and the library
+ * libetcdraft use persist_write. persist.h explains in which order the data is
+ * written. */
+
+#include "src/node/storage/persist.h"
+#include "wal/wal.h"
+
+int persist_write(const struct raftnode_write *w, struct wal *wal,
+                  struct snapshotter *s, struct errmsg *em)
+{
+    int rc = 0;
+
+    ASSERT(w->snapshot == NULL || w->marker == NULL);
+    if (w->snapshot != NULL) {
+        rc = snapshotter_save(s, w->snapshot, em);
+        rc = rc < 0 ? rc : wal_save_snapshot(wal, w->snapshot, em);
+    }
+    if (rc == 0) {
+        rc = wal_save(wal, &w->hard_state, w->entries, w->n_entries, em);
+    }
+    return rc < 0 || w->marker == NULL ? rc
+                                       : wal_save_snapshot(wal, w->marker, em);
+}

@@ -1,0 +1,179 @@
+/* volume_measure reads the disk, and volume_plan only computes. */
+
+#include "src/node/storage/volume.h"
+
+#include "snap/snapshotter.h"
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/log.h"
+#include "src/base/text.h"
+#include "wal/segment.h"
+
+/* Shares of the room. */
+#define DATA_SHARE  3
+#define LOG_SHARE   4
+#define SMALL_SHARE 8 /* up to this size, an older snapshot is kept */
+
+/* Only whole segments can be deleted, so the log needs several. */
+#define SEGMENTS 16
+
+const struct volume volume_unlimited = {
+    .plan = {.max_data = UINT64_MAX,
+             .log_max = UINT64_MAX,
+             .log_between = UINT64_MAX,
+             .segment_bytes = UINT64_MAX,
+             .n_snapshots = SNAPSHOTS_KEPT},
+};
+
+uint64_t volume_room(const struct volume_use *use)
+{
+    return use->snapshot_free + use->snapshots + use->lent +
+           (use->is_split ? 0 : use->log);
+}
+
+struct volume_plan volume_plan(const struct volume_use *use,
+                               uint64_t segment_bytes)
+{
+    uint64_t step = min_u64(segment_bytes, WAL_STEP_BYTES);
+    uint64_t shared_log = use->is_split ? 0 : use->log;
+    uint64_t room = volume_room(use);
+    uint64_t log_room = use->is_split ? use->log_free + use->log : room;
+    uint64_t left = room - min_u64(room, 2 * use->newest);
+    struct volume_plan p = volume_unlimited.plan;
+
+    if (!use->is_known) {
+        return p;
+    }
+    p.max_data = max_u64(room / DATA_SHARE, 1);
+    /* Snapshots exceed their share if the room has shrunk. The log then leaves
+     * them the space that they need. */
+    p.log_max = min_u64(log_room / LOG_SHARE,
+                        use->is_split ? UINT64_MAX : left / 4 * 3);
+    p.log_max = max_u64(p.log_max, SEGMENTS / LOG_SHARE * step);
+    p.segment_bytes =
+        min_u64(max_u64(p.log_max / SEGMENTS, step), segment_bytes);
+    p.is_full = use->log_free < 2 * p.segment_bytes + step ||
+                log_room < SEGMENTS * step || left <= shared_log ||
+                use->log > log_room / 4 * 3 ||
+                (use->has_failed_snapshot && use->log > p.log_max);
+    /* Only a snapshot frees the log, so the history must be cut until one fits.
+     * That is useless if nothing fits. */
+    if (p.is_full && use->has_failed_snapshot && use->snapshot_free > step) {
+        p.max_data = min_u64(p.max_data, use->snapshot_free);
+    }
+    if (p.is_full || use->newest > room / SMALL_SHARE ||
+        use->log > p.log_max / 4 * 3) {
+        p.n_snapshots = 1;
+    }
+    /* The log is kept from the oldest snapshot on. Its other half is for the
+     * writes during the next snapshot. */
+    p.log_between = p.log_max / 2 / p.n_snapshots;
+    return p;
+}
+
+uint64_t volume_spare(const struct volume *v, uint64_t state)
+{
+    const struct volume_use *use = &v->use;
+
+    if (!use->is_known) {
+        return UINT64_MAX;
+    }
+    uint64_t space = use->snapshot_free + use->snapshots;
+    /* Leave the log time to grow until the volume is measured again. */
+    uint64_t needed = 2 * max_u64(use->newest, state) +
+                      (use->is_split ? 0 : min_u64(v->plan.log_max / 4, GiB));
+
+    return space - min_u64(space, needed);
+}
+
+/* --- measuring --- */
+
+static uint64_t size_of(struct vfs *fs, const char *dir, const char *name)
+{
+    char *path = vfs_join(dir, name);
+    struct vfs_file *f;
+    int64_t size = 0;
+
+    if (vfs_open(fs, path, VFS_READ, &f) == 0) {
+        size = vfs_size(f);
+        (void)vfs_close(f);
+    }
+    xfree(path);
+    return size < 0 ? 0 : (uint64_t)size;
+}
+
+/* Add the sizes of the segments and snapshots in `dir` to *use. A file that
+ * cannot be read counts like one of another program. */
+static void add_files(struct vfs *fs, const char *dir, struct volume_use *use)
+{
+    struct vfs_names all;
+    uint64_t newest = 0;
+
+    if (vfs_list_sorted(fs, dir, &all) < 0) {
+        return;
+    }
+    for (size_t i = 0; i < all.n; i++) {
+        const char *name = all.names[i];
+        struct segment_name segment;
+        struct entry_id id = {0};
+
+        if (segment_name_parse(name, &segment)) {
+            use->log += size_of(fs, dir, name);
+        } else if (snapshot_name_parse(name, &id) ||
+                   text_ends_in(name, SNAPSHOT_TMP_SUFFIX)) {
+            uint64_t size = size_of(fs, dir, name);
+
+            use->snapshots += size;
+            /* A .snap2 file follows its small .snap file. */
+            if (id.index > 0 && id.index >= newest) {
+                newest = id.index;
+                use->newest = size;
+            }
+        }
+    }
+    vfs_names_release(&all);
+}
+
+struct volume_use volume_measure(struct vfs *fs, const char *wal_dir,
+                                 const char *snap_dir, bool is_short)
+{
+    struct vfs_space log = {0};
+    struct vfs_space snapshots = {0};
+    struct volume_use use = {.is_known =
+                                 vfs_space(fs, wal_dir, &log) || is_short};
+
+    if (!use.is_known) {
+        return use;
+    }
+    if (!vfs_space(fs, snap_dir, &snapshots)) {
+        snapshots = log;
+    }
+    use.is_split = log.volume != snapshots.volume;
+    use.log_free = is_short ? 0 : log.free;
+    use.snapshot_free = use.is_split ? snapshots.free : use.log_free;
+    add_files(fs, wal_dir, &use);
+    add_files(fs, snap_dir, &use);
+    return use;
+}
+
+void volume_drop_broken(struct vfs *fs, const char *dir,
+                        const struct logger *lg)
+{
+    struct vfs_names all;
+
+    if (vfs_list_sorted(fs, dir, &all) < 0) {
+        return;
+    }
+    for (size_t i = 0; i < all.n; i++) {
+        char *path = vfs_join(dir, all.names[i]);
+
+        if ((text_ends_in(path, ".wal.broken") ||
+             text_ends_in(path, ".snap.broken") ||
+             text_ends_in(path, ".snap2.broken")) &&
+            vfs_unlink(fs, path) == 0) {
+            log_warn(lg, "deleted %s, because the disk is full", path);
+        }
+        xfree(path);
+    }
+    vfs_names_release(&all);
+}
