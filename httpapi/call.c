@@ -247,13 +247,12 @@ bool call_answer_with_page(struct httpapi_call *call)
     const struct httpapi_options *o = &call->api->o;
     struct http_exchange *x = call->x;
     struct http_response r = {.status = 0};
-    struct buf body;
+    struct buf body = {0};
 
     if (o->page == NULL || call->route.op != ROUTE_GET ||
         route_is_of_past(&call->route)) {
         return false;
     }
-    buf_init(&body, BUF_UNLIMITED);
     r.status = o->page(o->ctx, buf_bytes(&call->key), &body, &r.content_type);
     r.body = buf_bytes(&body);
     if (r.status != 0) {

@@ -56,10 +56,9 @@ static bool is_single_key(struct bytes from, struct bytes end)
 
 static bool is_prefix(struct bytes from, struct bytes end)
 {
-    struct buf b;
+    struct buf b = {0};
     bool is;
 
-    buf_init(&b, BUF_UNLIMITED);
     is = key_compare(key_end_of_prefix(&b, from), end) == 0;
     buf_release(&b);
     return is;
@@ -148,11 +147,9 @@ static void read_range(struct ways *w, struct bytes path, struct bytes from,
 
     for (size_t i = 0; i < call_n_spellings(w->call); i++) {
         struct bytes other = call_spelling(w->call, i);
-        struct buf first;
-        struct buf last;
+        struct buf first = {0};
+        struct buf last = {0};
 
-        buf_init(&first, BUF_UNLIMITED);
-        buf_init(&last, BUF_UNLIMITED);
         read_names(
             w, other,
             key_begins_with(from, path) ? move_key(&first, from, path, other)
@@ -229,7 +226,7 @@ int partial_list_add(struct httpapi_call *call)
 {
     const struct http_gate *gate = call->api->o.listener.gate;
     struct ways w = {.call = call, .last = buf_bytes(&call->after)};
-    struct buf last;
+    struct buf last = {0};
 
     if (call_folder_of(call, w.last).len > 0) {
         w.last = call_folder_of(call, w.last);
@@ -239,7 +236,6 @@ int partial_list_add(struct httpapi_call *call)
         qsort(w.items, w.n, sizeof(*w.items), compare_ways);
     }
     print_ways(&w);
-    buf_init(&last, BUF_UNLIMITED);
     (void)buf_append(&last, w.last.data, w.last.len);
     buf_reset(&call->after);
     (void)buf_append(&call->after, last.data, last.len);

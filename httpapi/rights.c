@@ -14,9 +14,8 @@ static enum access_verdict check_spelling(const struct httpapi_call *call,
     const struct route *r = &call->route;
     struct bytes end = {0};
     enum access_verdict v;
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     if (r->op == ROUTE_LIST || r->op == ROUTE_WATCH || r->is_recursive ||
         (call->lines != NULL && !call->lines->is_of_key)) {
         end = key_end_of_prefix(&b, key);

@@ -216,11 +216,10 @@ static int add_segment(struct wal *w, const struct buf *head)
 
 int tail_next_segment(struct wal *w)
 {
-    struct buf head;
+    struct buf head = {0};
     int rc;
 
     ASSERT(w->group.len == 0);
-    buf_init(&head, BUF_UNLIMITED);
     record_append_seal(&head, &w->chain);
     record_append(&head, WALPB_METADATA, (struct bytes){0}, &w->chain);
     if (!hard_state_is_empty(&w->state)) {

@@ -93,9 +93,8 @@ static void put_number(struct shop *s, const char *who, const char *folder,
 
 static void put_routes(struct shop *s, const char *who)
 {
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     (void)buf_append_str(&b, "{\n");
     for (int i = 0; i < RULES; i++) {
         (void)buf_printf(&b,

@@ -349,9 +349,8 @@ static bool load_first(struct reading *r)
 /* Return whether a step leaves the users as they are. */
 static bool keeps_users(const struct reading *r, const struct line *l)
 {
-    struct buf users;
+    struct buf users = {0};
 
-    buf_init(&users, BUF_UNLIMITED);
     kvstore_save_users(r->out->store, &users);
     bool keeps = bytes_equal(buf_bytes(&users), l->users);
 

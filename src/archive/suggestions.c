@@ -24,9 +24,8 @@ static void add_choice(const struct reading *r, const char *dir,
 static void add_history(const struct reading *r, size_t history,
                         struct archive_moment at, const char *more)
 {
-    struct buf text;
+    struct buf text = {0};
 
-    buf_init(&text, BUF_UNLIMITED);
     histories_print(r->all, history, r->q->zone, &text);
     add_choice(r, r->all->items[history].dir, at,
                xasprintf("%s%s", buf_cstr(&text), more));
@@ -84,7 +83,7 @@ static bool leaves_it_to_others(const struct reading *r)
 int reading_refuse_moment(const struct reading *r, struct errmsg *em)
 {
     struct archive_spans spans;
-    struct buf text;
+    struct buf text = {0};
     int rc;
 
     spans_find(r->all, r->history, r->out->stuck, &spans);
@@ -93,7 +92,6 @@ int reading_refuse_moment(const struct reading *r, struct errmsg *em)
 
         return reading_refuse_all(&named, em);
     }
-    buf_init(&text, BUF_UNLIMITED);
     spans_print(&spans, r->q->zone, &text);
     rc = errmsg_text(em, ERR_NOT_FOUND,
                      "%s does not have this moment; it has %s", r->q->dir,

@@ -51,9 +51,8 @@ static void compare_with_past(const struct reading *r,
 {
     struct archive_moment at = {.revision = base->to.revision};
     struct archive_state past;
-    struct buf key;
+    struct buf key = {0};
 
-    buf_init(&key, BUF_UNLIMITED);
     if (reading_restore(r, r->history, &at, base->to, &past) &&
         past.sum == base->to.sum &&
         (find_difference(past.store, store, &key) ||

@@ -15,9 +15,8 @@ static int finish(const struct command_line *c, const struct archive_state *s,
                   struct errmsg *em)
 {
     int rc = fflush(stdout) != 0 ? errmsg_set(em, -errno, "stdout") : 0;
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     archive_moment_describe(c, s, &b);
     (void)fprintf(stderr, "raftexample %s: %s\n", c->command->name,
                   buf_cstr(&b));

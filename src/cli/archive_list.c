@@ -36,7 +36,7 @@ static void put_text(struct buf *b, const struct entry *e)
 {
     const struct archive_history *h = e->h;
     char time[TIME_TEXT_ZONE_SIZE];
-    struct buf times;
+    struct buf times = {0};
 
     (void)buf_printf(b, "%s%s%s", h->name == NULL ? "cluster" : h->name,
                      h->cluster[0] == '\0' ? "" : " ", h->cluster);
@@ -48,7 +48,6 @@ static void put_text(struct buf *b, const struct entry *e)
                          print_time(h->left_second, time),
                          h->is_trial ? ", without writes since then" : "");
     }
-    buf_init(&times, BUF_UNLIMITED);
     spans_print(&e->spans, LOCAL, &times);
     if (times.len > 0) {
         (void)buf_printf(b, "  any second from %s\n", buf_cstr(&times));
@@ -183,9 +182,8 @@ static bool print_history(const struct command_line *c, struct histories *all,
     const struct archive_query q = {
         .fs = vfs_posix(), .dir = e.h->dir, .zone = LOCAL};
     struct errmsg em;
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     buf_init(&e.problems, BUF_UNLIMITED);
     if (c->verify) { /* before e.last takes memory, too */
         histories_verify(all, index, &e.problems);

@@ -111,13 +111,12 @@ int archive_moment_report(const struct command_line *c,
                           const struct archive_state *s, int rc,
                           struct errmsg *em)
 {
-    struct buf b;
+    struct buf b = {0};
 
     archive_moment_print_notes(c->command->name, &s->notes);
     if (rc == 0 || s->n_choices == 0) {
         return rc;
     }
-    buf_init(&b, BUF_UNLIMITED);
     for (size_t i = 0; i < s->n_choices; i++) {
         const struct archive_choice *choice = &s->choices[i];
 

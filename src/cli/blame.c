@@ -70,7 +70,7 @@ static int take_version(void *ctx, struct bytes line, struct errmsg *em)
 
 static int read_versions(struct blame *b, const char *at, struct errmsg *em)
 {
-    struct buf fields;
+    struct buf fields = {0};
     struct http_call call = {.method = "GET",
                              .target = "/",
                              .field = "X-Revision",
@@ -80,7 +80,6 @@ static int read_versions(struct blame *b, const char *at, struct errmsg *em)
     struct http_answer a;
     int rc;
 
-    buf_init(&fields, BUF_UNLIMITED);
     (void)buf_append_str(&fields, "Accept: application/x-ndjson\r\n"
                                   "X-Versions: " VERSIONS "\r\n");
     if (at != NULL) {
@@ -138,10 +137,9 @@ static int read_value(const struct blame *b, size_t i, struct buf *out,
      * read the last revision before the next version. */
     uint64_t revision = i == 0 ? b->revision : b->versions[i - 1].revision - 1;
     Etcd__RangeResponse *r;
-    struct buf body;
+    struct buf body = {0};
     int rc;
 
-    buf_init(&body, BUF_UNLIMITED);
     json_field_put_base64(&body, "{", "key", b->key);
     (void)buf_printf(&body, ",\"revision\":\"%" PRIu64 "\"}", revision);
     rc = cluster_post(&b->c->to, "/v3/kv/range", buf_cstr(&body),
@@ -163,10 +161,9 @@ static int read_value(const struct blame *b, size_t i, struct buf *out,
 static int find_writers(const struct blame *b, struct line_blame *lines,
                         size_t *last, struct errmsg *em)
 {
-    struct buf value;
+    struct buf value = {0};
     int rc = 0;
 
-    buf_init(&value, BUF_UNLIMITED);
     for (*last = 0; rc == 0 && lines->n_open > 0 && *last + 1 < b->n &&
                     b->versions[*last].version > 1;) {
         buf_reset(&value);
@@ -206,9 +203,8 @@ static void put_writer(struct buf *b, const struct version *writer,
     struct bytes by = writer == NULL || writer->by.len == 0
                           ? text_bytes("-")
                           : buf_bytes(&writer->by);
-    struct buf time;
+    struct buf time = {0};
 
-    buf_init(&time, BUF_UNLIMITED);
     if (writer == NULL) {
         ASSERT(oldest != NULL);
         (void)buf_append_str(&time, "before ");
@@ -261,10 +257,9 @@ static int print_lines(const struct blame *b, const struct line_blame *lines,
                        struct errmsg *em)
 {
     struct widths w = measure(b, lines, oldest);
-    struct buf out;
+    struct buf out = {0};
     int rc;
 
-    buf_init(&out, BUF_UNLIMITED);
     for (size_t i = 0; i < lines->n; i++) {
         struct bytes line = text_cut(&text, '\n');
         size_t index = lines->writers[i];
@@ -289,11 +284,10 @@ static int print_lines(const struct blame *b, const struct line_blame *lines,
 static int blame_value(struct blame *b, struct errmsg *em)
 {
     struct line_blame lines;
-    struct buf text;
+    struct buf text = {0};
     size_t last;
     int rc;
 
-    buf_init(&text, BUF_UNLIMITED);
     rc = read_value(b, 0, &text, em);
     if (rc == ERR_NOT_FOUND) {
         rc = errmsg_text(em, rc, "%s has changed meanwhile: repeat the command",

@@ -61,9 +61,8 @@ static void put_author(struct buf *b, const struct change_line *l)
 void change_text_add_name(char *list, size_t size, struct bytes name)
 {
     size_t len = strlen(list);
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     text_put_quoted(&b, name);
     if (len + 2 + b.len < size && strstr(list, buf_cstr(&b)) == NULL) {
         (void)snprintf(list + len, size - len, "%s%s", len > 0 ? ", " : "",
@@ -257,9 +256,8 @@ void change_text_put(struct buf *b, const struct change_line *l)
 void change_text_put_colored(struct buf *b, const struct change_line *l)
 {
     const char *color = !l->has_value ? RED : !l->has_before ? GREEN : "";
-    struct buf plain;
+    struct buf plain = {0};
 
-    buf_init(&plain, BUF_UNLIMITED);
     change_text_put(&plain, l);
     for (struct bytes rest = buf_bytes(&plain); rest.len > 0;) {
         struct bytes line = text_cut(&rest, '\n');

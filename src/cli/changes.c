@@ -269,10 +269,9 @@ int history_print_change(struct history_printer *p, const struct kv_change *c,
                          struct revision_origin origin, enum change_view view,
                          struct errmsg *em)
 {
-    struct buf line;
+    struct buf line = {0};
     int rc;
 
-    buf_init(&line, BUF_UNLIMITED);
     change_json_put(&line, NULL, c, origin, view);
     rc = history_print(p, (struct bytes){line.data, line.len - 1}, em);
     buf_release(&line);
@@ -305,12 +304,11 @@ int history_call(const struct command_line *c, const struct http_call *call,
 {
     struct http_call with = *call;
     const char *prefix = history_prefix(c);
-    struct buf fields;
+    struct buf fields = {0};
     int rc;
 
     with.success = SUCCESS_LIST;
     with.target = "/";
-    buf_init(&fields, BUF_UNLIMITED);
     if (prefix[0] == '/') {
         with.target = key_put_path(&fields, text_bytes(prefix));
         rc = cluster_call(&c->to, &with, a, em);

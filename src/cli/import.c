@@ -101,12 +101,11 @@ static void on_compared(void *import, const struct change_line *l,
 static bool rename_key(const struct import *im, struct buf *key)
 {
     struct bytes from = key_prefix_of(&im->from, buf_bytes(key));
-    struct buf name;
+    struct buf name = {0};
 
     if (from.data == NULL) {
         return false;
     }
-    buf_init(&name, BUF_UNLIMITED);
     (void)buf_append_str(&name, im->c->target);
     (void)buf_append(&name, key->data + from.len, key->len - from.len);
     buf_release(key);
@@ -333,7 +332,7 @@ static int run_import(struct import *im, struct errmsg *em)
 static int import_from(struct import *im, FILE *f, struct errmsg *em)
 {
     void *map = MAP_FAILED;
-    struct buf copy;
+    struct buf copy = {0};
     struct stat st;
     size_t n;
     int rc;
@@ -349,7 +348,6 @@ static int import_from(struct import *im, FILE *f, struct errmsg *em)
         (void)munmap(map, im->input.len);
         return rc;
     }
-    buf_init(&copy, BUF_UNLIMITED);
     while ((n = fread(buf_reserve(&copy, 64 * KiB), 1, 64 * KiB, f)) > 0) {
         buf_commit(&copy, n);
     }

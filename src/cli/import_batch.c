@@ -199,10 +199,9 @@ static int send_txn(struct import_batch *b, struct import_op *ops, size_t n,
                     struct errmsg *em)
 {
     Etcd__TxnResponse *r = NULL;
-    struct buf body;
+    struct buf body = {0};
     int rc;
 
-    buf_init(&body, BUF_UNLIMITED);
     put_txn(&body, b->cb != NULL, ops, n);
     rc = post(b, "/v3/kv/txn", &body, &etcd__txn_response__descriptor, &r, em);
     if (rc < 0) {
@@ -241,9 +240,8 @@ static int send_txn(struct import_batch *b, struct import_op *ops, size_t n,
 static int read_alone(const struct import_batch *b, const struct import_op *op,
                       Etcd__RangeResponse **out, struct errmsg *em)
 {
-    struct buf body;
+    struct buf body = {0};
 
-    buf_init(&body, BUF_UNLIMITED);
     put_key(&body, "", op);
     (void)buf_append_byte(&body, '}');
     return post(b, "/v3/kv/range", &body, &etcd__range_response__descriptor,
@@ -287,10 +285,9 @@ static int put_with_api(struct import_batch *b, const struct import_op *op,
                         struct errmsg *em)
 {
     Etcd__PutResponse *r = NULL;
-    struct buf body;
+    struct buf body = {0};
     int rc;
 
-    buf_init(&body, BUF_UNLIMITED);
     put_write(&body, "", op);
     rc = post(b, "/v3/kv/put", &body, &etcd__put_response__descriptor, &r, em);
     if (rc == 0) {
@@ -309,10 +306,9 @@ static int write_alone(struct import_batch *b, const struct import_op *op,
     /* A PUT can set a TTL, but cannot name a lease. */
     bool fits_put =
         op->line.has_value && (op->lease.id == 0 || op->line.ttl > 0);
-    struct buf path;
+    struct buf path = {0};
     int rc = 0;
 
-    buf_init(&path, BUF_UNLIMITED);
     if (op->when.kind == IMPORT_IF_EQUAL ? last != op->when.revision
                                          : last > op->when.revision) {
         b->n_refused++;
@@ -332,7 +328,7 @@ static int send_alone(struct import_batch *b, struct import_op *op,
                       struct errmsg *em)
 {
     Etcd__RangeResponse *r = NULL;
-    struct buf key;
+    struct buf key = {0};
     int rc = b->cb != NULL || op->when.kind != IMPORT_ALWAYS
                  ? read_alone(b, op, &r, em)
                  : 0;
@@ -347,7 +343,6 @@ static int send_alone(struct import_batch *b, struct import_op *op,
     if (rc != ERR_TOO_LARGE) {
         return rc;
     }
-    buf_init(&key, BUF_UNLIMITED);
     text_put_shown(&key, buf_bytes(&op->line.key));
     (void)errmsg_prefix(
         em, rc,

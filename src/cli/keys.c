@@ -29,12 +29,10 @@ static int run_job(const struct command_line *c,
                    struct errmsg *em)
 {
     struct job j = {.c = c};
-    struct buf key;
-    struct buf shown;
+    struct buf key = {0};
+    struct buf shown = {0};
     int rc;
 
-    buf_init(&key, BUF_UNLIMITED);
-    buf_init(&shown, BUF_UNLIMITED);
     buf_init(&j.out, BUF_UNLIMITED);
     key_text_get(&key, c->prefix != NULL ? c->prefix : "");
     j.key = buf_bytes(&key);

@@ -98,11 +98,10 @@ static int print_list(const struct command_line *c,
                       struct errmsg *em)
 {
     struct survey s;
-    struct buf b;
+    struct buf b = {0};
     int rc = survey_take(&c->to, SURVEY_MS, &s, NULL);
     bool has_seats = rc == 0 && s.own->has_seat;
 
-    buf_init(&b, BUF_UNLIMITED);
     if (!c->json) {
         put_member(&b, false, has_seats,
                    (const char *[]){"ID", "ROLE",

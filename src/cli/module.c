@@ -210,13 +210,12 @@ static int run(int argc, char **argv)
     bool wants_help = has_help_flag(argc, argv);
     const struct cli_command *c;
     bool is_group = false;
-    struct buf help;
+    struct buf help = {0};
     int status = wants_help ? 0 : 2;
 
     if (argc < 2 || argv[1][0] == '-' || options_typographic(argv[1]) != NULL) {
         return -1;
     }
-    buf_init(&help, BUF_UNLIMITED);
     c = find_command(argc, argv, &is_group);
     if (c != NULL && wants_help) {
         help_put_command(&help, c, true);

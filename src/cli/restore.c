@@ -101,12 +101,10 @@ static int write_member(const struct archive_state *s,
         .index = max_u64(s->revision, 1),
         .term = 1,
     };
-    struct buf moment;
-    struct buf next;
+    struct buf moment = {0};
+    struct buf next = {0};
     int rc;
 
-    buf_init(&moment, BUF_UNLIMITED);
-    buf_init(&next, BUF_UNLIMITED);
     if (typed->without_users) {
         (void)kvstore_load_users(s->store, (struct bytes){0});
     }

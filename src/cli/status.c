@@ -292,10 +292,9 @@ static void put_json(struct buf *b, const struct report *r)
 static int print_report(struct report *r, bool is_json, struct errmsg *em)
 {
     const char *all = buf_cstr(&r->warnings);
-    struct buf b;
+    struct buf b = {0};
     int rc;
 
-    buf_init(&b, BUF_UNLIMITED);
     (is_json ? put_json : put_table)(&b, r);
     status_put_use(&b, &r->s, &r->asked, is_json);
     (void)buf_append_str(&b, is_json ? ",\"warnings\":[" : "");

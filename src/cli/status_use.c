@@ -22,11 +22,9 @@ static void put_prefixes(struct buf *b, struct bytes names, uint64_t total)
 {
     struct bytes items = json_field(names, "prefixes");
     struct bytes item;
-    struct buf name;
-    struct buf base64;
+    struct buf name = {0};
+    struct buf base64 = {0};
 
-    buf_init(&name, BUF_UNLIMITED);
-    buf_init(&base64, BUF_UNLIMITED);
     for (bool is_first = true; json_field_take_item(&items, &item);
          is_first = false) {
         uint64_t bytes = json_field_u64(item, "bytes");

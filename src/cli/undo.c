@@ -53,10 +53,9 @@ static int request_undo(struct undo *u, bool is_dry, struct history_printer *p,
                         struct errmsg *em)
 {
     const struct command_line *c = u->c;
-    struct buf fields;
+    struct buf fields = {0};
     int rc;
 
-    buf_init(&fields, BUF_UNLIMITED);
     put_scope(&fields, u);
     (void)buf_append_str(&fields, is_dry ? "X-Dry-Run: true\r\n" : "");
     if (p->kept_after > 0) {
@@ -169,7 +168,7 @@ static int run_step(struct undo *u, enum step step, struct errmsg *em)
 {
     const struct command_line *c = u->c;
     struct history_printer p;
-    struct buf text;
+    struct buf text = {0};
     int rc;
 
     history_printer_init(&p, c->json,
@@ -180,7 +179,6 @@ static int run_step(struct undo *u, enum step step, struct errmsg *em)
     p.kept_after = step == CONFIRMED ? u->revision : 0;
     rc = u->request(u, step == DRY_RUN || step == ASK, &p, em);
     history_print_rest(&p);
-    buf_init(&text, BUF_UNLIMITED);
     if (rc == 0 && p.n == 0) {
         rc = change_filter_check(&u->period.filter, history_prefix(c),
                                  history_has_keys(c), em);

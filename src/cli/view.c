@@ -114,9 +114,8 @@ static void on_open(struct server_fixed *node, const char *url)
 {
     const struct view *v = container_of(node, struct view, node);
     char at[TIME_TEXT_ZONE_SIZE];
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     (void)buf_printf(&b, "%s/ shows ", url);
     if (v->q.at.second != 0) {
         (void)buf_printf(&b, "%s, ",

@@ -169,9 +169,8 @@ static int refuse_ambiguous(const struct command_line *c, const char *word,
                             bool is_path, struct errmsg *em)
 {
     char *url = xasprintf("http://%s", word);
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     (void)buf_append_str(&b, "for keys of that URL:\n ");
     put_choice(&b, c, word, c->credentials.url, word);
     (void)buf_printf(&b, "\nfor the %s:\n ", is_path ? "archive" : "member");

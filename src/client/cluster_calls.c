@@ -178,10 +178,9 @@ int cluster_read_answer(const struct endpoint *to, struct bytes json,
                         struct errmsg *em)
 {
     ProtobufCMessage *message = NULL;
-    struct buf b;
+    struct buf b = {0};
     int rc;
 
-    buf_init(&b, BUF_UNLIMITED);
     rc = json_read_message(d, &json, &b, em);
     if (rc == 0) {
         message = protobuf_c_message_unpack(d, NULL, b.len, b.data);

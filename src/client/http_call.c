@@ -162,7 +162,7 @@ static void send_request(struct running_call *r, const struct addr *addr,
     const char *body = r->c->body == NULL ? "" : r->c->body;
     size_t len = r->c->body_len > 0 ? r->c->body_len : strlen(body);
     uint64_t silence_ms = r->c->silence_ms == 0 ? SILENCE_MS : r->c->silence_ms;
-    struct buf fields;
+    struct buf fields = {0};
 
     r->client = http_client_new(
         r->net, &(struct http_client_options){
@@ -172,7 +172,6 @@ static void send_request(struct running_call *r, const struct addr *addr,
                     .head_max = HEAD_MAX,
                     .ops = &ops,
                     .ctx = r});
-    buf_init(&fields, BUF_UNLIMITED);
     if (r->to->token != NULL) {
         (void)buf_printf(&fields, "Authorization: Bearer %s\r\n", r->to->token);
     } else if (r->to->login != NULL && r->to->login->token.len > 0) {

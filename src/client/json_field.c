@@ -73,11 +73,9 @@ bool json_field_string(struct bytes object, const char *name, struct buf *out)
 void json_field_shown(struct bytes object, const char *name, char *out,
                       size_t size)
 {
-    struct buf text;
-    struct buf shown;
+    struct buf text = {0};
+    struct buf shown = {0};
 
-    buf_init(&text, BUF_UNLIMITED);
-    buf_init(&shown, BUF_UNLIMITED);
     (void)json_field_string(object, name, &text);
     text_put_shown(&shown, buf_bytes(&text));
     (void)snprintf(out, size, "%s", buf_cstr(&shown));

@@ -61,9 +61,8 @@ static void names_release(struct names *s)
 static void put_selection(struct buf *b, const char *before, struct bytes key,
                           bool is_prefix)
 {
-    struct buf end;
+    struct buf end = {0};
 
-    buf_init(&end, BUF_UNLIMITED);
     json_field_put_base64(b, before, "key", key);
     if (is_prefix) {
         json_field_put_base64(b, ",", "range_end",
@@ -79,10 +78,9 @@ static int read_spelling(const struct endpoint *to, const struct names *s,
                          size_t i, bool is_prefix, Etcd__RangeResponse **out,
                          struct errmsg *em)
 {
-    struct buf b;
+    struct buf b = {0};
     int rc;
 
-    buf_init(&b, BUF_UNLIMITED);
     put_selection(&b, is_prefix ? "{\"count_only\":true," : "{", s->items[i],
                   is_prefix);
     (void)buf_append_byte(&b, '}');
@@ -123,11 +121,10 @@ int key_call_prefix(const struct endpoint *to, struct bytes prefix,
                     struct errmsg *em)
 {
     struct names s;
-    struct buf fields;
+    struct buf fields = {0};
     int rc;
 
     names_init(&s, prefix);
-    buf_init(&fields, BUF_UNLIMITED);
     (void)buf_append_str(&fields, call.fields);
     if (!s.has_path) {
         key_put_prefix_field(&fields, prefix);
@@ -195,12 +192,10 @@ int key_write_to_path(const struct endpoint *to, const struct key_write *w,
         .body_len = w->value.len,
         .field = "ETag"};
     struct http_answer a;
-    struct buf path;
-    struct buf fields;
+    struct buf path = {0};
+    struct buf fields = {0};
     int rc;
 
-    buf_init(&path, BUF_UNLIMITED);
-    buf_init(&fields, BUF_UNLIMITED);
     (void)buf_append(&path, w->key.data, w->key.len);
     if (w->ttl_s > 0) {
         (void)buf_printf(&fields, "X-TTL: %" PRIu64 "s\r\n", w->ttl_s);
@@ -287,13 +282,12 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
                        struct errmsg *em)
 {
     int64_t lease = 0;
-    struct buf b;
+    struct buf b = {0};
     int rc = w->ttl_s > 0 ? key_grant_lease(to, w->ttl_s, &lease, em) : 0;
 
     if (rc < 0) {
         return rc;
     }
-    buf_init(&b, BUF_UNLIMITED);
     (void)buf_append_str(&b, "{\"compare\":[");
     if (w->has_condition) {
         json_field_put_base64(&b, "{", "key", key);
@@ -384,14 +378,12 @@ int key_delete_counted(const struct endpoint *to, struct bytes prefix,
                        struct key_change *out, struct errmsg *em)
 {
     struct names s;
-    struct buf txn;
-    struct buf ops;
+    struct buf txn = {0};
+    struct buf ops = {0};
     int rc;
 
     *out = (struct key_change){0};
     names_init(&s, prefix);
-    buf_init(&txn, BUF_UNLIMITED);
-    buf_init(&ops, BUF_UNLIMITED);
     (void)buf_append_str(&txn, "{\"compare\":[");
     for (size_t i = 0; i < s.n; i++) {
         if ((count->spellings >> i & 1) == 0) {

@@ -71,14 +71,13 @@ int login_begin(struct login *l, const struct endpoint *to, struct errmsg *em)
     struct endpoint anonymous = *to;
     struct http_call c = {.method = "POST", .target = "/v3/auth/authenticate"};
     struct http_answer a;
-    struct buf body;
+    struct buf body = {0};
     int rc;
 
     if (l->token.len > 0 || l->is_off) {
         return 0;
     }
     anonymous.login = NULL;
-    buf_init(&body, BUF_UNLIMITED);
     (void)buf_append_str(&body, "{\"name\":");
     (void)json_put_bytes(&body, l->user);
     (void)buf_append_str(&body, ",\"password\":");

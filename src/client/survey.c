@@ -37,10 +37,9 @@ static void read_statuses(struct bytes first, struct bytes page,
     uint64_t own = json_field_u64(page, "id");
     struct bytes items = json_field(page, "members");
     struct bytes item;
-    struct buf text;
+    struct buf text = {0};
     size_t cap = 0;
 
-    buf_init(&text, BUF_UNLIMITED);
     while (s->n_statuses < MEMBERS_MAX && json_field_take_item(&items, &item)) {
         uint64_t id = json_field_u64(item, "id");
         struct node_status st;

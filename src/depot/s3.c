@@ -84,7 +84,7 @@ static int append_upload(struct depot_upload *upload, struct bytes piece)
     int rc = 0;
 
     for (size_t at = 0, n; rc == 0 && at < piece.len; at += n) {
-        n = min_size(piece.len - at, u->part.limit - u->part.len);
+        n = min_size(piece.len - at, buf_limit(&u->part) - u->part.len);
         rc = n == 0 ? send_part(u) : buf_append(&u->part, piece.data + at, n);
     }
     return rc;
@@ -166,7 +166,7 @@ static int fetch_part(struct download *f, uint64_t at, struct errmsg *em)
     }
     buf_release(&f->part);
     f->part = x->answer;
-    buf_init(&x->answer, f->part.limit);
+    buf_init(&x->answer, buf_limit(&f->part));
     f->at = first;
     f->size = size;
     return 0;
@@ -261,7 +261,7 @@ static int list_objects(struct depot *d, const char *folder,
 {
     struct s3 *s = s3_of(d);
     char *prefix = xasprintf("%s%s%s", s->prefix, folder, *folder ? "/" : "");
-    struct buf query = {.limit = BUF_UNLIMITED};
+    struct buf query = {0};
     struct s3_request r = {"GET", .end = "</ListBucketResult>"};
     char *token = xstrdup("");
     bool has_more = true;
@@ -309,7 +309,7 @@ static int abort_uploads(struct depot *d, const char *folder, struct errmsg *em)
 {
     struct s3 *s = s3_of(d);
     char *prefix = xasprintf("%s%s%s", s->prefix, folder, *folder ? "/" : "");
-    struct buf query = {.limit = BUF_UNLIMITED};
+    struct buf query = {0};
     struct bytes xml;
     struct bytes item;
 

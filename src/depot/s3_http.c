@@ -116,8 +116,8 @@ static int set_proxy(struct http_client_options *o, struct errmsg *em)
     struct bytes url = o->addr.is_tls
                            ? proxy_variable("https_proxy", "HTTPS_PROXY")
                            : proxy_variable("http_proxy", "HTTP_PROXY");
-    struct buf login = {.limit = BUF_UNLIMITED};
-    struct buf field = {.limit = BUF_UNLIMITED};
+    struct buf login = {0};
+    struct buf field = {0};
     uint64_t c;
 
     if (url.len == 0 || is_direct(&o->addr)) {

@@ -82,7 +82,7 @@ struct bytes s3_xml_next(struct bytes *xml, const char *tag)
 char *s3_xml_text(struct bytes xml, const char *tag)
 {
     static const char *const names[] = {"amp", "lt", "gt", "quot", "apos"};
-    struct buf out = {.limit = BUF_UNLIMITED};
+    struct buf out = {0};
 
     for (struct bytes rest = s3_xml_next(&xml, tag); rest.len > 0;) {
         struct bytes plain = text_cut(&rest, '&');
@@ -168,7 +168,7 @@ static int explain_refusal(const struct s3 *s, struct errmsg *em)
         code[0] == '\0' && status != 416 && status < 500
             ? "check AWS_ENDPOINT_URL and the proxy: this is not S3"
             : NULL;
-    struct buf text = {.limit = BUF_UNLIMITED};
+    struct buf text = {0};
 
     for (size_t i = ARRAY_LEN(known); i-- > 0;) {
         if (strstr(code, known[i].code) != NULL) {
@@ -296,8 +296,8 @@ static void sign(const struct s3 *s, const struct s3_request *r,
 static int try_request(struct s3 *s, const struct s3_request *r,
                        struct errmsg *em)
 {
-    struct buf target = {.limit = BUF_UNLIMITED};
-    struct buf fields = {.limit = BUF_UNLIMITED};
+    struct buf target = {0};
+    struct buf fields = {0};
     uint8_t md5[16];
 
     (void)buf_append_str(&target, s->bucket.path);

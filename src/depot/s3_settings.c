@@ -51,7 +51,7 @@ static int read_profile(const struct s3 *s, const char *path_variable,
             : xasprintf("%s/.aws/%s", either(variable(s, "HOME"), ""), name);
     uint8_t *data = NULL;
     size_t len = 0;
-    struct buf text = {.limit = BUF_UNLIMITED};
+    struct buf text = {0};
     bool is_inside = false;
     enum vfs_kind kind;
     int rc = vfs_read_file(s->fs, path, MiB, &data, &len, em);
@@ -245,7 +245,7 @@ static int take_keys(struct s3 *s, struct s3_keys k, struct errmsg *em)
  * read each time, because Kubernetes replaces it. */
 static int assume_role(struct s3 *s, struct errmsg *em)
 {
-    struct buf body = {.limit = BUF_UNLIMITED};
+    struct buf body = {0};
     const char *session = variable(s, "AWS_ROLE_SESSION_NAME");
     uint8_t *data;
     size_t len;

@@ -96,10 +96,9 @@ void lease_guard_check(struct kv_machine *m, struct raft_entry **entries,
 {
     bool has_scanned = false;
     struct command c;
-    struct buf puts;
+    struct buf puts = {0};
     int rc = 0;
 
-    buf_init(&puts, BUF_UNLIMITED);
     for (size_t i = 0; i < n; i++) {
         if (!decode_command(entries[i], &c)) {
             continue;

@@ -116,13 +116,12 @@ void steps_add(struct kv_machine *m, uint64_t seed, bool has_time)
 {
     const struct revision_times *o = &m->times.origins;
     struct step_keeper *k = &m->steps;
-    struct buf users;
+    struct buf users = {0};
 
     steps_count(m);
     if (k->point.sum == 0 && seed == 0) {
         return;
     }
-    buf_init(&users, BUF_UNLIMITED);
     kvstore_save_users(m->store, &users);
     struct history_step s = {
         .from = k->point,
@@ -284,14 +283,13 @@ int machine_next_step(const struct raftnode *rn, struct point p,
 void steps_save(struct kv_machine *m, struct raft_snapshot *snap)
 {
     const struct step_keeper *k = &m->steps;
-    struct buf b;
+    struct buf b = {0};
 
     if (machine_point(m->rn).sum == 0) {
         return;
     }
     size_t first = count_excess(k, SAVED_BYTES);
 
-    buf_init(&b, BUF_UNLIMITED);
     record_put_varint(&b, k->point.revision);
     record_put_varint(&b, k->point.sum);
     record_put_varint(&b, first == 0 ? k->since

@@ -63,12 +63,10 @@ int user_changes_apply(struct kv_machine *m, const struct command *command,
     const struct auth_change *c = &command->auth;
     bool had_users = kvstore_users(m->store) != NULL;
     uint64_t before = kvstore_users_version(m->store);
-    struct buf author;
-    struct buf line;
+    struct buf author = {0};
+    struct buf line = {0};
     int rc;
 
-    buf_init(&author, BUF_UNLIMITED);
-    buf_init(&line, BUF_UNLIMITED);
     put_author(&author, kvstore_users(m->store), c);
     rc = kvstore_change_users(m->store, c);
     if (rc == 0 && kvstore_users_version(m->store) != before) {

@@ -15,7 +15,7 @@ void http_net_trim(struct http_net *net)
 
 void http_net_take_buf(struct http_net *net, struct buf *b)
 {
-    size_t limit = b->limit;
+    size_t limit = buf_limit(b);
 
     ASSERT(b->data == NULL);
     /* While memory is short, a few bytes must not occupy a large buffer. */
@@ -25,12 +25,13 @@ void http_net_take_buf(struct http_net *net, struct buf *b)
         *b = net->pool[--net->n_pool];
         net->pool_bytes -= b->cap;
         b->limit = limit;
+        b->has_limit = limit != BUF_UNLIMITED;
     }
 }
 
 void http_net_give_buf(struct http_net *net, struct buf *b)
 {
-    size_t limit = b->limit;
+    size_t limit = buf_limit(b);
 
     buf_reset(b);
     if (b->data == NULL || b->cap > HTTP_POOL_BUF_MAX ||

@@ -225,13 +225,12 @@ int gateway_receive(struct rpc_call *call, struct bytes text,
                     const bool *is_over, struct errmsg *em)
 {
     const struct rpc_method *m = call->method;
-    struct buf message;
+    struct buf message = {0};
     int rc = 0;
 
     if (!text_is_utf8(text)) {
         return errmsg_text(em, ERR_MALFORMED, "the request is not in UTF-8");
     }
-    buf_init(&message, BUF_UNLIMITED);
     while (rc == 0 && !*is_over && text.len > 0) {
         buf_reset(&message);
         rc = json_read_message(m->request, &text, &message, em);
@@ -387,9 +386,8 @@ void gateway_take(const struct rpc_services *services, struct http_exchange *x,
     ASSERT(gateway_serves(head));
     m = gateway_find_method(services, head, &service);
     if (m == NULL) {
-        struct buf b;
+        struct buf b = {0};
 
-        buf_init(&b, BUF_UNLIMITED);
         put_error(&b, RPC_NOT_FOUND, "Not Found");
         respond(x, 404, buf_bytes(&b));
         buf_release(&b);

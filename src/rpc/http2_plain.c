@@ -240,9 +240,8 @@ static void page_write_head(const struct http2_head *h, struct buf *out)
 static void page_refuse(struct page *p, const char *status, const char *text)
 {
     struct bytes method = http2_field(&p->st.s->head, ":method");
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     (void)buf_printf(&b,
                      "HTTP/1.1 %s\r\n"
                      "Content-Type: text/plain; charset=utf-8\r\n"
@@ -258,7 +257,7 @@ void page_begin(struct http2_session *s, int32_t id)
     const struct rpc_services *services = &s->h->services;
     struct bytes type = http2_field(&s->head, "content-type");
     struct page *p = xcalloc(1, sizeof(*p));
-    struct buf head;
+    struct buf head = {0};
 
     http2_stream_init(&p->st, s, id, &page_stream_ops);
     http2_stream_count(&p->st, sizeof(*p));
@@ -284,7 +283,6 @@ void page_begin(struct http2_session *s, int32_t id)
         return;
     }
     p->c = http_conn_carry(s->c, p->st.announced, &page_carrier_ops, p);
-    buf_init(&head, BUF_UNLIMITED);
     http_net_take_buf(s->c->net, &head);
     page_write_head(&s->head, &head);
     page_take(p, buf_bytes(&head));

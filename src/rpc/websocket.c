@@ -454,10 +454,9 @@ static bool write_fields(const struct http_head *h, struct buf *out)
     static const char guid[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
     struct bytes key = http_head_field(h, "Sec-WebSocket-Key");
     uint8_t hash[20] = {0};
-    struct buf b;
+    struct buf b = {0};
     bool ok;
 
-    buf_init(&b, BUF_UNLIMITED);
     ok = text_get_base64(&b, key) && b.len == 16;
     buf_reset(&b);
     (void)buf_append(&b, key.data, key.len);
@@ -531,7 +530,7 @@ bool websocket_take(const struct rpc_services *services,
 {
     struct rpc_call call = {
         .services = services, .carrier = &carrier, .began_ns = uv_hrtime()};
-    struct buf fields;
+    struct buf fields = {0};
 
     if (!text_is(head->method, "GET") || head->minor == 0 ||
         !http_head_has_element(head, "Upgrade", "websocket") ||
@@ -542,7 +541,6 @@ bool websocket_take(const struct rpc_services *services,
     if (call.method == NULL || !call.method->takes_many) {
         return false;
     }
-    buf_init(&fields, BUF_UNLIMITED);
     if (!text_is(http_head_field(head, "Sec-WebSocket-Version"), "13")) {
         refuse(x, 426, "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n",
                "only version 13 of WebSockets is supported\n");

@@ -87,10 +87,9 @@ static int write_seat(struct vfs *fs, const char *dir, const char *url,
                       const struct raftnode_peer *members, size_t n,
                       struct errmsg *em)
 {
-    struct buf b;
+    struct buf b = {0};
     int rc;
 
-    buf_init(&b, BUF_UNLIMITED);
     (void)buf_printf(&b, "%s %016" PRIx64 " %016" PRIx64, url,
                      get_be(cluster->id, 8), get_be(cluster->id + 8, 8));
     for (size_t i = 0; i < n; i++) {
@@ -393,7 +392,7 @@ static int recover_alone(struct seat_dir *d, bool is_repeated,
 {
     struct vfs *fs = d->cfg.fs;
     struct offline_state s;
-    struct buf removed;
+    struct buf removed = {0};
     int rc = offline_read(fs, d->cfg.lg, d->log_dir, d->snap_dir, true, &s, em);
     struct new_cluster c = {.store = s.store,
                             .index = s.index + 1,
@@ -411,7 +410,6 @@ static int recover_alone(struct seat_dir *d, bool is_repeated,
         rc = write_seat(fs, d->snap_dir, d->url, &d->cluster, NULL, 0, em);
         rc = rc < 0 ? rc : note_write(fs, d->snap_dir, NOTE_RECOVERING, 1, em);
     }
-    buf_init(&removed, BUF_UNLIMITED);
     for (size_t i = 0; i < s.roster.n + s.roster.n_removed; i++) {
         uint64_t id = i < s.roster.n ? roster_at(&s.roster, i).id
                                      : s.roster.removed[i - s.roster.n];

@@ -102,9 +102,8 @@ void founding_decide(struct waiting *w, const struct survey *s)
     bool restores = s->founder != NULL && s->founder->r.restores;
 
     if (s->differs != NULL) {
-        struct buf list;
+        struct buf list = {0};
 
-        buf_init(&list, BUF_UNLIMITED);
         seat_list_print(&s->differs->r.list, &list);
         waiting_say(w, "lists",
                     "%s has another --members or --cluster-name: %s",

@@ -124,9 +124,8 @@ static void advise_recovery(struct waiting *w, const struct survey *s)
 {
     bool has_files = w->self->state == SEAT_UNUSABLE;
     const char *path = s->best->r.path;
-    struct buf word;
+    struct buf word = {0};
 
-    buf_init(&word, BUF_UNLIMITED);
     text_put_shell_word(&word, path[0] != '\0' ? path : "DIR");
     waiting_say(
         w, "recover",

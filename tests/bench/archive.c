@@ -107,9 +107,8 @@ static void put_changes(struct archive *a, struct vfs *fs, const char *dir,
                         struct point from, uint64_t n)
 {
     struct archive_file f = {.from = from, .to = from, .since = BEGIN};
-    struct buf text;
+    struct buf text = {0};
 
-    buf_init(&text, BUF_UNLIMITED);
     for (uint64_t i = 0; i < n; i++) {
         struct line l = {.revision = ++f.to.revision,
                          .second = BEGIN + 1 + (int64_t)(i / PER_SECOND)};

@@ -11,10 +11,9 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     struct change_line l;
-    struct buf b;
+    struct buf b = {0};
 
     change_line_init(&l);
-    buf_init(&b, BUF_UNLIMITED);
     if (change_line_read(&l, (struct bytes){data, len})) {
         change_text_put(&b, &l);
         ASSERT(b.len > 0 && b.data[b.len - 1] == '\n');

@@ -95,9 +95,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct etcd_v2_snapshot snap;
     struct etcd_log log;
     struct errmsg em;
-    struct buf segment;
+    struct buf segment = {0};
 
-    buf_init(&segment, BUF_UNLIMITED);
     if (len > 0 && data[0] % 2 == 1) {
         put_records(&in, &segment);
     } else {

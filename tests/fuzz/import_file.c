@@ -24,12 +24,11 @@ static int check_key(void *ctx, struct change_line *l, struct errmsg *em)
     struct kv_pair p = {.key = buf_bytes(&l->key),
                         .value = buf_bytes(&l->value)};
     struct import_notes notes;
-    struct buf b;
+    struct buf b = {0};
     int rc;
 
     (void)ctx;
     ASSERT(l->key.len > 0 && l->has_value);
-    buf_init(&b, BUF_UNLIMITED);
     pair_json_put(&b, &p, true);
     rc = import_file_read(buf_bytes(&b), compare_key, &p, &notes, em);
     ASSERT(rc == 0 && p.numbers.version == 1 && notes.unknown[0] == '\0');

@@ -7,11 +7,9 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-    struct buf text;
-    struct buf key;
+    struct buf text = {0};
+    struct buf key = {0};
 
-    buf_init(&text, BUF_UNLIMITED);
-    buf_init(&key, BUF_UNLIMITED);
     key_text_put(&text, (struct bytes){data, len});
     for (size_t i = 0; i < text.len; i++) {
         ASSERT(text.data[i] >= ' ' && text.data[i] != 0x7f);

@@ -8,9 +8,8 @@
 static void repeat_in(struct once_table *t, const struct once_tag *tag)
 {
     struct once_table again = {0};
-    struct buf saved;
+    struct buf saved = {0};
 
-    buf_init(&saved, BUF_UNLIMITED);
     (void)once_record(t, tag, UINT64_MAX);
     once_encode(t, &saved);
     ASSERT(once_decode(buf_bytes(&saved), &again));

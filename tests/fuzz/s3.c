@@ -78,10 +78,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct sim_vfs *disk = sim_vfs_new();
     struct mem_bucket bucket;
     struct mem_link way;
-    struct buf profile;
+    struct buf profile = {0};
     struct depot *d;
 
-    buf_init(&profile, BUF_UNLIMITED);
     put_lines(&profile, text_cut(&input, '\n'));
     sim_vfs_put(disk, "file", buf_bytes(&profile));
     mem_bucket_init(&bucket);

@@ -29,11 +29,10 @@ static void open_with(struct bytes note)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-    struct buf note;
+    struct buf note = {0};
 
     len = min_size(len, 65536);
     open_with((struct bytes){data, len});
-    buf_init(&note, BUF_UNLIMITED);
     (void)buf_append(&note, data, len);
     (void)buf_printf(&note, "\n%08" PRIx32 "\n", crc32c(0, data, len));
     open_with(buf_bytes(&note));

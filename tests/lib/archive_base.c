@@ -33,9 +33,8 @@ void archive_base_put(struct vfs *fs, const char *path, const struct kvstore *s)
 {
     struct backup_hash *hash = backup_hash_begin();
     struct conf_state cs = {0};
-    struct buf content;
+    struct buf content = {0};
 
-    buf_init(&content, BUF_UNLIMITED);
     ASSERT(kvstore_snapshot(s, &content) == 0);
     struct raft_snapshot *snap =
         raft_snapshot_make(5, 1, &cs, buf_bytes(&content));

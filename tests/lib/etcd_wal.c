@@ -63,9 +63,8 @@ void etcd_wal_add_change(struct etcd_wal *w, uint64_t index,
 {
     struct conf_change cc = {
         .type = type, .node_id = id, .context = text_bytes(json)};
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     (void)conf_change_encode(&cc, &b);
     add(w, 2, index, RAFT_ENTRY_CONF_CHANGE, buf_bytes(&b));
     buf_release(&b);

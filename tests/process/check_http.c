@@ -251,15 +251,13 @@ struct target {
 static bool run_cut(const struct http_case *hc, const struct target *to,
                     size_t cut)
 {
-    struct buf got;
-    struct buf answers;
+    struct buf got = {0};
+    struct buf answers = {0};
     const char *want = hc->is_incomplete ? "408" : hc->answers;
     int fd = dial(to->port);
     bool closed;
     bool ok;
 
-    buf_init(&got, BUF_UNLIMITED);
-    buf_init(&answers, BUF_UNLIMITED);
     send_all(fd, (struct bytes){hc->in.data, cut});
     send_all(fd, (struct bytes){hc->in.data + cut, hc->in.len - cut});
     closed = receive(fd, hc, &got, &answers);

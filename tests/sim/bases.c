@@ -74,9 +74,8 @@ static void check_base(struct place *p, const struct reading *r,
 /* Accidents damage files, but no memory. */
 static void check_verification(struct place *p, const struct reading *r)
 {
-    struct buf problems;
+    struct buf problems = {0};
 
-    buf_init(&problems, BUF_UNLIMITED);
     histories_verify(r->all, r->history, &problems);
     if (strstr(buf_cstr(&problems), "damaged memory") != NULL) {
         checker_fail(p->checker, "I43", "%s", buf_cstr(&problems));

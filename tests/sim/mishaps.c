@@ -16,9 +16,8 @@ static uint32_t pick(struct place *p, uint32_t n)
 /* Update a file of the list after a power failure. */
 static void recover(struct place *p, struct place_file *f)
 {
-    struct buf content;
+    struct buf content = {0};
 
-    buf_init(&content, BUF_UNLIMITED);
     if (!place_get(p, f->name, &content)) {
         f->fate = f->fate == FATE_PRESENT ? FATE_UNSYNCED : f->fate;
     } else if (key_compare(buf_bytes(&content), buf_bytes(&f->content)) == 0) {
@@ -193,9 +192,8 @@ void place_clean_up(struct place *p)
 {
     for (size_t i = 0; i < p->v.n; i++) {
         const struct place_file *f = &p->v.files[i];
-        struct buf rest;
+        struct buf rest = {0};
 
-        buf_init(&rest, BUF_UNLIMITED);
         if (f->fate == FATE_DESTROYED && (f->is_orphan || p->is_bucket) &&
             place_get(p, f->name, &rest)) {
             place_remove(p, f->name);

@@ -186,7 +186,7 @@ static void notice(struct access *a, const char *path)
     const char *name = path + strlen(PLACE_DIR "/");
     struct place *p = a->place;
     struct place_file *f;
-    struct buf content;
+    struct buf content = {0};
 
     if (!text_starts_with(text_bytes(path), PLACE_DIR "/") ||
         text_ends_in(path, ".part")) {
@@ -194,7 +194,6 @@ static void notice(struct access *a, const char *path)
     }
     f = find(&p->v, name);
     p->version++;
-    buf_init(&content, BUF_UNLIMITED);
     if (!place_get(p, name, &content)) {
         if (f != NULL && f->fate == FATE_PRESENT) {
             f->fate = FATE_DELETED;

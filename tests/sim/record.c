@@ -75,10 +75,9 @@ static struct record_sum sum_at(const struct kvstore *store, uint64_t revision,
 
 static uint32_t users_of(const struct kvstore *store)
 {
-    struct buf b;
+    struct buf b = {0};
     uint32_t sum;
 
-    buf_init(&b, BUF_UNLIMITED);
     kvstore_save_users(store, &b);
     sum = crc32c(0, b.data, b.len);
     buf_release(&b);

@@ -57,10 +57,9 @@ static void check_span(struct place *p, const struct archive_history *h,
 /* A file that a fault has shortened still has its name. */
 static bool has_damaged_file(struct place *p)
 {
-    struct buf content;
+    struct buf content = {0};
     bool has = false;
 
-    buf_init(&content, BUF_UNLIMITED);
     for (size_t i = 0; i < p->v.n && !has; i++) {
         has = p->v.files[i].fate == FATE_DESTROYED &&
               place_get(p, p->v.files[i].name, &content);

@@ -188,10 +188,9 @@ static void restore(struct tenant *t, uint64_t id,
                            .index = max_u64(from->parent.point.revision, 1),
                            .term = 1,
                            .cluster = from->number};
-    struct buf note;
+    struct buf note = {0};
 
     sim_restore(&t->c.nodes[id], &b, t->n, (uint64_t)wall_of(t) * 1000000);
-    buf_init(&note, BUF_UNLIMITED);
     file_head_print(&note, &(struct file_head){.parent = from->parent});
     sim_vfs_put(t->c.nodes[id].disk, "snap/archive.json", buf_bytes(&note));
     buf_release(&note);

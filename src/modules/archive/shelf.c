@@ -111,9 +111,8 @@ static int check_share(const struct shelf *s, struct errmsg *em)
     char *path = vfs_join(s->depot->location, s->cluster);
     enum vfs_kind kind;
     int rc = s->was_there ? vfs_stat(s->fs, path, &kind) : 0;
-    struct buf word;
+    struct buf word = {0};
 
-    buf_init(&word, BUF_UNLIMITED);
     text_put_shell_word(&word, path);
     if (rc == -ENOENT) {
         (void)errmsg_text(em, rc,
@@ -208,10 +207,9 @@ void shelf_compress(const struct shelf *s, struct buf *body, struct bytes lines)
     enum gzip_effort effort = is_tight || lines.len < QUICK_BYTES ? GZIP_SMALL
                               : lines.len < STORED_BYTES          ? GZIP_QUICK
                                                                   : GZIP_STORED;
-    struct buf text;
+    struct buf text = {0};
     struct line l;
 
-    buf_init(&text, BUF_UNLIMITED);
     while (line_unpack(&lines, &l)) {
         l.sum = l.kind == LINE_USERS ? l.sum : 0; /* readers compute the rest */
         if (l.kind != LINE_MARK) { /* the name has the time of a mark */
@@ -249,9 +247,8 @@ static struct depot_upload *
 begin_changes(const struct shelf *s, struct own_file *file, struct bytes head)
 {
     struct depot_upload *u = create(s, file);
-    struct buf member;
+    struct buf member = {0};
 
-    buf_init(&member, BUF_UNLIMITED);
     gzip_append(&member, head, GZIP_SMALL);
     append(u, file, buf_bytes(&member));
     file->head_len = member.len;

@@ -80,9 +80,8 @@ static void run_jobs(struct logins *l);
 static void warn_of_login(struct logins *l, const struct password_job *job)
 {
     const struct user *user = users_by_id(users_of(l), job->named);
-    struct buf name;
+    struct buf name = {0};
 
-    buf_init(&name, BUF_UNLIMITED);
     if (user != NULL) {
         (void)buf_append_str(&name, " of ");
         text_put_quoted(&name, user->base.name);

@@ -282,9 +282,8 @@ bool rules_log_difference(const struct logger *lg, const char *path,
             k++;
         }
         if (k == other->n) {
-            struct buf b;
+            struct buf b = {0};
 
-            buf_init(&b, BUF_UNLIMITED);
             rule_describe(&b, &r->items[i]);
             log_info(lg, "%s: line %zu %s: %s", path, r->items[i].line, what,
                      buf_cstr(&b));

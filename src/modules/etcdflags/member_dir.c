@@ -87,10 +87,9 @@ int put_aside(struct vfs *fs, const char *data_dir, struct buf *where,
 int put_aside_rest(struct vfs *fs, const char *data_dir, struct errmsg *em)
 {
     char *moving = vfs_join(data_dir, MOVING_DIR);
-    struct buf where;
+    struct buf where = {0};
     int rc = vfs_probe(fs, moving);
 
-    buf_init(&where, BUF_UNLIMITED);
     if (rc < 0) {
         (void)errmsg_set(em, rc, "read %s", data_dir);
     } else if (rc > 0) {

@@ -77,10 +77,9 @@ static void on_request(void *ctx, struct http_exchange *x,
     struct bytes path = text_cut(&query, '?');
     const char *type = "text/plain; charset=utf-8";
     struct seating *g = ctx;
-    struct buf b;
+    struct buf b = {0};
     int code = 503;
 
-    buf_init(&b, BUF_UNLIMITED);
     if (text_is(path, "/livez") || text_starts_with(path, "/livez/") ||
         (text_is(path, "/health") &&
          health_has(query, "serializable", "true"))) {

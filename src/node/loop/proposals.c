@@ -176,13 +176,12 @@ static void flush_change(struct proposals *p, struct rawnode *raw,
         .type = req->change,
         .node_id = req->member_id,
     };
-    struct buf b;
+    struct buf b = {0};
     int rc;
 
     if (req->url != NULL) {
         cc.context = (struct bytes){(uint8_t *)req->url, strlen(req->url)};
     }
-    buf_init(&b, BUF_UNLIMITED);
     rc = conf_change_encode(&cc, &b);
     if (req->learner == LEARNER_STAYS) {
         rc |= conf_change_add_stays_learner(&b);

@@ -66,9 +66,8 @@ void attributes_apply(struct raftnode *rn, struct bytes in)
  * member may get. */
 void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap)
 {
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     for (size_t i = 0; i < roster_size(&rn->roster); i++) {
         struct roster_member m = roster_at(&rn->roster, i);
 
@@ -155,9 +154,8 @@ static void add_to_entry(const struct buf *news, struct buf *entry)
 
 void attributes_add(struct raftnode *rn, struct buf *entry)
 {
-    struct buf news;
+    struct buf news = {0};
 
-    buf_init(&news, BUF_UNLIMITED);
     put_all_news(rn, false, &news);
     if (news.len > 0) {
         add_to_entry(&news, entry);
@@ -168,7 +166,7 @@ void attributes_add(struct raftnode *rn, struct buf *entry)
 void attributes_tick(struct raftnode *rn)
 {
     struct members *own = rn->members.own;
-    struct buf news;
+    struct buf news = {0};
     struct buf entry;
 
     if (!may_propose_change(rn) ||
@@ -177,7 +175,6 @@ void attributes_tick(struct raftnode *rn)
         own->names_missed_since = rn->now;
         return;
     }
-    buf_init(&news, BUF_UNLIMITED);
     put_all_news(rn, is_repeat_due(rn), &news);
     if (news.len > 0) {
         own->names_missed_since = rn->now;

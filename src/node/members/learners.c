@@ -95,7 +95,7 @@ struct raft_entry *learners_keep(const struct raftnode *rn,
                                  struct raft_entry *e)
 {
     struct conf_change cc;
-    struct buf b;
+    struct buf b = {0};
     int rc;
 
     if (e->type != RAFT_ENTRY_CONF_CHANGE ||
@@ -105,7 +105,6 @@ struct raft_entry *learners_keep(const struct raftnode *rn,
         conf_change_is_forced(raft_entry_data(e))) {
         return e;
     }
-    buf_init(&b, BUF_UNLIMITED);
     (void)buf_append(&b, raft_entry_data(e).data, raft_entry_data(e).len);
     rc = conf_change_add_stays_learner(&b);
     ASSERT(rc == 0);

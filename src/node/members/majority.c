@@ -259,7 +259,7 @@ struct raft_entry *majority_filter_change(struct raftnode *rn,
     struct conf_change refusal = {.type = CONF_CHANGE_ADD_LEARNER_NODE};
     struct conf_change asked = {0};
     struct conf_change_v2 cc;
-    struct buf b;
+    struct buf b = {0};
     int rc = conf_change_of_entry(e, &cc);
     bool refused = rc == 1 && !conf_change_is_forced(raft_entry_data(e)) &&
                    refuse_change(rn, &cc);
@@ -274,7 +274,6 @@ struct raft_entry *majority_filter_change(struct raftnode *rn,
     }
     refusal.id = asked.id;
     refusal.context = text_bytes(rn->members.own->refusal);
-    buf_init(&b, BUF_UNLIMITED);
     rc = conf_change_encode(&refusal, &b);
     ASSERT(rc == 0);
     e = raft_entry_new(RAFT_ENTRY_CONF_CHANGE, buf_bytes(&b));

@@ -73,9 +73,8 @@ static void put_head(struct buf *b, const char *path, uint32_t id)
         {"user-agent", "grpc-go/1"},
         {"content-type", "application/grpc"},
     };
-    struct buf head;
+    struct buf head = {0};
 
-    buf_init(&head, BUF_UNLIMITED);
     for (unsigned i = 0; i < N_FIELDS; i++) {
         if (id > 1) {
             (void)buf_append_byte(
@@ -135,11 +134,9 @@ static void call(const void *kind, uint32_t n)
 {
     const struct grpc_kind *k = kind;
     uint32_t id = 2 * n + 1;
-    struct buf in;
-    struct buf data;
+    struct buf in = {0};
+    struct buf data = {0};
 
-    buf_init(&in, BUF_UNLIMITED);
-    buf_init(&data, BUF_UNLIMITED);
     if (n == 0) {
         put_preface(&in);
     } else if (n == 1 || !awaits_ping) {
@@ -163,11 +160,9 @@ static struct fake_end watching;
 /* Replace the watchers by those of `k`, in one stream. */
 static void watch(const struct grpc_kind *k)
 {
-    struct buf in;
-    struct buf data;
+    struct buf in = {0};
+    struct buf data = {0};
 
-    buf_init(&in, BUF_UNLIMITED);
-    buf_init(&data, BUF_UNLIMITED);
     put_preface(&in);
     put_head(&in, "/etcdserverpb.Watch/Watch", 1);
     for (size_t i = 0; i < k->n_watchers; i++) {

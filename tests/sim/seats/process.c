@@ -454,10 +454,9 @@ static void on_line(void *ctx, enum log_level level, const char *line)
 
 static void parse_list(struct computer *c)
 {
-    struct buf text;
+    struct buf text = {0};
     int rc;
 
-    buf_init(&text, BUF_UNLIMITED);
     for (unsigned seat = 1; seat <= SEATS; seat++) {
         if ((c->given.seats & SEAT(seat)) != 0) {
             (void)buf_printf(&text, ",%s", seat_url(seat));

@@ -129,10 +129,9 @@ static inline void change_user(struct process *p, int64_t second, uint64_t kind)
 {
     struct auth_change c = {
         .kind = kind, .name = text_bytes("anna"), .no_password = true};
-    struct buf users;
+    struct buf users = {0};
 
     assert_int_equal(kvstore_change_users(p->store, &c), 0);
-    buf_init(&users, BUF_UNLIMITED);
     kvstore_save_users(p->store, &users);
     p->at.sum = step_sum(p->at.sum, buf_bytes(&users));
     add_line(p,
@@ -146,7 +145,7 @@ static inline void change_user(struct process *p, int64_t second, uint64_t kind)
 /* Write the lines so far to a file, and keep them for another one. */
 static inline void write_file(struct process *p, int64_t until)
 {
-    struct buf head;
+    struct buf head = {0};
 
     p->file.number++;
     p->file.to = p->at;
@@ -154,7 +153,6 @@ static inline void write_file(struct process *p, int64_t until)
     p->file.since = p->file.since == 0 ? p->file.until : p->file.since;
     xfree(p->path);
     p->path = archive_file_name(p->dir, &p->file);
-    buf_init(&head, BUF_UNLIMITED);
     file_head_print(&head, &p->head);
     archive_stream_append(sim_vfs_base(disk), p->path, buf_bytes(&head));
     archive_stream_append(sim_vfs_base(disk), p->path, buf_bytes(&p->lines));

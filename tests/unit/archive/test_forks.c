@@ -710,9 +710,8 @@ TEST(test_changes_before_a_restore_with_a_slow_clock)
 /* Read the changes of `p` since a time, as `undo --from` does. */
 static int read_for_undo(const struct process *p, int64_t since)
 {
-    struct buf values;
+    struct buf values = {0};
 
-    buf_init(&values, BUF_UNLIMITED);
     int rc = read_query((struct archive_query){.dir = "ar",
                                                .since.second = BEGIN + since,
                                                .cb = append_value,

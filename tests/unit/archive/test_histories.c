@@ -123,7 +123,7 @@ static void expect_spans(const char *dir, const char *want)
 {
     struct archive_spans spans;
     struct histories all;
-    struct buf text;
+    struct buf text = {0};
     size_t named = 0;
 
     assert_int_equal(histories_open(sim_vfs_base(disk), NULL, dir, &all, &em),
@@ -132,7 +132,6 @@ static void expect_spans(const char *dir, const char *want)
         named++;
     }
     spans_find(&all, named, 0, &spans);
-    buf_init(&text, BUF_UNLIMITED);
     for (size_t i = 0; i < spans.n; i++) {
         if (spans.items[i].from != 0) {
             (void)buf_printf(&text, "%s%d-%d", text.len == 0 ? "" : " ",

@@ -82,9 +82,8 @@ static void put_file(const char *dir, uint64_t revision, struct buf *text)
 static void put_changes(const char *dir, bool begins, const struct entry *e,
                         size_t n)
 {
-    struct buf text;
+    struct buf text = {0};
 
-    buf_init(&text, BUF_UNLIMITED);
     for (size_t i = 0; i < n; i++) {
         struct line l = {
             .kind = e[i].key != NULL
@@ -595,10 +594,9 @@ static void put_users(struct buf *b, struct kvstore *s, uint64_t kind,
         .kind = kind, .name = text_bytes(name), .no_password = true};
     struct line l = {
         .kind = LINE_USERS, .revision = revision, .second = BEGIN + at};
-    struct buf users;
+    struct buf users = {0};
 
     assert_int_equal(kvstore_change_users(s, &c), 0);
-    buf_init(&users, BUF_UNLIMITED);
     kvstore_save_users(s, &users);
     l.users = buf_bytes(&users);
     line_print(b, &l);
@@ -629,9 +627,8 @@ static void print_put(struct buf *b, uint64_t revision, int64_t at,
 TEST(test_users_are_those_of_the_moment)
 {
     struct kvstore *s = kvstore_new(0);
-    struct buf text;
+    struct buf text = {0};
 
-    buf_init(&text, BUF_UNLIMITED);
     kvstore_begin_revisions(s);
     line_print(&text, &(struct line){.kind = LINE_BEGIN,
                                      .revision = 1,
@@ -658,9 +655,8 @@ TEST(test_users_are_those_of_the_moment)
 TEST(test_users_that_arrived_late)
 {
     struct kvstore *s = kvstore_new(0);
-    struct buf text;
+    struct buf text = {0};
 
-    buf_init(&text, BUF_UNLIMITED);
     kvstore_begin_revisions(s);
     line_print(&text, &(struct line){.kind = LINE_BEGIN,
                                      .revision = 1,
@@ -684,9 +680,8 @@ TEST(test_users_that_another_member_has_noticed_in_time)
 {
     for (int i = 0; i < 2; i++) {
         struct kvstore *s = kvstore_new(0);
-        struct buf text;
+        struct buf text = {0};
 
-        buf_init(&text, BUF_UNLIMITED);
         kvstore_begin_revisions(s);
         print_put(&text, 2, 20, "1");
         put_users(&text, s, AUTH_USER_ADD, "anna", 2, 30);
@@ -710,9 +705,8 @@ TEST(test_users_and_a_wrong_clock)
     for (int i = 0; i < 2; i++) {
         struct kvstore *s = kvstore_new(0);
         int64_t ahead = i == 0 ? 0 : 3600;
-        struct buf text;
+        struct buf text = {0};
 
-        buf_init(&text, BUF_UNLIMITED);
         kvstore_begin_revisions(s);
         line_print(&text, &(struct line){.kind = LINE_BEGIN,
                                          .revision = 1,
@@ -739,7 +733,7 @@ TEST(test_users_of_a_machine_and_its_copy)
     struct kvstore *s = kvstore_new(0);
     struct kv_change put = {.revision = 2};
     struct archive_moment both = {.revision = 2};
-    struct buf text;
+    struct buf text = {0};
 
     put.pair.key = text_bytes("/a");
     put.pair.value = text_bytes("1");
@@ -752,7 +746,6 @@ TEST(test_users_of_a_machine_and_its_copy)
     put_text("ar/" SHOP "/1-2", "about.json",
              BRANCH("1", "2", "2026-12-22T14:00:45Z"));
 
-    buf_init(&text, BUF_UNLIMITED);
     line_print(&text, &(struct line){.kind = LINE_BEGIN,
                                      .revision = 1,
                                      .second = BEGIN + 10});

@@ -9,9 +9,8 @@
 
 static void expect_text(const struct line *l, const char *want)
 {
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     line_print(&b, l);
     assert_string_equal(buf_cstr(&b), want);
     buf_release(&b);
@@ -157,10 +156,9 @@ PROPERTY(test_there_and_back)
     struct line l = random_line(p, &content);
     struct bytes in;
     struct line got;
-    struct buf text;
+    struct buf text = {0};
     struct line_memory m = {0};
 
-    buf_init(&text, BUF_UNLIMITED);
     buf_init(&m.text, BUF_UNLIMITED);
     line_print(&text, &l);
     property_note(p, "%s", buf_cstr(&text));

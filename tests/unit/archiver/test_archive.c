@@ -551,9 +551,8 @@ static void write_next_base(struct archive_rig *r)
 static void expect_verdicts(struct archive_rig *r, const char *want)
 {
     struct histories all;
-    struct buf problems;
+    struct buf problems = {0};
 
-    buf_init(&problems, BUF_UNLIMITED);
     assert_int_equal(
         histories_open(sim_vfs_base(r->disk), NULL, "archive", &all, NULL), 0);
     histories_verify(&all, 0, &problems);

@@ -93,9 +93,8 @@ static void expect_entries(struct memory_file *f, const char *bucket,
 {
     struct bolt_reader r;
     struct errmsg em;
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     assert_int_equal(bolt_reader_open(&r, memory_file_raft(f),
                                       memory_file_bytes(f).len, &em),
                      0);

@@ -72,10 +72,9 @@ FIXTURE(set_up, tear_down);
 static int read_parts(struct disk *d, size_t *n)
 {
     struct gzip_reader r;
-    struct buf b;
+    struct buf b = {0};
     int rc;
 
-    buf_init(&b, BUF_UNLIMITED);
     gzip_reader_init(&r, d->file);
     for (*n = 0; (rc = gzip_read_part(&r, &b)) == 0; ++*n) {
         assert_int_equal(b.len, PART_SIZE);

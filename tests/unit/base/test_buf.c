@@ -74,8 +74,7 @@ TEST(test_reserve_refuses_overflow)
 
 TEST(test_reserve_and_commit)
 {
-    struct buf b;
-    buf_init(&b, BUF_UNLIMITED);
+    struct buf b = {0};
 
     uint8_t *p = buf_reserve(&b, 3);
     memcpy(p, "xyz", 3);

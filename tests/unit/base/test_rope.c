@@ -17,12 +17,10 @@ TEST(test_pieces)
     int n_drops = 0;
     struct shared_value *v =
         shared_value_new(text_bytes("a\"b\ncdefgh"), &n_drops, count_drop);
-    struct buf scratch;
-    struct buf got;
+    struct buf scratch = {0};
+    struct buf got = {0};
     struct rope r;
 
-    buf_init(&scratch, BUF_UNLIMITED);
-    buf_init(&got, BUF_UNLIMITED);
     rope_init(&r, NULL);
     for (size_t max = 3; max < 12; max++) {
         rope_lend(&r, v, NULL);

@@ -39,9 +39,8 @@ static void expect(struct archive_moment at, uint64_t id, const char *want)
                                    .argv = argv,
                                    .argc = ARRAY_LEN(argv),
                                    .words = {archive}};
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     archive_moment_suggest(&c, "ar/my cluster", at, id, &b);
     assert_string_equal(buf_cstr(&b), want);
     buf_release(&b);

@@ -38,14 +38,12 @@ static struct backup_origin origin(uint8_t cluster, uint64_t revision)
 static void save(const char *path, const struct backup_origin *o, size_t cut)
 {
     struct kvstore *store = kvstore_new(0);
-    struct buf content;
-    struct buf file;
+    struct buf content = {0};
+    struct buf file = {0};
     size_t len;
 
     kvstore_begin_revisions(store);
     kvstore_go_on_at(store, o->revision);
-    buf_init(&content, BUF_UNLIMITED);
-    buf_init(&file, BUF_UNLIMITED);
     assert_int_equal(kvstore_snapshot(store, &content), 0);
     struct raft_snapshot *snap = raft_snapshot_make(
         o->index, 2, &(struct conf_state){0}, buf_bytes(&content));

@@ -23,10 +23,9 @@ FIXTURE(setup, NULL);
 static void check(const char *json, const char *text)
 {
     struct change_line l;
-    struct buf b;
+    struct buf b = {0};
 
     change_line_init(&l);
-    buf_init(&b, BUF_UNLIMITED);
     assert_true(change_line_read(&l, text_bytes(json)));
     if (l.is_kept) {
         change_text_put_kept(&b, &l);
@@ -109,9 +108,8 @@ TEST(test_long_lines)
     (void)snprintf(json, sizeof(json), J "\"key\":\"/a\",\"value\":\"%s\"}",
                    value);
     struct change_line l;
-    struct buf b;
+    struct buf b = {0};
     change_line_init(&l);
-    buf_init(&b, BUF_UNLIMITED);
     assert_true(change_line_read(&l, text_bytes(json)));
     change_text_put(&b, &l);
     assert_contains(buf_cstr(&b), "... (300 bytes)\n");
@@ -123,10 +121,9 @@ TEST(test_long_lines)
 TEST(test_long_diffs_are_cut)
 {
     struct change_line l;
-    struct buf b;
+    struct buf b = {0};
 
     change_line_init(&l);
-    buf_init(&b, BUF_UNLIMITED);
     assert_true(change_line_read(&l, text_bytes(J "\"key\":\"/a\"}")));
     l.has_value = true;
     for (int i = 0; i < 100; i++) {
@@ -178,9 +175,8 @@ PROPERTY(test_lines_in_pieces)
     static const char text[] = "a\n\nbcd\ne";
     struct bytes rest = text_bytes(text);
     struct line_splitter l;
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     line_splitter_init(&l, collect, &b);
     while (rest.len > 0) {
         size_t n = property_between(p, 1, rest.len);
@@ -199,9 +195,8 @@ PROPERTY(test_lines_in_pieces)
 TEST(test_line_that_ends_the_text)
 {
     struct line_splitter l;
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     line_splitter_init(&l, collect, &b);
     assert_int_equal(line_splitter_add(&l, text_bytes("a\nstop\nb\n"), NULL),
                      ERR_STOPPED);

@@ -138,10 +138,9 @@ TEST(test_meaning_of_the_words)
 
     for_each_row (i, cases) {
         struct typed t;
-        struct buf b;
+        struct buf b = {0};
 
         parse_good(cases[i][0], &t);
-        buf_init(&b, BUF_UNLIMITED);
         (void)buf_append_str(&b, t.c.n_urls == 0 ? " path" : "");
         for (size_t k = 0; k < t.c.n_urls; k++) {
             (void)buf_printf(&b, " %s", t.c.urls[k]);

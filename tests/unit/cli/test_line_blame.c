@@ -40,7 +40,7 @@ static void check_writers(char *versions, const char *want)
 {
     struct bytes texts[VERSIONS_MAX];
     struct line_blame b;
-    struct buf got;
+    struct buf got = {0};
     size_t n = 0;
 
     for (char *text; (text = cut(&versions, " | ")) != NULL; n++) {
@@ -54,7 +54,6 @@ static void check_writers(char *versions, const char *want)
     for (size_t i = n - 1; i > 0; i--) {
         line_blame_compare(&b, texts[i - 1], i + 1);
     }
-    buf_init(&got, BUF_UNLIMITED);
     for (size_t i = 0; i < b.n; i++) {
         (void)buf_printf(&got, "%s%zu", i == 0 ? "" : " ",
                          b.writers[i] == 0 ? 1 : b.writers[i]);
@@ -83,9 +82,8 @@ TEST(test_writers_of_lines)
 TEST(test_spread_json)
 {
     char *rest = read_cases("tests/lib/samples/blame/spread");
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     for (char *want; (want = cut(&rest, "\n\n")) != NULL;) {
         const char *text = cut(&want, "\n");
         size_t len = strlen(want);

@@ -34,9 +34,8 @@ TEST(test_diffs)
         {"1\n2\n3\n4\n5\n", "1\n2\nx\n4\n5\n", " 2\n-3\n+x\n 4\n"},
         {"a\nb\nc\nd\n", "b\nd\ne\n", "-a\n b\n-c\n d\n+e\n"},
     };
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     for_each_row (i, cases) {
         buf_reset(&b);
         line_diff(text_bytes(cases[i].before), text_bytes(cases[i].after), 1,
@@ -68,9 +67,8 @@ static void apply(void *arg, enum line_diff_kind kind, struct bytes line)
 
 static struct buf random_text(struct property *p, size_t n)
 {
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     while (n-- > 0) {
         (void)buf_printf(&b, "%d\n", (int)property_below(p, 4));
     }
@@ -119,9 +117,8 @@ PROPERTY(test_diff_is_right_and_shortest)
 TEST(test_many_lines_are_inserted)
 {
     struct result r = {.n_same = 0};
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     buf_init(&r.before, BUF_UNLIMITED);
     buf_init(&r.after, BUF_UNLIMITED);
     for (int i = 0; i < 50; i++) {
@@ -140,11 +137,9 @@ TEST(test_many_lines_are_inserted)
 TEST(test_long_texts)
 {
     struct result r = {.n_same = 0};
-    struct buf a;
-    struct buf b;
+    struct buf a = {0};
+    struct buf b = {0};
 
-    buf_init(&a, BUF_UNLIMITED);
-    buf_init(&b, BUF_UNLIMITED);
     buf_init(&r.before, BUF_UNLIMITED);
     buf_init(&r.after, BUF_UNLIMITED);
     for (int i = 0; i < 100000; i++) {

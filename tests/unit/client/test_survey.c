@@ -43,11 +43,9 @@ static void put_page(struct buf *b, const char *const own[3], const int up[3])
 /* The status of member `stale` is the same as in the first page. */
 static void survey_of(const char *const own[3], int stale, struct survey *s)
 {
-    struct buf first;
-    struct buf page;
+    struct buf first = {0};
+    struct buf page = {0};
 
-    buf_init(&first, BUF_UNLIMITED);
-    buf_init(&page, BUF_UNLIMITED);
     put_page(&first, own, (int[]){stale == 1, stale == 2, stale == 3});
     put_page(&page, own, (int[]){1, 1, 1});
     assert_true(survey_read(buf_bytes(&first), buf_bytes(&page), s));
@@ -139,14 +137,13 @@ TEST(test_member_without_a_status)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         char status[200];
-        struct buf page;
+        struct buf page = {0};
         struct survey s;
 
         (void)snprintf(status, sizeof(status),
                        "{\"id\":1,\"members\":[{\"id\":1},{\"id\":3}]," FOLLOWS
                        ",\"restart\":{\"3\":{\"waits_for\":\"%s\"}}}",
                        cases[i].lacks);
-        buf_init(&page, BUF_UNLIMITED);
         (void)buf_printf(&page,
                          "{\"id\":1,\"asking\":%s,\"members\":["
                          "{\"id\":3,\"waits_for\":%s},{\"id\":1,\"status\":",

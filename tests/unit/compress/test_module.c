@@ -252,9 +252,8 @@ TEST(test_transfer_continues_without_compression)
 /* The receiver has not noticed that the first connection is dead. */
 TEST(test_question_ends_the_earlier_request)
 {
-    struct buf answer;
+    struct buf answer = {0};
 
-    buf_init(&answer, BUF_UNLIMITED);
     int old = peer_raw_connect(node(1)->port);
     peer_raw_puts(old,
                   "POST /raft/transfer/1/20/100/7/0/0 HTTP/1.1\r\n" PEER_HEAD
@@ -341,9 +340,8 @@ static void expect_status(const char *path, struct bytes body, int status)
                            "Content-Length: %zu\r\n\r\n",
                            path, body.len);
     int fd = peer_raw_connect(node(1)->port);
-    struct buf answer;
+    struct buf answer = {0};
 
-    buf_init(&answer, BUF_UNLIMITED);
     peer_raw_puts(fd, head);
     if (body.len > 0) {
         peer_raw_write(fd, body.data, body.len);
@@ -370,7 +368,7 @@ TEST(test_malformed_requests)
         "1/20/18446744073709551615/7/0/0",
     };
     uint8_t *zeros = xcalloc(1, LARGE);
-    struct buf packed;
+    struct buf packed = {0};
 
     for_each_row (i, paths) {
         expect_status(paths[i], (struct bytes){0}, 400);
@@ -381,7 +379,6 @@ TEST(test_malformed_requests)
                   500);
     seen.appended = 0;
     /* The body expands far beyond the announced length. */
-    buf_init(&packed, BUF_UNLIMITED);
     zlib.pack((struct bytes){zeros, LARGE}, 1, &packed);
     expect_status("1/20/100/7/0/1", buf_bytes(&packed), 400);
     assert_int_equal(seen.appended, 100);

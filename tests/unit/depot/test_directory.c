@@ -37,9 +37,8 @@ static int put(const char *name)
 static void expect_listing(const char *folder, const char *expected)
 {
     struct depot_listing l;
-    struct buf text;
+    struct buf text = {0};
 
-    buf_init(&text, BUF_UNLIMITED);
     assert_int_equal(depot_list(depot, folder, &l, &em), 0);
     for (size_t i = 0; i < l.n; i++) {
         (void)buf_printf(&text, "%s:%d ", l.items[i].name,

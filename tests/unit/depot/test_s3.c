@@ -56,9 +56,8 @@ static int put(const char *name)
 /* Read a file. If that succeeds, it must have this content. */
 static int get(const char *name, struct bytes expected)
 {
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     int rc = depot_get(depot, name, &b, &em);
 
     assert_true(rc < 0 || bytes_equal(buf_bytes(&b), expected));

@@ -28,11 +28,10 @@ TEST(test_calls)
     const struct rpc_call stream = {.service = services[1].name,
                                     .method = watch};
     struct call_metrics m;
-    struct buf b;
+    struct buf b = {0};
 
     call_metrics_init(&m, services);
     m.traffic = (struct rpc_traffic){.received = 20, .sent = 21};
-    buf_init(&b, BUF_UNLIMITED);
     call_metrics_begin(&m, &read);
     call_metrics_end(&m, &read, RPC_OK, 5);
     call_metrics_end(&m, &read, RPC_OK, 5);

@@ -53,7 +53,7 @@ static void expect(bool is_corrected, const char *members)
     struct etcd_roster r = {0};
     struct etcd_v2_snapshot snap;
     struct etcd_log log;
-    struct buf b;
+    struct buf b = {0};
 
     for (uint64_t id = 1; id <= 3; id++) {
         assert_int_equal(etcd_roster_put(&r, id, text_bytes(AT("old"))), 0);
@@ -64,7 +64,6 @@ static void expect(bool is_corrected, const char *members)
     assert_int_equal(etcd_v2_read(fs, "snap", &snap, NULL), 0);
     assert_int_equal(etcd_roster_correct(&r, &snap, &log), is_corrected);
     xfree(snap.data);
-    buf_init(&b, BUF_UNLIMITED);
     for (size_t i = 0; i < r.n; i++) {
         struct bytes urls = text_bytes(r.peers[i].urls);
         struct bytes url;

@@ -50,10 +50,9 @@ static struct key_versions *open_at(uint64_t revision)
 static void expect(struct key_versions *c, size_t n, const char *want)
 {
     struct kv_change got;
-    struct buf b;
+    struct buf b = {0};
     int rc;
 
-    buf_init(&b, BUF_UNLIMITED);
     do {
         size_t left = n;
 

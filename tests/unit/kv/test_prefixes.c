@@ -32,9 +32,8 @@ static void fill(struct kvstore *s, struct keys k)
 
 static void expect_names(const struct kv_prefixes *p, const char *names)
 {
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     for (size_t i = 0; i < p->n; i++) {
         (void)buf_append_str(&b, i == 0 ? "" : " ");
         (void)buf_append(&b, p->items[i].name.data, p->items[i].name.len);

@@ -61,10 +61,9 @@ TEST(test_rows)
 TEST(test_ends_of_leases)
 {
     struct revision_times o;
-    struct buf b;
+    struct buf b = {0};
 
     revision_times_init(&o);
-    buf_init(&b, BUF_UNLIMITED);
     revision_times_set_time(&o, 100, 1, 0);
     revision_times_add(&o, 2, text_bytes("anna"), false);
     revision_times_add(&o, 3, text_bytes("anna"), true);
@@ -103,7 +102,7 @@ TEST(test_random_tables)
         size_t authors[REVISIONS];
         struct revision_times o;
         struct revision_times copy;
-        struct buf b;
+        struct buf b = {0};
         struct rng rng;
         uint64_t second = 1000;
 
@@ -119,7 +118,6 @@ TEST(test_random_tables)
             authors[r] = (size_t)(rng_next(&rng) % (seed % 4 + 1));
             revision_times_add(&o, r + 1, text_bytes(names[authors[r]]), false);
         }
-        buf_init(&b, BUF_UNLIMITED);
         o.term = seed;
         revision_times_encode(&o, &b);
         assert_true(revision_times_decode(&copy, buf_bytes(&b), NOTHING));
@@ -149,7 +147,7 @@ TEST(test_many_authors)
     struct revision_times o;
     struct revision_times copy;
     char name[AUTHOR_MAX + 1];
-    struct buf b;
+    struct buf b = {0};
 
     revision_times_init(&o);
     revision_times_init(&copy);
@@ -158,7 +156,6 @@ TEST(test_many_authors)
         (void)snprintf(name, sizeof(name), "%064d", (int)r);
         revision_times_add(&o, r, text_bytes(name), false);
     }
-    buf_init(&b, BUF_UNLIMITED);
     revision_times_encode(&o, &b);
     assert_in_range(b.len, ORIGINS_SAVED_MAX / 2, ORIGINS_SAVED_MAX);
     assert_true(revision_times_decode(&copy, buf_bytes(&b), NOTHING));
@@ -259,10 +256,9 @@ static char corrected_answer(const struct corrections *c,
 TEST(test_unknown_time)
 {
     struct revision_times o;
-    struct buf b;
+    struct buf b = {0};
 
     revision_times_init(&o);
-    buf_init(&b, BUF_UNLIMITED);
     revision_times_set_time(
         &o, clock_time_pack(&(struct clock_time){.latest = UINT32_MAX}), 1, 1);
     revision_times_add(&o, 2, text_bytes("anna"), false);
@@ -355,8 +351,8 @@ TEST(test_wrong_clocks)
         size_t n = 0;
         struct revision_times o;
         struct revision_times copy;
-        struct buf b;
-        struct buf doubts;
+        struct buf b = {0};
+        struct buf doubts = {0};
 
         test_row("%s", cases[i].name);
         revision_times_init(&o);
@@ -379,8 +375,6 @@ TEST(test_wrong_clocks)
         }
         assert_string_equal(answers, cases[i].answers);
 
-        buf_init(&b, BUF_UNLIMITED);
-        buf_init(&doubts, BUF_UNLIMITED);
         revision_times_encode(&o, &b);
         revision_times_encode_doubts(&o, &doubts);
         assert_true(

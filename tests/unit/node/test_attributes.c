@@ -154,9 +154,8 @@ TEST(test_earlier_release)
 TEST(test_encoding)
 {
     struct member_attributes m;
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     attributes_put(&b, &(struct member_attributes){300, text_bytes("db1"),
                                                    text_bytes("http://a:1,b")});
     attributes_put(

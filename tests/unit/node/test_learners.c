@@ -406,11 +406,10 @@ TEST(test_leader_without_a_vote)
     struct conf_change cc = {.type = CONF_CHANGE_ADD_LEARNER_NODE,
                              .node_id = 1,
                              .context = text_bytes(c->nodes[1].url)};
-    struct buf b;
+    struct buf b = {0};
 
     assert_int_equal(wish_now(c, 1, 2, LEARNER_ENDS), 0);
     assert_int_equal(sim_elect(c), 1);
-    buf_init(&b, BUF_UNLIMITED);
     assert_int_equal(conf_change_encode(&cc, &b), 0);
     assert_int_equal(conf_change_add_stays_learner(&b), 0);
     propose_end(rn, &b);

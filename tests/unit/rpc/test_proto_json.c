@@ -69,12 +69,10 @@ TEST(test_pieces)
         "{\"response_put\":{\"header\":{}}}]}}]}";
     const ProtobufCMessageDescriptor *d = &etcd__txn_response__descriptor;
     struct errmsg em;
-    struct buf message;
-    struct buf out;
+    struct buf message = {0};
+    struct buf out = {0};
     size_t ends[100];
 
-    buf_init(&message, BUF_UNLIMITED);
-    buf_init(&out, BUF_UNLIMITED);
     assert_int_equal(read_json(d, text, &message, &em), 0);
     size_t n = find_ends(d, buf_bytes(&message), 0, message.len, ends, 0);
     assert_true(n > 20);
@@ -102,11 +100,9 @@ TEST(test_bytes_in_parts)
     const ProtobufCMessageDescriptor *d = &etcd__range_response__descriptor;
     struct json_writer w;
     struct errmsg em;
-    struct buf message;
-    struct buf out;
+    struct buf message = {0};
+    struct buf out = {0};
 
-    buf_init(&message, BUF_UNLIMITED);
-    buf_init(&out, BUF_UNLIMITED);
     assert_int_equal(read_json(d, text, &message, &em), 0);
     size_t at = message.len - strlen("0123456789");
     json_begin(&w, d, &out);
@@ -185,11 +181,9 @@ TEST(test_messages)
          "a:1\",\"\303\251\360\237\230\200\\n\\\"\"]}"},
     };
     struct errmsg em = {{0}};
-    struct buf message;
-    struct buf text;
+    struct buf message = {0};
+    struct buf text = {0};
 
-    buf_init(&message, BUF_UNLIMITED);
-    buf_init(&text, BUF_UNLIMITED);
     for_each_row (i, cases) {
         if (read_json(cases[i].d, cases[i].text, &message, &em) != 0) {
             fail_msg("%s: %s", cases[i].text, em.text);
@@ -253,9 +247,8 @@ TEST(test_refusals)
         {"{\"new\":{1:2}}", "byte 8: a string is expected"},
     };
     struct errmsg em;
-    struct buf out;
+    struct buf out = {0};
 
-    buf_init(&out, BUF_UNLIMITED);
     for_each_row (i, cases) {
         em.text[0] = '\0';
         assert_int_equal(read_json(&etcd__range_request__descriptor,
@@ -291,9 +284,8 @@ TEST(test_fields_that_exclude_each_other)
         {&etcd__compare__descriptor, "{\"version\":\"1\",\"value\":\"YQ==\"}",
          oneof},
     };
-    struct buf out;
+    struct buf out = {0};
 
-    buf_init(&out, BUF_UNLIMITED);
     for_each_row (i, cases) {
         struct errmsg em = {{0}};
 
@@ -314,9 +306,8 @@ TEST(test_texts)
         "{\"new\":\"\\ud800\"}",
     };
     struct errmsg em;
-    struct buf out;
+    struct buf out = {0};
 
-    buf_init(&out, BUF_UNLIMITED);
     for_each_row (i, cases) {
         assert_int_equal(read_json(&etcd__auth_user_add_request__descriptor,
                                    cases[i], &out, &em),
@@ -342,10 +333,9 @@ TEST(test_unknown_fields)
         " { \"key\" : \"Yg==\" } ",
     };
     struct errmsg em;
-    struct buf out;
+    struct buf out = {0};
     char text[200];
 
-    buf_init(&out, BUF_UNLIMITED);
     for_each_row (i, values) {
         (void)snprintf(text, sizeof(text),
                        "{\"new\":%s,\"key\":\"YQ==\",\"\":%s}", values[i],
@@ -379,9 +369,8 @@ TEST(test_ranges)
         {&etcd__hash_kvresponse__descriptor, "{\"hash\":4294967296}"},
         {&etcd__hash_kvresponse__descriptor, "{\"hash\":-1}"},
     };
-    struct buf out;
+    struct buf out = {0};
 
-    buf_init(&out, BUF_UNLIMITED);
     for_each_row (i, cases) {
         struct errmsg em = {{0}};
 
@@ -398,11 +387,9 @@ TEST(test_depth)
 {
     static const char *const begins[] = {"{\"success\":[{\"request_txn\":",
                                          "{\"new\":["};
-    struct buf text;
-    struct buf out;
+    struct buf text = {0};
+    struct buf out = {0};
 
-    buf_init(&text, BUF_UNLIMITED);
-    buf_init(&out, BUF_UNLIMITED);
     for (size_t k = 0; k < ARRAY_LEN(begins); k++) {
         struct errmsg em = {{0}};
 
@@ -423,9 +410,8 @@ TEST(test_sequence)
 {
     struct bytes in = {(const uint8_t *)" {\"ID\":1}\n{\"ID\":2} ", 19};
     struct errmsg em;
-    struct buf out;
+    struct buf out = {0};
 
-    buf_init(&out, BUF_UNLIMITED);
     for (unsigned i = 1; i <= 2; i++) {
         buf_reset(&out);
         assert_int_equal(

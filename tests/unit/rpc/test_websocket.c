@@ -42,9 +42,8 @@ static unsigned left; /* responses that are still to be sent */
 static void send_more(struct rpc_call *call)
 {
     while (left > 0 && rpc_has_room(call)) {
-        struct buf b;
+        struct buf b = {0};
 
-        buf_init(&b, BUF_UNLIMITED);
         size_t at = pb_begin_message(&b, 2); /* kvs */
         pb_append_bytes(&b, 5, (struct bytes){value, sizeof(value)});
         pb_end_message(&b, at);
@@ -187,9 +186,8 @@ static void append_frame(struct buf *b, uint8_t first, struct bytes payload)
 
 static void send_frame(int fd, uint8_t first, const char *payload)
 {
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     append_frame(&b, first, text_bytes(payload));
     raw_send(&site.f, fd, buf_bytes(&b));
     buf_release(&b);
@@ -398,9 +396,8 @@ TEST(test_broken_rules)
 TEST(test_single_bytes)
 {
     int fd = open_client("watch");
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     append_frame(&b, 0x81,
                  text_bytes("{\"ID\":1,                          "
                             "                                   "

@@ -31,9 +31,8 @@ TEST(test_lists_are_sorted_and_named)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct seat_list l = parse(cases[i][0]);
-        struct buf b;
+        struct buf b = {0};
 
-        buf_init(&b, BUF_UNLIMITED);
         seat_list_print(&l, &b);
         assert_string_equal(buf_cstr(&b), cases[i][1]);
         buf_release(&b);
@@ -91,10 +90,9 @@ TEST(test_hash_depends_only_on_the_urls)
 
 static int round_trip(const struct seat_report *r, struct seat_report *out)
 {
-    struct buf b;
+    struct buf b = {0};
     int rc;
 
-    buf_init(&b, BUF_UNLIMITED);
     seat_report_encode(r, &b);
     rc = seat_report_decode(buf_bytes(&b), out);
     buf_release(&b);

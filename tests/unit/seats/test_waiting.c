@@ -397,11 +397,10 @@ TEST(test_lost_majority_prints_the_command)
 TEST(test_path_with_a_line_break_is_not_reported)
 {
     struct seat_report r;
-    struct buf b;
+    struct buf b = {0};
 
     cfg.path = "/two\nlines";
     start();
-    buf_init(&b, BUF_UNLIMITED);
     waiting_get(w, &b);
     assert_int_equal(seat_report_decode(buf_bytes(&b), &r), 0);
     assert_string_equal(r.path, "");

@@ -57,10 +57,9 @@ static inline void on_call(void *ctx, uint64_t call, const char *url,
 static inline void answer(struct call c)
 {
     struct seat_report r = others[c.to];
-    struct buf b;
+    struct buf b = {0};
 
     r.granted = c.is_post ? grant : 0;
-    buf_init(&b, BUF_UNLIMITED);
     seat_report_encode(&r, &b);
     waiting_answer(w, c.number, buf_bytes(&b), r.state ? NULL : "it is off");
     buf_release(&b);
@@ -222,9 +221,8 @@ static inline void expect_return(void)
 static inline uint64_t reported_state(void)
 {
     struct seat_report r;
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     waiting_get(w, &b);
     assert_int_equal(seat_report_decode(buf_bytes(&b), &r), 0);
     uint64_t state = r.state;

@@ -293,14 +293,13 @@ static int propose_conf_change(struct env *env, const struct script_case *c,
     struct node *n = first_node(env, c);
     uint64_t transition = CONF_CHANGE_TRANSITION_AUTO;
     struct changes ccs;
-    struct buf err;
+    struct buf err = {0};
     bool v1 = false;
     int rc = conf_change_args(c, &v1, &transition, em);
 
     if (rc < 0) {
         return rc;
     }
-    buf_init(&err, BUF_UNLIMITED);
     rc = changes_parse(c->input, &ccs, &err);
     if (rc < 0) {
         rc = errmsg_text(em, rc, "%s", buf_cstr(&err));
@@ -400,7 +399,7 @@ static int send_snapshot(struct env *env, const struct script_case *c,
     size_t n = node_list(env, c, &nodes);
     struct raft_message *m;
     struct hard_state hs;
-    struct buf b;
+    struct buf b = {0};
     int rc;
 
     if (n != 2) {
@@ -413,7 +412,6 @@ static int send_snapshot(struct env *env, const struct script_case *c,
     m->to = nodes[1]->cfg.id;
     m->term = hs.term;
     rc = nodes[0]->storage.ops->snapshot(&nodes[0]->storage, &m->snapshot);
-    buf_init(&b, BUF_UNLIMITED);
     describe_message(m, NULL, &b);
     env_printf(env, "%s", buf_cstr(&b));
     buf_release(&b);
@@ -600,13 +598,12 @@ static int status(struct env *env, const struct script_case *c,
                   struct errmsg *em)
 {
     const struct raft *r = &first_node(env, c)->raw->raft;
-    struct buf b;
+    struct buf b = {0};
 
     (void)em;
     if (r->role != RAFT_LEADER) {
         return 0; /* only a leader has the progress of the members */
     }
-    buf_init(&b, BUF_UNLIMITED);
     describe_members(&r->trk.progress, &b);
     env_printf(env, "%s", buf_cstr(&b));
     buf_release(&b);

@@ -159,9 +159,8 @@ static void print_buf(struct env *env, struct buf *b)
 
 static void print_message(struct env *env, const struct raft_message *m)
 {
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     describe_message(m, NULL, &b);
     buf_append_byte(&b, '\n');
     print_buf(env, &b);
@@ -317,10 +316,9 @@ static int work_of_ready(struct node *n, const struct raft_ready *rd,
 int env_process_ready(struct env *env, struct node *n, struct errmsg *em)
 {
     struct raft_ready rd;
-    struct buf b;
+    struct buf b = {0};
 
     rawnode_ready(n->raw, &rd);
-    buf_init(&b, BUF_UNLIMITED);
     describe_ready(&rd, NULL, &b);
     print_buf(env, &b);
     if (!n->cfg.async_storage_writes) {
@@ -612,7 +610,7 @@ void env_raft_log(struct env *env, struct node *n)
     uint64_t first = memory_storage_first_index(&n->ms);
     uint64_t last = memory_storage_last_index(&n->ms);
     struct raft_entries v = {0};
-    struct buf b;
+    struct buf b = {0};
     int rc;
 
     if (last < first) {
@@ -623,7 +621,6 @@ void env_raft_log(struct env *env, struct node *n)
     }
     rc = entries(&n->storage, first, last + 1, UINT64_MAX, &v);
     ASSERT(rc == 0);
-    buf_init(&b, BUF_UNLIMITED);
     describe_entries(v.items, v.len, NULL, &b);
     print_buf(env, &b);
     raft_entries_release(&v);

@@ -94,11 +94,10 @@ static void end_last_line(struct buf *b)
 static bool output_matches(const struct runner *runner,
                            const struct script_case *c, struct buf *actual)
 {
-    struct buf want;
+    struct buf want = {0};
     bool same;
 
     end_last_line(actual);
-    buf_init(&want, BUF_UNLIMITED);
     if (runner->drops_log_lines) {
         drop_log_lines(c->expected, &want);
     } else {
@@ -198,13 +197,12 @@ static bool run_cases(const char *path, const struct runner *runner, void *env,
 {
     for (size_t i = 0; i < s->n_cases; i++) {
         const struct script_case *c = &s->cases[i];
-        struct buf actual;
+        struct buf actual = {0};
         bool ok = true;
 
         if (strcmp(c->cmd, "subtest") == 0) {
             continue;
         }
-        buf_init(&actual, BUF_UNLIMITED);
         if (!run_case(runner, env, c, &actual)) {
             /* The state of the environment is unknown, so do not release it. */
             printf("%s:%zu: %s: %s\n", path, c->line, c->cmd, fail_text);

@@ -174,9 +174,8 @@ static int parse_directive(const char *p, struct script_case *c)
  * caller. */
 static char *read_directive(struct cursor *c)
 {
-    struct buf b;
+    struct buf b = {0};
 
-    buf_init(&b, BUF_UNLIMITED);
     for (;;) {
         struct span l = trim(next_line(c));
         bool more = l.len > 0 && l.s[l.len - 1] == '\\';
@@ -228,10 +227,9 @@ static int read_long_output(struct cursor *c, struct buf *b)
 
 static int read_output(struct cursor *c, struct script_case *out)
 {
-    struct buf b;
+    struct buf b = {0};
     int rc = 0;
 
-    buf_init(&b, BUF_UNLIMITED);
     out->out_begin = c->pos;
     if (!at_end(c) && is_separator(peek_line(c))) {
         rc = read_long_output(c, &b);
@@ -273,7 +271,7 @@ static int read_case(struct cursor *c, struct script_case *out)
 static int read_file(const char *path, struct script *out)
 {
     FILE *f = fopen(path, "rb");
-    struct buf b;
+    struct buf b = {0};
     char block[4096];
     size_t n;
     int rc;
@@ -281,7 +279,6 @@ static int read_file(const char *path, struct script *out)
     if (f == NULL) {
         return -errno;
     }
-    buf_init(&b, BUF_UNLIMITED);
     while ((n = fread(block, 1, sizeof block, f)) > 0) {
         buf_append(&b, block, n);
     }
