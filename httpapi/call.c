@@ -45,7 +45,6 @@ struct httpapi_call *call_new(struct httpapi *api, struct http_exchange *x,
         buf_init(&call->search, HTTP_HEADERS_MAX);
         rope_init(&call->feed, NULL);
         buf_init(&call->authorization, HTTP_HEADERS_MAX);
-        buf_init(&call->body, BUF_UNLIMITED);
         list_init(&call->in_turn);
     }
     call->api = api;

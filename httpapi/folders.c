@@ -41,7 +41,7 @@ void folders_delete(struct httpapi_call *call)
     size_t n = call_n_spellings(call);
     struct txn_compare compares[SPELLINGS_MAX];
     struct txn_op ops[SPELLINGS_MAX];
-    struct buf ends[SPELLINGS_MAX];
+    struct buf ends[SPELLINGS_MAX] = {0};
     struct command c = {
         .kind = COMMAND_TXN,
         .author = call_author(call),
@@ -54,7 +54,6 @@ void folders_delete(struct httpapi_call *call)
         struct bytes key = call_spelling(call, i);
         struct bytes end;
 
-        buf_init(&ends[i], BUF_UNLIMITED);
         end = key_end_of_prefix(&ends[i], key);
         ops[i] = (struct txn_op){.kind = TXN_OP_DELETE,
                                  .delete = {.key = key, .range_end = end}};

@@ -553,7 +553,6 @@ int histories_open_folders(struct vfs *fs, const struct s3_system *s3,
                                            : xasprintf("%.*s", (int)at, path);
 
     *out = (struct histories){0};
-    buf_init(&out->notes, BUF_UNLIMITED);
     int rc = depot_open(top, fs, s3, &out->depot, em);
 
     out->owns_depot = rc == 0;
@@ -576,7 +575,6 @@ int histories_open_in(struct depot *d, const char *named, struct histories *out,
                       struct errmsg *em)
 {
     *out = (struct histories){.depot = d};
-    buf_init(&out->notes, BUF_UNLIMITED);
     int rc = histories_list(out, named, em);
 
     return rc < 0 ? rc : find_histories(out, em);

@@ -12,7 +12,7 @@ void playback_begin(struct playback *r, struct kvstore *store)
 {
     r->store = store;
     r->n = 0;
-    buf_init(&r->pending, BUF_UNLIMITED);
+    r->pending = (struct buf){0};
     /* Changes of settings are not archived, so a base may have old ones. */
     kvstore_reset_settings(store);
 }

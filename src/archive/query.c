@@ -524,9 +524,6 @@ static int read_once(const struct archive_query *q, struct archive_state *out,
     int rc = histories_open(q->fs, q->s3, q->dir, &all, em);
 
     *out = (struct archive_state){0};
-    buf_init(&out->notes, BUF_UNLIMITED);
-    buf_init(&r.held, BUF_UNLIMITED);
-    buf_init(&r.users, BUF_UNLIMITED);
     (void)buf_append(&out->notes, all.notes.data, all.notes.len);
     for (size_t i = 0; q->at.second != 0 && i < all.n; i++) {
         history_set_trust(&all, &all.items[i], q->at.second);

@@ -245,8 +245,6 @@ bool reading_restore(const struct reading *r, size_t history,
     struct errmsg em;
 
     *out = (struct archive_state){0};
-    buf_init(&out->notes, BUF_UNLIMITED);
-    buf_init(&own.users, BUF_UNLIMITED);
     bool ok = reading_run(&own, &em) == 0 && reading_check_end(&own, &em) == 0;
 
     if (ok) { /* the last applied file may be shared with another fork */

@@ -341,7 +341,6 @@ void timeline_read(const struct timeline_query *q, struct timeline *out)
 
     *out = (struct timeline){.store = NULL};
     revision_times_init(&out->origins);
-    buf_init(&out->notes, BUF_UNLIMITED);
     for (size_t i = 0; rc == 0 && i < l.all.n; i++) {
         history = strcmp(l.all.items[i].dir, q->history) == 0 ? i : history;
     }

@@ -77,7 +77,6 @@ int bolt_reader_open(struct bolt_reader *r, struct raft_file *file,
     int rc;
 
     *r = (struct bolt_reader){.file = file, .em = em};
-    buf_init(&r->last_key, BUF_UNLIMITED);
     rc = try_meta(r, 0, size, &txid);
     if (rc == 0 && r->page_size > 0) {
         rc = try_meta(r, r->page_size, size, &txid);
@@ -301,7 +300,6 @@ int bolt_reader_each(struct bolt_reader *r, const char *bucket,
     const struct visitor entries = {false, cb, arg};
     int rc;
 
-    buf_init(&s.bucket, BUF_UNLIMITED);
     rc = walk_bucket(r, (struct bytes){r->root, sizeof(r->root)}, &buckets);
     if (rc == 0) {
         rc = s.bucket.len == 0 ? ERR_NOT_FOUND

@@ -211,7 +211,6 @@ int etcd_database_save(const struct kv_view *view,
     int rc = 0;
 
     bolt_writer_init(&s.w, file);
-    buf_init(&s.value, BUF_UNLIMITED);
     for (size_t i = 0; i < ARRAY_LEN(buckets) && rc == 0; i++) {
         rc = fill(&s, buckets[i], view, db);
         rc = rc < 0 ? rc : bolt_writer_end_bucket(&s.w, buckets[i]);

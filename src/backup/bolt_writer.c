@@ -25,10 +25,6 @@ static_assert(CHILDREN_MAX >= 4, "each branch needs two children");
 void bolt_writer_init(struct bolt_writer *w, struct vfs_file *file)
 {
     *w = (struct bolt_writer){.file = file, .n_pages = 2};
-    buf_init(&w->out, BUF_UNLIMITED);
-    buf_init(&w->elements, BUF_UNLIMITED);
-    buf_init(&w->data, BUF_UNLIMITED);
-    buf_init(&w->buckets, BUF_UNLIMITED);
     memset(buf_reserve(&w->out, 2 * PAGE_SIZE), 0, 2 * PAGE_SIZE);
     buf_commit(&w->out, 2 * PAGE_SIZE); /* space for the metadata */
 }

@@ -7,7 +7,6 @@
 void rope_init(struct rope *r, struct payer *payer)
 {
     *r = (struct rope){.payer = payer};
-    buf_init(&r->text, BUF_UNLIMITED);
 }
 
 void rope_reset(struct rope *r)

@@ -128,7 +128,6 @@ int export_of_archive(const struct command_line *c, struct errmsg *em)
     int rc = archive_moment_read(c, &q, &p.state, em);
 
     key_prefix_init(&p.prefix, history_prefix(c));
-    buf_init(&p.line, BUF_UNLIMITED);
     if (rc == 0) {
         each_key(&p, print_pair);
         history_explain_empty(NULL, history_prefix(c), p.has_keys);

@@ -184,7 +184,6 @@ static bool print_history(const struct command_line *c, struct histories *all,
     struct errmsg em;
     struct buf b = {0};
 
-    buf_init(&e.problems, BUF_UNLIMITED);
     if (c->verify) { /* before e.last takes memory, too */
         histories_verify(all, index, &e.problems);
     }

@@ -59,7 +59,6 @@ static int take_version(void *ctx, struct bytes line, struct errmsg *em)
     v = &b->versions[b->n++];
     *v = (struct version){.revision = l->revision, .version = l->version};
     (void)time_text_parse(buf_bytes(&l->time), 0, &v->second);
-    buf_init(&v->by, BUF_UNLIMITED);
     if (b->c->json) {
         (void)buf_append(&v->by, l->by.data, l->by.len);
     } else {

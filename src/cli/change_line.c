@@ -8,11 +8,6 @@
 void change_line_init(struct change_line *l)
 {
     *l = (struct change_line){.revision = 0};
-    buf_init(&l->key, BUF_UNLIMITED);
-    buf_init(&l->value, BUF_UNLIMITED);
-    buf_init(&l->before, BUF_UNLIMITED);
-    buf_init(&l->time, BUF_UNLIMITED);
-    buf_init(&l->by, BUF_UNLIMITED);
 }
 
 void change_line_release(struct change_line *l)

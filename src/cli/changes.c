@@ -180,8 +180,6 @@ void history_printer_init(struct history_printer *p, bool is_json,
                                   .shown_max = shown_max,
                                   .has_color = terminal_has_color()};
     change_line_init(&p->line);
-    buf_init(&p->out, BUF_UNLIMITED);
-    buf_init(&p->kept, BUF_UNLIMITED);
 }
 
 void history_printer_release(struct history_printer *p)

@@ -305,7 +305,6 @@ static int run_import(struct import *im, struct errmsg *em)
 {
     int rc;
 
-    buf_init(&im->shown, BUF_UNLIMITED);
     key_prefix_init(&im->from, im->c->from == NULL ? "" : im->c->from);
     rc = check_and_set(im, em);
     if (rc == ERR_STOPPED && im->pass != WRITING) {

@@ -85,7 +85,7 @@ static bool decode(struct buf *b)
     struct buf text = *b;
     bool ok;
 
-    buf_init(b, BUF_UNLIMITED);
+    *b = (struct buf){0};
     ok = text_get_base64(b, buf_bytes(&text));
     buf_release(&text);
     return ok;

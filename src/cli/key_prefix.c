@@ -18,11 +18,10 @@ const char *key_put_path(struct buf *b, struct bytes key)
 
 void key_prefix_init(struct key_prefix *p, const char *text)
 {
-    struct buf path;
+    struct buf path = {0};
 
     *p = (struct key_prefix){.text = text_bytes(text)};
     if (text[0] == '/') {
-        buf_init(&path, BUF_UNLIMITED);
         p->aliases = aliases_new(text_bytes(key_put_path(&path, p->text)));
         buf_release(&path);
     }

@@ -33,7 +33,6 @@ static int run_job(const struct command_line *c,
     struct buf shown = {0};
     int rc;
 
-    buf_init(&j.out, BUF_UNLIMITED);
     key_text_get(&key, c->prefix != NULL ? c->prefix : "");
     j.key = buf_bytes(&key);
     key_text_put(&shown, j.key);
@@ -70,10 +69,9 @@ static int report_missing(const struct job *j, const char *how,
 static void put_found(struct job *j, const Etcd__KeyValue *kv)
 {
     struct bytes value = {kv->value.data, kv->value.len};
-    struct buf json;
+    struct buf json = {0};
 
     if (j->c->json) {
-        buf_init(&json, BUF_UNLIMITED);
         pair_json_put(&json,
                       &(struct kv_pair){
                           .key = {kv->key.data, kv->key.len},
@@ -146,10 +144,9 @@ static void take_size(void *ctx, const struct json_member *m)
 static void end_row(struct listing *l)
 {
     const struct command_line *c = l->j->c;
-    struct buf json;
+    struct buf json = {0};
 
     if (l->n_keys > 0 && c->json) {
-        buf_init(&json, BUF_UNLIMITED);
         pair_json_put_member(&json, '{', l->is_folder ? "folder" : "key",
                              buf_bytes(&l->name));
         (void)buf_printf(&json, ",\"keys\":%" PRIu64 ",\"bytes\":%" PRIu64 "}",
@@ -227,7 +224,7 @@ static int list_keys(struct job *j, struct errmsg *em)
     const struct command_line *c = j->c;
     /* Scripts get nothing but keys, unless they ask for more. */
     bool has_sizes = c->folders || (!c->json && uv_guess_handle(1) == UV_TTY);
-    struct buf after; /* rows that follow the keys */
+    struct buf after = {0}; /* rows that follow the keys */
     struct listing l = {.j = j, .table = c->folders ? &j->out : &after};
     const struct http_call call = {
         .method = "GET",
@@ -245,8 +242,6 @@ static int list_keys(struct job *j, struct errmsg *em)
         l.depth += j->key.data[i] == '/';
     }
     change_line_init(&l.line);
-    buf_init(&l.name, BUF_UNLIMITED);
-    buf_init(&after, BUF_UNLIMITED);
     rc = key_call_prefix(&c->to, j->key, call, &a, em);
     if (rc == 0 && !a.has_body && j->key.len > 0) {
         (void)report_missing(j, "that begins with ", em);

@@ -10,7 +10,7 @@
 /* Copy a text. A missing newline at its end does not make a difference. */
 static void copy_text(struct buf *b, struct bytes text)
 {
-    buf_init(b, BUF_UNLIMITED);
+    *b = (struct buf){0};
     (void)buf_append(b, text.data, text.len);
     if (text.len > 0 && text.data[text.len - 1] != '\n') {
         (void)buf_append_byte(b, '\n');

@@ -371,7 +371,6 @@ int status_run(const struct command_line *c, struct errmsg *em)
         return errmsg_text(em, ERR_USAGE,
                            "--timeout limits --wait: add --wait");
     }
-    buf_init(&r.warnings, BUF_UNLIMITED);
     for (;;) {
         rc = make_report(c, &r, em);
         if (rc == 0 && c->may_restart != NULL) {

@@ -230,8 +230,6 @@ int watch_run(const struct command_line *c, struct errmsg *em)
     struct watch w = {.c = c, .asked_ms = uv_hrtime() / 1000000};
     int rc;
 
-    buf_init(&w.prefix, BUF_UNLIMITED);
-    buf_init(&w.held, BUF_UNLIMITED);
     change_line_init(&w.change);
     key_text_get(&w.prefix, c->prefix != NULL ? c->prefix : "");
     rc = history_check_prefix(c, em);

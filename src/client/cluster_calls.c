@@ -16,12 +16,11 @@
 void cluster_error_text(struct bytes body, char *out, size_t size)
 {
     struct bytes inner = json_field(body, "error"); /* an object in streams */
-    struct buf line;
+    struct buf line = {0};
 
     json_field_shown(text_starts_with(inner, "{") ? inner : body, "message",
                      out, size);
     if (*out == '\0') {
-        buf_init(&line, BUF_UNLIMITED);
         text_put_shown(&line, text_cut(&body, '\n'));
         (void)snprintf(out, size, "%s", buf_cstr(&line));
         buf_release(&line);

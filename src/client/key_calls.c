@@ -25,7 +25,6 @@ struct names {
 static void names_init(struct names *s, struct bytes typed)
 {
     *s = (struct names){.items = {typed}, .n = 1};
-    buf_init(&s->path, BUF_UNLIMITED);
     if (!text_starts_with(typed, "/") || typed.len > PATH_BYTES_MAX) {
         return;
     }

@@ -10,7 +10,6 @@ void line_splitter_init(struct line_splitter *l,
                         void *ctx)
 {
     *l = (struct line_splitter){.take = take, .ctx = ctx};
-    buf_init(&l->rest, BUF_UNLIMITED);
 }
 
 void line_splitter_release(struct line_splitter *l)

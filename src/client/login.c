@@ -14,7 +14,6 @@ int login_init(struct login *l, const char *user, const char *password,
     user = user == NULL ? "" : user;
     colon = password == NULL ? strchr(user, ':') : NULL;
     *l = (struct login){.user = text_bytes(user)};
-    buf_init(&l->token, BUF_UNLIMITED);
     if (colon != NULL) {
         l->user.len = (size_t)(colon - user);
         password = colon + 1;

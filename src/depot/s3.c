@@ -45,8 +45,6 @@ static struct depot_upload *create_upload(struct depot *d, const char *name)
 
     u->name = xstrdup(name);
     buf_init(&u->part, s3_of(d)->system.part_bytes);
-    buf_init(&u->query, BUF_UNLIMITED);
-    buf_init(&u->sent, BUF_UNLIMITED);
     (void)buf_append_str(&u->sent, "<CompleteMultipartUpload>");
     return &u->upload;
 }
@@ -380,7 +378,6 @@ int s3_open(const char *url, struct vfs *fs, const struct s3_system *system,
     s->system = system != NULL ? *system : s3_http_open(s);
     s->system.part_bytes =
         s->system.part_bytes == 0 ? PART_BYTES : s->system.part_bytes;
-    buf_init(&s->x.head, BUF_UNLIMITED);
     buf_init(&s->x.answer, s->system.part_bytes + 8 * MiB);
     int rc = s3_configure(s, url, em);
 

@@ -86,7 +86,7 @@ static int read_profile(const struct s3 *s, const char *path_variable,
 
 static int read_profiles(const struct s3 *s, struct buf *out, struct errmsg *em)
 {
-    buf_init(out, BUF_UNLIMITED);
+    *out = (struct buf){0};
     int rc =
         read_profile(s, "AWS_SHARED_CREDENTIALS_FILE", "credentials", out, em);
 

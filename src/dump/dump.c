@@ -424,7 +424,6 @@ int dump_run(const struct dump_options *o, struct errmsg *em)
         len--; /* "-snap" is appended to the path */
     }
     path = xasprintf("%.*s", (int)len, o->path);
-    buf_init(&d.out.line, BUF_UNLIMITED);
     rc = dump_path(&d, path);
     buf_release(&d.out.line);
     xfree(d.whole);

@@ -584,7 +584,6 @@ static int read_either_format(struct kv_content *c, kv_content_source *source,
         int rc = snapshot_json_read(read_peeked, &in, take, c, em);
         return rc == ERR_TOO_LARGE ? errmsg_set(em, rc, "a key") : rc;
     }
-    buf_init(&reading.last_key, BUF_UNLIMITED);
     record_reader_init(&reading.r, in.first, source, ctx, em);
     int rc = read(&reading);
     record_reader_release(&reading.r);

@@ -409,7 +409,6 @@ void gateway_take(const struct rpc_services *services, struct http_exchange *x,
     gate_note_head(&gc->call.client, head);
     gc->x = x;
     rpc_report_begin(&gc->call);
-    buf_init(&gc->out, BUF_UNLIMITED);
     http_exchange_set_ops(x, &exchange_ops, NULL);
     http_exchange_set_data(x, gc);
     count_call(gc);

@@ -484,7 +484,6 @@ void grpc_begin(struct http2_session *s, int32_t id)
     struct grpc_call *g = xcalloc(1, sizeof(*g));
 
     http2_stream_init(&g->st, s, id, &stream_ops);
-    buf_init(&g->in, BUF_UNLIMITED);
     http2_stream_count(&g->st, sizeof(*g));
     g->call.carrier = &carrier;
     g->call.payer = s->c->payer;

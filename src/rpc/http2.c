@@ -618,8 +618,6 @@ void http2_accept(void *http2, struct http_conn *c,
     list_init(&s->timed);
     list_init(&s->todo);
     list_init(&s->crowded);
-    buf_init(&s->head.bytes, BUF_UNLIMITED);
-    buf_init(&s->valid.bytes, BUF_UNLIMITED);
     /* The client waits for the settings before its first call. */
     (void)nghttp2_submit_settings(s->ng, NGHTTP2_FLAG_NONE, settings,
                                   ARRAY_LEN(settings));

@@ -60,7 +60,6 @@ void http2_stream_init(struct http2_stream *st, struct http2_session *s,
         .latest_ms = HTTP_NEVER,
     };
     upload_init(&st->upload, on_promise);
-    buf_init(&st->out, BUF_UNLIMITED);
     list_push_back(&s->streams, &st->node);
     http_session_set_idle(s->c, false);
     list_init(&st->timed_link);

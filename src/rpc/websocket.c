@@ -514,9 +514,6 @@ static void open_websocket(struct rpc_call *call, struct http_exchange *x,
     ws->c = c;
     ws->call = *call;
     ws->call.payer = c->payer;
-    buf_init(&ws->out, BUF_UNLIMITED);
-    buf_init(&ws->control, BUF_UNLIMITED);
-    buf_init(&ws->message, BUF_UNLIMITED);
     c->ops = &session_ops;
     c->session = ws;
     http_session_set_idle(c, true);

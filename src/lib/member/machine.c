@@ -67,7 +67,6 @@ static struct member_write *write_of(struct list *link)
 void member_write_init(struct member_write *w)
 {
     *w = (struct member_write){0};
-    buf_init(&w->answer, BUF_UNLIMITED);
     list_init(&w->link);
 }
 
@@ -354,7 +353,6 @@ struct machine member_machine(const struct member_machine_options *o)
     p->o = *o->program;
     p->now_ns = o->now_ns;
     p->recovers = o->recovers;
-    buf_init(&p->moved, BUF_UNLIMITED);
     list_init(&p->writes);
     saved_connect(&m);
     return m;

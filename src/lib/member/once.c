@@ -50,7 +50,6 @@ static struct once_session *add_session(struct once_table *t)
         buf_release(&s->bits);
     }
     *s = (struct once_session){.whole_at = t->dropped_at};
-    buf_init(&s->bits, BUF_UNLIMITED);
     return s;
 }
 

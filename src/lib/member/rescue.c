@@ -60,7 +60,6 @@ static int write_content(const struct rescue_state *s, struct vfs_file *file)
     uint8_t number[8];
     int rc;
 
-    buf_init(&w.waiting, BUF_UNLIMITED);
     put_be(number, s->index, sizeof(number));
     (void)write_piece(&w, text_bytes(MAGIC));
     (void)write_piece(&w, (struct bytes){number, sizeof(number)});

@@ -97,8 +97,6 @@ static struct image *new_image(struct program *p)
 
     i->p = p;
     i->last = p->last;
-    buf_init(&i->head, BUF_UNLIMITED);
-    buf_init(&i->state, BUF_UNLIMITED);
     return i;
 }
 

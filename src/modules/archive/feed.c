@@ -100,7 +100,6 @@ static void take_changes(struct watcher *w)
 void feed_init(struct feed *f, struct raftnode *node)
 {
     *f = (struct feed){.node = node, .is_lost = true};
-    buf_init(&f->lines, BUF_UNLIMITED);
 }
 
 void feed_release(struct feed *f)

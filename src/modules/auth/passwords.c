@@ -143,7 +143,7 @@ static void on_job_done(void *arg)
 
     r->is_running = false;
     r->job = NULL;
-    buf_init(&r->token, BUF_UNLIMITED);
+    r->token = (struct buf){0};
     xfree(r->username);
     r->username = NULL;
     if (!r->ok && !r->is_new) {

@@ -5,8 +5,6 @@
 void shared_events_init(struct shared_events *e)
 {
     *e = (struct shared_events){.n = 0};
-    buf_init(&e->range, BUF_UNLIMITED);
-    buf_init(&e->response, BUF_UNLIMITED);
 }
 
 void shared_events_release(struct shared_events *e)

@@ -118,8 +118,6 @@ int calls_init(struct seating *g, struct errmsg *em)
     int rc = credentials_find(&c, &to, options_environment, NULL, em);
 
     list_init(&g->calls);
-    buf_init(&g->credentials, BUF_UNLIMITED);
-    buf_init(&g->report, BUF_UNLIMITED);
     if (rc == 0 && to.token != NULL) {
         (void)buf_printf(&g->credentials, "Authorization: Bearer %s\r\n",
                          to.token);

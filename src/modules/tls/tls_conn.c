@@ -277,9 +277,6 @@ static struct tls_conn *new_conn(struct tls *t, SSL_CTX *ctx)
     c->end_s = UINT64_MAX; /* unknown until the handshake is complete */
     c->ssl = SSL_new(ctx);
     ASSERT(c->ssl != NULL && buffers != NULL);
-    buf_init(&c->kept, BUF_UNLIMITED);
-    buf_init(&c->out, BUF_UNLIMITED);
-    buf_init(&c->held, BUF_UNLIMITED);
     BIO_set_data(buffers, c);
     BIO_set_init(buffers, 1);
     SSL_set_bio(c->ssl, buffers, buffers);
@@ -363,7 +360,7 @@ static void write_held(struct tls_conn *c)
 {
     struct buf held = c->held;
 
-    buf_init(&c->held, BUF_UNLIMITED);
+    c->held = (struct buf){0};
     if (held.len > 0) {
         tls_conn_write(c, buf_bytes(&held));
     }
