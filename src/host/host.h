@@ -56,13 +56,8 @@ struct host_user {
     bool (*turn)(struct host *h, bool more);
     /* Record the duration of a turn, without the wait for input. */
     void (*turn_took)(struct host *h, uint64_t ns);
-    /* Regular work that does not depend on input: at least once per second, and
-     * at the time that upkeep_due returns. */
+    /* Do periodic work. Called after each tick, and at least every 100 ms. */
     void (*upkeep)(struct host *h);
-    uint64_t (*upkeep_due)(struct host *h);
-    /* Return whether the state machine needs each tick on time. If not, an idle
-     * node sleeps longer. */
-    bool (*needs_ticks)(struct host *h);
     /* The node had a fatal error, whose line is `why`, and is not used any
      * more. Without this function, a fatal error ends the process. */
     void (*broken)(struct host *h, const char *why);
@@ -124,7 +119,6 @@ struct host {
     uint64_t process;       /* random number that identifies this process */
     struct ticker ticker;   /* decides when the node ticks */
     uint64_t upkeep_ms;     /* time of the next upkeep */
-    uint64_t wake_ms;       /* time for which tick_timer is set */
     uint64_t turn_began_ns; /* start of the turn; 0 if idle */
     bool is_handing_over;   /* the node transfers its leadership */
     uint64_t handover_retry_ms;

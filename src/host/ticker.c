@@ -8,18 +8,6 @@ void ticker_init(struct ticker *t, uint64_t now_ms, uint64_t period_ms)
     *t = (struct ticker){.period_ms = period_ms, .due_ms = now_ms + period_ms};
 }
 
-uint64_t ticker_make_up(struct ticker *t, uint64_t now_ms)
-{
-    uint64_t n = 0;
-
-    while (t->spare > 0 && now_ms >= t->due_ms) {
-        t->due_ms += t->period_ms;
-        t->spare--;
-        n++;
-    }
-    return n;
-}
-
 bool ticker_take(struct ticker *t, uint64_t now_ms)
 {
     if (now_ms < t->due_ms) {
@@ -34,10 +22,4 @@ bool ticker_take(struct ticker *t, uint64_t now_ms)
     /* Add to now_ms, so that a pause counts as one tick. */
     t->due_ms = now_ms + t->period_ms;
     return true;
-}
-
-uint64_t ticker_sleep(struct ticker *t, uint64_t spare)
-{
-    t->spare = spare;
-    return t->due_ms + spare * t->period_ms;
 }

@@ -6,10 +6,6 @@
  * not start an election. Therefore a pause of any length counts as one tick,
  * which comes after the input was read.
  *
- * An idle node sleeps for more than one tick. The ticks in which nothing can
- * happen are *spare*. The node processes them when it wakes up, before it
- * handles input.
- *
  * turn.c passes the current time to these functions.
  *
  * Counterpart: the time.Ticker of contrib/raftexample raft.go serveChannels,
@@ -23,24 +19,14 @@
 struct ticker {
     uint64_t period_ms; /* interval between two ticks; more than 0 */
     uint64_t due_ms;    /* time of the next tick */
-    uint64_t spare;     /* how many ticks an idle node may sleep through */
     bool has_paused;    /* process was paused, so read input before a tick */
 };
 
 /* Initialize the ticker. The first tick is due one period from now. */
 void ticker_init(struct ticker *t, uint64_t now_ms, uint64_t period_ms);
 
-/* Return how many ticks an idle node has slept through. Process these ticks
- * before handling input. */
-uint64_t ticker_make_up(struct ticker *t, uint64_t now_ms);
-
 /* Return whether to tick now. If so, the next tick is due one period from now.
  * Call this after input was handled. */
 bool ticker_take(struct ticker *t, uint64_t now_ms);
-
-/* Let the node sleep through the next `spare` ticks, in which nothing can
- * happen. Returns the time of the first tick after them, when the node must
- * wake up. */
-uint64_t ticker_sleep(struct ticker *t, uint64_t spare);
 
 #endif /* SRC_HOST_TICKER_H */

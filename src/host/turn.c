@@ -9,20 +9,15 @@
  *
  * `check` processes a tick after the loop has read its input. If the process
  * was stopped for a while, the input may have messages of the leader. They must
- * be processed before a tick that could start an election.
- *
- * An idle node sleeps through ticks that cannot start an election. When it
- * wakes up, it processes these ticks before the input (ticker.h). */
+ * be processed before a tick that could start an election (ticker.h). */
 
 #include "src/host/host.h"
 #include "src/net/http.h"
 
-/* Maximum time between two upkeeps while the node is not idle. An upkeep sends
- * heartbeats to other members. They must be sent on time even if a tick is
- * long. */
+/* An upkeep follows each tick. If ticks are longer than this interval, there
+ * are further upkeeps between them, because an upkeep sends the heartbeats that
+ * keep the connections to other members open. */
 #define UPKEEP_EVERY_MS 100
-/* Maximum time between two upkeeps of an idle node. */
-#define IDLE_UPKEEP_MS 1000
 
 static void on_idle(uv_idle_t *t)
 {
@@ -54,52 +49,20 @@ static void on_tick_timer(uv_timer_t *t)
     (void)t;
 }
 
-static uint64_t next_upkeep(struct host *h)
+static uint64_t next_tick_or_upkeep_ms(const struct host *h)
 {
-    uint64_t due = h->upkeep_ms + IDLE_UPKEEP_MS;
-
-    due = min_u64(due, transport_tick_due(h->transport));
-    if (h->user.upkeep_due != NULL) {
-        due = min_u64(due, h->user.upkeep_due(h));
-    }
-    return max_u64(due, h->upkeep_ms);
+    return min_u64(h->ticker.due_ms, h->upkeep_ms);
 }
 
-/* Wake the loop in time for the next upkeep and the next necessary tick. */
-static void await_tick(struct host *h)
+/* Start the timer again if it has expired. */
+static void set_tick_timer(struct host *h)
 {
-    bool is_set = uv_is_active((uv_handle_t *)&h->tick_timer);
     uint64_t now = uv_now(h->loop);
-    uint64_t spare = 0;
-    uint64_t wake_ms;
+    uint64_t due = max_u64(next_tick_or_upkeep_ms(h), now);
 
-    if (is_set && h->wake_ms <= min_u64(h->ticker.due_ms, h->upkeep_ms)) {
-        (void)ticker_sleep(&h->ticker, 0);
-        return;
+    if (!uv_is_active((uv_handle_t *)&h->tick_timer)) {
+        (void)uv_timer_start(&h->tick_timer, on_tick_timer, due - now, 0);
     }
-    if (h->user.needs_ticks == NULL || !h->user.needs_ticks(h)) {
-        spare = raftnode_idle_ticks(h->node);
-    }
-    wake_ms = min_u64(ticker_sleep(&h->ticker, spare), next_upkeep(h));
-    if (!is_set || wake_ms != h->wake_ms) {
-        h->wake_ms = wake_ms;
-        (void)uv_timer_start(&h->tick_timer, on_tick_timer,
-                             wake_ms - min_u64(wake_ms, now), 0);
-    }
-}
-
-/* Process the ticks that were missed while the node was idle. */
-static void make_up(void *arg)
-{
-    struct host *h = arg;
-
-    if (h->is_stopped) {
-        return;
-    }
-    if (uv_now(h->loop) > h->upkeep_ms) {
-        transport_check_time(h->transport);
-    }
-    raftnode_make_up(h->node, ticker_make_up(&h->ticker, uv_now(h->loop)));
 }
 
 /* Let the node and the program do their work. While there is more to do, the
@@ -107,7 +70,6 @@ static void make_up(void *arg)
 static void do_work(struct host *h)
 {
     if (h->user.feed != NULL) {
-        make_up(h);
         h->user.feed(h);
     }
     bool more = raftnode_process(h->node);
@@ -133,7 +95,7 @@ static void run_turn(void *arg)
     }
     http_net_flush(h->net);
     if (!h->is_stopped) {
-        await_tick(h);
+        set_tick_timer(h);
     }
     if (h->user.turn_took != NULL) {
         measure_turn(h);
@@ -173,14 +135,9 @@ void host_await_end(struct host *h)
     (void)uv_prepare_start(&h->prepare, on_prepare);
 }
 
-static void on_input(void *ctx)
-{
-    (void)host_guard(ctx, make_up, ctx);
-}
-
 static void do_upkeep(struct host *h)
 {
-    h->upkeep_ms = uv_now(h->loop) + min_u64(h->tick_ms, UPKEEP_EVERY_MS);
+    h->upkeep_ms = uv_now(h->loop) + UPKEEP_EVERY_MS;
     if (h->moves_leader && h->persist != NULL) {
         host_measure_delays(h, &h->delays);
     }
@@ -194,9 +151,7 @@ static void do_ticks(void *arg)
 {
     struct host *h = arg;
 
-    make_up(h);
-    if (h->is_stopped ||
-        uv_now(h->loop) < min_u64(h->ticker.due_ms, h->upkeep_ms)) {
+    if (h->is_stopped || uv_now(h->loop) < next_tick_or_upkeep_ms(h)) {
         return;
     }
     if (h->turn_began_ns == 0) {
@@ -205,8 +160,8 @@ static void do_ticks(void *arg)
     if (ticker_take(&h->ticker, uv_now(h->loop))) {
         raftnode_tick(h->node);
         host_hand_over_again(h);
-    }
-    if (uv_now(h->loop) >= h->upkeep_ms) {
+        do_upkeep(h);
+    } else if (uv_now(h->loop) >= h->upkeep_ms) {
         do_upkeep(h);
     }
 }
@@ -255,7 +210,6 @@ void host_start(struct host *h)
 {
     ticker_init(&h->ticker, uv_now(h->loop), h->tick_ms);
     h->upkeep_ms = uv_now(h->loop);
-    http_net_on_input(h->net, on_input, h);
     (void)uv_prepare_start(&h->prepare, on_prepare);
     (void)uv_check_start(&h->check, on_check);
 }

@@ -340,7 +340,7 @@ static uint64_t round_trip_us(void *ctx, uint64_t member)
                      s->links[own][id].delay_us + s->links[id][own].delay_us;
 }
 
-bool links_are_due(const struct sim *s, const struct host *m)
+static bool has_period_ended(const struct sim *s, const struct host *m)
 {
     return s->now - max_u64(m->measured_at, m->started_at) >=
            PLACEMENT_PERIOD_MS * SIM_MS;
@@ -356,7 +356,7 @@ void links_measure(struct sim *s, struct host *m)
         .ctx = &prober,
     };
 
-    if (links_are_due(s, m)) {
+    if (has_period_ended(s, m)) {
         placement_review(m->n.node, &sample);
         m->measured_at = s->now;
         m->n_writes = m->writes_us = 0;

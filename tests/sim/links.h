@@ -90,9 +90,6 @@ void links_strike(struct sim *s, struct host *m);
  * src/host/delays.c does. Called at each tick. */
 void links_measure(struct sim *s, struct host *m);
 
-/* Return whether links_measure has work, for which an idle node wakes up. */
-bool links_are_due(const struct sim *s, const struct host *m);
-
 /* End all faults of this file. */
 void links_heal(struct sim *s);
 

@@ -262,18 +262,6 @@ static bool on_turn(struct host *h, bool more)
     return more || m->has_work;
 }
 
-/* Requests that wait outside of the node need its ticks, too. */
-static bool needs_ticks(struct host *h)
-{
-    struct etcdraft_member *m = member_of(h);
-    bool has_calls;
-
-    uv_mutex_lock(&m->lock);
-    has_calls = !list_is_empty(&m->inbox) || !list_is_empty(&m->probing);
-    uv_mutex_unlock(&m->lock);
-    return has_calls;
-}
-
 static void on_broken(struct host *h, const char *why)
 {
     struct etcdraft_member *m = member_of(h);
@@ -363,7 +351,6 @@ static void init_host(struct etcdraft_member *m)
 {
     m->host.user = (struct host_user){.feed = on_feed,
                                       .turn = on_turn,
-                                      .needs_ticks = needs_ticks,
                                       .upkeep = on_upkeep,
                                       .broken = on_broken};
     m->host.lg = &m->lg;

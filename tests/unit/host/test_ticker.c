@@ -1,5 +1,5 @@
-/* Goal: a pause of any length counts as one tick, and a node that sleeps misses
- * no tick. Method: calls with given times. */
+/* Goal: a pause of any length counts as one tick. Method: calls with given
+ * times. */
 
 #include "src/host/ticker.h"
 
@@ -20,11 +20,11 @@ TEST(test_no_tick_before_the_period_ends)
 {
     struct ticker t = begin();
 
-    assert_int_equal(ticker_sleep(&t, 0), START_MS + PERIOD_MS);
+    assert_int_equal(t.due_ms, START_MS + PERIOD_MS);
     assert_false(ticker_take(&t, START_MS));
     assert_false(ticker_take(&t, START_MS + 99));
     assert_true(ticker_take(&t, START_MS + 100));
-    assert_int_equal(ticker_sleep(&t, 0), START_MS + 100 + PERIOD_MS);
+    assert_int_equal(t.due_ms, START_MS + 100 + PERIOD_MS);
 }
 
 TEST(test_one_tick_a_period)
@@ -49,7 +49,7 @@ TEST(test_a_pause_is_one_tick)
         uint64_t now = START_MS + gaps_ms[i];
 
         assert_false(ticker_take(&t, now));
-        assert_true(ticker_sleep(&t, 0) <= now); /* the loop does not wait */
+        assert_true(t.due_ms <= now); /* the loop does not wait */
         assert_true(ticker_take(&t, now));
         for (uint64_t ms = 0; ms < PERIOD_MS; ms++) {
             assert_false(ticker_take(&t, now + ms));
@@ -68,46 +68,4 @@ TEST(test_a_pause_after_a_pause)
     assert_false(ticker_take(&t, START_MS + 5099));
     assert_false(ticker_take(&t, START_MS + 9000));
     assert_true(ticker_take(&t, START_MS + 9000));
-}
-
-TEST(test_spare_ticks_are_made_up)
-{
-    struct ticker t = begin();
-
-    assert_int_equal(ticker_make_up(&t, START_MS + 1000), 0);
-    assert_int_equal(ticker_sleep(&t, 5), START_MS + 6 * PERIOD_MS);
-    assert_int_equal(ticker_make_up(&t, START_MS + 99), 0);
-    assert_int_equal(ticker_make_up(&t, START_MS + 350), 3); /* input came */
-    assert_int_equal(ticker_make_up(&t, START_MS + 350), 0);
-    assert_false(ticker_take(&t, START_MS + 350));
-
-    /* Without input, the node sleeps through all five ticks. */
-    assert_int_equal(ticker_sleep(&t, 5), START_MS + 9 * PERIOD_MS);
-    assert_int_equal(ticker_make_up(&t, START_MS + 900), 5);
-    assert_true(ticker_take(&t, START_MS + 900));
-}
-
-/* After a sleep of five ticks, the pause counts as one more. */
-TEST(test_a_pause_while_asleep)
-{
-    struct ticker t = begin();
-
-    (void)ticker_sleep(&t, 5);
-    assert_int_equal(ticker_make_up(&t, START_MS + 60000), 5);
-    assert_false(ticker_take(&t, START_MS + 60000));
-    assert_int_equal(ticker_make_up(&t, START_MS + 60000), 0);
-    assert_true(ticker_take(&t, START_MS + 60000));
-    assert_false(ticker_take(&t, START_MS + 60099));
-}
-
-/* After a request, no ticks are skipped. */
-TEST(test_sleep_is_cut_short)
-{
-    struct ticker t = begin();
-
-    (void)ticker_sleep(&t, 5);
-    assert_int_equal(ticker_make_up(&t, START_MS + 250), 2);
-    assert_int_equal(ticker_sleep(&t, 0), START_MS + 300);
-    assert_int_equal(ticker_make_up(&t, START_MS + 300), 0);
-    assert_true(ticker_take(&t, START_MS + 300));
 }
