@@ -28,27 +28,51 @@ static int on_peer_message(void *ctx, const struct raft_message *m)
     return host_guard(ctx, step_message, &p) ? p.rc : ERR_STOPPED;
 }
 
-/* A report about the member `id`, and the function that passes it to the
- * node. */
 struct peer_report {
-    struct host *h;
-    void (*pass)(struct raftnode *rn, uint64_t id);
+    struct raftnode *node;
     uint64_t id;
+    enum transport_event event;
 };
 
 static void pass_report(void *arg)
 {
-    struct peer_report *r = arg;
+    const struct peer_report *r = arg;
 
-    r->pass(r->h->node, r->id);
+    switch (r->event) {
+    case TRANSPORT_PEER_UNREACHABLE:
+        raftnode_report_unreachable(r->node, r->id);
+        return;
+    case TRANSPORT_PEER_GONE:
+        raftnode_report_gone(r->node, r->id);
+        return;
+    case TRANSPORT_RECEIVING:
+        raftnode_report_receiving(r->node, r->id);
+        return;
+    case TRANSPORT_SNAPSHOT_DELIVERED:
+        raftnode_report_snapshot(r->node, r->id, true);
+        return;
+    case TRANSPORT_SNAPSHOT_FAILED:
+        raftnode_report_snapshot(r->node, r->id, false);
+        return;
+    case TRANSPORT_SELF_REMOVED:
+        members_report_removed(r->node, r->id);
+        return;
+    case TRANSPORT_SELF_UNKNOWN:
+        members_report_unknown(r->node, r->id);
+        return;
+    case TRANSPORT_OLDER_CLUSTER:
+        raftnode_report_older_cluster(r->node, r->id);
+        return;
+    }
+    UNREACHABLE();
 }
 
-static void report_to_node(void *ctx, uint64_t id,
-                           void (*pass)(struct raftnode *rn, uint64_t id))
+static void on_report(void *ctx, uint64_t id, enum transport_event event)
 {
-    struct peer_report r = {ctx, pass, id};
+    struct host *h = ctx;
+    struct peer_report r = {h->node, id, event};
 
-    (void)host_guard(ctx, pass_report, &r);
+    (void)host_guard(h, pass_report, &r);
 }
 
 static struct raft_file *on_new_file(void *ctx, uint64_t len)
@@ -56,56 +80,11 @@ static struct raft_file *on_new_file(void *ctx, uint64_t len)
     return persist_new_file(((struct host *)ctx)->persist, len);
 }
 
-static void on_peer_unreachable(void *ctx, uint64_t id)
-{
-    report_to_node(ctx, id, raftnode_report_unreachable);
-}
-
-static void on_peer_gone(void *ctx, uint64_t id)
-{
-    report_to_node(ctx, id, raftnode_report_gone);
-}
-
-static void on_receiving(void *ctx, uint64_t id)
-{
-    report_to_node(ctx, id, raftnode_report_receiving);
-}
-
-static void pass_snapshot_sent(struct raftnode *rn, uint64_t id)
-{
-    raftnode_report_snapshot(rn, id, true);
-}
-
-static void pass_snapshot_lost(struct raftnode *rn, uint64_t id)
-{
-    raftnode_report_snapshot(rn, id, false);
-}
-
-static void on_snapshot_sent(void *ctx, uint64_t id, bool ok)
-{
-    report_to_node(ctx, id, ok ? pass_snapshot_sent : pass_snapshot_lost);
-}
-
 static bool is_id_removed(void *ctx, uint64_t id)
 {
     const struct host *h = ctx;
 
     return !h->is_broken && raftnode_was_removed(h->node, id);
-}
-
-static void on_self_removed(void *ctx, uint64_t reported_by)
-{
-    report_to_node(ctx, reported_by, members_report_removed);
-}
-
-static void on_self_unknown(void *ctx, uint64_t reported_by)
-{
-    report_to_node(ctx, reported_by, members_report_unknown);
-}
-
-static void on_self_new(void *ctx, uint64_t reported_by)
-{
-    report_to_node(ctx, reported_by, raftnode_report_older_cluster);
 }
 
 static const char *own_url(void *ctx)
@@ -146,14 +125,8 @@ struct transport_handler host_handler(struct host *h)
         .ctx = h,
         .process = on_peer_message,
         .new_file = on_new_file,
-        .report_unreachable = on_peer_unreachable,
-        .report_gone = on_peer_gone,
-        .receiving = on_receiving,
-        .report_snapshot = on_snapshot_sent,
+        .report = on_report,
         .is_id_removed = is_id_removed,
-        .self_removed = on_self_removed,
-        .self_unknown = on_self_unknown,
-        .self_new = on_self_new,
         .own_url = own_url,
         .hello = on_hello,
         .report_hello = on_peer_hello,
