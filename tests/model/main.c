@@ -1,5 +1,6 @@
 /* model: an exhaustive search for a run in which commits at a follower lose an
- * entry, or make a read miss one [raft-rules FC-1 to FC-4].
+ * entry, make a read miss one, or make the leader answer about a lease that
+ * has been replaced [raft-rules FC-1 to FC-4, FC-6].
  *
  *   model            check the rules, and that each mistake in them is found
  *   model MISTAKE    print a run in which this mistake does harm
@@ -14,7 +15,9 @@
  * - An election is one step, and each term has one leader.
  * - Terms, and the removal of conflicting entries, are durable at once.
  * - A follower has no commit index. It may learn of any commit at any time.
- * - A run has one change of the members, and one read at a time. */
+ * - A run has one change of the members, and one read at a time.
+ * - All leases have the same id, so each grant replaces the previous lease. A
+ *   lease is identified by the index of its grant, and has no time. */
 
 #include <stdio.h>
 #include <string.h>
@@ -25,8 +28,10 @@
 #define TERMS   3
 #define ENTRIES 3
 
-/* An entry is its term, with this bit if it changes the members. */
+/* An entry is its term, with a bit if it changes the members or grants a lease.
+ */
 #define CHANGE 0x80
+#define GRANT  0x40
 
 #define MISTAKE_MAP(X)                                                         \
     X(NONE, "none")                                                            \
@@ -37,7 +42,9 @@
     X(OLD_ANNOUNCEMENT, "follower-keeps-an-announcement-in-a-later-term")      \
     X(OWN_READ, "read-at-the-leader-ignores-announcements")                    \
     X(FORWARDED_READ, "read-at-a-follower-ignores-announcements")              \
-    X(EARLY_READ, "read-before-the-first-commit-of-a-term")
+    X(EARLY_READ, "read-before-the-first-commit-of-a-term")                    \
+    X(LEASE_UNAPPLIED, "lease-answer-waits-only-for-the-commit")               \
+    X(LEASE_ANNOUNCED, "lease-answer-ignores-announcements")
 
 enum mistake {
 #define X(id, name) MISTAKE_##id,
@@ -60,16 +67,18 @@ struct cluster {
     int n_terms;
     int n_entries;
     unsigned voters[2]; /* before and after the change */
+    bool has_leases;    /* writes are grants, and reads are about the lease */
 };
 
 static const struct cluster clusters[] = {
-    {"a third voter is added", 3, 2, 3, {0x3, 0x7}},
-    {"a follower is removed from three", 3, 2, 3, {0x7, 0x3}},
-    {"the leader is removed from three", 3, 2, 3, {0x7, 0x6}},
-    {"three voters", 3, 3, 3, {0x7, 0x7}},
-    {"a fourth voter is added", 4, 2, 2, {0x7, 0xf}},
-    {"a follower is removed from four", 4, 2, 2, {0xf, 0x7}},
-    {"the leader is removed from four", 4, 2, 2, {0xf, 0xe}},
+    {"a third voter is added", 3, 2, 3, {0x3, 0x7}, false},
+    {"three voters with leases", 3, 2, 3, {0x7, 0x7}, true},
+    {"a follower is removed from three", 3, 2, 3, {0x7, 0x3}, false},
+    {"the leader is removed from three", 3, 2, 3, {0x7, 0x6}, false},
+    {"three voters", 3, 3, 3, {0x7, 0x7}, false},
+    {"a fourth voter is added", 4, 2, 2, {0x7, 0xf}, false},
+    {"a follower is removed from four", 4, 2, 2, {0xf, 0x7}, false},
+    {"the leader is removed from four", 4, 2, 2, {0xf, 0xe}, false},
 };
 
 /* All fields of a state are bytes, and unused ones are 0, so that equal states
@@ -89,8 +98,9 @@ struct node {
 /* What was sent in a term. */
 struct term {
     uint8_t leader;
-    uint8_t is_led; /* the leader still acts as such */
-    uint8_t commit; /* commit index of the leader, once it is of this term */
+    uint8_t is_led;  /* the leader still acts as such */
+    uint8_t commit;  /* commit index of the leader, once it is of this term */
+    uint8_t applied; /* applied index of the leader; only with leases */
     uint8_t acked[NODES];
     uint8_t announced[NODES];
     struct log log; /* log of the leader */
@@ -100,6 +110,8 @@ enum read_stage {
     READ_NONE,
     READ_SENT,
     READ_STALE, /* the leader has noted an index that is too low */
+    READ_HELD, /* the leader has noted an index, and must answer about the lease
+                */
 };
 
 struct read {
@@ -108,6 +120,7 @@ struct read {
     uint8_t term;      /* term of the leader that gets the request */
     uint8_t needs;     /* entries that were committed when the read began */
     uint8_t confirmed; /* nodes that have confirmed the leader since */
+    uint8_t index;     /* in READ_HELD, the index for which the answer waits */
 };
 
 struct state {
@@ -162,7 +175,7 @@ static void fail(const char *why, const struct step *run)
 
 static int term_at(const struct log *l, int index)
 {
-    return index == 0 ? 1 : l->at[index] & ~CHANGE;
+    return index == 0 ? 1 : l->at[index] & ~(CHANGE | GRANT);
 }
 
 /* Return the index of the change of the members, or 0. */
@@ -171,6 +184,15 @@ static int change_in(const struct log *l)
     int index = l->len;
 
     while (index > 0 && (l->at[index] & CHANGE) == 0) {
+        index--;
+    }
+    return index;
+}
+
+/* Return the lease that exists after the entries up to `index`, or 0. */
+static int lease_at(const struct log *l, int index)
+{
+    while (index > 0 && (l->at[index] & GRANT) == 0) {
         index--;
     }
     return index;
@@ -235,7 +257,7 @@ static void step_down(struct state *s, int id)
     struct term *t = &s->terms[s->nodes[id].term];
 
     if (leads(s, id)) {
-        t->is_led = t->commit = 0;
+        t->is_led = t->commit = t->applied = 0;
         memset(t->acked, 0, sizeof(t->acked));
     }
 }
@@ -325,7 +347,7 @@ static void propose(const struct state *s, int id, const struct step *run)
     if (l->len == search.cluster->n_entries) {
         return;
     }
-    append(&next, id, 0);
+    append(&next, id, search.cluster->has_leases ? GRANT : 0);
     GO(&next, "appends a write at", id, l->len + 1);
     if (search.cluster->voters[0] != search.cluster->voters[1] &&
         change_in(l) == 0) {
@@ -388,6 +410,19 @@ static void count_acks(const struct state *s, int id, const struct step *run)
             next.terms[n->term].commit = (uint8_t)index;
             commit(&next, id, index, run);
         }
+    }
+}
+
+/* Apply the next entry at the leader, if it is committed and stored. */
+static void apply_entry(const struct state *s, int id, const struct step *run)
+{
+    struct state next = *s;
+    struct term *t = &next.terms[s->nodes[id].term];
+
+    if (search.cluster->has_leases && t->applied < t->commit &&
+        t->applied < s->nodes[id].stored) {
+        t->applied++;
+        GO(&next, "applies entry", id, t->applied);
     }
 }
 
@@ -477,18 +512,34 @@ static int read_index(const struct term *t, int from)
     return index;
 }
 
+/* Return whether the read `r` could still get an outdated result. Neither the
+ * index for reads nor the applied index falls in a term. */
+static bool is_at_risk(const struct state *s, const struct read *r)
+{
+    const struct term *t = &s->terms[r->term];
+
+    if (!t->is_led) {
+        return false;
+    }
+    if (search.cluster->has_leases) {
+        return lease_at(&t->log, t->applied) <
+               lease_at(&s->committed, r->needs);
+    }
+    return r->stage == READ_STALE || read_index(t, r->node) < r->needs;
+}
+
 /* Begin a read. Its request reaches the leader of the node's term, or is
- * forwarded to a later one. The index for reads never falls in a term, so a
- * read is only pursued if it could get too low an index. */
+ * forwarded to a later one. */
 static void begin_read(const struct state *s, int id, const struct step *run)
 {
     for (int term = s->nodes[id].term; term <= s->last_term; term++) {
-        const struct term *t = &s->terms[term];
         struct state next = *s;
 
-        if (t->is_led && read_index(t, id) < s->committed.len) {
-            next.read = (struct read){READ_SENT, (uint8_t)id, (uint8_t)term,
-                                      s->committed.len, 0};
+        next.read = (struct read){.stage = READ_SENT,
+                                  .node = (uint8_t)id,
+                                  .term = (uint8_t)term,
+                                  .needs = s->committed.len};
+        if (is_at_risk(s, &next.read)) {
             GO(&next, "begins a read, for the leader of term", id, term);
         }
     }
@@ -505,13 +556,41 @@ static void note_index(const struct state *s, int id, const struct step *run)
                                         << r->node;
     struct state next = *s;
 
-    if (read_index(t, r->node) < r->needs &&
-        (r->term == 1 || t->commit > 0 ||
-         search.mistake == MISTAKE_EARLY_READ)) {
+    if (r->term > 1 && t->commit == 0 && search.mistake != MISTAKE_EARLY_READ) {
+        return;
+    }
+    if (search.cluster->has_leases) {
+        next.read.stage = READ_HELD;
+        next.read.confirmed = (uint8_t)confirmed;
+        next.read.index = search.mistake == MISTAKE_LEASE_ANNOUNCED
+                              ? t->commit
+                              : (uint8_t)read_index(t, r->node);
+        GO(&next, "holds the answer until entry", id, next.read.index);
+    } else if (read_index(t, r->node) < r->needs) {
         next.read = (struct read){.stage = READ_STALE,
                                   .term = r->term,
                                   .confirmed = (uint8_t)confirmed};
         GO(&next, "notes for the read the index", id, read_index(t, r->node));
+    }
+}
+
+/* Answer a read after a quorum has confirmed the leader. The answer about a
+ * lease comes from the leader's applied state [raft-rules FC-6]. */
+static void answer(const struct state *s, int id, const struct step *run)
+{
+    const struct read *r = &s->read;
+    const struct term *t = &s->terms[r->term];
+    int reached =
+        search.mistake == MISTAKE_LEASE_UNAPPLIED ? t->commit : t->applied;
+    int lease = lease_at(&t->log, t->applied);
+
+    if (r->stage == READ_STALE) {
+        FAIL("a read misses a committed entry", "answers the read in term", id,
+             r->term);
+    } else if (reached >= r->index &&
+               lease < lease_at(&s->committed, r->needs)) {
+        FAIL("an answer is about a replaced lease",
+             "answers about the lease of entry", id, lease);
     }
 }
 
@@ -529,8 +608,7 @@ static void go_on_reading(const struct state *s, int id, const struct step *run)
             note_index(s, id, run);
         }
     } else if (leads(s, id) && is_quorum(&s->nodes[id], r->confirmed)) {
-        FAIL("a read misses a committed entry", "answers the read in term", id,
-             r->term);
+        answer(s, id, run);
     } else {
         next.read.confirmed |= (uint8_t)(1U << id);
         GO(&next, "confirms the leader of term", id, r->term);
@@ -593,8 +671,6 @@ static bool is_new(const struct state *s)
  * without it. */
 static bool simplify(struct state *s)
 {
-    const struct term *asked = &s->terms[s->read.term];
-
     for (int term = 1; term <= s->last_term; term++) {
         struct term *t = &s->terms[term];
         bool is_over = true;
@@ -614,9 +690,7 @@ static bool simplify(struct state *s)
             cut(&t->log, 0);
         }
     }
-    return s->read.stage == READ_NONE ||
-           (asked->is_led && (s->read.stage == READ_STALE ||
-                              read_index(asked, s->read.node) < s->read.needs));
+    return s->read.stage == READ_NONE || is_at_risk(s, &s->read);
 }
 
 static void explore(const struct state *reached, const struct step *run)
@@ -630,6 +704,7 @@ static void explore(const struct state *reached, const struct step *run)
     for (int id = 0; id < search.cluster->n_nodes; id++) {
         if (leads(s, id)) {
             count_acks(s, id, run);
+            apply_entry(s, id, run);
             announce(s, id, run);
             propose(s, id, run);
         } else {

@@ -26,6 +26,7 @@
 #include "src/node/loop/ready.h"
 
 #include "src/base/alloc.h"
+#include "src/node/loop/answers.h"
 #include "src/node/loop/apply.h"
 #include "src/node/policy/commit_delay.h"
 #include "src/node/policy/hung_disk.h"
@@ -181,8 +182,8 @@ static void send_now(struct raftnode *rn, struct raft_ready *rd)
         if (commit_delay_keep(rn, m)) {
             continue;
         }
-        if (m->type == RAFT_MSG_READ_INDEX_RESP) {
-            requests_answer(rn, m);
+        if (m->type == RAFT_MSG_READ_INDEX_RESP && !answers_fill_in(rn, m)) {
+            continue;
         }
         if (m->type == RAFT_MSG_PROP) {
             requests_bind(rn, m);

@@ -9,6 +9,7 @@
 #include "proto/hello.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/node/loop/answers.h"
 #include "src/node/policy/handover.h"
 #include "src/node/policy/hung_disk.h"
 #include "src/node/loop/snapshot_receive.h"
@@ -278,6 +279,9 @@ void requests_finish_reads(struct raftnode *rn)
     while ((req = reads_applied(&rn->reads, rn->applied)) != NULL) {
         finish_read(rn, req);
     }
+    if (rn->answers.n > 0) {
+        answers_send_held(rn);
+    }
 }
 
 /* --- finishing requests --- */
@@ -501,26 +505,6 @@ bool requests_is_late(const struct raftnode *rn, const struct raft_message *m)
 
     return m->log_term != 0 &&
            (now.soft.role != RAFT_LEADER || now.hard.term != m->log_term);
-}
-
-void requests_answer(struct raftnode *rn, struct raft_message *m)
-{
-    struct bytes ctx = raft_entry_data(m->entries.items[0]);
-    struct bytes question = reads_question(ctx);
-    uint8_t answer[MACHINE_ANSWER_SIZE];
-    uint8_t out[READ_ANSWER_SIZE];
-    bool is_answered;
-
-    if (question.data == NULL) {
-        return;
-    }
-    is_answered = rn->machine.answer(rn->machine.ctx, question, answer);
-    /* If there is no answer yet, the other node applies one more entry before
-     * it repeats the question. */
-    reads_put_answer(ctx, answer, rn->applied + !is_answered, out);
-    raft_entry_unref(m->entries.items[0]);
-    m->entries.items[0] =
-        raft_entry_new(RAFT_ENTRY_NORMAL, (struct bytes){out, sizeof(out)});
 }
 
 /* --- stopping the requests of a node --- */

@@ -53,17 +53,12 @@ void requests_bind(const struct raftnode *rn, struct raft_message *m);
 /* Return whether the proposal `m` is for another leader or term. */
 bool requests_is_late(const struct raftnode *rn, const struct raft_message *m);
 
-/* Some reads need an answer that only the leader can give, for example how long
- * a lease still lasts. Add this answer to `m`, the MsgReadIndexResp to the
- * member that has sent the read. Does nothing for other reads. */
-void requests_answer(struct raftnode *rn, struct raft_message *m);
-
 /* Propose the queued requests, and request a ReadIndex for the queued reads.
  * All of them stay queued while there is no leader. */
 void requests_flush(struct raftnode *rn);
 
 /* Process the requests that waited until this node caught up with the
- * leader. */
+ * leader, and the questions of other members (answers.h). */
 void requests_finish_reads(struct raftnode *rn);
 
 #endif /* SRC_NODE_LOOP_REQUESTS_H */
