@@ -3,8 +3,10 @@
 
 #include "src/cli/command_line.h"
 
+#include "src/base/alloc.h"
 #include "src/cli/commands.h"
 #include "tests/lib/test.h"
+#include "tests/lib/vfs_dir.h"
 
 #define URL     "RAFTEXAMPLE_URL=db:1 "
 #define MEMBERS "--cluster=1=http://a:1,2=http://b:1"
@@ -91,6 +93,26 @@ TEST(test_words_and_flags_in_any_order)
 }
 
 /* The result is the URLs, or "path", and then the further words. */
+/* Check the URLs and the further words of a line. In `meaning`, "path" stands
+ * for a line without URLs. */
+static void assert_meaning(const char *line, const char *meaning)
+{
+    struct typed t;
+    struct buf b = {0};
+
+    parse_good(line, &t);
+    (void)buf_append_str(&b, t.c.n_urls == 0 ? " path" : "");
+    for (size_t k = 0; k < t.c.n_urls; k++) {
+        (void)buf_printf(&b, " %s", t.c.urls[k]);
+    }
+    for (size_t k = 1; k < COMMAND_WORDS_MAX && t.c.words[k] != NULL; k++) {
+        (void)buf_printf(&b, " %s", t.c.words[k]);
+    }
+    assert_string_equal(buf_cstr(&b) + 1, meaning);
+    buf_release(&b);
+    command_line_release(&t.c);
+}
+
 TEST(test_meaning_of_the_words)
 {
     static const char *const cases[][2] = {
@@ -111,12 +133,8 @@ TEST(test_meaning_of_the_words)
         {"export a:1 --cacert ca", "https://a:1"},
         {"RAFTEXAMPLE_CACERT=ca export a:1,http://b:2",
          "https://a:1 http://b:2"},
-        /* Only the first word can be an archive. */
-        {"export /tmp /a/", "path /a/"},
-        {"export a:1 /tmp", "http://a:1 /tmp"},
         /* a default URL */
         {URL "export", "http://db:1"},
-        {URL "export /tmp", "http://db:1 /tmp"},
         {URL "export .", "path"},
         {URL "export /web/http://a", "http://db:1 /web/http://a"},
         {URL "export http://a:1", "http://a:1"},
@@ -137,20 +155,7 @@ TEST(test_meaning_of_the_words)
     };
 
     for_each_row (i, cases) {
-        struct typed t;
-        struct buf b = {0};
-
-        parse_good(cases[i][0], &t);
-        (void)buf_append_str(&b, t.c.n_urls == 0 ? " path" : "");
-        for (size_t k = 0; k < t.c.n_urls; k++) {
-            (void)buf_printf(&b, " %s", t.c.urls[k]);
-        }
-        for (size_t k = 1; k < COMMAND_WORDS_MAX && t.c.words[k] != NULL; k++) {
-            (void)buf_printf(&b, " %s", t.c.words[k]);
-        }
-        assert_string_equal(buf_cstr(&b) + 1, cases[i][1]);
-        buf_release(&b);
-        command_line_release(&t.c);
+        assert_meaning(cases[i][0], cases[i][1]);
     }
 }
 
@@ -291,4 +296,25 @@ TEST(test_member_lines_that_are_wrong)
         options_release(&o);
         command_line_release(&t.c);
     }
+}
+
+FIXTURE(vfs_dir_set_up, vfs_dir_tear_down);
+
+TEST(test_meaning_of_an_empty_directory)
+{
+    char *dir = vfs_dir_path(".");
+    char line[200], meaning[200];
+
+    (void)snprintf(line, sizeof(line), "export %s /a/", dir);
+    assert_meaning(line, "path /a/");
+
+    /* Only the first word can be an archive. */
+    (void)snprintf(meaning, sizeof(meaning), "http://db:1 %s", dir);
+    (void)snprintf(line, sizeof(line), "export db:1 %s", dir);
+    assert_meaning(line, meaning);
+
+    /* With a default URL, a directory without an archive is a prefix. */
+    (void)snprintf(line, sizeof(line), URL "export %s", dir);
+    assert_meaning(line, meaning);
+    xfree(dir);
 }
