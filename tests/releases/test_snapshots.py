@@ -1,11 +1,11 @@
-"""Large snapshots pass between this release and earlier ones, which neither compress nor
-resume them."""
+"""Large snapshots pass between this release and earlier ones. Release 0.4 neither
+compresses nor resumes them."""
 
 import unittest
 
 import clock
 from cluster import BINARY, KeepAlive, wait_for
-from released import RELEASED, Releases, cluster_of
+from released import Releases, cluster_of, since
 
 prepare = clock.prepare
 
@@ -14,7 +14,8 @@ class Snapshots(Releases):
     def test_both_directions(self):
         flags = {"snapshot_count": 20, "snapshot_catchup_entries": 1}
         value = b"0123456789" * 5000
-        for sender, receiver in ((BINARY, RELEASED["0.4"]), (RELEASED["0.4"], BINARY)):
+        pairs = [pair for old in since("0.4").values() for pair in ((BINARY, old), (old, BINARY))]
+        for sender, receiver in pairs:
             with self.subTest(sender), cluster_of(sender, flags) as c:
                 c.start()
                 c.wait_level(3)

@@ -1,5 +1,5 @@
 """Programs of earlier releases, which make check-releases builds. The variable RELEASED
-contains their paths, from 0.1 on, separated by spaces."""
+lists those that are to be tested, as in "0.1=PATH 0.2=PATH"."""
 
 import os
 import re
@@ -8,7 +8,20 @@ import unittest
 from clock import TimedCluster
 from cluster import BINARY, wait_for
 
-RELEASED = dict(zip(("0.1", "0.2", "0.3", "0.4"), os.environ.get("RELEASED", "").split()))
+RELEASED = dict(word.split("=", 1) for word in os.environ.get("RELEASED", "").split())
+
+
+def since(first):
+    """Return the items of RELEASED from the release `first` on."""
+    def numbers(release):
+        return [int(n) for n in release.split(".")]
+    return {release: program for release, program in RELEASED.items()
+            if numbers(release) >= numbers(first)}
+
+
+def runs_at_least(node, release):
+    """Return whether the node runs this release or a later one."""
+    return node.binary in (BINARY, *since(release).values())
 
 
 def unconnected(node):
@@ -60,7 +73,7 @@ def cluster_of(program, flags=None):
 def has_history(node):
     """Return whether the node runs a release with the commands changes and undo, copies
     without a vote, and lists of keys that begin with any letter."""
-    return node.binary in (BINARY, RELEASED["0.4"])
+    return runs_at_least(node, "0.4")
 
 
 @unittest.skipUnless(RELEASED, "no program of an earlier release: "
