@@ -1,4 +1,5 @@
-# The gate for each change, and all checks each night. docs/contributing.md describes both.
+# The gate for each change, the nightly run, and on request the run for a release.
+# docs/contributing.md describes them.
 name: CI
 
 on:
@@ -8,6 +9,12 @@ on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
+    inputs:
+      run:
+        description: The argument of .ci/run
+        type: choice
+        options: [all, nightly, release]
+        default: all
 
 permissions:
   contents: read
@@ -17,7 +24,7 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 env:
-  RUN: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || '' }}
+  RUN: ${{ github.event_name == 'schedule' && 'nightly' || inputs.run }}
 
 jobs:
   test:
@@ -36,7 +43,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # earlier releases are built from the history
-      - if: env.RUN == 'all'
+      - if: env.RUN != ''
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

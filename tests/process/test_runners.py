@@ -54,9 +54,12 @@ class Choice(unittest.TestCase):
 
     def test_without_words(self):
         """The tests do not depend on what has changed in the clone."""
-        chosen = self.run.everything()
+        chosen = self.run.by_words(["all"])
         self.assertEqual(len(chosen.units), len(glob.glob("tests/unit/*/test_*.c")))
         self.assertEqual(len(chosen.real), len(glob.glob("tests/process/**/test_*.py", recursive=True)))
+        everyday, nightly = self.run.by_words([]), self.run.by_words(["nightly"])
+        self.assertEqual(everyday.units, chosen.units)
+        self.assertCountEqual([*everyday.real, *nightly.real], chosen.real)
 
 
 FILE = """import os, unittest
@@ -147,12 +150,12 @@ class LastLines(unittest.TestCase):
 
 STAGES = """
 # A comment.
-build  | gate | build   | a | echo built >order
-nodes  | gate | nodes   | b | echo "nodes $TEST_PORTS" >>order | echo prepared >>order
-counts | gate | compute |   | cat output; exit $(cat status)
-sum    | gate | compute |   | cat compiled >>order | echo summed >compiled
-waits  | all  | idle    |   | echo waited >>order
-long   | all  | alone   | c | echo "long $SEED" >>order
+build  | gate    | build   | a | echo built >order
+nodes  | gate    | nodes   | b | echo "nodes $TEST_PORTS" >>order | echo prepared >>order
+counts | gate    | compute |   | cat output; exit $(cat status)
+sum    | gate    | compute |   | cat compiled >>order | echo summed >compiled
+waits  | nightly | idle    |   | echo waited >>order
+long   | release | alone   | c | echo "long $SEED" >>order
 """
 
 
@@ -166,7 +169,7 @@ class Ci(unittest.TestCase):
         shutil.copy(os.path.join(ROOT, ".ci", "run"), self.dir / ".ci")
         (self.dir / ".ci/stages").write_text(STAGES)
         (self.dir / ".ci/skips").write_text("# The reason.\ncounts: no moon\nlong: no sun\n")
-        (self.dir / "scripts/tools").write_text('#!/bin/sh\necho "$@" >tools\n')
+        (self.dir / "scripts/tools").write_text('#!/bin/sh\necho "$@" >>tools\n')
         (self.dir / "scripts/tools").chmod(0o755)
 
     def ci(self, *words, output="", status=0, **env):
@@ -180,7 +183,7 @@ class Ci(unittest.TestCase):
 
     def test_gate_installs_and_prepares_first(self):
         self.assertIn("SEED=1;", self.ci(SEED="7").stdout)
-        self.assertEqual(self.lines_of("tools"), ["a b"])
+        self.assertEqual(self.lines_of("tools"), ["a", "a b"])
         self.assertRegex(" ".join(self.lines_of("order")), r"^built prepared nodes \d+-\d+ summed$")
 
     def test_all_prints_a_fresh_seed(self):
@@ -188,6 +191,49 @@ class Ci(unittest.TestCase):
         self.assertGreater(len(set(seeds)), 1)
         self.assertEqual(self.lines_of("order")[-1], "long " + seeds[-1])
         self.assertIn("waited", self.lines_of("order"))
+
+    def stages_of(self, p):
+        return p.stdout.splitlines()[0].partition("stages: ")[2]
+
+    def test_stages_of_each_run(self):
+        for words, stages in (([], "build nodes counts sum"),
+                              (["nightly"], "build nodes counts sum waits"),
+                              (["release"], "build long"),
+                              (["all"], "build nodes counts sum waits long")):
+            self.assertEqual(self.stages_of(self.ci(*words)), stages)
+
+    def test_each_real_stage_has_a_run_and_a_kind(self):
+        """A stage with a misspelt word would never run."""
+        for line in pathlib.Path(ROOT, ".ci/stages").read_text().splitlines():
+            self.assertRegex(line, r"^$|^#|^[\w-]+ +\| (gate|nightly|release) +"
+                                   r"\| (build|nodes|compute|idle|alone) +\|")
+
+    def test_continued_run_repeats_only_what_failed(self):
+        totals = self.ci("nightly").stdout.splitlines()[-1]
+        self.assertIn(".ci/run --continue nightly", self.ci("nightly", status=1, SEED="7").stdout)
+        self.ci("counts")  # trying a single stage leaves the record of the run alone
+        for status in 1, 0:
+            p = self.ci("--continue", "nightly", status=status)
+            self.assertEqual(p.stdout.splitlines()[0], "SEED=7; stages: build counts")
+            self.assertEqual(p.returncode, status)
+            self.assertEqual(self.lines_of("order"), ["built"])
+        self.assertEqual(p.stdout.splitlines()[-1], totals)
+
+    def test_continued_run_after_a_failed_build_or_preparation(self):
+        for command, stages in (("echo built", "build nodes counts sum"),
+                                ("echo prepared", "build nodes")):
+            (self.dir / ".ci/stages").write_text(STAGES.replace(command, "false"))
+            self.assertEqual(self.ci().returncode, 1)
+            (self.dir / ".ci/stages").write_text(STAGES)
+            p = self.ci("--continue")
+            self.assertEqual((p.returncode, self.stages_of(p)), (0, stages))
+
+    def test_nothing_to_continue(self):
+        self.ci("long")
+        for word, says in ("release", "no run to continue"), ("long", "Only a whole run"):
+            p = self.ci("--continue", word)
+            self.assertEqual(p.returncode, 2)
+            self.assertIn(says, p.stderr)
 
     def test_one_stage(self):
         self.ci("long", SEED="7")
@@ -197,23 +243,23 @@ class Ci(unittest.TestCase):
         self.assertIn('no stage "lnog", but: build nodes counts sum waits long', p.stderr)
 
     def test_verdicts(self):
-        """The installation and the build count as two tests."""
+        """The two installations and the build count as three tests."""
         for output, status, last in (
-                ("", 0, "3 passed, 0 failed"),
-                ("", 1, "2 passed, 1 failed"),
-                ("5 passed, 0 failed\n", 1, "7 passed, 1 failed"),
-                ("5 passed, 2 failed\n", 0, "7 passed, 2 failed"),
-                ("0 passed, 0 failed\n", 0, "2 passed, 1 failed"),
-                ("5 passed, 0 failed\n3 passed, 0 failed\n", 0, "10 passed, 0 failed"),
-                ("  5 passed, 0 failed\n  3 passed, 0 failed\n8 passed, 0 failed\n", 0, "10 passed, 0 failed"),
-                ("5 passed, 2 failed\n3 passed, 0 failed\n", 0, "10 passed, 2 failed"),
-                ("5 passed, 0 failed\n0 passed, 0 failed\n", 0, "7 passed, 1 failed"),
-                ("t skipped: no moon\n5 passed, 0 failed, 1 skipped\n", 0, "7 passed, 0 failed, 1 skipped"),
-                ("t skipped: no sun\n5 passed, 0 failed, 1 skipped\n", 0, "7 passed, 1 failed, 1 skipped"),
-                ("musl: skipped, it is missing\n", 0, "3 passed, 1 failed, 1 skipped"),
-                ("redis is left out: it is missing\n", 0, "3 passed, 1 failed, 1 skipped"),
-                ("killed: an entry is left out, and lost\n", 0, "3 passed, 0 failed"),
-                ("5 passed, 0 failed, 1 skipped\n", 0, "7 passed, 1 failed")):
+                ("", 0, "4 passed, 0 failed"),
+                ("", 1, "3 passed, 1 failed"),
+                ("5 passed, 0 failed\n", 1, "8 passed, 1 failed"),
+                ("5 passed, 2 failed\n", 0, "8 passed, 2 failed"),
+                ("0 passed, 0 failed\n", 0, "3 passed, 1 failed"),
+                ("5 passed, 0 failed\n3 passed, 0 failed\n", 0, "11 passed, 0 failed"),
+                ("  5 passed, 0 failed\n  3 passed, 0 failed\n8 passed, 0 failed\n", 0, "11 passed, 0 failed"),
+                ("5 passed, 2 failed\n3 passed, 0 failed\n", 0, "11 passed, 2 failed"),
+                ("5 passed, 0 failed\n0 passed, 0 failed\n", 0, "8 passed, 1 failed"),
+                ("t skipped: no moon\n5 passed, 0 failed, 1 skipped\n", 0, "8 passed, 0 failed, 1 skipped"),
+                ("t skipped: no sun\n5 passed, 0 failed, 1 skipped\n", 0, "8 passed, 1 failed, 1 skipped"),
+                ("musl: skipped, it is missing\n", 0, "4 passed, 1 failed, 1 skipped"),
+                ("redis is left out: it is missing\n", 0, "4 passed, 1 failed, 1 skipped"),
+                ("killed: an entry is left out, and lost\n", 0, "4 passed, 0 failed"),
+                ("5 passed, 0 failed, 1 skipped\n", 0, "8 passed, 1 failed")):
             with self.subTest(output=output, status=status):
                 p = self.ci("counts", output=output, status=status)
                 self.assertEqual(p.stdout.splitlines()[-1], last)
