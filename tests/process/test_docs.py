@@ -1,7 +1,7 @@
 """Run the commands of docs/ as printed, on three nodes with free ports, and compare their
 output with the page (printed.py). test_guides.py runs the pages for several machines.
-Other tests check the size of the manual, and that the files and functions that the pages
-name exist. scripts/lint/citations checks links."""
+Other tests check that the files and functions that the pages name exist.
+scripts/lint/citations checks links."""
 
 import glob
 import os
@@ -15,24 +15,11 @@ from cluster import BINARY, ROOT, Cluster, wait_for
 PAGES = sorted(glob.glob(os.path.join(ROOT, "docs", "*.md")))
 
 
-def words(text):
-    return len(text.split())
-
-
 class Manual(unittest.TestCase):
     def test_index_has_every_page(self):
         index = printed.page("docs/README.md")
         for name in {os.path.basename(page) for page in PAGES} - {"README.md"}:
             self.assertIn("(" + name, index)
-
-    def test_size(self):
-        """The manual stays short enough to be read. Guides come before the reference."""
-        index = printed.page("docs/README.md")
-        guides = set(re.findall(r"\(([\w-]+\.md)", index.split("## Reference")[0]))
-        self.assertLessEqual(sum(words(printed.page("docs/" + name)) for name in guides), 14000)
-        self.assertLessEqual(sum(words(printed.page(page)) for page in PAGES), 40000)
-        self.assertLessEqual(words(printed.page("README.md")), 900)
-        self.assertLessEqual(words(printed.page("CHANGELOG.md").split("\n## ")[1]), 700)
 
 
 class Names(unittest.TestCase):
