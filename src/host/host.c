@@ -3,7 +3,6 @@
 #include "src/host/host.h"
 
 #include "src/host/fence.h"
-#include "src/node/members/members.h"
 #include "src/net/http.h"
 
 uint64_t host_random(void)
@@ -128,7 +127,6 @@ int host_open_node(struct host *h, struct raftnode_config *cfg,
     cfg->level = h->level;
     cfg->tick_ms = h->tick_ms;
     cfg->lg = h->lg;
-    cfg->members = members_new();
     cfg->peers_seam = host_peers(h);
     if (h->persist != NULL) {
         cfg->persist_seam = persist_seam(h->persist);

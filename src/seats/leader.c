@@ -73,7 +73,7 @@ static bool is_plain_copy(const struct raftnode *rn, uint64_t id)
 static bool is_silent(const struct raftnode *rn, const struct roster_member *m,
                       uint64_t timeouts)
 {
-    uint64_t since = max_u64(m->heard_at, rn->members.own->followed_at);
+    uint64_t since = max_u64(m->heard_at, rn->members->followed_at);
 
     return m->id != rn->id &&
            rn->now - since >= timeouts * rn->cfg.election_ticks;

@@ -8,11 +8,12 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/node/policy/founding.h"
 #include "src/node/loop/requests.h"
 #include "src/node/loop/snapshot_receive.h"
+#include "src/node/policy/founding.h"
 #include "src/node/state.h"
 #include "src/raft/confchange.h"
+#include "src/node/members/hooks.h"
 
 /* Record where each term begins. Snapshots carry this list, so that a follower
  * can tell whether they continue its log [raft-rules FIT-1]. */
@@ -48,7 +49,7 @@ int apply_replace_state(struct raftnode *rn, const struct raft_snapshot *snap,
     if (rc < 0) {
         return rc;
     }
-    rn->members.restore(rn, snap);
+    members_restore(rn, snap);
     rn->applying.n_terms = 0;
     for (size_t i = 0; i < snap->n_terms; i++) {
         record_term(&rn->applying, snap->terms[i]);
@@ -73,7 +74,7 @@ static void apply_change(struct raftnode *rn, const struct raft_entry *e)
 {
     struct request *req;
     uint64_t id = 0;
-    int rc = rn->members.apply(rn, e, &id);
+    int rc = members_apply(rn, e, &id);
 
     req = proposals_applied(&rn->proposals, id, e->term);
     if (req == NULL) {
@@ -167,6 +168,6 @@ size_t apply_entries(struct raftnode *rn, struct raft_entry *const *entries,
 bool apply_is_possible(const struct raftnode *rn, const struct raft_entry *e)
 {
     return e->type != RAFT_ENTRY_NORMAL
-               ? rn->members.can_apply(rn, e)
+               ? membership_can_apply(rn, e)
                : e->len == 0 || rn->machine.can_apply(rn->machine.ctx, e);
 }

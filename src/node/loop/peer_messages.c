@@ -9,12 +9,13 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/node/loop/apply.h"
+#include "src/node/loop/requests.h"
+#include "src/node/loop/snapshot_receive.h"
+#include "src/node/members/hooks.h"
 #include "src/node/policy/commit_delay.h"
 #include "src/node/policy/compaction.h"
 #include "src/node/policy/failover.h"
 #include "src/node/policy/founding.h"
-#include "src/node/loop/requests.h"
-#include "src/node/loop/snapshot_receive.h"
 #include "src/node/policy/startup.h"
 #include "src/node/state.h"
 
@@ -79,7 +80,7 @@ static bool change_has_to_wait(const struct raftnode *rn,
                  rawnode_transfer_pending(rn->raw);
 
     for (size_t i = 0; i < m->entries.len; i++) {
-        waits = waits || rn->members.awaits(rn, m->entries.items[i]);
+        waits = waits || majority_awaits(rn, m->entries.items[i]);
     }
     return waits;
 }
@@ -92,7 +93,7 @@ static int step_change(struct raftnode *rn, const struct raft_message *m)
     filtered.entries = (struct raft_entries){0};
     for (size_t i = 0; i < m->entries.len; i++) {
         raft_entries_take(&filtered.entries,
-                          rn->members.filter(rn, m->entries.items[i]));
+                          members_filter_change(rn, m->entries.items[i]));
     }
     rc = rawnode_step(rn->raw, &filtered);
     rn->flow.arrived += rc < 0 ? 0 : flow_size(&filtered.entries);
@@ -150,7 +151,7 @@ static bool is_still_possible(const struct raftnode *rn, const struct parked *p)
     for (size_t i = 0; i < p->m.entries.len; i++) {
         const struct raft_entry *e = p->m.entries.items[i];
 
-        if (e->type != RAFT_ENTRY_NORMAL && !rn->members.can_apply(rn, e)) {
+        if (e->type != RAFT_ENTRY_NORMAL && !membership_can_apply(rn, e)) {
             return false;
         }
     }
@@ -319,7 +320,7 @@ static int step_screened(struct raftnode *rn, struct raft_message *m)
     } else if (m->type == RAFT_MSG_TIMEOUT_NOW && m->index == 1) {
         rn->placement.chosen_term = m->term + 1;
     }
-    rn->members.on_message(rn, m);
+    members_on_message(rn, m);
     return 0;
 }
 
@@ -334,7 +335,7 @@ int raftnode_step(struct raftnode *rn, const struct raft_message *m)
     if (founding_refuses(rn, m)) {
         return ERR_REFUSED;
     }
-    if (rn->membership.is_joining && !rn->members.screen(rn, &part)) {
+    if (rn->membership.is_joining && !joining_screen(rn, &part)) {
         return ERR_REFUSED;
     }
     return step_screened(rn, &part);
@@ -344,7 +345,7 @@ void raftnode_report_unreachable(struct raftnode *rn, uint64_t id)
 {
     rawnode_report_unreachable(rn->raw, id);
     if (id == rn->soft.lead) {
-        rn->members.on_loss(rn);
+        joining_on_loss(rn);
     }
 }
 

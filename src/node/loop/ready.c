@@ -28,13 +28,14 @@
 #include "src/base/alloc.h"
 #include "src/node/loop/answers.h"
 #include "src/node/loop/apply.h"
-#include "src/node/policy/commit_delay.h"
-#include "src/node/policy/hung_disk.h"
 #include "src/node/loop/requests.h"
 #include "src/node/loop/snapshot_send.h"
 #include "src/node/loop/snapshot_take.h"
-#include "src/node/state.h"
+#include "src/node/members/hooks.h"
+#include "src/node/policy/commit_delay.h"
+#include "src/node/policy/hung_disk.h"
 #include "src/node/policy/sync_delay.h"
+#include "src/node/state.h"
 
 /* Return the contents of `m` and leave `m` empty. */
 static struct raft_message move_out(struct raft_message *m)
@@ -444,7 +445,7 @@ static int update_memory(struct raftnode *rn)
         memory_storage_set_hard_state(&rn->log, &w->hard_state);
     }
     memory_storage_append(&rn->log, w->entries, w->n_entries);
-    rn->members.logged(rn, w->entries, w->n_entries);
+    identity_logged(rn, w->entries, w->n_entries);
     return 0;
 }
 

@@ -10,10 +10,11 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/node/loop/answers.h"
-#include "src/node/policy/handover.h"
-#include "src/node/policy/hung_disk.h"
 #include "src/node/loop/snapshot_receive.h"
 #include "src/node/loop/snapshot_take.h"
+#include "src/node/members/hooks.h"
+#include "src/node/policy/handover.h"
+#include "src/node/policy/hung_disk.h"
 #include "src/node/policy/startup.h"
 #include "src/node/state.h"
 
@@ -103,7 +104,7 @@ static void check_next_change(struct raftnode *rn)
     int rc;
 
     while ((req = proposals_next_change(&rn->proposals, rn->raw)) != NULL &&
-           !rn->members.check(rn, req, &rc)) {
+           !membership_check(rn, req, &rc)) {
         raftnode_finish(rn, req, rc);
     }
 }
@@ -228,7 +229,7 @@ void requests_flush(struct raftnode *rn)
     change = proposals_next_change(&rn->proposals, rn->raw);
     rn->proposals.holds_changes =
         change != NULL &&
-        (rn->members.holds(rn, change) || hung_disk_blocks_writes(rn));
+        (membership_holds(rn, change) || hung_disk_blocks_writes(rn));
     if (!rn->proposals.holds_changes && handover_is_awaited(rn, change)) {
         return;
     }
@@ -261,7 +262,7 @@ static void finish_read(struct raftnode *rn, struct request *req)
         is_done = false;
         rc = repeat_question(rn, req);
     } else if (rc == 0 && !is_done) {
-        is_done = request_is_change(req) && !rn->members.check(rn, req, &rc);
+        is_done = request_is_change(req) && !membership_check(rn, req, &rc);
         rc = is_done ? rc : proposals_add(&rn->proposals, req);
     }
     if (rc < 0 || is_done) {
@@ -394,8 +395,7 @@ static int expired_outcome(const struct raftnode *rn, const struct request *req)
     if (req->kind == REQUEST_READ) {
         return ERR_TIMED_OUT;
     }
-    return rn->members.holds(rn, req) ? ERR_MEMBER_NEEDED
-                                      : ERR_PROPOSAL_DROPPED;
+    return membership_holds(rn, req) ? ERR_MEMBER_NEEDED : ERR_PROPOSAL_DROPPED;
 }
 
 /* End the requests that are not proposed yet, and have a deadline before tick

@@ -36,6 +36,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/node/members/hooks.h"
 #include "src/node/policy/compaction.h"
 #include "src/node/policy/hung_disk.h"
 #include "src/node/state.h"
@@ -67,7 +68,7 @@ struct raft_snapshot *snapshot_take_head(struct raftnode *rn)
     rc = rn->log.base.ops->term(&rn->log.base, rn->applied, &snap->term);
     ASSERT(rc == 0);
     conf_state_copy(&snap->conf_state, &rn->conf_state);
-    rn->members.save(rn, snap);
+    members_save(rn, snap);
     snap->identity = rn->membership.identity;
     rn->machine.describe(rn->machine.ctx, snap);
     snap->n_terms = rn->applying.n_terms;

@@ -33,7 +33,7 @@
 
 const char *addresses_dialed(const struct raftnode *rn, uint64_t id)
 {
-    const struct moved *m = &rn->members.own->moved;
+    const struct moved *m = &rn->members->moved;
     const char *recorded = roster_url(&rn->roster, id);
     bool is_listed =
         id_set_contains(&m->ids, id) && (id == rn->id || !m->tries_recorded);
@@ -206,7 +206,7 @@ static void warn_of_differences(const struct raftnode *rn)
 
 void addresses_init(struct raftnode *rn)
 {
-    struct moved *m = &rn->members.own->moved;
+    struct moved *m = &rn->members->moved;
     const struct raftnode_config *cfg = &rn->cfg;
 
     m->node = rn;
@@ -223,7 +223,7 @@ void addresses_init(struct raftnode *rn)
 
 void addresses_check(struct raftnode *rn)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
 
     if (own->moved.checked || rn->applied < rn->applying.recovered) {
         return;
@@ -258,7 +258,7 @@ void addresses_check(struct raftnode *rn)
 
 void addresses_recorded(struct raftnode *rn, uint64_t id, uint64_t index)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
     bool is_snapshot = index == 0;
     bool is_from_leader = is_snapshot && rn->raw != NULL;
 
@@ -271,7 +271,7 @@ void addresses_recorded(struct raftnode *rn, uint64_t id, uint64_t index)
 bool addresses_is_announcement(const struct raftnode *rn,
                                const struct request *req)
 {
-    return req == &rn->members.own->moved.request;
+    return req == &rn->members->moved.request;
 }
 
 /* Return whether an applied entry contains `url` as the URL of this node. */
@@ -279,7 +279,7 @@ static bool is_recorded_at(const struct raftnode *rn, const char *url)
 {
     const char *known = roster_url(&rn->roster, rn->id);
 
-    return rn->members.own->moved.own_is_recorded && known != NULL &&
+    return rn->members->moved.own_is_recorded && known != NULL &&
            strcmp(known, url) == 0;
 }
 
@@ -288,7 +288,7 @@ static bool is_recorded_at(const struct raftnode *rn, const char *url)
 bool addresses_check_announcement(struct raftnode *rn, int *rc)
 {
     const char *url = roster_url(&rn->roster, rn->id);
-    struct moved *m = &rn->members.own->moved;
+    struct moved *m = &rn->members->moved;
 
     if (url == NULL) {
         *rc = ERR_NO_MEMBER; /* not a member yet, or removed */
@@ -330,7 +330,7 @@ static bool is_reading(const struct request *req)
  * URL without it. */
 static void announce_unread(struct raftnode *rn)
 {
-    struct moved *m = &rn->members.own->moved;
+    struct moved *m = &rn->members->moved;
     const char *url = m->request.url;
 
     if (rn->now >= m->propose_at && is_reading(&m->request) &&
@@ -343,7 +343,7 @@ static void announce_unread(struct raftnode *rn)
 
 static void announce(struct raftnode *rn)
 {
-    struct moved *m = &rn->members.own->moved;
+    struct moved *m = &rn->members->moved;
 
     if (rn->soft.lead == RAFT_NONE || rn->now < m->retry_at ||
         rn->is_draining || rn->membership.is_leaving) {
@@ -365,13 +365,13 @@ static bool doubts_list(const struct raftnode *rn)
     if (rn->cfg.list_age != LIST_MAY_BE_OLD) {
         return rn->cfg.list_age == LIST_IS_OLD;
     }
-    return !rn->members.own->moved.has_moved && recorded != NULL &&
+    return !rn->members->moved.has_moved && recorded != NULL &&
            strcmp(recorded, raftnode_listed_url(rn, rn->id)) == 0;
 }
 
 static void look_for_leader(struct raftnode *rn)
 {
-    struct moved *m = &rn->members.own->moved;
+    struct moved *m = &rn->members->moved;
     uint64_t patience = DIAL_PATIENCE * rn->cfg.election_ticks;
 
     if (rn->soft.lead != RAFT_NONE || rn->applied < rn->applying.recovered) {
@@ -385,7 +385,7 @@ static void look_for_leader(struct raftnode *rn)
 
 void addresses_tick(struct raftnode *rn)
 {
-    switch (rn->members.own->moved.state) {
+    switch (rn->members->moved.state) {
     case MOVED_NOT:
         break;
     case MOVED_TO_ANNOUNCE:
@@ -400,7 +400,7 @@ void addresses_tick(struct raftnode *rn)
 
 void addresses_release(struct raftnode *rn)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
 
     raftnode_cancel(rn, &own->moved.request);
     xfree(own->moved.ids.ids);

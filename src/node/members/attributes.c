@@ -95,7 +95,7 @@ void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap)
  * long (PATIENCE). */
 static bool is_repeat_due(struct raftnode *rn)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
     uint64_t known = attributes_known(rn);
     bool one_lacks_some = false;
 
@@ -165,7 +165,7 @@ void attributes_add(struct raftnode *rn, struct buf *entry)
 
 void attributes_tick(struct raftnode *rn)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
     struct buf news = {0};
     struct buf entry;
 

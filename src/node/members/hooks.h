@@ -1,9 +1,8 @@
-/* What the node requires of src/node/members, which manages the members of the
- * cluster.
+/* The functions of this folder that the Ready loop calls.
  *
- * All rules are in src/node/members: who may join, when a new member votes, at
- * which URL it is dialed, how a cluster gets its id, and when a removed node
- * may stop.
+ * This folder has the rules about members: who may join, when a new member
+ * votes, at which URL it is dialed, how a cluster gets its id, and when a
+ * removed node may stop. It is part of the node, and shares the node's state.
  *
  * Five fields of struct raftnode describe the members:
  *
@@ -12,7 +11,7 @@
  *   conf_state   voters and learners at the applied index
  *   roster       URLs and names of all members, and ids of removed ones
  *   membership   id of the cluster, and whether this node is joining or leaving
- *   members.own  what only src/node/members uses
+ *   members      what only this folder uses
  *
  * The members in `raw` can be newer than those in `conf_state`, for example if
  * raft has accepted a snapshot that the node has not applied yet. */
@@ -23,93 +22,89 @@
 #include "proto/raftpb.h"
 #include "src/base/err.h"
 
-struct members; /* opaque */
 struct raftnode;
 struct raftnode_recovered;
 struct request;
 
-/* Result of apply() if a change has added an id that was a member already. That
- * is a success unless request.is_new is set. */
+/* --- the life of a node --- */
+
+void members_init(struct raftnode *rn);
+void members_release(struct raftnode *rn);
+
+/* Check the recovered data in `found`, before the node uses it. *founding is
+ * NULL, or an entry for the log of a new cluster. The caller owns the entry.
+ * Returns ERR_INVALID if the data belongs to another cluster, or -errno if a
+ * file cannot be read or written. */
+int members_start(struct raftnode *rn, struct raftnode_recovered *found,
+                  struct raft_entry **founding, struct errmsg *em);
+
+/* Do the periodic work. Called once per tick. */
+void members_tick(struct raftnode *rn);
+
+/* Do the work that cannot wait for a tick. Called in each step of the loop,
+ * before the requests of clients are proposed. */
+void members_step(struct raftnode *rn);
+
+/* Compare --cluster with the recorded URLs, once all recovered entries are
+ * applied. The node fails if --cluster has none of these URLs. */
+void addresses_check(struct raftnode *rn);
+
+/* --- changes that clients request at this node --- */
+
+/* Return whether to propose the change. If not, *rc is the outcome of the
+ * request. */
+bool membership_check(struct raftnode *rn, struct request *req, int *rc);
+
+/* Return whether the change must wait (majority_holds, learners_hold). */
+bool membership_holds(const struct raftnode *rn, const struct request *req);
+
+/* --- changes that other members forward --- */
+
+/* Return whether every node can apply the change in `e`. While another change
+ * is pending, only the form of `e` is checked, so check again afterwards. */
+bool membership_can_apply(const struct raftnode *rn,
+                          const struct raft_entry *e);
+
+/* Return whether the change in `e` must wait while a new leader detects which
+ * voters run. */
+bool majority_awaits(const struct raftnode *rn, const struct raft_entry *e);
+
+/* Return the entry to propose for `e`, which the caller owns: `e` itself, a
+ * corrected copy, or only an error message for the client. */
+struct raft_entry *members_filter_change(struct raftnode *rn,
+                                         struct raft_entry *e);
+
+/* --- the log and snapshots --- */
+
+/* Update the id and the level of the cluster when `entries` are durable. */
+void identity_logged(struct raftnode *rn, struct raft_entry *const *entries,
+                     size_t n);
+
+/* Result of members_apply if a change has added an id that was a member
+ * already. That is a success unless request.is_new is set. */
 #define MEMBER_EXISTED 1
 
-/* Functions of src/node/members. raftnode.c calls them, unless a comment names
- * other files. */
-struct raftnode_members {
-    struct members *own; /* defined in src/node/members/state.h */
+/* Apply a committed change. Stores the id of its request in *id, and returns
+ * the result of that request. */
+int members_apply(struct raftnode *rn, const struct raft_entry *e,
+                  uint64_t *id);
 
-    /* Check the recovered data in `found`, before the node uses it. *founding
-     * is NULL, or an entry for the log of a new cluster. The caller owns the
-     * entry. Returns ERR_INVALID if the data belongs to another cluster, or
-     * -errno if a file cannot be read or written. */
-    int (*start)(struct raftnode *rn, struct raftnode_recovered *found,
-                 struct raft_entry **founding, struct errmsg *em);
-    void (*tick)(struct raftnode *rn);
+/* Replace the members by those in `snap`, or save them in `snap`. */
+void members_restore(struct raftnode *rn, const struct raft_snapshot *snap);
+void members_save(const struct raftnode *rn, struct raft_snapshot *snap);
 
-    /* step() is called in each step of the Ready loop, before the requests of
-     * clients are proposed. end_turn() is called at the end of
-     * raftnode_process. */
-    void (*step)(struct raftnode *rn);
-    void (*end_turn)(struct raftnode *rn);
+/* --- messages --- */
 
-    /* Called by requests.c. check() returns whether a client's membership
-     * change may be proposed. If not, *rc is the result. holds() returns
-     * whether the change has to wait. */
-    bool (*check)(struct raftnode *rn, struct request *req, int *rc);
-    bool (*holds)(const struct raftnode *rn, const struct request *req);
+/* Remove from a message what a joining node must not accept yet, such as
+ * uncommitted entries. Returns false if the whole message must be dropped. */
+bool joining_screen(struct raftnode *rn, struct raft_message *m);
 
-    /* Called by apply.c and peer_messages.c. can_apply() returns whether every
-     * node can apply the proposed change `e`. apply() applies a committed
-     * change, stores the id of its request in *id, and returns the result of
-     * that request. */
-    bool (*can_apply)(const struct raftnode *rn, const struct raft_entry *e);
-    int (*apply)(struct raftnode *rn, const struct raft_entry *e, uint64_t *id);
+/* Called after raft has processed `m`. */
+void members_on_message(struct raftnode *rn, const struct raft_message *m);
 
-    /* Called by peer_messages.c for a membership change that another member has
-     * sent. awaits() returns whether the change has to wait. filter() returns
-     * the entry to propose, which the caller owns: `e`, a corrected copy, or
-     * only an error message for the client. */
-    bool (*awaits)(const struct raftnode *rn, const struct raft_entry *e);
-    struct raft_entry *(*filter)(struct raftnode *rn, struct raft_entry *e);
-
-    /* Called by apply.c and snapshot_take.c. restore() replaces the members by
-     * those in a snapshot, and save() adds the members to a snapshot. */
-    void (*restore)(struct raftnode *rn, const struct raft_snapshot *snap);
-    void (*save)(const struct raftnode *rn, struct raft_snapshot *snap);
-
-    /* Called by ready.c when `entries` are durable in the log. */
-    void (*logged)(struct raftnode *rn, struct raft_entry *const *entries,
-                   size_t n);
-
-    /* Called by peer_messages.c. screen() removes from `m` what a joining node
-     * must not process, or returns false to drop `m`. on_message() is called
-     * after raft has processed `m`, and on_loss() if a message to the leader
-     * was lost. */
-    bool (*screen)(struct raftnode *rn, struct raft_message *m);
-    void (*on_message)(struct raftnode *rn, const struct raft_message *m);
-    void (*on_loss)(struct raftnode *rn);
-
-    void (*release)(struct raftnode *rn);
-};
-
-/* Identity of the cluster, and membership of this node. Both the node and
- * src/node/members use these fields. */
-struct membership {
-    /* Id and level of the cluster, from the applied entries. */
-    struct cluster_identity identity;
-    /* Cluster id and level that this node sends to its peers. They may come
-     * from a log entry that is not committed yet. */
-    struct cluster_identity logged;
-    uint64_t raised_in;    /* term in which this node proposed level 3, or 0 */
-    uint64_t stage;        /* enum cluster_stage, from the applied entries */
-    struct id_list guests; /* ascending; counts only for permanent learners */
-
-    /* This node was started with --join and an empty directory. It must not
-     * vote yet, because it may have lost its disk (src/node/members/joining.c).
-     */
-    bool is_joining;
-    /* This node was removed, and runs until a majority of the others has
-     * applied the removal: src/node/members/leaving.c. */
-    bool is_leaving;
-};
+/* Propose the entry that ends joining again at the next tick, because a message
+ * to the leader was lost. A new node can receive messages of the leader before
+ * it can send any. */
+void joining_on_loss(struct raftnode *rn);
 
 #endif /* SRC_NODE_MEMBERS_HOOKS_H */

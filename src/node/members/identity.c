@@ -24,10 +24,10 @@
 #include "proto/hello.h"
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
+#include "src/node/loop/requests.h"
 #include "src/node/members/state.h"
 #include "src/node/policy/founding.h"
 #include "src/node/propose.h"
-#include "src/node/loop/requests.h"
 #include "src/node/state.h"
 #include "src/raft/quorum.h"
 
@@ -71,7 +71,7 @@ static void update_identity(const struct raftnode *rn,
     if (cc.type == CONF_CHANGE_REMOVE_NODE) {
         /* This node was removed, and receives no further level changes. */
         c->level = 0;
-    } else if (!rn->members.own->lacks_first_entries) {
+    } else if (!rn->members->lacks_first_entries) {
         c->level = max_u64(c->level, 1);
     }
 }
@@ -80,7 +80,7 @@ static void update_identity(const struct raftnode *rn,
  * that begins this level, or 0 if the log does not have the entry yet. */
 static void begin_level_3(struct raftnode *rn, uint64_t index)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
 
     if (rn->membership.logged.level < CLUSTER_LEVEL_COMMANDS) {
         own->logged_before = rn->membership.logged;
@@ -93,7 +93,7 @@ static void begin_level_3(struct raftnode *rn, uint64_t index)
  * entry that changed it. The log has at most one such uncommitted entry. */
 static void undo_logged(struct raftnode *rn)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
 
     rn->membership.logged = own->logged_before;
     own->logged_index = 0;
@@ -105,7 +105,7 @@ static void read_logged(struct raftnode *rn, const struct raft_entry *e,
                         uint64_t commit)
 {
     struct cluster_identity before = rn->membership.logged;
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
     struct cluster_identity in_entry;
 
     if (e->type != RAFT_ENTRY_CONF_CHANGE) {
@@ -129,7 +129,7 @@ static void read_logged(struct raftnode *rn, const struct raft_entry *e,
 void identity_logged(struct raftnode *rn, struct raft_entry *const *items,
                      size_t n)
 {
-    if (n > 0 && items[0]->index <= rn->members.own->logged_index) {
+    if (n > 0 && items[0]->index <= rn->members->logged_index) {
         undo_logged(rn);
     }
     for (size_t i = 0; i < n; i++) {
@@ -144,7 +144,7 @@ void identity_logged(struct raftnode *rn, struct raft_entry *const *items,
  * because that leader could lose the id in a crash. */
 static void identity_begins(struct raftnode *rn)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
     char id[CLUSTER_ID_TEXT_SIZE];
 
     xfree(own->awaited.ids);
@@ -162,7 +162,7 @@ static void identity_begins(struct raftnode *rn)
 void identity_apply(struct raftnode *rn, const struct raft_entry *e,
                     uint64_t node_id)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
     struct cluster_identity in_entry = conf_change_identity(raft_entry_data(e));
     struct cluster_identity before = rn->membership.identity;
     char id[CLUSTER_ID_TEXT_SIZE];
@@ -213,7 +213,7 @@ static void adopt_from_snapshot(struct cluster_identity *c,
 
 void identity_restore(struct raftnode *rn, const struct raft_snapshot *snap)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
 
     own->lacks_first_entries = true;
     own->identity_index = snap->index;
@@ -242,7 +242,7 @@ void identity_restore(struct raftnode *rn, const struct raft_snapshot *snap)
  * 0 if this node joined later, because it does not know that level. */
 static uint64_t origin_of_cluster(const struct raftnode *rn)
 {
-    return rn->cfg.join ? 0 : rn->members.own->origin;
+    return rn->cfg.join ? 0 : rn->members->origin;
 }
 
 void identity_recover(struct raftnode *rn,
@@ -255,7 +255,7 @@ void identity_recover(struct raftnode *rn,
         founds ? rn->cfg.n_cluster == 1
                : !joining_is_noted(rn) && directory_is_of_one(found, rn->id);
 
-    rn->members.own->lacks_first_entries = found->snapshot != NULL;
+    rn->members->lacks_first_entries = found->snapshot != NULL;
     if (found->snapshot != NULL) {
         rn->membership.logged = found->snapshot->identity;
     }
@@ -291,7 +291,7 @@ const struct cluster_identity *members_identity(const struct raftnode *rn)
 
 bool members_awaits(const struct raftnode *rn, uint64_t id)
 {
-    return id_set_contains(&rn->members.own->awaited, id);
+    return id_set_contains(&rn->members->awaited, id);
 }
 
 /* Return whether all entries that were committed before the start are applied.
@@ -303,7 +303,7 @@ static bool is_awaited_complete(const struct raftnode *rn)
 
 void members_hello(const struct raftnode *rn, struct hello *out)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
 
     *out = (struct hello){
         .takes = members_highest_level(rn),
@@ -341,7 +341,7 @@ void members_hello(const struct raftnode *rn, struct hello *out)
 
 void members_announce_upload(struct raftnode *rn, const struct hello_upload *u)
 {
-    rn->members.own->upload = *u;
+    rn->members->upload = *u;
 }
 
 bool members_hello_of(const struct raftnode *rn, uint64_t id, struct hello *out)
@@ -361,7 +361,7 @@ static bool all_have_it(const struct raftnode *rn)
     rawnode_status(rn->raw, &st);
     for (size_t i = 0; i < st.n_progress; i++) {
         all = all && (st.progress[i].id == rn->id ||
-                      st.progress[i].match >= rn->members.own->identity_index);
+                      st.progress[i].match >= rn->members->identity_index);
     }
     raft_status_release(&st);
     return all;
@@ -434,7 +434,7 @@ static void begin_identity(struct raftnode *rn)
  * previous membership change, because raft would drop the entry. */
 static void confirm_identity(struct raftnode *rn)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
 
     if (rn->condition == RAFTNODE_RUNNING && !rn->is_draining &&
         !rn->membership.is_leaving && rn->soft.lead != RAFT_NONE &&
@@ -452,7 +452,7 @@ static void confirm_identity(struct raftnode *rn)
  * receives it with the log. */
 static void repeat_identity(struct raftnode *rn)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
     struct cluster_identity known = rn->membership.identity;
 
     /* This entry must only repeat the cluster id, not begin level 3. Only an

@@ -31,8 +31,8 @@
 
 #include "proto/hello.h"
 #include "src/base/alloc.h"
-#include "src/node/members/state.h"
 #include "src/node/loop/requests.h"
+#include "src/node/members/state.h"
 #include "src/node/state.h"
 
 /* RETRY is the first delay before the entry that ends joining is proposed
@@ -52,7 +52,7 @@ bool joining_is_noted(struct raftnode *rn)
 int joining_init(struct raftnode *rn, const struct raftnode_recovered *found,
                  struct errmsg *em)
 {
-    struct joining *j = &rn->members.own->joining;
+    struct joining *j = &rn->members->joining;
     uint64_t noted;
     int rc = raftnode_read_note(rn, NOTE_JOINING, &noted, em);
 
@@ -70,7 +70,7 @@ int joining_init(struct raftnode *rn, const struct raftnode_recovered *found,
 
 static void end_joining(struct raftnode *rn)
 {
-    rn->members.own->joining = (struct joining){0};
+    rn->members->joining = (struct joining){0};
     rn->membership.is_joining = false;
     raftnode_end_note(rn, NOTE_JOINING);
 }
@@ -80,7 +80,7 @@ static void end_joining(struct raftnode *rn)
 static void warn_while_joining(struct raftnode *rn, enum situation s,
                                const char *what)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
     struct errmsg em;
 
     if (!own->joining.is_logged) {
@@ -97,7 +97,7 @@ static void warn_while_joining(struct raftnode *rn, enum situation s,
  * term, and after a delay, because it may have been lost. */
 static bool is_end_entry_due(const struct raftnode *rn)
 {
-    const struct joining *j = &rn->members.own->joining;
+    const struct joining *j = &rn->members->joining;
 
     if (rn->term != j->proposed_in) {
         return true;
@@ -110,7 +110,7 @@ static bool is_end_entry_due(const struct raftnode *rn)
  * removed. */
 static void propose_end_of_joining(struct raftnode *rn)
 {
-    struct joining *j = &rn->members.own->joining;
+    struct joining *j = &rn->members->joining;
     struct conf_change cc = {
         .id = j->id, .type = CONF_CHANGE_UPDATE_NODE, .node_id = rn->soft.lead};
 
@@ -148,7 +148,7 @@ void joining_step(struct raftnode *rn)
 
 void joining_on_loss(struct raftnode *rn)
 {
-    struct joining *j = &rn->members.own->joining;
+    struct joining *j = &rn->members->joining;
 
     if (j->retry_at > rn->now + 1) {
         j->retry_at = rn->now + 1;
@@ -163,7 +163,7 @@ static bool makes_voter(const struct conf_change *cc, uint64_t id)
 
 void joining_applied(struct raftnode *rn, const struct raft_entry *e)
 {
-    const struct joining *j = &rn->members.own->joining;
+    const struct joining *j = &rn->members->joining;
     struct conf_change cc;
 
     if (j->id != 0 && conf_change_decode(raft_entry_data(e), &cc) == 0 &&
@@ -199,7 +199,7 @@ static bool may_need_vote(const struct raftnode *rn,
 static void record_first_leader(struct raftnode *rn,
                                 const struct raft_message *m)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
 
     if (own->joining.began_in == 0 &&
         (m->type == RAFT_MSG_SNAP || (m->index == 0 && m->entries.len > 0))) {
@@ -253,7 +253,7 @@ bool joining_screen(struct raftnode *rn, struct raft_message *m)
         drop_uncommitted(m);
         record_first_leader(rn, m);
         if (m->type == RAFT_MSG_SNAP) {
-            rn->members.own->joining.proposed_in = 0;
+            rn->members->joining.proposed_in = 0;
         }
         return true;
     default:

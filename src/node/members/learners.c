@@ -138,7 +138,7 @@ static bool learner_has_log(struct raftnode *rn, uint64_t id, uint64_t index)
  * voters may be lost. */
 static void warn_of_lost_voters(struct raftnode *rn)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
     bool is_cut_off = raftnode_is_cut_off(rn);
 
     if (is_cut_off && !own->was_cut_off && raftnode_is_copy(rn, rn->id)) {
@@ -149,7 +149,7 @@ static void warn_of_lost_voters(struct raftnode *rn)
 
 void learners_tick(struct raftnode *rn)
 {
-    struct learners *l = &rn->members.own->learners;
+    struct learners *l = &rn->members->learners;
 
     warn_of_lost_voters(rn);
     if (rn->now >= l->next_at) {
@@ -173,7 +173,7 @@ void learners_on_message(struct raftnode *rn, const struct raft_message *m)
         id_list_contains(&rn->conf_state.learners, m->from) &&
         !raftnode_is_copy(rn, m->from) && is_in_use(rn) &&
         may_propose_change(rn) &&
-        learner_has_log(rn, m->from, rn->members.own->learners.reached)) {
+        learner_has_log(rn, m->from, rn->members->learners.reached)) {
         /* Include the URL of the new voter. Members that run etcd's example
          * program need it to connect to the voter. */
         propose_change(rn, CONF_CHANGE_ADD_NODE, m->from,

@@ -6,15 +6,15 @@
  * may still count two voters, and cannot elect a leader. */
 
 #include "src/base/bounds.h"
-#include "src/node/members/state.h"
 #include "src/node/loop/requests.h"
+#include "src/node/members/state.h"
 #include "src/node/state.h"
 
 /* Return whether a majority of the other voters has reported the removal of
  * this node. Without other voters, one report of any member is enough. */
 static bool is_removal_confirmed(const struct raftnode *rn)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
     const struct id_list *voters = &rn->conf_state.voters;
     size_t n_others = 0;
     size_t n_reports = 0;
@@ -88,7 +88,7 @@ void leaving_tick(struct raftnode *rn)
 
 void members_report_removed(struct raftnode *rn, uint64_t from)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
 
     if (!id_list_contains(&own->removal_reporters, from) &&
         own->removal_reporters.n < MEMBERS_MAX) {

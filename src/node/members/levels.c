@@ -36,7 +36,7 @@ uint64_t members_highest_level(const struct raftnode *rn)
     if (c->level >= CLUSTER_LEVEL_COMMANDS) {
         return CLUSTER_LEVEL_COMMANDS;
     }
-    return (cluster_identity_has_id(c) ? c->origin : rn->members.own->origin) >=
+    return (cluster_identity_has_id(c) ? c->origin : rn->members->origin) >=
                    CLUSTER_LEVEL_COMMANDS
                ? CLUSTER_LEVEL_COMMANDS
                : CLUSTER_LEVEL_COMMANDS - 1;
@@ -149,7 +149,7 @@ void levels_log_waiting(struct raftnode *rn,
                         const struct announced_levels *announced,
                         uint64_t level)
 {
-    struct level_wait *w = &rn->members.own->level_wait;
+    struct level_wait *w = &rn->members->level_wait;
     struct errmsg em;
 
     if (announced->member != w->member || announced->why != w->why) {
@@ -157,7 +157,7 @@ void levels_log_waiting(struct raftnode *rn,
                                  false};
     }
     if (w->member != 0 && !w->is_logged &&
-        rn->now - max_u64(w->since, rn->members.own->followed_at) >=
+        rn->now - max_u64(w->since, rn->members->followed_at) >=
             PATIENCE * rn->cfg.election_ticks) {
         w->is_logged = true;
         (void)errmsg_text(&em, 0,
@@ -175,7 +175,7 @@ void levels_log_waiting(struct raftnode *rn,
 
 void levels_tick(struct raftnode *rn)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
     struct announced_levels announced;
 
     if (rn->membership.identity.level != 2 ||

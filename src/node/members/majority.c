@@ -70,7 +70,7 @@ static bool may_be_needed(const struct raftnode *rn,
 static bool may_still_respond(const struct raftnode *rn,
                               const struct roster_member *m)
 {
-    uint64_t since = rn->members.own->followed_at;
+    uint64_t since = rn->members->followed_at;
 
     return m->id != rn->id && m->heard_at < since &&
            is_member_connected(rn, m->id) &&
@@ -217,8 +217,8 @@ static bool refuse_change(struct raftnode *rn, const struct conf_change_v2 *cc)
             a.n_up, a.n, a.away);
     }
     (void)advise(&rn->cfg.advisor, SITUATION_CHANGE_NEEDS_FORCE, 0, &em);
-    (void)snprintf(rn->members.own->refusal, REFUSAL_SIZE, "%.*s",
-                   REFUSAL_SIZE - 1, em.text);
+    (void)snprintf(rn->members->refusal, REFUSAL_SIZE, "%.*s", REFUSAL_SIZE - 1,
+                   em.text);
     log_warn(rn->lg, "membership change refused: %s", em.text);
     return true;
 }
@@ -273,7 +273,7 @@ struct raft_entry *majority_filter_change(struct raftnode *rn,
         ASSERT(rc == 0);
     }
     refusal.id = asked.id;
-    refusal.context = text_bytes(rn->members.own->refusal);
+    refusal.context = text_bytes(rn->members->refusal);
     rc = conf_change_encode(&refusal, &b);
     ASSERT(rc == 0);
     e = raft_entry_new(RAFT_ENTRY_CONF_CHANGE, buf_bytes(&b));
@@ -286,7 +286,7 @@ bool majority_store_refusal(struct raftnode *rn, const struct conf_change *cc)
     if (cc->type != CONF_CHANGE_ADD_LEARNER_NODE || cc->node_id != RAFT_NONE) {
         return false;
     }
-    (void)snprintf(rn->members.own->refusal, REFUSAL_SIZE, "%.*s",
+    (void)snprintf(rn->members->refusal, REFUSAL_SIZE, "%.*s",
                    (int)min_u64(cc->context.len, REFUSAL_SIZE),
                    (const char *)cc->context.data);
     return true;
@@ -318,7 +318,7 @@ bool members_warning(const struct raftnode *rn, struct errmsg *em)
 
 void majority_tick(struct raftnode *rn)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
     struct errmsg em;
 
     if (!has_two_voters(rn)) {
@@ -335,5 +335,5 @@ void majority_tick(struct raftnode *rn)
 
 const char *members_explain_refusal(const struct raftnode *rn)
 {
-    return rn->members.own->refusal;
+    return rn->members->refusal;
 }

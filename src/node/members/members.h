@@ -11,9 +11,6 @@
  * vote yet (joining.c). */
 #define NOTE_JOINING "joining"
 
-/* Create the value of raftnode_config.members. raftnode_new takes ownership. */
-struct raftnode_members members_new(void);
-
 /* Record that the peer `from` has removed this node. The node stops with
  * RAFTNODE_REMOVED when a majority of the other voters has reported this. */
 void members_report_removed(struct raftnode *rn, uint64_t from);

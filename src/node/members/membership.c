@@ -58,7 +58,7 @@ static void add_members_of_snapshot(struct raftnode *rn,
     add_missing_members(rn, &cs->learners);
     attributes_apply(rn,
                      (struct bytes){snap->attributes, snap->attributes_len});
-    rn->members.own->sole_member =
+    rn->members->sole_member =
         snap->always_one && cs->voters.n == 1 ? cs->voters.ids[0] : 0;
 }
 
@@ -82,7 +82,7 @@ void membership_restore(struct raftnode *rn, const struct raft_snapshot *snap)
 
 void membership_save(const struct raftnode *rn, struct raft_snapshot *snap)
 {
-    const struct members *own = rn->members.own;
+    const struct members *own = rn->members;
     size_t n = roster_size(&rn->roster);
 
     snap->members = xcalloc(n + 1, sizeof(*snap->members));
@@ -186,8 +186,8 @@ static bool would_return(struct raftnode *rn, uint64_t id)
                       "data. Take it out of the list on all members",
                       id);
     (void)advise(&rn->cfg.advisor, SITUATION_CHANGE_NEEDS_FORCE, 0, &em);
-    (void)snprintf(rn->members.own->refusal, REFUSAL_SIZE, "%.*s",
-                   REFUSAL_SIZE - 1, em.text);
+    (void)snprintf(rn->members->refusal, REFUSAL_SIZE, "%.*s", REFUSAL_SIZE - 1,
+                   em.text);
     return true;
 }
 
@@ -352,7 +352,7 @@ static void member_added(struct raftnode *rn, uint64_t id, const char *url,
 static void member_removed(struct raftnode *rn, uint64_t id)
 {
     roster_remove(&rn->roster, id);
-    (void)id_set_remove(&rn->members.own->awaited, id);
+    (void)id_set_remove(&rn->members->awaited, id);
     log_change(rn, "member %" PRI_MEMBER " removed", id);
     if (id == rn->id) {
         leaving_begin(rn);
@@ -420,7 +420,7 @@ static int change_outcome(const struct raftnode *rn,
  * `id`. */
 static void update_sole_member(struct raftnode *rn, uint64_t id)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
     bool is_first = rn->conf_state.voters.n == 0 && !own->lacks_first_entries;
 
     if (is_first) {
@@ -507,7 +507,7 @@ void membership_apply_v2(struct raftnode *rn, const struct raft_entry *e)
         conf_change_v2_release(&cc);
         return;
     }
-    rn->members.own->sole_member = 0;
+    rn->members->sole_member = 0;
     conf_state_release(&rn->conf_state);
     rawnode_apply_conf_change_v2(rn->raw, &cc, &rn->conf_state);
     for (size_t i = 0; i < cc.n_changes; i++) {

@@ -9,8 +9,8 @@
 #include "snap/snapshotter.h"
 #include "src/base/alloc.h"
 #include "src/node/members/members.h"
-#include "src/node/storage/notes.h"
 #include "src/node/state.h"
+#include "src/node/storage/notes.h"
 #include "src/os/vfs.h"
 #include "wal/inspect.h"
 
@@ -158,7 +158,6 @@ static int new_node(struct raftnode_recovered *found, const struct logger *lg,
         .level = 3,
         .machine = machine,
         .lg = lg,
-        .members = members_new(),
         .peers_seam = {.send = ignore_messages,
                        .remove = ignore_id,
                        .update = ignore_url,

@@ -11,7 +11,7 @@
 /* Use the place of this peer, a free one, or that of a node without a vote. */
 static void remember_kept(struct raftnode *rn, const struct hello *h)
 {
-    struct hello_peers *p = &rn->members.own->peers;
+    struct hello_peers *p = &rn->members->peers;
     size_t i = 0;
 
     while (i < HELLO_AWAITS_MAX && p->ids[i] != 0 && p->ids[i] != h->id) {
@@ -43,8 +43,8 @@ void members_report_hello(struct raftnode *rn, const struct hello *h)
     if (is_short && rn->cfg.seat.list != 0) {
         raftnode_fail_with_advice(rn, SITUATION_ENTRIES_LOST, "%s", text);
     } else if (is_short && !rn->membership.is_joining &&
-               !rn->members.own->was_set_back) {
-        rn->members.own->was_set_back = true;
+               !rn->members->was_set_back) {
+        rn->members->was_set_back = true;
         log_warn(rn->lg, "%s", text);
     }
 }

@@ -27,7 +27,7 @@ static uint64_t process_of(const struct raftnode *rn, uint64_t id)
 static const struct attendance *find_attendance(const struct raftnode *rn,
                                                 uint64_t id)
 {
-    const struct members *own = rn->members.own;
+    const struct members *own = rn->members;
 
     for (size_t i = 0; i < own->n_attendances; i++) {
         if (own->attendances[i].id == id) {
@@ -52,7 +52,7 @@ static uint64_t index_at_return(const struct raftnode *rn,
 
 static void record_attendances(struct raftnode *rn)
 {
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
     size_t n = raftnode_is_leader(rn) ? roster_size(&rn->roster) : 0;
     struct attendance *items = n == 0 ? NULL : xcalloc(n, sizeof(*items));
 
@@ -79,7 +79,7 @@ static void add_pace(void *ctx, const struct raft_progress_status *pr)
 
 void readiness_tick(struct raftnode *rn)
 {
-    struct paces *p = rn->members.own->paces;
+    struct paces *p = rn->members->paces;
 
     record_attendances(rn);
     if (rn->now < p[1].at + rn->cfg.election_ticks) {
@@ -95,9 +95,9 @@ void readiness_tick(struct raftnode *rn)
 
 void readiness_release(struct raftnode *rn)
 {
-    xfree(rn->members.own->paces[0].items);
-    xfree(rn->members.own->paces[1].items);
-    xfree(rn->members.own->attendances);
+    xfree(rn->members->paces[0].items);
+    xfree(rn->members->paces[1].items);
+    xfree(rn->members->attendances);
 }
 
 /* Estimate how many seconds a member needs to catch up with the commit index,
@@ -106,7 +106,7 @@ void readiness_release(struct raftnode *rn)
 static uint64_t seconds_left(const struct raftnode *rn, uint64_t id,
                              uint64_t match)
 {
-    const struct paces *p = &rn->members.own->paces[0];
+    const struct paces *p = &rn->members->paces[0];
     uint64_t commit = core_state(rn).hard.commit;
 
     for (size_t i = 0; i < p->n; i++) {
@@ -163,7 +163,7 @@ static struct member_state assess_member(const struct raftnode *rn,
     }
     if (raftnode_is_leader(rn) && m->id != rn->id) {
         lag.needs =
-            max_u64(rn->members.own->learners.reached, index_at_return(rn, m));
+            max_u64(rn->members->learners.reached, index_at_return(rn, m));
         rawnode_with_progress(rn->raw, &lag, compare_progress);
     }
     if (s.lacks == MEMBER_LACKS_NOTHING &&

@@ -6,6 +6,7 @@
 #define SRC_NODE_MEMBERS_STATE_H
 
 #include "proto/hello.h"
+#include "src/node/members/hooks.h"
 #include "src/node/members/members.h"
 #include "src/node/state.h"
 
@@ -154,19 +155,6 @@ static inline bool change_adds_member(const struct conf_change *cc)
 void membership_restore(struct raftnode *rn, const struct raft_snapshot *snap);
 void membership_save(const struct raftnode *rn, struct raft_snapshot *snap);
 
-/* Return whether to propose the membership change that a client has requested.
- * If not, *rc is the outcome of the request. */
-bool membership_check(struct raftnode *rn, struct request *req, int *rc);
-
-/* Return whether a membership change must wait (majority_holds,
- * learners_hold). */
-bool membership_holds(const struct raftnode *rn, const struct request *req);
-
-/* Return whether every node can apply the change in `e`. While another change
- * is pending, only the form of `e` is checked, so ask again afterwards. */
-bool membership_can_apply(const struct raftnode *rn,
-                          const struct raft_entry *e);
-
 /* Apply a committed ConfChange or ConfChangeV2. membership_apply stores the id
  * of the request in *id, and returns the outcome of the request. */
 int membership_apply(struct raftnode *rn, const struct raft_entry *e,
@@ -185,17 +173,9 @@ MUST_CHECK int joining_init(struct raftnode *rn,
                             const struct raftnode_recovered *found,
                             struct errmsg *em);
 
-/* Remove from a message what a joining node must not accept yet, such as
- * uncommitted entries. Returns false if the whole message must be dropped. */
-bool joining_screen(struct raftnode *rn, struct raft_message *m);
-
 /* If this node is joining, propose the log entry that ends joining. Waits
  * before it proposes the entry again. */
 void joining_step(struct raftnode *rn);
-
-/* Propose that entry again at the next tick, because a message to the leader
- * was lost. A new node can hear the leader before it can reach it. */
-void joining_on_loss(struct raftnode *rn);
 
 /* End joining if the applied ConfChange `e` allows this node to vote. */
 void joining_applied(struct raftnode *rn, const struct raft_entry *e);
@@ -248,11 +228,8 @@ bool majority_refuses(struct raftnode *rn, const struct request *req);
  * run. */
 bool majority_holds(const struct raftnode *rn, const struct request *req);
 
-/* Check a membership change that another member has sent. majority_awaits
- * returns whether the change must wait. majority_filter_change returns the
- * entry to propose: `e`, or only an error message if the change would stop all
- * writes. */
-bool majority_awaits(const struct raftnode *rn, const struct raft_entry *e);
+/* Return the entry to propose for a change that another member has forwarded:
+ * `e`, or only an error message if the change would stop all writes. */
 struct raft_entry *majority_filter_change(struct raftnode *rn,
                                           struct raft_entry *e);
 
@@ -284,11 +261,9 @@ void identity_recover(struct raftnode *rn,
                       const struct raftnode_recovered *found, bool founds,
                       bool adds_level);
 
-/* Update the id and the level of the cluster. Call identity_logged when entries
- * are durable, identity_apply when a ConfChange of the member `node_id` is
- * applied, and identity_restore when a snapshot replaces the state. */
-void identity_logged(struct raftnode *rn, struct raft_entry *const *entries,
-                     size_t n);
+/* Update the id and the level of the cluster. Call identity_apply when a
+ * ConfChange of the member `node_id` is applied, and identity_restore when a
+ * snapshot replaces the state. */
 void identity_apply(struct raftnode *rn, const struct raft_entry *e,
                     uint64_t node_id);
 void identity_restore(struct raftnode *rn, const struct raft_snapshot *snap);
@@ -355,10 +330,6 @@ const char *addresses_dialed(const struct raftnode *rn, uint64_t id);
  * Prefers a connected one, because one can move to the URL of a lost one. */
 struct roster_member addresses_holder(const struct raftnode *rn,
                                       const char *url, uint64_t except);
-
-/* Compare --cluster with the recorded URLs, once all recovered entries are
- * applied. The node fails if --cluster has none of these URLs. */
-void addresses_check(struct raftnode *rn);
 
 /* Tell the transport where to dial member `id`, which it may already know. */
 void addresses_dial(struct raftnode *rn, uint64_t id);

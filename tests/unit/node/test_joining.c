@@ -350,8 +350,8 @@ TEST(test_new_member_is_not_held_up)
     assert_int_equal(sim_member_now(c, 1, REQUEST_ADD_MEMBER, 2), 0);
     sim_start_now(c, 2, true);
     assert_true(node(c, 2)->membership.is_joining);
-    node(c, 2)->members.own->joining.proposed_in = node(c, 1)->term;
-    node(c, 2)->members.own->joining.retry_at = UINT64_MAX;
+    node(c, 2)->members->joining.proposed_in = node(c, 1)->term;
+    node(c, 2)->members->joining.retry_at = UINT64_MAX;
     sim_run(c, 40);
     assert_int_equal(node(c, 1)->conf_state.voters.n, 1);
     assert_true(node(c, 2)->membership.is_joining);

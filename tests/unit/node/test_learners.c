@@ -146,7 +146,7 @@ TEST(test_votes_once_it_has_the_log)
     sim_run(c, 10);
     assert_int_equal(sim_member_now(c, 1, REQUEST_ADD_MEMBER, 2), 0);
     sim_start_now(c, 2, true);
-    leader->members.own->learners =
+    leader->members->learners =
         (struct learners){UINT64_MAX, 0, leader->now + 30};
     sim_run(c, 29);
     assert_false(votes(c, 2));
@@ -164,7 +164,7 @@ TEST(test_no_vote_for_having_nothing)
     struct raftnode *leader = c->nodes[1].node;
 
     c->o.late_writes = true;
-    leader->members.own->learners = (struct learners){0, 0, UINT64_MAX};
+    leader->members->learners = (struct learners){0, 0, UINT64_MAX};
     assert_int_equal(sim_member_now(c, 1, REQUEST_ADD_MEMBER, 2), 0);
     sim_start_now(c, 2, true);
     for (int i = 0; i < 100 && !votes(c, 2); i++) {

@@ -123,7 +123,7 @@ static bool know_each_other(const struct sim_cluster *c)
         }
         first = first == NULL ? rn : first;
         if (!cluster_identity_has_id(&rn->membership.identity) ||
-            rn->members.own->awaited.n > 0 ||
+            rn->members->awaited.n > 0 ||
             !cluster_identity_same_id(&rn->membership.identity,
                                       &first->membership.identity)) {
             return false;
@@ -324,7 +324,7 @@ TEST(test_identity_with_a_snapshot)
     restart(c, 1, 3);
     restart(c, 2, 3);
     sim_run(c, 1);
-    assert_int_equal(c->nodes[1].node->members.own->awaited.n, 1);
+    assert_int_equal(c->nodes[1].node->members->awaited.n, 1);
     start(c, 3, 3);
     assert_takes_all(c);
     assert_true(know_each_other(c));
@@ -503,7 +503,7 @@ TEST(test_new_leader_waits_before_it_logs)
     struct sim_cluster *c = CLUSTER(.n = 3, .level = 2);
     struct raftnode *rn = c->nodes[1].node;
     struct announced_levels a = {.member = 3, .why = "is not connected"};
-    struct members *own = rn->members.own;
+    struct members *own = rn->members;
 
     levels_log_waiting(rn, &a, 3);
     rn->now += 100 * SIM_ELECTION_TICKS;

@@ -68,7 +68,7 @@ TEST(test_voters_displace_others_from_a_full_list)
 {
     struct sim_cluster *c = CLUSTER(.n = 3, .level = 3);
     struct raftnode *rn = c->nodes[1].node;
-    struct hello_peers *peers = &rn->members.own->peers;
+    struct hello_peers *peers = &rn->members->peers;
     struct hello h;
 
     sim_run(c, 5 * SIM_ELECTION_TICKS);

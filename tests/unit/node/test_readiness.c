@@ -139,7 +139,7 @@ TEST(test_one_has_just_returned)
 TEST(test_time_to_catch_up)
 {
     struct sim_cluster *c = begin(3);
-    struct members *own = c->nodes[1].node->members.own;
+    struct members *own = c->nodes[1].node->members;
     struct pace *then;
     uint64_t commit;
 

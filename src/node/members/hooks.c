@@ -1,0 +1,108 @@
+/* Passes each event of the Ready loop to the files of this folder, in a fixed
+ * order. */
+
+#include "src/node/members/hooks.h"
+
+#include "src/base/alloc.h"
+#include "src/node/members/state.h"
+
+void members_init(struct raftnode *rn)
+{
+    struct members *own = xcalloc(1, sizeof(*own));
+
+    own->learners = (struct learners){UINT64_MAX, UINT64_MAX, 0};
+    list_init(&own->moved.request.link);
+    list_init(&own->moved.request.due_link);
+    rn->members = own;
+}
+
+int members_start(struct raftnode *rn, struct raftnode_recovered *found,
+                  struct raft_entry **founding, struct errmsg *em)
+{
+    bool founds = found->is_new && !rn->cfg.join;
+    bool adds_level;
+    int rc;
+
+    rn->members->origin = found->origin;
+    addresses_init(rn);
+    adds_level = levels_found(rn, found);
+    identity_recover(rn, found, founds, adds_level);
+    *founding = adds_level ? levels_founding_entry() : NULL;
+    rc = directory_check(&rn->cfg, found, em);
+    return rc < 0 ? rc : joining_init(rn, found, em);
+}
+
+void members_tick(struct raftnode *rn)
+{
+    if (!raftnode_is_leader(rn)) {
+        rn->members->followed_at = rn->now;
+    }
+    addresses_tick(rn);
+    leaving_tick(rn);
+    identity_tick(rn);
+    attributes_tick(rn);
+    learners_tick(rn);
+    readiness_tick(rn);
+    majority_tick(rn);
+}
+
+void members_step(struct raftnode *rn)
+{
+    joining_step(rn);
+    identity_step(rn);
+}
+
+void members_on_message(struct raftnode *rn, const struct raft_message *m)
+{
+    if (m->type == RAFT_MSG_HEARTBEAT_RESP) {
+        roster_set_joining(&rn->roster, m->from, m->reject);
+    }
+    if (m->type == RAFT_MSG_HEARTBEAT_RESP || m->type == RAFT_MSG_APP_RESP) {
+        roster_record_response(&rn->roster, m->from, rn->now);
+    }
+    learners_on_message(rn, m);
+}
+
+struct raft_entry *members_filter_change(struct raftnode *rn,
+                                         struct raft_entry *e)
+{
+    return learners_keep(rn, majority_filter_change(rn, e));
+}
+
+int members_apply(struct raftnode *rn, const struct raft_entry *e, uint64_t *id)
+{
+    int rc;
+
+    if (e->type == RAFT_ENTRY_CONF_CHANGE_V2) {
+        membership_apply_v2(rn, e);
+        return 0;
+    }
+    rc = membership_apply(rn, e, id);
+    joining_applied(rn, e);
+    return rc;
+}
+
+void members_restore(struct raftnode *rn, const struct raft_snapshot *snap)
+{
+    identity_restore(rn, snap);
+    membership_restore(rn, snap);
+}
+
+void members_save(const struct raftnode *rn, struct raft_snapshot *snap)
+{
+    membership_save(rn, snap);
+    attributes_save(rn, snap);
+}
+
+void members_release(struct raftnode *rn)
+{
+    struct members *own = rn->members;
+
+    addresses_release(rn);
+    readiness_release(rn);
+    xfree(own->removal_reporters.ids);
+    xfree(own->awaited.ids);
+    xfree(rn->membership.guests.ids);
+    xfree(own);
+    rn->members = NULL;
+}
