@@ -12,7 +12,7 @@ USES_proto     := base
 USES_os        := base
 USES_wal       := base proto src/os/vfs.h
 USES_snap      := base proto src/os/vfs.h
-USES_raft      := base proto/raftpb.h proto/message_check.h
+USES_raft      := base proto/raftpb.h proto/message_check.h proto/message_extras.h
 USES_node      := base proto os wal snap raft
 
 # The state machine must do the same on all members.

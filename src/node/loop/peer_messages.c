@@ -6,6 +6,7 @@
 
 #include "src/node/loop/peer_messages.h"
 
+#include "proto/message_extras.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/node/loop/apply.h"
@@ -317,7 +318,8 @@ static int step_screened(struct raftnode *rn, struct raft_message *m)
     }
     if (m->type == RAFT_MSG_HEARTBEAT || m->type == RAFT_MSG_HEARTBEAT_RESP) {
         stall_on_message(rn, m);
-    } else if (m->type == RAFT_MSG_TIMEOUT_NOW && m->index == 1) {
+    } else if (m->type == RAFT_MSG_TIMEOUT_NOW &&
+               timeout_now_is_by_operator(m)) {
         rn->placement.chosen_term = m->term + 1;
     }
     members_on_message(rn, m);

@@ -25,6 +25,7 @@
 
 #include "src/node/loop/ready.h"
 
+#include "proto/message_extras.h"
 #include "src/base/alloc.h"
 #include "src/node/loop/answers.h"
 #include "src/node/loop/apply.h"
@@ -159,7 +160,8 @@ static bool is_outdated(const struct raft_ready *rd, size_t i)
          k++) {
         if (rd->messages[k].type == RAFT_MSG_HEARTBEAT &&
             rd->messages[k].to == m->to &&
-            (rd->messages[k].index == 0) == (m->index == 0)) {
+            (heartbeat_announced(&rd->messages[k]) == 0) ==
+                (heartbeat_announced(m) == 0)) {
             return true;
         }
     }
@@ -191,14 +193,15 @@ static void send_now(struct raftnode *rn, struct raft_ready *rd)
             commit_delay_request(rn, m);
         }
         if (m->type == RAFT_MSG_READ_INDEX && m->from == rn->id) {
-            m->reject_hint = rn->peers.round_trip_us != NULL;
+            read_index_set_accepts_announced(m,
+                                             rn->peers.round_trip_us != NULL);
         }
         if (m->type == RAFT_MSG_HEARTBEAT_RESP) {
             /* A joining node must not become a voter yet. It rejects
              * heartbeats, because the leader promotes only members that accept
              * them. */
-            m->reject = rn->membership.is_joining;
-            m->index = rn->report.has_watchers;
+            heartbeat_resp_set_is_joining(m, rn->membership.is_joining);
+            heartbeat_resp_set_has_watchers(m, rn->report.has_watchers);
             if (rn->report.has_watchers) {
                 commit_delay_request(rn, m);
             }
@@ -207,7 +210,7 @@ static void send_now(struct raftnode *rn, struct raft_ready *rd)
             m->type == RAFT_MSG_HEARTBEAT_RESP) {
             stall_on_send(rn, m);
         } else if (m->type == RAFT_MSG_TIMEOUT_NOW) {
-            m->index = m->to == rn->handover.to;
+            timeout_now_set_is_by_operator(m, m->to == rn->handover.to);
         }
         if (m->type == RAFT_MSG_SNAP) {
             snapshot_send_hold(rn, m);

@@ -7,6 +7,7 @@
 #include "src/node/loop/requests.h"
 
 #include "proto/hello.h"
+#include "proto/message_extras.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/node/loop/answers.h"
@@ -495,7 +496,7 @@ void requests_end_unknown(struct raftnode *rn, uint64_t term)
 void requests_bind(const struct raftnode *rn, struct raft_message *m)
 {
     if (m->from == rn->id) {
-        m->log_term = rn->term;
+        prop_bind_to_term(m, rn->term);
     }
 }
 
@@ -503,8 +504,8 @@ bool requests_is_late(const struct raftnode *rn, const struct raft_message *m)
 {
     struct core_state now = core_state(rn);
 
-    return m->log_term != 0 &&
-           (now.soft.role != RAFT_LEADER || now.hard.term != m->log_term);
+    return prop_bound_term(m) != 0 && (now.soft.role != RAFT_LEADER ||
+                                       now.hard.term != prop_bound_term(m));
 }
 
 /* --- stopping the requests of a node --- */

@@ -3,6 +3,7 @@
 
 #include "src/node/members/hooks.h"
 
+#include "proto/message_extras.h"
 #include "src/base/alloc.h"
 #include "src/node/members/state.h"
 
@@ -55,7 +56,7 @@ void members_step(struct raftnode *rn)
 void members_on_message(struct raftnode *rn, const struct raft_message *m)
 {
     if (m->type == RAFT_MSG_HEARTBEAT_RESP) {
-        roster_set_joining(&rn->roster, m->from, m->reject);
+        roster_set_joining(&rn->roster, m->from, heartbeat_resp_is_joining(m));
     }
     if (m->type == RAFT_MSG_HEARTBEAT_RESP || m->type == RAFT_MSG_APP_RESP) {
         roster_record_response(&rn->roster, m->from, rn->now);

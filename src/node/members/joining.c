@@ -8,7 +8,7 @@
  *   does not vote, campaign or take over leadership
  *   accepts only committed entries, so that it never completes a majority
  *   confirms no reads for the leader, and requests no reads
- *   refuses heartbeats, so that no leader promotes it yet (learners.c)
+ *   reports that it is joining, so that no leader promotes it (learners.c)
  *
  * Joining ends when the node has applied a no-op entry that it has proposed
  * itself. A majority without this node has stored that entry after the disk was

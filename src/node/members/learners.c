@@ -12,13 +12,14 @@
  * promotes a copy only after an operator has ended this state.
  *
  * A learner has caught up when its log reaches the commit index of one to two
- * election timeouts ago. It must also be able to vote. A new node refuses
- * heartbeats until it can (joining.c), and is not promoted before that.
+ * election timeouts ago. It must also be able to vote. A new node reports that
+ * it is joining until it can (joining.c), and is not promoted before that.
  *
  * Counterpart: etcd's learners, which all remain learners until an operator
  * promotes them. */
 
 #include "proto/hello.h"
+#include "proto/message_extras.h"
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
 #include "src/node/members/state.h"
@@ -169,7 +170,7 @@ void learners_tick(struct raftnode *rn)
 
 void learners_on_message(struct raftnode *rn, const struct raft_message *m)
 {
-    if (m->type == RAFT_MSG_HEARTBEAT_RESP && !m->reject &&
+    if (m->type == RAFT_MSG_HEARTBEAT_RESP && !heartbeat_resp_is_joining(m) &&
         id_list_contains(&rn->conf_state.learners, m->from) &&
         !raftnode_is_copy(rn, m->from) && is_in_use(rn) &&
         may_propose_change(rn) &&

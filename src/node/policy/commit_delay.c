@@ -8,6 +8,7 @@
 
 #include "src/node/policy/commit_delay.h"
 
+#include "proto/message_extras.h"
 #include "src/base/alloc.h"
 #include "src/node/state.h"
 
@@ -24,9 +25,11 @@ void commit_delay_on_message(struct raftnode *rn, const struct raft_message *m)
     uint64_t until = rn->now + 1 + (uint64_t)rn->cfg.heartbeat_ticks;
 
     if (m->type == RAFT_MSG_PROP || m->type == RAFT_MSG_READ_INDEX ||
-        (m->type == RAFT_MSG_HEARTBEAT_RESP && m->index != 0)) {
+        (m->type == RAFT_MSG_HEARTBEAT_RESP &&
+         heartbeat_resp_has_watchers(m))) {
         roster_set_awaits_commit(&rn->roster, m->from, until);
-        if (m->reject_hint != 0 && m->type != RAFT_MSG_READ_INDEX) {
+        if (m->type != RAFT_MSG_READ_INDEX &&
+            message_requests_announcements(m)) {
             roster_set_announce_until(&rn->roster, m->from, until + 1);
             rn->commit_delay.announce_until = until + 1;
         }
@@ -38,9 +41,9 @@ void commit_delay_on_message(struct raftnode *rn, const struct raft_message *m)
 
 void commit_delay_request(const struct raftnode *rn, struct raft_message *m)
 {
-    m->reject_hint =
-        m->from == rn->id && rn->peers.round_trip_us != NULL &&
-        rn->peers.round_trip_us(rn->peers.ctx, m->to) >= DISTANT_US;
+    message_set_requests_announcements(
+        m, m->from == rn->id && rn->peers.round_trip_us != NULL &&
+               rn->peers.round_trip_us(rn->peers.ctx, m->to) >= DISTANT_US);
 }
 
 void commit_delay_announce(struct raftnode *rn)

@@ -2,6 +2,7 @@
 
 #include "src/node/policy/stall.h"
 
+#include "proto/message_extras.h"
 #include "src/node/policy/hung_disk.h"
 #include "src/node/state.h"
 
@@ -11,19 +12,6 @@
 
 #define LIKELY_CAUSE "large packets are probably lost, so check the MTU"
 
-enum stall_report {
-    REPORT_NONE,
-    REPORT_IDLE,
-    REPORT_WORKING, /* the follower receives or stores entries */
-    REPORT_BLOCKED, /* it is joining, its disk hangs, or it has no room */
-};
-
-enum stall_mark {
-    MARK_NONE,
-    MARK_NETWORK,
-    MARK_BEHIND, /* the follower needs a snapshot, or is blocked */
-};
-
 /* Return the record of member `id`, or NULL if there is none for this term. */
 static struct stall_member *record_of(const struct raftnode *rn, uint64_t id)
 {
@@ -32,19 +20,29 @@ static struct stall_member *record_of(const struct raftnode *rn, uint64_t id)
     return s != NULL && s->term == rn->term ? s : NULL;
 }
 
+/* Return what this follower reports to its leader. */
+static enum stall_report own_report(const struct raftnode *rn)
+{
+    bool was_full = rn->now < rn->flow.respond_at + rn->cfg.election_ticks;
+
+    if (rn->membership.is_joining || hung_disk_blocks_writes(rn) || was_full) {
+        return STALL_REPORT_BLOCKED;
+    }
+    if (rn->stall.is_receiving || rn->flow.unstored > 0) {
+        return STALL_REPORT_WORKING;
+    }
+    return STALL_REPORT_IDLE;
+}
+
 void stall_on_send(struct raftnode *rn, struct raft_message *m)
 {
     if (m->type == RAFT_MSG_HEARTBEAT) {
         const struct stall_member *s = record_of(rn, m->to);
 
-        m->log_term = s == NULL ? MARK_NONE : s->mark;
-    } else if (rn->membership.is_joining || hung_disk_blocks_writes(rn) ||
-               rn->now < rn->flow.respond_at + rn->cfg.election_ticks) {
-        m->log_term = REPORT_BLOCKED;
+        heartbeat_set_stall_mark(m, s == NULL ? STALL_MARK_NONE : s->mark);
     } else {
-        m->log_term = rn->stall.is_receiving || rn->flow.unstored > 0
-                          ? REPORT_WORKING
-                          : REPORT_IDLE;
+        ASSERT(m->type == RAFT_MSG_HEARTBEAT_RESP);
+        heartbeat_resp_set_stall_report(m, own_report(rn));
     }
     rn->stall.is_receiving = false;
 }
@@ -54,11 +52,11 @@ void stall_on_message(struct raftnode *rn, const struct raft_message *m)
     struct stall_member *s = record_of(rn, m->from);
 
     if (m->term == rn->term && m->type == RAFT_MSG_HEARTBEAT) {
-        rn->stall.mark = m->log_term;
+        rn->stall.mark = heartbeat_stall_mark(m);
     } else if (m->term == rn->term && s != NULL) {
         s->answered_at = rn->now;
-        s->report = m->log_term;
-        s->moved_at = s->report == REPORT_WORKING ? rn->now : s->moved_at;
+        s->report = heartbeat_resp_stall_report(m);
+        s->moved_at = s->report == STALL_REPORT_WORKING ? rn->now : s->moved_at;
     }
 }
 
@@ -80,7 +78,7 @@ static bool is_long_ago(const struct raftnode *rn, const struct stall_member *s,
 {
     return rn->now - tick > max_u64(STALL_ELECTIONS * rn->cfg.election_ticks,
                                     STALL_MIN_MS / rn->cfg.tick_ms) *
-                                (s->report == REPORT_NONE ? 4 : 1) *
+                                (s->report == STALL_REPORT_NONE ? 4 : 1) *
                                 (rn->now < rn->stall.away_until ? 4 : 1);
 }
 
@@ -98,7 +96,8 @@ static void watch_member(void *ctx, const struct raft_progress_status *pr)
             .term = rn->term, .moved_at = rn->now, .excused_at = rn->now};
     }
     bool answers = rn->now - s->answered_at <= rn->cfg.election_ticks;
-    bool is_behind = s->report == REPORT_BLOCKED || pr->pending_snapshot != 0 ||
+    bool is_behind = s->report == STALL_REPORT_BLOCKED ||
+                     pr->pending_snapshot != 0 ||
                      pr->next < memory_storage_first_index(&rn->log);
     bool was_starved = s->is_starved;
 
@@ -106,18 +105,18 @@ static void watch_member(void *ctx, const struct raft_progress_status *pr)
         (answers && pr->match == rawnode_last_entry_id(rn->raw).index)) {
         s->moved_at = rn->now;
     }
-    if (!answers || s->report == REPORT_BLOCKED) {
+    if (!answers || s->report == STALL_REPORT_BLOCKED) {
         s->excused_at = rn->now;
     }
     s->match = pr->match;
-    s->mark = !is_long_ago(rn, s, s->moved_at) ? MARK_NONE
-              : is_behind                      ? MARK_BEHIND
-                                               : MARK_NETWORK;
+    s->mark = !is_long_ago(rn, s, s->moved_at) ? STALL_MARK_NONE
+              : is_behind                      ? STALL_MARK_BEHIND
+                                               : STALL_MARK_NETWORK;
     /* Responses of a connected member may be stuck behind a large proposal. */
     s->is_ready = answers ? is_long_ago(rn, s, s->excused_at)
                           : rn->cfg.level >= CLUSTER_LEVEL_IDENTITY &&
                                 raftnode_is_connected(rn, pr->id);
-    s->is_starved = answers && s->is_ready && s->mark == MARK_NETWORK;
+    s->is_starved = answers && s->is_ready && s->mark == STALL_MARK_NETWORK;
     if (s->is_starved && !was_starved) {
         log_warn(rn->lg,
                  "member %" PRI_MEMBER
@@ -136,7 +135,7 @@ static void step_down_if_useful(struct raftnode *rn)
     for (size_t i = 0; i < voters->n; i++) {
         const struct stall_member *s = record_of(rn, voters->ids[i]);
 
-        n_moving += s == NULL || s->mark == MARK_NONE;
+        n_moving += s == NULL || s->mark == STALL_MARK_NONE;
         n_ready += s != NULL && s->is_ready;
         starves |= s != NULL && s->is_starved;
     }
@@ -153,7 +152,7 @@ void stall_tick(struct raftnode *rn)
 
     st->lacks_quorum = false;
     if (raftnode_is_leader(rn) && core_state(rn).soft.role == RAFT_LEADER) {
-        st->mark = MARK_NONE;
+        st->mark = STALL_MARK_NONE;
         rawnode_with_progress(rn->raw, rn, watch_member);
         step_down_if_useful(rn);
     }
@@ -164,9 +163,9 @@ void stall_tick(struct raftnode *rn)
         now.hard.commit < rawnode_last_entry_id(rn->raw).index) {
         st->away_until = rn->now + AWAY_ELECTIONS * rn->cfg.election_ticks;
     }
-    st->marked_ticks = st->mark == MARK_NONE ? 0 : st->marked_ticks + 1;
+    st->marked_ticks = st->mark == STALL_MARK_NONE ? 0 : st->marked_ticks + 1;
     if (st->marked_ticks == rn->cfg.election_ticks &&
-        st->mark == MARK_NETWORK) {
+        st->mark == STALL_MARK_NETWORK) {
         log_warn(rn->lg, "heartbeats arrive, but no entries: " LIKELY_CAUSE);
     }
 }
@@ -188,7 +187,7 @@ bool stall_stays_away(const struct raftnode *rn)
 bool stall_is_unhealthy(const struct raftnode *rn, const char **why)
 {
     *why = rn->stall.lacks_quorum ? "this leader cannot commit its entries"
-           : rn->stall.mark == MARK_BEHIND
+           : rn->stall.mark == STALL_MARK_BEHIND
                ? "this node waits for a snapshot, or for room for entries"
                : "heartbeats arrive, but no entries: " LIKELY_CAUSE;
     return rn->stall.lacks_quorum ||

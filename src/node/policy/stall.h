@@ -40,8 +40,8 @@ struct stall {
     uint64_t marked_ticks; /* time since the last heartbeat without a mark */
 };
 
-/* Write or read `log_term`: the mark of a MsgHeartbeat, or the report of a
- * MsgHeartbeatResp. Earlier releases and Go nodes send 0, and ignore it. */
+/* Write or read the mark of a MsgHeartbeat, or the report of a MsgHeartbeatResp
+ * (proto/message_extras.h). */
 void stall_on_send(struct raftnode *rn, struct raft_message *m);
 void stall_on_message(struct raftnode *rn, const struct raft_message *m);
 
