@@ -13,6 +13,7 @@
 #include "src/node/policy/founding.h"
 #include "src/node/state.h"
 #include "src/raft/confchange.h"
+#include "src/node/loop/send.h"
 #include "src/node/members/hooks.h"
 
 /* Record where each term begins. Snapshots carry this list, so that a follower
@@ -170,4 +171,57 @@ bool apply_is_possible(const struct raftnode *rn, const struct raft_entry *e)
     return e->type != RAFT_ENTRY_NORMAL
                ? membership_can_apply(rn, e)
                : e->len == 0 || rn->machine.can_apply(rn->machine.ctx, e);
+}
+
+/* --- the queue of committed entries --- */
+
+static void free_apply(struct apply *p)
+{
+    list_remove(&p->link);
+    raft_message_release(&p->m);
+    xfree(p);
+}
+
+void apply_queue(struct raftnode *rn, struct raft_message *m, uint64_t after)
+{
+    struct apply *p = xcalloc(1, sizeof(*p));
+
+    p->after = after;
+    p->m = move_out(m);
+    list_push_back(&rn->applying.queue, &p->link);
+}
+
+void apply_release(struct raftnode *rn)
+{
+    list_for_each_safe (it, &rn->applying.queue) {
+        free_apply(container_of(it, struct apply, link));
+    }
+}
+
+bool apply_progress(struct raftnode *rn)
+{
+    struct apply *p;
+    const struct raft_entries *e;
+
+    if (list_is_empty(&rn->applying.queue) || rn->applying.items_left == 0) {
+        return false;
+    }
+    p = container_of(rn->applying.queue.next, struct apply, link);
+    /* A membership change waits until its commit index is on disk. */
+    if (p->after > rn->writer.durable_seq) {
+        return false;
+    }
+    observe(&rn->cfg.observer, NODE_APPLY_BEGINS, 0);
+    e = &p->m.entries;
+    p->n_done += apply_entries(rn, e->items + p->n_done, e->len - p->n_done);
+    observe(&rn->cfg.observer, NODE_APPLY_ENDS, 0);
+    if (rn->condition == RAFTNODE_FAILED) {
+        return false;
+    }
+    rn->last.applied = rn->now;
+    if (p->n_done == e->len) {
+        send_or_step(rn, p->m.responses, p->m.n_responses);
+        free_apply(p);
+    }
+    return true;
 }

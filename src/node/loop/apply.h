@@ -22,4 +22,15 @@ size_t apply_entries(struct raftnode *rn, struct raft_entry *const *entries,
  * raftexample. Must be checked before the entry enters a log. */
 bool apply_is_possible(const struct raftnode *rn, const struct raft_entry *e);
 
+/* Queue the MsgStorageApply `m`, which is empty afterwards. Its entries wait
+ * until the append with the sequence number `after` is durable. */
+void apply_queue(struct raftnode *rn, struct raft_message *m, uint64_t after);
+
+/* Apply some of the queued entries. Returns false if none can be applied
+ * now. */
+bool apply_progress(struct raftnode *rn);
+
+/* Free the queue. */
+void apply_release(struct raftnode *rn);
+
 #endif /* SRC_NODE_LOOP_APPLY_H */

@@ -6,18 +6,15 @@
 
 #include "src/node/loop/peer_messages.h"
 
-#include "proto/message_extras.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/node/loop/apply.h"
 #include "src/node/loop/requests.h"
 #include "src/node/loop/snapshot_receive.h"
 #include "src/node/members/hooks.h"
-#include "src/node/policy/commit_delay.h"
-#include "src/node/policy/compaction.h"
-#include "src/node/policy/failover.h"
 #include "src/node/policy/founding.h"
-#include "src/node/policy/startup.h"
+#include "src/node/policy/policies.h"
+#include "src/node/policy/write_wait.h"
 #include "src/node/state.h"
 
 /* Refuse a proposal if a member could not apply its entries. */
@@ -204,15 +201,6 @@ static uint64_t parked_size(const struct raft_message *m)
     return sizeof(struct parked) + flow_size(&m->entries);
 }
 
-/* Raft drops proposals during a transfer of leadership. If the transfer fails,
- * the term stays, so their sender would never learn that they are lost. */
-static bool write_has_to_wait(const struct raftnode *rn)
-{
-    return raftnode_is_leader(rn) &&
-           (flow_room(rn) == 0 || rawnode_transfer_pending(rn->raw) ||
-            (!rn->startup.is_over && startup_holds_writes(rn)));
-}
-
 /* Propose the writes, or queue them until the log takes them. Only followers
  * that ignore the window (flow.h) can fill the queue. */
 static int take_write(struct raftnode *rn, const struct raft_message *m)
@@ -220,7 +208,7 @@ static int take_write(struct raftnode *rn, const struct raft_message *m)
     uint64_t most = 2 * rn->cfg.window_bytes +
                     roster_size(&rn->roster) * RAFT_MAX_SIZE_PER_MSG;
 
-    if (rn->parked.write_bytes == 0 && !write_has_to_wait(rn)) {
+    if (rn->parked.write_bytes == 0 && !write_wait_holds_forwarded(rn)) {
         return step_write(rn, m);
     }
     if (rn->parked.write_bytes >= most) {
@@ -240,7 +228,7 @@ bool peer_messages_step_write(struct raftnode *rn)
         container_of(rn->parked.writes.next, struct parked, link);
     bool is_wanted = p->deadline > rn->now && !requests_is_late(rn, &p->m);
 
-    if (is_wanted && write_has_to_wait(rn)) {
+    if (is_wanted && write_wait_holds_forwarded(rn)) {
         return false;
     }
     rn->parked.write_bytes -= parked_size(&p->m);
@@ -278,8 +266,7 @@ static int step_screened(struct raftnode *rn, struct raft_message *m)
     if (rc < 0) {
         return rc;
     }
-    commit_delay_on_message(rn, m);
-    compaction_on_message(rn, m);
+    policies_before_message(rn, m);
     if (m->type == RAFT_MSG_SNAP) {
         return snapshot_receive_take(rn, m);
     }
@@ -313,15 +300,7 @@ static int step_screened(struct raftnode *rn, struct raft_message *m)
         log_debug(rn->lg, "%s of member %" PRI_MEMBER ": %s",
                   raft_message_type_name(m->type), m->from, err_str(rc));
     }
-    if (m->type == RAFT_MSG_PRE_VOTE || m->type == RAFT_MSG_VOTE) {
-        failover_on_vote_request(rn, m);
-    }
-    if (m->type == RAFT_MSG_HEARTBEAT || m->type == RAFT_MSG_HEARTBEAT_RESP) {
-        stall_on_message(rn, m);
-    } else if (m->type == RAFT_MSG_TIMEOUT_NOW &&
-               timeout_now_is_by_operator(m)) {
-        rn->placement.chosen_term = m->term + 1;
-    }
+    policies_after_message(rn, m);
     members_on_message(rn, m);
     return 0;
 }

@@ -17,6 +17,7 @@
 #include "src/node/policy/handover.h"
 #include "src/node/policy/hung_disk.h"
 #include "src/node/policy/startup.h"
+#include "src/node/policy/write_wait.h"
 #include "src/node/state.h"
 
 /* --- submitting requests --- */
@@ -144,10 +145,11 @@ static void take_back_writes(struct raftnode *rn)
 /* Proposals wait at most this many ticks for a new connection to the leader. */
 #define RECONNECT_TICKS 10
 
-bool requests_can_reach_leader(struct raftnode *rn)
+bool requests_watch_leader(struct raftnode *rn)
 {
-    struct hello h = {0};
+    struct hello h;
 
+    rn->requests.awaits_connection = false;
     rn->proposals.are_bound = raftnode_is_leader(rn);
     if (raftnode_is_leader(rn) || rn->cfg.level < CLUSTER_LEVEL_IDENTITY) {
         return true;
@@ -157,35 +159,10 @@ bool requests_can_reach_leader(struct raftnode *rn)
         rn->proposals.are_bound = h.binds > 0;
         return true;
     }
-    return rn->now - rn->last.connected >=
-           min_u64(rn->cfg.election_ticks, RECONNECT_TICKS);
-}
-
-/* Return whether raft can accept a proposal now. Returns false if rn->soft or
- * rn->term is out of date. */
-static bool may_propose(const struct raftnode *rn)
-{
-    struct core_state now = core_state(rn);
-
-    return rn->soft.lead != RAFT_NONE && now.soft.lead == rn->soft.lead &&
-           now.hard.term == rn->term && !hung_disk_ends_leadership(rn);
-}
-
-/* Return whether writes have to wait for one of these:
- *
- *   - proposals that may be lost with an earlier leader, and would then follow
- *     later writes
- *   - a snapshot that this node may need
- *   - memory that the key-value store will soon free
- *   - the clocks of the other members, after a start
- *   - a disk that hangs */
-static bool writes_wait(const struct raftnode *rn)
-{
-    return proposals_before(&rn->proposals, rn->term) != NULL ||
-           comparison_holds_writes(rn) ||
-           (rn->report.is_short && rn->report.is_freeing) ||
-           (!rn->startup.is_over && startup_holds_writes(rn)) ||
-           hung_disk_blocks_writes(rn);
+    rn->requests.awaits_connection =
+        rn->now - rn->last.connected <
+        min_u64(rn->cfg.election_ticks, RECONNECT_TICKS);
+    return !rn->requests.awaits_connection;
 }
 
 static void finish_all(struct raftnode *rn, struct list *requests, int rc)
@@ -196,19 +173,51 @@ static void finish_all(struct raftnode *rn, struct list *requests, int rc)
     }
 }
 
-static bool has_unsent(const struct raftnode *rn)
+static bool has_queued_reads(const struct raftnode *rn)
 {
-    return !list_is_empty(&rn->reads.queued) || rn->reads.overdue_before != 0 ||
-           !list_is_empty(&rn->proposals.writes) ||
+    return !list_is_empty(&rn->reads.queued) || rn->reads.overdue_before != 0;
+}
+
+static bool has_queued_proposals(const struct raftnode *rn)
+{
+    return !list_is_empty(&rn->proposals.writes) ||
            !list_is_empty(&rn->proposals.changes);
+}
+
+/* Propose the queued writes and the next membership change, as far as they need
+ * not wait. */
+static void propose_queued(struct raftnode *rn)
+{
+    struct proposals_outcome out;
+
+    (void)requests_watch_leader(rn);
+    enum write_wait wait = write_wait_reason(rn);
+    if (write_wait_holds_changes(wait)) {
+        return;
+    }
+    if (!list_is_empty(&rn->proposals.changes)) {
+        check_next_change(rn);
+        struct request *change = proposals_next_change(&rn->proposals, rn->raw);
+
+        rn->proposals.holds_changes =
+            change != NULL &&
+            (membership_holds(rn, change) || wait == WAIT_FOR_DISK);
+        if (!rn->proposals.holds_changes && handover_is_awaited(rn, change)) {
+            return;
+        }
+    }
+    rn->proposals.room = wait == WAIT_FOR_NOTHING ? flow_own_room(rn) : 0;
+    rn->proposals.stamps = raftnode_is_leader(rn) ? &rn->machine : NULL;
+    proposals_flush(&rn->proposals, rn->raw, rn->term, &out);
+    finish_all(rn, &out.refused, ERR_PROPOSAL_DROPPED);
+    finish_all(rn, &out.handed, 0);
 }
 
 void requests_flush(struct raftnode *rn)
 {
-    struct proposals_outcome out;
-    struct request *change;
+    bool has_queued = has_queued_reads(rn) || has_queued_proposals(rn);
 
-    if (!has_unsent(rn) || !may_propose(rn) || raftnode_is_forming(rn)) {
+    if (!has_queued || write_wait_holds_reads(rn)) {
         return;
     }
     /* CLUSTER_LEVEL_COMMANDS is the highest level, and allows all writes. */
@@ -221,24 +230,9 @@ void requests_flush(struct raftnode *rn)
     if (!rn->membership.is_joining) {
         reads_flush(&rn->reads, rn->raw, rn->now);
     }
-    if ((list_is_empty(&rn->proposals.writes) &&
-         list_is_empty(&rn->proposals.changes)) ||
-        !requests_can_reach_leader(rn) || rawnode_transfer_pending(rn->raw)) {
-        return;
+    if (has_queued_proposals(rn)) {
+        propose_queued(rn);
     }
-    check_next_change(rn);
-    change = proposals_next_change(&rn->proposals, rn->raw);
-    rn->proposals.holds_changes =
-        change != NULL &&
-        (membership_holds(rn, change) || hung_disk_blocks_writes(rn));
-    if (!rn->proposals.holds_changes && handover_is_awaited(rn, change)) {
-        return;
-    }
-    rn->proposals.room = writes_wait(rn) ? 0 : flow_own_room(rn);
-    rn->proposals.stamps = raftnode_is_leader(rn) ? &rn->machine : NULL;
-    proposals_flush(&rn->proposals, rn->raw, rn->term, &out);
-    finish_all(rn, &out.refused, ERR_PROPOSAL_DROPPED);
-    finish_all(rn, &out.handed, 0);
 }
 
 /* Repeat a read that the leader could not answer yet. A new leader must first

@@ -41,10 +41,10 @@ void requests_repeat_lost(struct raftnode *rn, uint64_t term);
  * earlier terms with ERR_OUTCOME_UNKNOWN. */
 void requests_end_unknown(struct raftnode *rn, uint64_t term);
 
-/* Return whether to send proposals to the leader now. They wait for a short
- * time after the connection was lost. Also called once per tick, to update
- * rn->last.connected. */
-bool requests_can_reach_leader(struct raftnode *rn);
+/* Check the connection to the leader. Returns false, and lets proposals wait,
+ * for a short time after it was lost. Call this before proposing, and once per
+ * tick. */
+bool requests_watch_leader(struct raftnode *rn);
 
 /* Add the current term to this node's proposal, so that only the leader of that
  * term accepts it. */

@@ -39,22 +39,9 @@
 #include "src/node/members/hooks.h"
 #include "src/node/policy/compaction.h"
 #include "src/node/policy/hung_disk.h"
+#include "src/node/policy/snapshot_due.h"
+#include "src/node/policy/snapshot_turn.h"
 #include "src/node/state.h"
-
-/* Periodic snapshots are delayed, to reduce the wear of flash:
- *
- *   - The log must first grow by the size of the last snapshot.
- *   - A pause follows each snapshot. It lasts PAUSE_TICKS, plus the duration of
- *     the snapshot multiplied by PAUSE_TIMES.
- *   - The pause ends early if the log grows by more than PAUSE_LOG_BYTES plus
- *     half the size of the last snapshot. */
-#define PAUSE_TICKS     5
-#define PAUSE_TIMES     3
-#define PAUSE_LOG_BYTES (8 * MiB)
-
-/* If --snapshot-count is lower than this, there is no pause between
- * snapshots. */
-#define PAUSE_COUNT_MIN 1000
 
 /* The pause after a failed snapshot doubles up to this number of times. */
 #define RETRIES_MAX 4
@@ -98,9 +85,7 @@ static void on_take_job_done(void *arg, int rc, bool fatal,
     }
 }
 
-/* Return whether a snapshot from the leader is about to replace the state and
- * the log. */
-static bool is_being_replaced(const struct raftnode *rn)
+bool snapshot_take_is_superseded(const struct raftnode *rn)
 {
     if (rn->receive.state != RECEIVE_NONE) {
         return true;
@@ -118,137 +103,12 @@ static bool is_being_replaced(const struct raftnode *rn)
     return false;
 }
 
-bool raftnode_needs_snapshot(const struct raftnode *rn)
-{
-    return !list_is_empty(&rn->held_snapshots) || rn->compaction.lacks_snapshot;
-}
-
-/* Return whether a member, a backup or the state machine needs a snapshot. */
-static bool is_requested(const struct raftnode *rn)
-{
-    return raftnode_needs_snapshot(rn) || rn->take.is_wanted ||
-           rn->take.backup_index > rn->newest.index;
-}
-
-/* Return whether a snapshot neither waits for a turn nor is paced. */
-static bool is_urgent(const struct raftnode *rn)
-{
-    const struct volume *v = rn->disk.volume;
-
-    return rn->newest.bytes < LARGE_SNAPSHOT_BYTES || is_requested(rn) ||
-           rn->take.is_lost || rn->report.is_short || v->plan.is_full ||
-           v->use.log > v->plan.log_max / 4 * 3 || is_being_replaced(rn);
-}
-
-/* Return how large the log may grow. This is `wanted`, unless memory is scarce,
- * because a restart holds the state and all later entries in memory. The
- * entries may take half of the memory that the state leaves, and the memory of
- * the clients, who are not served yet. That is twice cfg.log_bytes. With large
- * snapshots, a third of this is left for the wait for a turn. */
-static uint64_t log_bytes_max(const struct raftnode *rn, uint64_t wanted)
-{
-    uint64_t state = max_u64(rn->report.memory, rn->newest.bytes);
-    uint64_t left = rn->cfg.start_bytes - min_u64(rn->cfg.start_bytes, state);
-    uint64_t least =
-        min_u64(rn->cfg.log_bytes, LOG_BYTES_MAX + rn->newest.bytes);
-    uint64_t most = left / 2 + 2 * least;
-    bool is_large = rn->newest.bytes >= LARGE_SNAPSHOT_BYTES;
-
-    return max_u64(least, min_u64(wanted, is_large ? most / 3 * 2 : most));
-}
-
-static bool has_paused(const struct raftnode *rn)
-{
-    uint64_t bytes = unsaved_bytes(rn);
-
-    return rn->cfg.snapshot_count < PAUSE_COUNT_MIN ||
-           (bytes >= rn->newest.bytes &&
-            (rn->now >= rn->take.paused_until ||
-             bytes > PAUSE_LOG_BYTES + rn->newest.bytes / 2));
-}
-
-/* Return whether the volume needs a snapshot, so that the log can be deleted.
- * On a full volume, a snapshot can also replace a larger one. After a failure,
- * the next attempt must come before the log has taken the remaining space. */
-static bool is_space_needed(const struct raftnode *rn)
-{
-    const struct volume *v = rn->disk.volume;
-    const struct snapshot_take *take = &rn->take;
-    bool may_retry = rn->now >= take->retry_at;
-
-    /* During a restart, a snapshot would take space and free little. */
-    if (rn->applied <= rn->newest.index ||
-        rn->applied < rn->applying.recovered) {
-        return false;
-    }
-    if (rn->applying.bytes - take->saved_at_bytes > v->plan.log_between) {
-        return may_retry || unsaved_bytes(rn) > v->plan.log_between / 4;
-    }
-    return (v->plan.is_full || v->use.log > v->plan.log_max) && may_retry &&
-           rn->now >= take->paused_until;
-}
-
-/* Return whether the state in memory was found corrupt, so that it should reach
- * neither the disk nor other members. This ends with a restart, because the
- * state is then as good as the files from which it was loaded. */
-static bool is_withheld(const struct raftnode *rn)
-{
-    return rn->take.was_trusted && raftnode_distrusts(rn, rn->id);
-}
-
-static void watch_trust(struct raftnode *rn)
-{
-    bool blocks = is_withheld(rn) && raftnode_is_leader(rn) &&
-                  raftnode_needs_snapshot(rn);
-
-    if (blocks && !rn->take.blocks_member) {
-        log_error(rn->lg,
-                  "another member needs a snapshot, but the data in memory is "
-                  "corrupt: restart this node to load the data from its disk");
-    }
-    rn->take.blocks_member = blocks;
-    rn->take.was_trusted |= rn->applied >= rn->applying.recovered &&
-                            !raftnode_distrusts(rn, rn->id);
-}
-
-/* Return whether a snapshot is due: because the log has grown, because one was
- * requested, because the volume is small, or because the newest file is
- * lost. A restarted node first applies its whole log. A corrupt state is
- * withheld until the log is too long for the memory or the volume. */
-static bool is_snapshot_due(const struct raftnode *rn)
-{
-    /* The first comparison saves computing the limit in most turns. */
-    bool is_long =
-        unsaved_bytes(rn) > min_u64(rn->cfg.log_bytes, LOG_BYTES_MAX) &&
-        unsaved_bytes(rn) > log_bytes_max(rn, rn->newest.bytes);
-    bool by_count =
-        ((rn->applied - rn->newest.index > rn->cfg.snapshot_count &&
-          has_paused(rn)) ||
-         is_long || rn->take.ticket > TICKET_SAVING) &&
-        rn->applied >= max_u64(rn->take.next_at, rn->applying.recovered);
-    bool is_wanted = ((is_requested(rn) && rn->applied > rn->newest.index) ||
-                      rn->take.is_lost) &&
-                     rn->now >= rn->take.retry_at;
-    bool has_reason = (by_count || is_wanted) && (is_long || !is_withheld(rn));
-
-    if (rn->disk.save_snapshot == NULL) {
-        return false;
-    }
-    return (has_reason || is_space_needed(rn)) && rn->take.state == TAKE_NONE &&
-           !rn->applying.is_half_done && !is_being_replaced(rn);
-}
-
 /* Begin the snapshot that is due. Returns false if it waits for its turn. */
 static bool maybe_begin_take(struct raftnode *rn)
 {
     struct snapshot_take *take = &rn->take;
-    uint64_t between = rn->disk.volume->plan.log_between;
-    uint64_t most = min_u64(log_bytes_max(rn, 2 * rn->newest.bytes), between);
-    /* The next snapshot is due when the log is as large as this one. */
-    uint64_t next = min_u64(log_bytes_max(rn, rn->report.memory), between);
 
-    if (!snapshot_turn_begin(rn, is_urgent(rn) ? 0 : most + most / 2,
-                             max_u64(next, unsaved_bytes(rn)))) {
+    if (!snapshot_due_take_turn(rn)) {
         return false;
     }
     take->snap = snapshot_take_head(rn);
@@ -258,7 +118,7 @@ static bool maybe_begin_take(struct raftnode *rn)
     take->is_lost = false;
     take->begun_at = rn->now;
     take->job_at_bytes = rn->applying.bytes;
-    snapshot_turn_pace(rn, is_urgent(rn));
+    snapshot_due_pace(rn);
     /* A failed snapshot also delays the next one. */
     rn->take.begun_at_bytes = rn->applying.bytes;
     log_debug(rn->lg, "snapshot at index %" PRIu64 " begins",
@@ -298,8 +158,7 @@ static void finish_saving(struct raftnode *rn)
         take->state = TAKE_SAVED;
         take->saved_at_bytes = take->begun_at_bytes;
         take->n_retries = 0;
-        take->paused_until =
-            rn->now + PAUSE_TICKS + PAUSE_TIMES * (rn->now - take->begun_at);
+        snapshot_due_begin_pause(rn);
         return;
     }
     rn->take.next_at = rn->applied + rn->cfg.snapshot_count;
@@ -324,7 +183,7 @@ static void begin_purge(struct raftnode *rn)
     rn->take.state = TAKE_PURGING;
     rn->take.is_done = false;
     rn->take.job_at_bytes = rn->applying.bytes;
-    snapshot_turn_pace(rn, is_urgent(rn));
+    snapshot_due_pace(rn);
     rn->disk.compact(rn->disk.ctx, on_take_job_done, rn);
 }
 
@@ -362,7 +221,7 @@ bool snapshot_take_is_open(const struct raftnode *rn)
 
 bool snapshot_take_frees_space(const struct raftnode *rn)
 {
-    return rn->take.state != TAKE_NONE || is_snapshot_due(rn);
+    return rn->take.state != TAKE_NONE || snapshot_is_due(rn);
 }
 
 void snapshot_take_tick(struct raftnode *rn)
@@ -370,15 +229,17 @@ void snapshot_take_tick(struct raftnode *rn)
     struct snapshot_take *take = &rn->take;
     struct raft_snapshot *newest = rn->log.snapshot;
 
-    watch_trust(rn);
-    snapshot_turn_pace(rn, is_urgent(rn));
     if (free_space(rn) / 2 > take->free_at_failure) {
         take->retry_at = 0;
     }
     if (rn->disk.check_snapshot == NULL || take->state != TAKE_NONE ||
-        newest->index != rn->newest.index ||
-        (!rn->writer.lacks_space &&
-         (is_being_replaced(rn) || hung_disk_blocks_writes(rn)))) {
+        newest->index != rn->newest.index) {
+        return;
+    }
+    /* A full disk is checked all the same, because the check measures it. */
+    bool is_disk_busy =
+        snapshot_take_is_superseded(rn) || hung_disk_blocks_writes(rn);
+    if (is_disk_busy && !rn->writer.lacks_space) {
         return;
     }
     take->snap = raft_snapshot_ref(newest);
@@ -424,7 +285,7 @@ bool snapshot_take_progress(struct raftnode *rn)
         begin_purge(rn);
         return true;
     }
-    return is_snapshot_due(rn) && maybe_begin_take(rn);
+    return snapshot_is_due(rn) && maybe_begin_take(rn);
 }
 
 void snapshot_take_stop(struct raftnode *rn)

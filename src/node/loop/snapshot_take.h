@@ -12,8 +12,7 @@ struct raftnode;
 bool snapshot_take_progress(struct raftnode *rn);
 
 /* Begin to check whether the newest snapshot file still exists. If not, another
- * snapshot is taken for the next start. Also pace the worker. Called once per
- * tick. */
+ * snapshot is taken for the next start. Called once per tick. */
 void snapshot_take_tick(struct raftnode *rn);
 
 /* Return metadata for a snapshot of the current state. The caller owns it. */
@@ -37,17 +36,12 @@ bool snapshot_take_is_open(const struct raftnode *rn);
  * deleted. */
 bool snapshot_take_frees_space(const struct raftnode *rn);
 
+/* Return whether a snapshot from the leader is about to replace the state and
+ * the log. */
+bool snapshot_take_is_superseded(const struct raftnode *rn);
+
 /* Interrupt the worker thread if it is writing a snapshot. */
 void snapshot_take_stop(struct raftnode *rn);
 void snapshot_take_release(struct raftnode *rn);
-
-/* Begin the turn of a snapshot that is due (snapshot_turn.c). Returns false if
- * it must wait for other members, which ends when the log reaches `log_max`.
- * All voters need a turn while the log grows by `round_bytes`. */
-bool snapshot_turn_begin(struct raftnode *rn, uint64_t log_max,
-                         uint64_t round_bytes);
-
-/* Spread the worker's job over one turn, unless it is urgent. */
-void snapshot_turn_pace(struct raftnode *rn, bool is_urgent);
 
 #endif /* SRC_NODE_LOOP_SNAPSHOT_TAKE_H */

@@ -355,16 +355,16 @@ bool members_hello_of(const struct raftnode *rn, uint64_t id, struct hello *out)
  * id. */
 static bool all_have_it(const struct raftnode *rn)
 {
-    struct raft_status st;
-    bool all = true;
+    ASSERT(core_state(rn).soft.role == RAFT_LEADER);
+    for (size_t i = 0; i < roster_size(&rn->roster); i++) {
+        uint64_t id = roster_at(&rn->roster, i).id;
 
-    rawnode_status(rn->raw, &st);
-    for (size_t i = 0; i < st.n_progress; i++) {
-        all = all && (st.progress[i].id == rn->id ||
-                      st.progress[i].match >= rn->members->identity_index);
+        if (id != rn->id && rawnode_progress_of(rn->raw, id).match <
+                                rn->members->identity_index) {
+            return false;
+        }
     }
-    raft_status_release(&st);
-    return all;
+    return true;
 }
 
 static void propose_identity(struct raftnode *rn,
@@ -441,7 +441,7 @@ static void confirm_identity(struct raftnode *rn)
         (rn->now >= own->there_retry_at || rn->term != own->there_term) &&
         id_set_contains(&own->awaited, rn->id) &&
         (raftnode_is_leader(rn) ? may_propose_change(rn)
-                                : requests_can_reach_leader(rn))) {
+                                : requests_watch_leader(rn))) {
         own->there_term = rn->term;
         own->there_retry_at = rn->now + rn->cfg.election_ticks;
         propose_identity(rn, &rn->membership.identity);

@@ -119,17 +119,9 @@ struct raft_entry *learners_keep(const struct raftnode *rn,
  * has the log up to `index` (learners.reached). */
 static bool learner_has_log(struct raftnode *rn, uint64_t id, uint64_t index)
 {
-    struct raft_status st;
+    uint64_t match = rawnode_progress_of(rn->raw, id).match;
     struct hello h;
-    uint64_t match = 0;
 
-    rawnode_status(rn->raw, &st);
-    for (size_t i = 0; i < st.n_progress; i++) {
-        if (st.progress[i].id == id) {
-            match = st.progress[i].match;
-        }
-    }
-    raft_status_release(&st);
     return match > 0 && match >= index &&
            rn->peers.hello(rn->peers.ctx, id, &h) &&
            rn->machine.can_hold(rn->machine.ctx, id, &h);

@@ -23,12 +23,6 @@
 #include "src/node/state.h"
 #include "src/raft/confchange.h"
 
-static bool is_member_connected(const struct raftnode *rn, uint64_t id)
-{
-    return rn->cfg.level < CLUSTER_LEVEL_IDENTITY ||
-           raftnode_is_connected(rn, id);
-}
-
 static bool has_responded_recently(const struct raftnode *rn,
                                    const struct roster_member *m)
 {
@@ -40,7 +34,7 @@ static bool has_responded_recently(const struct raftnode *rn,
 bool majority_has_contact(const struct raftnode *rn,
                           const struct roster_member *m)
 {
-    return is_member_connected(rn, m->id) &&
+    return raftnode_may_be_connected(rn, m->id) &&
            (m->id == rn->id || core_state(rn).soft.role != RAFT_LEADER ||
             has_responded_recently(rn, m));
 }
@@ -73,7 +67,7 @@ static bool may_still_respond(const struct raftnode *rn,
     uint64_t since = rn->members->followed_at;
 
     return m->id != rn->id && m->heard_at < since &&
-           is_member_connected(rn, m->id) &&
+           raftnode_may_be_connected(rn, m->id) &&
            rn->now - since <= rn->cfg.election_ticks;
 }
 

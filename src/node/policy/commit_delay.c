@@ -1,10 +1,7 @@
-/* Delay of messages that only send a new commit index. commit_delay.h has the
- * reasons.
- *
- * The timer starts with the first message that is kept, and is not stopped. If
- * messages that were sent have replaced all kept ones, the next start() moves
- * the timer. If it expires first, it must not end the delay of the messages
- * that are kept later in the same turn. */
+/* One timer serves all delayed messages. It starts when a message is delayed
+ * while no other one is, and it is never stopped. So it can expire when all
+ * delayed messages have been superseded. It must then have no effect, or it
+ * would cut short the delay of the next ones. */
 
 #include "src/node/policy/commit_delay.h"
 
@@ -14,14 +11,14 @@
 
 void commit_delay_release(struct raftnode *rn)
 {
-    xfree(rn->commit_delay.kept);
+    xfree(rn->commit_delay.delayed);
 }
 
 /* --- members with clients that wait for a commit --- */
 
 void commit_delay_on_message(struct raftnode *rn, const struct raft_message *m)
 {
-    /* If clients still watch keys, another MsgHeartbeatResp arrives before. */
+    /* While clients watch keys, the next MsgHeartbeatResp renews this time. */
     uint64_t until = rn->now + 1 + (uint64_t)rn->cfg.heartbeat_ticks;
 
     if (m->type == RAFT_MSG_PROP || m->type == RAFT_MSG_READ_INDEX ||
@@ -39,11 +36,24 @@ void commit_delay_on_message(struct raftnode *rn, const struct raft_message *m)
     }
 }
 
-void commit_delay_request(const struct raftnode *rn, struct raft_message *m)
+static bool is_distant(const struct raftnode *rn, uint64_t leader)
 {
-    message_set_requests_announcements(
-        m, m->from == rn->id && rn->peers.round_trip_us != NULL &&
-               rn->peers.round_trip_us(rn->peers.ctx, m->to) >= DISTANT_US);
+    return rn->peers.round_trip_us != NULL &&
+           rn->peers.round_trip_us(rn->peers.ctx, leader) >= DISTANT_US;
+}
+
+void commit_delay_on_send(const struct raftnode *rn, struct raft_message *m)
+{
+    bool is_own = m->from == rn->id; /* not forwarded for another member */
+
+    if (m->type == RAFT_MSG_PROP) {
+        message_set_requests_announcements(m, is_own && is_distant(rn, m->to));
+    } else if (m->type == RAFT_MSG_READ_INDEX && is_own) {
+        read_index_set_accepts_announced(m, rn->peers.round_trip_us != NULL);
+    } else if (m->type == RAFT_MSG_HEARTBEAT_RESP && rn->report.has_watchers) {
+        heartbeat_resp_set_has_watchers(m, true);
+        message_set_requests_announcements(m, is_distant(rn, m->to));
+    }
 }
 
 void commit_delay_announce(struct raftnode *rn)
@@ -59,45 +69,48 @@ void commit_delay_announce(struct raftnode *rn)
 
 /* --- messages of the leader --- */
 
-/* Raft sends new entries to a member even if a kept message is a probe, so the
- * delay of a probe holds nothing back. */
-static bool may_be_kept(const struct raftnode *rn, const struct raft_message *m)
+/* Return whether the MsgApp `m` may be delayed. That includes a probe, because
+ * raft sends new entries without waiting for the response to an empty one. */
+static bool may_be_delayed(const struct raftnode *rn,
+                           const struct raft_message *m)
 {
-    return rn->cfg.commit_timer.start != NULL && m->type == RAFT_MSG_APP &&
-           m->entries.len == 0 && rn->now >= rn->commit_delay.begins_at &&
-           !rn->is_draining &&
-           !roster_awaits_commit(&rn->roster, m->to, rn->now);
+    if (m->entries.len > 0 || rn->cfg.commit_timer.start == NULL) {
+        return false;
+    }
+    if (rn->now < rn->commit_delay.begins_at || rn->is_draining) {
+        return false;
+    }
+    return !roster_awaits_commit(&rn->roster, m->to, rn->now);
 }
 
-/* Drop the kept message to the receiver of `m` if `m` also has its commit
- * index. */
-static void drop_replaced(struct commit_delay *d, const struct raft_message *m)
+void commit_delay_supersede(struct raftnode *rn, const struct raft_message *m)
 {
+    struct commit_delay *d = &rn->commit_delay;
+
     for (size_t i = 0; i < d->n; i++) {
-        if (d->kept[i].to == m->to && d->kept[i].commit <= m->commit) {
-            d->kept[i] = d->kept[--d->n];
+        if (d->delayed[i].to == m->to && d->delayed[i].commit <= m->commit) {
+            d->delayed[i] = d->delayed[--d->n];
             return;
         }
     }
 }
 
-bool commit_delay_keep(struct raftnode *rn, struct raft_message *m)
+bool commit_delay_hold(struct raftnode *rn, struct raft_message *m)
 {
     struct commit_delay *d = &rn->commit_delay;
-    bool has_begun = d->n > 0; /* `m` may replace the only kept message */
+    bool is_timer_set = d->n > 0;
 
-    if (m->type == RAFT_MSG_APP || m->type == RAFT_MSG_HEARTBEAT) {
-        drop_replaced(d, m);
-    }
-    if (!may_be_kept(rn, m)) {
+    ASSERT(m->type == RAFT_MSG_APP);
+    commit_delay_supersede(rn, m);
+    if (!may_be_delayed(rn, m)) {
         return false;
     }
-    if (!has_begun) {
+    if (!is_timer_set) {
         rn->cfg.commit_timer.start(rn->cfg.commit_timer.ctx, COMMIT_DELAY_MS);
     }
-    d->kept = xgrow(d->kept, &d->cap, d->n + 1, sizeof(*d->kept));
-    d->kept[d->n] = *m;
-    d->kept[d->n++].entries = (struct raft_entries){0};
+    d->delayed = xgrow(d->delayed, &d->cap, d->n + 1, sizeof(*d->delayed));
+    d->delayed[d->n] = *m;
+    d->delayed[d->n++].entries = (struct raft_entries){0};
     raft_message_release(m);
     return true;
 }
@@ -126,8 +139,9 @@ void commit_delay_send(struct raftnode *rn)
 {
     struct commit_delay *d = &rn->commit_delay;
 
-    if (d->is_over && d->n > 0) {
-        rn->peers.send(rn->peers.ctx, d->kept, d->n);
+    ASSERT(d->is_over);
+    if (d->n > 0) {
+        rn->peers.send(rn->peers.ctx, d->delayed, d->n);
         d->n = 0;
     }
     d->is_over = false;

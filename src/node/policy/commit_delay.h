@@ -5,7 +5,7 @@
  * MsgApp without entries. The leader has to write this message, and the
  * follower has to wake up for it. The next entries of a client usually follow
  * soon, and their MsgApp contains the commit index, too. Therefore, the leader
- * keeps a MsgApp without entries for up to COMMIT_DELAY_MS, and drops it when
+ * delays a MsgApp without entries for up to COMMIT_DELAY_MS, and drops it when
  * another message sends the commit index. To raft, this is a slow network.
  *
  * No message is delayed while clients of the follower wait for the commit: they
@@ -37,15 +37,19 @@ struct raftnode;
 
 void commit_delay_release(struct raftnode *rn);
 
-/* Return whether `m`, a message from raft, is kept for later. If so, `m` is
- * empty afterwards. */
-bool commit_delay_keep(struct raftnode *rn, struct raft_message *m);
+/* Return whether the MsgApp `m` is delayed. If so, `m` is empty afterwards. */
+bool commit_delay_hold(struct raftnode *rn, struct raft_message *m);
+
+/* Drop the delayed message to the receiver of `m`, if `m` has at least the same
+ * commit index. */
+void commit_delay_supersede(struct raftnode *rn, const struct raft_message *m);
 
 /* Record whether clients of the member that has sent `m` wait for commits. */
 void commit_delay_on_message(struct raftnode *rn, const struct raft_message *m);
 
-/* Request announcements in `m`, a MsgProp or MsgHeartbeatResp, if they help. */
-void commit_delay_request(const struct raftnode *rn, struct raft_message *m);
+/* Report in a follower's message whether its clients wait for commits, and
+ * request announcements if they help. */
+void commit_delay_on_send(const struct raftnode *rn, struct raft_message *m);
 
 /* Announce the stored entries to the members that have requested it. */
 void commit_delay_announce(struct raftnode *rn);
@@ -54,10 +58,10 @@ void commit_delay_announce(struct raftnode *rn);
  * Clients of any member may wait for the first commit of the new leader. */
 void commit_delay_restart(struct raftnode *rn);
 
-/* Send the kept messages in the current step of raftnode_process. */
+/* Send the delayed messages in the current step of raftnode_process. */
 void commit_delay_end(struct raftnode *rn);
 
-/* Send the kept messages if their delay is over. */
+/* Send the delayed messages after commit_delay_end. */
 void commit_delay_send(struct raftnode *rn);
 
 #endif /* SRC_NODE_POLICY_COMMIT_DELAY_H */

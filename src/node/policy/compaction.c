@@ -12,8 +12,9 @@
  *
  * On a small machine, the log holds only the writes of a moment. A member that
  * pauses for a snapshot of its own would fall out of it, and never catch up. So
- * such a leader first delays new writes for a connected member. It gives up if
- * it has to wait more than half of the time, or until requests would time out.
+ * such a leader delays new writes until a connected member has caught up. The
+ * leader gives up if writes wait for more than half of the time, or so long
+ * that requests would time out.
  *
  * Counterpart: etcd 3.6 server.go, compactRaftLog. */
 
@@ -99,12 +100,6 @@ static uint64_t unneeded_index(const struct raftnode *rn)
     return index;
 }
 
-struct awaited {
-    const struct raftnode *rn;
-    uint64_t index; /* last entry that no connected member needs */
-    bool has_room;  /* the entries fit, so they delay no writes */
-};
-
 void compaction_on_message(struct raftnode *rn, const struct raft_message *m)
 {
     if (m->type == RAFT_MSG_HEARTBEAT_RESP &&
@@ -121,23 +116,50 @@ static bool is_returning(const struct raftnode *rn, uint64_t id)
            rn->now < rn->compaction.returned_at + rn->cfg.election_ticks;
 }
 
+/* Return the index after which the member needs entries from the log. */
+static uint64_t resume_index(const struct raftnode *rn,
+                             const struct raft_progress_status *pr)
+{
+    uint64_t index = pr->inflight > 0 ? pr->match : pr->next - 1;
+
+    if (index >= dropped_index(rn)) {
+        return index;
+    }
+    /* A member that needs a snapshot also needs the entries after it. */
+    return snapshot_take_is_open(rn) ? rn->take.snap->index : rn->newest.index;
+}
+
+/* Return whether the leader keeps entries for the member. Unless `has_room` is
+ * set, that delays the writes of clients. */
+static bool is_worth_waiting_for(const struct raftnode *rn,
+                                 const struct raft_progress_status *pr,
+                                 bool has_room)
+{
+    bool is_present =
+        raftnode_is_connected(rn, pr->id) || is_returning(rn, pr->id);
+
+    if (has_room) {
+        /* The transfer of a snapshot resumes when the connection is back. */
+        return is_present || pr->pending_snapshot != 0;
+    }
+    return is_present && pr->match + 1 != rn->compaction.stuck_at;
+}
+
+/* A search for the last entry that no awaited member needs. */
+struct awaited {
+    const struct raftnode *rn;
+    uint64_t index; /* the result so far */
+    bool has_room;  /* argument of is_worth_waiting_for */
+};
+
 static void take_least_needed(void *ctx, const struct raft_progress_status *pr)
 {
     struct awaited *a = ctx;
-    const struct raftnode *rn = a->rn;
-    uint64_t has = pr->inflight > 0 ? pr->match : pr->next - 1;
+    uint64_t index = resume_index(a->rn, pr);
 
-    /* A member that needs a snapshot also needs the entries after it. */
-    if (has < dropped_index(rn)) {
-        has =
-            snapshot_take_is_open(rn) ? rn->take.snap->index : rn->newest.index;
-    }
-    /* The transfer of a snapshot continues after a cut. */
-    if (has >= dropped_index(rn) && has < a->index &&
-        (raftnode_is_connected(rn, pr->id) || is_returning(rn, pr->id)
-             ? a->has_room || pr->match + 1 != rn->compaction.stuck_at
-             : a->has_room && pr->pending_snapshot != 0)) {
-        a->index = has;
+    if (index >= dropped_index(a->rn) && index < a->index &&
+        is_worth_waiting_for(a->rn, pr, a->has_room)) {
+        a->index = index;
     }
 }
 
@@ -145,10 +167,12 @@ static void take_least_needed(void *ctx, const struct raft_progress_status *pr)
 static uint64_t unawaited_index(const struct raftnode *rn, uint64_t most)
 {
     struct awaited a = {rn, rn->applied, false};
+    bool is_log_small = most < 2 * CATCHUP_BYTES_MAX;
+    bool may_wait = raftnode_is_leader(rn) &&
+                    rn->cfg.level >= CLUSTER_LEVEL_IDENTITY &&
+                    rn->now >= rn->compaction.patient_at;
 
-    if (raftnode_is_leader(rn) && most < 2 * CATCHUP_BYTES_MAX &&
-        rn->cfg.level >= CLUSTER_LEVEL_IDENTITY &&
-        rn->now >= rn->compaction.patient_at) {
+    if (is_log_small && may_wait) {
         rawnode_with_progress(rn->raw, &a, take_least_needed);
     }
     return a.index;
@@ -163,7 +187,8 @@ static uint64_t replaced_index(const struct raftnode *rn, uint64_t most)
     if (a.index > dropped_index(rn) && raftnode_is_leader(rn) &&
         rn->log.bytes <= min_u64(most, rn->newest.bytes + CATCHUP_BYTES_MAX)) {
         rawnode_with_progress(rn->raw, &a, take_least_needed);
-        /* With much data, even a restart takes a minute. */
+        /* With much data, also keep the entries for absent members, because
+         * even a restart takes them a minute. */
         if (rn->newest.bytes > CATCHUP_BYTES_MAX) {
             a.index = min_u64(a.index, unneeded_index(rn));
         }
@@ -180,31 +205,49 @@ static uint64_t next_point(const struct raftnode *rn, uint64_t index,
     return memory_storage_compact_point(&rn->log, index, limit, bytes_max);
 }
 
-/* Return the index up to which entries may be dropped. */
+/* Return the index up to which entries may be dropped. The first rule that
+ * drops anything decides; the others get their chance in a later turn. */
 static uint64_t compact_point(struct raftnode *rn)
 {
+    struct compaction *c = &rn->compaction;
+    uint64_t dropped = dropped_index(rn);
     uint64_t most = flow_borrow(rn, rn->cfg.log_bytes);
     uint64_t unawaited = unawaited_index(rn, most);
     uint64_t replaced = replaced_index(rn, most);
-    uint64_t to = rn->newest.index > rn->cfg.snapshot_catchup_entries
-                      ? rn->newest.index - rn->cfg.snapshot_catchup_entries
-                      : 0;
+    uint64_t n_kept =
+        min_u64(rn->newest.index, rn->cfg.snapshot_catchup_entries);
+    uint64_t to;
 
-    rn->compaction.is_due =
-        replaced < rn->newest.index || rn->compaction.unfit > dropped_index(rn);
-    to = max_u64(min_u64(to, replaced), rn->compaction.unfit);
-    if (to <= dropped_index(rn)) {
-        to = next_point(rn, to, min_u64(replaced, unawaited),
-                        min_u64(CATCHUP_BYTES_MAX, most / 2));
+    ASSERT(replaced <= rn->newest.index);
+    ASSERT(unawaited <= rn->applied);
+    c->is_due = replaced < rn->newest.index || c->unfit > dropped;
+
+    /* 1. Drop the entries in the snapshot, except for the last n_kept. Also
+     * drop the entries that must not be sent to a member. */
+    to = max_u64(min_u64(rn->newest.index - n_kept, replaced), c->unfit);
+    if (to > dropped) {
+        return to;
     }
-    if (to <= dropped_index(rn) && rn->log.bytes > spare_bytes(rn)) {
+
+    /* 2. Drop more of the entries in the snapshot if they are large. */
+    to = next_point(rn, to, min_u64(replaced, unawaited),
+                    min_u64(CATCHUP_BYTES_MAX, most / 2));
+    if (to > dropped) {
+        return to;
+    }
+
+    /* 3. Drop the entries that all members have, except for spare_bytes. */
+    if (rn->log.bytes > spare_bytes(rn)) {
         to = next_point(rn, 0, unneeded_index(rn), spare_bytes(rn));
     }
-    if (to <= dropped_index(rn) && rn->log.bytes > most) {
-        to = next_point(rn, 0, unawaited, most / 2);
-        rn->compaction.awaits_member =
-            to <= dropped_index(rn) && unawaited < rn->applied;
+    if (to > dropped || rn->log.bytes <= most) {
+        return to;
     }
+
+    /* 4. The log exceeds its memory. Drop entries although members lack them,
+     * or else let writes wait for these members. */
+    to = next_point(rn, 0, unawaited, most / 2);
+    c->awaits_member = to <= dropped && unawaited < rn->applied;
     return to;
 }
 
@@ -215,13 +258,21 @@ static void check_volume(void *ctx, const struct raft_progress_status *pr)
 {
     struct raftnode *rn = ctx;
     struct hello h;
+    bool was_away = pr->id != rn->id && !pr->recent_active;
+    bool gets_old_entries =
+        pr->next > dropped_index(rn) && pr->next <= rn->applied;
 
-    if (pr->id != rn->id && !pr->recent_active &&
-        pr->next > dropped_index(rn) && pr->next <= rn->applied &&
-        rn->peers.hello(rn->peers.ctx, pr->id, &h) && h.disk != 0 &&
-        rn->log.bytes > h.disk / 4 &&
-        pr->next < memory_storage_compact_point(&rn->log, 0, rn->applied,
-                                                h.disk / 4)) {
+    if (!was_away || !gets_old_entries) {
+        return;
+    }
+    if (!rn->peers.hello(rn->peers.ctx, pr->id, &h) || h.disk == 0) {
+        return;
+    }
+    uint64_t fits = h.disk / 4;
+
+    if (rn->log.bytes > fits &&
+        pr->next <
+            memory_storage_compact_point(&rn->log, 0, rn->applied, fits)) {
         rn->compaction.unfit = max_u64(rn->compaction.unfit, pr->next);
         rn->compaction.is_due = true;
     }

@@ -1,4 +1,4 @@
-/* Compaction of the log in memory. */
+/* Decides which entries of the log stay in memory for members that lag. */
 
 #ifndef SRC_NODE_POLICY_COMPACTION_H
 #define SRC_NODE_POLICY_COMPACTION_H

@@ -1,7 +1,7 @@
-/* Compares the data of a follower with the leader.
+/* Decides whether a follower has caught up with its leader.
  *
  * A follower that was away may lack entries or a snapshot, and then cannot
- * answer reads. It does not know this by itself, because heartbeats never
+ * answer reads. It cannot detect this by itself, because heartbeats never
  * contain a commit index beyond its own log. Therefore, it sends a ReadIndex to
  * each new leader. Until it has applied the index in the response, the node is
  * not healthy. */

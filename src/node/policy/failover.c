@@ -39,11 +39,14 @@ static uint64_t slot_ms(const struct raftnode *rn)
 static bool may_campaign(const struct raftnode *rn)
 {
     struct core_state now = core_state(rn);
+    bool is_stopping = rn->condition != RAFTNODE_RUNNING || rn->is_draining;
+    bool votes = id_list_contains(&rn->conf_state.voters, rn->id) &&
+                 !rn->membership.is_joining;
 
-    return rn->condition == RAFTNODE_RUNNING && !rn->is_draining &&
-           !rn->membership.is_joining && !hung_disk_stops_ticks(rn) &&
-           now.soft.lead == RAFT_NONE && !stall_stays_away(rn) &&
-           id_list_contains(&rn->conf_state.voters, rn->id);
+    if (now.soft.lead != RAFT_NONE || is_stopping || !votes) {
+        return false;
+    }
+    return !hung_disk_stops_ticks(rn) && !stall_stays_away(rn);
 }
 
 /* Determine when it is this node's turn to campaign. The nodes take turns in
@@ -204,6 +207,13 @@ void failover_step(struct raftnode *rn)
     }
 }
 
+void failover_on_leader(struct raftnode *rn)
+{
+    if (rn->soft.lead != RAFT_NONE) {
+        rn->failover.had_voters = true;
+    }
+}
+
 /* Return whether this node is still going to campaign when its timer
  * expires. */
 static bool has_slots(const struct raftnode *rn)
@@ -242,9 +252,12 @@ bool failover_tick(struct raftnode *rn)
                  awaited_member(rn));
         replace_leader(rn, awaited_member(rn));
     }
-    return has_slots(rn) || stall_stays_away(rn) ||
-           (!rn->failover.had_voters && has_enough_voters(rn) &&
-            startup_awaits_clocks(rn, rn->failover.lacked_voters_at));
+    if (has_slots(rn) || stall_stays_away(rn)) {
+        return true;
+    }
+    /* The first election after a start waits for the clocks of the voters. */
+    return !rn->failover.had_voters && has_enough_voters(rn) &&
+           startup_awaits_clocks(rn, rn->failover.lacked_voters_at);
 }
 
 void raftnode_on_timer(struct raftnode *rn)

@@ -1,5 +1,5 @@
-/* Elects a leader quickly, without the random election timeout of the raft
- * core.
+/* Decides when this node campaigns, so that a lost leader is replaced without
+ * the random election timeout of the raft core.
  *
  * When a process ends, its kernel closes the connections and refuses new ones.
  * The transport reports this with raftnode_report_gone. If the process was the
@@ -39,6 +39,9 @@ struct raftnode;
 /* Start an election if enough voters have just connected. Call this in each
  * step of the Ready loop while no leader is known. */
 void failover_step(struct raftnode *rn);
+
+/* Called when this node has found or lost a leader. */
+void failover_on_leader(struct raftnode *rn);
 
 /* Start an election if the leader is silent. Returns true if the core must not
  * campaign by itself now. Call this before each tick of the core. */

@@ -9,7 +9,7 @@
 #include "src/node/state.h"
 
 /* A small volume limits the window, because no snapshot can free the space of
- * entries that are not applied. These are about the same size. */
+ * entries that are not applied. Both divisors give about the same window. */
 #define WINDOWS_PER_LOG  12 /* windows in volume_plan.log_max */
 #define WINDOWS_PER_DISK 16 /* windows in hello.disk */
 
@@ -116,11 +116,7 @@ void flow_adapt(struct raftnode *rn)
 
 /* --- deciding whether there is room for entries --- */
 
-/* Return whether new entries must wait for the snapshot that is being saved. It
- * keeps old versions in memory, and a restart must read all entries since the
- * previous snapshot. They also wait if the log has used up its share of the
- * volume, and a snapshot will soon shorten it. */
-static bool awaits_snapshot(const struct raftnode *rn)
+bool flow_awaits_snapshot(const struct raftnode *rn)
 {
     if (rn->disk.volume->use.log > rn->disk.volume->plan.log_max &&
         snapshot_take_frees_space(rn)) {
@@ -133,9 +129,7 @@ static bool awaits_snapshot(const struct raftnode *rn)
 
 uint64_t flow_room(const struct raftnode *rn)
 {
-    return awaits_snapshot(rn) || rn->compaction.awaits_member
-               ? 0
-               : minus(rn->flow.window, backlog(rn));
+    return minus(rn->flow.window, backlog(rn));
 }
 
 uint64_t flow_own_room(const struct raftnode *rn)
@@ -143,7 +137,7 @@ uint64_t flow_own_room(const struct raftnode *rn)
     uint64_t own = minus(rn->flow.share, rn->proposals.sent_bytes);
 
     if (!raftnode_is_leader(rn)) {
-        return awaits_snapshot(rn) ? 0 : own;
+        return own;
     }
     /* Leave room for the writes of other members if some are waiting. */
     return rn->parked.write_bytes > 0 ? min_u64(own, flow_room(rn))
@@ -165,7 +159,7 @@ bool flow_admits(struct raftnode *rn, struct raft_message *m)
 {
     uint64_t last;
 
-    if (!awaits_snapshot(rn) &&
+    if (!flow_awaits_snapshot(rn) &&
         (backlog(rn) < 2 * rn->flow.window || !can_drain(rn, m))) {
         return true;
     }

@@ -1,4 +1,5 @@
-/* Flow control: limits the bytes of log entries that a node holds.
+/* Decides how many bytes of entries may be on their way, so that they fit into
+ * the memory of each member.
  *
  * The backlog of a node is the size of the entries that it has not applied yet,
  * stored or not. All limits derive from raftnode_config.window_bytes, the
@@ -53,7 +54,13 @@ void flow_adapt(struct raftnode *rn);
  * now. Each may borrow half of the memory that the state machine leaves. */
 uint64_t flow_borrow(const struct raftnode *rn, uint64_t most);
 
-/* Return how many bytes a leader may append now. */
+/* Return whether new entries must wait for a snapshot of this node. While a
+ * snapshot is saved, old versions stay in memory, and a restart would have to
+ * read all entries since the previous snapshot. Entries also wait if the log
+ * has used up its share of the volume, and a snapshot will soon shorten it. */
+bool flow_awaits_snapshot(const struct raftnode *rn);
+
+/* Return how many more bytes fit into the window of this leader. */
 uint64_t flow_room(const struct raftnode *rn);
 
 /* Return how many bytes of its own clients' writes this node may propose. */

@@ -108,13 +108,17 @@ static void hand_over(struct raftnode *rn)
     }
 }
 
-/* Return whether only a write of the log can show that the disk hangs. */
+/* Return whether to write an empty entry. If a member waits for a snapshot that
+ * takes long, only a write of the log can show that the disk hangs. */
 static bool must_probe(const struct raftnode *rn)
 {
-    return raftnode_is_leader(rn) && has_other_voters(rn) &&
-           raftnode_needs_snapshot(rn) && rn->take.state != TAKE_NONE &&
-           !rn->take.is_done && rn->writer.phase == PHASE_IDLE &&
-           rn->now - rn->writer.began_at > rn->cfg.election_ticks;
+    bool could_hand_over = raftnode_is_leader(rn) && has_other_voters(rn);
+    bool delays_member = raftnode_needs_snapshot(rn) &&
+                         rn->take.state != TAKE_NONE && !rn->take.is_done;
+    bool is_log_idle = rn->writer.phase == PHASE_IDLE &&
+                       rn->now - rn->writer.began_at > rn->cfg.election_ticks;
+
+    return could_hand_over && delays_member && is_log_idle;
 }
 
 static void log_hung_disk(struct raftnode *rn, bool is_hung)

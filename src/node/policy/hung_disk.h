@@ -1,4 +1,5 @@
-/* A disk that does not finish a write of the log. */
+/* Decides when the disk counts as failed, because it does not finish a write of
+ * the log, is full, or has lost the log. */
 
 #ifndef SRC_NODE_POLICY_HUNG_DISK_H
 #define SRC_NODE_POLICY_HUNG_DISK_H

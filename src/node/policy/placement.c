@@ -1,5 +1,6 @@
-/* Each period raises or lowers one score (add_evidence). A leader uses it to
- * decide on a handover, and a follower to end its handicap. */
+/* Each period raises or lowers a score. A leader counts the periods in which
+ * another voter would have been much faster. A former leader counts those in
+ * which it was still slow. */
 
 #include "src/node/policy/placement.h"
 
@@ -34,36 +35,95 @@ static uint64_t time_to_quorum(const struct raftnode *rn,
     return sorted[voters->n / 2];
 }
 
-/* Count a period, and return whether there is enough evidence. A period without
- * any costs three, so that one outlier does not restart the minute. Each failed
- * transfer doubles the wait, because writes pause during a transfer. */
+/* Count a period, and return whether there is enough evidence to act. A period
+ * without evidence lowers the score by three instead of clearing it, so that
+ * one outlier does not restart the minute. Each failed transfer doubles the
+ * score that is needed, because writes pause during a transfer. */
 static bool add_evidence(struct placement *p, bool is_evidence)
 {
-    p->score = is_evidence ? p->score + 1 : p->score - min_u64(p->score, 3);
+    if (is_evidence) {
+        p->score++;
+    } else {
+        p->score -= min_u64(p->score, 3);
+    }
     return p->score >> p->n_tries >= SCORE_NEEDED;
 }
 
-/* Return the offer of the candidate, or UINT64_MAX if it has none or lags
- * behind. While the score is 0, the best voter becomes the candidate. */
-static uint64_t candidate_offer(struct raftnode *rn, struct placement *p)
+/* How long a commit takes, or would take, if this node leads. */
+struct commit_time {
+    uint64_t quorum_us; /* result of time_to_quorum */
+    uint64_t total_us;  /* with the last known delays of disk and processor */
+    /* The part of total_us that was measured in this period. An idle period
+     * shows nothing about the disk or the processor. */
+    uint64_t measured_us;
+};
+
+static struct commit_time estimate_commit(const struct raftnode *rn,
+                                          const struct placement_sample *s)
 {
-    uint64_t best = UINT64_MAX;
-    struct raft_status st;
+    const struct placement_sample *own = &rn->placement.own;
+    struct commit_time t = {0};
 
-    rawnode_status(rn->raw, &st);
-    for (size_t i = 0; i < st.n_progress; i++) {
-        const struct raft_progress_status *m = &st.progress[i];
-        struct hello h;
+    if (rn->cfg.level >= CLUSTER_LEVEL_IDENTITY) {
+        t.quorum_us = time_to_quorum(rn, s);
+    }
+    t.total_us = own->stall_us + max_u64(own->sync_us, t.quorum_us);
+    t.measured_us = s->sync_us > 0 ? t.total_us : t.quorum_us;
+    return t;
+}
 
-        if (m->id != rn->id && !m->is_learner && m->match >= p->last.commit &&
-            (p->score == 0 || m->id == p->candidate) &&
-            rn->peers.hello(rn->peers.ctx, m->id, &h) && h.offer_us > 0 &&
-            h.offer_us + p->own.work_us < best) {
-            p->candidate = m->id;
-            best = h.offer_us + p->own.work_us; /* the work would move along */
+/* Return whether this node may offer to lead, or give its leadership away. */
+static bool takes_part(const struct raftnode *rn, const struct commit_time *t)
+{
+    const char *why;
+
+    if (t->quorum_us == 0 || rn->placement.own.sync_us == 0) {
+        return false; /* its own time is unknown */
+    }
+    if (rn->is_draining || rawnode_transfer_pending(rn->raw)) {
+        return false;
+    }
+    return raftnode_healthy(rn, &why) && !raftnode_distrusts(rn, rn->id);
+}
+
+/* --- the leader --- */
+
+#define NO_OFFER UINT64_MAX
+
+/* Return how long a commit would take if the member `id` led, or NO_OFFER if it
+ * does not vote, lags behind or has made no offer. */
+static uint64_t offer_of(const struct raftnode *rn, uint64_t id)
+{
+    const struct placement *p = &rn->placement;
+    struct raft_progress_status pr = rawnode_progress_of(rn->raw, id);
+    struct hello h;
+
+    if (id == rn->id || pr.is_learner || pr.match < p->last.commit) {
+        return NO_OFFER;
+    }
+    if (!rn->peers.hello(rn->peers.ctx, id, &h) || h.offer_us == 0) {
+        return NO_OFFER;
+    }
+    /* The work of this leader's processor would move to the member. */
+    return h.offer_us + p->own.work_us;
+}
+
+/* Return the offer of the candidate. As long as there is no evidence for a
+ * candidate, the voter with the best offer takes its place. */
+static uint64_t candidate_offer(struct raftnode *rn)
+{
+    struct placement *p = &rn->placement;
+    uint64_t best = NO_OFFER;
+
+    for (size_t i = 0; i < roster_size(&rn->roster); i++) {
+        uint64_t id = roster_at(&rn->roster, i).id;
+        uint64_t offer = offer_of(rn, id);
+
+        if (offer < best && (p->score == 0 || id == p->candidate)) {
+            p->candidate = id;
+            best = offer;
         }
     }
-    raft_status_release(&st);
     return best;
 }
 
@@ -72,53 +132,88 @@ static bool is_far_less(uint64_t us, uint64_t than_us)
     return us <= than_us / 2 && us + NOTICEABLE_US <= than_us;
 }
 
+static void yield_to_candidate(struct raftnode *rn, const struct commit_time *t,
+                               uint64_t offer_us)
+{
+    struct placement *p = &rn->placement;
+    bool is_chosen = p->chosen_term == rn->term;
+
+    log_info(rn->lg,
+             "%s %" PRI_MEMBER ", which would commit in %.1f ms instead of "
+             "%.1f ms: this member waits %.1f ms for its disk, %.1f ms for "
+             "its processor, and %.1f ms for a majority",
+             is_chosen ? "move-leader prevents a handover to"
+                       : "handing leadership to",
+             p->candidate, (double)offer_us / 1e3, (double)t->total_us / 1e3,
+             (double)p->own.sync_us / 1e3, (double)p->own.stall_us / 1e3,
+             (double)t->quorum_us / 1e3);
+    p->score = 0;
+    p->n_tries++;
+    if (!is_chosen) {
+        p->handicap_us = t->total_us;
+        rawnode_transfer_leader(rn->raw, p->candidate);
+    }
+}
+
+static void review_as_leader(struct raftnode *rn, const struct commit_time *t,
+                             uint64_t offer_us)
+{
+    bool is_slower = is_far_less(offer_us, t->total_us);
+
+    /* If only old measurements make this node the slower one, the period counts
+     * neither for nor against the candidate. */
+    if (is_slower && !is_far_less(offer_us, t->measured_us)) {
+        return;
+    }
+    if (add_evidence(&rn->placement, is_slower)) {
+        yield_to_candidate(rn, t, offer_us);
+    }
+}
+
+/* --- all members --- */
+
+/* End the handicap of a former leader that is nearly as slow without leading.
+ */
+static void review_as_follower(struct placement *p, const struct commit_time *t)
+{
+    if (add_evidence(p, t->measured_us >= p->handicap_us / 4 * 3)) {
+        p->handicap_us = 0;
+    }
+}
+
+static void restart_scoring(struct raftnode *rn)
+{
+    struct placement *p = &rn->placement;
+
+    p->score = 0;
+    p->n_tries = 0;
+    if (raftnode_is_leader(rn)) {
+        p->handicap_us = 0;
+    } else if (rn->now < rn->stall.away_until) {
+        /* This node could not send entries as the leader (stall.h). Its round
+         * trips do not show that, so it must not be chosen by them. */
+        p->handicap_us = UINT32_MAX;
+    }
+}
+
 void placement_review(struct raftnode *rn, const struct placement_sample *s)
 {
     struct placement *p = &rn->placement;
-    uint64_t quorum_us =
-        rn->cfg.level < CLUSTER_LEVEL_IDENTITY ? 0 : time_to_quorum(rn, s);
-    const char *why;
 
-    p->own = s->sync_us > 0 ? *s : p->own;
+    if (s->sync_us > 0) {
+        p->own = *s;
+    }
     if (p->last.term != rn->term) {
-        p->score = p->n_tries = 0;
-        /* Round trips do not show why a leader has failed (stall.h). */
-        p->handicap_us = raftnode_is_leader(rn)           ? 0
-                         : rn->now < rn->stall.away_until ? UINT32_MAX
-                                                          : p->handicap_us;
+        restart_scoring(rn);
     }
-    uint64_t own_us = p->own.stall_us + max_u64(p->own.sync_us, quorum_us);
-    /* An idle period shows nothing about the disk or the processor. */
-    uint64_t shown_us = s->sync_us > 0 ? own_us : quorum_us;
-    bool is_fit = quorum_us > 0 && p->own.sync_us > 0 && !rn->is_draining &&
-                  raftnode_healthy(rn, &why) &&
-                  !raftnode_distrusts(rn, rn->id) &&
-                  !rawnode_transfer_pending(rn->raw);
-    uint64_t us = is_fit ? candidate_offer(rn, p) : UINT64_MAX;
+    struct commit_time t = estimate_commit(rn, s);
+    bool is_fit = takes_part(rn, &t);
 
-    if (!raftnode_is_leader(rn)) {
-        if (add_evidence(p, shown_us >= p->handicap_us / 4 * 3)) {
-            p->handicap_us = 0;
-        }
-    } else if (is_far_less(us, own_us) == is_far_less(us, shown_us) &&
-               add_evidence(p, is_far_less(us, own_us))) {
-        log_info(rn->lg,
-                 "%s %" PRI_MEMBER ", which would commit in %.1f ms instead of "
-                 "%.1f ms: this member waits %.1f ms for its disk, %.1f ms for "
-                 "its processor, and %.1f ms for a majority",
-                 p->chosen_term == rn->term
-                     ? "move-leader prevents a handover to"
-                     : "handing leadership to",
-                 p->candidate, (double)us / 1e3, (double)own_us / 1e3,
-                 (double)p->own.sync_us / 1e3, (double)p->own.stall_us / 1e3,
-                 (double)quorum_us / 1e3);
-        p->score = 0;
-        p->n_tries++;
-        if (p->chosen_term != rn->term) {
-            p->handicap_us = own_us;
-            rawnode_transfer_leader(rn->raw, p->candidate);
-        }
+    if (raftnode_is_leader(rn)) {
+        review_as_leader(rn, &t, is_fit ? candidate_offer(rn) : NO_OFFER);
+    } else {
+        review_as_follower(p, &t);
     }
-    p->offer_us = is_fit ? max_u64(own_us, p->handicap_us) : 0;
+    p->offer_us = is_fit ? max_u64(t.total_us, p->handicap_us) : 0;
     p->last = core_state(rn).hard;
 }

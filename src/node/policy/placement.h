@@ -1,12 +1,15 @@
-/* Moves leadership to a member that would commit much faster. Each member
- * offers in its hello the time that a commit would take if it led. A leader
- * hands over when one voter has offered half its own time or less for a minute.
+/* Decides when a leader hands over to a member that would commit much faster.
  *
- * Leadership cannot go back and forth, even if the delay follows the leader,
- * because a former leader offers no less than the time at which it gave up, its
- * handicap. Only a leader that is twice as slow can choose it, and then gets
- * twice the handicap. A handicap ends when its member leads again, or has been
- * as slow for a minute without leading, so that leading was not the cause. */
+ * Each member sends an *offer* in its hello: the time that a commit would take
+ * if it led. A leader hands over when one voter has offered at most half of the
+ * leader's time for a minute.
+ *
+ * The load of leading may itself be what makes a member slow. Leadership would
+ * then go back and forth. To prevent this, a former leader never offers less
+ * than its *handicap*, the time that its commits took when it handed over. So
+ * leadership returns only from a leader that is twice as slow. The handicap
+ * ends when the member leads again, or when it has been just as slow for a
+ * minute as a follower, which shows that leading was not the cause. */
 
 #ifndef SRC_NODE_POLICY_PLACEMENT_H
 #define SRC_NODE_POLICY_PLACEMENT_H
@@ -25,8 +28,9 @@ struct placement_sample {
 };
 
 struct placement {
-    struct placement_sample own;    /* of the last period with a sync */
-    uint64_t offer_us, handicap_us; /* no offer: this node must not be chosen */
+    struct placement_sample own; /* the last period that had a sync */
+    uint64_t offer_us;           /* 0 if this node must not be chosen */
+    uint64_t handicap_us;        /* lower limit of offer_us */
     uint64_t chosen_term; /* term for which an operator has chosen this node */
     struct hard_state last; /* term and commit index after the last period */
     uint64_t candidate;     /* member that `score` refers to on a leader */

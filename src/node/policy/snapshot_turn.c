@@ -1,11 +1,6 @@
-/* Turns and pace of large snapshots. snapshot_take.h has the contract.
- *
- * A large snapshot slows its member down, so the voters save theirs one after
- * the other. When one is due, a member announces its applied index as a ticket
- * (proto/hello.h), and the connected voter with the lowest ticket goes first.
- * Nobody waits longer than its log may grow, so no member can block another. */
+/* The order of large snapshots, and their pace. */
 
-#include "src/node/loop/snapshot_take.h"
+#include "src/node/policy/snapshot_turn.h"
 
 #include "proto/hello.h"
 #include "src/base/pace.h"

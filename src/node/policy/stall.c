@@ -56,7 +56,9 @@ void stall_on_message(struct raftnode *rn, const struct raft_message *m)
     } else if (m->term == rn->term && s != NULL) {
         s->answered_at = rn->now;
         s->report = heartbeat_resp_stall_report(m);
-        s->moved_at = s->report == STALL_REPORT_WORKING ? rn->now : s->moved_at;
+        if (s->report == STALL_REPORT_WORKING) {
+            s->moved_at = rn->now;
+        }
     }
 }
 
@@ -71,15 +73,74 @@ void raftnode_report_receiving(struct raftnode *rn, uint64_t id)
     }
 }
 
-/* Return whether a stall has passed since `tick`. It is longer for a member
- * that sends no reports, and if stepping down has just not helped. */
+/* Return whether the time since `tick` is long enough to count as a stall. */
 static bool is_long_ago(const struct raftnode *rn, const struct stall_member *s,
                         uint64_t tick)
 {
-    return rn->now - tick > max_u64(STALL_ELECTIONS * rn->cfg.election_ticks,
-                                    STALL_MIN_MS / rn->cfg.tick_ms) *
-                                (s->report == STALL_REPORT_NONE ? 4 : 1) *
-                                (rn->now < rn->stall.away_until ? 4 : 1);
+    uint64_t limit = max_u64(STALL_ELECTIONS * rn->cfg.election_ticks,
+                             STALL_MIN_MS / rn->cfg.tick_ms);
+
+    ASSERT(tick <= rn->now);
+    /* A member that sends no reports may be receiving a large entry. */
+    if (s->report == STALL_REPORT_NONE) {
+        limit *= 4;
+    }
+    /* This node has just stepped down, and leads again: that did not help. */
+    if (rn->now < rn->stall.away_until) {
+        limit *= 4;
+    }
+    return rn->now - tick > limit;
+}
+
+static bool is_answering(const struct raftnode *rn,
+                         const struct stall_member *s)
+{
+    return rn->now - s->answered_at <= rn->cfg.election_ticks;
+}
+
+/* Record whether the member has made progress since the last tick, and whether
+ * it has a reason of its own to make none. */
+static void record_progress(const struct raftnode *rn, struct stall_member *s,
+                            const struct raft_progress_status *pr)
+{
+    bool has_all = pr->match == rawnode_last_entry_id(rn->raw).index;
+
+    if (pr->match > s->match || (has_all && is_answering(rn, s))) {
+        s->moved_at = rn->now;
+    }
+    if (!is_answering(rn, s) || s->report == STALL_REPORT_BLOCKED) {
+        s->excused_at = rn->now;
+    }
+    s->match = pr->match;
+}
+
+/* Return why the member makes no progress. */
+static enum stall_mark diagnose_stall(const struct raftnode *rn,
+                                      const struct stall_member *s,
+                                      const struct raft_progress_status *pr)
+{
+    bool needs_snapshot = pr->pending_snapshot != 0 ||
+                          pr->next < memory_storage_first_index(&rn->log);
+
+    if (!is_long_ago(rn, s, s->moved_at)) {
+        return STALL_MARK_NONE;
+    }
+    if (needs_snapshot || s->report == STALL_REPORT_BLOCKED) {
+        return STALL_MARK_BEHIND;
+    }
+    return STALL_MARK_NETWORK;
+}
+
+/* Return whether member `id` could store the entries of another leader. */
+static bool could_follow_another(const struct raftnode *rn,
+                                 const struct stall_member *s, uint64_t id)
+{
+    if (is_answering(rn, s)) {
+        return is_long_ago(rn, s, s->excused_at);
+    }
+    /* Responses of a connected member may be stuck behind a large proposal. */
+    return rn->cfg.level >= CLUSTER_LEVEL_IDENTITY &&
+           raftnode_is_connected(rn, id);
 }
 
 /* Update the record of one member. Implements rawnode_progress_cb. */
@@ -95,28 +156,13 @@ static void watch_member(void *ctx, const struct raft_progress_status *pr)
         *s = (struct stall_member){
             .term = rn->term, .moved_at = rn->now, .excused_at = rn->now};
     }
-    bool answers = rn->now - s->answered_at <= rn->cfg.election_ticks;
-    bool is_behind = s->report == STALL_REPORT_BLOCKED ||
-                     pr->pending_snapshot != 0 ||
-                     pr->next < memory_storage_first_index(&rn->log);
     bool was_starved = s->is_starved;
 
-    if (pr->match > s->match ||
-        (answers && pr->match == rawnode_last_entry_id(rn->raw).index)) {
-        s->moved_at = rn->now;
-    }
-    if (!answers || s->report == STALL_REPORT_BLOCKED) {
-        s->excused_at = rn->now;
-    }
-    s->match = pr->match;
-    s->mark = !is_long_ago(rn, s, s->moved_at) ? STALL_MARK_NONE
-              : is_behind                      ? STALL_MARK_BEHIND
-                                               : STALL_MARK_NETWORK;
-    /* Responses of a connected member may be stuck behind a large proposal. */
-    s->is_ready = answers ? is_long_ago(rn, s, s->excused_at)
-                          : rn->cfg.level >= CLUSTER_LEVEL_IDENTITY &&
-                                raftnode_is_connected(rn, pr->id);
-    s->is_starved = answers && s->is_ready && s->mark == STALL_MARK_NETWORK;
+    record_progress(rn, s, pr);
+    s->mark = diagnose_stall(rn, s, pr);
+    s->is_ready = could_follow_another(rn, s, pr->id);
+    s->is_starved =
+        is_answering(rn, s) && s->is_ready && s->mark == STALL_MARK_NETWORK;
     if (s->is_starved && !was_starved) {
         log_warn(rn->lg,
                  "member %" PRI_MEMBER
@@ -125,6 +171,8 @@ static void watch_member(void *ctx, const struct raft_progress_status *pr)
     }
 }
 
+/* Step down if no majority gets the entries of this leader, although the other
+ * voters could form one. */
 static void step_down_if_useful(struct raftnode *rn)
 {
     const struct id_list *voters = &rn->conf_state.voters;
@@ -146,6 +194,20 @@ static void step_down_if_useful(struct raftnode *rn)
     }
 }
 
+/* Return whether this node has stepped down in this tick, with entries that it
+ * could not commit. The core also steps down by itself, if large proposals
+ * block the responses. */
+static bool has_just_failed(const struct raftnode *rn)
+{
+    struct core_state now = core_state(rn);
+    bool has_stepped_down = raftnode_is_leader(rn) &&
+                            now.soft.role != RAFT_LEADER &&
+                            now.hard.term == rn->term;
+
+    return has_stepped_down &&
+           now.hard.commit < rawnode_last_entry_id(rn->raw).index;
+}
+
 void stall_tick(struct raftnode *rn)
 {
     struct stall *st = &rn->stall;
@@ -156,11 +218,7 @@ void stall_tick(struct raftnode *rn)
         rawnode_with_progress(rn->raw, rn, watch_member);
         step_down_if_useful(rn);
     }
-    /* The core also steps down if large proposals block the responses. */
-    struct core_state now = core_state(rn);
-    if (raftnode_is_leader(rn) && now.soft.role != RAFT_LEADER &&
-        now.hard.term == rn->term &&
-        now.hard.commit < rawnode_last_entry_id(rn->raw).index) {
+    if (has_just_failed(rn)) {
         st->away_until = rn->now + AWAY_ELECTIONS * rn->cfg.election_ticks;
     }
     st->marked_ticks = st->mark == STALL_MARK_NONE ? 0 : st->marked_ticks + 1;
@@ -173,23 +231,28 @@ void stall_tick(struct raftnode *rn)
 bool stall_stays_away(const struct raftnode *rn)
 {
     const struct id_list *voters = &rn->conf_state.voters;
-    size_t n = 0;
+    size_t n_others = 0;
 
-    for (size_t i = 0; i < voters->n && rn->now < rn->stall.away_until; i++) {
-        n += voters->ids[i] != rn->id &&
-             (rn->cfg.level < CLUSTER_LEVEL_IDENTITY ||
-              raftnode_is_connected(rn, voters->ids[i]));
+    if (rn->now >= rn->stall.away_until ||
+        core_state(rn).soft.role == RAFT_LEADER) {
+        return false;
     }
-    return n > voters->n / 2 && !raftnode_is_cut_off(rn) &&
-           core_state(rn).soft.role != RAFT_LEADER;
+    for (size_t i = 0; i < voters->n; i++) {
+        n_others += voters->ids[i] != rn->id &&
+                    raftnode_may_be_connected(rn, voters->ids[i]);
+    }
+    /* The others must be able to elect a leader, and must do so soon. */
+    return n_others > voters->n / 2 && !raftnode_is_cut_off(rn);
 }
 
 bool stall_is_unhealthy(const struct raftnode *rn, const char **why)
 {
-    *why = rn->stall.lacks_quorum ? "this leader cannot commit its entries"
-           : rn->stall.mark == STALL_MARK_BEHIND
+    if (rn->stall.lacks_quorum) {
+        *why = "this leader cannot commit its entries";
+        return true;
+    }
+    *why = rn->stall.mark == STALL_MARK_BEHIND
                ? "this node waits for a snapshot, or for room for entries"
                : "heartbeats arrive, but no entries: " LIKELY_CAUSE;
-    return rn->stall.lacks_quorum ||
-           rn->stall.marked_ticks >= rn->cfg.election_ticks;
+    return rn->stall.marked_ticks >= rn->cfg.election_ticks;
 }

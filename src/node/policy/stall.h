@@ -1,7 +1,9 @@
-/* Replication that stalls although heartbeats pass, as with a wrong MTU.
+/* Decides when a leader steps down because its heartbeats reach the members but
+ * its entries do not, as with a wrong MTU.
  *
- * A member makes progress while it acknowledges entries, lacks none, or reports
- * that it receives or stores some. After two election timeouts without that:
+ * A member makes progress while it acknowledges entries, has all entries, or
+ * reports that it is receiving or storing entries. After two election timeouts
+ * without progress:
  *
  *   - The leader marks its heartbeats to the member. If the mark stays for an
  *     election timeout, the member is not healthy.
@@ -21,20 +23,20 @@ struct raftnode;
 
 /* The leader's record of one member. Times are in ticks. */
 struct stall_member {
-    uint64_t term; /* the other fields are valid only in this term */
-    uint64_t match;
+    uint64_t term;        /* the other fields are valid only in this term */
+    uint64_t match;       /* end of the member's log at the last tick */
     uint64_t moved_at;    /* last progress */
     uint64_t answered_at; /* last response to a heartbeat */
-    uint64_t excused_at;  /* last tick at which it was silent or blocked */
-    uint64_t report;      /* enum stall_report of its last response */
-    uint64_t mark;        /* enum stall_mark; 0 while it makes progress */
-    bool is_ready;        /* it could work with another leader */
-    bool is_starved;      /* it responds and is ready, but gets no entries */
+    uint64_t excused_at;  /* when the member was last silent or blocked */
+    uint64_t report;      /* enum stall_report of the last response */
+    uint64_t mark;        /* enum stall_mark for the next heartbeats */
+    bool is_ready;        /* the member could work with another leader */
+    bool is_starved;      /* it also responds, but gets no entries */
 };
 
 struct stall {
     bool lacks_quorum;     /* this node leads, and no majority makes progress */
-    uint64_t away_until;   /* tick until which it counts as a failed leader */
+    uint64_t away_until;   /* until then, this node counts as a failed leader */
     bool is_receiving;     /* bytes have arrived since the last report */
     uint64_t mark;         /* enum stall_mark of the leader's last heartbeat */
     uint64_t marked_ticks; /* time since the last heartbeat without a mark */

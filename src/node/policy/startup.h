@@ -1,5 +1,5 @@
-/* Determines what a node still lacks after its start, and holds requests until
- * it has what they need.
+/* Decides which requests wait after a start, until the node has what they
+ * need.
  *
  * A node accepts clients before it has read its log, or is connected to the
  * other members. A request that would be refused or served worse for such a

@@ -47,12 +47,15 @@ static bool has_only_acknowledgements(const struct raft_message *m)
 static bool may_wait(const struct raftnode *rn, const struct append *a)
 {
     const struct hard_state *on_disk = &rn->log.hard_state;
+    bool changes_vote = a->m.term != 0 && (a->m.term != on_disk->term ||
+                                           a->m.vote != on_disk->vote);
+    bool is_for_election = changes_vote || a->n_held > 0;
+    bool is_only_sync = a->must_sync && a->m.entries.len == 0;
 
-    return has_only_writes(&a->m.entries) && has_only_acknowledgements(&a->m) &&
-           a->m.snapshot == NULL && a->n_held == 0 &&
-           (a->m.entries.len > 0 || !a->must_sync) &&
-           (a->m.term == 0 ||
-            (a->m.term == on_disk->term && a->m.vote == on_disk->vote));
+    if (is_for_election || is_only_sync || a->m.snapshot != NULL) {
+        return false;
+    }
+    return has_only_writes(&a->m.entries) && has_only_acknowledgements(&a->m);
 }
 
 void sync_delay_update(struct raftnode *rn, const struct append *a)

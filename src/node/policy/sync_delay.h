@@ -1,9 +1,10 @@
-/* --sync-delay: delays client writes briefly, so that more of them share a sync
- * of the log. This reduces the wear of flash, and helps slow disks.
+/* Decides whether a write of the log waits briefly for more entries, so that
+ * they share a sync. This reduces the wear of flash, and helps slow disks.
  *
- * Without the option, a node waits for the clients of its last write, if they
- * have lately sent their next writes within 2/3 of a sync. Otherwise they would
- * just miss the next sync, and each of their writes would take two.
+ * With --sync-delay, the wait has a fixed length. Without it, only a node with
+ * a slow disk waits, for the clients that it has just answered. Their next
+ * writes would otherwise just miss the next sync, and take the time of two. The
+ * node waits only while such clients usually return within 2/3 of a sync.
  *
  * Responses still wait until the write is durable, so the option costs time,
  * but no safety. Writes for elections are not delayed. */

@@ -1,0 +1,116 @@
+/* Drops, delays or completes each outgoing message. */
+
+#include "src/node/loop/send.h"
+
+#include "proto/message_extras.h"
+#include "src/node/loop/answers.h"
+#include "src/node/loop/requests.h"
+#include "src/node/loop/snapshot_send.h"
+#include "src/node/policy/commit_delay.h"
+#include "src/node/policy/policies.h"
+#include "src/node/state.h"
+
+static bool is_announcement(const struct raft_message *heartbeat)
+{
+    return heartbeat_announced(heartbeat) != 0;
+}
+
+/* Return whether heartbeat `i` need not be sent, because a later heartbeat goes
+ * to the same member. The later one confirms at least as many reads.
+ * Announcements and other heartbeats do not replace each other. */
+static bool is_outdated(const struct raft_ready *rd, size_t i)
+{
+    const struct raft_message *m = &rd->messages[i];
+
+    for (size_t k = i + 1; k < rd->n_messages; k++) {
+        const struct raft_message *later = &rd->messages[k];
+
+        if (later->type == RAFT_MSG_HEARTBEAT && later->to == m->to &&
+            is_announcement(later) == is_announcement(m)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Prepare message `i` for sending. Returns false if the message was dropped or
+ * delayed instead, which leaves it empty. */
+static bool prepare_message(struct raftnode *rn, struct raft_ready *rd,
+                            size_t i)
+{
+    struct raft_message *m = &rd->messages[i];
+
+    switch (m->type) {
+    case RAFT_MSG_APP:
+        if (snapshot_send_is_too_large(rn, m)) {
+            raft_message_release(m);
+            return false;
+        }
+        return !commit_delay_hold(rn, m);
+    case RAFT_MSG_SNAP:
+        snapshot_send_hold(rn, m);
+        return false;
+    case RAFT_MSG_HEARTBEAT:
+        if (is_outdated(rd, i)) {
+            raft_message_release(m);
+            return false;
+        }
+        commit_delay_supersede(rn, m);
+        break;
+    case RAFT_MSG_PROP:
+        requests_bind(rn, m);
+        break;
+    case RAFT_MSG_READ_INDEX_RESP:
+        return answers_fill_in(rn, m);
+    default:
+        break;
+    }
+    policies_on_send(rn, m);
+    return true;
+}
+
+void send_now(struct raftnode *rn, struct raft_ready *rd)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < rd->n_messages; i++) {
+        if (prepare_message(rn, rd, i)) {
+            move_up(&rd->messages[n++], &rd->messages[i]);
+        }
+    }
+    rd->n_messages = n;
+    if (n > 0) {
+        rn->peers.send(rn->peers.ctx, rd->messages, n);
+    }
+}
+
+void send_delayed(struct raftnode *rn)
+{
+    if (rn->commit_delay.is_over) {
+        commit_delay_send(rn);
+    }
+    if (!list_is_empty(&rn->held_snapshots)) {
+        snapshot_send_held(rn);
+    }
+}
+
+void send_or_step(struct raftnode *rn, const struct raft_message *m, size_t n)
+{
+    size_t i = 0;
+
+    while (i < n) {
+        size_t from = i;
+
+        for (; i < n && m[i].to != rn->id; i++) {
+        }
+        if (i > from) {
+            rn->peers.send(rn->peers.ctx, &m[from], i - from);
+        }
+        for (; i < n && m[i].to == rn->id; i++) {
+            int rc = rawnode_step(rn->raw, &m[i]);
+
+            /* ERR_STEP_PEER_NOT_FOUND: this node is no longer a member. */
+            ASSERT(rc == 0 || rc == ERR_STEP_PEER_NOT_FOUND);
+        }
+    }
+}

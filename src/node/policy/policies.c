@@ -1,0 +1,143 @@
+/* The order in which the policies get each event. */
+
+#include "src/node/policy/policies.h"
+
+#include "proto/message_extras.h"
+#include "src/node/loop/snapshot_take.h"
+#include "src/node/policy/commit_delay.h"
+#include "src/node/policy/compaction.h"
+#include "src/node/policy/failover.h"
+#include "src/node/policy/founding.h"
+#include "src/node/policy/handover.h"
+#include "src/node/policy/hung_disk.h"
+#include "src/node/policy/snapshot_due.h"
+#include "src/node/state.h"
+
+/* --- ticks --- */
+
+/* The only voter of a cluster need not wait for an election timeout. */
+static void campaign_if_alone(struct raftnode *rn)
+{
+    const struct conf_state *cs = &rn->conf_state;
+    struct core_state now = core_state(rn);
+    bool is_only_voter = cs->voters.n == 1 && cs->voters.ids[0] == rn->id &&
+                         cs->voters_outgoing.n == 0;
+
+    if (is_only_voter && now.soft.role == RAFT_FOLLOWER &&
+        now.applied >= now.hard.commit) {
+        (void)rawnode_campaign(rn->raw);
+    }
+}
+
+/* Pass a tick to the raft core, which may then start an election. The core must
+ * not do so while this node is joining, while another founding member may have
+ * data, or while failover.c controls the election. */
+static void tick_raft(struct raftnode *rn)
+{
+    if (rn->membership.is_joining || founding_waits(rn)) {
+        /* With --members, a node looks for the others once it has no leader. */
+        if (rn->cfg.seat.list != 0 && rawnode_leader_is_silent(rn->raw)) {
+            (void)rawnode_forget_leader(rn->raw);
+        }
+        rawnode_tick_quiesced(rn->raw);
+        return;
+    }
+    if (failover_tick(rn)) {
+        rawnode_tick_quiesced(rn->raw);
+    } else {
+        rawnode_tick(rn->raw);
+    }
+    campaign_if_alone(rn);
+}
+
+void policies_tick(struct raftnode *rn)
+{
+    hung_disk_tick(rn);
+    snapshot_due_tick(rn);
+    snapshot_take_tick(rn);
+    compaction_tick(rn); /* before raft forgets which members were active */
+    if (rn->condition == RAFTNODE_RUNNING && !hung_disk_stops_ticks(rn)) {
+        tick_raft(rn);
+        stall_tick(rn);
+    }
+    handover_tick(rn);
+    flow_adapt(rn);
+}
+
+/* --- the loop --- */
+
+void policies_turn(struct raftnode *rn)
+{
+    compaction_turn(rn);
+}
+
+void policies_step(struct raftnode *rn)
+{
+    if (rn->soft.lead == RAFT_NONE) {
+        failover_step(rn);
+    } else if (!raftnode_is_leader(rn)) {
+        comparison_step(rn);
+    }
+}
+
+void policies_on_election(struct raftnode *rn, bool has_other_leader)
+{
+    commit_delay_restart(rn);
+    if (has_other_leader) {
+        comparison_repeat(rn);
+        failover_on_leader(rn);
+    }
+    flow_adapt(rn);
+}
+
+/* --- messages --- */
+
+void policies_on_send(struct raftnode *rn, struct raft_message *m)
+{
+    switch (m->type) {
+    case RAFT_MSG_PROP:
+    case RAFT_MSG_READ_INDEX:
+        commit_delay_on_send(rn, m);
+        break;
+    case RAFT_MSG_HEARTBEAT:
+        stall_on_send(rn, m);
+        break;
+    case RAFT_MSG_HEARTBEAT_RESP:
+        heartbeat_resp_set_is_joining(m, rn->membership.is_joining);
+        commit_delay_on_send(rn, m);
+        stall_on_send(rn, m);
+        break;
+    case RAFT_MSG_TIMEOUT_NOW:
+        timeout_now_set_is_by_operator(m, m->to == rn->handover.to);
+        break;
+    default:
+        break;
+    }
+}
+
+void policies_before_message(struct raftnode *rn, const struct raft_message *m)
+{
+    commit_delay_on_message(rn, m);
+    compaction_on_message(rn, m);
+}
+
+void policies_after_message(struct raftnode *rn, const struct raft_message *m)
+{
+    switch (m->type) {
+    case RAFT_MSG_PRE_VOTE:
+    case RAFT_MSG_VOTE:
+        failover_on_vote_request(rn, m);
+        break;
+    case RAFT_MSG_HEARTBEAT:
+    case RAFT_MSG_HEARTBEAT_RESP:
+        stall_on_message(rn, m);
+        break;
+    case RAFT_MSG_TIMEOUT_NOW:
+        if (timeout_now_is_by_operator(m)) {
+            rn->placement.chosen_term = m->term + 1;
+        }
+        break;
+    default:
+        break;
+    }
+}

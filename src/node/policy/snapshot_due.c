@@ -1,0 +1,214 @@
+/* has_reason_for_snapshot combines the reasons, which precede it. */
+
+#include "src/node/policy/snapshot_due.h"
+
+#include "src/base/bounds.h"
+#include "src/node/loop/snapshot_take.h"
+#include "src/node/policy/snapshot_turn.h"
+#include "src/node/state.h"
+
+/* Periodic snapshots are delayed, to reduce the wear of flash:
+ *
+ *   - The log must first grow by the size of the last snapshot.
+ *   - A pause follows each snapshot. It lasts PAUSE_TICKS, plus the duration of
+ *     the snapshot multiplied by PAUSE_TIMES.
+ *   - The pause ends early if the log grows by more than PAUSE_LOG_BYTES plus
+ *     half the size of the last snapshot. */
+#define PAUSE_TICKS     5
+#define PAUSE_TIMES     3
+#define PAUSE_LOG_BYTES (8 * MiB)
+
+/* If --snapshot-count is lower than this, there is no pause between
+ * snapshots. */
+#define PAUSE_COUNT_MIN 1000
+
+/* --- reasons for a snapshot --- */
+
+bool raftnode_needs_snapshot(const struct raftnode *rn)
+{
+    return !list_is_empty(&rn->held_snapshots) || rn->compaction.lacks_snapshot;
+}
+
+/* Return whether a member, a backup or the state machine needs a snapshot. */
+static bool is_requested(const struct raftnode *rn)
+{
+    return raftnode_needs_snapshot(rn) || rn->take.is_wanted ||
+           rn->take.backup_index > rn->newest.index;
+}
+
+/* Return how large the log may grow. This is `wanted`, unless memory is scarce,
+ * because a restart holds the state and all later entries in memory. The
+ * entries may take half of the memory that the state leaves, and the memory of
+ * the clients, who are not served yet. That is twice cfg.log_bytes. With large
+ * snapshots, a third of this is left for the wait for a turn. */
+static uint64_t log_bytes_max(const struct raftnode *rn, uint64_t wanted)
+{
+    uint64_t state = max_u64(rn->report.memory, rn->newest.bytes);
+    uint64_t left = rn->cfg.start_bytes - min_u64(rn->cfg.start_bytes, state);
+    uint64_t least =
+        min_u64(rn->cfg.log_bytes, LOG_BYTES_MAX + rn->newest.bytes);
+    uint64_t most = left / 2 + 2 * least;
+    bool is_large = rn->newest.bytes >= LARGE_SNAPSHOT_BYTES;
+
+    return max_u64(least, min_u64(wanted, is_large ? most / 3 * 2 : most));
+}
+
+/* Return whether a restart would soon lack the memory to read the log. */
+static bool is_log_too_long(const struct raftnode *rn)
+{
+    /* The first comparison saves computing the limit in most turns. */
+    return unsaved_bytes(rn) > min_u64(rn->cfg.log_bytes, LOG_BYTES_MAX) &&
+           unsaved_bytes(rn) > log_bytes_max(rn, rn->newest.bytes);
+}
+
+static bool is_pause_over(const struct raftnode *rn)
+{
+    uint64_t bytes = unsaved_bytes(rn);
+
+    if (rn->cfg.snapshot_count < PAUSE_COUNT_MIN) {
+        return true;
+    }
+    if (bytes < rn->newest.bytes) {
+        return false;
+    }
+    return rn->now >= rn->take.paused_until ||
+           bytes > PAUSE_LOG_BYTES + rn->newest.bytes / 2;
+}
+
+/* Return whether the log has grown enough for a periodic snapshot. */
+static bool has_log_grown(const struct raftnode *rn)
+{
+    bool has_enough_entries =
+        rn->applied - rn->newest.index > rn->cfg.snapshot_count;
+    bool waits_for_turn = rn->take.ticket > TICKET_SAVING;
+
+    /* First apply the whole log after a restart, and more after a failure. */
+    if (rn->applied < max_u64(rn->applying.recovered, rn->take.next_at)) {
+        return false;
+    }
+    return waits_for_turn || is_log_too_long(rn) ||
+           (has_enough_entries && is_pause_over(rn));
+}
+
+/* Return whether the newest snapshot is lost, or too old for a request. */
+static bool is_newer_one_needed(const struct raftnode *rn)
+{
+    if (rn->now < rn->take.retry_at) {
+        return false;
+    }
+    return rn->take.is_lost ||
+           (is_requested(rn) && rn->applied > rn->newest.index);
+}
+
+/* Return whether the volume needs a snapshot, so that the log can be deleted.
+ * On a full volume, a snapshot can also replace a larger one. After a failure,
+ * the next attempt must come before the log has taken the remaining space. */
+static bool is_space_needed(const struct raftnode *rn)
+{
+    const struct volume *v = rn->disk.volume;
+    const struct snapshot_take *take = &rn->take;
+    bool may_retry = rn->now >= take->retry_at;
+
+    /* During a restart, a snapshot would take space and free little. */
+    if (rn->applied <= rn->newest.index ||
+        rn->applied < rn->applying.recovered) {
+        return false;
+    }
+    if (rn->applying.bytes - take->saved_at_bytes > v->plan.log_between) {
+        return may_retry || unsaved_bytes(rn) > v->plan.log_between / 4;
+    }
+    return (v->plan.is_full || v->use.log > v->plan.log_max) && may_retry &&
+           rn->now >= take->paused_until;
+}
+
+/* --- corrupt states --- */
+
+/* Return whether the state in memory was found corrupt, so that it should reach
+ * neither the disk nor other members. This ends with a restart, because the
+ * state is then as good as the files from which it was loaded. */
+static bool is_withheld(const struct raftnode *rn)
+{
+    return rn->take.was_trusted && raftnode_distrusts(rn, rn->id);
+}
+
+static void watch_trust(struct raftnode *rn)
+{
+    bool blocks = is_withheld(rn) && raftnode_is_leader(rn) &&
+                  raftnode_needs_snapshot(rn);
+
+    if (blocks && !rn->take.blocks_member) {
+        log_error(rn->lg,
+                  "another member needs a snapshot, but the data in memory is "
+                  "corrupt: restart this node to load the data from its disk");
+    }
+    rn->take.blocks_member = blocks;
+    rn->take.was_trusted |= rn->applied >= rn->applying.recovered &&
+                            !raftnode_distrusts(rn, rn->id);
+}
+
+/* --- the decision --- */
+
+static bool has_reason_for_snapshot(const struct raftnode *rn)
+{
+    if (is_space_needed(rn)) {
+        return true;
+    }
+    if (!has_log_grown(rn) && !is_newer_one_needed(rn)) {
+        return false;
+    }
+    /* Even a corrupt state is saved before the log outgrows the memory. */
+    return !is_withheld(rn) || is_log_too_long(rn);
+}
+
+bool snapshot_is_due(const struct raftnode *rn)
+{
+    if (rn->disk.save_snapshot == NULL || rn->take.state != TAKE_NONE) {
+        return false;
+    }
+    return has_reason_for_snapshot(rn) && !rn->applying.is_half_done &&
+           !snapshot_take_is_superseded(rn);
+}
+
+/* --- turns, pace and pauses --- */
+
+/* Return whether a snapshot neither waits for a turn nor is paced. */
+static bool is_urgent(const struct raftnode *rn)
+{
+    const struct volume *v = rn->disk.volume;
+    bool is_small = rn->newest.bytes < LARGE_SNAPSHOT_BYTES;
+    bool is_awaited =
+        is_requested(rn) || rn->take.is_lost || snapshot_take_is_superseded(rn);
+    bool makes_room = rn->report.is_short || v->plan.is_full ||
+                      v->use.log > v->plan.log_max / 4 * 3;
+
+    return is_small || is_awaited || makes_room;
+}
+
+bool snapshot_due_take_turn(struct raftnode *rn)
+{
+    uint64_t between = rn->disk.volume->plan.log_between;
+    uint64_t most = min_u64(log_bytes_max(rn, 2 * rn->newest.bytes), between);
+    /* The next snapshot is due when the log is as large as this one. */
+    uint64_t next = min_u64(log_bytes_max(rn, rn->report.memory), between);
+
+    return snapshot_turn_begin(rn, is_urgent(rn) ? 0 : most + most / 2,
+                               max_u64(next, unsaved_bytes(rn)));
+}
+
+void snapshot_due_pace(struct raftnode *rn)
+{
+    snapshot_turn_pace(rn, is_urgent(rn));
+}
+
+void snapshot_due_begin_pause(struct raftnode *rn)
+{
+    uint64_t took = rn->now - rn->take.begun_at;
+
+    rn->take.paused_until = rn->now + PAUSE_TICKS + PAUSE_TIMES * took;
+}
+
+void snapshot_due_tick(struct raftnode *rn)
+{
+    watch_trust(rn);
+    snapshot_due_pace(rn);
+}

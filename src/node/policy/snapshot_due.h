@@ -1,0 +1,27 @@
+/* Decides when this node takes a snapshot: if the log has grown, if the volume
+ * is short of space, or if somebody needs a newer snapshot than there is. */
+
+#ifndef SRC_NODE_POLICY_SNAPSHOT_DUE_H
+#define SRC_NODE_POLICY_SNAPSHOT_DUE_H
+
+#include "src/base/common.h"
+
+struct raftnode;
+
+/* Return whether a snapshot should begin now. */
+bool snapshot_is_due(const struct raftnode *rn);
+
+/* Return whether the snapshot that is due may begin. A large one that is not
+ * urgent waits for those of other members (snapshot_turn.h). */
+bool snapshot_due_take_turn(struct raftnode *rn);
+
+/* Set how fast the worker saves the snapshot, or deletes old files. */
+void snapshot_due_pace(struct raftnode *rn);
+
+/* Delay the next periodic snapshot, because one has just been saved. */
+void snapshot_due_begin_pause(struct raftnode *rn);
+
+/* Adjust the pace, and check for a corrupt state. Called once per tick. */
+void snapshot_due_tick(struct raftnode *rn);
+
+#endif /* SRC_NODE_POLICY_SNAPSHOT_DUE_H */
