@@ -3,6 +3,7 @@
  * before its leader. Time passes only in sim_run, so sim_settle does not end
  * the delay. */
 
+#include "src/node/loop/send.h"
 #include "src/node/policy/commit_delay.h"
 
 #include "src/kv/watch.h"
@@ -72,8 +73,8 @@ TEST(test_timer_of_replaced_messages_ends_no_later_delay)
 
     assert_int_equal(leader->commit_delay.n, 0);
     raftnode_on_commit_timer(leader);
-    assert_true(commit_delay_keep(leader, &m));
-    commit_delay_send(leader);
+    assert_true(commit_delay_hold(leader, &m));
+    send_delayed(leader);
     assert_int_equal(leader->commit_delay.n, 1);
 }
 
