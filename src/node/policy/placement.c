@@ -98,7 +98,7 @@ static uint64_t offer_of(const struct raftnode *rn, uint64_t id)
     struct raft_progress_status pr = rawnode_progress_of(rn->raw, id);
     struct hello h;
 
-    if (id == rn->id || pr.is_learner || pr.match < p->last.commit) {
+    if (id == rn->id || pr.is_learner || pr.match < p->commit) {
         return NO_OFFER;
     }
     if (!rn->peers.hello(rn->peers.ctx, id, &h) || h.offer_us == 0) {
@@ -138,6 +138,7 @@ static void yield_to_candidate(struct raftnode *rn, const struct commit_time *t,
     struct placement *p = &rn->placement;
     bool is_chosen = p->chosen_term == rn->term;
 
+    ASSERT(offer_us != NO_OFFER);
     log_info(rn->lg,
              "%s %" PRI_MEMBER ", which would commit in %.1f ms instead of "
              "%.1f ms: this member waits %.1f ms for its disk, %.1f ms for "
@@ -185,6 +186,8 @@ static void restart_scoring(struct raftnode *rn)
 {
     struct placement *p = &rn->placement;
 
+    p->term = rn->term;
+    p->has_led = raftnode_is_leader(rn);
     p->score = 0;
     p->n_tries = 0;
     if (raftnode_is_leader(rn)) {
@@ -203,7 +206,7 @@ void placement_review(struct raftnode *rn, const struct placement_sample *s)
     if (s->sync_us > 0) {
         p->own = *s;
     }
-    if (p->last.term != rn->term) {
+    if (p->term != rn->term || p->has_led != raftnode_is_leader(rn)) {
         restart_scoring(rn);
     }
     struct commit_time t = estimate_commit(rn, s);
@@ -215,5 +218,5 @@ void placement_review(struct raftnode *rn, const struct placement_sample *s)
         review_as_follower(p, &t);
     }
     p->offer_us = is_fit ? max_u64(t.total_us, p->handicap_us) : 0;
-    p->last = core_state(rn).hard;
+    p->commit = core_state(rn).hard.commit;
 }

@@ -32,10 +32,13 @@ struct placement {
     uint64_t offer_us;           /* 0 if this node must not be chosen */
     uint64_t handicap_us;        /* lower limit of offer_us */
     uint64_t chosen_term; /* term for which an operator has chosen this node */
-    struct hard_state last; /* term and commit index after the last period */
-    uint64_t candidate;     /* member that `score` refers to on a leader */
-    uint64_t score;         /* periods with evidence, less those without */
-    unsigned n_tries;       /* decisions to hand over in this term */
+    uint64_t commit;      /* commit index after the last period */
+    /* The score is valid for one term and one role. */
+    uint64_t term;
+    bool has_led;
+    uint64_t candidate; /* member that `score` refers to on a leader */
+    uint64_t score;     /* periods with evidence, less those without */
+    unsigned n_tries;   /* decisions to hand over in this term */
 };
 
 /* End a period. Without these calls, a node neither hands over nor offers. */

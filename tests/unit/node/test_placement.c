@@ -362,3 +362,24 @@ TEST(test_corrupt_member_is_no_candidate)
     assert_int_equal(n_said, 1);
     assert_int_equal(leader(), 3);
 }
+
+/* A candidate and the leader that it becomes have the same term. */
+TEST(test_periods_before_the_election_are_no_evidence)
+{
+    begin(3, 0);
+    struct raftnode *next = c->nodes[2].node;
+    struct placement_sample s = {
+        .sync_us = MS, .round_trip_us = round_trip_us, .ctx = &c->nodes[2]};
+
+    c->lost = RAFT_MSG_VOTE_RESP;
+    rawnode_transfer_leader(c->nodes[1].node->raw, 2);
+    sim_settle(c);
+    for (unsigned i = 0; i < 2 * MINUTE; i++) {
+        placement_review(next, &s);
+    }
+    c->lost = 0;
+    sim_run(c, 1);
+    assert_int_equal(leader(), 2);
+    assert_int_equal(pass(MINUTE), 0);
+    assert_int_equal(n_said, 0);
+}
