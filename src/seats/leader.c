@@ -73,17 +73,16 @@ static bool is_plain_copy(const struct raftnode *rn, uint64_t id)
 static bool is_silent(const struct raftnode *rn, const struct roster_member *m,
                       uint64_t timeouts)
 {
-    uint64_t since = max_u64(m->heard_at, rn->members->followed_at);
-
     return m->id != rn->id &&
-           rn->now - since >= timeouts * rn->cfg.election_ticks;
+           follower_silence(rn, m->id) >= timeouts * rn->cfg.election_ticks;
 }
 
 /* Return whether a change that is proposed now is appended to this node's log,
  * and follows the applied ones directly. */
 static bool may_change(const struct raftnode *rn)
 {
-    return may_propose_change(rn) && rn->conf_state.voters_outgoing.n == 0 &&
+    return raftnode_is_leader(rn) && may_propose_change(rn) &&
+           rn->conf_state.voters_outgoing.n == 0 &&
            cluster_identity_has_id(&rn->membership.identity);
 }
 
@@ -136,7 +135,8 @@ static const char *free_seat(struct raftnode *rn, struct claim *c,
     if (!is_silent(rn, m, SILENCE_TO_REPLACE)) {
         return "the last holder of this seat has just responded";
     }
-    if (c->idle_at < m->heard_at) { /* it may be an old request of the holder */
+    /* The request may be an old one of the holder itself. */
+    if (follower_responded_after(rn, m->id, c->idle_at)) {
         return NOT_REACHED;
     }
     if (c->n_unproven > 0 && rn->now - c->added_at < pause) {
@@ -205,7 +205,7 @@ static const char *answer_claim(struct seat_leader *l, struct claim *c,
         c->was_copy = false;
         c->n_unproven++;
     } else if (holder.id != 0) {
-        v->is_held = holder.heard_at > c->seen_at;
+        v->is_held = follower_responded_after(l->rn, holder.id, c->seen_at);
         return free_seat(l->rn, c, &holder);
     } else if (moved.id != 0) {
         return free_seat(l->rn, c, &moved);

@@ -97,6 +97,9 @@ static void update_leadership(struct raftnode *rn)
     rn->term = now.hard.term;
     reads_restart(&rn->reads);
     reads_restart_uncommitted(&rn->reads, now.hard.commit);
+    if (raftnode_is_leader(rn)) {
+        followers_begin_term(rn);
+    }
     policies_on_election(rn, has_other_leader);
     if (has_other_leader && rn->soft.lead == RAFT_NONE) {
         log_info(rn->lg, "no leader is known at term %" PRIu64, rn->term);

@@ -300,8 +300,9 @@ static int step_screened(struct raftnode *rn, struct raft_message *m)
         log_debug(rn->lg, "%s of member %" PRI_MEMBER ": %s",
                   raft_message_type_name(m->type), m->from, err_str(rc));
     }
+    follower_on_message(rn, m);
     policies_after_message(rn, m);
-    members_on_message(rn, m);
+    learners_on_message(rn, m);
     return 0;
 }
 

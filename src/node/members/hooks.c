@@ -3,7 +3,6 @@
 
 #include "src/node/members/hooks.h"
 
-#include "proto/message_extras.h"
 #include "src/base/alloc.h"
 #include "src/node/members/state.h"
 
@@ -53,17 +52,6 @@ void members_step(struct raftnode *rn)
     identity_step(rn);
 }
 
-void members_on_message(struct raftnode *rn, const struct raft_message *m)
-{
-    if (m->type == RAFT_MSG_HEARTBEAT_RESP) {
-        roster_set_joining(&rn->roster, m->from, heartbeat_resp_is_joining(m));
-    }
-    if (m->type == RAFT_MSG_HEARTBEAT_RESP || m->type == RAFT_MSG_APP_RESP) {
-        roster_record_response(&rn->roster, m->from, rn->now);
-    }
-    learners_on_message(rn, m);
-}
-
 struct raft_entry *members_filter_change(struct raftnode *rn,
                                          struct raft_entry *e)
 {
@@ -100,7 +88,6 @@ void members_release(struct raftnode *rn)
     struct members *own = rn->members;
 
     addresses_release(rn);
-    readiness_release(rn);
     xfree(own->removal_reporters.ids);
     xfree(own->awaited.ids);
     xfree(rn->membership.guests.ids);

@@ -99,8 +99,9 @@ void members_save(const struct raftnode *rn, struct raft_snapshot *snap);
  * uncommitted entries. Returns false if the whole message must be dropped. */
 bool joining_screen(struct raftnode *rn, struct raft_message *m);
 
-/* Called after raft has processed `m`. */
-void members_on_message(struct raftnode *rn, const struct raft_message *m);
+/* Promote a learner if its message shows that it can vote and has caught up.
+ * Only a leader does this. */
+void learners_on_message(struct raftnode *rn, const struct raft_message *m);
 
 /* Propose the entry that ends joining again at the next tick, because a message
  * to the leader was lost. A new node can receive messages of the leader before

@@ -26,7 +26,7 @@
 static bool has_responded_recently(const struct raftnode *rn,
                                    const struct roster_member *m)
 {
-    return m->heard_at > 0 && rn->now - m->heard_at <= rn->cfg.election_ticks;
+    return follower_responded_within(rn, m->id, rn->cfg.election_ticks);
 }
 
 /* A leader requires a recent response, because a process that hangs stays
@@ -46,7 +46,7 @@ static bool is_up(const struct raftnode *rn, const struct roster_member *m)
 {
     return majority_has_contact(rn, m) &&
            (m->id == rn->id || core_state(rn).soft.role != RAFT_LEADER ||
-            !m->is_joining);
+            !follower_is_joining(rn, m->id));
 }
 
 /* Return whether the member may be helping to commit entries, even if this node
@@ -55,8 +55,8 @@ static bool is_up(const struct raftnode *rn, const struct roster_member *m)
 static bool may_be_needed(const struct raftnode *rn,
                           const struct roster_member *m)
 {
-    return core_state(rn).soft.role == RAFT_LEADER && !m->is_joining &&
-           has_responded_recently(rn, m);
+    return core_state(rn).soft.role == RAFT_LEADER &&
+           !follower_is_joining(rn, m->id) && has_responded_recently(rn, m);
 }
 
 /* Return whether to wait longer for the first response of a voter. A new leader
@@ -64,11 +64,17 @@ static bool may_be_needed(const struct raftnode *rn,
 static bool may_still_respond(const struct raftnode *rn,
                               const struct roster_member *m)
 {
-    uint64_t since = rn->members->followed_at;
+    const struct follower *f = roster_follower(&rn->roster, m->id);
 
-    return m->id != rn->id && m->heard_at < since &&
-           raftnode_may_be_connected(rn, m->id) &&
-           rn->now - since <= rn->cfg.election_ticks;
+    ASSERT(f != NULL);
+    if (m->id == rn->id || !raftnode_may_be_connected(rn, m->id)) {
+        return false;
+    }
+    if (!raftnode_is_leader(rn)) {
+        return true; /* only a leader gets responses */
+    }
+    return !f->has_responded &&
+           follower_silence(rn, m->id) <= rn->cfg.election_ticks;
 }
 
 static bool votes_after(const struct raftnode *rn,

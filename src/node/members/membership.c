@@ -333,6 +333,7 @@ static void member_added(struct raftnode *rn, uint64_t id, const char *url,
     }
     roster_set(&rn->roster, id,
                url == NULL ? raftnode_listed_url(rn, id) : url);
+    follower_begin(rn, id);
     if (url != NULL) {
         addresses_recorded(rn, id, e->index);
     }

@@ -15,7 +15,7 @@
 #include "src/base/alloc.h"
 #include "src/node/members/state.h"
 
-/* --- members that return --- */
+/* --- samples that the leader takes at each tick --- */
 
 static uint64_t process_of(const struct raftnode *rn, uint64_t id)
 {
@@ -24,151 +24,113 @@ static uint64_t process_of(const struct raftnode *rn, uint64_t id)
     return rn->peers.hello(rn->peers.ctx, id, &h) ? h.process : 0;
 }
 
-static const struct attendance *find_attendance(const struct raftnode *rn,
-                                                uint64_t id)
-{
-    const struct members *own = rn->members;
-
-    for (size_t i = 0; i < own->n_attendances; i++) {
-        if (own->attendances[i].id == id) {
-            return &own->attendances[i];
-        }
-    }
-    return NULL;
-}
-
 /* Return the commit index when this leader last had no contact with the member.
  * This is the current one if the member has returned since the last tick. */
 static uint64_t index_at_return(const struct raftnode *rn,
                                 const struct roster_member *m)
 {
-    const struct attendance *a = find_attendance(rn, m->id);
+    const struct follower *f = roster_follower(&rn->roster, m->id);
+    bool has_stayed = f->is_sampled && majority_has_contact(rn, m) &&
+                      f->process == process_of(rn, m->id);
 
-    return a != NULL && majority_has_contact(rn, m) &&
-                   a->process == process_of(rn, m->id)
-               ? a->needs
-               : core_state(rn).hard.commit;
+    return has_stayed ? f->commit_at_return : core_state(rn).hard.commit;
 }
 
-static void record_attendances(struct raftnode *rn)
+static void sample_member(struct raftnode *rn, const struct roster_member *m)
 {
-    struct members *own = rn->members;
-    size_t n = raftnode_is_leader(rn) ? roster_size(&rn->roster) : 0;
-    struct attendance *items = n == 0 ? NULL : xcalloc(n, sizeof(*items));
+    struct follower *f = roster_follower(&rn->roster, m->id);
+    struct progress_sample now = {
+        .at = rn->now,
+        .match = rawnode_progress_of(rn->raw, m->id).match,
+        .commit = core_state(rn).hard.commit,
+    };
 
-    for (size_t i = 0; i < n; i++) {
-        struct roster_member m = roster_at(&rn->roster, i);
-
-        items[i] = (struct attendance){m.id, process_of(rn, m.id),
-                                       index_at_return(rn, &m)};
+    f->commit_at_return = index_at_return(rn, m);
+    f->process = process_of(rn, m->id);
+    if (!f->is_sampled) {
+        f->samples[0] = now;
+        f->samples[1] = now;
+    } else if (rn->now >= f->samples[1].at + rn->cfg.election_ticks) {
+        f->samples[0] = f->samples[1];
+        f->samples[1] = now;
     }
-    xfree(own->attendances);
-    own->attendances = items;
-    own->n_attendances = n;
-}
-
-/* --- how fast members catch up --- */
-
-static void add_pace(void *ctx, const struct raft_progress_status *pr)
-{
-    struct paces *p = ctx;
-
-    p->items = xrealloc_array(p->items, p->n + 1, sizeof(*p->items));
-    p->items[p->n++] = (struct pace){pr->id, pr->match};
+    f->is_sampled = true;
 }
 
 void readiness_tick(struct raftnode *rn)
 {
-    struct paces *p = rn->members->paces;
-
-    record_attendances(rn);
-    if (rn->now < p[1].at + rn->cfg.election_ticks) {
+    if (!raftnode_is_leader(rn)) {
         return;
     }
-    xfree(p[0].items);
-    p[0] = p[1];
-    p[1] = (struct paces){.at = rn->now, .commit = core_state(rn).hard.commit};
-    if (raftnode_is_leader(rn)) {
-        rawnode_with_progress(rn->raw, &p[1], add_pace);
+    for (size_t i = 0; i < roster_size(&rn->roster); i++) {
+        struct roster_member m = roster_at(&rn->roster, i);
+
+        sample_member(rn, &m);
     }
-}
-
-void readiness_release(struct raftnode *rn)
-{
-    xfree(rn->members->paces[0].items);
-    xfree(rn->members->paces[1].items);
-    xfree(rn->members->attendances);
-}
-
-/* Estimate how many seconds a member needs to catch up with the commit index,
- * at its current rate. `match` is the end of its log. Returns 0 if the time is
- * unknown. */
-static uint64_t seconds_left(const struct raftnode *rn, uint64_t id,
-                             uint64_t match)
-{
-    const struct paces *p = &rn->members->paces[0];
-    uint64_t commit = core_state(rn).hard.commit;
-
-    for (size_t i = 0; i < p->n; i++) {
-        uint64_t gained = match - min_u64(match, p->items[i].match);
-        uint64_t grown = commit - min_u64(commit, p->commit);
-
-        if (p->items[i].id == id && gained > grown) {
-            uint64_t ms = (rn->now - p->at) * rn->cfg.tick_ms;
-
-            return (commit - match) * ms / (gained - grown) / 1000 + 1;
-        }
-    }
-    return 0;
 }
 
 /* --- state of one member --- */
 
-/* Arguments of compare_progress, which determines what a connected member still
- * lacks. */
-struct lag {
-    const struct raftnode *rn;
-    uint64_t needs; /* log index at which the member has caught up */
-    struct member_state *out;
-};
-
-static void compare_progress(void *ctx, const struct raft_progress_status *pr)
+/* Estimate how many seconds a member needs to catch up with the commit index,
+ * at its current rate. `match` is the end of its log. Returns 0 if the time is
+ * unknown. */
+static uint64_t seconds_left(const struct raftnode *rn,
+                             const struct follower *f, uint64_t match)
 {
-    struct lag *lag = ctx;
-    const struct raftnode *rn = lag->rn;
+    const struct progress_sample *then = &f->samples[0];
     uint64_t commit = core_state(rn).hard.commit;
-    uint64_t match = min_u64(pr->match, commit);
-    bool lacks_snapshot = pr->pending_snapshot != 0 ||
-                          pr->match + 1 < memory_storage_first_index(&rn->log);
+    uint64_t gained = match - min_u64(match, then->match);
+    uint64_t grown = commit - min_u64(commit, then->commit);
+    uint64_t ms = (rn->now - then->at) * rn->cfg.tick_ms;
 
-    if (pr->id != lag->out->id ||
-        (match >= min_u64(commit, lag->needs) && !lacks_snapshot)) {
+    if (!f->is_sampled || gained <= grown) {
+        return 0;
+    }
+    return (commit - match) * ms / (gained - grown) / 1000 + 1;
+}
+
+/* Fill in *s if the connected member lacks entries of this leader. */
+static void compare_progress(const struct raftnode *rn,
+                             const struct roster_member *m,
+                             struct member_state *s)
+{
+    struct raft_progress_status pr = rawnode_progress_of(rn->raw, m->id);
+    uint64_t commit = core_state(rn).hard.commit;
+    uint64_t match = min_u64(pr.match, commit);
+    uint64_t needs =
+        max_u64(rn->members->learners.reached, index_at_return(rn, m));
+    bool lacks_snapshot = pr.pending_snapshot != 0 ||
+                          pr.match + 1 < memory_storage_first_index(&rn->log);
+
+    if (match >= min_u64(commit, needs) && !lacks_snapshot) {
         return;
     }
-    lag->out->lacks =
-        lacks_snapshot ? MEMBER_LACKS_SNAPSHOT : MEMBER_LACKS_ENTRIES;
-    lag->out->entries = commit - match;
-    lag->out->seconds = seconds_left(rn, pr->id, match);
+    s->lacks = lacks_snapshot ? MEMBER_LACKS_SNAPSHOT : MEMBER_LACKS_ENTRIES;
+    s->entries = commit - match;
+    s->seconds = seconds_left(rn, roster_follower(&rn->roster, m->id), match);
+}
+
+static bool awaits_vote(const struct raftnode *rn, uint64_t id)
+{
+    if (raftnode_is_leader(rn) && follower_is_joining(rn, id)) {
+        return true;
+    }
+    return raftnode_is_learner(rn, id) && !raftnode_is_copy(rn, id);
 }
 
 static struct member_state assess_member(const struct raftnode *rn,
                                          const struct roster_member *m)
 {
     struct member_state s = {.id = m->id};
-    struct lag lag = {rn, 0, &s};
 
     if (!majority_has_contact(rn, m) || members_awaits(rn, m->id)) {
         s.lacks = MEMBER_LACKS_CONNECTION;
         return s;
     }
     if (raftnode_is_leader(rn) && m->id != rn->id) {
-        lag.needs =
-            max_u64(rn->members->learners.reached, index_at_return(rn, m));
-        rawnode_with_progress(rn->raw, &lag, compare_progress);
+        compare_progress(rn, m, &s);
     }
-    if (s.lacks == MEMBER_LACKS_NOTHING &&
-        ((m->is_joining && raftnode_is_leader(rn)) ||
-         (raftnode_is_learner(rn, m->id) && !raftnode_is_copy(rn, m->id)))) {
+    if (s.lacks == MEMBER_LACKS_NOTHING && awaits_vote(rn, m->id)) {
         s.lacks = MEMBER_LACKS_VOTE;
     }
     return s;

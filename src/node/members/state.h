@@ -54,28 +54,6 @@ struct joining {
     bool is_logged;       /* the reason for not voting was logged */
 };
 
-/* Replication progress of each member at one tick (readiness.c). Only a leader
- * records it. */
-struct pace {
-    uint64_t id;
-    uint64_t match;
-};
-struct paces {
-    struct pace *items;
-    size_t n;
-    uint64_t commit;
-    uint64_t at; /* tick at which the progress was recorded */
-};
-
-/* A member that the leader has contact with, or had (readiness.c). */
-struct attendance {
-    uint64_t id;
-    uint64_t process; /* hello.process at the last tick */
-    /* Commit index when the leader last had no contact with this process. The
-     * member lacks entries until its log reaches this index. */
-    uint64_t needs;
-};
-
 /* Earlier commit indexes, by which the leader decides whether a learner has
  * caught up (learners.c). */
 struct learners {
@@ -104,10 +82,7 @@ struct members {
     struct hello_upload upload;
     struct joining joining;
     struct learners learners;
-    bool was_cut_off;      /* result of raftnode_is_cut_off at the last tick */
-    struct paces paces[2]; /* last two records of replication progress */
-    struct attendance *attendances; /* empty if this node does not lead */
-    size_t n_attendances;
+    bool was_cut_off; /* result of raftnode_is_cut_off at the last tick */
     struct moved moved;
     struct id_list removal_reporters; /* peers that have removed this node */
     uint64_t followed_at; /* last tick at which this node did not lead */
@@ -203,10 +178,6 @@ struct raft_entry *learners_keep(const struct raftnode *rn,
                                  struct raft_entry *e);
 void learners_tick(struct raftnode *rn);
 
-/* Promote a learner if its message shows that it can vote and has caught up.
- * Only a leader does this. */
-void learners_on_message(struct raftnode *rn, const struct raft_message *m);
-
 /* --- majority.c: no change may stop all writes --- */
 
 /* Log a warning if there are only two voters. */
@@ -240,7 +211,6 @@ bool majority_store_refusal(struct raftnode *rn, const struct conf_change *cc);
 /* --- readiness.c: which members have caught up --- */
 
 void readiness_tick(struct raftnode *rn);
-void readiness_release(struct raftnode *rn);
 
 /* Return the state of one member. An unknown id lacks a connection. */
 struct member_state readiness_of(const struct raftnode *rn, uint64_t id);

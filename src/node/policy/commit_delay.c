@@ -16,23 +16,33 @@ void commit_delay_release(struct raftnode *rn)
 
 /* --- members with clients that wait for a commit --- */
 
+/* Record that clients of member `id` wait for commits. While they watch keys,
+ * the next MsgHeartbeatResp renews the record in time. */
+static void record_clients(struct raftnode *rn, uint64_t id,
+                           bool requests_announcements)
+{
+    struct follower *f = roster_follower(&rn->roster, id);
+    uint64_t until = rn->now + (uint64_t)rn->cfg.heartbeat_ticks + 2;
+
+    if (f == NULL) {
+        return;
+    }
+    f->awaits_commit_until = until;
+    if (requests_announcements) {
+        f->announce_until = until;
+        rn->commit_delay.announce_until = until;
+    }
+}
+
 void commit_delay_on_message(struct raftnode *rn, const struct raft_message *m)
 {
-    /* While clients watch keys, the next MsgHeartbeatResp renews this time. */
-    uint64_t until = rn->now + 1 + (uint64_t)rn->cfg.heartbeat_ticks;
-
-    if (m->type == RAFT_MSG_PROP || m->type == RAFT_MSG_READ_INDEX ||
-        (m->type == RAFT_MSG_HEARTBEAT_RESP &&
-         heartbeat_resp_has_watchers(m))) {
-        roster_set_awaits_commit(&rn->roster, m->from, until);
-        if (m->type != RAFT_MSG_READ_INDEX &&
-            message_requests_announcements(m)) {
-            roster_set_announce_until(&rn->roster, m->from, until + 1);
-            rn->commit_delay.announce_until = until + 1;
-        }
-    }
     if (m->type == RAFT_MSG_READ_INDEX) {
+        record_clients(rn, m->from, false);
         commit_delay_end(rn);
+    } else if (m->type == RAFT_MSG_PROP ||
+               (m->type == RAFT_MSG_HEARTBEAT_RESP &&
+                heartbeat_resp_has_watchers(m))) {
+        record_clients(rn, m->from, message_requests_announcements(m));
     }
 }
 
@@ -59,10 +69,10 @@ void commit_delay_on_send(const struct raftnode *rn, struct raft_message *m)
 void commit_delay_announce(struct raftnode *rn)
 {
     for (size_t i = 0; i < roster_size(&rn->roster); i++) {
-        struct roster_member member = roster_at(&rn->roster, i);
+        uint64_t id = roster_at(&rn->roster, i).id;
 
-        if (rn->now < member.announce_until) {
-            rawnode_announce_stored(rn->raw, member.id);
+        if (rn->now < roster_follower(&rn->roster, id)->announce_until) {
+            rawnode_announce_stored(rn->raw, id);
         }
     }
 }
@@ -80,7 +90,9 @@ static bool may_be_delayed(const struct raftnode *rn,
     if (rn->now < rn->commit_delay.begins_at || rn->is_draining) {
         return false;
     }
-    return !roster_awaits_commit(&rn->roster, m->to, rn->now);
+    const struct follower *f = roster_follower(&rn->roster, m->to);
+
+    return f == NULL || rn->now >= f->awaits_commit_until;
 }
 
 void commit_delay_supersede(struct raftnode *rn, const struct raft_message *m)

@@ -102,18 +102,21 @@ static uint64_t unneeded_index(const struct raftnode *rn)
 
 void compaction_on_message(struct raftnode *rn, const struct raft_message *m)
 {
-    if (m->type == RAFT_MSG_HEARTBEAT_RESP &&
-        roster_has(&rn->roster, m->from) &&
-        !raftnode_is_connected(rn, m->from)) {
-        rn->compaction.returning = m->from;
-        rn->compaction.returned_at = rn->now;
+    if (m->type != RAFT_MSG_HEARTBEAT_RESP) {
+        return;
+    }
+    struct follower *f = roster_follower(&rn->roster, m->from);
+
+    if (f != NULL && !raftnode_is_connected(rn, m->from)) {
+        f->returning_until = rn->now + rn->cfg.election_ticks;
     }
 }
 
 static bool is_returning(const struct raftnode *rn, uint64_t id)
 {
-    return id == rn->compaction.returning &&
-           rn->now < rn->compaction.returned_at + rn->cfg.election_ticks;
+    const struct follower *f = roster_follower(&rn->roster, id);
+
+    return f != NULL && rn->now < f->returning_until;
 }
 
 /* Return the index after which the member needs entries from the log. */

@@ -12,12 +12,15 @@
 
 #define LIKELY_CAUSE "large packets are probably lost, so check the MTU"
 
-/* Return the record of member `id`, or NULL if there is none for this term. */
+/* Return the record of member `id`, or NULL unless it follows this node. */
 static struct stall_member *record_of(const struct raftnode *rn, uint64_t id)
 {
-    struct stall_member *s = roster_stall(&rn->roster, id);
+    if (rn->soft.role != RAFT_LEADER || id == rn->id) {
+        return NULL;
+    }
+    struct follower *f = roster_follower(&rn->roster, id);
 
-    return s != NULL && s->term == rn->term ? s : NULL;
+    return f == NULL ? NULL : &f->stall;
 }
 
 /* Return what this follower reports to its leader. */
@@ -147,14 +150,10 @@ static bool could_follow_another(const struct raftnode *rn,
 static void watch_member(void *ctx, const struct raft_progress_status *pr)
 {
     struct raftnode *rn = ctx;
-    struct stall_member *s = roster_stall(&rn->roster, pr->id);
+    struct stall_member *s = record_of(rn, pr->id);
 
-    if (s == NULL || pr->id == rn->id) {
+    if (s == NULL) {
         return;
-    }
-    if (s->term != rn->term) {
-        *s = (struct stall_member){
-            .term = rn->term, .moved_at = rn->now, .excused_at = rn->now};
     }
     bool was_starved = s->is_starved;
 

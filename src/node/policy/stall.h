@@ -21,9 +21,8 @@
 struct raft_message;
 struct raftnode;
 
-/* The leader's record of one member. Times are in ticks. */
+/* Part of the leader's record of a member (follower.h). Times are in ticks. */
 struct stall_member {
-    uint64_t term;        /* the other fields are valid only in this term */
     uint64_t match;       /* end of the member's log at the last tick */
     uint64_t moved_at;    /* last progress */
     uint64_t answered_at; /* last response to a heartbeat */

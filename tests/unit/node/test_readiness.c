@@ -139,8 +139,7 @@ TEST(test_one_has_just_returned)
 TEST(test_time_to_catch_up)
 {
     struct sim_cluster *c = begin(3);
-    struct members *own = c->nodes[1].node->members;
-    struct pace *then;
+    struct progress_sample *then;
     uint64_t commit;
 
     write_some(c, 30);
@@ -151,11 +150,10 @@ TEST(test_time_to_catch_up)
     c->lost = RAFT_MSG_APP;
     sim_start_now(c, 3, false);
     sim_run(c, 2 * SIM_ELECTION_TICKS);
-    then = &own->paces[0].items[2];
-    assert_int_equal(then->id, 3);
+    then = &roster_follower(&c->nodes[1].node->roster, 3)->samples[0];
     assert_int_equal(then->match, commit);
     then->match -= 2;
-    own->paces[0].at = c->nodes[1].node->now - 20;
+    then->at = c->nodes[1].node->now - 20;
     expect(c, 1, 0, "ooE");
     assert_int_equal(st.items[2].entries, 4);
     assert_int_equal(st.items[2].seconds, 5); /* 4 entries at 1/s, plus 1 s */
@@ -183,7 +181,7 @@ TEST(test_former_leader_forgets_who_was_joining)
     c->lost = RAFT_MSG_PROP; /* so that member 3 does not finish joining */
     sim_start_now(c, 3, true);
     sim_run(c, 3 * SIM_ELECTION_TICKS);
-    assert_true(roster_at(&c->nodes[2].node->roster, 2).is_joining);
+    assert_true(follower_is_joining(c->nodes[2].node, 3));
     assert_true(raftnode_hand_over_to(c->nodes[2].node, 1));
     c->lost = 0;
     sim_run(c, 5 * SIM_ELECTION_TICKS);

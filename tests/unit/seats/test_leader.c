@@ -490,6 +490,19 @@ TEST(test_guest_votes_when_a_leader_lists_it)
     expect(1, "1v 2v 3v 4v");
 }
 
+/* The silence of a member counts from its addition, not from the election. */
+TEST(test_old_leader_waits_for_a_new_guest)
+{
+    begin("123");
+    run(100 * TIMEOUT);
+    new_asker(4, "1234");
+    assert_int_equal(ask(1, 4 * TIMEOUT), 4);
+    run(50 * TIMEOUT);
+    expect(1, "1v 2v 3v 4g");
+    run(20 * TIMEOUT);
+    expect(1, "1v 2v 3v");
+}
+
 TEST(test_operator_decides_about_a_guest)
 {
     begin("123");
