@@ -13,7 +13,7 @@
  *   host_open_data       reads the log and the snapshots
  *   host_open_node
  *   host_start           the loop works from now on
- *   host_drain           optional; then wait for host_is_drained
+ *   raftnode_drain       optional; then wait for raftnode_is_drained
  *   host_stop            the node answers its remaining requests
  *   host_close           ends the connections, the timers and the threads
  *   host_free            when everything is closed
@@ -29,9 +29,9 @@
 #include "src/host/standby.h"
 #include "src/host/ticker.h"
 #include "src/host/workers.h"
-#include "src/node/storage/persist.h"
 #include "src/node/policy/placement.h"
 #include "src/node/raftnode.h"
+#include "src/node/storage/persist.h"
 #include "transport/transport.h"
 
 #define HOST_WORKERS_MAX 8
@@ -120,11 +120,9 @@ struct host {
     struct ticker ticker;   /* decides when the node ticks */
     uint64_t upkeep_ms;     /* time of the next upkeep */
     uint64_t turn_began_ns; /* start of the turn; 0 if idle */
-    bool is_handing_over;   /* the node transfers its leadership */
-    uint64_t handover_retry_ms;
-    bool leaves_workers; /* host_leave_workers was called */
-    bool is_closing;     /* host_close was called */
-    unsigned n_closing;  /* handles whose close callback was not called yet */
+    bool leaves_workers;    /* host_leave_workers was called */
+    bool is_closing;        /* host_close was called */
+    unsigned n_closing; /* handles whose close callback was not called yet */
     void (*on_closed)(struct host *h);
 };
 
@@ -228,18 +226,6 @@ struct raftnode_timer host_timer_seam(struct host_timer *t,
 
 /* Continue the measurements of delays.c. Called with each upkeep. */
 void host_measure_delays(struct host *h, struct host_delays *d);
-
-/* --- stopping without errors for clients, in host.c --- */
-
-/* Let the node complete its requests, and transfer its leadership. */
-void host_drain(struct host *h);
-
-/* Return whether the node has no requests left, and either does not lead, or
- * has no connected member to lead in its place. */
-bool host_is_drained(const struct host *h);
-
-/* Repeat the transfer of leadership after a while. Called with each tick. */
-void host_hand_over_again(struct host *h);
 
 /* --- closing, called by host.c and turn.c --- */
 

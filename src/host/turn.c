@@ -159,7 +159,6 @@ static void do_ticks(void *arg)
     }
     if (ticker_take(&h->ticker, uv_now(h->loop))) {
         raftnode_tick(h->node);
-        host_hand_over_again(h);
         do_upkeep(h);
     } else if (uv_now(h->loop) >= h->upkeep_ms) {
         do_upkeep(h);

@@ -327,9 +327,8 @@ bool seat_leader_lists_differ(const struct seat_leader *l)
 }
 
 /* Remove one member that is not in `listed`, unless a voter that may be running
- * has another list. This node leaves its own removal to the voter `heir`. */
-static void remove_unlisted(struct raftnode *rn, const struct id_list *listed,
-                            uint64_t heir)
+ * has another list. This node leaves its own removal to another leader. */
+static void remove_unlisted(struct raftnode *rn, const struct id_list *listed)
 {
     uint64_t id = RAFT_NONE;
 
@@ -349,7 +348,7 @@ static void remove_unlisted(struct raftnode *rn, const struct id_list *listed,
         }
     }
     if (id == rn->id) {
-        (void)raftnode_hand_over_to(rn, heir);
+        (void)raftnode_hand_over(rn, HANDOVER_UNLISTED);
     } else if (id != RAFT_NONE) {
         log_info(rn->lg, "no voter lists member %" PRI_MEMBER " any more", id);
         propose_change(rn, CONF_CHANGE_REMOVE_NODE, id, NULL);
@@ -361,7 +360,7 @@ static void follow_list(struct raftnode *rn, const struct seat_list *list)
 {
     struct id_list listed = {0};
     uint64_t guest = RAFT_NONE;
-    uint64_t heir = RAFT_NONE;
+    bool one_may_lead = false;
     bool are_ready = true;
     struct buf b;
 
@@ -370,7 +369,7 @@ static void follow_list(struct raftnode *rn, const struct seat_list *list)
 
         id_list_push(&listed, id);
         guest = raftnode_is_guest(rn, id) ? id : guest;
-        heir = raftnode_may_lead(rn, id) ? id : heir;
+        one_may_lead |= raftnode_may_lead(rn, id);
         are_ready &= readiness_of(rn, id).lacks == MEMBER_LACKS_NOTHING;
     }
     if (guest != RAFT_NONE) { /* learners.c then gives it the vote */
@@ -381,8 +380,8 @@ static void follow_list(struct raftnode *rn, const struct seat_list *list)
             (struct seat_marks){.stage = CLUSTER_FORMED}, &b);
         ASSERT(rc == 0);
         propose_end(rn, &b);
-    } else if (are_ready && heir != RAFT_NONE) {
-        remove_unlisted(rn, &listed, heir);
+    } else if (are_ready && one_may_lead) {
+        remove_unlisted(rn, &listed);
     }
     xfree(listed.ids);
 }
@@ -391,6 +390,10 @@ void seat_leader_tick(struct seat_leader *l)
 {
     struct raftnode *rn = l->rn;
 
+    /* Pause after a transfer, so that writes pass even if each one fails. */
+    if (raftnode_is_handing_over(rn)) {
+        l->lists_at = rn->now + rn->cfg.election_ticks;
+    }
     if ((rn->now < l->lists_at && !raftnode_is_forming(rn)) ||
         !may_change(rn)) {
         return;

@@ -203,7 +203,7 @@ static void begin_to_leave(struct etcdraft_member *m)
     if (m->host.node == NULL || m->error == ETCDRAFT_MEMBER_FAILED) {
         close_host(m);
     } else if (!m->host.is_stopped) {
-        host_drain(&m->host);
+        raftnode_drain(m->host.node);
         host_wake(&m->host);
         (void)uv_timer_start(&m->timer, on_timer,
                              m->error == 0 ? LEAVE_MS : REMOVED_LEAVE_MS, 0);
@@ -256,7 +256,7 @@ static bool on_turn(struct host *h, bool more)
     member_report_finished(m);
     report_end(m);
     if (m->is_leaving && !m->has_work && list_is_empty(&m->calls) &&
-        host_is_drained(h)) {
+        raftnode_is_drained(h->node)) {
         close_host(m);
     }
     return more || m->has_work;

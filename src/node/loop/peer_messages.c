@@ -258,29 +258,26 @@ static void skip_committed(const struct raftnode *rn, struct raft_message *m)
     }
 }
 
-/* `m` is a shallow copy, whose list of entries may be shortened. */
-static int step_screened(struct raftnode *rn, struct raft_message *m)
+/* Pass a forwarded proposal to raft, now or later. */
+static int take_proposal(struct raftnode *rn, const struct raft_message *m)
 {
-    int rc = screen(rn, m);
-
-    if (rc < 0) {
-        return rc;
-    }
-    policies_before_message(rn, m);
-    if (m->type == RAFT_MSG_SNAP) {
-        return snapshot_receive_take(rn, m);
-    }
-    if (m->type == RAFT_MSG_PROP && requests_is_late(rn, m)) {
+    if (requests_is_late(rn, m)) {
         return 0; /* the sender proposes the entries again */
     }
-    bool is_change =
-        m->type == RAFT_MSG_PROP &&
-        raft_entries_change_members(m->entries.items, m->entries.len);
-    if (is_change && change_has_to_wait(rn, m)) {
+    if (!raft_entries_change_members(m->entries.items, m->entries.len)) {
+        return take_write(rn, m);
+    }
+    if (change_has_to_wait(rn, m)) {
         park_change(rn, m);
         return 0;
     }
-    if (m->type == RAFT_MSG_APP && m->entries.len > 0) {
+    return step_change(rn, m);
+}
+
+/* Pass the leader's entries to raft, as far as there is room for them. */
+static int take_append(struct raftnode *rn, struct raft_message *m)
+{
+    if (m->entries.len > 0) {
         skip_committed(rn, m);
         if (!flow_admits(rn, m)) {
             return 0; /* the leader sends the entries again */
@@ -290,19 +287,42 @@ static int step_screened(struct raftnode *rn, struct raft_message *m)
          * is not suppressed as a duplicate. */
         rn->writer.acked.to = RAFT_NONE;
     }
-    if (m->type == RAFT_MSG_PROP) {
-        rc = is_change ? step_change(rn, m) : take_write(rn, m);
-    } else {
+    return rawnode_step(rn->raw, m);
+}
+
+/* `m` is a shallow copy, whose list of entries may be shortened. */
+static int step_screened(struct raftnode *rn, struct raft_message *m)
+{
+    int rc = screen(rn, m);
+
+    if (rc < 0) {
+        return rc;
+    }
+    policies_before_message(rn, m);
+    switch (m->type) {
+    case RAFT_MSG_SNAP:
+        return snapshot_receive_take(rn, m);
+    case RAFT_MSG_PROP:
+        rc = take_proposal(rn, m);
+        break;
+    case RAFT_MSG_APP:
+        rc = take_append(rn, m);
+        break;
+    case RAFT_MSG_TRANSFER_LEADER:
+        rc = handover_take_claim(rn, m) ? 0 : rawnode_step(rn->raw, m);
+        break;
+    default:
         rc = rawnode_step(rn->raw, m);
+        follower_on_message(rn, m);
+        policies_after_message(rn, m);
+        learners_on_message(rn, m);
+        break;
     }
     if (rc < 0) {
         /* Errors are normal without a leader, or if the sender was removed. */
         log_debug(rn->lg, "%s of member %" PRI_MEMBER ": %s",
                   raft_message_type_name(m->type), m->from, err_str(rc));
     }
-    follower_on_message(rn, m);
-    policies_after_message(rn, m);
-    learners_on_message(rn, m);
     return 0;
 }
 

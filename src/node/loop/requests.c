@@ -508,6 +508,13 @@ void raftnode_drain(struct raftnode *rn)
 {
     rn->is_draining = true;
     comparison_stop(rn);
+    (void)raftnode_hand_over(rn, HANDOVER_SHUTDOWN);
+}
+
+bool raftnode_is_drained(const struct raftnode *rn)
+{
+    return raftnode_pending(rn) == 0 &&
+           !handover_is_possible(rn, HANDOVER_SHUTDOWN);
 }
 
 void raftnode_stop(struct raftnode *rn)

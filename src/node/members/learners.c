@@ -148,11 +148,6 @@ void learners_tick(struct raftnode *rn)
     if (rn->now >= l->next_at) {
         *l = (struct learners){l->next, core_state(rn).hard.commit,
                                rn->now + rn->cfg.election_ticks};
-        /* A leader that has become a learner must transfer its leadership. Try
-         * this again until another member leads. */
-        if (raftnode_is_learner(rn, rn->id)) {
-            (void)raftnode_hand_over(rn);
-        }
     }
     if (rn->now <= rn->cfg.election_ticks) {
         /* No commit index is as old as an election timeout yet. */

@@ -1,9 +1,108 @@
-/* Transfers leadership to another member if the leader stops, is removed or has
- * a disk that hangs, or if an operator requests it. */
+/* Every transfer of leadership passes through this file:
+ *
+ *   rules             why a leader hands over
+ *   choose_successor  to whom
+ *   handover_begin    begins the transfer
+ *   handover_tick     repeats its lost messages, replaces a successor that has
+ *                     failed, and gives up at the deadline */
 
 #include "src/node/policy/handover.h"
 
+#include "proto/hello.h"
+#include "proto/message_extras.h"
+#include "src/node/policy/hung_disk.h"
 #include "src/node/state.h"
+
+/* --- the reasons --- */
+
+static bool is_node_stopping(const struct raftnode *rn)
+{
+    return rn->is_draining;
+}
+
+static bool has_corrupt_data(const struct raftnode *rn)
+{
+    return raftnode_distrusts(rn, rn->id);
+}
+
+static bool has_lost_vote(const struct raftnode *rn)
+{
+    return raftnode_is_learner(rn, rn->id);
+}
+
+/* The disks of other members may hang, too. Require proof that one works. */
+static bool has_working_disk(const struct raftnode *rn, uint64_t id)
+{
+    return rawnode_progress_of(rn->raw, id).match >=
+           hung_disk_awaited_index(rn);
+}
+
+static bool is_listed_member(const struct raftnode *rn, uint64_t id)
+{
+    struct hello h;
+
+    return rn->peers.hello(rn->peers.ctx, id, &h) && h.is_listed;
+}
+
+struct rule {
+    const char *because; /* the reason in the log */
+    uint64_t timeouts;   /* election timeouts until the deadline */
+    /* Detects a reason that is a state. As long as the state lasts, a new
+     * transfer follows each one that fails. The first such row takes
+     * precedence. NULL if the reason is an event. */
+    bool (*applies)(const struct raftnode *rn);
+    /* A further condition for the successor, or NULL. */
+    bool (*accepts)(const struct raftnode *rn, uint64_t id);
+};
+
+/* clang-format off */
+static const struct rule rules[N_HANDOVER_REASONS] = {
+    [HANDOVER_SHUTDOWN] = {
+        .because = "this member is stopping",
+        .timeouts = 1,
+        .applies = is_node_stopping,
+    },
+    [HANDOVER_DISK] = {
+        .because = "this member cannot write its log",
+        .timeouts = 1,
+        .applies = hung_disk_blocks_writes,
+        .accepts = has_working_disk,
+    },
+    [HANDOVER_CORRUPT] = {
+        .because = "the data of this member is corrupt",
+        .timeouts = 1,
+        .applies = has_corrupt_data,
+    },
+    [HANDOVER_NO_VOTE] = {
+        .because = "this member has no vote any more",
+        .timeouts = 1,
+        .applies = has_lost_vote,
+    },
+    [HANDOVER_OPERATOR] = { /* raftnode_hand_over_to */
+        .because = "an operator has requested it",
+        .timeouts = 2,
+    },
+    [HANDOVER_REMOVAL] = { /* handover_is_awaited on the leader */
+        .because = "this member is about to lose its vote",
+        .timeouts = 1,
+    },
+    [HANDOVER_CLAIMED] = { /* handover_is_awaited on a follower */
+        .because = "that member has requested it",
+        .timeouts = 1,
+    },
+    [HANDOVER_UNLISTED] = { /* src/seats/leader.c */
+        .because = "no voter lists this member any more",
+        .timeouts = 1,
+        .accepts = is_listed_member,
+    },
+    [HANDOVER_FASTER] = { /* placement.c */
+        .because = "that member is much faster",
+        .timeouts = 1,
+    },
+};
+/* clang-format on */
+
+/* --- the successor --- */
 
 bool raftnode_may_lead(const struct raftnode *rn, uint64_t id)
 {
@@ -11,68 +110,235 @@ bool raftnode_may_lead(const struct raftnode *rn, uint64_t id)
            !raftnode_distrusts(rn, id);
 }
 
-bool handover_begin(struct raftnode *rn, uint64_t least)
+/* Return whether the member `id` can be the successor in the transfer `t`. */
+static bool can_succeed(const struct raftnode *rn, const struct handover *t,
+                        uint64_t id)
 {
-    uint64_t successor = RAFT_NONE;
-    struct raft_status st;
+    const struct rule *rule = &rules[t->reason];
 
-    rawnode_status(rn->raw, &st);
-    for (size_t i = 0; i < st.n_progress; i++) {
-        const struct raft_progress_status *p = &st.progress[i];
-
-        if (p->id != rn->id && !p->is_learner && p->recent_active &&
-            p->match >= least && !raftnode_distrusts(rn, p->id)) {
-            successor = p->id;
-            least = p->match + 1;
-        }
-    }
-    raft_status_release(&st);
-    if (successor != RAFT_NONE) {
-        log_info(rn->lg, "handing leadership to %" PRI_MEMBER, successor);
-        rawnode_transfer_leader(rn->raw, rn->id); /* cancels the last attempt */
-        rawnode_transfer_leader(rn->raw, successor);
-    }
-    return successor != RAFT_NONE;
-}
-
-bool raftnode_hand_over(struct raftnode *rn)
-{
-    return raftnode_is_leader(rn) && rn->condition == RAFTNODE_RUNNING &&
-           handover_begin(rn, 0);
-}
-
-bool raftnode_hand_over_to(struct raftnode *rn, uint64_t id)
-{
-    if (!raftnode_is_leader(rn) || !raftnode_may_lead(rn, id)) {
+    if (id == rn->id || (t->named != RAFT_NONE && id != t->named)) {
         return false;
     }
-    if (id == rn->id) {
-        rn->placement.chosen_term = rn->term;
-        return true;
+    if (!raftnode_may_lead(rn, id) || follower_is_joining(rn, id)) {
+        return false;
     }
-    log_info(rn->lg, "handing leadership to %" PRI_MEMBER ", as requested", id);
-    rawnode_transfer_leader(rn->raw, id);
-    rn->handover.to = id;
-    rn->handover.ask_until = rn->now + 2 * rn->cfg.election_ticks;
+    /* A process that hangs stays connected for a while. */
+    if (!raftnode_may_be_connected(rn, id) ||
+        follower_silence(rn, id) > rn->cfg.election_ticks) {
+        return false;
+    }
+    return rule->accepts == NULL || rule->accepts(rn, id);
+}
+
+/* Return whether the member has missed at most one heartbeat. */
+static bool is_responsive(const struct raftnode *rn, uint64_t id)
+{
+    return follower_responded_within(rn, id,
+                                     2 * (uint64_t)rn->cfg.heartbeat_ticks);
+}
+
+/* Prefer a responsive member, and then the one that lacks fewer entries. */
+static bool is_better_successor(const struct raftnode *rn, uint64_t id,
+                                uint64_t than)
+{
+    if (is_responsive(rn, id) != is_responsive(rn, than)) {
+        return is_responsive(rn, id);
+    }
+    return rawnode_progress_of(rn->raw, id).match >
+           rawnode_progress_of(rn->raw, than).match;
+}
+
+/* Return the best successor for `t`, or 0 if there is none. The current one
+ * stays unless another is better, because it may be campaigning already. */
+static uint64_t choose_successor(const struct raftnode *rn,
+                                 const struct handover *t)
+{
+    const struct id_list *voters = &rn->conf_state.voters;
+    uint64_t best = can_succeed(rn, t, t->successor) ? t->successor : RAFT_NONE;
+
+    for (size_t i = 0; i < voters->n; i++) {
+        uint64_t id = voters->ids[i];
+
+        if (can_succeed(rn, t, id) &&
+            (best == RAFT_NONE || is_better_successor(rn, id, best))) {
+            best = id;
+        }
+    }
+    return best;
+}
+
+/* --- the transfer --- */
+
+/* Return whether this node leads in `term`. Raft can have lost the role since
+ * the last step of the loop, and would then forward a transfer to the new
+ * leader. */
+static bool leads_in(const struct raftnode *rn, uint64_t term)
+{
+    struct core_state now = core_state(rn);
+
+    if (rn->condition != RAFTNODE_RUNNING || !raftnode_is_leader(rn)) {
+        return false;
+    }
+    return now.soft.role == RAFT_LEADER && now.hard.term == term;
+}
+
+static bool has_transfer(const struct raftnode *rn)
+{
+    return leads_in(rn, rn->handover.term);
+}
+
+bool raftnode_is_handing_over(const struct raftnode *rn)
+{
+    return has_transfer(rn) && rn->handover.successor != RAFT_NONE;
+}
+
+bool handover_is_possible(const struct raftnode *rn,
+                          enum handover_reason reason)
+{
+    struct handover t = {.reason = reason};
+
+    return leads_in(rn, rn->term) && choose_successor(rn, &t) != RAFT_NONE;
+}
+
+/* Let raft transfer to `id`. If that is 0, raft accepts proposals again. */
+static void set_successor(struct raftnode *rn, uint64_t id)
+{
+    struct handover *t = &rn->handover;
+
+    ASSERT(has_transfer(rn));
+    ASSERT(id != rn->id);
+    if (id != RAFT_NONE && id != t->successor) {
+        log_info(rn->lg, "handing leadership to %" PRI_MEMBER ", because %s",
+                 id, rules[t->reason].because);
+    }
+    t->successor = id;
+    /* Raft cancels its transfer if the target is the leader, and ignores a
+     * request for the current target [raft-rules LT-2]. */
+    rawnode_transfer_leader(rn->raw, id == RAFT_NONE ? rn->id : id);
+}
+
+static void cancel_transfer(struct raftnode *rn)
+{
+    set_successor(rn, RAFT_NONE);
+    rn->handover.term = 0;
+}
+
+bool handover_begin(struct raftnode *rn, enum handover_reason reason,
+                    uint64_t named)
+{
+    struct handover t = {
+        .term = rn->term,
+        .reason = reason,
+        .named = named,
+        .deadline = rn->now + rules[reason].timeouts * rn->cfg.election_ticks,
+    };
+
+    ASSERT(rules[reason].because != NULL);
+    ASSERT(named != rn->id);
+    if (!leads_in(rn, rn->term)) {
+        return false;
+    }
+    uint64_t successor = choose_successor(rn, &t);
+    if (successor == RAFT_NONE && !raftnode_may_lead(rn, named)) {
+        return false;
+    }
+    if (has_transfer(rn)) {
+        cancel_transfer(rn);
+    }
+    rn->handover = t;
+    set_successor(rn, successor);
     return true;
+}
+
+/* Begin a transfer for the first state in `rules` that applies, unless it is
+ * under way. Returns whether one has begun. */
+static bool begin_for_state(struct raftnode *rn)
+{
+    for (enum handover_reason reason = 0; reason < N_HANDOVER_REASONS;
+         reason++) {
+        if (rules[reason].applies != NULL && rules[reason].applies(rn)) {
+            bool is_under_way =
+                has_transfer(rn) && rn->handover.reason == reason;
+
+            return !is_under_way && handover_begin(rn, reason, RAFT_NONE);
+        }
+    }
+    return false;
 }
 
 void handover_tick(struct raftnode *rn)
 {
-    /* A successor silently refuses to campaign while it applies a membership
-     * change. And it skips the pre-vote, so it may not be connected to the
-     * voters yet. */
+    const struct handover *t = &rn->handover;
+
+    /* The next attempt comes a tick later, so that waiting writes can pass. */
+    if (has_transfer(rn) && rn->now >= t->deadline) {
+        log_info(rn->lg, "no other member has taken over in time, although %s",
+                 rules[t->reason].because);
+        cancel_transfer(rn);
+        return;
+    }
+    if (raftnode_is_leader(rn) && !hung_disk_ends_leadership(rn) &&
+        begin_for_state(rn)) {
+        return;
+    }
+    if (has_transfer(rn)) {
+        set_successor(rn, choose_successor(rn, t));
+    }
+    /* The leader repeats its order, because a successor ignores it while
+     * applying a membership change. The successor repeats its requests for
+     * votes, because it may not have been connected to the voters yet. */
     rawnode_repeat_transfer(rn->raw);
-    if (rn->handover.to == RAFT_NONE ||
-        rn->now % max_u64(rn->cfg.election_ticks / 2, 1) != 0) {
-        return;
+}
+
+/* --- requests for a transfer --- */
+
+bool raftnode_hand_over(struct raftnode *rn, enum handover_reason reason)
+{
+    return handover_begin(rn, reason, RAFT_NONE);
+}
+
+bool raftnode_hand_over_to(struct raftnode *rn, uint64_t id)
+{
+    if (id != rn->id) {
+        return id != RAFT_NONE && handover_begin(rn, HANDOVER_OPERATOR, id);
     }
-    if (!raftnode_is_leader(rn) || rn->now >= rn->handover.ask_until) {
-        rn->handover.to = RAFT_NONE;
-        return;
+    if (!raftnode_is_leader(rn) || !raftnode_may_lead(rn, id)) {
+        return false;
     }
-    rawnode_transfer_leader(rn->raw, rn->id); /* cancels the last attempt */
-    rawnode_transfer_leader(rn->raw, rn->handover.to);
+    if (has_transfer(rn)) {
+        cancel_transfer(rn);
+    }
+    rn->placement.chosen_term = rn->term;
+    return true;
+}
+
+bool handover_take_claim(struct raftnode *rn, const struct raft_message *m)
+{
+    ASSERT(m->type == RAFT_MSG_TRANSFER_LEADER);
+    if (!leads_in(rn, m->term)) {
+        return false;
+    }
+    if (m->from != rn->id && m->from != RAFT_NONE &&
+        !raftnode_is_handing_over(rn)) {
+        (void)handover_begin(rn, HANDOVER_CLAIMED, m->from);
+    }
+    return true;
+}
+
+void handover_on_send(const struct raftnode *rn, struct raft_message *m)
+{
+    const struct handover *t = &rn->handover;
+    bool is_for_transfer = m->term == t->term && m->to == t->successor;
+
+    timeout_now_set_is_by_operator(m, is_for_transfer &&
+                                          t->reason == HANDOVER_OPERATOR);
+}
+
+void handover_on_message(struct raftnode *rn, const struct raft_message *m)
+{
+    if (timeout_now_is_by_operator(m)) {
+        rn->placement.chosen_term = m->term + 1;
+    }
 }
 
 /* --- handover before the leader is removed --- */
@@ -80,12 +346,13 @@ void handover_tick(struct raftnode *rn)
 /* Begin to transfer leadership before the leader is removed or becomes a
  * learner. Returns how many ticks the membership change has to wait.
  *
- * A follower requests leadership for itself, and waits longer, because messages
+ * A follower claims leadership for itself, and waits longer, because messages
  * to the leader take time. */
 static uint64_t request_handover(struct raftnode *rn)
 {
     if (raftnode_is_leader(rn)) {
-        return raftnode_hand_over(rn) ? rn->cfg.election_ticks : 0;
+        return raftnode_hand_over(rn, HANDOVER_REMOVAL) ? rn->cfg.election_ticks
+                                                        : 0;
     }
     if (!raftnode_may_lead(rn, rn->id)) {
         return 0;
@@ -99,8 +366,8 @@ static uint64_t request_handover(struct raftnode *rn)
  * that are both to be removed. */
 static bool was_requested(const struct raftnode *rn, uint64_t leader)
 {
-    return rn->handover.leader == leader &&
-           rn->now < rn->handover.wait_until + rn->cfg.request_timeout_ticks;
+    return rn->removal_wait.leader == leader &&
+           rn->now < rn->removal_wait.until + rn->cfg.request_timeout_ticks;
 }
 
 /* Another member must lead before the leader is removed. Otherwise, the cluster
@@ -113,8 +380,8 @@ bool handover_is_awaited(struct raftnode *rn, const struct request *change)
         return false;
     }
     if (!was_requested(rn, change->member_id)) {
-        rn->handover.leader = change->member_id;
-        rn->handover.wait_until = rn->now + request_handover(rn);
+        rn->removal_wait.leader = change->member_id;
+        rn->removal_wait.until = rn->now + request_handover(rn);
     }
-    return rn->now < rn->handover.wait_until;
+    return rn->now < rn->removal_wait.until;
 }

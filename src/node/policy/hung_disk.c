@@ -25,7 +25,6 @@
 #include "src/node/policy/hung_disk.h"
 
 #include "src/base/bounds.h"
-#include "src/node/policy/handover.h"
 #include "src/node/propose.h"
 #include "src/node/state.h"
 
@@ -89,23 +88,12 @@ bool hung_disk_redirects_clients(const struct raftnode *rn)
             rn->soft.lead != RAFT_NONE && rn->soft.lead != rn->id);
 }
 
-/* Return the last index of the current write, or of the log if the write has no
- * entries. */
-static uint64_t last_awaited(const struct raftnode *rn)
+uint64_t hung_disk_awaited_index(const struct raftnode *rn)
 {
     const struct raft_entries *v = &rn->writer.entries;
 
     return v->len > 0 ? v->items[v->len - 1]->index
                       : memory_storage_last_index(&rn->log);
-}
-
-/* Transfer leadership to a member that has stored the entries of the current
- * write. The disks of other members may hang, too. */
-static void hand_over(struct raftnode *rn)
-{
-    if (!rawnode_transfer_pending(rn->raw)) {
-        (void)handover_begin(rn, last_awaited(rn));
-    }
 }
 
 /* Return whether to write an empty entry. If a member waits for a snapshot that
@@ -175,11 +163,5 @@ void hung_disk_tick(struct raftnode *rn)
     }
     if (must_probe(rn)) {
         propose_empty(rn);
-    }
-    /* A leader also transfers leadership if its state differs from that of the
-     * other members. */
-    if ((hung_disk_blocks_writes(rn) || raftnode_distrusts(rn, rn->id)) &&
-        raftnode_is_leader(rn) && !hung_disk_stops_ticks(rn)) {
-        hand_over(rn);
     }
 }

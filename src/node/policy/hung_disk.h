@@ -28,8 +28,11 @@ bool hung_disk_ends_leadership(const struct raftnode *rn);
  * disk hangs and another member leads. */
 bool hung_disk_redirects_clients(const struct raftnode *rn);
 
-/* Check the disk. If it hangs, a leader transfers leadership to another member.
- * Called once per tick. */
+/* Return the last index of the current write, or of the log if the write has no
+ * entries. */
+uint64_t hung_disk_awaited_index(const struct raftnode *rn);
+
+/* Check the disk, and log when it fails or recovers. Called once per tick. */
 void hung_disk_tick(struct raftnode *rn);
 
 #endif /* SRC_NODE_POLICY_HUNG_DISK_H */

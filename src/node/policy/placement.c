@@ -144,7 +144,7 @@ static void yield_to_candidate(struct raftnode *rn, const struct commit_time *t,
              "%.1f ms: this member waits %.1f ms for its disk, %.1f ms for "
              "its processor, and %.1f ms for a majority",
              is_chosen ? "move-leader prevents a handover to"
-                       : "handing leadership to",
+                       : "choosing member",
              p->candidate, (double)offer_us / 1e3, (double)t->total_us / 1e3,
              (double)p->own.sync_us / 1e3, (double)p->own.stall_us / 1e3,
              (double)t->quorum_us / 1e3);
@@ -152,7 +152,7 @@ static void yield_to_candidate(struct raftnode *rn, const struct commit_time *t,
     p->n_tries++;
     if (!is_chosen) {
         p->handicap_us = t->total_us;
-        rawnode_transfer_leader(rn->raw, p->candidate);
+        (void)handover_begin(rn, HANDOVER_FASTER, p->candidate);
     }
 }
 

@@ -108,7 +108,7 @@ void policies_on_send(struct raftnode *rn, struct raft_message *m)
         stall_on_send(rn, m);
         break;
     case RAFT_MSG_TIMEOUT_NOW:
-        timeout_now_set_is_by_operator(m, m->to == rn->handover.to);
+        handover_on_send(rn, m);
         break;
     default:
         break;
@@ -133,9 +133,7 @@ void policies_after_message(struct raftnode *rn, const struct raft_message *m)
         stall_on_message(rn, m);
         break;
     case RAFT_MSG_TIMEOUT_NOW:
-        if (timeout_now_is_by_operator(m)) {
-            rn->placement.chosen_term = m->term + 1;
-        }
+        handover_on_message(rn, m);
         break;
     default:
         break;

@@ -29,7 +29,8 @@ void policies_on_election(struct raftnode *rn, bool has_other_leader);
 void policies_on_send(struct raftnode *rn, struct raft_message *m);
 
 /* Called for a message of another member, before and after raft processes it.
- * The second call is left out if the message has to wait, or is dropped. */
+ * The second call is left out for proposals, entries and snapshots, which may
+ * have to wait. */
 void policies_before_message(struct raftnode *rn, const struct raft_message *m);
 void policies_after_message(struct raftnode *rn, const struct raft_message *m);
 

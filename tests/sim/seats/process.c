@@ -595,7 +595,7 @@ void process_terminate(struct computer *c)
         uint64_t end = c->world->now + SECOND;
 
         raftnode_drain(c->node);
-        if (raftnode_hand_over(c->node)) {
+        if (raftnode_is_handing_over(c->node)) {
             process_after_input(c);
             while (c->node != NULL && raftnode_is_leader(c->node) &&
                    step(c->world, end)) {

@@ -11,8 +11,8 @@
 #include "src/base/alloc.h"
 #include "src/base/crc32c.h"
 #include "src/lib/member/once.h"
-#include "src/node/members/members.h"
 #include "src/node/loop/requests.h"
+#include "src/node/members/members.h"
 #include "src/node/state.h"
 #include "tests/lib/linear.h"
 #include "tests/lib/sim_cluster.h"
@@ -643,7 +643,7 @@ static void strike(void)
         r.c.hung[id] = true;
         break;
     case 6:
-        (void)raftnode_hand_over(r.c.nodes[id].node);
+        (void)raftnode_hand_over(r.c.nodes[id].node, HANDOVER_SHUTDOWN);
         break;
     case 7:
         begin_change();

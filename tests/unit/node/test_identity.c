@@ -298,7 +298,7 @@ TEST(test_origin_of_a_node_that_joined)
     c->o.level = 2;
     sim_start_now(c, 2, true);
     sim_run(c, 50);
-    assert_true(raftnode_hand_over(c->nodes[1].node));
+    assert_true(raftnode_hand_over(c->nodes[1].node, HANDOVER_SHUTDOWN));
     sim_run(c, 5);
     restart(c, 1, 2);
     sim_run(c, 50);

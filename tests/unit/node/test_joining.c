@@ -476,7 +476,7 @@ TEST(test_a_part_of_the_log_is_no_other_cluster)
     lose_disk(c, victim);
     uint64_t leader = sim_elect(c);
     /* A new leader does not assume that the victim still has its entries. */
-    raftnode_hand_over(node(c, leader));
+    raftnode_hand_over(node(c, leader), HANDOVER_SHUTDOWN);
     sim_run(c, 5);
     leader = sim_elect(c);
     assert_int_not_equal(leader, 0);

@@ -122,7 +122,7 @@ TEST(test_each_cause_moves_the_leader_after_a_minute)
         assert_int_equal(pass(MINUTE), 0);
         assert_int_equal(pass(1), 1);
         assert_true(leader() > 2); /* the best one */
-        assert_non_null(strstr(said, "handing leadership to"));
+        assert_non_null(strstr(said, "choosing member"));
         assert_non_null(strstr(said, cases[i / 2].why));
         models[1] = (struct model){.sync_us = 1};
         assert_int_equal(pass(10 * MINUTE), 0);

@@ -40,7 +40,7 @@ static void disturb(struct sim_cluster *c, struct rng *rng)
         break;
     case 5:
         if (c->nodes[id].node != NULL) {
-            raftnode_hand_over(c->nodes[id].node);
+            raftnode_hand_over(c->nodes[id].node, HANDOVER_SHUTDOWN);
         }
         break;
     default:

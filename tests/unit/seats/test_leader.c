@@ -563,6 +563,19 @@ TEST(test_unlisted_leader_hands_over_and_is_removed)
     expect(3, "3v");
 }
 
+/* Only the choice of an operator turns --auto-move-leader off. */
+TEST(test_successor_of_an_unlisted_leader_is_not_pinned)
+{
+    begin("123");
+    for (uint64_t id = 1; id <= 3; id++) {
+        start(id, "3");
+    }
+    lead(1);
+    run(8 * TIMEOUT);
+    assert_true(raftnode_is_leader(node(3)));
+    assert_int_not_equal(node(3)->placement.chosen_term, node(3)->term);
+}
+
 TEST(test_cluster_does_not_shrink_to_a_corrupt_member)
 {
     uint64_t term;
