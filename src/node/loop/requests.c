@@ -206,7 +206,7 @@ static void propose_queued(struct raftnode *rn)
             return;
         }
     }
-    rn->proposals.room = wait == WAIT_FOR_NOTHING ? flow_own_room(rn) : 0;
+    rn->proposals.room = write_wait_holds_writes(wait) ? 0 : flow_own_room(rn);
     rn->proposals.stamps = raftnode_is_leader(rn) ? &rn->machine : NULL;
     proposals_flush(&rn->proposals, rn->raw, rn->term, &out);
     finish_all(rn, &out.refused, ERR_PROPOSAL_DROPPED);

@@ -62,6 +62,7 @@ void policies_tick(struct raftnode *rn)
     }
     handover_tick(rn);
     flow_adapt(rn);
+    write_wait_tick(rn);
 }
 
 /* --- the loop --- */

@@ -1,9 +1,10 @@
-/* All reasons for which writes wait before they are proposed. */
+/* All reasons for which writes wait. */
 
 #include "src/node/policy/write_wait.h"
 
 #include "src/node/policy/hung_disk.h"
 #include "src/node/policy/startup.h"
+#include "src/node/policy/sync_delay.h"
 #include "src/node/state.h"
 
 /* Return whether a leader is known and works. After a change of the leader or
@@ -61,6 +62,9 @@ enum write_wait write_wait_reason(const struct raftnode *rn)
     if (flow_own_room(rn) == 0) {
         return WAIT_FOR_WINDOW;
     }
+    if (sync_delay_holds(rn)) {
+        return WAIT_FOR_SHARED_SYNC;
+    }
     return WAIT_FOR_NOTHING;
 }
 
@@ -83,4 +87,60 @@ bool write_wait_holds_forwarded(const struct raftnode *rn)
     }
     return flow_awaits_snapshot(rn) || rn->compaction.awaits_member ||
            flow_room(rn) == 0;
+}
+
+/* --- the reason in the log --- */
+
+void write_wait_tick(struct raftnode *rn)
+{
+    if (rn->proposals.n == 0) {
+        return;
+    }
+    enum write_wait reason = write_wait_reason(rn);
+
+    if (reason != WAIT_FOR_NOTHING) {
+        rn->last_wait = (struct last_wait){reason, rn->now};
+    }
+}
+
+static const char *describe_wait(enum write_wait reason)
+{
+    switch (reason) {
+    case WAIT_FOR_NOTHING:
+        return NULL;
+    case WAIT_FOR_LEADER:
+        return "a leader";
+    case WAIT_FOR_FORMING:
+        return "the members of the new cluster";
+    case WAIT_FOR_CONNECTION:
+        return "the connection to the leader";
+    case WAIT_FOR_HANDOVER:
+        return "a transfer of leadership";
+    case WAIT_FOR_DISK:
+        return "the disk";
+    case WAIT_FOR_EARLIER_WRITES:
+        return "writes that were sent to the previous leader";
+    case WAIT_FOR_COMPARISON:
+        return "this node to catch up";
+    case WAIT_FOR_MEMORY:
+        return "free memory";
+    case WAIT_FOR_CLOCKS:
+        return "the clocks of the other members";
+    case WAIT_FOR_SNAPSHOT:
+        return "a snapshot to be saved";
+    case WAIT_FOR_MEMBER:
+        return "a slow member";
+    case WAIT_FOR_WINDOW:
+        return "earlier writes to be applied";
+    case WAIT_FOR_SHARED_SYNC:
+        return "other writes to share a sync";
+    }
+    UNREACHABLE();
+}
+
+const char *raftnode_explain_wait(const struct raftnode *rn, uint64_t ms)
+{
+    bool is_recent = rn->now - rn->last_wait.at < ms / rn->cfg.tick_ms;
+
+    return is_recent ? describe_wait(rn->last_wait.reason) : NULL;
 }

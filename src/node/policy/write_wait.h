@@ -27,10 +27,24 @@ enum write_wait {
     WAIT_FOR_SNAPSHOT,   /* the log must not grow until one is saved */
     WAIT_FOR_MEMBER,     /* the log is full of entries that a member lacks */
     WAIT_FOR_WINDOW,     /* too many bytes are not applied yet */
+
+    /* Writes are proposed, but the write of the log waits (sync_delay.h). */
+    WAIT_FOR_SHARED_SYNC,
 };
 
-/* Return why the writes of this node's clients cannot be proposed now. */
+/* The last reason that was seen at a tick, for the log of slow requests. */
+struct last_wait {
+    enum write_wait reason;
+    uint64_t at;
+};
+
+/* Return why the writes of this node's clients have to wait now. */
 enum write_wait write_wait_reason(const struct raftnode *rn);
+
+static inline bool write_wait_holds_writes(enum write_wait reason)
+{
+    return reason != WAIT_FOR_NOTHING && reason != WAIT_FOR_SHARED_SYNC;
+}
 
 static inline bool write_wait_holds_changes(enum write_wait reason)
 {
@@ -42,5 +56,8 @@ bool write_wait_holds_reads(const struct raftnode *rn);
 
 /* Return whether this leader holds back the writes that followers forward. */
 bool write_wait_holds_forwarded(const struct raftnode *rn);
+
+/* Record why the pending writes wait. Called once per tick. */
+void write_wait_tick(struct raftnode *rn);
 
 #endif /* SRC_NODE_POLICY_WRITE_WAIT_H */
