@@ -6,7 +6,7 @@
 #include "src/machine/machine.h"
 #include "src/node/members/members.h"
 #include "src/node/members/offline.h"
-#include "src/node/state.h"
+#include "src/node/services.h"
 
 int offline_read(struct vfs *fs, const struct logger *lg, const char *wal_dir,
                  const char *snap_dir, bool is_whole, struct offline_state *out,
@@ -23,11 +23,10 @@ int offline_read(struct vfs *fs, const struct logger *lg, const char *wal_dir,
     if (rc < 0) {
         return rc;
     }
-    out->index = n.rn->applied;
+    out->index = raftnode_applied(n.rn).index;
     out->store = machine_take_store(n.rn);
-    out->roster = n.rn->roster;
+    out->roster = offline_take_roster(&n);
     out->identity = *members_identity(n.rn);
-    n.rn->roster = (struct roster){0};
     offline_release(&n);
     kvstore_tidy(out->store, SIZE_MAX);
     return 0;

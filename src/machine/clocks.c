@@ -62,14 +62,14 @@ static void log_difference(struct kv_machine *m, struct member_clock *c,
     if (!c->differs && ms > CLOCKS_AGREE_MS) {
         c->differs = true;
         log_warn(
-            m->rn->lg,
+            raftnode_logger(m->rn),
             "the clock of member %" PRI_MEMBER " is %" PRIi64 ".%" PRIi64
             " s %s the clock of this member: check the time on both machines",
             c->id, ms / 1000, ms % 1000 / 100,
             ahead > 0 ? "ahead of" : "behind");
     } else if (c->differs && ms < CLOCKS_AGREE_MS / 2) {
         c->differs = false;
-        log_info(m->rn->lg,
+        log_info(raftnode_logger(m->rn),
                  "the clocks of member %" PRI_MEMBER
                  " and this member agree again",
                  c->id);
@@ -171,7 +171,7 @@ static int64_t step_to(const struct clocks *c, int64_t offset)
 static void log_step(const struct kv_machine *m, const char *whose,
                      int64_t step)
 {
-    log_warn(m->rn->lg,
+    log_warn(raftnode_logger(m->rn),
              "%s set %s by %" PRIi64 " s: the times of recent changes are "
              "uncertain by as much",
              whose, step > 0 ? "forward" : "back", distance(step, 0));
@@ -204,8 +204,9 @@ static void follow_own(struct kv_machine *m, int64_t own, uint64_t steady)
 
     if (distance(own, c->base) <= CLOCKS_AGREE_MS) {
         if (c->stepped_at != 0 && is_alone) {
-            log_info(m->rn->lg, "the clock of this member has its earlier time "
-                                "again, so the times of changes are certain");
+            log_info(raftnode_logger(m->rn),
+                     "the clock of this member has its earlier time "
+                     "again, so the times of changes are certain");
         }
     } else {
         if (c->stepped_at == 0 && is_alone) {

@@ -22,13 +22,15 @@ static bool all_support(const struct raftnode *rn, const char *what,
                         bool (*knows)(const struct hello *h),
                         char why[LEVEL_TEXT_MAX])
 {
-    for (size_t i = 0; i < roster_size(&rn->roster); i++) {
-        uint64_t id = roster_at(&rn->roster, i).id;
-        struct hello h = {0};
-        bool is_there =
-            rn->cfg.level >= 2 && rn->peers.hello(rn->peers.ctx, id, &h);
+    const struct roster *roster = raftnode_roster(rn);
 
-        if (id != rn->id && !knows(&h)) {
+    for (size_t i = 0; i < roster_size(roster); i++) {
+        uint64_t id = roster_at(roster, i).id;
+        struct hello h = {0};
+        bool is_there = raftnode_get_config(rn)->level >= 2 &&
+                        raftnode_peer_hello(rn, id, &h);
+
+        if (id != raftnode_id(rn) && !knows(&h)) {
             (void)snprintf(
                 why, LEVEL_TEXT_MAX,
                 "%s need all members, and member %" PRI_MEMBER " %s", what, id,
@@ -49,7 +51,8 @@ bool machine_can_have_alarms(const struct raftnode *rn,
  * read the log. */
 bool machine_can_have_users(const struct raftnode *rn, char why[LEVEL_TEXT_MAX])
 {
-    return kvstore_users(machine_store(rn)) != NULL || rn->cfg.level < 2 ||
+    return kvstore_users(machine_store(rn)) != NULL ||
+           raftnode_get_config(rn)->level < 2 ||
            all_support(rn, "users and roles", supports_users, why);
 }
 
@@ -57,20 +60,21 @@ bool machine_has_loaded_users(const struct raftnode *rn)
 {
     const struct kv_machine *m = machine_of(rn);
 
-    return rn->applied >= m->users_until || kvstore_has_users_on(m->store);
+    return raftnode_applied(rn).index >= m->users_until ||
+           kvstore_has_users_on(m->store);
 }
 
 uint64_t machine_oldest_release(const struct raftnode *rn)
 {
+    const struct roster *roster = raftnode_roster(rn);
     uint64_t oldest = HELLO_RELEASE;
 
-    for (size_t i = 0; i < roster_size(&rn->roster); i++) {
-        uint64_t id = roster_at(&rn->roster, i).id;
+    for (size_t i = 0; i < roster_size(roster); i++) {
+        uint64_t id = roster_at(roster, i).id;
         struct hello h;
 
-        if (id != rn->id) {
-            uint64_t release =
-                rn->peers.hello(rn->peers.ctx, id, &h) ? h.release : 4;
+        if (id != raftnode_id(rn)) {
+            uint64_t release = raftnode_peer_hello(rn, id, &h) ? h.release : 4;
 
             oldest = min_u64(oldest, release);
         }

@@ -105,8 +105,7 @@ void lease_guard_check(struct kv_machine *m, struct raft_entry **entries,
         }
         if (c.guard.len > 0 && !has_scanned) {
             has_scanned = true;
-            rc = rawnode_scan_log(m->rn->raw, m->rn->applied, &puts,
-                                  add_entries);
+            rc = raftnode_scan_unapplied(m->rn, &puts, add_entries);
         }
         if (c.guard.len > 0 &&
             (rc < 0 || !is_permitted(m->store, &puts, c.guard))) {

@@ -68,7 +68,7 @@ struct machine_image *snapshots_expect(void *machine,
     /* On a small machine, earlier releases accepted more data than fits into
      * store_bytes. */
     i->bytes_max =
-        m->room == 0 ? UINT64_MAX : max_u64(m->store_bytes, m->rn->report.room);
+        m->room == 0 ? UINT64_MAX : max_u64(m->store_bytes, m->report->room);
     i->content = kv_content_new(m->store);
     i->snap = snap;
     i->is_checked_only = !has_room_for_two(m, snap);
@@ -145,7 +145,7 @@ struct kv_view *machine_freeze(struct raftnode *rn, uint64_t *index,
     if (m->running.is_running) {
         return NULL;
     }
-    *index = rn->applied;
-    *term = rn->applying.term;
+    *index = raftnode_applied(rn).index;
+    *term = raftnode_applied(rn).term;
     return kvstore_freeze(m->store);
 }

@@ -150,7 +150,7 @@ bool steps_ask(struct kv_machine *m)
         return true;
     }
     c.revoke.seed = m->chance | 1;
-    m->steps.retry_at = m->rn->now + m->rn->cfg.election_ticks;
+    m->steps.retry_at = raftnode_now(m->rn) + m->cfg->election_ticks;
     return times_propose(m, &c);
 }
 
@@ -173,9 +173,9 @@ void steps_tick(struct kv_machine *m)
     drop_steps(k, n);
     /* Wait for an entry of the current leader, because the entries before it
      * may have a seed. */
-    if (rn->now >= k->retry_at && rn->soft.lead != RAFT_NONE &&
-        rn->applying.term == rn->term && !rn->is_draining &&
-        rn->condition == RAFTNODE_RUNNING) {
+    if (raftnode_now(rn) >= k->retry_at && raftnode_leader(rn) != RAFT_NONE &&
+        raftnode_applied(rn).term == raftnode_term(rn) &&
+        !raftnode_is_ending(rn)) {
         (void)steps_ask(m);
     }
 }

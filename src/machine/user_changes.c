@@ -81,7 +81,11 @@ int user_changes_apply(struct kv_machine *m, const struct command *command,
     buf_release(&line);
     /* Take a snapshot, so that earlier releases refuse this data, and a
      * restarted node requires authentication at once. */
-    m->rn->take.is_wanted |= (!had_users && kvstore_users(m->store) != NULL) ||
-                             (rc == 0 && c->kind == AUTH_ENABLE);
+    bool has_first_users = !had_users && kvstore_users(m->store) != NULL;
+    bool enables_auth = rc == 0 && c->kind == AUTH_ENABLE;
+
+    if (has_first_users || enables_auth) {
+        raftnode_schedule_snapshot(m->rn);
+    }
     return rc;
 }

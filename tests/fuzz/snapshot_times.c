@@ -3,6 +3,7 @@
  * up. */
 
 #include "src/machine/state.h"
+#include "src/node/state.h"
 #include "tests/fuzz/lib/fuzz.h"
 
 #define REVISION 100

@@ -15,8 +15,9 @@
 #include "src/lib/member/program.h"
 #include "src/node/storage/notes.h"
 #include "src/node/storage/persist.h"
+#include "src/node/policy/comparison.h"
 #include "src/node/propose.h"
-#include "src/node/state.h"
+#include "src/node/services.h"
 
 #define NOTE_FIRST "first-state"
 
@@ -76,10 +77,10 @@ static int check_first(struct program *p,
                        struct errmsg *em)
 {
     struct raftnode *rn = p->rn;
-    uint64_t *first = &rn->report.first_sum;
+    uint64_t *first = &p->report->first_sum;
     bool is_unused = p->o.applied == 0 && !has_commands(&found->entries);
 
-    p->is_founding = is_unused && !rn->cfg.join;
+    p->is_founding = is_unused && !p->cfg->join;
     if (found->snapshot != NULL || p->o.applied != 0) {
         return 0;
     }
@@ -101,7 +102,7 @@ int agreement_start(struct program *p, const struct raftnode_recovered *found,
 {
     const struct persist_options *d = p->recovers;
     struct raftnode *rn = p->rn;
-    uint64_t *first = &rn->report.first_sum;
+    uint64_t *first = &p->report->first_sum;
     int rc;
 
     if (d != NULL) { /* the node has no disk */
@@ -122,21 +123,21 @@ int agreement_start(struct program *p, const struct raftnode_recovered *found,
 static void compare_founders(struct program *p)
 {
     struct raftnode *rn = p->rn;
-    uint64_t own = rn->report.first_sum;
+    uint64_t own = p->report->first_sum;
     uint64_t other = RAFT_NONE;
     size_t n_equal = 1;
     struct hello h;
 
-    for (size_t i = 0; i < rn->cfg.n_cluster; i++) {
-        uint64_t id = rn->cfg.cluster[i].id;
+    for (size_t i = 0; i < p->cfg->n_cluster; i++) {
+        uint64_t id = p->cfg->cluster[i].id;
 
-        if (id != rn->id && rn->peers.hello(rn->peers.ctx, id, &h)) {
+        if (id != raftnode_id(rn) && raftnode_peer_hello(rn, id, &h)) {
             n_equal += h.first_sum == own;
             other = differ(own, h.first_sum) ? id : other;
         }
     }
     if (own == 0 || p->last != 0 ||
-        (rn->soft.lead != RAFT_NONE && n_equal > rn->cfg.n_cluster / 2)) {
+        (raftnode_leader(rn) != RAFT_NONE && n_equal > p->cfg->n_cluster / 2)) {
         p->is_founding = false;
     } else if (other != RAFT_NONE) {
         raftnode_fail(rn, RAFTNODE_FAILED,
@@ -156,9 +157,8 @@ void agreement_turn(struct program *p)
     /* A new member that received the first entry would apply the commands to
      * its own state. Without that entry, it gets a snapshot. Until the first
      * election, the node needs the entry (src/node/policy/founding.c). */
-    if (rn->compaction.unfit == 0 && raftnode_term(rn) > 1) {
-        rn->compaction.unfit = 1;
-        rn->compaction.is_due = true;
+    if (raftnode_term(rn) > 1) {
+        raftnode_drop_first_entry(rn);
     }
     if (p->is_founding) {
         compare_founders(p);
@@ -174,26 +174,27 @@ void agreement_compare(void *program, uint64_t index)
 
     /* A state on disk may be ahead of the entries that are applied again. */
     if (p->o.checksum == NULL || index < p->o.applied ||
-        index <= rn->applying.recovered) {
+        raftnode_is_replaying(rn)) {
         return;
     }
     member_end_batch(rn);
-    rn->report.checked = index;
-    rn->report.sum = announced(call_checksum(p));
+    p->report->checked = index;
+    p->report->sum = announced(call_checksum(p));
     p->checked_last = p->last;
 }
 
 static void propose_check(struct program *p)
 {
     struct raftnode *rn = p->rn;
-    uint64_t pause = p->last != p->checked_last || rn->report.checked == 0
+    uint64_t now = raftnode_now(rn);
+    uint64_t pause = p->last != p->checked_last || p->report->checked == 0
                          ? CHECK
                          : CHECK_QUIET;
     struct buf entry;
 
-    if (rn->now >= p->check_at + pause * rn->cfg.election_ticks &&
-        roster_size(&rn->roster) > 1 && may_propose_change(rn)) {
-        p->check_at = rn->now;
+    if (now >= p->check_at + pause * p->cfg->election_ticks &&
+        roster_size(raftnode_roster(rn)) > 1 && may_propose_change(rn)) {
+        p->check_at = now;
         propose_begin_noop(rn, &entry);
         int rc = conf_change_add_check(&entry);
 
@@ -203,14 +204,14 @@ static void propose_check(struct program *p)
 }
 
 /* Return the checksum of the i-th voter at the entry of this node's, or 0. */
-static uint64_t sum_of_voter(const struct raftnode *rn, size_t i)
+static uint64_t sum_of_voter(const struct program *p, size_t i)
 {
-    uint64_t id = rn->conf_state.voters.ids[i];
+    const struct raftnode *rn = p->rn;
+    uint64_t id = raftnode_voters(rn)->ids[i];
     struct hello h;
 
-    return id == rn->id ? rn->report.sum
-           : rn->peers.hello(rn->peers.ctx, id, &h) &&
-                   h.checked == rn->report.checked
+    return id == raftnode_id(rn) ? p->report->sum
+           : raftnode_peer_hello(rn, id, &h) && h.checked == p->report->checked
                ? h.sum
                : 0;
 }
@@ -218,51 +219,53 @@ static uint64_t sum_of_voter(const struct raftnode *rn, size_t i)
 static void judge_sums(struct program *p)
 {
     struct raftnode *rn = p->rn;
-    size_t n = rn->conf_state.voters.n;
+    size_t n = raftnode_voters(rn)->n;
     size_t n_known = 0;
 
     for (size_t i = 0; i < n; i++) {
-        uint64_t sum = sum_of_voter(rn, i);
+        uint64_t sum = sum_of_voter(p, i);
         size_t n_equal = 0;
 
         n_known += sum != 0;
         for (size_t k = 0; k < n && sum != 0; k++) {
-            n_equal += sum_of_voter(rn, k) == sum;
+            n_equal += sum_of_voter(p, k) == sum;
         }
         if (n_equal <= n / 2) {
             continue;
         }
         p->is_split = false;
-        if (sum != rn->report.sum) {
+        if (sum != p->report->sum) {
             raftnode_fail_with_advice(
                 rn, SITUATION_ENTRIES_DIFFER,
                 "after entry %" PRIu64
                 ", the state of this member differs from that of a majority",
-                rn->report.checked);
+                p->report->checked);
         }
         return;
     }
     if (n_known == n && !p->is_split) {
         p->is_split = true;
-        log_error(rn->lg, "after entry %" PRIu64 ", %s", rn->report.checked,
-                  member_problem(rn));
+        log_error(raftnode_logger(rn), "after entry %" PRIu64 ", %s",
+                  p->report->checked, member_problem(rn));
     }
 }
 
 void agreement_tick(struct program *p)
 {
     struct raftnode *rn = p->rn;
+    uint64_t now = raftnode_now(rn);
+    const char *why;
 
-    if (rn->soft.lead == RAFT_NONE ||
-        (rn->applied >= p->aim && comparison_is_good(rn))) {
-        p->aim = core_state(rn).hard.commit;
-        p->aim_at = rn->now;
+    if (raftnode_leader(rn) == RAFT_NONE ||
+        (raftnode_applied(rn).index >= p->aim && comparison_is_good(rn))) {
+        p->aim = raftnode_commit_index(rn);
+        p->aim_at = now;
     }
-    rn->report.is_behind =
-        rn->now > p->aim_at + BEHIND * rn->cfg.election_ticks;
-    if (p->o.checksum != NULL && rn->condition == RAFTNODE_RUNNING) {
+    p->report->is_behind = now > p->aim_at + BEHIND * p->cfg->election_ticks;
+    if (p->o.checksum != NULL &&
+        raftnode_get_condition(rn, &why) == RAFTNODE_RUNNING) {
         propose_check(p);
-        if (rn->report.checked != 0) {
+        if (p->report->checked != 0) {
             judge_sums(p);
         }
     }

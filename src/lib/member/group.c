@@ -5,7 +5,7 @@
 #include "src/base/text.h"
 #include "src/lib/member/state.h"
 #include "src/node/members/members.h"
-#include "src/node/state.h"
+#include "src/node/services.h"
 
 static bool get_peer(const struct etcdraft_member *m, uint64_t id,
                      struct transport_peer_status *out)
@@ -145,7 +145,7 @@ static void probe(struct call *c)
 void member_watch_group(struct etcdraft_member *m)
 {
     uint64_t leader = m->error != 0 ? RAFT_NONE : raftnode_leader(m->host.node);
-    const struct machine_report *own = &m->host.node->report;
+    const struct machine_report *own = raftnode_machine_report(m->host.node);
 
     if (m->announced != own->checked * 2 + own->is_behind && m->error == 0) {
         m->announced = own->checked * 2 + own->is_behind;
@@ -205,7 +205,7 @@ static bool is_behind(const struct etcdraft_member *m, uint64_t id)
 {
     struct transport_peer_status st;
 
-    return id == m->o.id ? m->host.node->report.is_behind
+    return id == m->o.id ? raftnode_machine_report(m->host.node)->is_behind
                          : get_peer(m, id, &st) && st.hello->is_behind;
 }
 
@@ -213,14 +213,15 @@ const struct etcdraft_member_info *
 etcdraft_member_list(struct etcdraft_member *m, size_t position)
 {
     const struct raftnode *rn = m->host.node;
+    const struct roster *roster = raftnode_roster(rn);
     const struct member_state *is;
     struct members_state st;
     struct roster_member r;
 
-    if (!member_has_node(m) || position >= roster_size(raftnode_roster(rn))) {
+    if (!member_has_node(m) || position >= roster_size(roster)) {
         return NULL;
     }
-    r = roster_at(raftnode_roster(rn), position);
+    r = roster_at(roster, position);
     members_get_state(rn, &st);
     is = find_state(&st, r.id);
     m->info = (struct etcdraft_member_info){
@@ -260,8 +261,8 @@ uint64_t etcdraft_member_get_number(struct etcdraft_member *m, int which)
     const uint64_t numbers[] = {
         [ETCDRAFT_MEMBER_LEADER] = raftnode_leader(rn),
         [ETCDRAFT_MEMBER_TERM] = raftnode_term(rn),
-        [ETCDRAFT_MEMBER_FINAL] = core_state(rn).hard.commit,
-        [ETCDRAFT_MEMBER_APPLIED] = rn->applied,
+        [ETCDRAFT_MEMBER_FINAL] = raftnode_commit_index(rn),
+        [ETCDRAFT_MEMBER_APPLIED] = raftnode_applied(rn).index,
         [ETCDRAFT_MEMBER_SAVED] = st.snapshot_index,
         [ETCDRAFT_MEMBER_PENDING] = raftnode_pending(rn),
         [ETCDRAFT_MEMBER_FAILED_WRITES] = st.failed_writes,

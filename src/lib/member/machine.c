@@ -5,8 +5,7 @@
 #include "src/base/alloc.h"
 #include "src/lib/member/entry.h"
 #include "src/lib/member/program.h"
-#include "src/node/loop/requests.h"
-#include "src/node/state.h"
+#include "src/node/services.h"
 
 /* Longest time for applying commands in one turn. */
 #define APPLY_NS UINT64_C(10000000)
@@ -23,7 +22,7 @@ static _Thread_local struct raftnode *caller;
 
 static struct program *program_of(const struct raftnode *rn)
 {
-    return rn->machine.ctx;
+    return raftnode_machine(rn)->ctx;
 }
 
 /* --- writes --- */
@@ -35,11 +34,12 @@ static bool is_once_new(const struct program *p)
 
 const char *member_why_not_once(const struct raftnode *rn)
 {
-    size_t n = is_once_new(program_of(rn)) ? roster_size(&rn->roster) : 0;
+    const struct roster *roster = raftnode_roster(rn);
+    size_t n = is_once_new(program_of(rn)) ? roster_size(roster) : 0;
     struct hello h;
 
     for (size_t i = 0; i < n; i++) {
-        if (rn->peers.hello(rn->peers.ctx, roster_at(&rn->roster, i).id, &h) &&
+        if (raftnode_peer_hello(rn, roster_at(roster, i).id, &h) &&
             h.release < ONCE_RELEASE) {
             return "writes with the option once need release 0.6 of the "
                    "library on all members";
@@ -53,7 +53,7 @@ const char *member_why_not_once(const struct raftnode *rn)
 static int check_level(struct raftnode *rn, struct request *req)
 {
     (void)req;
-    return rn->membership.identity.level < CLUSTER_LEVEL_COMMANDS ||
+    return raftnode_applied(rn).level < CLUSTER_LEVEL_COMMANDS ||
                    member_why_not_once(rn) != NULL
                ? ERR_LEVEL
                : 0;
@@ -76,7 +76,7 @@ static struct once_tag tag_of(struct program *p, struct member_write *w)
         w->number = ++p->n_numbered;
         list_push_back(&p->writes, &w->link);
     }
-    w->since = w->is_uncertain ? w->since : p->rn->applied;
+    w->since = w->is_uncertain ? w->since : raftnode_applied(p->rn).index;
     return (struct once_tag){p->session, w->number,
                              write_of(p->writes.next)->number, w->since};
 }
@@ -203,7 +203,7 @@ static void apply_command(struct program *p, const struct raft_entry *e)
 {
     struct raftnode *rn = p->rn;
     uint64_t id = entry_number(e->data);
-    struct request *req = proposals_find(&rn->proposals, id, e->term);
+    struct request *req = raftnode_find_request(rn, id, e->term);
     struct member_write *w =
         req == NULL ? NULL : container_of(req, struct member_write, req);
     enum once_verdict verdict = ONCE_FIRST;
@@ -217,11 +217,11 @@ static void apply_command(struct program *p, const struct raft_entry *e)
     if (verdict == ONCE_FIRST && e->index > p->o.applied) {
         call_apply(p, e, w);
     }
-    if (rn->condition == RAFTNODE_FAILED) {
+    if (raftnode_why_failed(rn) != NULL) {
         return;
     }
     p->last = verdict == ONCE_FIRST ? e->index : p->last;
-    req = proposals_applied(&rn->proposals, id, e->term);
+    req = raftnode_take_request(rn, id, e->term);
     if (w == NULL) {
         return;
     }
@@ -258,8 +258,7 @@ void member_end_batch(struct raftnode *rn)
 {
     struct program *p = program_of(rn);
 
-    if (p->has_batch && p->o.batch != NULL &&
-        rn->condition != RAFTNODE_FAILED) {
+    if (p->has_batch && p->o.batch != NULL && raftnode_why_failed(rn) == NULL) {
         p->has_batch = false;
         caller = rn;
         p->o.batch(p->o.ctx);
@@ -282,7 +281,7 @@ static void tick(void *ctx)
 {
     struct program *p = ctx;
 
-    rawnode_report_committed(p->rn->raw, p->o.applied);
+    raftnode_report_committed(p->rn, p->o.applied);
     agreement_tick(p);
 }
 
@@ -293,7 +292,7 @@ const char *member_problem(const struct raftnode *rn)
     return p->is_split ? "the states of the members differ, and no majority "
                          "has the same one"
            : p->n_unsaved >= UNSAVED_MAX ? p->unsaved.text
-           : rn->report.is_behind        ? "this member is far behind its group"
+           : p->report->is_behind        ? "this member is far behind its group"
                                          : member_why_not_once(rn);
 }
 
@@ -311,8 +310,10 @@ static int start(void *ctx, struct raftnode *rn,
                                               : 0;
 
     p->rn = rn;
+    p->cfg = raftnode_get_config(rn);
+    p->report = raftnode_machine_report(rn);
     p->session = raftnode_new_request_id(rn);
-    rn->report.version = p->o.version;
+    p->report->version = p->o.version;
     if (p->o.applied <= last) {
         return agreement_start(p, found, em);
     }

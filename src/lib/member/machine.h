@@ -35,10 +35,10 @@ bool member_is_applying(const struct raftnode *rn);
 /* Set the result of member_caller. */
 void member_set_caller(struct raftnode *rn);
 
-/* Like rn->machine.freeze, for a state that will not become a snapshot. */
+/* Like machine.freeze, for a state that will not become a snapshot. */
 struct machine_image *member_copy_state(struct raftnode *rn);
 
-/* Return why rn->machine.write has failed for `image`, or NULL if the reason
+/* Return why machine.write has failed for `image`, or NULL if the reason
  * was its sink. Borrowed. */
 const char *member_explain_image(const struct machine_image *image);
 

@@ -23,7 +23,7 @@
 #include "src/host/fence.h"
 #include "src/lib/member/state.h"
 #include "src/net/http.h"
-#include "src/node/state.h"
+#include "src/node/services.h"
 #include "src/os/vfs.h"
 
 #define LEAVE_MS         3000
@@ -180,7 +180,7 @@ static void close_host(struct etcdraft_member *m)
     }
     (void)uv_timer_stop(&m->timer);
     if (m->backup.state.image != NULL) {
-        m->host.node->machine.stop(m->backup.state.image);
+        raftnode_machine(m->host.node)->stop(m->backup.state.image);
     }
     host_stop(&m->host);
     http_net_flush(m->host.net);

@@ -17,6 +17,8 @@ struct program {
     uint64_t (*now_ns)(void);
     const struct persist_options *recovers;
     struct raftnode *rn;
+    const struct raftnode_config *cfg; /* owned by the node */
+    struct machine_report *report;     /* owned by the node */
     struct buf moved;  /* copy of a command that is not aligned in memory */
     uint64_t last;     /* index of the last command in the state */
     uint64_t began_ns; /* start of this turn */

@@ -8,7 +8,7 @@
 #include "src/base/bounds.h"
 #include "src/lib/member/state.h"
 #include "src/node/members/members.h"
-#include "src/node/state.h"
+#include "src/node/services.h"
 #include "src/os/vfs.h"
 
 /* A program that repeats requests although the member has ended gets only so
@@ -319,7 +319,7 @@ static void on_backup_written(void *arg)
     struct etcdraft_member *m = arg;
     struct backup_job *j = &m->backup;
 
-    m->host.node->machine.free_image(j->state.image);
+    raftnode_machine(m->host.node)->free_image(j->state.image);
     j->state.image = NULL;
     xfree(j->path);
     if (j->call != NULL) {
@@ -341,8 +341,9 @@ static void begin_to_write(struct call *c)
     }
     j->call = c;
     j->path = xstrdup((const char *)c->data);
-    j->state = (struct rescue_state){
-        m->host.node, member_copy_state(m->host.node), m->host.node->applied};
+    j->state =
+        (struct rescue_state){m->host.node, member_copy_state(m->host.node),
+                              raftnode_applied(m->host.node).index};
     raftnode_work(&j->worker, false, write_backup, on_backup_written, m);
 }
 

@@ -13,7 +13,7 @@
 #include "src/node/members/offline.h"
 #include "src/node/storage/notes.h"
 #include "src/node/storage/owner.h"
-#include "src/node/state.h"
+#include "src/node/services.h"
 #include "src/os/vfs.h"
 
 #define MAGIC      "etcdraft backup\n"
@@ -63,7 +63,7 @@ static int write_content(const struct rescue_state *s, struct vfs_file *file)
     put_be(number, s->index, sizeof(number));
     (void)write_piece(&w, text_bytes(MAGIC));
     (void)write_piece(&w, (struct bytes){number, sizeof(number)});
-    rc = s->node->machine.write(s->image, write_piece, &w);
+    rc = raftnode_machine(s->node)->write(s->image, write_piece, &w);
     put_be(number, w.crc, CRC_SIZE);
     (void)buf_append(&w.waiting, number, CRC_SIZE);
     rc = rc < 0 ? rc : flush(&w);
@@ -74,7 +74,7 @@ static int write_content(const struct rescue_state *s, struct vfs_file *file)
 int rescue_write_backup(struct vfs *fs, const char *path,
                         const struct rescue_state *s, struct errmsg *em)
 {
-    char *part = xasprintf("%s.%" PRIu64 ".part", path, s->node->id);
+    char *part = xasprintf("%s.%" PRIu64 ".part", path, raftnode_id(s->node));
     struct vfs_file *file;
     int rc = vfs_open(fs, part, VFS_WRITE | VFS_CREATE | VFS_TRUNC | VFS_BULK,
                       &file);
@@ -166,13 +166,16 @@ int rescue_recover(const struct rescue *r, struct errmsg *em)
     struct machine_image *image = member_copy_state(n.rn);
 
     rc = begin_group(
-        r, (struct entry_id){.index = n.rn->applied, .term = n.term},
-        &(struct snapshot_content){image, n.rn->machine.write}, em);
+        r,
+        (struct entry_id){.index = raftnode_applied(n.rn).index,
+                          .term = n.term},
+        &(struct snapshot_content){image, raftnode_machine(n.rn)->write}, em);
     if (rc < 0 && member_explain_image(image) != NULL) {
         (void)errmsg_text(em, rc, "%s", member_explain_image(image));
     }
-    r->program->applied = n.rn->applied; /* the program has the state already */
-    n.rn->machine.free_image(image);
+    r->program->applied =
+        raftnode_applied(n.rn).index; /* the program has the state already */
+    raftnode_machine(n.rn)->free_image(image);
     offline_release(&n);
     return rc;
 }

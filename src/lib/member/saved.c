@@ -10,7 +10,7 @@
 #include "src/base/crc32c.h"
 #include "src/lib/member/entry.h"
 #include "src/lib/member/program.h"
-#include "src/node/state.h"
+#include "src/node/services.h"
 
 /* The state of the program, on its way to the disk or from there. */
 struct image {
@@ -137,7 +137,8 @@ static struct machine_image *freeze_state(void *ctx)
 
     member_end_batch(p->rn);
     put_head(p, &i->head);
-    if (p->rn->applied < p->o.applied || p->rn->condition == RAFTNODE_FAILED) {
+    if (raftnode_applied(p->rn).index < p->o.applied ||
+        raftnode_why_failed(p->rn) != NULL) {
         /* The state on disk is ahead of the node, which has not applied all of
          * its commands again. The node tries to save the state later. */
         i->rc = ERR_STOPPED;
@@ -155,7 +156,7 @@ static struct machine_image *freeze_state(void *ctx)
 
 struct machine_image *member_copy_state(struct raftnode *rn)
 {
-    struct machine_image *image = freeze_state(rn->machine.ctx);
+    struct machine_image *image = freeze_state(raftnode_machine(rn)->ctx);
 
     ((struct image *)image)->is_copy = true;
     return image;
@@ -221,7 +222,7 @@ static int write_state(void *image, int (*sink)(void *arg, struct bytes piece),
     i->base.bytes = m.len;
     i->rc = rc;
     if (i->why.text[0] != '\0' && rc != ERR_STOPPED) {
-        log_error(i->p->rn->lg, "%s", i->why.text);
+        log_error(raftnode_logger(i->p->rn), "%s", i->why.text);
     }
     return rc;
 }
@@ -391,9 +392,9 @@ static int replace_state(struct program *p, struct image *i, struct errmsg *em)
         rc = check_loaded(&s, p->o.load(p->o.ctx, &s) == 0, em);
     }
     member_set_caller(NULL);
-    return p->rn->condition == RAFTNODE_FAILED
-               ? errmsg_text(em, ERR_INVALID, "%s", p->rn->why.text)
-               : rc;
+    const char *why = raftnode_why_failed(p->rn);
+
+    return why == NULL ? rc : errmsg_text(em, ERR_INVALID, "%s", why);
 }
 
 /* Return whether the program still has a state on disk that is at least as new

@@ -11,22 +11,9 @@
 struct raftnode;
 struct request;
 
-/* Return the id for the next request of this node, which is never 0.
- *
- * A node answers a request when it applies an entry with its id, so no other
- * process of any member may use that id. A member id has 64 bits itself, and
- * does not fit into it. Each process therefore counts up from its own random
- * number of 62 bits. After a billion requests each, two processes have an id in
- * common with a probability of 1 in 2 billion. A wrong answer also requires
- * that both use this id at the same moment. */
-uint64_t raftnode_new_request_id(struct raftnode *rn);
-
 /* Queue a read of the node itself, which the state machine does not check. Does
  * nothing if too many reads are waiting. */
 void requests_add_own_read(struct raftnode *rn, struct request *req);
-
-/* Remove the request from all lists, then call its callback. */
-void raftnode_finish(struct raftnode *rn, struct request *req, int rc);
 
 /* End the requests whose deadline has passed. If the disk hangs, also refuse
  * waiting ones, so that clients use another member. */

@@ -224,6 +224,14 @@ int offline_replay(struct vfs *fs, const struct logger *lg, const char *wal_dir,
     return rc;
 }
 
+struct roster offline_take_roster(struct offline_node *n)
+{
+    struct roster roster = n->rn->roster;
+
+    n->rn->roster = (struct roster){0};
+    return roster;
+}
+
 void offline_release(struct offline_node *n)
 {
     raftnode_stop(n->rn);

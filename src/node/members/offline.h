@@ -37,6 +37,9 @@ MUST_CHECK int offline_replay(struct vfs *fs, const struct logger *lg,
                               struct offline_node *out, struct errmsg *em);
 void offline_release(struct offline_node *n);
 
+/* Move the members out of the node. The caller must call roster_release. */
+struct roster offline_take_roster(struct offline_node *n);
+
 bool offline_has_data(struct vfs *fs, const char *wal_dir,
                       const char *snap_dir);
 

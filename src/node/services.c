@@ -1,0 +1,150 @@
+/* Access of a state machine to its node. The other functions of services.h are
+ * in state.c and loop/requests.c. */
+
+#include "src/node/services.h"
+
+#include "src/node/state.h"
+
+/* --- the node and its surroundings --- */
+
+const struct raftnode_config *raftnode_get_config(const struct raftnode *rn)
+{
+    return &rn->cfg;
+}
+
+const struct logger *raftnode_logger(const struct raftnode *rn)
+{
+    return rn->lg;
+}
+
+const struct machine *raftnode_machine(const struct raftnode *rn)
+{
+    return &rn->machine;
+}
+
+struct machine_report *raftnode_machine_report(struct raftnode *rn)
+{
+    return &rn->report;
+}
+
+uint64_t raftnode_now(const struct raftnode *rn)
+{
+    return rn->now;
+}
+
+/* --- members and leadership --- */
+
+const struct id_list *raftnode_voters(const struct raftnode *rn)
+{
+    return &rn->conf_state.voters;
+}
+
+bool raftnode_peer_hello(const struct raftnode *rn, uint64_t id,
+                         struct hello *out)
+{
+    return rn->peers.hello(rn->peers.ctx, id, out);
+}
+
+uint64_t raftnode_leading_term(const struct raftnode *rn)
+{
+    return rn->soft.role == RAFT_LEADER ? rn->term : 0;
+}
+
+bool raftnode_is_ending(const struct raftnode *rn)
+{
+    return rn->is_draining || rn->condition != RAFTNODE_RUNNING;
+}
+
+/* --- the log --- */
+
+struct applied_entry raftnode_applied(const struct raftnode *rn)
+{
+    return (struct applied_entry){
+        .index = rn->applied,
+        .term = rn->applying.term,
+        .earlier_term = rn->applying.earlier_term,
+        .level = rn->membership.identity.level,
+    };
+}
+
+uint64_t raftnode_commit_index(const struct raftnode *rn)
+{
+    return core_state(rn).hard.commit;
+}
+
+bool raftnode_is_replaying(const struct raftnode *rn)
+{
+    return rn->applied < rn->applying.recovered;
+}
+
+bool raftnode_has_applied_much(const struct raftnode *rn, uint64_t since)
+{
+    return rn->applying.bytes - since > rn->flow.window / 2;
+}
+
+bool raftnode_may_log_commands(const struct raftnode *rn)
+{
+    return rn->membership.logged.level >= CLUSTER_LEVEL_COMMANDS ||
+           (raftnode_is_leader(rn) && rn->membership.raised_in == rn->term);
+}
+
+int raftnode_scan_unapplied(const struct raftnode *rn, void *ctx,
+                            rawnode_entries_cb *scan_cb)
+{
+    return rawnode_scan_log(rn->raw, rn->applied, ctx, scan_cb);
+}
+
+void raftnode_report_committed(struct raftnode *rn, uint64_t index)
+{
+    rawnode_report_committed(rn->raw, index);
+}
+
+/* --- requests of clients --- */
+
+struct request *raftnode_find_request(const struct raftnode *rn, uint64_t id,
+                                      uint64_t term)
+{
+    return proposals_find(&rn->proposals, id, term);
+}
+
+struct request *raftnode_take_request(struct raftnode *rn, uint64_t id,
+                                      uint64_t term)
+{
+    return proposals_applied(&rn->proposals, id, term);
+}
+
+/* --- snapshots and the disk --- */
+
+struct snapshot_activity raftnode_snapshot_activity(const struct raftnode *rn)
+{
+    return (struct snapshot_activity){
+        .newest_bytes = rn->newest.bytes,
+        .is_saving = rn->take.state == TAKE_SAVING,
+        .is_paused = rn->now < rn->take.paused_until,
+    };
+}
+
+void raftnode_schedule_snapshot(struct raftnode *rn)
+{
+    rn->take.is_wanted = true;
+}
+
+void raftnode_drop_first_entry(struct raftnode *rn)
+{
+    if (rn->compaction.unfit == 0) {
+        rn->compaction.unfit = 1;
+        rn->compaction.is_due = true;
+    }
+}
+
+const struct volume *raftnode_volume(const struct raftnode *rn)
+{
+    return rn->disk.volume;
+}
+
+/* --- log lines and failures --- */
+
+const char *raftnode_why_failed(const struct raftnode *rn)
+{
+    return rn->condition == RAFTNODE_FAILED ? rn->why.text : NULL;
+}
