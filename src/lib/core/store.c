@@ -177,6 +177,9 @@ static int open_files(struct raft_store *st, const struct raft_store_options *o,
         rc = wal_open(&wo, &st->wal, em);
         rc = rc < 0 ? rc : recover(st, em);
     }
+    if (rc == ERR_WAL_CUT_OFF) {
+        rc = ERR_DAMAGED; /* the library has one code for all damage */
+    }
     if (rc == ERR_DAMAGED && em != NULL) {
         return errmsg_text(
             em, rc,

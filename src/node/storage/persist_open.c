@@ -23,7 +23,6 @@
 #include "src/node/storage/notes.h"
 #include "src/node/storage/persist_state.h"
 #include "src/os/vfs.h"
-#include "wal/newest.h"
 
 static void see_name(void *arg, const char *name)
 {
@@ -127,17 +126,18 @@ static int check_log_end(struct persist *st, uint64_t id,
     return rc;
 }
 
-/* Add advice if `rc`, a result of the WAL, means damage. Returns `rc`. */
+/* Add advice if `rc`, a result of the WAL, means damage. Returns ERR_DAMAGED
+ * for all kinds of damage, and otherwise `rc`. */
 static int advise_on_log(const struct persist *st, int rc, struct errmsg *em)
 {
-    if (rc != ERR_DAMAGED || em == NULL) {
+    switch (rc) {
+    case ERR_WAL_CUT_OFF:
+        return advise(&st->advisor, SITUATION_LOG_CUT_OFF, ERR_DAMAGED, em);
+    case ERR_DAMAGED:
+        return advise(&st->advisor, SITUATION_LOG_DAMAGED, ERR_DAMAGED, em);
+    default:
         return rc;
     }
-    return advise(&st->advisor,
-                  strstr(em->text, NEWEST_IS_MISSING) != NULL
-                      ? SITUATION_LOG_CUT_OFF
-                      : SITUATION_LOG_DAMAGED,
-                  rc, em);
 }
 
 static int load_data(struct persist *st, struct raftnode_recovered *found,
