@@ -22,11 +22,6 @@ static bool find_reason(struct buf *body, struct errmsg *why)
     return why->text[0] != '\0';
 }
 
-static bool refuses_certificate(const struct errmsg *em)
-{
-    return strstr(em->text, "remote error: tls: ") != NULL;
-}
-
 int health_check(const struct endpoint *to, bool alive, struct errmsg *em)
 {
     struct endpoint anonymous = *to; /* health checks need no login */
@@ -40,7 +35,7 @@ int health_check(const struct endpoint *to, bool alive, struct errmsg *em)
     anonymous.login = NULL;
     rc = http_call(&anonymous, &c, &a, em);
     status = a.status;
-    if (rc < 0 && refuses_certificate(em)) {
+    if (rc == ERR_TLS_ALERT) {
         why = *em;
         rc = alive ? 0
                    : errmsg_text(em, rc,

@@ -98,49 +98,32 @@ static void on_body(void *ctx, struct bytes piece)
     }
 }
 
-/* Return what the operator can do about an error that OpenSSL reports, or
- * NULL. */
-static const char *find_remedy(const char *why)
+/* Return what the operator can do about a failure of TLS, or NULL. */
+static const char *find_remedy(int rc)
 {
-    static const struct {
-        const char *reason;
-        const char *remedy;
-    } known[] = {
-        {"does not use TLS",
-         "this port does not use TLS: use http:// instead of https://"},
-        {"certificate required",
-         "the server requires a certificate: set --cert and --key, or the "
-         "variables RAFTEXAMPLE_CLIENT_CERT and RAFTEXAMPLE_CLIENT_KEY"},
-        {"tls: unknown ca",
-         "the server does not trust the CA that issued the certificate in "
-         "--cert: use a certificate of a CA that the server accepts"},
-    };
-
-    for (size_t i = 0; i < ARRAY_LEN(known); i++) {
-        if (strstr(why, known[i].reason) != NULL) {
-            return known[i].remedy;
-        }
+    switch (rc) {
+    case ERR_TLS_NOT_USED:
+        return "this port does not use TLS: use http:// instead of https://";
+    case ERR_TLS_ALERT_NO_CERT:
+        return "the server requires a certificate: set --cert and --key, or "
+               "the variables RAFTEXAMPLE_CLIENT_CERT and "
+               "RAFTEXAMPLE_CLIENT_KEY";
+    case ERR_TLS_ALERT_UNKNOWN_CA:
+        return "the server does not trust the CA that issued the certificate "
+               "in --cert: use a certificate of a CA that the server accepts";
+    default:
+        return NULL;
     }
-    return NULL;
-}
-
-/* Return whether the server's certificate is from a CA that is not trusted
- * here. */
-static bool lacks_ca(const char *why)
-{
-    return strstr(why, "signed certificate") != NULL ||
-           strstr(why, "issuer certificate") != NULL ||
-           strstr(why, "first certificate") != NULL;
 }
 
 static void on_end(void *ctx, int rc, const char *why)
 {
     struct running_call *r = ctx;
-    const char *remedy = find_remedy(why);
+    const char *remedy = find_remedy(rc);
 
-    if (rc < 0 && remedy != NULL) {
+    if (remedy != NULL) {
         errmsg_text(r->em, rc, "%s: %s", r->to->url, remedy);
-    } else if (rc < 0 && lacks_ca(why)) {
+    } else if (rc == ERR_TLS_UNKNOWN_CA) {
         errmsg_text(r->em, rc, "%s: %s; set %s to the CA of the server",
                     r->to->url, why, r->to->ca_flag);
     } else if (rc < 0) {

@@ -44,9 +44,9 @@ static void on_s3_head(void *ctx, const struct http_head *head)
 static void on_s3_end(void *ctx, int rc, const char *why)
 {
     struct s3_http *h = ctx;
-    bool is_distrusted = strstr(why, "certificate") != NULL;
+    bool is_distrusted = rc == ERR_TLS_UNKNOWN_CA || rc == ERR_TLS_BAD_CERT;
 
-    h->rc = is_distrusted ? ERR_REFUSED : rc;
+    h->rc = is_distrusted || rc == ERR_TLS_ALERT_NO_CERT ? ERR_REFUSED : rc;
     h->x = NULL;
     uv_stop(&h->loop);
     if (rc < 0) {

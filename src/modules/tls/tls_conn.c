@@ -19,23 +19,61 @@
 
 /* --- errors of OpenSSL --- */
 
-/* Return the last OpenSSL error. Alerts are worded as in etcd: "remote error:
- * tls: bad certificate". */
-static char *last_error(void)
+/* Return the code for the pending errors of OpenSSL. */
+static int last_error_code(void)
+{
+    unsigned long last = ERR_peek_last_error();
+    int alert = ERR_GET_REASON(last) - SSL_AD_REASON_OFFSET;
+
+    if (ERR_GET_REASON(ERR_peek_error()) == SSL_R_WRONG_VERSION_NUMBER) {
+        return ERR_TLS_NOT_USED;
+    }
+    if (ERR_GET_LIB(last) != ERR_LIB_SSL || alert < 0 || alert > UINT8_MAX) {
+        return ERR_TLS_FAILED;
+    }
+    switch (alert) {
+    case SSL_AD_CERTIFICATE_REQUIRED:
+        return ERR_TLS_ALERT_NO_CERT;
+    case SSL_AD_UNKNOWN_CA:
+        return ERR_TLS_ALERT_UNKNOWN_CA;
+    default:
+        return ERR_TLS_ALERT;
+    }
+}
+
+/* Return the text of the last OpenSSL error, whose code is `rc`. Alerts are
+ * worded as in etcd: "remote error: tls: bad certificate". */
+static char *last_error_text(int rc)
 {
     static const char alert[] = " alert ";
     const char *reason = ERR_reason_error_string(ERR_peek_last_error());
-    const char *name = reason == NULL ? NULL : strstr(reason, alert);
-    bool is_plain =
-        ERR_GET_REASON(ERR_peek_error()) == SSL_R_WRONG_VERSION_NUMBER;
-    char *text =
-        name != NULL
-            ? xasprintf("remote error: tls: %s", name + strlen(alert))
-            : xasprintf("TLS: %s%s", reason == NULL ? "unknown" : reason,
-                        is_plain ? ": the other end does not use TLS" : "");
+    const char *name;
 
-    ERR_clear_error();
-    return text;
+    if (reason == NULL) {
+        reason = "unknown";
+    }
+    if (rc == ERR_TLS_NOT_USED) {
+        return xasprintf("TLS: %s: %s", reason, err_str(rc));
+    }
+    name = strstr(reason, alert);
+    return name != NULL
+               ? xasprintf("remote error: tls: %s", name + strlen(alert))
+               : xasprintf("TLS: %s", reason);
+}
+
+/* Return the code for an error in the verification of a certificate. */
+static int verify_error_code(long error)
+{
+    switch (error) {
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+        return ERR_TLS_UNKNOWN_CA;
+    default:
+        return ERR_TLS_BAD_CERT;
+    }
 }
 
 /* --- certificate of the other end --- */
@@ -343,17 +381,23 @@ void tls_conn_keep(struct tls_conn *c)
     }
 }
 
-/* Record why the connection is broken. If the certificate of the other end was
- * refused, tls_on_verified has already stored the reason. */
+/* Record why the connection is broken, and return the error code. If the
+ * certificate of the other end was refused, tls_on_verified has already stored
+ * the reason. */
 static int record_failure(struct tls_conn *c)
 {
-    if (!c->is_refused) {
+    int rc;
+
+    if (c->is_refused) {
+        rc = verify_error_code(SSL_get_verify_result(c->ssl));
+    } else {
+        rc = last_error_code();
         xfree(c->why);
-        c->why = last_error();
+        c->why = last_error_text(rc);
     }
     c->is_ended = true;
     ERR_clear_error();
-    return ERR_MALFORMED;
+    return rc;
 }
 
 static void write_held(struct tls_conn *c)

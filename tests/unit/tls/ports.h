@@ -135,6 +135,7 @@ struct meeting {
     bool works;
     char server[300]; /* the error, if it does not work */
     char client[300];
+    int client_rc; /* result of the last read of the client */
 };
 
 static inline struct meeting meet_at(const char *host, struct tls *server,
@@ -158,6 +159,7 @@ static inline struct meeting meet_at(const char *host, struct tls *server,
     }
     (void)snprintf(m.server, sizeof(m.server), "%s", tls_conn_why(s));
     (void)snprintf(m.client, sizeof(m.client), "%s", tls_conn_why(c));
+    m.client_rc = at_client;
     tls_conn_free(s);
     tls_conn_free(c);
     return m;
