@@ -37,6 +37,7 @@ struct backup {
     uint64_t len;             /* bytes written */
     struct backup_hash *hash; /* checksum of data written to a pipe */
     bool is_verified;         /* the checksum of piped data was right */
+    enum refusal refusal;     /* why the last request was refused */
     struct buf line;
     struct progress_bar shown;
 };
@@ -88,6 +89,7 @@ static int process_result(struct backup *b, struct bytes line,
     int rc;
 
     if (!text_starts_with(line, begin)) {
+        b->refusal = refusal_of(line);
         cluster_error_text(line, why, sizeof(why));
         return errmsg_text(em, ERR_REFUSED, "%s: %s", b->from.url, why);
     }
@@ -138,7 +140,11 @@ static int receive(struct backup *b, struct errmsg *em)
 
     progress_bar_begin(&b->shown, "receiving the backup");
     buf_init(&b->line, RESULT_MAX);
+    b->refusal = REFUSAL_OTHER;
     rc = cluster_call(&b->from, &c, &answer, em);
+    if (answer.status != 200) {
+        b->refusal = answer.refusal;
+    }
     progress_bar_end(&b->shown);
     http_answer_release(&answer);
     buf_release(&b->line);
@@ -212,9 +218,10 @@ static int receive_patiently(struct backup *b, struct errmsg *em)
 {
     int rc = receive(b, em);
 
-    for (int i = 0; i < LEVEL_TRIES && rc < 0 && b->len == 0 &&
-                    strstr(em->text, "which has not begun yet") != NULL;
-         i++) {
+    for (int i = 0; i < LEVEL_TRIES && b->len == 0; i++) {
+        if (b->refusal != REFUSAL_LEVEL_PENDING) {
+            break;
+        }
         uv_sleep(LEVEL_PAUSE_MS);
         rc = receive(b, em);
     }

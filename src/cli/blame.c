@@ -143,8 +143,7 @@ static int read_value(const struct blame *b, size_t i, struct buf *out,
     (void)buf_printf(&body, ",\"revision\":\"%" PRIu64 "\"}", revision);
     rc = cluster_post(&b->c->to, "/v3/kv/range", buf_cstr(&body),
                       &etcd__range_response__descriptor, &r, em);
-    if ((rc < 0 && strstr(em->text, "compacted") != NULL) ||
-        (rc == 0 && r->n_kvs != 1)) {
+    if (rc == 0 && r->n_kvs != 1) {
         rc = ERR_NOT_FOUND;
     } else if (rc == 0) {
         line_blame_spread_json(

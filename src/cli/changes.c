@@ -410,8 +410,8 @@ int history_call_and_print(const struct command_line *c, const char *method,
 
     if (rc == 0) {
         (void)text_get_u64(buf_bytes(&a.field), UINT64_MAX, revision);
-    } else if (a.status == 400 && (strstr(em->text, "adds a member") != NULL ||
-                                   strstr(em->text, "peer URL") != NULL)) {
+    } else if (a.refusal == REFUSAL_BAD_MEMBER_ID ||
+               a.refusal == REFUSAL_BAD_NEW_MEMBER) {
         (void)errmsg_text(em, rc,
                           "%s runs an earlier release, which has no undo%s: "
                           "use a member with the current release",
@@ -512,7 +512,7 @@ static int list_from_oldest(const struct command_line *c, int rc,
         time_text_print((int64_t)t.now - 600, period->since);
         rc = history_list(c, period, p, revision, em);
     }
-    if (t.oldest == 0 || rc == 0 || strstr(em->text, "not go back") == NULL) {
+    if (t.oldest == 0 || rc != ERR_NOT_FOUND) {
         return rc;
     }
     (void)fprintf(stderr,

@@ -163,10 +163,7 @@ static int post(const struct import_batch *b, const char *target,
     int rc = cluster_post(b->to, target, buf_cstr(body), d, out, em);
 
     buf_release(body);
-    return rc < 0 && (strstr(em->text, "request is too large") != NULL ||
-                      strstr(em->text, err_str(ERR_TXN_TOO_LONG)) != NULL)
-               ? ERR_TOO_LARGE
-               : rc;
+    return rc;
 }
 
 /* --- results of the requests --- */

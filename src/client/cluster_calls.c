@@ -27,9 +27,15 @@ void cluster_error_text(struct bytes body, char *out, size_t size)
     }
 }
 
-static int code_of(int status)
+static int code_of(const struct http_answer *a)
 {
-    switch (status) {
+    if (a->refusal == REFUSAL_TOO_LARGE) {
+        return ERR_TOO_LARGE;
+    }
+    if (a->refusal == REFUSAL_COMPACTED) {
+        return ERR_NOT_FOUND; /* like status 410 of the HTTP API */
+    }
+    switch (a->status) {
     case 403:
         return ERR_PERMISSION_DENIED;
     case 404:
@@ -50,52 +56,62 @@ static int code_of(int status)
     }
 }
 
-static const char *advice(int status, const char *target, const char *text)
+/* Return what to do if the client lacks the right to request `target`. */
+static const char *advice_on_rights(const char *target)
 {
-    if (strstr(text, "bad leader transferee") != NULL) {
-        return "; choose a voter without the alarm CORRUPT";
+    if (strcmp(target, "/") == 0) {
+        return "; add a prefix that this token may read, such as /config/, "
+               "or use another token";
     }
-    switch (status) {
-    case 404: /* a peer port sends "page not found" */
-        return strstr(text, "page not found") != NULL ? "; " CLUSTER_OTHER_URL
-                                                      : "";
-    case 405: /* a peer port accepts only GET for / */
-        return "; " CLUSTER_OTHER_URL;
-    case 400: /* an earlier release refuses the path */
-        return strstr(text, "the path is not a slash") != NULL
-                   ? "; this member runs an earlier release that does not "
-                     "support this command: upgrade it"
-               : strchr(target, '?') != NULL &&
-                       strstr(text, "path is not /ID") != NULL
-                   ? "; this member runs an earlier release that does not "
-                     "support copies without a vote: upgrade it"
-                   : "";
-    case 403:
-        if (strcmp(target, "/") == 0) {
-            return "; add a prefix that this token may read, such as /config/, "
-                   "or use another token";
-        }
-        if (strcmp(target, "/v3/maintenance/snapshot") == 0) {
-            return "; a backup contains password hashes, so it needs a token "
-                   "with the right admin, or one of the user root";
-        }
-        return "; set RAFTEXAMPLE_USER or RAFTEXAMPLE_TOKEN to a login with "
-               "this right. With --members-from loopback, run the command on "
-               "the machine of the member";
-    case 503:
-        return strstr(text, "etcdserver: request timed out") != NULL
-                   ? "; raftexample status shows whether a majority is up"
-                   : "";
-    default:
-        return "";
+    if (strcmp(target, "/v3/maintenance/snapshot") == 0) {
+        return "; a backup contains password hashes, so it needs a token "
+               "with the right admin, or one of the user root";
     }
+    return "; set RAFTEXAMPLE_USER or RAFTEXAMPLE_TOKEN to a login with "
+           "this right. With --members-from loopback, run the command on "
+           "the machine of the member";
 }
 
-/* Return whether a request failed because its token is missing or unknown.
- * etcd's API reports a missing token with the text "user name is empty". */
-static bool is_about_token(int status, const char *text)
+/* Return the advice to append to the server's error text, or "". */
+static const char *advice(const struct http_answer *a, const char *target)
 {
-    return status == 401 || strstr(text, "user name is empty") != NULL;
+    if (a->status == 403) {
+        return advice_on_rights(target);
+    }
+    /* A peer port accepts only GET for /, and otherwise responds with 405. */
+    if (a->status == 405 || a->refusal == REFUSAL_PEER_PORT) {
+        return "; " CLUSTER_OTHER_URL;
+    }
+    if (a->refusal == REFUSAL_BAD_SUCCESSOR) {
+        return "; choose a voter without the alarm CORRUPT";
+    }
+    if (a->refusal == REFUSAL_UNKNOWN_PATH) {
+        return "; this member runs an earlier release that does not "
+               "support this command: upgrade it";
+    }
+    if (a->refusal == REFUSAL_BAD_MEMBER_ID && strchr(target, '?') != NULL) {
+        return "; this member runs an earlier release that does not "
+               "support copies without a vote: upgrade it";
+    }
+    if (a->refusal == REFUSAL_TIMED_OUT && a->status == 503) {
+        return "; raftexample status shows whether a majority is up";
+    }
+    return "";
+}
+
+/* Return what to report if the server requires a token that the client lacks.
+ */
+static const char *token_problem(const struct endpoint *to)
+{
+    if (to->token != NULL) {
+        return "does not accept the token in --token or RAFTEXAMPLE_TOKEN";
+    }
+    if (to->login != NULL) {
+        return "does not accept its own token for the user in "
+               "RAFTEXAMPLE_USER: repeat the command";
+    }
+    return "requires a token: set --token or RAFTEXAMPLE_TOKEN, or a user and "
+           "a password: set RAFTEXAMPLE_USER=NAME:PASSWORD";
 }
 
 int cluster_call(const struct endpoint *to, const struct http_call *c,
@@ -107,22 +123,12 @@ int cluster_call(const struct endpoint *to, const struct http_call *c,
     if (rc < 0 || a->status / 100 == 2) {
         return rc;
     }
-    cluster_error_text(buf_bytes(&a->body), text, sizeof(text));
-    if (is_about_token(a->status, text)) {
-        return errmsg_text(em, code_of(a->status),
-                           to->token != NULL
-                               ? "%s does not accept the token in --token or "
-                                 "RAFTEXAMPLE_TOKEN"
-                           : to->login != NULL
-                               ? "%s does not accept its own token for the "
-                                 "user in RAFTEXAMPLE_USER: repeat the command"
-                               : "%s requires a token: set --token or "
-                                 "RAFTEXAMPLE_TOKEN, or a user and a password: "
-                                 "set RAFTEXAMPLE_USER=NAME:PASSWORD",
-                           to->url);
+    if (a->status == 401 || a->refusal == REFUSAL_NO_TOKEN) {
+        return errmsg_text(em, code_of(a), "%s %s", to->url, token_problem(to));
     }
-    return errmsg_text(em, code_of(a->status), "%s answers %d: %s%s", to->url,
-                       a->status, text, advice(a->status, c->target, text));
+    cluster_error_text(buf_bytes(&a->body), text, sizeof(text));
+    return errmsg_text(em, code_of(a), "%s answers %d: %s%s", to->url,
+                       a->status, text, advice(a, c->target));
 }
 
 /* --- waiting until a cluster responds --- */

@@ -3,7 +3,7 @@
  * Errors, with a message for the operator:
  *   ERR_NO_LEADER          nothing has happened; the call may succeed later
  *   ERR_OUTCOME_UNKNOWN    the change may still happen
- *   ERR_NOT_FOUND          no such member
+ *   ERR_NOT_FOUND          no such member or key, or a compacted revision
  *   ERR_PERMISSION_DENIED  the client lacks a right
  *   ERR_CHANGED            the condition of the request is false
  *   ERR_TOO_LARGE          the request exceeds a limit of the member

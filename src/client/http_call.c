@@ -258,6 +258,9 @@ static int call_once(const struct endpoint *to, const struct http_call *c,
     if (rc == 0) {
         rc = run_request(&r, &addr, addr.is_tls ? *tls : NULL);
     }
+    if (rc == 0 && out->status >= 400) {
+        out->refusal = refusal_of(buf_bytes(&out->body));
+    }
     tls_free(own);
     return rc;
 }

@@ -8,6 +8,7 @@
 #include "src/base/buf.h"
 #include "src/base/err.h"
 #include "src/client/login.h"
+#include "src/client/refusal.h"
 #include "src/server/options.h"
 
 struct tls;
@@ -71,6 +72,7 @@ struct http_call {
 
 struct http_answer {
     int status;
+    enum refusal refusal; /* REFUSAL_OTHER unless `status` is an error */
     bool has_body;
     struct buf body; /* empty if a callback has received it */
     struct buf field;

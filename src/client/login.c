@@ -55,7 +55,7 @@ static int process_refusal(struct login *l, const struct endpoint *to,
 
     cluster_error_text(buf_bytes(&a->body), text, sizeof(text));
     if (a->status == 404 || a->status == 405 ||
-        strstr(text, err_str(ERR_AUTH_OFF)) != NULL) {
+        a->refusal == REFUSAL_AUTH_OFF) {
         l->is_off = true;
         return 0;
     }
@@ -95,14 +95,9 @@ int login_begin(struct login *l, const struct endpoint *to, struct errmsg *em)
 
 bool login_has_expired(struct login *l, const struct http_answer *a)
 {
-    char text[256];
-    bool is_expired;
+    bool is_expired = a->status == 401 || a->refusal == REFUSAL_NO_TOKEN ||
+                      a->refusal == REFUSAL_OLD_TOKEN;
 
-    cluster_error_text(buf_bytes(&a->body), text, sizeof(text));
-    is_expired = a->status == 401 ||
-                 (a->status != 200 &&
-                  (strstr(text, "user name is empty") != NULL ||
-                   strstr(text, "revision of auth store is old") != NULL));
     if (is_expired) {
         buf_reset(&l->token);
         l->is_off = false;

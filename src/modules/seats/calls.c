@@ -5,6 +5,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/client/credentials.h"
+#include "src/client/refusal.h"
 
 #define SEAT_PATH "/raft/seat"
 
@@ -36,12 +37,13 @@ static void on_end(void *ctx, int rc, const char *why)
 {
     struct call *c = ctx;
 
-    if (rc == 0 &&
-        text_starts_with(buf_bytes(&c->body), "this port speaks HTTPS")) {
-        why = "it uses TLS, but this node does not";
+    if (rc == 0 && c->is_ok) {
+        why = NULL;
     } else if (rc == 0) {
-        why = c->is_ok ? NULL : "it does not run with --members";
-    } else if (text_starts_with(text_bytes(why), "resolve")) {
+        why = refusal_of(buf_bytes(&c->body)) == REFUSAL_NEEDS_TLS
+                  ? "it uses TLS, but this node does not"
+                  : "it does not run with --members";
+    } else if (http_client_is_unresolved(c->client)) {
         why = "its name does not resolve";
     }
     list_remove(&c->link);

@@ -1,0 +1,44 @@
+/* The error texts that clients recognize. They are part of the protocol: if a
+ * server rewords one, add a row and keep the old one. */
+
+#include "src/client/refusal.h"
+
+#include "src/client/cluster_calls.h"
+
+/* The first row whose text occurs in the error applies. */
+static const struct {
+    const char *text;
+    enum refusal refusal;
+} known[] = {
+    /* etcd's API */
+    {"authentication is not enabled", REFUSAL_AUTH_OFF},
+    {"user name is empty", REFUSAL_NO_TOKEN},
+    {"revision of auth store is old", REFUSAL_OLD_TOKEN},
+    {"required revision has been compacted", REFUSAL_COMPACTED},
+    {"request is too large", REFUSAL_TOO_LARGE},
+    {"too many operations in txn request", REFUSAL_TOO_LARGE},
+    {"etcdserver: request timed out", REFUSAL_TIMED_OUT},
+    {"bad leader transferee", REFUSAL_BAD_SUCCESSOR},
+    /* raftexample */
+    {"which has not begun yet", REFUSAL_LEVEL_PENDING},
+    {"page not found", REFUSAL_PEER_PORT},
+    {"this port speaks HTTPS", REFUSAL_NEEDS_TLS},
+    /* earlier releases of raftexample */
+    {"the path is not a slash", REFUSAL_UNKNOWN_PATH},
+    {"path is not /ID", REFUSAL_BAD_MEMBER_ID},
+    {"adds a member", REFUSAL_BAD_NEW_MEMBER},
+    {"the body is not a peer URL", REFUSAL_BAD_NEW_MEMBER},
+};
+
+enum refusal refusal_of(struct bytes body)
+{
+    char text[256];
+
+    cluster_error_text(body, text, sizeof(text));
+    for (size_t i = 0; i < ARRAY_LEN(known); i++) {
+        if (strstr(text, known[i].text) != NULL) {
+            return known[i].refusal;
+        }
+    }
+    return REFUSAL_OTHER;
+}
