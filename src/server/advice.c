@@ -5,10 +5,10 @@
 
 #include <errno.h>
 
+#include "src/node/peer_list.h"
 #include "src/node/storage/notes.h"
 #include "src/os/vfs.h"
 #include "src/server/options.h"
-#include "src/server/peer_urls.h"
 
 static bool is_of_device(int rc)
 {
@@ -170,7 +170,7 @@ static const char *const endings[] = {
 static void explain_single_node(const struct options *o, int rc,
                                 struct errmsg *em)
 {
-    const char *url = peer_urls_listed_url(o, o->id);
+    const char *url = peer_list_url(o->cluster, o->n_cluster, o->id);
     char dirs[180];
     int n = snprintf(dirs, sizeof(dirs), "%s and %s", o->wal_dir, o->snap_dir);
 

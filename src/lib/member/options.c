@@ -6,6 +6,7 @@
 #include "src/base/text.h"
 #include "src/host/host.h"
 #include "src/lib/member/state.h"
+#include "src/node/peer_list.h"
 #include "src/os/vfs.h"
 
 #define ELECTION_MS 1000
@@ -43,14 +44,6 @@ char *member_url(const struct etcdraft_member *m, struct bytes address,
 }
 
 /* --- the list of members --- */
-
-static int compare_ids(const void *a, const void *b)
-{
-    uint64_t x = ((const struct raftnode_peer *)a)->id;
-    uint64_t y = ((const struct raftnode_peer *)b)->id;
-
-    return x < y ? -1 : x > y;
-}
 
 static void add_member(struct etcdraft_member *m, uint64_t id, char *url)
 {
@@ -91,9 +84,7 @@ static int read_members(struct etcdraft_member *m, struct errmsg *em)
             return rc;
         }
     }
-    if (m->n_members > 1) {
-        qsort(m->members, m->n_members, sizeof(*m->members), compare_ids);
-    }
+    peer_list_sort(m->members, m->n_members);
     for (size_t i = 1; i < m->n_members; i++) {
         if (m->members[i].id == m->members[i - 1].id) {
             return errmsg_text(em, ERR_INVALID,
@@ -264,10 +255,7 @@ int member_read_options(struct etcdraft_member *m, struct errmsg *em)
 
 void member_free_options(struct etcdraft_member *m)
 {
-    for (size_t i = 0; i < m->n_members; i++) {
-        xfree((void *)(uintptr_t)m->members[i].url);
-    }
-    xfree(m->members);
+    peer_list_free(m->members, m->n_members);
     xfree(m->url);
     xfree(m->wal_dir);
     xfree(m->snap_dir);

@@ -14,9 +14,9 @@
 #include "src/client/credentials.h"
 #include "src/client/node_status.h"
 #include "src/modules/join/older_cluster.h"
+#include "src/node/peer_list.h"
 #include "src/os/vfs.h"
 #include "src/server/module.h"
-#include "src/server/peer_urls.h"
 #include "wal/wal.h"
 
 /* Get the client URL of the member whose peer URL is o->join_url. */
@@ -126,7 +126,7 @@ static int add_self(struct options *o, struct endpoint to,
                     const struct logger *lg, struct errmsg *em)
 {
     Etcd__MemberListResponse *list;
-    const char *own = peer_urls_listed_url(o, o->id);
+    const char *own = peer_list_url(o->cluster, o->n_cluster, o->id);
     char url[HELLO_URL_SIZE];
     char printed[ADDR_URL_MAX];
     int rc = find_members(o, &to, url, &list, em);
