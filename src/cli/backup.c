@@ -38,7 +38,6 @@ struct backup {
     struct backup_hash *hash; /* checksum of data written to a pipe */
     bool is_verified;         /* the checksum of piped data was right */
     enum refusal refusal;     /* why the last request was refused */
-    struct buf line;
     struct progress_bar shown;
 };
 
@@ -79,11 +78,11 @@ static int write_blob(struct backup *b, const Etcd__SnapshotResponse *m,
 
 /* Process a line of the response: a result, or an error that ends the
  * response. */
-static int process_result(struct backup *b, struct bytes line,
-                          struct errmsg *em)
+static int process_result(void *ctx, struct bytes line, struct errmsg *em)
 {
     static const char begin[] = "{\"result\":";
     const size_t n = sizeof(begin) - 1;
+    struct backup *b = ctx;
     Etcd__SnapshotResponse *m;
     char why[256];
     int rc;
@@ -103,28 +102,6 @@ static int process_result(struct backup *b, struct bytes line,
     return rc;
 }
 
-static int on_backup_body(void *ctx, struct bytes piece, struct errmsg *em)
-{
-    struct backup *b = ctx;
-    int rc = 0;
-
-    while (rc == 0 && piece.len > 0) {
-        const uint8_t *end = text_find(piece, '\n');
-        size_t n = end == NULL ? piece.len : (size_t)(end - piece.data) + 1;
-
-        if (buf_append(&b->line, piece.data, n) < 0) {
-            return errmsg_text(em, ERR_MALFORMED, CLUSTER_NOT_A_MEMBER,
-                               b->from.url);
-        }
-        if (end != NULL) {
-            rc = process_result(b, buf_bytes(&b->line), em);
-            buf_reset(&b->line);
-        }
-        piece = (struct bytes){piece.data + n, piece.len - n};
-    }
-    return rc;
-}
-
 static int receive(struct backup *b, struct errmsg *em)
 {
     struct http_call c = {
@@ -132,14 +109,14 @@ static int receive(struct backup *b, struct errmsg *em)
         .target = "/v3/maintenance/snapshot",
         .body = "{}",
         .silence_ms = SILENCE_MS,
-        .on_body = on_backup_body,
+        .on_line = process_result,
+        .line_max = RESULT_MAX,
         .ctx = b,
     };
     struct http_answer answer;
     int rc;
 
     progress_bar_begin(&b->shown, "receiving the backup");
-    buf_init(&b->line, RESULT_MAX);
     b->refusal = REFUSAL_OTHER;
     rc = cluster_call(&b->from, &c, &answer, em);
     if (answer.status != 200) {
@@ -147,7 +124,6 @@ static int receive(struct backup *b, struct errmsg *em)
     }
     progress_bar_end(&b->shown);
     http_answer_release(&answer);
-    buf_release(&b->line);
     return rc;
 }
 

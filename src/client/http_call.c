@@ -67,6 +67,19 @@ static int refuse_foreign(const struct running_call *r)
                          : 0;
 }
 
+/* Pass the complete lines to the caller. An endless line shows that the server
+ * is another program. */
+static int take_lines(struct running_call *r, struct bytes piece)
+{
+    int rc = line_splitter_add(&r->lines, piece, r->em);
+
+    if (rc == 0 && r->c->line_max > 0 && r->lines.rest.len > r->c->line_max) {
+        return errmsg_text(r->em, ERR_MALFORMED, CLUSTER_NOT_A_MEMBER,
+                           r->to->url);
+    }
+    return rc;
+}
+
 static int take_piece(struct running_call *r, struct bytes piece)
 {
     const struct http_call *c = r->c;
@@ -78,7 +91,7 @@ static int take_piece(struct running_call *r, struct bytes piece)
         return rc;
     }
     if (a->status == 200 && c->on_line != NULL) {
-        return line_splitter_add(&r->lines, piece, r->em);
+        return take_lines(r, piece);
     }
     if (a->status == 200 && c->on_body != NULL) {
         return c->on_body(c->ctx, piece, r->em);

@@ -66,6 +66,7 @@ struct http_call {
     int (*on_body)(void *ctx, struct bytes piece, struct errmsg *em);
     /* Like on_body, but receives lines without their newlines. */
     int (*on_line)(void *ctx, struct bytes line, struct errmsg *em);
+    size_t line_max; /* limit for buffering a line, in bytes; 0 for none */
     void *ctx;
     enum http_success success;
 };
