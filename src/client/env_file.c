@@ -3,11 +3,12 @@
 #include "src/client/env_file.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "src/base/bounds.h"
+#include "src/base/text.h"
+#include "src/server/text_file.h"
 
 #define FILE_MAX (64 * KiB)
 #define PREFIX   "RAFTEXAMPLE_"
@@ -28,7 +29,7 @@ static char *trim(char *text)
 
     text += strspn(text, " \t");
     len = strlen(text);
-    while (len > 0 && strchr(" \t\r", text[len - 1]) != NULL) {
+    while (len > 0 && strchr(" \t", text[len - 1]) != NULL) {
         text[--len] = '\0';
     }
     return text;
@@ -93,13 +94,13 @@ static int read_line(struct env_file *f, char *line, const char *path,
 
 /* --- the file --- */
 
-static int check_mode(FILE *file, const char *path, struct errmsg *em)
+static int check_mode(const char *path, struct errmsg *em)
 {
     struct statvfs fs;
     struct stat st;
 
-    if (fstat(fileno(file), &st) < 0) {
-        return errmsg_set(em, -errno, "read %s", path);
+    if (stat(path, &st) < 0) {
+        return errmsg_set(em, -errno, "open %s", path);
     }
     if (!S_ISREG(st.st_mode) && !S_ISFIFO(st.st_mode)) {
         return errmsg_text(em, ERR_INVALID, "%s is not a regular file", path);
@@ -108,7 +109,7 @@ static int check_mode(FILE *file, const char *path, struct errmsg *em)
      * read, on a read-only file system or with mode 444. */
     if ((st.st_mode & (S_IRWXG | S_IRWXO)) == 0 ||
         (st.st_mode & (S_IWUSR | S_IWGRP | S_IWOTH)) == 0 ||
-        (fstatvfs(fileno(file), &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0)) {
+        (statvfs(path, &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0)) {
         return 0;
     }
     return errmsg_text(em, ERR_INVALID,
@@ -117,50 +118,31 @@ static int check_mode(FILE *file, const char *path, struct errmsg *em)
                        path, path);
 }
 
-static int read_text(FILE *file, const char *path, struct buf *text,
-                     struct errmsg *em)
+/* Read the lines of f->text, each of which ends with '\n'. */
+static int read_lines(struct env_file *f, const char *path, struct errmsg *em)
 {
-    char piece[4096];
-    size_t n;
+    struct bytes rest = buf_bytes(&f->text);
+    int rc = 0;
 
-    while ((n = fread(piece, 1, sizeof(piece), file)) > 0) {
-        if (memchr(piece, '\0', n) != NULL || buf_append(text, piece, n) < 0) {
-            return errmsg_text(em, ERR_INVALID,
-                               "%s is not a file with lines NAME=VALUE", path);
-        }
+    for (size_t number = 1; rest.len > 0 && rc == 0; number++) {
+        char *line = (char *)f->text.data + (f->text.len - rest.len);
+        size_t len = text_cut(&rest, '\n').len;
+
+        line[len] = '\0';
+        rc = read_line(f, line, path, number, em);
     }
-    return ferror(file) ? errmsg_set(em, -EIO, "read %s", path) : 0;
+    return rc;
 }
 
 int env_file_read(const char *path, struct env_file *out, struct errmsg *em)
 {
-    FILE *file = fopen(path, "rb");
-    size_t number = 1;
-    int rc;
+    int rc = check_mode(path, em);
 
     *out = (struct env_file){0};
-    buf_init(&out->text, FILE_MAX);
-    if (file == NULL) {
-        return errmsg_set(em, -errno, "open %s", path);
+    if (rc == 0) {
+        rc = text_file_read(path, FILE_MAX, &out->text, em);
     }
-    rc = check_mode(file, path, em);
-    rc = rc < 0 ? rc : read_text(file, path, &out->text, em);
-    (void)fclose(file);
-    if (rc < 0) {
-        return rc;
-    }
-    (void)buf_cstr(&out->text);
-    for (char *line = (char *)out->text.data; line != NULL && rc == 0;
-         number++) {
-        char *end = strchr(line, '\n');
-
-        if (end != NULL) {
-            *end++ = '\0';
-        }
-        rc = read_line(out, line, path, number, em);
-        line = end;
-    }
-    return rc;
+    return rc < 0 ? rc : read_lines(out, path, em);
 }
 
 void env_file_release(struct env_file *f)

@@ -60,6 +60,17 @@ TEST(test_values)
     env_file_release(&f);
 }
 
+TEST(test_byte_order_mark_does_not_hide_the_first_variable)
+{
+    struct env_file f;
+
+    assert_int_equal(
+        read_once("\xef\xbb\xbfRAFTEXAMPLE_TOKEN=t\r\n", 0600, &f, NULL), 0);
+    assert_non_null(f.values[CLIENT_TOKEN]);
+    assert_string_equal(f.values[CLIENT_TOKEN], "t");
+    env_file_release(&f);
+}
+
 /* These are the modes of secrets in containers. */
 TEST(test_read_only_files)
 {
