@@ -22,6 +22,13 @@ static bool find_reason(struct buf *body, struct errmsg *why)
     return why->text[0] != '\0';
 }
 
+/* Return whether the member has responded by refusing the TLS handshake. */
+static bool is_tls_alert(int rc)
+{
+    return rc == ERR_TLS_ALERT || rc == ERR_TLS_ALERT_NO_CERT ||
+           rc == ERR_TLS_ALERT_UNKNOWN_CA;
+}
+
 int health_check(const struct endpoint *to, bool alive, struct errmsg *em)
 {
     struct endpoint anonymous = *to; /* health checks need no login */
@@ -35,7 +42,7 @@ int health_check(const struct endpoint *to, bool alive, struct errmsg *em)
     anonymous.login = NULL;
     rc = http_call(&anonymous, &c, &a, em);
     status = a.status;
-    if (rc == ERR_TLS_ALERT) {
+    if (is_tls_alert(rc)) {
         why = *em;
         rc = alive ? 0
                    : errmsg_text(em, rc,

@@ -69,6 +69,15 @@ class Health(unittest.TestCase):
                                             check=False).returncode == 0, "a member that is alive")
             self.assertIn("--listen-metrics", command("health", *args, status=1))
 
+    def test_member_that_requires_a_certificate_is_alive(self):
+        with Cluster(1, start=False, certs="certs") as c:
+            ca = c.flags["peer_ca"]
+            c[1].start(wait=False, client_ca=ca)
+            args = ["https://127.0.0.1:%d" % c[1].port, "--cacert", ca]
+            wait_for(lambda: "requires a certificate" in command("health", *args, status=1),
+                     "the refusal of a client without a certificate")
+            self.assertIn("is alive", command("health", "--alive", *args))
+
     def test_in_place_of_etcd(self):
         with Cluster(1) as c:
             url = client_url(c[1])
