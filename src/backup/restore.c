@@ -21,6 +21,7 @@
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
 #include "src/os/vfs.h"
+#include "src/server/advice.h"
 
 #define COPY_BYTES (64 * KiB)
 
@@ -45,12 +46,11 @@ static int make_token_key(const struct kvstore *store, uint8_t out[BACKUP_HASH],
     backup_hash_end(h, out);
     return has_password ? 0
                         : errmsg_text(em, ERR_INVALID,
-                                      "no user of this etcd has a password: "
-                                      "add --without-users, and create the "
-                                      "users again");
+                                      "no user of this etcd has a password");
 }
 
-static int enable_users(struct kvstore *store, struct errmsg *em)
+static int enable_users(struct kvstore *store, const struct options *o,
+                        struct errmsg *em)
 {
     uint8_t key[BACKUP_HASH];
     struct auth_change on = {.kind = AUTH_ENABLE, .secret = {key, sizeof(key)}};
@@ -62,11 +62,13 @@ static int enable_users(struct kvstore *store, struct errmsg *em)
                            "users: use another backup");
     }
     rc = make_token_key(store, key, em);
-    if (rc == 0) {
-        rc = kvstore_change_users(store, &on);
-        rc = rc < 0 ? errmsg_set(em, rc, "enable authentication") : 0;
+    if (rc < 0) {
+        struct advisor a = server_advisor(o);
+
+        return advise(&a, SITUATION_NO_PASSWORDS, rc, em);
     }
-    return rc;
+    rc = kvstore_change_users(store, &on);
+    return rc < 0 ? errmsg_set(em, rc, "enable authentication") : 0;
 }
 
 static int load_database(struct raft_file *content, const struct backup_file *b,
@@ -92,7 +94,7 @@ static int load_database(struct raft_file *content, const struct backup_file *b,
                  "clients can read and write all keys",
                  db.n_users, db.n_roles);
     } else if (rc == 0 && db.needs_auth) {
-        rc = enable_users(out->store, em);
+        rc = enable_users(out->store, r->o, em);
     }
     return rc;
 }

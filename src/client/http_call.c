@@ -6,6 +6,7 @@
 #include <uv.h>
 
 #include "src/base/bounds.h"
+#include "src/base/flag_names.h"
 #include "src/base/text.h"
 #include "src/client/line_splitter.h"
 #include "src/modules/tls/tls.h"
@@ -135,10 +136,11 @@ static void on_end(void *ctx, int rc, const char *why)
     const char *remedy = find_remedy(rc);
 
     if (remedy != NULL) {
-        errmsg_text(r->em, rc, "%s: %s", r->to->url, remedy);
+        errmsg_text(r->em, rc, "%s: %s", r->to->url,
+                    flag_names_in(remedy).text);
     } else if (rc == ERR_TLS_UNKNOWN_CA) {
         errmsg_text(r->em, rc, "%s: %s; set %s to the CA of the server",
-                    r->to->url, why, r->to->ca_flag);
+                    r->to->url, why, flag_names_in(r->to->ca_flag).text);
     } else if (rc < 0) {
         errmsg_text(r->em, rc, "%s: %s", r->to->url, why);
     }

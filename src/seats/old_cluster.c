@@ -68,12 +68,12 @@ static enum old_cluster_result read_state(struct old_cluster *o)
         (void)errmsg_text(
             &o->why, 0,
             "the archive %s is not restored: %.200s. Choose a state with "
-            "raftexample archive, stop this node, and run raftexample restore "
-            "ARCHIVE --id 1 --cluster 1=%s --data-dir DIR",
+            "raftexample archive, stop this node, and run %s%s --data-dir DIR",
             o->archive,
             rc < 0 ? em.text
                    : "its last changes are damaged, or of other members",
-            o->url);
+            /* As an argument, this keeps its flags (flag_names.h). */
+            "raftexample restore ARCHIVE --id 1 --cluster 1=", o->url);
     }
     return OLD_CLUSTER_UNUSABLE;
 }

@@ -16,6 +16,7 @@
 #include <errno.h>
 
 #include "src/base/alloc.h"
+#include "src/base/flag_names.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
 #include "src/node/members/state.h"
@@ -31,7 +32,7 @@ void waiting_say(struct waiting *w, const char *word, const char *fmt, ...)
     va_list ap;
 
     va_start(ap, fmt);
-    (void)vsnprintf(w->st.reason.text, sizeof(old.text), fmt, ap);
+    (void)flag_names_format(w->st.reason.text, sizeof(old.text), fmt, ap);
     va_end(ap);
     w->st.word = word;
     if (w->all.now >= w->log_at || strcmp(old.text, w->st.reason.text) != 0) {

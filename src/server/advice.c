@@ -5,10 +5,17 @@
 
 #include <errno.h>
 
+#include "src/base/flag_names.h"
 #include "src/node/peer_list.h"
 #include "src/node/storage/notes.h"
 #include "src/os/vfs.h"
 #include "src/server/options.h"
+
+const char *server_replace_command(const struct options *o)
+{
+    return o->is_etcd ? "etcdctl member remove and member add"
+                      : "raftexample member replace";
+}
 
 static bool is_of_device(int rc)
 {
@@ -19,10 +26,6 @@ static bool is_of_device(int rc)
  * NULL. */
 static const char *remedy(int rc)
 {
-    if (is_of_device(rc)) {
-        return "if the disk has failed (see dmesg), run raftexample member "
-               "replace; otherwise check its connection";
-    }
     switch (rc) {
     case -ENOSPC:
         return "free space";
@@ -53,6 +56,7 @@ static void explain_error(const struct options *o, int rc, bool stops,
                           struct errmsg *text)
 {
     struct errmsg cause = *text;
+    const char *restart = stops ? ", then start again" : "";
 
     if (rc == -EACCES || rc == -EPERM) {
         (void)errmsg_text(text, rc,
@@ -62,14 +66,31 @@ static void explain_error(const struct options *o, int rc, bool stops,
     } else if (is_of_device(rc) && o->given.members != NULL) {
         (void)errmsg_text(text, rc, "%.300s; check the disk (see dmesg)",
                           cause.text);
+    } else if (is_of_device(rc)) {
+        (void)errmsg_text(text, rc,
+                          "%.300s; if the disk has failed (see dmesg), run %s; "
+                          "otherwise check its connection%s",
+                          cause.text, server_replace_command(o), restart);
     } else if (remedy(rc) != NULL) {
-        (void)errmsg_text(text, rc, "%.300s; %s%s", cause.text, remedy(rc),
-                          stops ? ", then start again" : "");
+        (void)errmsg_text(text, rc, "%.300s; %s%s", cause.text,
+                          flag_names_in(remedy(rc)).text, restart);
     }
 }
 
 /* Instructions that are added at the end of a message. */
 static const char *const endings[] = {
+    [SITUATION_VOTER_WITHOUT_DATA] =
+        ": check --data-dir and --wal-dir. If the data is lost, run "
+        "raftexample member replace",
+    [SITUATION_NO_PASSWORDS] =
+        ": add --without-users, and create the users again",
+    [SITUATION_SECOND_CLUSTER] =
+        ". If it has lost its data, run raftexample member replace",
+    [SITUATION_SECOND_CLUSTER_VOTED] = ": run raftexample member replace",
+    [SITUATION_FOUNDERS_DIFFER] =
+        ": run raftexample member replace. If the cluster has no data yet, you "
+        "can instead start all members with the same list and empty "
+        "directories",
     [SITUATION_OTHER_OWNER] =
         ": correct --id, --data-dir or --wal-dir. If the data of this member "
         "is lost, run raftexample member replace or, if this is the only "
@@ -165,6 +186,90 @@ static const char *const endings[] = {
         ". Start all members with --peer-cert and https URLs, or none",
 };
 
+/* Endings for a process that was started with the flags of etcd. A situation
+ * needs no row if only the names of flags differ (src/base/flag_names.h). */
+static const char *const etcd_endings[ARRAY_LEN(endings)] = {
+    [SITUATION_VOTER_WITHOUT_DATA] =
+        ": check --data-dir and --wal-dir. If the data is lost, run etcdctl "
+        "member remove and member add",
+    [SITUATION_NO_PASSWORDS] = ": first set one with etcdctl user passwd",
+    [SITUATION_SECOND_CLUSTER] =
+        ". If it has lost its data, run etcdctl member remove and member add",
+    [SITUATION_SECOND_CLUSTER_VOTED] =
+        ": run etcdctl member remove and member add",
+    [SITUATION_FOUNDERS_DIFFER] =
+        ": run etcdctl member remove and member add. If the cluster has no "
+        "data yet, you can instead start all members with the same list and "
+        "empty directories",
+    [SITUATION_OTHER_OWNER] =
+        ": correct --name, --data-dir or --wal-dir. If the data of this member "
+        "is lost, run etcdctl member remove and member add or, if this is the "
+        "only member, raftexample recover DATA-DIR",
+    [SITUATION_LOG_LOST] = ": check --wal-dir. If the log is lost, run etcdctl "
+                           "member remove and member add or, if this is the "
+                           "only member, raftexample recover DATA-DIR",
+    [SITUATION_LOG_DAMAGED] =
+        ": run etcdctl member remove and member add. If this is the only "
+        "member, restore a backup, or try raftexample recover DATA-DIR",
+    [SITUATION_LOG_CUT_OFF] =
+        ": put back what is missing. If it is lost, run etcdctl member remove "
+        "and member add or, if this is the only member, raftexample recover "
+        "DATA-DIR",
+    [SITUATION_LOG_TOO_SHORT] = ". If files of the log were deleted, run "
+                                "etcdctl member remove and member add",
+    [SITUATION_ENTRIES_LOST] =
+        ": replace the disk, and run etcdctl member remove and member add",
+    [SITUATION_ENTRIES_DIFFER] =
+        ": keep this directory if another member was set back or emptied, "
+        "because it may have the only copy. Otherwise run etcdctl member "
+        "remove and member add",
+    [SITUATION_MEMBERS_NOT_ADDED] =
+        ": correct --initial-cluster, or add the others with etcdctl member "
+        "add NAME --peer-urls=URL",
+    [SITUATION_URLS_UNKNOWN] =
+        ": correct --initial-cluster. If the members have moved, set their new "
+        "URLs with etcdctl member update. To found a new cluster, set another "
+        "--data-dir",
+    [SITUATION_URL_DIFFERS] =
+        ": correct --initial-cluster. If the member has moved, set its new URL "
+        "with etcdctl member update",
+    [SITUATION_NODE_OF_NEW_CLUSTER] =
+        ": remove the URL of this node from its --initial-cluster. If it is a "
+        "member that has lost its data, run etcdctl member remove and member "
+        "add",
+    [SITUATION_NODE_OF_OLDER_CLUSTER] =
+        ": remove the URL of this node from its --initial-cluster. If this "
+        "node has lost its data, run etcdctl member remove and member add",
+    [SITUATION_URL_OF_NEW_CLUSTER] =
+        ": correct its URL in --initial-cluster. If it is a member that has "
+        "lost its data, run etcdctl member remove and member add",
+    [SITUATION_URL_OF_OLDER_CLUSTER] =
+        ": correct its URL in --initial-cluster. If this node has lost its "
+        "data, run etcdctl member remove and member add",
+    [SITUATION_NOT_A_PEER_PORT] =
+        ": set the right URL with etcdctl member update",
+    [SITUATION_SENDER_NOT_ADDED] =
+        ": add it with etcdctl member add NAME --peer-urls=URL, then start it "
+        "with --initial-cluster-state=existing",
+    [SITUATION_ID_DIFFERS] =
+        ". --initial-cluster must have the same list NAME=URL,... on all "
+        "nodes, and each node its own --name",
+};
+
+static void append_ending(const struct options *o, enum situation s,
+                          struct errmsg *em)
+{
+    if ((size_t)s >= ARRAY_LEN(endings) || endings[s] == NULL) {
+        return;
+    }
+    if (o->is_etcd && etcd_endings[s] != NULL) {
+        (void)errmsg_text(em, 0, "%s%s", em->text, etcd_endings[s]);
+    } else {
+        (void)errmsg_text(em, 0, "%s%s", em->text,
+                          flag_names_in(endings[s]).text);
+    }
+}
+
 /* Add advice for a node that finds the data of a single node, although
  * --cluster lists several members. */
 static void explain_single_node(const struct options *o, int rc,
@@ -184,10 +289,40 @@ static void explain_single_node(const struct options *o, int rc,
     (void)errmsg_text(
         em, rc,
         "%s. If you do not need this data, delete the directories %s, and "
-        "start again. To keep it, start this node with --cluster %" PRIu64
-        "=%s (add --moved if this URL is new); the others then log how to join "
-        "it",
-        em->text, dirs, o->id, url != NULL ? url : "URL");
+        "start again. To keep it, start this node with",
+        em->text, dirs);
+    if (o->is_etcd) {
+        (void)errmsg_text(em, rc,
+                          "%s only itself in --initial-cluster, and add the "
+                          "others with etcdctl member add",
+                          em->text);
+    } else {
+        (void)errmsg_text(em, rc,
+                          "%s --cluster %" PRIu64
+                          "=%s (add --moved if this URL is new); the others "
+                          "then log how to join it",
+                          em->text, o->id, url != NULL ? url : "URL");
+    }
+}
+
+/* Return whether the operator must act even in a cluster with --members, where
+ * nobody has to edit lists or replace members. */
+static bool needs_operator_with_members(enum situation s)
+{
+    switch (s) {
+    case SITUATION_STORAGE_ERROR:
+    case SITUATION_SNAPSHOT_ERROR:
+    case SITUATION_DISK_HANGS:
+    case SITUATION_LOG_MOVED:
+    case SITUATION_CHANGE_NEEDS_FORCE:
+    case SITUATION_TLS_DIFFERS:
+    case SITUATION_TWO_VOTERS:
+    case SITUATION_HALF_RECOVERED:
+    case SITUATION_NO_PASSWORDS:
+        return true;
+    default:
+        return false;
+    }
 }
 
 /* Add advice to an error message. Called through struct advisor. */
@@ -198,12 +333,7 @@ static void complete_text(void *ctx, enum situation s, int rc,
     const char *fact = em->text;
     uint64_t restored;
 
-    /* With --members, nobody has to edit lists or replace members. */
-    if (o->given.members != NULL && s != SITUATION_STORAGE_ERROR &&
-        s != SITUATION_SNAPSHOT_ERROR && s != SITUATION_DISK_HANGS &&
-        s != SITUATION_LOG_MOVED && s != SITUATION_CHANGE_NEEDS_FORCE &&
-        s != SITUATION_TLS_DIFFERS && s != SITUATION_TWO_VOTERS &&
-        s != SITUATION_HALF_RECOVERED) {
+    if (o->given.members != NULL && !needs_operator_with_members(s)) {
         return;
     }
     /* The note exists until the restored cluster has had a leader. */
@@ -248,38 +378,32 @@ static void complete_text(void *ctx, enum situation s, int rc,
     case SITUATION_SECOND_CLUSTER:
         /* The text covers two possible causes: --join is missing, or a member
          * has lost its data. */
-        (void)errmsg_text(
-            em, rc,
-            "--join is missing: %s. If the member is new, move "
-            "raftexample-%" PRIu64 " and raftexample-%" PRIu64
-            "-snap out of --data-dir, and start it with --join. If it has lost "
-            "its data, run raftexample member replace",
-            fact, o->id, o->id);
+        (void)errmsg_text(em, rc,
+                          "--join is missing: %s. If the member is new, move "
+                          "raftexample-%" PRIu64 " and raftexample-%" PRIu64
+                          "-snap out of --data-dir, and start it with --join",
+                          fact, o->id, o->id);
         break;
     case SITUATION_SECOND_CLUSTER_VOTED:
         /* Recommend a new id. With the old id and an empty directory, the node
          * could vote twice in one term. */
         (void)errmsg_text(em, rc,
                           "--join is missing: this node founded a new cluster "
-                          "and voted in it, so its id must not be used again: "
-                          "run raftexample member replace");
+                          "and voted in it, so its id must not be used again");
         break;
     case SITUATION_FOUNDERS_DIFFER:
         (void)errmsg_text(
             em, rc,
             "--cluster: this node and its leader were first started with "
-            "different lists: run raftexample member replace. If the cluster "
-            "has no data yet, you can instead start all members with the same "
-            "list and empty directories");
+            "different lists");
         break;
     case SITUATION_DATA_OF_ONE_MEMBER:
         explain_single_node(o, rc, em);
         break;
     default:
-        if ((size_t)s < ARRAY_LEN(endings) && endings[s] != NULL) {
-            (void)errmsg_text(em, rc, "%s%s", fact, endings[s]);
-        }
+        break;
     }
+    append_ending(o, s, em);
 }
 
 struct advisor server_advisor(const struct options *o)

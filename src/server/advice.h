@@ -11,4 +11,7 @@ struct options;
  * borrowed. */
 struct advisor server_advisor(const struct options *o);
 
+/* Return the command with which the operator replaces a member. */
+const char *server_replace_command(const struct options *o);
+
 #endif /* SRC_SERVER_ADVICE_H */

@@ -3,8 +3,6 @@ command lines that users of etcd often copy."""
 
 import json
 import os
-import pathlib
-import re
 import shutil
 import subprocess
 import tempfile
@@ -61,27 +59,6 @@ class Member(Process):
         return {m.get("name"): m for m in self.call("cluster/member/list")["members"]}
 
 
-def strings(source):
-    """Return the string literals of C code. Adjacent ones are joined."""
-    literal = r'"(?:\\.|[^"\\])*"'
-    groups = re.findall(r"""'"'|((?:%s\s*)+)""" % literal, source)
-    return "\n".join("".join(s[1:-1] for s in re.findall(literal, group)) for group in groups)
-
-
-class Phrases(unittest.TestCase):
-    def test_replaced_phrases_exist(self):
-        """Each phrase that etcd_words.c replaces in log lines is still in one of them."""
-        root = pathlib.Path(__file__).resolve().parents[2]
-        words = root / "src/modules/etcdflags/etcd_words.c"
-        table = re.search(r"phrases\[\] = \{(.*?)\n\};", words.read_text(), re.S)[1]
-        phrases = [strings(row).split("\n")[0] for row in re.findall(r"\{(.*?)\}", table, re.S)]
-        texts = "\n".join(strings(path.read_text()) for folder in ("src", "transport")
-                          for path in (root / folder).rglob("*.c") if path != words)
-        self.assertGreater(len(phrases), 10)
-        for phrase in phrases:
-            self.assertIn(phrase, texts)
-
-
 class EtcdPlace(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory(prefix="raftexample-etcd-")
@@ -96,6 +73,22 @@ class EtcdPlace(unittest.TestCase):
                            check=False)
         self.assertEqual(p.returncode, status, p.stdout + p.stderr)
         return p.stdout + p.stderr
+
+    def test_names_that_look_like_advice_are_logged_unchanged(self):
+        name = "kept.--history a new id"
+        os.mkdir(os.path.join(self.dir, name))
+        m = Member(self, "one")
+        m.start(m.flags([m], "--data-dir", name))
+        m.wait_ready()
+        self.assertEqual(m.stop(), 0)
+        self.assertIn(name + "/", m.log())
+        self.assertNotIn("kept.", m.log().replace(name, ""))
+
+    def test_errors_name_the_flags_of_etcd(self):
+        m = Member(self, "one")
+        m.port = m.peer_port
+        self.assertIn("--listen-client-urls: %d is this node's peer port" % m.port,
+                      self.run_etcd(*m.flags([m]), status=1))
 
     def test_names_with_spaces_and_umlauts(self):
         members = [Member(self, n) for n in ("Büro 1", "Bob's rack keys", "東京")]

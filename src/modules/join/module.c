@@ -16,6 +16,7 @@
 #include "src/modules/join/older_cluster.h"
 #include "src/node/peer_list.h"
 #include "src/os/vfs.h"
+#include "src/server/advice.h"
 #include "src/server/module.h"
 #include "wal/wal.h"
 
@@ -110,13 +111,16 @@ static int refuse_voter(const struct options *o, struct errmsg *em)
             node_status_release(&st);
         }
     }
-    return votes ? errmsg_text(em, ERR_INVALID,
-                               "member %" PRIu64
-                               " is a voter of this cluster, but has no data "
-                               "in %s: check --data-dir and --wal-dir. If the "
-                               "data is lost, run raftexample member replace",
-                               o->id, o->data_dir)
-                 : 0;
+    if (!votes) {
+        return 0;
+    }
+    struct advisor a = server_advisor(o);
+
+    (void)errmsg_text(em, ERR_INVALID,
+                      "member %" PRIu64
+                      " is a voter of this cluster, but has no data in %s",
+                      o->id, o->data_dir);
+    return advise(&a, SITUATION_VOTER_WITHOUT_DATA, ERR_INVALID, em);
 }
 
 /* --- the flag --join URL --- */

@@ -12,6 +12,7 @@
 
 #include "src/base/log.h"
 #include "src/client/node_status.h"
+#include "src/server/advice.h"
 
 #define POLL_MS 500
 
@@ -66,22 +67,27 @@ static int refuse_listed(const struct options *o, const struct raftnode_peer *m,
         " at %s has a member %" PRIu64
         ", but there is no data in %s: check --data-dir and --wal-dir. If "
         "this member is new, start it with --join. If it has lost its data, "
-        "run raftexample member replace. To found a new cluster, correct the "
+        "run %s. To found a new cluster, correct the "
         "URL of member %" PRIu64 " in --cluster",
-        m->id, m->url, o->id, o->data_dir, m->id);
+        m->id, m->url, o->id, o->data_dir, server_replace_command(o), m->id);
 }
 
-static void log_waiting(const struct logger *lg, const struct raftnode_peer *m)
+static void log_waiting(const struct options *o, const struct logger *lg,
+                        const struct raftnode_peer *m)
 {
-    log_warn(
-        lg,
-        "waiting, because member %" PRIu64
-        " at %s already has a cluster, and this node would found a second "
-        "one without its data. To add this node to that cluster, start it "
-        "with --join %s. To found a new cluster, correct the URL of member "
-        "%" PRIu64
-        " in --cluster or, if that member is lost, restart this node",
-        m->id, m->url, m->url, m->id);
+    const char *how_to_join =
+        o->is_etcd ? "run etcdctl member add NAME --peer-urls=URL, and then "
+                     "start this node with --initial-cluster-state=existing. "
+                     "The cluster is at"
+                   : "start it with --join";
+
+    log_warn(lg,
+             "waiting, because member %" PRIu64
+             " at %s already has a cluster, and this node would found a second "
+             "one without its data. To add this node to that cluster, %s %s. "
+             "To found a new cluster, correct the URL of member %" PRIu64
+             " in --cluster or, if that member is lost, restart this node",
+             m->id, m->url, how_to_join, m->url, m->id);
 }
 
 /* Wait while the member `m` belongs to an older cluster. If `m` then stops
@@ -103,7 +109,7 @@ static int await_member(const struct options *o, const struct raftnode_peer *m,
             return refuse_listed(o, m, em);
         }
         if (!its.has_self && n_polls >= log_at) {
-            log_waiting(lg, m);
+            log_waiting(o, lg, m);
             log_at = n_polls + REMINDER;
         }
         uv_sleep(POLL_MS);

@@ -1,0 +1,38 @@
+/* The setting is global, because a process has only one command line. The
+ * libraries never change it. */
+
+#include "src/base/flag_names.h"
+
+#include "src/base/alloc.h"
+
+static flag_renamer *renamer;
+
+void flag_names_set(flag_renamer *fn)
+{
+    renamer = fn;
+}
+
+int flag_names_format(char *out, size_t size, const char *fmt, va_list ap)
+{
+    char *renamed = NULL;
+    int len;
+
+    if (renamer != NULL) {
+        renamed = renamer(fmt);
+        fmt = renamed;
+    }
+    len = vsnprintf(out, size, fmt, ap);
+    xfree(renamed);
+    return len;
+}
+
+struct errmsg flag_names_in(const char *text)
+{
+    char *renamed = renamer != NULL ? renamer(text) : NULL;
+    struct errmsg out;
+
+    (void)snprintf(out.text, sizeof(out.text), "%s",
+                   renamed != NULL ? renamed : text);
+    xfree(renamed);
+    return out;
+}
