@@ -67,6 +67,11 @@ struct applied_entry raftnode_applied(const struct raftnode *rn)
     };
 }
 
+struct entry_id raftnode_last_entry(const struct raftnode *rn)
+{
+    return rawnode_last_entry_id(rn->raw);
+}
+
 uint64_t raftnode_commit_index(const struct raftnode *rn)
 {
     return core_state(rn).hard.commit;

@@ -60,6 +60,9 @@ struct applied_entry raftnode_applied(const struct raftnode *rn);
 
 uint64_t raftnode_commit_index(const struct raftnode *rn);
 
+/* Return the last entry in the log, which may be uncommitted. */
+struct entry_id raftnode_last_entry(const struct raftnode *rn);
+
 /* Return whether the node is still applying entries that it had committed
  * before its start. */
 bool raftnode_is_replaying(const struct raftnode *rn);

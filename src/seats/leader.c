@@ -9,10 +9,13 @@
 
 #include "src/seats/leader.h"
 
+#include "proto/hello.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/node/members/state.h"
+#include "src/node/follower.h"
+#include "src/node/members/members.h"
 #include "src/node/propose.h"
+#include "src/node/services.h"
 
 #define SILENCE_TO_REPLACE 2  /* election timeouts without a response */
 #define SILENCE_TO_REMOVE  60 /* likewise, if the member's list is unknown */
@@ -73,17 +76,9 @@ static bool is_plain_copy(const struct raftnode *rn, uint64_t id)
 static bool is_silent(const struct raftnode *rn, const struct roster_member *m,
                       uint64_t timeouts)
 {
-    return m->id != rn->id &&
-           follower_silence(rn, m->id) >= timeouts * rn->cfg.election_ticks;
-}
-
-/* Return whether a change that is proposed now is appended to this node's log,
- * and follows the applied ones directly. */
-static bool may_change(const struct raftnode *rn)
-{
-    return raftnode_is_leader(rn) && may_propose_change(rn) &&
-           rn->conf_state.voters_outgoing.n == 0 &&
-           cluster_identity_has_id(&rn->membership.identity);
+    return m->id != raftnode_id(rn) &&
+           follower_silence(rn, m->id) >=
+               timeouts * raftnode_get_config(rn)->election_ticks;
 }
 
 /* --- granting a seat --- */
@@ -93,8 +88,8 @@ static bool may_change(const struct raftnode *rn)
  * The random ids of etcd are only skipped, because the sum could overflow. */
 static uint64_t unused_id(const struct raftnode *rn)
 {
-    const struct roster *r = &rn->roster;
-    uint64_t id = rn->membership.stage == CLUSTER_UNSTAGED ? 1001 : 1;
+    const struct roster *r = raftnode_roster(rn);
+    uint64_t id = members_began_with_seats(rn) ? 1 : 1001;
 
     for (size_t i = 0; i < r->n + r->n_removed; i++) {
         uint64_t used = i < r->n ? roster_at(r, i).id : r->removed[i - r->n];
@@ -119,8 +114,8 @@ static void add_holder(struct seat_leader *l, struct claim *c, bool is_copy)
     ASSERT(rc == 0);
     if (propose_end(l->rn, &b)) {
         c->id = id;
-        c->term = core_state(l->rn).hard.term;
-        c->added_at = l->rn->now;
+        c->term = members_leading_term(l->rn);
+        c->added_at = raftnode_now(l->rn);
     }
 }
 
@@ -128,9 +123,10 @@ static void add_holder(struct seat_leader *l, struct claim *c, bool is_copy)
 static const char *free_seat(struct raftnode *rn, struct claim *c,
                              const struct roster_member *m)
 {
-    uint64_t least = SILENCE_TO_REPLACE * rn->cfg.election_ticks;
+    uint64_t least =
+        SILENCE_TO_REPLACE * raftnode_get_config(rn)->election_ticks;
     uint64_t pause = min_u64(least << min_u64(c->n_unproven, 20),
-                             PAUSE_MS_MAX / rn->cfg.tick_ms);
+                             PAUSE_MS_MAX / raftnode_get_config(rn)->tick_ms);
 
     if (!is_silent(rn, m, SILENCE_TO_REPLACE)) {
         return "the last holder of this seat has just responded";
@@ -139,16 +135,16 @@ static const char *free_seat(struct raftnode *rn, struct claim *c,
     if (follower_responded_after(rn, m->id, c->idle_at)) {
         return NOT_REACHED;
     }
-    if (c->n_unproven > 0 && rn->now - c->added_at < pause) {
+    if (c->n_unproven > 0 && raftnode_now(rn) - c->added_at < pause) {
         return "the last holder of this seat never caught up, so the leader "
                "waits longer each time, up to 10 minutes";
     }
     if (!readiness_of(rn, m->id).may_restart) {
         return "too few other voters are ready";
     }
-    if (may_change(rn)) {
-        log_info(rn->lg, "replacing member %" PRI_MEMBER " at %s", m->id,
-                 c->url);
+    if (members_may_change(rn)) {
+        log_info(raftnode_logger(rn), "replacing member %" PRI_MEMBER " at %s",
+                 m->id, c->url);
         c->was_copy = is_plain_copy(rn, m->id);
         c->n_replaced++;
         propose_change(rn, CONF_CHANGE_REMOVE_NODE, m->id, NULL);
@@ -176,8 +172,8 @@ static bool has_files_of(const struct seat_leader *l,
 static struct roster_member moved_holder(const struct seat_leader *l,
                                          const struct seat_report *asker)
 {
-    for (size_t i = 0; i < roster_size(&l->rn->roster); i++) {
-        struct roster_member m = roster_at(&l->rn->roster, i);
+    for (size_t i = 0; i < roster_size(raftnode_roster(l->rn)); i++) {
+        struct roster_member m = roster_at(raftnode_roster(l->rn), i);
 
         if (m.url != NULL &&
             (strcmp(addresses_dialed(l->rn, m.id), asker->url) == 0 ||
@@ -199,7 +195,7 @@ static const char *answer_claim(struct seat_leader *l, struct claim *c,
     /* Since a proposal of an earlier term, another leader may have given the
      * same id to another process. */
     if (c->id != 0 && c->id == holder.id &&
-        c->term == core_state(l->rn).hard.term) {
+        c->term == members_leading_term(l->rn)) {
         v->id = c->id;
         c->id = c->seen = 0;
         c->was_copy = false;
@@ -209,7 +205,7 @@ static const char *answer_claim(struct seat_leader *l, struct claim *c,
         return free_seat(l->rn, c, &holder);
     } else if (moved.id != 0) {
         return free_seat(l->rn, c, &moved);
-    } else if (may_change(l->rn)) {
+    } else if (members_may_change(l->rn)) {
         add_holder(l, c, asker->is_copy || c->was_copy);
     }
     return "the leader is adding a member for this seat";
@@ -232,28 +228,35 @@ static const char *refusal_of(const struct seat_leader *l,
                               bool may_be_guest)
 {
     const struct raftnode *rn = l->rn;
-    const struct id_list *voters = &rn->conf_state.voters;
+    const struct id_list *voters = raftnode_voters(rn);
     bool is_new = addresses_holder(rn, asker->url, RAFT_NONE).id == 0;
     bool is_listed = seat_list_find(l->list, asker->url) != NULL;
     size_t n_known = 0;
 
     for (size_t i = 0; i < voters->n; i++) {
-        const char *url = roster_url(&rn->roster, voters->ids[i]);
+        const char *url = roster_url(raftnode_roster(rn), voters->ids[i]);
 
         n_known += url != NULL && seat_list_find(&asker->list, url) != NULL;
     }
-    return core_state(rn).soft.role != RAFT_LEADER ? "the leader has changed"
-           : rn->membership.logged.level < CLUSTER_LEVEL_COMMANDS
-               ? "the cluster needs --level 3 on all members"
-           : asker->cluster_name != l->cluster_name
-               ? "the leader has another --cluster-name"
-           : !is_listed && !may_be_guest
-               ? "this node is not listed, and may not add a member"
-           : !is_listed && is_new && 2 * n_known <= voters->n
-               ? "this node is not listed, and lists too few voters"
-           : roster_size(&rn->roster) + is_new > MEMBERS_MAX
-               ? "the cluster has too many members"
-               : NULL;
+    if (members_leading_term(rn) == 0) {
+        return "the leader has changed";
+    }
+    if (members_identity(rn)->level < CLUSTER_LEVEL_COMMANDS) {
+        return "the cluster needs --level 3 on all members";
+    }
+    if (asker->cluster_name != l->cluster_name) {
+        return "the leader has another --cluster-name";
+    }
+    if (!is_listed && !may_be_guest) {
+        return "this node is not listed, and may not add a member";
+    }
+    if (!is_listed && is_new && 2 * n_known <= voters->n) {
+        return "this node is not listed, and lists too few voters";
+    }
+    if (roster_size(raftnode_roster(rn)) + is_new > MEMBERS_MAX) {
+        return "the cluster has too many members";
+    }
+    return NULL;
 }
 
 void seat_leader_ask(struct seat_leader *l, const struct seat_report *asker,
@@ -288,11 +291,11 @@ void seat_leader_saw(struct seat_leader *l, const char *url,
 
     if (i < l->n_claims && l->claims[i].seen != found->process) {
         l->claims[i].seen = found->process;
-        l->claims[i].seen_at = l->rn->now;
+        l->claims[i].seen_at = raftnode_now(l->rn);
         l->claims[i].id = 0;
     }
     if (i < l->n_claims && found->state != SEAT_RUNNING) {
-        l->claims[i].idle_at = l->rn->now;
+        l->claims[i].idle_at = raftnode_now(l->rn);
     }
 }
 
@@ -310,16 +313,16 @@ static bool has_same_list(const struct raftnode *rn, uint64_t id)
 {
     struct hello h;
 
-    return rn->peers.hello(rn->peers.ctx, id, &h) &&
-           h.list == rn->cfg.seat.list;
+    return raftnode_peer_hello(rn, id, &h) &&
+           h.list == raftnode_get_config(rn)->seat.list;
 }
 
 bool seat_leader_lists_differ(const struct seat_leader *l)
 {
     bool differ = false;
 
-    for (size_t i = 0; i < roster_size(&l->rn->roster); i++) {
-        uint64_t id = roster_at(&l->rn->roster, i).id;
+    for (size_t i = 0; i < roster_size(raftnode_roster(l->rn)); i++) {
+        uint64_t id = roster_at(raftnode_roster(l->rn), i).id;
 
         differ |= raftnode_is_connected(l->rn, id) && !has_same_list(l->rn, id);
     }
@@ -332,8 +335,8 @@ static void remove_unlisted(struct raftnode *rn, const struct id_list *listed)
 {
     uint64_t id = RAFT_NONE;
 
-    for (size_t i = 0; i < roster_size(&rn->roster); i++) {
-        struct roster_member m = roster_at(&rn->roster, i);
+    for (size_t i = 0; i < roster_size(raftnode_roster(rn)); i++) {
+        struct roster_member m = roster_at(raftnode_roster(rn), i);
         bool agrees = has_same_list(rn, m.id);
 
         if (!agrees && !raftnode_is_learner(rn, m.id) &&
@@ -347,10 +350,11 @@ static void remove_unlisted(struct raftnode *rn, const struct id_list *listed)
             id = m.id;
         }
     }
-    if (id == rn->id) {
+    if (id == raftnode_id(rn)) {
         (void)raftnode_hand_over(rn, HANDOVER_UNLISTED);
     } else if (id != RAFT_NONE) {
-        log_info(rn->lg, "no voter lists member %" PRI_MEMBER " any more", id);
+        log_info(raftnode_logger(rn),
+                 "no voter lists member %" PRI_MEMBER " any more", id);
         propose_change(rn, CONF_CHANGE_REMOVE_NODE, id, NULL);
     }
 }
@@ -392,13 +396,14 @@ void seat_leader_tick(struct seat_leader *l)
 
     /* Pause after a transfer, so that writes pass even if each one fails. */
     if (raftnode_is_handing_over(rn)) {
-        l->lists_at = rn->now + rn->cfg.election_ticks;
+        l->lists_at =
+            raftnode_now(rn) + raftnode_get_config(rn)->election_ticks;
     }
-    if ((rn->now < l->lists_at && !raftnode_is_forming(rn)) ||
-        !may_change(rn)) {
+    if ((raftnode_now(rn) < l->lists_at && !raftnode_is_forming(rn)) ||
+        !members_may_change(rn)) {
         return;
     }
-    l->lists_at = rn->now + rn->cfg.election_ticks;
+    l->lists_at = raftnode_now(rn) + raftnode_get_config(rn)->election_ticks;
     for (struct claim *c = l->claims; c < l->claims + l->n_claims; c++) {
         uint64_t id = addresses_holder(rn, c->url, RAFT_NONE).id;
 

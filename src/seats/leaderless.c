@@ -5,7 +5,7 @@
 #include <inttypes.h>
 
 #include "src/base/text.h"
-#include "src/node/members/state.h"
+#include "src/node/members/members.h"
 #include "src/seats/waiting_internal.h"
 
 #define TWO_HISTORIES "%s has another history. " CHOOSE_DATA "restart all nodes"

@@ -19,7 +19,8 @@
 #include "src/base/flag_names.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
-#include "src/node/members/state.h"
+#include "src/node/members/members.h"
+#include "src/node/services.h"
 #include "src/seats/leader.h"
 #include "src/seats/waiting_internal.h"
 
@@ -109,11 +110,11 @@ void waiting_describe(struct waiting *w)
     }
     r->leader = raftnode_leader(rn);
     r->term = raftnode_term(rn);
-    r->last_term = rawnode_last_entry_id(rn->raw).term;
-    r->last_index = rawnode_last_entry_id(rn->raw).index;
+    r->last_term = raftnode_last_entry(rn).term;
+    r->last_index = raftnode_last_entry(rn).index;
     seat_list_release(&r->members);
-    for (size_t i = 0; i < roster_size(&rn->roster); i++) {
-        uint64_t id = roster_at(&rn->roster, i).id;
+    for (size_t i = 0; i < roster_size(raftnode_roster(rn)); i++) {
+        uint64_t id = roster_at(raftnode_roster(rn), i).id;
         const char *url = addresses_dialed(rn, id);
         struct seat *s = seat_list_add(&r->members, url ? url : "", "");
 
@@ -121,8 +122,9 @@ void waiting_describe(struct waiting *w)
         s->is_voter = !raftnode_is_learner(rn, id);
     }
     xfree(r->removed);
-    r->n_removed = rn->roster.n_removed;
-    r->removed = xmemdup(rn->roster.removed, r->n_removed * sizeof(uint64_t));
+    r->n_removed = raftnode_roster(rn)->n_removed;
+    r->removed =
+        xmemdup(raftnode_roster(rn)->removed, r->n_removed * sizeof(uint64_t));
 }
 
 void waiting_add_peer(struct waiting *w, uint64_t id, const char *url)
@@ -271,9 +273,9 @@ size_t waiting_vacant(const struct waiting *w)
     if (w->rn == NULL) {
         return 0;
     }
-    for (size_t i = 0; i < roster_size(&w->rn->roster); i++) {
+    for (size_t i = 0; i < roster_size(raftnode_roster(w->rn)); i++) {
         const char *url =
-            addresses_dialed(w->rn, roster_at(&w->rn->roster, i).id);
+            addresses_dialed(w->rn, roster_at(raftnode_roster(w->rn), i).id);
 
         n += url != NULL && seat_list_find(w->cfg.list, url) != NULL;
     }
@@ -301,10 +303,10 @@ static void avoid_rival(struct waiting *w)
  * cannot record its URL if it needs a snapshot, which goes to the old one. */
 static bool is_stuck(struct waiting *w)
 {
-    uint64_t commit = core_state(w->rn).hard.commit;
+    uint64_t commit = raftnode_commit_index(w->rn);
 
     if (!raftnode_is_leader(w->rn) || commit != w->commit ||
-        commit == rawnode_last_entry_id(w->rn->raw).index) {
+        commit == raftnode_last_entry(w->rn).index) {
         w->commit = commit;
         w->commit_at = w->all.now;
     }

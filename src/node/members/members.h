@@ -95,4 +95,31 @@ const char *members_explain_refusal(const struct raftnode *rn);
  * (proto/cluster_identity.h). */
 void members_explain_level(const struct raftnode *rn, char out[LEVEL_TEXT_MAX]);
 
+/* --- for a leader that changes the members by itself (src/seats) --- */
+
+/* Return the URL at which the member `id` is dialed, or NULL. */
+const char *addresses_dialed(const struct raftnode *rn, uint64_t id);
+
+/* Return a member other than `except` at this URL. Its id is 0 if none is.
+ * Prefers a connected one, because one can move to the URL of a lost one. */
+struct roster_member addresses_holder(const struct raftnode *rn,
+                                      const char *url, uint64_t except);
+
+/* Return whether writes would stop if member `id` were removed. */
+bool majority_needs(const struct raftnode *rn, uint64_t id);
+
+/* Return the state of one member. An unknown id lacks a connection. */
+struct member_state readiness_of(const struct raftnode *rn, uint64_t id);
+
+/* Return the term in which raft leads now, or 0. Unlike raftnode_leading_term,
+ * this takes into account the messages since the last raftnode_process. */
+uint64_t members_leading_term(const struct raftnode *rn);
+
+/* Return whether a change that is proposed now is appended to this node's log,
+ * and follows the applied ones directly. */
+bool members_may_change(const struct raftnode *rn);
+
+/* Return whether the cluster was founded with --members. */
+bool members_began_with_seats(const struct raftnode *rn);
+
 #endif /* SRC_NODE_MEMBERS_MEMBERS_H */

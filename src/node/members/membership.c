@@ -12,6 +12,7 @@
 #include "src/node/state.h"
 #include "src/raft/confchange.h"
 #include "src/raft/quorum.h"
+#include "src/node/propose.h"
 
 /* --- connections to the current members --- */
 
@@ -274,6 +275,29 @@ bool membership_can_apply(const struct raftnode *rn, const struct raft_entry *e)
     default:
         return false;
     }
+}
+
+/* --- changes that a leader makes by itself --- */
+
+uint64_t members_leading_term(const struct raftnode *rn)
+{
+    struct core_state now = core_state(rn);
+
+    return now.soft.role == RAFT_LEADER ? now.hard.term : 0;
+}
+
+bool members_may_change(const struct raftnode *rn)
+{
+    if (!raftnode_is_leader(rn) || !may_propose_change(rn)) {
+        return false;
+    }
+    return rn->conf_state.voters_outgoing.n == 0 &&
+           cluster_identity_has_id(&rn->membership.identity);
+}
+
+bool members_began_with_seats(const struct raftnode *rn)
+{
+    return rn->membership.stage != CLUSTER_UNSTAGED;
 }
 
 /* --- applying a membership change --- */

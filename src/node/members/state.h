@@ -188,9 +188,6 @@ void majority_tick(struct raftnode *rn);
 bool majority_has_contact(const struct raftnode *rn,
                           const struct roster_member *m);
 
-/* Return whether writes would stop if member `id` were removed. */
-bool majority_needs(const struct raftnode *rn, uint64_t id);
-
 /* Return whether this leader refuses the change, because it would stop all
  * writes. Call this immediately before the change is proposed. */
 bool majority_refuses(struct raftnode *rn, const struct request *req);
@@ -211,9 +208,6 @@ bool majority_store_refusal(struct raftnode *rn, const struct conf_change *cc);
 /* --- readiness.c: which members have caught up --- */
 
 void readiness_tick(struct raftnode *rn);
-
-/* Return the state of one member. An unknown id lacks a connection. */
-struct member_state readiness_of(const struct raftnode *rn, uint64_t id);
 
 /* --- leaving.c: a node that was removed --- */
 
@@ -292,14 +286,6 @@ uint64_t attributes_known(const struct raftnode *rn);
 
 void addresses_init(struct raftnode *rn);
 void addresses_release(struct raftnode *rn);
-
-/* Return the URL at which the member `id` is dialed, or NULL. */
-const char *addresses_dialed(const struct raftnode *rn, uint64_t id);
-
-/* Return a member other than `except` at this URL. Its id is 0 if none is.
- * Prefers a connected one, because one can move to the URL of a lost one. */
-struct roster_member addresses_holder(const struct raftnode *rn,
-                                      const char *url, uint64_t except);
 
 /* Tell the transport where to dial member `id`, which it may already know. */
 void addresses_dial(struct raftnode *rn, uint64_t id);

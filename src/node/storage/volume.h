@@ -20,7 +20,7 @@
  * These files act on the plan:
  *
  *   persist.c            measures the volume, and deletes old files
- *   snapshot_take.c      takes a snapshot before the log is too long
+ *   snapshot_due.c       takes a snapshot before the log is too long
  *   flow.c               delays new entries while the log is too long
  *   write.c              repeats a write of the log that did not fit
  *   src/machine/space.c  announces the limit to the other members, and refuses
