@@ -15,7 +15,7 @@ const char *peer_list_url(const struct raftnode_peer *list, size_t n,
     return NULL;
 }
 
-static int compare_ids(const void *a, const void *b)
+static int compare_peers(const void *a, const void *b)
 {
     uint64_t x = ((const struct raftnode_peer *)a)->id;
     uint64_t y = ((const struct raftnode_peer *)b)->id;
@@ -26,7 +26,7 @@ static int compare_ids(const void *a, const void *b)
 void peer_list_sort(struct raftnode_peer *list, size_t n)
 {
     if (n > 1) {
-        qsort(list, n, sizeof(*list), compare_ids);
+        qsort(list, n, sizeof(*list), compare_peers);
     }
 }
 
