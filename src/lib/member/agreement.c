@@ -5,9 +5,7 @@
  * check that in their hellos (proto/hello.h):
  *
  *   first     a checksum of the state with which a founder began
- *   checked   the index of an entry without effect, which the leader writes
- *             now and then
- *   sum       the program's checksum at that entry
+ *   sum       the program's checksum at a later entry (src/node/checksums.h)
  *   behind    the member applies commands too slowly, or lacks them */
 
 #include "proto/hello.h"
@@ -16,6 +14,7 @@
 #include "src/node/storage/notes.h"
 #include "src/node/storage/persist.h"
 #include "src/node/policy/comparison.h"
+#include "src/node/checksums.h"
 #include "src/node/propose.h"
 #include "src/node/services.h"
 
@@ -45,8 +44,8 @@ static uint64_t call_checksum(struct program *p)
 /* --- the first state --- */
 
 /* Return a checksum of the present state, or 0 if it cannot be saved. Its
- * lowest bit tells whether it is from checksum(), because only such ones are
- * comparable with each other. */
+ * lowest bit is set if the program's checksum() has computed it. Two checksums
+ * are comparable only if this bit is equal. */
 static uint64_t first_sum(struct program *p)
 {
     bool has_own = p->o.checksum != NULL;
@@ -117,9 +116,9 @@ int agreement_start(struct program *p, const struct raftnode_recovered *found,
     return rc < 0 ? rc : check_first(p, found, em);
 }
 
-/* Until the group has a leader, a difference ends the founders on both sides.
- * Afterwards, those of the majority leave the failure to one that comes later.
- * A founder that has applied commands is among them. */
+/* End this founder if another one began with a different state. The check is
+ * over once this founder has applied commands, or has a leader and the state of
+ * a majority. If a different founder starts after that, it fails alone. */
 static void compare_founders(struct program *p)
 {
     struct raftnode *rn = p->rn;
@@ -183,90 +182,69 @@ void agreement_compare(void *program, uint64_t index)
     p->checked_last = p->last;
 }
 
-static void propose_check(struct program *p)
+static void maybe_propose_check(struct program *p)
 {
     struct raftnode *rn = p->rn;
-    uint64_t now = raftnode_now(rn);
-    uint64_t pause = p->last != p->checked_last || p->report->checked == 0
-                         ? CHECK
-                         : CHECK_QUIET;
-    struct buf entry;
+    bool is_quiet = p->report->checked != 0 && p->last == p->checked_last;
+    uint64_t pause = (is_quiet ? CHECK_QUIET : CHECK) * p->cfg->election_ticks;
+    bool is_due = raftnode_now(rn) >= p->check_at + pause;
 
-    if (now >= p->check_at + pause * p->cfg->election_ticks &&
-        roster_size(raftnode_roster(rn)) > 1 && may_propose_change(rn)) {
-        p->check_at = now;
-        propose_begin_noop(rn, &entry);
-        int rc = conf_change_add_check(&entry);
-
-        ASSERT(rc == 0);
-        (void)propose_end(rn, &entry);
+    if (is_due && roster_size(raftnode_roster(rn)) > 1 &&
+        may_propose_change(rn)) {
+        p->check_at = raftnode_now(rn);
+        checksums_propose(rn);
     }
 }
 
-/* Return the checksum of the i-th voter at the entry of this node's, or 0. */
-static uint64_t sum_of_voter(const struct program *p, size_t i)
-{
-    const struct raftnode *rn = p->rn;
-    uint64_t id = raftnode_voters(rn)->ids[i];
-    struct hello h;
-
-    return id == raftnode_id(rn) ? p->report->sum
-           : raftnode_peer_hello(rn, id, &h) && h.checked == p->report->checked
-               ? h.sum
-               : 0;
-}
-
-static void judge_sums(struct program *p)
+/* End this member if its state differs from that of a majority. */
+static void compare_with_voters(struct program *p)
 {
     struct raftnode *rn = p->rn;
-    size_t n = raftnode_voters(rn)->n;
-    size_t n_known = 0;
+    uint64_t right;
+    enum checksums_verdict verdict = checksums_compare(rn, &right);
 
-    for (size_t i = 0; i < n; i++) {
-        uint64_t sum = sum_of_voter(p, i);
-        size_t n_equal = 0;
-
-        n_known += sum != 0;
-        for (size_t k = 0; k < n && sum != 0; k++) {
-            n_equal += sum_of_voter(p, k) == sum;
-        }
-        if (n_equal <= n / 2) {
-            continue;
-        }
+    if (verdict == CHECKSUMS_MAJORITY) {
         p->is_split = false;
-        if (sum != p->report->sum) {
+        if (p->report->sum != right) {
             raftnode_fail_with_advice(
                 rn, SITUATION_ENTRIES_DIFFER,
                 "after entry %" PRIu64
                 ", the state of this member differs from that of a majority",
                 p->report->checked);
         }
-        return;
-    }
-    if (n_known == n && !p->is_split) {
+    } else if (verdict == CHECKSUMS_SPLIT && !p->is_split) {
         p->is_split = true;
         log_error(raftnode_logger(rn), "after entry %" PRIu64 ", %s",
                   p->report->checked, member_problem(rn));
     }
 }
 
-void agreement_tick(struct program *p)
+/* Report this member as behind if it takes too long to reach p->aim, an earlier
+ * commit index. */
+static void measure_lag(struct program *p)
 {
     struct raftnode *rn = p->rn;
     uint64_t now = raftnode_now(rn);
-    const char *why;
+    bool has_caught_up =
+        raftnode_applied(rn).index >= p->aim && comparison_is_good(rn);
 
-    if (raftnode_leader(rn) == RAFT_NONE ||
-        (raftnode_applied(rn).index >= p->aim && comparison_is_good(rn))) {
+    if (has_caught_up || raftnode_leader(rn) == RAFT_NONE) {
         p->aim = raftnode_commit_index(rn);
         p->aim_at = now;
     }
     p->report->is_behind = now > p->aim_at + BEHIND * p->cfg->election_ticks;
+}
+
+void agreement_tick(struct program *p)
+{
+    const char *why;
+
+    measure_lag(p);
     if (p->o.checksum != NULL &&
-        raftnode_get_condition(rn, &why) == RAFTNODE_RUNNING) {
-        propose_check(p);
+        raftnode_get_condition(p->rn, &why) == RAFTNODE_RUNNING) {
+        maybe_propose_check(p);
         if (p->report->checked != 0) {
-            judge_sums(p);
+            compare_with_voters(p);
         }
     }
 }
