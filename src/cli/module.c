@@ -10,10 +10,7 @@
 #include "src/client/health.h"
 #include "src/server/environment.h"
 #include "src/server/secrets.h"
-#include "src/server/threads.h"
 #include "src/server/typo.h"
-
-#define LOOKUP_THREADS 4 /* default size of libuv's thread pool */
 
 static void print_line(void *ctx, enum log_level level, const char *line)
 {
@@ -95,12 +92,8 @@ static void choose_member(struct command_line *line)
 static int run_parsed(struct command_line *line, struct errmsg *em)
 {
     const struct cli_command *c = line->command;
-    /* libuv aborts if it cannot create the threads that look up host names. */
-    int rc = c->with_url == NULL ? 0 : threads_check(LOOKUP_THREADS, em);
+    int rc;
 
-    if (rc < 0) {
-        return rc;
-    }
     if (line->n_urls > 1 && !c->tries_all) {
         choose_member(line);
     }

@@ -35,7 +35,9 @@ void host_init(struct host *h)
     h->check.data = h;
     h->idle.data = h;
     h->process = host_random();
-    worker_init_brief(&h->log_worker, h->loop, &h->standby);
+    h->log_pool = job_pool_open(h->loop, 1);
+    h->work_pool = job_pool_open(h->loop, h->n_worker_threads);
+    worker_init_brief(&h->log_worker, h, h->uses_host_run ? &h->standby : NULL);
     h->net = http_net_new(h->loop, h->lg);
 }
 
@@ -50,6 +52,16 @@ void host_break(struct host *h, const char *why)
     }
 }
 
+bool host_try(const struct host *h, void (*fn)(void *arg), void *arg,
+              struct errmsg *why)
+{
+    if (h->user.broken == NULL) {
+        fn(arg);
+        return true;
+    }
+    return fence_run(fn, arg, why);
+}
+
 bool host_guard(struct host *h, void (*fn)(void *arg), void *arg)
 {
     struct errmsg why;
@@ -57,11 +69,7 @@ bool host_guard(struct host *h, void (*fn)(void *arg), void *arg)
     if (h->is_broken) {
         return false;
     }
-    if (h->user.broken == NULL) {
-        fn(arg);
-        return true;
-    }
-    if (!fence_run(fn, arg, &why)) {
+    if (!host_try(h, fn, arg, &why)) {
         host_break(h, why.text);
     }
     return !h->is_broken;
@@ -71,7 +79,7 @@ void host_end_job(struct host *h, void (*fn)(void *arg), void *arg)
 {
     struct errmsg why;
 
-    if (!fence_run(fn, arg, &why)) {
+    if (!host_try(h, fn, arg, &why)) {
         host_break(h, why.text);
     }
 }
@@ -80,20 +88,14 @@ void host_end_job(struct host *h, void (*fn)(void *arg), void *arg)
 
 int host_open_threads(struct host *h, struct errmsg *em)
 {
-    ASSERT(h->user.broken != NULL);
-    for (; h->n_threads < HOST_THREADS; h->n_threads++) {
-        int rc = job_thread_open(&h->threads[h->n_threads], h->loop);
+    int rc = job_pool_start_threads(h->log_pool);
 
-        if (rc < 0) {
-            return errmsg_set(em, rc,
-                              "a thread for the disk cannot be started");
-        }
-        h->threads[h->n_threads].ended.data = h;
+    if (rc == 0) {
+        rc = job_pool_start_threads(h->work_pool);
     }
-    h->log_worker.standby = NULL;
-    h->log_worker.thread = &h->threads[0];
-    h->log_worker.host = h;
-    http_net_avoid_pool(h->net);
+    if (rc < 0) {
+        return errmsg_set(em, rc, "a thread for the disk cannot be started");
+    }
     return 0;
 }
 
@@ -150,10 +152,8 @@ struct raftnode_worker host_new_worker(struct host *h, bool may_be_left)
     struct worker *w = &h->workers[h->n_workers++];
 
     ASSERT(h->n_workers <= HOST_WORKERS_MAX);
-    worker_init(w, h->loop);
-    w->may_be_left = may_be_left;
-    w->thread = h->n_threads == HOST_THREADS ? &h->threads[1] : NULL;
-    w->host = h;
+    *w = (struct worker){
+        .host = h, .pool = h->work_pool, .may_be_left = may_be_left};
     return worker_seam(w);
 }
 
@@ -221,16 +221,16 @@ void host_close_when_idle(struct host *h)
         host_is_working(h, true)) {
         return;
     }
-    h->n_closing = ARRAY_LEN(own) + 1 + (unsigned)h->n_threads;
+    h->n_closing = ARRAY_LEN(own) + 1;
     for (size_t i = 0; i < ARRAY_LEN(own); i++) {
         uv_close(own[i], on_handle_closed);
     }
     h->log_worker.late.data = h;
     worker_close(&h->log_worker, on_handle_closed);
-    for (size_t i = 0; i < h->n_threads; i++) {
-        job_thread_close(&h->threads[i], on_handle_closed);
-    }
-    h->n_threads = 0;
+    job_pool_close(h->log_pool);
+    job_pool_close(h->work_pool);
+    h->log_pool = NULL;
+    h->work_pool = NULL;
 }
 
 static void on_net_closed(void *ctx)
@@ -278,16 +278,11 @@ static void close_data(void *arg)
  * be closed while it has a job. The end of a job can begin another one. */
 static void end_jobs(struct host *h)
 {
-    bool has_jobs = true;
+    bool has_jobs = h->log_pool != NULL;
 
-    for (size_t i = 0; i < h->n_threads; i++) {
-        job_thread_leave(&h->threads[i]);
-    }
     while (has_jobs) {
-        has_jobs = false;
-        for (size_t i = 0; i < h->n_threads; i++) {
-            has_jobs |= job_thread_run_rest(&h->threads[i]);
-        }
+        has_jobs = job_pool_finish_without_loop(h->log_pool);
+        has_jobs |= job_pool_finish_without_loop(h->work_pool);
     }
 }
 

@@ -8,6 +8,7 @@
  * Order of the calls:
  *
  *   host_init            after the first fields of struct host were set
+ *   host_open_threads
  *   host_open_transport  reserves the port, so that nothing is written if it is
  *                        in use
  *   host_open_data       reads the log and the snapshots
@@ -18,8 +19,7 @@
  *   host_close           ends the connections, the timers and the threads
  *   host_free            when everything is closed
  *
- * The program either calls host_run, or runs the loop itself after it has
- * called host_open_threads. */
+ * The program either calls host_run, or runs the loop itself. */
 
 #ifndef SRC_HOST_HOST_H
 #define SRC_HOST_HOST_H
@@ -35,10 +35,6 @@
 #include "transport/transport.h"
 
 #define HOST_WORKERS_MAX 8
-
-/* Threads of host_open_threads: one writes the log, and the other one does all
- * other jobs. */
-#define HOST_THREADS 2
 
 struct host;
 
@@ -89,7 +85,9 @@ struct host {
     uint64_t tick_ms;
     /* URL of this node for other members, until its log has one. Optional. */
     const char *url;
-    bool moves_leader; /* take part in src/node/policy/placement.h */
+    size_t n_worker_threads; /* shared by the workers of host_new_worker */
+    bool uses_host_run;      /* false if the program runs the loop itself */
+    bool moves_leader;       /* take part in src/node/policy/placement.h */
 
     /* --- for the program --- */
 
@@ -114,14 +112,16 @@ struct host {
     struct worker log_worker; /* writes the log */
     struct worker workers[HOST_WORKERS_MAX];
     size_t n_workers;
-    struct job_thread threads[HOST_THREADS];
-    size_t n_threads;       /* 0, or HOST_THREADS after host_open_threads */
-    uint64_t process;       /* random number that identifies this process */
-    struct ticker ticker;   /* decides when the node ticks */
-    uint64_t upkeep_ms;     /* time of the next upkeep */
-    uint64_t turn_began_ns; /* start of the turn; 0 if idle */
-    bool leaves_workers;    /* host_leave_workers was called */
-    bool is_closing;        /* host_close was called */
+    /* The log has a thread of its own, so that it waits for no other job. Both
+     * pools are NULL after the host was closed. */
+    struct job_pool *log_pool;
+    struct job_pool *work_pool; /* runs the jobs of `workers` */
+    uint64_t process;           /* random number that identifies this process */
+    struct ticker ticker;       /* decides when the node ticks */
+    uint64_t upkeep_ms;         /* time of the next upkeep */
+    uint64_t turn_began_ns;     /* start of the turn; 0 if idle */
+    bool leaves_workers;        /* host_leave_workers was called */
+    bool is_closing;            /* host_close was called */
     unsigned n_closing; /* handles whose close callback was not called yet */
     void (*on_closed)(struct host *h);
 };
@@ -131,14 +131,11 @@ uint64_t host_random(void);
 
 /* --- opening and closing, in host.c --- */
 
-/* Initialize the timers, the network and the thread that writes the log. */
+/* Initialize the timers, the network and the job pools. */
 void host_init(struct host *h);
 
-/* Start threads for the jobs of the node. Without this call, short writes of
- * the log run on the thread that calls host_run, and other jobs on libuv's
- * thread pool. Call this before the other functions that open something.
- * host_user.broken must be set. Returns -errno if the system allows no more
- * threads. */
+/* Start the threads for the log and the other workers now, instead of with
+ * their first jobs. Returns -errno if the system does not allow all of them. */
 MUST_CHECK int host_open_threads(struct host *h, struct errmsg *em);
 
 /* Open the port for other members. The host sets all fields of `o` that concern
@@ -190,6 +187,12 @@ MUST_CHECK int host_free(struct host *h, struct errmsg *em);
 void host_abandon(struct host *h, bool is_loop_lost);
 
 /* --- fatal errors, in host.c --- */
+
+/* Call fn(arg). If host_user.broken is set, a fatal error only ends the call:
+ * the result is then false, and `why` is the line of the error. Any thread may
+ * call this function. */
+MUST_CHECK bool host_try(const struct host *h, void (*fn)(void *arg), void *arg,
+                         struct errmsg *why);
 
 /* Call fn(arg), which uses the node. If host_user.broken is set, a fatal error
  * only ends the node. Returns false if the node has ended in this way, now or

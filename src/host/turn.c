@@ -5,7 +5,7 @@
  *
  * Small writes of the log run on the thread of the loop, after the loop has
  * read the input that has already arrived (workers.h). Longer work is done by
- * libuv's thread pool.
+ * the threads of host_open_threads.
  *
  * `check` processes a tick after the loop has read its input. If the process
  * was stopped for a while, the input may have messages of the leader. They must

@@ -1,18 +1,11 @@
-/* Short log writes run in worker_run_brief, all other jobs in libuv's thread
- * pool or on a thread of the member. */
+/* Short log writes run in worker_run_brief, all other jobs in a job pool. */
 
 #include "src/host/workers.h"
 
 #include "src/base/alloc.h"
-#include "src/host/fence.h"
 #include "src/host/host.h"
-#include "src/os/vfs.h"
 #include "src/host/standby.h"
-
-void worker_init(struct worker *w, uv_loop_t *loop)
-{
-    *w = (struct worker){.loop = loop};
-}
+#include "src/os/vfs.h"
 
 /* Clear w->work first, because w->done may start another job. */
 static void finish_worker_job(void *arg)
@@ -28,13 +21,12 @@ static void on_late_job(uv_async_t *h)
     finish_worker_job(container_of(h, struct worker, late));
 }
 
-void worker_init_brief(struct worker *w, uv_loop_t *loop, struct standby *sb)
+void worker_init_brief(struct worker *w, struct host *h, struct standby *sb)
 {
     int rc;
 
-    worker_init(w, loop);
-    w->standby = sb;
-    rc = uv_async_init(loop, &w->late, on_late_job);
+    *w = (struct worker){.host = h, .pool = h->log_pool, .standby = sb};
+    rc = uv_async_init(h->loop, &w->late, on_late_job);
     ASSERT(rc == 0);
 }
 
@@ -44,28 +36,15 @@ void worker_close(struct worker *w, uv_close_cb cb)
     uv_close((uv_handle_t *)&w->late, cb);
 }
 
-static void run_pool_job(uv_work_t *req)
-{
-    struct worker *w = container_of(req, struct worker, req);
-
-    w->work(w->arg);
-}
-
-static void on_pool_job_done(uv_work_t *req, int status)
-{
-    ASSERT(status == 0); /* jobs are never cancelled */
-    finish_worker_job(container_of(req, struct worker, req));
-}
-
-static void run_own_job(void *arg)
+static void run_job(void *arg)
 {
     struct worker *w = arg;
 
-    w->has_failed = !fence_run(w->work, w->arg, &w->why);
+    w->has_failed = !host_try(w->host, w->work, w->arg, &w->why);
 }
 
 /* After a fatal error in the job, w->done must not report success. */
-static void on_own_job_done(void *arg)
+static void on_job_done(void *arg)
 {
     struct worker *w = arg;
 
@@ -81,21 +60,19 @@ static void worker_run(void *ctx, bool brief, void (*work_fn)(void *arg),
                        void (*done)(void *arg), void *arg)
 {
     struct worker *w = ctx;
-    int rc;
 
     ASSERT(w->work == NULL);
+    ASSERT(w->host->log_pool != NULL); /* the pools are still open */
     w->work = work_fn;
     w->done = done;
     w->arg = arg;
     w->is_due = brief && (w->standby != NULL || w->may_block);
     if (w->is_due) {
-        uv_stop(w->loop);
-    } else if (w->thread != NULL) {
-        w->job = (struct thread_job){run_own_job, on_own_job_done, w, {0}};
-        job_thread_add(w->thread, &w->job);
+        uv_stop(w->host->loop);
     } else {
-        rc = uv_queue_work(w->loop, &w->req, run_pool_job, on_pool_job_done);
-        ASSERT(rc == 0);
+        w->job =
+            (struct pool_job){.work = run_job, .done = on_job_done, .arg = w};
+        job_pool_add(w->pool, &w->job);
     }
 }
 
@@ -105,29 +82,29 @@ struct raftnode_worker worker_seam(struct worker *w)
 }
 
 struct closing {
-    uv_work_t req;
+    struct pool_job job;
     struct vfs_file *file;
 };
 
-static void close_file_on_pool(uv_work_t *req)
+static void close_file(void *arg)
 {
-    (void)vfs_close(container_of(req, struct closing, req)->file);
+    struct closing *c = arg;
+
+    (void)vfs_close(c->file);
 }
 
-static void on_file_closed(uv_work_t *req, int status)
+void worker_close_file(struct host *h, struct vfs_file *file)
 {
-    ASSERT(status == 0);
-    xfree(container_of(req, struct closing, req));
-}
+    struct closing *c;
 
-void worker_close_file(uv_loop_t *loop, struct vfs_file *file)
-{
-    struct closing *c = xcalloc(1, sizeof(*c));
-    int rc;
-
+    if (h->work_pool == NULL) { /* the host is closed */
+        (void)vfs_close(file);
+        return;
+    }
+    c = xcalloc(1, sizeof(*c));
     c->file = file;
-    rc = uv_queue_work(loop, &c->req, close_file_on_pool, on_file_closed);
-    ASSERT(rc == 0);
+    c->job = (struct pool_job){.work = close_file, .done = xfree, .arg = c};
+    job_pool_add(h->work_pool, &c->job);
 }
 
 bool worker_run_brief(struct worker *w)
@@ -154,7 +131,7 @@ bool worker_run_here(struct worker *w)
         return false;
     }
     w->is_due = false;
-    run_own_job(w);
-    on_own_job_done(w);
+    run_job(w);
+    on_job_done(w);
     return true;
 }

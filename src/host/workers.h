@@ -1,7 +1,7 @@
 /* Runs blocking work of the node outside the event loop.
  *
- * A worker runs one job at a time on libuv's thread pool or on a thread of the
- * member (job_thread.h), and informs the loop when the job has ended.
+ * A worker runs one job at a time in a job pool of its host, and informs the
+ * loop when the job has ended.
  *
  * Small writes of the log run on the loop's own thread, which halves the
  * latency of a PUT. If the disk hangs during such a write, a second thread
@@ -14,7 +14,7 @@
 
 #include <uv.h>
 
-#include "src/host/job_thread.h"
+#include "src/net/job_pool.h"
 #include "src/node/raftnode.h"
 
 struct host;
@@ -22,27 +22,22 @@ struct standby;
 struct vfs_file;
 
 struct worker {
-    uv_loop_t *loop;         /* borrowed */
-    struct standby *standby; /* borrowed; NULL: no job runs on the loop */
-    /* Borrowed; replaces libuv's thread pool. NULL if the pool is used. */
-    struct job_thread *thread;
-    struct thread_job job; /* the job on `thread` */
-    struct host *host;     /* borrowed; only used together with `thread` */
-    bool has_failed;       /* a fatal error has ended the job */
-    struct errmsg why;     /* line of this error */
-    uv_work_t req;
+    struct host *host;       /* borrowed */
+    struct job_pool *pool;   /* borrowed */
+    struct standby *standby; /* borrowed; if set, brief jobs run on the loop */
+    struct pool_job job;
+    bool has_failed;   /* a fatal error has ended the job */
+    struct errmsg why; /* line of this error */
     /* Wakes the thread that took over the event loop when the slow log write
      * has ended. */
     uv_async_t late;
     void (*work)(void *arg); /* NULL: there is no job */
     void (*done)(void *arg);
     void *arg;
-    bool may_block;   /* with `thread`: brief jobs wait for worker_run_here */
+    bool may_block;   /* brief jobs wait for worker_run_here */
     bool is_due;      /* the job waits for worker_run_brief */
     bool may_be_left; /* the process may exit before the job ends */
 };
-
-void worker_init(struct worker *w, uv_loop_t *loop);
 
 static inline bool worker_is_busy(const struct worker *w)
 {
@@ -51,7 +46,7 @@ static inline bool worker_is_busy(const struct worker *w)
 
 /* Initialize a worker that does small writes of the log on the thread of the
  * loop. It must be closed with worker_close. */
-void worker_init_brief(struct worker *w, uv_loop_t *loop, struct standby *sb);
+void worker_init_brief(struct worker *w, struct host *h, struct standby *sb);
 
 /* Close the handle of a worker that was initialized with worker_init_brief, and
  * has no job. */
@@ -62,7 +57,7 @@ void worker_close(struct worker *w, uv_close_cb cb);
 struct raftnode_worker worker_seam(struct worker *w);
 
 /* Close a file on another thread. Closing a large deleted file takes long. */
-void worker_close_file(uv_loop_t *loop, struct vfs_file *file);
+void worker_close_file(struct host *h, struct vfs_file *file);
 
 /* Run the pending log write, if any. Call this when uv_run has returned.
  * Returns false if another thread has taken over the event loop (standby.h). */

@@ -180,6 +180,6 @@ class Links(unittest.TestCase):
                           "the warning")
             c.pass_time(30)
             self.assertFalse(node.said("connect: timed out"), node.log())
-            # Each connection has tried once. libuv has six threads for all lookups.
+            # Each connection has tried once, which leaves threads for other names.
             self.assertIn(node.log().count("a lookup hangs"), range(2, 6))
             self.assertEqual(node.stop(), 0)

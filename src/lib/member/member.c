@@ -357,6 +357,9 @@ static void init_host(struct etcdraft_member *m)
     m->host.id = m->o.id;
     m->host.level = CLUSTER_LEVEL_COMMANDS;
     m->host.url = m->url;
+    /* With one thread, the program's functions for saving and loading its state
+     * never run at the same time. */
+    m->host.n_worker_threads = 1;
     host_init(&m->host);
     (void)uv_timer_init(m->host.loop, &m->timer);
     (void)uv_async_init(m->host.loop, &m->wake, on_wake);

@@ -136,8 +136,9 @@ static void run_lobby(void *loop)
     (void)uv_run(loop, UV_RUN_DEFAULT);
 }
 
-/* Implements waiting_config.run_aside. The thread is not one of libuv's pool,
- * because a bucket that hangs must not delay the end of a loop. */
+/* Implements waiting_config.run_aside. A job pool cannot do this, because
+ * it belongs to one event loop. This work may outlast the loop in which it
+ * began, if a bucket hangs. */
 static void run_aside(void (*work)(void *arg), void *arg)
 {
     uv_thread_t thread;

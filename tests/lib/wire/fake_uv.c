@@ -23,6 +23,10 @@ struct fake_handle {
     /* for listeners */
     uv_connection_cb connection_cb;
 
+    /* for async handles */
+    bool is_signalled;
+    uv_async_cb async_cb;
+
     /* for connections */
     struct fake_end *end;
     bool reading;
@@ -37,11 +41,7 @@ struct fake_handle {
 
 static struct {
     struct fake_handle handles[HANDLES_MAX];
-    size_t n_handles;         /* number of slots up to the last one in use */
-    uv_getaddrinfo_t *lookup; /* current lookup, or NULL */
-    int lookup_rc;
-    uv_work_t *work; /* current job of the thread pool, or NULL */
-    int work_rc;
+    size_t n_handles; /* number of slots up to the last one in use */
     uint64_t now_ms;
     struct fake_end *dialing;  /* connection that uv_accept takes */
     struct fake_end *expected; /* connection that uv_tcp_connect takes */
@@ -96,8 +96,6 @@ void fake_uv_release(void)
     for (size_t i = 0; i < fake.n_handles; i++) {
         ASSERT(fake.handles[i].h == NULL);
     }
-    ASSERT(fake.lookup == NULL);
-    ASSERT(fake.work == NULL);
 }
 
 static void end_init(struct fake_end *end, size_t room)
@@ -177,28 +175,12 @@ static void run_timer(struct fake_handle *f)
     }
 }
 
-static void finish_lookup(void)
+static void run_async(struct fake_handle *f)
 {
-    uv_getaddrinfo_t *req = fake.lookup;
-
-    if (req != NULL) {
-        fake.lookup = NULL;
-        req->cb(req, fake.lookup_rc, NULL);
+    if (f->h != NULL && !f->closing && f->is_signalled) {
+        f->is_signalled = false;
+        f->async_cb((uv_async_t *)f->h);
     }
-}
-
-static void finish_work(void)
-{
-    uv_work_t *req = fake.work;
-
-    if (req == NULL) {
-        return;
-    }
-    fake.work = NULL;
-    if (fake.work_rc == 0) {
-        req->work_cb(req);
-    }
-    req->after_work_cb(req, fake.work_rc);
 }
 
 static void finish_connect(struct fake_handle *f)
@@ -289,8 +271,9 @@ void fake_uv_turn(uint64_t ms)
     for (size_t i = 0; i < fake.n_handles; i++) {
         run_timer(&fake.handles[i]);
     }
-    finish_lookup();
-    finish_work();
+    for (size_t i = 0; i < fake.n_handles; i++) {
+        run_async(&fake.handles[i]);
+    }
     for (size_t i = 0; i < fake.n_handles; i++) {
         struct fake_handle *f = &fake.handles[i];
 
@@ -322,6 +305,21 @@ void uv_close(uv_handle_t *handle, uv_close_cb close_cb)
     f->reading = false;
     f->armed = false;
     f->close_cb = close_cb;
+}
+
+int uv_is_closing(const uv_handle_t *handle)
+{
+    return find(handle)->closing;
+}
+
+void uv_ref(uv_handle_t *handle)
+{
+    (void)handle;
+}
+
+void uv_unref(uv_handle_t *handle)
+{
+    (void)handle;
 }
 
 uint64_t uv_now(const uv_loop_t *loop)
@@ -366,6 +364,17 @@ const char *uv_strerror(int err)
 
 /* --- addresses --- */
 
+/* Replaces the function of libc, so that no name server is contacted. */
+int getaddrinfo(const char *name, const char *service,
+                const struct addrinfo *hints, struct addrinfo **found)
+{
+    (void)name;
+    (void)service;
+    (void)hints;
+    (void)found;
+    return EAI_NONAME;
+}
+
 int uv_getaddrinfo(uv_loop_t *loop, uv_getaddrinfo_t *req,
                    uv_getaddrinfo_cb getaddrinfo_cb, const char *node,
                    const char *service, const struct addrinfo *hints)
@@ -377,13 +386,7 @@ int uv_getaddrinfo(uv_loop_t *loop, uv_getaddrinfo_t *req,
     (void)node;
     (void)service;
     (void)hints;
-    if (getaddrinfo_cb != NULL) {
-        ASSERT(fake.lookup == NULL);
-        req->cb = getaddrinfo_cb;
-        fake.lookup = req;
-        fake.lookup_rc = UV_EAI_NONAME;
-        return 0;
-    }
+    ASSERT(getaddrinfo_cb == NULL);
     ai = xcalloc(1, sizeof(*ai));
     sin = xcalloc(1, sizeof(*sin));
     sin->sin_family = AF_INET;
@@ -425,29 +428,84 @@ int uv_ip_name(const struct sockaddr *src, char *dst, size_t size)
     return 0;
 }
 
-/* --- the thread pool: jobs run in the next turn --- */
+/* --- threads: none can be started, so jobs run in the next turn --- */
 
-int uv_queue_work(uv_loop_t *loop, uv_work_t *req, uv_work_cb work_cb,
-                  uv_after_work_cb after_work_cb)
+int uv_async_init(uv_loop_t *loop, uv_async_t *async, uv_async_cb async_cb)
 {
-    ASSERT(fake.work == NULL);
-    req->loop = loop;
-    req->work_cb = work_cb;
-    req->after_work_cb = after_work_cb;
-    fake.work = req;
-    fake.work_rc = 0;
+    open_handle(async, UV_ASYNC, loop);
+    find(async)->async_cb = async_cb;
     return 0;
 }
 
-int uv_cancel(uv_req_t *req)
+int uv_async_send(uv_async_t *async)
 {
-    if ((void *)req == (void *)fake.work) {
-        fake.work_rc = UV_ECANCELED;
-        return 0;
-    }
-    ASSERT((void *)req == (void *)fake.lookup);
-    fake.lookup_rc = UV_ECANCELED;
+    find(async)->is_signalled = true;
     return 0;
+}
+
+int uv_thread_create_ex(uv_thread_t *tid, const uv_thread_options_t *params,
+                        uv_thread_cb entry, void *arg)
+{
+    (void)tid;
+    (void)params;
+    (void)entry;
+    (void)arg;
+    return UV_EAGAIN;
+}
+
+int uv_thread_join(uv_thread_t *tid)
+{
+    (void)tid;
+    UNREACHABLE();
+}
+
+int uv_mutex_init(uv_mutex_t *mutex)
+{
+    (void)mutex;
+    return 0;
+}
+
+void uv_mutex_destroy(uv_mutex_t *mutex)
+{
+    (void)mutex;
+}
+
+void uv_mutex_lock(uv_mutex_t *mutex)
+{
+    (void)mutex;
+}
+
+void uv_mutex_unlock(uv_mutex_t *mutex)
+{
+    (void)mutex;
+}
+
+int uv_cond_init(uv_cond_t *cond)
+{
+    (void)cond;
+    return 0;
+}
+
+void uv_cond_destroy(uv_cond_t *cond)
+{
+    (void)cond;
+}
+
+void uv_cond_signal(uv_cond_t *cond)
+{
+    (void)cond;
+}
+
+void uv_cond_broadcast(uv_cond_t *cond)
+{
+    (void)cond;
+}
+
+void uv_cond_wait(uv_cond_t *cond, uv_mutex_t *mutex)
+{
+    (void)cond;
+    (void)mutex;
+    UNREACHABLE();
 }
 
 /* --- sockets --- */

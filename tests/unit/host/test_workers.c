@@ -4,7 +4,7 @@
 
 #include "src/host/workers.h"
 
-#include "src/host/standby.h"
+#include "src/host/host.h"
 #include "tests/lib/test.h"
 
 struct job {
@@ -16,6 +16,7 @@ struct job {
 };
 
 static uv_loop_t loop;
+static struct host host = {.loop = &loop};
 static struct standby standby;
 static struct worker worker;
 static struct raftnode_worker seam;
@@ -24,12 +25,14 @@ static void set_up(void **state)
 {
     standby = (struct standby){0};
     assert_int_equal(uv_loop_init(&loop), 0);
-    worker_init_brief(&worker, &loop, &standby);
+    host.log_pool = job_pool_open(&loop, 1);
+    worker_init_brief(&worker, &host, &standby);
     seam = worker_seam(&worker);
 }
 
 static void tear_down(void **state)
 {
+    job_pool_close(worker.pool);
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
 }
