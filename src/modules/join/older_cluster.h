@@ -1,7 +1,12 @@
 /* Keeps a node without data from founding a second, empty cluster.
  *
  * This happens if a single node with data is scaled to three at once: the two
- * new nodes are a majority of the members in --cluster. */
+ * new nodes are a majority of the members in --cluster.
+ *
+ * This check runs before the node creates any file, so that the operator only
+ * has to correct the flags. It reads /status because a hello does not list the
+ * members, and so cannot distinguish a lost disk from a new node. Members that
+ * respond only later are left to src/node/policy/founding.h. */
 
 #ifndef SRC_MODULES_JOIN_OLDER_CLUSTER_H
 #define SRC_MODULES_JOIN_OLDER_CLUSTER_H

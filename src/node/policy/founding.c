@@ -10,33 +10,86 @@
 /* Number of election timeouts for which a node waits for members that do not
  * respond, before it founds a cluster without them. A member that restarts may
  * need this time to read its data. */
-#define PATIENCE 30
+#define WAIT_TIMEOUTS 30
 
-/* Log the reason for waiting after FIRST election timeouts, and again after
- * each REMINDER election timeouts. */
-#define FIRST    10
-#define REMINDER 60
+/* Number of election timeouts before the reason for waiting is first logged,
+ * and between its repetitions. */
+#define FIRST_LOG_TIMEOUTS 10
+#define NEXT_LOG_TIMEOUTS  60
+
+/* Term of the entries that each founder appends by itself. The first leader has
+ * a higher term. */
+#define FOUNDING_TERM 1
 
 /* --- before the first leader --- */
 
-/* Return whether the cluster that this node founds has no leader yet. The first
- * leader has term 2. A node with a snapshot was restored from a backup, and has
- * data. */
-static bool is_unled(const struct raftnode *rn)
+/* Return whether this node is founding a cluster that has had no election. */
+static bool is_founding(const struct raftnode *rn)
 {
     struct core_state now = core_state(rn);
 
-    return now.hard.term == 1 && now.soft.lead == RAFT_NONE &&
-           memory_storage_first_index(&rn->log) == 1 &&
-           rn->cfg.level >= CLUSTER_LEVEL_IDENTITY;
+    /* At level 1, a node founds a cluster unchecked, as a Go node does. */
+    if (rn->cfg.level < CLUSTER_LEVEL_IDENTITY) {
+        return false;
+    }
+    /* A node with a snapshot has data, for example from a backup. */
+    if (memory_storage_first_index(&rn->log) > 1) {
+        return false;
+    }
+    return now.hard.term == FOUNDING_TERM && now.soft.lead == RAFT_NONE;
 }
 
-/* Keep the reason for waiting for member `id`, for clients and for the log. */
+static bool has_older_cluster(const struct raftnode *rn, uint64_t id)
+{
+    return id_set_contains(&rn->founding.of_older_cluster, id);
+}
+
+static bool has_found_older_cluster(const struct raftnode *rn)
+{
+    return rn->founding.of_older_cluster.n > 0;
+}
+
+static bool is_founder_connected(const struct raftnode *rn, uint64_t id)
+{
+    struct hello hello;
+
+    return rn->peers.hello(rn->peers.ctx, id, &hello);
+}
+
+/* A member of an older cluster refuses the connections of this node. So if such
+ * a member is connected now, its directory or its URL has been corrected. */
+static void forget_corrected_founders(struct raftnode *rn)
+{
+    const struct id_list *founders = &rn->conf_state.voters;
+
+    for (size_t i = 0; i < founders->n; i++) {
+        uint64_t id = founders->ids[i];
+
+        if (has_older_cluster(rn, id) && is_founder_connected(rn, id)) {
+            (void)id_set_remove(&rn->founding.of_older_cluster, id);
+        }
+    }
+}
+
+/* Return whether the founder `id` keeps this node from campaigning. */
+static bool must_wait_for(const struct raftnode *rn, uint64_t id)
+{
+    if (id == rn->id || is_founder_connected(rn, id)) {
+        return false;
+    }
+    /* This wait has no time limit, and continues while the member is down. */
+    if (has_older_cluster(rn, id)) {
+        return true;
+    }
+    return rn->now < WAIT_TIMEOUTS * rn->cfg.election_ticks;
+}
+
+/* Record why this node waits for member `id`, for clients and for the log. */
 static void set_reason(struct raftnode *rn, uint64_t id)
 {
     struct errmsg *reason = &rn->founding.reason;
 
-    if (id_set_contains(&rn->founding.of_older_cluster, id)) {
+    if (has_older_cluster(rn, id)) {
         (void)errmsg_text(reason, ERR_INVALID,
                           "waiting, because member %" PRI_MEMBER
                           " already has a cluster, and this node would found a "
@@ -57,85 +110,105 @@ static void set_reason(struct raftnode *rn, uint64_t id)
     }
 }
 
+/* Log the recorded reason, which concerns member `id`. A silent member is not
+ * logged once an older cluster was found, because the wait will not end. */
 static void log_reason(const struct raftnode *rn, uint64_t id)
 {
+    uint64_t timeout_ms = rn->cfg.election_ticks * rn->cfg.tick_ms;
+    uint64_t left_ms = (WAIT_TIMEOUTS - FIRST_LOG_TIMEOUTS) * timeout_ms;
     struct errmsg em = rn->founding.reason;
 
-    if (id_set_contains(&rn->founding.of_older_cluster, id)) {
+    if (has_older_cluster(rn, id)) {
         (void)advise(&rn->cfg.advisor, SITUATION_OLDER_MEMBER, 0, &em);
         log_warn(rn->lg, "%s", em.text);
-    } else if (rn->founding.of_older_cluster.n == 0) {
+    } else if (!has_found_older_cluster(rn)) {
         log_info(rn->lg,
                  "%s. Without a response, a new cluster is founded after "
                  "%" PRIu64 " s",
-                 em.text,
-                 (PATIENCE - FIRST) * rn->cfg.election_ticks * rn->cfg.tick_ms /
-                     1000);
+                 em.text, left_ms / 1000);
     }
 }
 
-/* Return whether this node must wait for the founding member `id`. */
-static bool waits_for(struct raftnode *rn, uint64_t id)
+static bool is_time_to_log(const struct raftnode *rn)
 {
-    bool is_patient = rn->now < PATIENCE * rn->cfg.election_ticks;
-    struct hello h;
+    if (rn->founding.log_at == 0) {
+        return rn->now >= FIRST_LOG_TIMEOUTS * rn->cfg.election_ticks;
+    }
+    return rn->now >= rn->founding.log_at;
+}
 
-    if (id == rn->id) {
-        return false;
+static bool must_wait_for_any(const struct raftnode *rn)
+{
+    const struct id_list *founders = &rn->conf_state.voters;
+
+    for (size_t i = 0; i < founders->n; i++) {
+        if (must_wait_for(rn, founders->ids[i])) {
+            return true;
+        }
     }
-    if (rn->peers.hello(rn->peers.ctx, id, &h)) {
-        /* The member never had data of an older cluster, or has lost it. */
-        (void)id_set_remove(&rn->founding.of_older_cluster, id);
-        return false;
+    return false;
+}
+
+/* Record a reason for clients, and from time to time log all reasons. */
+static void explain_waiting(struct raftnode *rn)
+{
+    const struct id_list *founders = &rn->conf_state.voters;
+    bool logs = is_time_to_log(rn);
+
+    for (size_t i = 0; i < founders->n; i++) {
+        uint64_t id = founders->ids[i];
+
+        if (!must_wait_for(rn, id)) {
+            continue;
+        }
+        set_reason(rn, id);
+        if (logs) {
+            log_reason(rn, id);
+        }
     }
-    return is_patient || id_set_contains(&rn->founding.of_older_cluster, id);
+    if (logs) {
+        rn->founding.log_at =
+            rn->now + NEXT_LOG_TIMEOUTS * rn->cfg.election_ticks;
+    }
 }
 
 bool founding_waits(struct raftnode *rn)
 {
-    const struct id_list *voters = &rn->conf_state.voters;
-    struct founding *f = &rn->founding;
-    bool logs = rn->now >=
-                (f->log_at != 0 ? f->log_at : FIRST * rn->cfg.election_ticks);
-    bool waits = false;
-
-    if (!is_unled(rn)) {
+    if (!is_founding(rn)) {
         return false;
     }
-    for (size_t i = 0; i < voters->n; i++) {
-        if (waits_for(rn, voters->ids[i])) {
-            waits = true;
-            set_reason(rn, voters->ids[i]);
-            if (logs) {
-                log_reason(rn, voters->ids[i]);
-            }
-        }
+    forget_corrected_founders(rn);
+    if (!must_wait_for_any(rn)) {
+        return false;
     }
-    if (waits && logs) {
-        f->log_at = rn->now + REMINDER * rn->cfg.election_ticks;
-    }
-    return waits;
+    explain_waiting(rn);
+    return true;
 }
 
 bool founding_refuses(const struct raftnode *rn, const struct raft_message *m)
 {
-    return (m->type == RAFT_MSG_PRE_VOTE || m->type == RAFT_MSG_VOTE) &&
-           rn->founding.of_older_cluster.n > 0 && is_unled(rn);
+    bool is_vote_request =
+        m->type == RAFT_MSG_PRE_VOTE || m->type == RAFT_MSG_VOTE;
+
+    return is_vote_request && has_found_older_cluster(rn) && is_founding(rn);
 }
 
-/* --- after the cluster was founded --- */
+/* --- stopping a node that should not have founded a cluster --- */
 
-/* Only the first entries of a new cluster have term 1. A node that has
- * acknowledged entries of a leader belongs to the cluster of that leader. */
-bool founding_made_second_cluster(struct raftnode *rn)
+static bool log_ends_with_founding_entry(struct raftnode *rn)
 {
     struct raft_storage *log = &rn->log.base;
     uint64_t term;
+    int rc = log->ops->term(log, memory_storage_last_index(&rn->log), &term);
 
-    return !rn->founding.is_counted_on &&
-           log->ops->term(log, memory_storage_last_index(&rn->log), &term) ==
-               0 &&
-           term == 1;
+    return rc == 0 && term == FOUNDING_TERM;
+}
+
+bool founding_made_second_cluster(struct raftnode *rn)
+{
+    /* A node that has acknowledged entries of a leader belongs to the cluster
+     * of that leader. */
+    return !rn->founding.is_counted_on && log_ends_with_founding_entry(rn);
 }
 
 void founding_fail(struct raftnode *rn)
@@ -152,27 +225,36 @@ void founding_fail(struct raftnode *rn)
         "the cluster is already running, but this node founded a new one");
 }
 
+/* Return whether the founders without an older cluster are a majority. */
+static bool are_new_founders_a_majority(const struct raftnode *rn)
+{
+    const struct id_list *founders = &rn->conf_state.voters;
+    size_t n_new = 0;
+
+    for (size_t i = 0; i < founders->n; i++) {
+        if (!has_older_cluster(rn, founders->ids[i])) {
+            n_new++;
+        }
+    }
+    return n_new > founders->n / 2;
+}
+
 void raftnode_report_older_cluster(struct raftnode *rn, uint64_t told_by)
 {
-    const struct id_list *voters = &rn->conf_state.voters;
-    size_t n_older = 0;
+    bool is_founder = id_list_contains(&rn->conf_state.voters, told_by);
 
-    if (rn->condition != RAFTNODE_RUNNING ||
-        !id_list_contains(voters, told_by)) {
+    if (rn->condition != RAFTNODE_RUNNING || !is_founder) {
         return;
     }
     if (id_set_add(&rn->founding.of_older_cluster, told_by)) {
-        rn->founding.log_at = rn->now;
+        rn->founding.log_at = rn->now; /* log the new reason at the next tick */
     }
-    for (size_t i = 0; i < voters->n; i++) {
-        n_older +=
-            id_set_contains(&rn->founding.of_older_cluster, voters->ids[i]);
-    }
-    if (2 * (voters->n - n_older) <= voters->n &&
-        founding_made_second_cluster(rn)) {
+    if (!are_new_founders_a_majority(rn) && founding_made_second_cluster(rn)) {
         founding_fail(rn);
     }
 }
+
+/* --- founders with different lists of members --- */
 
 void founding_fail_lists(struct raftnode *rn)
 {
@@ -184,7 +266,7 @@ void founding_fail_lists(struct raftnode *rn)
 void founding_begin_level(struct raftnode *rn, const struct raft_entry *e)
 {
     uint64_t level = command_level(raft_entry_data(e));
-    bool is_new = e->term == 1;
+    bool is_new = e->term == FOUNDING_TERM;
 
     if (level != CLUSTER_LEVEL_COMMANDS) {
         raftnode_fail(rn, RAFTNODE_FAILED,

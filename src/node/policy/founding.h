@@ -1,8 +1,20 @@
-/* Keeps nodes without data from founding a second cluster beside one that has
- * data, and stops nodes that have done so.
+/* Decides whether a node without data may help to found a cluster, must wait,
+ * or must stop because the cluster already exists.
  *
- * A majority of the members can found a cluster. The member with the data may
- * be in the minority, for example if a single node is scaled to three. */
+ * A majority of the members can found a cluster, but a member with data may be
+ * in the minority, for example if a single node is scaled to three. So until
+ * the first leader is elected, a node acts on the hello of each other founder:
+ *
+ *   the other founder        this node
+ *   is connected             may campaign and vote
+ *   does not respond         may vote, but campaigns only after a long wait
+ *   has an older cluster     neither campaigns nor votes
+ *
+ * The node stops if the founders without an older cluster are no majority, or
+ * if the log of a leader contradicts its founding entries.
+ *
+ * This policy begins when the node has created its log. A server has checked
+ * the running members before that (src/modules/join/older_cluster.h). */
 
 #ifndef SRC_NODE_POLICY_FOUNDING_H
 #define SRC_NODE_POLICY_FOUNDING_H
