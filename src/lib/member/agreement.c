@@ -11,12 +11,12 @@
 #include "proto/hello.h"
 #include "src/lib/member/entry.h"
 #include "src/lib/member/program.h"
-#include "src/node/storage/notes.h"
-#include "src/node/storage/persist.h"
-#include "src/node/policy/comparison.h"
 #include "src/node/checksums.h"
+#include "src/node/policy/comparison.h"
 #include "src/node/propose.h"
 #include "src/node/services.h"
+#include "src/node/storage/notes.h"
+#include "src/node/storage/persist.h"
 
 #define NOTE_FIRST "first-state"
 

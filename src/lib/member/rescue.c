@@ -11,9 +11,9 @@
 #include "src/base/endian.h"
 #include "src/base/text.h"
 #include "src/node/members/offline.h"
+#include "src/node/services.h"
 #include "src/node/storage/notes.h"
 #include "src/node/storage/owner.h"
-#include "src/node/services.h"
 #include "src/os/vfs.h"
 
 #define MAGIC      "etcdraft backup\n"

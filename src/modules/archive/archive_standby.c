@@ -6,6 +6,7 @@
 #include "src/base/crc32c.h"
 #include "src/base/log.h"
 #include "src/node/members/members.h"
+#include "src/node/services.h"
 
 /* A member that stands by takes over if no other one has announced uploads for
  * this time. Each member with a lower id adds a turn, so that one goes first.
@@ -38,7 +39,7 @@ static uint64_t find_uploader(const struct archive *a, struct hello_upload *out,
     for (size_t i = 0; i < roster_size(roster); i++) {
         uint64_t id = roster_at(roster, i).id;
 
-        if (id == a->o.id || !members_hello_of(a->o.node, id, &h)) {
+        if (id == a->o.id || !raftnode_peer_hello(a->o.node, id, &h)) {
             continue;
         }
         *wait_ms += id < a->o.id && id != leader ? TURN_MS : 0;

@@ -9,12 +9,12 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/node/loop/requests.h"
+#include "src/node/loop/send.h"
 #include "src/node/loop/snapshot_receive.h"
+#include "src/node/members/hooks.h"
 #include "src/node/policy/founding.h"
 #include "src/node/state.h"
 #include "src/raft/confchange.h"
-#include "src/node/loop/send.h"
-#include "src/node/members/hooks.h"
 
 /* Record where each term begins. Snapshots carry this list, so that a follower
  * can tell whether they continue its log [raft-rules FIT-1]. */

@@ -6,8 +6,8 @@
 #include "proto/command.h"
 #include "proto/raftpb.h"
 #include "src/base/alloc.h"
-#include "src/base/buf.h"
 #include "src/base/bounds.h"
+#include "src/base/buf.h"
 #include "src/raft/rawnode.h"
 
 static struct bytes request_key(const void *item)

@@ -344,11 +344,6 @@ void members_announce_upload(struct raftnode *rn, const struct hello_upload *u)
     rn->members->upload = *u;
 }
 
-bool members_hello_of(const struct raftnode *rn, uint64_t id, struct hello *out)
-{
-    return rn->peers.hello(rn->peers.ctx, id, out);
-}
-
 /* --- choosing the id of the cluster, on the leader --- */
 
 /* Return whether the logs of all members contain the entry with the cluster

@@ -45,10 +45,6 @@ void members_hello(const struct raftnode *rn, struct hello *out);
 struct hello_upload;
 void members_announce_upload(struct raftnode *rn, const struct hello_upload *u);
 
-/* Get the last hello of member `id`. Returns false if it is not connected. */
-bool members_hello_of(const struct raftnode *rn, uint64_t id,
-                      struct hello *out);
-
 /* Return the highest level (proto/cluster_identity.h) that this node accepts
  * for its cluster. */
 uint64_t members_highest_level(const struct raftnode *rn);

@@ -9,10 +9,10 @@
 
 #include "src/base/alloc.h"
 #include "src/node/members/state.h"
+#include "src/node/propose.h"
 #include "src/node/state.h"
 #include "src/raft/confchange.h"
 #include "src/raft/quorum.h"
-#include "src/node/propose.h"
 
 /* --- connections to the current members --- */
 

@@ -8,8 +8,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "src/node/storage/persist.h"
 #include "src/node/raftnode.h"
+#include "src/node/storage/persist.h"
 #include "tests/lib/sim_cluster.h"
 #include "tests/sim/sweep/allocs.h"
 #include "tests/sim/sweep/host.h"

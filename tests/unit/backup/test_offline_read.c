@@ -11,9 +11,9 @@
 #include "src/base/text.h"
 #include "src/kv/gob.h"
 #include "src/kv/kvstore.h"
-#include "src/node/storage/persist.h"
 #include "src/node/propose.h"
 #include "src/node/state.h"
+#include "src/node/storage/persist.h"
 #include "tests/lib/sim_vfs.h"
 #include "tests/lib/test.h"
 

@@ -5,9 +5,9 @@
 
 #include "src/base/text.h"
 #include "src/machine/state.h"
+#include "src/node/state.h"
 #include "src/node/storage/notes.h"
 #include "src/node/storage/persist.h"
-#include "src/node/state.h"
 #include "tests/lib/sim_cluster.h"
 #include "tests/lib/sim_restore.h"
 #include "tests/lib/test.h"

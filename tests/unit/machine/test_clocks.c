@@ -8,8 +8,8 @@
 #include "src/kv/kvstore.h"
 #include "src/machine/moment.h"
 #include "src/machine/state.h"
-#include "src/node/state.h"
 #include "src/machine/times.h"
+#include "src/node/state.h"
 #include "tests/lib/sim_cluster.h"
 #include "tests/lib/test.h"
 
