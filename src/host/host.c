@@ -280,6 +280,9 @@ static void end_jobs(struct host *h)
 {
     bool has_jobs = h->log_pool != NULL;
 
+    if (h->net != NULL) {
+        http_net_end_threads(h->net);
+    }
     while (has_jobs) {
         has_jobs = job_pool_finish_without_loop(h->log_pool);
         has_jobs |= job_pool_finish_without_loop(h->work_pool);

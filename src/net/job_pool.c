@@ -82,8 +82,7 @@ static size_t threads_needed(const struct job_pool *p)
     return min_size(p->n_jobs, p->threads_max);
 }
 
-/* End each thread after its current job. */
-static void end_threads(struct job_pool *p)
+void job_pool_end_threads(struct job_pool *p)
 {
     uv_mutex_lock(&p->lock);
     p->must_end = true;
@@ -148,7 +147,7 @@ static void maybe_release_loop(struct job_pool *p)
     }
     uv_unref(wake);
     if (p->is_closing) {
-        end_threads(p);
+        job_pool_end_threads(p);
         uv_close(wake, free_pool);
     }
 }
@@ -245,7 +244,7 @@ void job_pool_close(struct job_pool *p)
 
 bool job_pool_finish_without_loop(struct job_pool *p)
 {
-    end_threads(p);
+    job_pool_end_threads(p);
     run_waiting_jobs_here(p);
     return report_finished_jobs(p);
 }

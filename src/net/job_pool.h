@@ -56,6 +56,9 @@ MUST_CHECK bool job_pool_cancel(struct job_pool *p, struct pool_job *j);
  * (NULL: no-op). */
 void job_pool_close(struct job_pool *p);
 
+/* End each thread after its current job. The other jobs stay unfinished. */
+void job_pool_end_threads(struct job_pool *p);
+
 /* End the threads, and finish the remaining jobs on the calling thread. Use
  * this if the loop will not run again. Returns whether there were jobs. If so,
  * repeat the call, because their `done` may have added more. The pool is not
