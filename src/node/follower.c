@@ -31,7 +31,7 @@ void follower_on_message(struct raftnode *rn, const struct raft_message *m)
         return;
     }
     struct follower *f = roster_follower(&rn->roster, m->from);
-    if (f == NULL) {
+    if (f == NULL || m->term != rn->term) {
         return;
     }
     f->has_responded = true;

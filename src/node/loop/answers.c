@@ -72,8 +72,8 @@ bool answers_fill_in(struct raftnode *rn, struct raft_message *m)
         add_answer(rn, m);
         return true;
     }
-    /* Pass the question on now as well, so that a lease does not expire while
-     * its renewal waits for the disk of this node. */
+    /* The question may renew a lease. Pass it to the state machine now as well,
+     * so that the lease does not expire while the response waits. */
     (void)ask_machine(rn, m, discarded);
     if (rn->answers.n < PENDING_READS_MAX) {
         hold_response(rn, m);

@@ -83,13 +83,13 @@
 /* --- the input of raft --- */
 
 /* Copy the leader, the role and the term from raft. After a change, repeat the
- * pending ReadIndex requests. */
+ * pending ReadIndex requests, and inform the policies. */
 static void update_leadership(struct raftnode *rn)
 {
     struct core_state now = core_state(rn);
-    bool has_other_leader = now.soft.lead != rn->soft.lead;
+    bool leader_changed = now.soft.lead != rn->soft.lead;
 
-    if (!has_other_leader && now.soft.role == rn->soft.role &&
+    if (!leader_changed && now.soft.role == rn->soft.role &&
         now.hard.term == rn->term) {
         return;
     }
@@ -100,10 +100,10 @@ static void update_leadership(struct raftnode *rn)
     if (raftnode_is_leader(rn)) {
         followers_begin_term(rn);
     }
-    policies_on_election(rn, has_other_leader);
-    if (has_other_leader && rn->soft.lead == RAFT_NONE) {
+    policies_on_election(rn, leader_changed);
+    if (leader_changed && rn->soft.lead == RAFT_NONE) {
         log_info(rn->lg, "no leader is known at term %" PRIu64, rn->term);
-    } else if (has_other_leader) {
+    } else if (leader_changed) {
         log_info(rn->lg, "leader is %" PRI_MEMBER " at term %" PRIu64,
                  rn->soft.lead, rn->term);
     }
@@ -119,7 +119,8 @@ static void begin_to_lead(struct raftnode *rn)
 }
 
 /* Pass all that has been waiting to raft: first the node's own entries and
- * reads, then the input from other members, then the requests of clients. */
+ * reads, then membership changes and snapshots from other members, then the
+ * requests of clients. */
 static void feed_raft(struct raftnode *rn)
 {
     update_leadership(rn);

@@ -34,7 +34,7 @@ static int screen_proposal(struct raftnode *rn, const struct raft_message *m)
 
 /* Stop this node if its log does not fit that of its leader, because a disk
  * has lost entries, or because this node has founded another cluster. Only a
- * heartbeat proves that the disk is our own. */
+ * heartbeat proves that this node has lost the entries, and not the leader. */
 static int screen_leader(struct raftnode *rn, const struct raft_message *m)
 {
     bool is_heartbeat = m->type == RAFT_MSG_HEARTBEAT;

@@ -507,14 +507,14 @@ bool requests_is_late(const struct raftnode *rn, const struct raft_message *m)
 void raftnode_drain(struct raftnode *rn)
 {
     rn->is_draining = true;
+    rn->drain_term = rn->term;
     comparison_stop(rn);
     (void)raftnode_hand_over(rn, HANDOVER_SHUTDOWN);
 }
 
 bool raftnode_is_drained(const struct raftnode *rn)
 {
-    return raftnode_pending(rn) == 0 &&
-           !handover_is_possible(rn, HANDOVER_SHUTDOWN);
+    return raftnode_pending(rn) == 0 && !handover_delays_stop(rn);
 }
 
 void raftnode_stop(struct raftnode *rn)

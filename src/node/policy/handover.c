@@ -15,9 +15,11 @@
 
 /* --- the reasons --- */
 
+/* A node that is elected while it stops does not hand over. Otherwise, two such
+ * nodes would pass leadership back and forth. */
 static bool is_node_stopping(const struct raftnode *rn)
 {
-    return rn->is_draining;
+    return rn->is_draining && rn->drain_term == rn->term;
 }
 
 static bool has_corrupt_data(const struct raftnode *rn)
@@ -30,7 +32,8 @@ static bool has_lost_vote(const struct raftnode *rn)
     return raftnode_is_learner(rn, rn->id);
 }
 
-/* The disks of other members may hang, too. Require proof that one works. */
+/* The disks of other members may hang, too. So the successor must have stored
+ * the entries that this node is writing. */
 static bool has_working_disk(const struct raftnode *rn, uint64_t id)
 {
     return rawnode_progress_of(rn->raw, id).match >=
@@ -86,8 +89,8 @@ static const struct rule rules[N_HANDOVER_REASONS] = {
         .because = "this member is about to lose its vote",
         .timeouts = 1,
     },
-    [HANDOVER_CLAIMED] = { /* handover_is_awaited on a follower */
-        .because = "that member has requested it",
+    [HANDOVER_CLAIMED] = { /* handover_take_claim */
+        .because = "that member was asked to remove or demote this one",
         .timeouts = 1,
     },
     [HANDOVER_UNLISTED] = { /* src/seats/leader.c */
@@ -148,14 +151,22 @@ static bool is_better_successor(const struct raftnode *rn, uint64_t id,
            rawnode_progress_of(rn->raw, than).match;
 }
 
-/* Return the best successor for `t`, or 0 if there is none. The current one
- * stays unless another is better, because it may be campaigning already. */
+/* Return the best successor for `t`, or 0 if there is none. */
 static uint64_t choose_successor(const struct raftnode *rn,
                                  const struct handover *t)
 {
     const struct id_list *voters = &rn->conf_state.voters;
-    uint64_t best = can_succeed(rn, t, t->successor) ? t->successor : RAFT_NONE;
+    uint64_t best = RAFT_NONE;
 
+    if (can_succeed(rn, t, t->successor)) {
+        best = t->successor;
+        /* A successor is silent while it syncs its own vote. Give it as long as
+         * a working disk may take, because a second one could split the votes.
+         */
+        if (follower_silence(rn, best) <= rn->cfg.election_ticks / 2) {
+            return best;
+        }
+    }
     for (size_t i = 0; i < voters->n; i++) {
         uint64_t id = voters->ids[i];
 
@@ -192,12 +203,12 @@ bool raftnode_is_handing_over(const struct raftnode *rn)
     return has_transfer(rn) && rn->handover.successor != RAFT_NONE;
 }
 
-bool handover_is_possible(const struct raftnode *rn,
-                          enum handover_reason reason)
+bool handover_delays_stop(const struct raftnode *rn)
 {
-    struct handover t = {.reason = reason};
+    struct handover t = {.reason = HANDOVER_SHUTDOWN};
 
-    return leads_in(rn, rn->term) && choose_successor(rn, &t) != RAFT_NONE;
+    return is_node_stopping(rn) && leads_in(rn, rn->term) &&
+           choose_successor(rn, &t) != RAFT_NONE;
 }
 
 /* Let raft transfer to `id`. If that is 0, raft accepts proposals again. */
@@ -212,9 +223,13 @@ static void set_successor(struct raftnode *rn, uint64_t id)
                  id, rules[t->reason].because);
     }
     t->successor = id;
-    /* Raft cancels its transfer if the target is the leader, and ignores a
-     * request for the current target [raft-rules LT-2]. */
-    rawnode_transfer_leader(rn->raw, id == RAFT_NONE ? rn->id : id);
+    if (id == RAFT_NONE) {
+        rawnode_abort_transfer(rn->raw);
+    } else {
+        /* This has no effect if `id` is the target already [raft-rules LT-2].
+         */
+        rawnode_transfer_leader(rn->raw, id);
+    }
 }
 
 static void cancel_transfer(struct raftnode *rn)
@@ -250,17 +265,14 @@ bool handover_begin(struct raftnode *rn, enum handover_reason reason,
     return true;
 }
 
-/* Begin a transfer for the first state in `rules` that applies, unless it is
- * under way. Returns whether one has begun. */
+/* Begin a transfer for the first state in `rules` that applies. Returns whether
+ * one has begun. */
 static bool begin_for_state(struct raftnode *rn)
 {
     for (enum handover_reason reason = 0; reason < N_HANDOVER_REASONS;
          reason++) {
         if (rules[reason].applies != NULL && rules[reason].applies(rn)) {
-            bool is_under_way =
-                has_transfer(rn) && rn->handover.reason == reason;
-
-            return !is_under_way && handover_begin(rn, reason, RAFT_NONE);
+            return handover_begin(rn, reason, RAFT_NONE);
         }
     }
     return false;
@@ -277,8 +289,9 @@ void handover_tick(struct raftnode *rn)
         cancel_transfer(rn);
         return;
     }
-    if (raftnode_is_leader(rn) && !hung_disk_ends_leadership(rn) &&
-        begin_for_state(rn)) {
+    bool may_begin = raftnode_is_leader(rn) && !raftnode_is_handing_over(rn) &&
+                     !hung_disk_ends_leadership(rn);
+    if (may_begin && begin_for_state(rn)) {
         return;
     }
     if (has_transfer(rn)) {
@@ -318,8 +331,7 @@ bool handover_take_claim(struct raftnode *rn, const struct raft_message *m)
     if (!leads_in(rn, m->term)) {
         return false;
     }
-    if (m->from != rn->id && m->from != RAFT_NONE &&
-        !raftnode_is_handing_over(rn)) {
+    if (m->from != rn->id && m->from != RAFT_NONE) {
         (void)handover_begin(rn, HANDOVER_CLAIMED, m->from);
     }
     return true;

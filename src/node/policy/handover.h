@@ -8,7 +8,9 @@
  *
  * To add a reason, name it below, and give it a row in `rules` (handover.c). If
  * the reason is a state of the node, the row has a function that detects it. If
- * it is an event, call raftnode_hand_over when the event happens.
+ * it is an event, call raftnode_hand_over when the event happens. If other
+ * members can have the same reason, let the row accept only successors that do
+ * not, or leadership would go round in circles.
  *
  * Counterpart: etcd server/etcdserver server.go, MoveLeader [Thesis 3.10]. */
 
@@ -51,7 +53,8 @@ struct removal_wait {
 
 /* Begin a transfer to the voter `named`, or to the best voter if that is 0. A
  * named voter that is absent may still return before the deadline. Returns
- * false if this node does not lead, or if nobody can succeed it. */
+ * false if this node does not lead, if `named` may not lead, or if nobody is
+ * named and no voter is fit. */
 bool handover_begin(struct raftnode *rn, enum handover_reason reason,
                     uint64_t named);
 
@@ -59,9 +62,9 @@ bool handover_begin(struct raftnode *rn, enum handover_reason reason,
  * up the current one. Called once per tick. */
 void handover_tick(struct raftnode *rn);
 
-/* Return whether this node leads, and some voter is fit to succeed it. */
-bool handover_is_possible(const struct raftnode *rn,
-                          enum handover_reason reason);
+/* Return whether this stopping node still has to hand over, and some voter is
+ * fit to succeed it. */
+bool handover_delays_stop(const struct raftnode *rn);
 
 /* Process the MsgTransferLeader `m`, if it is meant for this leader. Otherwise
  * return false, and leave the message to raft. */

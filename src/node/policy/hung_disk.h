@@ -12,8 +12,8 @@ struct raftnode;
  * size. */
 void hung_disk_begin_write(struct raftnode *rn);
 
-/* Return whether writes of clients have to wait, because the disk is slow, or
- * because the log was deleted or moved. */
+/* Return whether writes of clients have to wait, because the disk is slow or
+ * full, or because the log was deleted or moved. */
 bool hung_disk_blocks_writes(const struct raftnode *rn);
 
 /* Return whether the core gets no ticks, because the current write takes too
@@ -25,7 +25,7 @@ bool hung_disk_stops_ticks(const struct raftnode *rn);
 bool hung_disk_ends_leadership(const struct raftnode *rn);
 
 /* Return whether clients should use another member: the log is missing, or the
- * disk hangs and another member leads. */
+ * disk hangs or is full and another member leads. */
 bool hung_disk_redirects_clients(const struct raftnode *rn);
 
 /* Return the last index of the current write, or of the log if the write has no

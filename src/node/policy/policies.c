@@ -81,10 +81,10 @@ void policies_step(struct raftnode *rn)
     }
 }
 
-void policies_on_election(struct raftnode *rn, bool has_other_leader)
+void policies_on_election(struct raftnode *rn, bool leader_changed)
 {
     commit_delay_restart(rn);
-    if (has_other_leader) {
+    if (leader_changed) {
         comparison_repeat(rn);
         failover_on_leader(rn);
     }

@@ -17,20 +17,22 @@ struct raftnode;
  * back to prevent a campaign. */
 void policies_tick(struct raftnode *rn);
 
-/* Called at the beginning of raftnode_process, and of each of its steps. */
+/* Called at the beginning of raftnode_process. */
 void policies_turn(struct raftnode *rn);
+
+/* Called at the beginning of each step of raftnode_process. */
 void policies_step(struct raftnode *rn);
 
 /* Called when the leader, the term or the role of this node has changed. */
-void policies_on_election(struct raftnode *rn, bool has_other_leader);
+void policies_on_election(struct raftnode *rn, bool leader_changed);
 
 /* Add the signals for the policies of the receiver to a message that is about
  * to be sent (proto/message_extras.h). */
 void policies_on_send(struct raftnode *rn, struct raft_message *m);
 
 /* Called for a message of another member, before and after raft processes it.
- * The second call is left out for proposals, entries and snapshots, which may
- * have to wait. */
+ * The second call is left out for messages that may not reach raft at once:
+ * proposals, entries, snapshots and requests for a transfer. */
 void policies_before_message(struct raftnode *rn, const struct raft_message *m);
 void policies_after_message(struct raftnode *rn, const struct raft_message *m);
 

@@ -73,8 +73,8 @@ bool write_wait_holds_reads(const struct raftnode *rn)
     return !has_working_leader(rn) || raftnode_is_forming(rn);
 }
 
-/* The sender has checked its own reasons, so only those of a leader are left.
- */
+/* The sender has checked its own reasons. Here, forwarded writes wait only for
+ * a transfer, for the clocks, or for room in the log. */
 bool write_wait_holds_forwarded(const struct raftnode *rn)
 {
     if (!raftnode_is_leader(rn)) {
@@ -97,8 +97,12 @@ void write_wait_tick(struct raftnode *rn)
         return;
     }
     enum write_wait reason = write_wait_reason(rn);
+    bool has_queued = !list_is_empty(&rn->proposals.writes);
+    bool delays_proposed = reason == WAIT_FOR_LEADER ||
+                           reason == WAIT_FOR_DISK ||
+                           reason == WAIT_FOR_SHARED_SYNC;
 
-    if (reason != WAIT_FOR_NOTHING) {
+    if (delays_proposed || (has_queued && reason != WAIT_FOR_NOTHING)) {
         rn->last_wait = (struct last_wait){reason, rn->now};
     }
 }

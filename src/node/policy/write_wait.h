@@ -18,7 +18,9 @@ enum write_wait {
     WAIT_FOR_CONNECTION, /* the connection to the leader was just lost */
     WAIT_FOR_HANDOVER,
 
-    WAIT_FOR_DISK, /* it hangs, is full, or has lost the log */
+    /* The disk hangs, is full, or has lost the log. Membership changes are
+     * checked, but not proposed. */
+    WAIT_FOR_DISK,
     /* Writes of an earlier term may have to be repeated, and come first. */
     WAIT_FOR_EARLIER_WRITES,
     WAIT_FOR_COMPARISON, /* this node may still get a snapshot */
