@@ -306,9 +306,16 @@ static void finish_log_write(struct raftnode *rn)
     rn->writer.write = (struct raftnode_write){0};
 }
 
+static bool has_something_to_write(const struct raftnode *rn)
+{
+    return !list_is_empty(&rn->writer.queue) || rn->take.state == TAKE_SAVED ||
+           rn->writer.ended_notes[0] != NULL;
+}
+
 bool write_progress(struct raftnode *rn)
 {
-    bool has_begun = rn->writer.phase == PHASE_IDLE && begin_log_write(rn);
+    bool has_begun = rn->writer.phase == PHASE_IDLE &&
+                     has_something_to_write(rn) && begin_log_write(rn);
 
     if (rn->writer.phase != PHASE_WRITTEN) {
         return has_begun;
