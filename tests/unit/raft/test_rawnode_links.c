@@ -78,3 +78,38 @@ TEST(test_probe_once_does_not_pause_replication)
     node_step(n, MSG(HEARTBEAT_RESP, 2, 1, .term = 1));
     assert_false(pr->msg_app_flow_paused);
 }
+
+TEST(test_commit_index_follows_a_repeated_probe)
+{
+    struct node *n = LEADER(.voters = IDS(1, 2, 3));
+
+    rawnode_probe_once(n->raw);
+    raft_bcast_append(n->r);
+    (void)drop_messages(n);
+    node_step(n, MSG(APP_RESP, 3, 1, .term = 1, .index = 1));
+    assert_int_equal(n->r->log.committed, 1);
+    node_step(n, MSG(HEARTBEAT_RESP, 2, 1, .term = 1));
+    (void)drop_messages(n);
+    node_step(n, MSG(APP_RESP, 2, 1, .term = 1, .index = 1));
+    assert_int_equal(drop_messages_of(n, RAFT_MSG_APP), 1);
+}
+
+TEST(test_progress_of_one_member)
+{
+    struct node *n = settled_leader();
+
+    assert_int_equal(rawnode_progress_of(n->raw, 2).id, 2);
+    assert_int_equal(rawnode_progress_of(n->raw, 1).match,
+                     raft_log_last_index(&n->r->log));
+    assert_int_equal(rawnode_progress_of(n->raw, 9).id, 0);
+}
+
+TEST(test_aborted_transfer)
+{
+    struct node *n = settled_leader();
+
+    rawnode_transfer_leader(n->raw, 2);
+    assert_true(rawnode_transfer_pending(n->raw));
+    rawnode_abort_transfer(n->raw);
+    assert_false(rawnode_transfer_pending(n->raw));
+}
