@@ -196,17 +196,16 @@ static int open_process(const struct options *o, const struct logger *lg,
     return 0;
 }
 
-/* Open the ports of the lobby as soon as the name of this node resolves. */
+/* Open the ports of the lobby as soon as this machine has their addresses. */
 static int open_ports(struct server *s, struct errmsg *em)
 {
     struct http_listener_options ports[] = {s->peer_port, s->client_port,
                                             server_metrics_port(s)};
-    int rc;
+    int rc = lobby_open(&g, s->host.net, ports, em);
 
-    while ((rc = lobby_open(&g, s->host.net, ports, em)) == UV_EAI_NONAME ||
-           rc == UV_EAI_AGAIN || rc == UV_EAI_NODATA) {
+    while (self_await_address(&g, rc, em)) {
         lobby_close(&g, &s->loop);
-        self_await_name(em);
+        rc = lobby_open(&g, s->host.net, ports, em);
     }
     return peer_urls_suggest(rc, "--listen-peers and --host", em);
 }
@@ -218,8 +217,12 @@ static int prepare(struct options *o, const struct logger *lg,
     if (o->given.members == NULL) {
         return 0;
     }
-    int rc = g.waiting == NULL ? open_process(o, lg, em) : 0;
+    int rc = 0;
 
+    if (g.waiting == NULL) {
+        self_choose_addresses(o, lg);
+        rc = open_process(o, lg, em);
+    }
     rc = rc < 0 ? rc : open_ports(&lobby.s, em);
     if (rc < 0) {
         return rc;

@@ -37,9 +37,17 @@ struct seating {
     bool refuses_http2; /* set while other members may serve */
 };
 
-/* self.c: set g->url to this node's seat, and wait for a host to resolve. */
+/* self.c: set g->url to this node's seat, as soon as it can be found. */
 MUST_CHECK int self_find(struct seating *g, struct errmsg *em);
-void self_await_name(const struct errmsg *em);
+
+/* Listen on all addresses if other machines cannot reach the one that this
+ * node's name has here. Addresses that the operator has set stay unchanged. */
+void self_choose_addresses(struct options *o, const struct logger *lg);
+
+/* If listening has failed with `rc` because a name or an address does not exist
+ * yet, wait for a moment. Returns whether to try again. */
+bool self_await_address(const struct seating *g, int rc,
+                        const struct errmsg *em);
 
 /* calls.c: both ends of /raft/seat. `ctx` is the struct seating. */
 MUST_CHECK int calls_init(struct seating *g, struct errmsg *em);

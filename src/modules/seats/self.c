@@ -1,13 +1,17 @@
-/* How a node finds itself in --members. */
+/* How a node finds itself in --members, and where it listens. */
 
 #include "src/modules/seats/seating.h"
 
+#include <ifaddrs.h>
 #include <netdb.h>
 #include <unistd.h>
 
 #include "src/os/vfs.h"
 #include "src/seats/directory.h"
 #include "src/server/notify.h"
+
+/* The address of a machine's own names in /etc/hosts of Debian and Ubuntu. */
+#define DEBIAN_OWN_ADDRESS "127.0.1.1"
 
 enum way {
     BY_NAME,
@@ -23,6 +27,64 @@ static bool is_same_host(const char *a, const char *b)
     return strncasecmp(a, b, len) == 0 && strchr(".", a[len] | b[len]) != NULL;
 }
 
+/* --- the addresses of this machine --- */
+
+/* Return `sa` as text. The host is empty unless `sa` is an IP address. */
+static struct addr numeric(const struct sockaddr *sa)
+{
+    struct addr a = {.port = 0};
+
+    if (sa != NULL) {
+        (void)uv_ip_name(sa, a.host, sizeof(a.host));
+    }
+    return a;
+}
+
+static bool can_bind(const struct addrinfo *a)
+{
+    int fd = socket(a->ai_family, SOCK_STREAM, 0);
+    bool is_bound = bind(fd, a->ai_addr, a->ai_addrlen) == 0;
+
+    (void)close(fd);
+    return is_bound;
+}
+
+/* Return whether an interface has the address. With ip_nonlocal_bind, bind()
+ * accepts every address, so it decides only if a sandbox hides the interfaces.
+ */
+static bool is_local(const struct addrinfo *a)
+{
+    struct addr wanted = numeric(a->ai_addr);
+    struct ifaddrs *all;
+    bool found = false;
+
+    if (addr_is_loopback(&wanted) || addr_is_any(&wanted)) {
+        return true;
+    }
+    if (getifaddrs(&all) != 0) {
+        return can_bind(a);
+    }
+    for (const struct ifaddrs *i = all; i != NULL && !found; i = i->ifa_next) {
+        struct addr own = numeric(i->ifa_addr);
+
+        found = addr_compare(&own, &wanted) == ADDR_SAME;
+    }
+    freeifaddrs(all);
+    return found;
+}
+
+/* Return the host that selects all addresses. "::" includes those of IPv4. */
+static const char *all_addresses(void)
+{
+    int fd = socket(AF_INET6, SOCK_STREAM, 0);
+
+    if (fd < 0) {
+        return "0.0.0.0";
+    }
+    (void)close(fd);
+    return "::";
+}
+
 /* Return whether `host` has an address of this machine. */
 static bool is_here(const char *host, bool *is_unresolved)
 {
@@ -31,14 +93,13 @@ static bool is_here(const char *host, bool *is_unresolved)
 
     *is_unresolved |= getaddrinfo(host, NULL, NULL, &all) != 0;
     for (const struct addrinfo *a = all; a != NULL && !found; a = a->ai_next) {
-        int fd = socket(a->ai_family, SOCK_STREAM, 0);
-
-        found = bind(fd, a->ai_addr, a->ai_addrlen) == 0;
-        (void)close(fd);
+        found = is_local(a);
     }
     uv_freeaddrinfo(all);
     return found;
 }
+
+/* --- the seat of this node --- */
 
 static bool is_like(const struct seat *s, enum way way, const char *name,
                     bool *is_unresolved)
@@ -53,10 +114,12 @@ static bool is_like(const struct seat *s, enum way way, const char *name,
                : is_here(a.host, is_unresolved);
 }
 
-/* Set g->url to the only seat with this node's name, or else its host name, or
+/* Set `url` to the only seat with this node's name, or else its host name, or
  * else (without --name) its address. An unlisted node keeps the seat of its
- * data. Returns ERR_PENDING if a host that does not resolve may be this one. */
-static int look(struct seating *g, struct errmsg *em)
+ * data. Returns ERR_PENDING if a seat may still turn out to be this one,
+ * because names and addresses can appear after the start of a service. */
+static int look(const struct seating *g, char url[ADDR_URL_MAX],
+                struct errmsg *em)
 {
     char host[ADDR_HOST_MAX] = "";
     const char *name = g->o->name[0] != '\0' ? g->o->name : host;
@@ -71,24 +134,26 @@ static int look(struct seating *g, struct errmsg *em)
             const struct seat *s = &g->list.items[i];
 
             if (is_like(s, (enum way)way, name, &is_unresolved)) {
-                (void)snprintf(g->url, sizeof(g->url), "%s", s->url);
+                (void)snprintf(url, ADDR_URL_MAX, "%s", s->url);
                 n++;
             }
         }
     }
-    if (n == 1 ||
-        seat_dir_read_url(vfs_posix(), g->o->given.data_dir, g->url)) {
+    if (n == 1 || seat_dir_read_url(vfs_posix(), g->o->given.data_dir, url)) {
         return 0;
     }
+    bool may_appear = n == 0 && name == host;
+
     return errmsg_text(
-        em, n == 0 && is_unresolved ? ERR_PENDING : ERR_INVALID,
-        "--members: %s %s%s: set --name to a listed name, such as %s",
+        em, may_appear ? ERR_PENDING : ERR_INVALID,
+        "--members: %s %s%s%s: set --name to a listed name, such as %s",
         n > 1 ? "several members could be" : "no member is", name,
+        may_appear ? " or has an address of this machine" : "",
         is_unresolved ? ", but some hosts do not resolve" : "",
         g->list.items[0].name);
 }
 
-void self_await_name(const struct errmsg *em)
+static void wait_a_second(const struct errmsg *em)
 {
     static unsigned n_seconds;
 
@@ -105,8 +170,82 @@ int self_find(struct seating *g, struct errmsg *em)
 {
     int rc;
 
-    while ((rc = look(g, em)) == ERR_PENDING) {
-        self_await_name(em);
+    while ((rc = look(g, g->url, em)) == ERR_PENDING) {
+        wait_a_second(em);
     }
     return rc;
+}
+
+/* --- the addresses to listen on --- */
+
+bool self_await_address(const struct seating *g, int rc,
+                        const struct errmsg *em)
+{
+    bool is_late = rc == UV_EAI_NONAME || rc == UV_EAI_AGAIN ||
+                   rc == UV_EAI_NODATA || rc == UV_EADDRNOTAVAIL;
+    char url[ADDR_URL_MAX];
+
+    if (!is_late) {
+        return false;
+    }
+    wait_a_second(em);
+    /* A machine without an address has assumed the seat of its data. If it then
+     * gets the address of another seat, the process has to start again. */
+    bool has_moved = look(g, url, NULL) == 0 && strcmp(url, g->url) != 0;
+
+    return !has_moved;
+}
+
+/* Return whether `a` means the loopback interface on every machine [RFC 6761
+ * 6.3]. */
+static bool is_meant_as_loopback(const struct addr *a)
+{
+    const char *last_label = strrchr(a->host, '.');
+
+    return addr_is_loopback(a) || is_same_host(a->host, "localhost") ||
+           (last_label != NULL && strcasecmp(last_label, ".localhost") == 0);
+}
+
+/* Return whether `host` is a name of this machine that has only loopback
+ * addresses here. Other names of loopback addresses do not count, because they
+ * let several nodes use one port on one machine. */
+static bool is_own_name_hidden(const char *host)
+{
+    char machine[ADDR_HOST_MAX] = "";
+    struct addrinfo *all;
+    bool is_hidden = true;
+
+    if (getaddrinfo(host, NULL, NULL, &all) != 0) {
+        return false;
+    }
+    (void)gethostname(machine, sizeof(machine) - 1);
+    bool is_own = is_same_host(host, machine);
+
+    for (const struct addrinfo *i = all; i != NULL; i = i->ai_next) {
+        struct addr a = numeric(i->ai_addr);
+
+        is_hidden &= addr_is_loopback(&a);
+        is_own |= strcmp(a.host, DEBIAN_OWN_ADDRESS) == 0;
+    }
+    freeaddrinfo(all);
+    return is_own && is_hidden;
+}
+
+void self_choose_addresses(struct options *o, const struct logger *lg)
+{
+    if (o->given.listen_peers != NULL ||
+        is_meant_as_loopback(&o->listen_addr) ||
+        !is_own_name_hidden(o->listen_addr.host)) {
+        return;
+    }
+    const char *all = all_addresses();
+
+    log_info(lg,
+             "listening on all addresses, because %s is a loopback address on "
+             "this machine; set --listen-peers to choose one",
+             o->listen_addr.host);
+    (void)snprintf(o->listen_addr.host, ADDR_HOST_MAX, "%s", all);
+    if (o->given.host == NULL) {
+        (void)snprintf(o->client_addr.host, ADDR_HOST_MAX, "%s", all);
+    }
 }
