@@ -268,6 +268,8 @@ uint64_t etcdraft_member_get_number(struct etcdraft_member *m, int which)
         [ETCDRAFT_MEMBER_FAILED_WRITES] = st.failed_writes,
         [ETCDRAFT_MEMBER_FAILED_SAVES] = st.failed_snapshots,
         [ETCDRAFT_MEMBER_LOWEST_VERSION] = lowest_version(m),
+        [ETCDRAFT_MEMBER_LAST_TERM] = raftnode_last_entry(rn).term,
+        [ETCDRAFT_MEMBER_LAST_INDEX] = raftnode_last_entry(rn).index,
     };
 
     raftnode_status_release(&st);

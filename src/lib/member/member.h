@@ -426,6 +426,11 @@ enum etcdraft_member_number {
      * was connected since this start. Send a new kind of command only if all
      * members can apply it. */
     ETCDRAFT_MEMBER_LOWEST_VERSION = 9,
+    /* Term and index of the last entry of the log, which need not be final. The
+     * best survivor for etcdraft_member_recover has the highest term, and among
+     * those the highest index. */
+    ETCDRAFT_MEMBER_LAST_TERM = 10,
+    ETCDRAFT_MEMBER_LAST_INDEX = 11,
 };
 
 /* Return one of these numbers, or 0 if it is unknown. */

@@ -507,3 +507,22 @@ TEST(test_recovery_without_data)
     start(1, members);
     expect_failure(1, "no data to recover");
 }
+
+TEST(test_end_of_the_log_shows_the_best_survivor)
+{
+    start_all();
+    assert_int_equal(add(3, 1), 0);
+    stop(3);
+    run_until(add(2, 1) == 0);
+    uint64_t term = number(2, ETCDRAFT_MEMBER_TERM);
+    uint64_t confirmed = number(2, ETCDRAFT_MEMBER_APPLIED);
+
+    stop(1);
+    stop(2);
+    start(3, members);
+    assert_in_range(number(3, ETCDRAFT_MEMBER_LAST_TERM), 2, term);
+    assert_in_range(number(3, ETCDRAFT_MEMBER_LAST_INDEX), 1, confirmed - 1);
+    start(2, members);
+    assert_true(number(2, ETCDRAFT_MEMBER_LAST_TERM) >= term);
+    assert_true(number(2, ETCDRAFT_MEMBER_LAST_INDEX) >= confirmed);
+}
