@@ -22,8 +22,9 @@
  * lost. Clients must be trusted, because a statement that never ends stops all
  * members.
  *
- * If the majority is lost for good, begin a new group with a survivor or with a
- * backup, and add new members. Leave the last words out at later starts:
+ * If the majority is lost for good, stop all members, begin a new group with a
+ * survivor or with a backup, and add new members. Leave the last words out at
+ * later starts:
  *
  *   ./a.out 1 data1 127.0.0.1:7001 recover
  *   ./a.out 1 empty 127.0.0.1:7001 restore FILE */

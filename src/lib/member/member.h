@@ -248,9 +248,14 @@ struct etcdraft_member_options {
      * member may learn late that it no longer leads, so this is no lock. */
     void (*leader)(void *ctx, uint64_t id);
 
+    void *reserved_pointer; /* an option of a later release */
+
+    /* If this is 1, etcdraft_member_restore and etcdraft_member_recover begin a
+     * new group even if old members are running. Set it for one start only. */
+    uint64_t force;
+
     /* Options of later releases. */
-    void *reserved_pointer;
-    uint64_t reserved[23 - sizeof(void *) / 2];
+    uint64_t reserved[22 - sizeof(void *) / 2];
 };
 
 /* Return the size of the options, for bindings of other languages: allocate so
@@ -274,7 +279,11 @@ etcdraft_member_open(const struct etcdraft_member_options *o);
 /* Like etcdraft_member_open, but begin a new group, with the state in a file of
  * etcdraft_member_backup. The directory must be empty. This member is the only
  * one, whatever `members` says, so add the others with empty directories. Later
- * starts use etcdraft_member_open. */
+ * starts use etcdraft_member_open.
+ *
+ * Without the option `force`, this fails and changes nothing if a member of any
+ * group may be running at another address in `members`. The check takes up to
+ * 3 s, or longer if the lookup of a name hangs. */
 struct etcdraft_member *
 etcdraft_member_restore(const struct etcdraft_member_options *o,
                         const char *path);
@@ -283,7 +292,9 @@ etcdraft_member_restore(const struct etcdraft_member_options *o,
  * has lost its majority for good. The new group has all commands that this
  * member had received, even those that were not final, and lacks all others. It
  * refuses the members of the old group. This function calls `apply`. If it
- * fails halfway, repeat it: the member cannot return to the old group. */
+ * fails halfway, repeat it: the member cannot return to the old group.
+ *
+ * The check for running members includes all those that the log names. */
 struct etcdraft_member *
 etcdraft_member_recover(const struct etcdraft_member_options *o);
 

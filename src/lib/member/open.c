@@ -104,7 +104,13 @@ int member_open_parts(struct etcdraft_member *m, struct origin from,
                       struct errmsg *em)
 {
     struct rescue r = {
-        directory_of(m), &m->o, m->url, {host_random(), host_random()}};
+        .directory = directory_of(m),
+        .program = &m->o,
+        .url = m->url,
+        .random = {host_random(), host_random()},
+        .check_others = m->o.force ? NULL : member_check_others_are_down,
+        .ctx = m,
+    };
     struct raftnode_recovered found;
     int rc = host_open_threads(&m->host, em);
 

@@ -191,7 +191,7 @@ static int check_functions(const struct etcdraft_member_options *o,
 static int check_reserved(const struct etcdraft_member_options *o,
                           struct errmsg *em)
 {
-    bool is_set = o->reserved_pointer != NULL || o->once > 1;
+    bool is_set = o->reserved_pointer != NULL || o->once > 1 || o->force > 1;
 
     for (size_t i = 0; i < ARRAY_LEN(o->reserved); i++) {
         is_set |= o->reserved[i] != 0;

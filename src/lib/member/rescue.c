@@ -142,6 +142,66 @@ static int begin_group(const struct rescue *r, struct entry_id old,
     return rc < 0 ? rc : closed;
 }
 
+/* --- recovery --- */
+
+static int skip_start(void *ctx, struct raftnode *rn,
+                      const struct raftnode_recovered *found, struct errmsg *em)
+{
+    (void)ctx;
+    (void)rn;
+    (void)found;
+    (void)em;
+    return 0;
+}
+
+static bool skip_command(void *ctx, struct raft_entry *e, size_t *items)
+{
+    (void)ctx;
+    (void)e;
+    (void)items;
+    return false;
+}
+
+static int skip_state(void *ctx, const struct raft_snapshot *snap,
+                      struct machine_image *image, struct errmsg *em)
+{
+    (void)ctx;
+    (void)snap;
+    (void)image;
+    (void)em;
+    return 0;
+}
+
+static void free_no_image(struct machine_image *image)
+{
+    ASSERT(image == NULL);
+}
+
+/* Pass the members in the log to r->check_others. This replay leaves the
+ * program out, because a state on disk would keep commands that were not final,
+ * and could not return to its group after a refusal. */
+static int check_logged_members(const struct rescue *r, struct errmsg *em)
+{
+    const struct persist_options *d = &r->directory;
+    const struct machine stateless = {
+        .start = skip_start,
+        .free = xfree,
+        .level = CLUSTER_LEVEL_COMMANDS,
+        .apply = skip_command,
+        .adopt = skip_state,
+        .free_image = free_no_image,
+    };
+    struct offline_node n;
+    int rc = offline_replay(d->fs, NULL, d->wal_dir, d->snap_dir, true,
+                            stateless, &n, em);
+
+    if (rc == 0) {
+        rc = r->check_others(r->ctx, raftnode_roster(n.rn), em);
+        offline_release(&n);
+    }
+    return rc;
+}
+
 int rescue_recover(const struct rescue *r, struct errmsg *em)
 {
     const struct persist_options *d = &r->directory;
@@ -157,6 +217,9 @@ int rescue_recover(const struct rescue *r, struct errmsg *em)
     }
     int rc = owner_check(d, em);
 
+    if (rc == 0 && r->check_others != NULL) {
+        rc = check_logged_members(r, em);
+    }
     rc = rc < 0 ? rc
                 : offline_replay(d->fs, d->lg, d->wal_dir, d->snap_dir, true,
                                  member_machine(&mo), &n, em);
@@ -259,7 +322,10 @@ int rescue_restore(const struct rescue *r, const char *path, struct errmsg *em)
     if (rc < 0) {
         return errmsg_set(em, rc, "open %s", path);
     }
-    rc = restore_file(r, file, path, em);
+    if (r->check_others != NULL) {
+        rc = r->check_others(r->ctx, &(struct roster){0}, em);
+    }
+    rc = rc < 0 ? rc : restore_file(r, file, path, em);
     (void)vfs_close(file);
     return rc;
 }

@@ -5,6 +5,7 @@
 #define SRC_LIB_MEMBER_RESCUE_H
 
 #include "src/lib/member/machine.h"
+#include "src/node/roster.h"
 #include "src/node/storage/persist.h"
 
 /* A frozen state, for a backup. */
@@ -26,6 +27,11 @@ struct rescue {
     struct etcdraft_member_options *program; /* borrowed, like `url` */
     const char *url;
     uint64_t random[2]; /* the id of the group */
+    /* Optional. Called before anything is changed, with the members that the
+     * log names. An error prevents the new group. */
+    int (*check_others)(void *ctx, const struct roster *logged,
+                        struct errmsg *em);
+    void *ctx;
 };
 
 /* Fill an empty directory from a backup. */

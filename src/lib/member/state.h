@@ -6,6 +6,7 @@
  *   requests.c   takes requests from any thread, and reports their results
  *   group.c      changes and lists the members
  *   rescue.c     backup, restore and recovery
+ *   roll_call.c  checks that no old member runs beside a new group
  *   program.h    the program as a state machine, without I/O
  *   advice.c     instructions in error messages
  *   tls.c        TLS, in a library of its own, because it needs OpenSSL */
@@ -165,6 +166,15 @@ struct advisor member_advisor(void);
 
 MUST_CHECK int member_open_parts(struct etcdraft_member *m, struct origin from,
                                  struct errmsg *em);
+
+/* --- functions in roll_call.c --- */
+
+/* Implements rescue.check_others. Returns ERR_INVALID if a member may be
+ * running at an address in `logged` or in the options. Blocks for a few
+ * seconds. */
+MUST_CHECK int member_check_others_are_down(void *member,
+                                            const struct roster *logged,
+                                            struct errmsg *em);
 
 /* --- functions in requests.c --- */
 

@@ -462,6 +462,7 @@ TEST(test_failed_recovery_does_not_return_to_the_old_group)
     start_all();
     assert_int_equal(add(2, 1), 0);
     stop(2);
+    options.force = 1; /* the old group is running */
     options.save = fail_to_save;
     opener = etcdraft_member_recover;
     start(2, members);
@@ -525,4 +526,105 @@ TEST(test_end_of_the_log_shows_the_best_survivor)
     start(2, members);
     assert_true(number(2, ETCDRAFT_MEMBER_LAST_TERM) >= term);
     assert_true(number(2, ETCDRAFT_MEMBER_LAST_INDEX) >= confirmed);
+}
+
+/* --- a new group beside running members --- */
+
+static struct {
+    int id;
+    const char *list;
+    int error;
+    _Atomic bool is_over;
+} attempt;
+
+static void open_and_close(void *unused)
+{
+    struct one *one = &ones[attempt.id];
+
+    open_member(attempt.id, attempt.list, NULL);
+    attempt.error = etcdraft_member_run(one->m, 0);
+    (void)snprintf(why, sizeof(why), "%s", etcdraft_member_why(one->m));
+    etcdraft_member_close(one->m);
+    one->m = NULL;
+    attempt.is_over = true;
+}
+
+/* Open a member on another thread, so that the others can respond, and close
+ * it. Returns its error. */
+static int try_to_open(int i, const char *list)
+{
+    uv_thread_t thread;
+
+    attempt.id = i;
+    attempt.list = list;
+    attempt.is_over = false;
+    assert_int_equal(uv_thread_create(&thread, open_and_close, NULL), 0);
+    run_until(attempt.is_over);
+    assert_int_equal(uv_thread_join(&thread), 0);
+    return attempt.error;
+}
+
+static void expect_no_new_group(int i, const char *list, int running)
+{
+    assert_int_equal(try_to_open(i, list), ETCDRAFT_MEMBER_FAILED);
+    assert_contains(why, "a member is running at");
+    assert_contains(why, addresses[running]);
+    assert_int_equal(ones[i].count, 0);
+}
+
+TEST(test_recovery_beside_a_member_that_only_the_log_names)
+{
+    start(1, alone(1));
+    start(2, NULL);
+    assert_int_equal(add_member(1, 2), 0);
+    run_until(info(1, 2).votes);
+    assert_int_equal(add(1, 1), 0);
+    stop(1);
+    opener = etcdraft_member_recover;
+    expect_no_new_group(1, NULL, 2);
+
+    start(1, NULL);
+    run_until(add(2, 0) == 0);
+    assert_int_equal(answered, 1);
+}
+
+TEST(test_recovery_of_a_second_survivor)
+{
+    start_all();
+    assert_int_equal(add(1, 1), 0);
+    assert_int_equal(add(2, 1), 0);
+    for (int i = 1; i <= N_FOUNDERS; i++) {
+        stop(i);
+    }
+    opener = etcdraft_member_recover;
+    start(2, members);
+    opener = etcdraft_member_recover;
+    expect_no_new_group(1, members, 2);
+}
+
+/* The others cannot respond, because the recovery blocks their loop. */
+TEST(test_recovery_beside_paused_members)
+{
+    start_all();
+    assert_int_equal(add(2, 1), 0);
+    stop(2);
+    opener = etcdraft_member_recover;
+    start(2, members);
+    expect_failure(2, "a member may be running at");
+}
+
+TEST(test_same_restore_on_two_members)
+{
+    write_backup();
+    start_restored(1);
+    opener = restore;
+    expect_no_new_group(2, members, 1);
+}
+
+TEST(test_restore_beside_a_member_that_waits_to_be_added)
+{
+    write_backup();
+    start(2, NULL);
+    opener = restore;
+    assert_int_equal(try_to_open(1, members), 0);
 }

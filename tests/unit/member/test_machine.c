@@ -25,6 +25,16 @@ static void pass_steps(uint64_t n)
 
 /* --- the loss of a group --- */
 
+/* Implements rescue.check_others, so that crashes also hit its replay. */
+static int expect_others_down(void *ctx, const struct roster *logged,
+                              struct errmsg *em)
+{
+    for (size_t i = 0; i < roster_size(logged); i++) {
+        assert_false(is_up(roster_at(logged, i).id));
+    }
+    return 0;
+}
+
 /* Call rescue_restore or rescue_recover, as a process that has just started. */
 static int call_rescue(uint64_t id, bool is_restore, struct errmsg *em)
 {
@@ -39,6 +49,7 @@ static int call_rescue(uint64_t id, bool is_restore, struct errmsg *em)
         .program = &o,
         .url = n->url,
         .random = {rng_next(&rng), rng_next(&rng)},
+        .check_others = expect_others_down,
     };
 
     r.is_starting = true;
