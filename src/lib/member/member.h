@@ -279,7 +279,8 @@ etcdraft_member_open(const struct etcdraft_member_options *o);
 /* Like etcdraft_member_open, but begin a new group, with the state in a file of
  * etcdraft_member_backup. The directory must be empty. This member is the only
  * one, whatever `members` says, so add the others with empty directories. Later
- * starts use etcdraft_member_open.
+ * starts use etcdraft_member_open. If the restore fails, repeat it, with the
+ * same file or another one.
  *
  * Without the option `force`, this fails and changes nothing if a member of any
  * group may be running at another address in `members`. The check takes up to

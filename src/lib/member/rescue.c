@@ -6,6 +6,8 @@
 
 #include "src/lib/member/rescue.h"
 
+#include <errno.h>
+
 #include "src/base/alloc.h"
 #include "src/base/crc32c.h"
 #include "src/base/endian.h"
@@ -15,12 +17,17 @@
 #include "src/node/storage/notes.h"
 #include "src/node/storage/owner.h"
 #include "src/os/vfs.h"
+#include "wal/inspect.h"
 
 #define MAGIC      "etcdraft backup\n"
 #define MAGIC_SIZE (sizeof(MAGIC) - 1)
 #define HEAD_SIZE  (MAGIC_SIZE + 8)
 #define CRC_SIZE   4
 #define PIECE_SIZE (256 * KiB)
+
+/* A restored group begins in this term, and has its first leader in a later
+ * one. */
+#define RESTORED_TERM 2
 
 /* --- writing a backup --- */
 
@@ -243,6 +250,94 @@ int rescue_recover(const struct rescue *r, struct errmsg *em)
     return rc;
 }
 
+/* --- the remains of a failed restore --- */
+
+/* Return whether the log is readable, and has never had a leader since a
+ * restore. */
+static bool is_log_unused(const struct persist_options *d)
+{
+    struct wal_options wo = {.fs = d->fs, .dir = d->wal_dir};
+    struct recovery rec;
+    bool is_unused = recovery_inspect(&wo, NULL, &rec, NULL) == 0 &&
+                     rec.replay.entries.len == 0 &&
+                     rec.replay.hs.term <= RESTORED_TERM;
+
+    recovery_release(&rec);
+    return is_unused;
+}
+
+/* Return whether delete_files deletes a file with this name. */
+static bool is_data_file(const char *name)
+{
+    return strcmp(name, NOTE_RESTORED) != 0 &&
+           strcmp(name, VFS_LOST_FOUND) != 0;
+}
+
+static void find_data_file(void *found, const char *name)
+{
+    *(bool *)found |= is_data_file(name);
+}
+
+static bool may_have_data_files(struct vfs *fs, const char *dir)
+{
+    bool found = false;
+
+    return vfs_list(fs, dir, find_data_file, &found) < 0 || found;
+}
+
+/* Return whether the directory has only what a restore has written. */
+static bool has_failed_restore(const struct persist_options *d)
+{
+    uint64_t restored;
+    uint64_t recovering;
+
+    if (note_read(d->fs, d->snap_dir, NOTE_RESTORED, &restored, NULL) < 0 ||
+        note_read(d->fs, d->snap_dir, NOTE_RECOVERING, &recovering, NULL) < 0) {
+        return false;
+    }
+    if (!restored || recovering || recovery_is_in_use(d->fs, d->wal_dir)) {
+        return false;
+    }
+    return wal_exists(d->fs, d->wal_dir)
+               ? is_log_unused(d)
+               : !may_have_data_files(d->fs, d->snap_dir);
+}
+
+/* Delete the files in `dir`, except for NOTE_RESTORED. The order is descending,
+ * so that the segment of a log outlasts the files that refer to it. */
+static int delete_files(struct vfs *fs, const char *dir, struct errmsg *em)
+{
+    struct vfs_names files = {0};
+    int rc = vfs_list_sorted(fs, dir, &files);
+
+    for (size_t i = files.n; i > 0 && rc == 0; i--) {
+        if (is_data_file(files.names[i - 1])) {
+            char *path = vfs_join(dir, files.names[i - 1]);
+
+            rc = vfs_unlink(fs, path);
+            rc = rc < 0 ? rc : vfs_sync_names(fs, dir, NULL);
+            xfree(path);
+        }
+    }
+    vfs_names_release(&files);
+    return rc < 0 && rc != -ENOENT
+               ? errmsg_set(em, rc, "delete the files in %s", dir)
+               : 0;
+}
+
+/* Empty the directory, in such an order that has_failed_restore stays true
+ * after a crash. */
+static int discard_failed_restore(const struct rescue *r, struct errmsg *em)
+{
+    const struct persist_options *d = &r->directory;
+    int rc = delete_files(d->fs, d->snap_dir, em);
+
+    /* A state on disk may be that of another backup, so load it again. */
+    r->program->applied = 0;
+    rc = rc < 0 ? rc : delete_files(d->fs, d->wal_dir, em);
+    return rc < 0 ? rc : note_write(d->fs, d->snap_dir, NOTE_RESTORED, 0, em);
+}
+
 /* --- reading a backup --- */
 
 struct reader {
@@ -298,20 +393,28 @@ static int restore_file(const struct rescue *r, struct vfs_file *file,
                            "%s is damaged or incomplete: use another backup",
                            path);
     }
+    int rc =
+        has_failed_restore(&r->directory) ? discard_failed_restore(r, em) : 0;
+
+    if (rc < 0) {
+        return rc;
+    }
     in.begin = HEAD_SIZE;
-    return begin_group(
-        r, (struct entry_id){.index = get_be(head + MAGIC_SIZE, 8), .term = 1},
-        &(struct snapshot_content){&in, read_content}, em);
+    return begin_group(r,
+                       (struct entry_id){.index = get_be(head + MAGIC_SIZE, 8),
+                                         .term = RESTORED_TERM - 1},
+                       &(struct snapshot_content){&in, read_content}, em);
 }
 
 int rescue_restore(const struct rescue *r, const char *path, struct errmsg *em)
 {
     const struct persist_options *d = &r->directory;
     struct vfs_file *file;
+    bool has_data = r->program->applied != 0 ||
+                    offline_has_data(d->fs, d->wal_dir, d->snap_dir);
     int rc;
 
-    if (r->program->applied != 0 ||
-        offline_has_data(d->fs, d->wal_dir, d->snap_dir)) {
+    if (has_data && !has_failed_restore(d)) {
         return errmsg_text(em, ERR_INVALID,
                            "nothing was restored, because %s has data already: "
                            "begin with an empty directory and an empty state",

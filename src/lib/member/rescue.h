@@ -34,7 +34,8 @@ struct rescue {
     void *ctx;
 };
 
-/* Fill an empty directory from a backup. */
+/* Fill a directory from a backup. It must be empty, except for the remains of
+ * a failed restore. Resets r->program->applied. */
 MUST_CHECK int rescue_restore(const struct rescue *r, const char *path,
                               struct errmsg *em);
 

@@ -412,6 +412,41 @@ TEST(test_older_backup_after_an_interrupted_restore)
     assert_int_equal(answered, 42);
 }
 
+static int fail_to_load(void *ctx, struct etcdraft_member_stream *from)
+{
+    return 28;
+}
+
+static struct etcdraft_member *
+restore_in_vain(const struct etcdraft_member_options *o)
+{
+    struct etcdraft_member_options failing = *o;
+
+    failing.load = fail_to_load;
+    return restore(&failing);
+}
+
+TEST(test_older_backup_after_one_that_the_program_cannot_load)
+{
+    write_backup();
+    (void)snprintf(path, sizeof(path), "%s/later", dir);
+    await(backup, ones[4].m, path);
+    for (int i = 0; i < 2; i++) {
+        opener = restore_in_vain;
+        start(1, members);
+        expect_failure(1, "could not load");
+        stop(1);
+    }
+    /* A state on disk may have kept the index of the failed attempt. */
+    options.applied = number(4, ETCDRAFT_MEMBER_APPLIED);
+    (void)snprintf(path, sizeof(path), "%s/backup", dir);
+    start_restored(1);
+    assert_int_equal(add(1, 0), 0);
+    assert_int_equal(answered, 42);
+    start_restored(1);
+    expect_failure(1, "has data already");
+}
+
 TEST(test_recovery_from_one_survivor)
 {
     start_all();

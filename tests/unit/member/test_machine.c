@@ -93,10 +93,10 @@ static void rescue(uint64_t id, bool is_restore)
     uint64_t last = programs[id].on_disk.last;
     struct errmsg em = {{0}};
 
+    if (is_restore) {
+        wipe(id);
+    }
     for (int i = 0; i < 20; i++) {
-        if (is_restore) {
-            wipe(id);
-        }
         if (i < 3 && chance(50)) {
             fail_disk(r.c.nodes[id].disk, 60);
         }
