@@ -24,12 +24,12 @@ static int begin_change(struct call *c, enum request_kind kind, const char *url)
     return 0;
 }
 
+static void probe(struct call *c);
+
 /* Wait a moment for the new member, which may belong to another group. */
 static void begin_to_probe(struct call *c)
 {
-    c->until_ms = uv_now(c->m->host.loop) + c->m->o.election_ms / 2;
-    list_remove(&c->link);
-    list_push_back(&c->m->probing, &c->link);
+    member_poll(c, probe, c->m->o.election_ms / 2);
 }
 
 static int begin_addition(struct call *c)
@@ -151,10 +151,11 @@ void member_watch_group(struct etcdraft_member *m)
         m->announced = own->checked * 2 + own->is_behind;
         transport_announce(m->host.transport);
     }
-    for (struct list *it = m->probing.next, *next; it != &m->probing;
-         it = next) {
+    for (struct list *it = m->polled.next, *next; it != &m->polled; it = next) {
+        struct call *c = container_of(it, struct call, link);
+
         next = it->next;
-        probe(container_of(it, struct call, link));
+        c->poll(c);
     }
     if (m->successor != 0 && m->error == 0) {
         m->has_work |= raftnode_hand_over_to(m->host.node, m->successor);

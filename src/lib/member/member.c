@@ -409,7 +409,7 @@ new_member(const struct etcdraft_member_options *o)
     }
     list_init(&m->inbox);
     list_init(&m->calls);
-    list_init(&m->probing);
+    list_init(&m->polled);
     list_init(&m->finished);
     return m;
 }

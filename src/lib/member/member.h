@@ -373,9 +373,17 @@ void etcdraft_member_read(struct etcdraft_member *m, etcdraft_member_done *done,
                           void *ctx);
 
 /* Write the state to the file `path`, with all commands that were final before
- * this call. The file appears complete and durable, or not at all. */
+ * this call. The file appears complete and durable, or not at all. Like a
+ * read, this needs a majority. */
 void etcdraft_member_backup(struct etcdraft_member *m, const char *path,
                             etcdraft_member_done *done, void *ctx);
+
+/* Like etcdraft_member_backup, but without the other members, so it also works
+ * at a survivor without a majority. The file has the commands that this member
+ * has applied, and may lack confirmed ones. etcdraft_member_recover also keeps
+ * those between ETCDRAFT_MEMBER_APPLIED and ETCDRAFT_MEMBER_LAST_INDEX. */
+void etcdraft_member_backup_local(struct etcdraft_member *m, const char *path,
+                                  etcdraft_member_done *done, void *ctx);
 
 /* Add a member to the group, or change the address of a member that is not
  * running at its present one. A new member gets a vote when it has caught up.

@@ -143,9 +143,17 @@ void member_on_request_done(struct request *req, int rc)
     }
 }
 
+void member_poll(struct call *c, void (*poll)(struct call *c), uint64_t ms)
+{
+    c->poll = poll;
+    c->until_ms = uv_now(c->m->host.loop) + ms;
+    list_remove(&c->link);
+    list_push_back(&c->m->polled, &c->link);
+}
+
 void member_end_calls(struct etcdraft_member *m)
 {
-    list_splice(&m->calls, &m->probing);
+    list_splice(&m->calls, &m->polled);
     list_for_each (it, &m->calls) {
         container_of(it, struct call, link)->rc = ERR_OUTCOME_UNKNOWN;
     }
@@ -220,7 +228,7 @@ static void begin_call(struct call *c)
     }
     if (rc < 0) {
         member_finish(c, rc);
-    } else {
+    } else if (rc != CALL_IS_POLLED) {
         raftnode_submit(m->host.node, &c->w.req);
     }
 }
@@ -341,21 +349,68 @@ static void begin_to_write(struct call *c)
     }
     j->call = c;
     j->path = xstrdup((const char *)c->data);
-    j->state =
-        (struct rescue_state){m->host.node, member_copy_state(m->host.node),
-                              raftnode_applied(m->host.node).index};
+    j->state = (struct rescue_state){
+        .node = m->host.node,
+        .image = member_copy_state(m->host.node),
+        .index = max_u64(raftnode_applied(m->host.node).index, m->o.applied),
+    };
     raftnode_work(&j->worker, false, write_backup, on_backup_written, m);
+}
+
+/* Write the backup once the member has a state: after a start, it first applies
+ * its log again, and a new member has to receive the state. */
+static void await_own_state(struct call *c)
+{
+    struct etcdraft_member *m = c->m;
+    const struct raftnode *rn = m->host.node;
+    /* Each founder writes the entries of term 1 by itself. */
+    bool has_joined = raftnode_applied(rn).term > 1 || m->o.applied > 0;
+
+    if (m->error != 0 || m->is_leaving) {
+        member_finish(c, ERR_STOPPED);
+    } else if (has_joined && !raftnode_is_replaying(rn)) {
+        list_remove(&c->link);
+        list_push_back(&m->calls, &c->link);
+        begin_to_write(c);
+    } else if (uv_now(m->host.loop) >= c->until_ms) {
+        c->why = "this member has not loaded or received its state yet";
+        member_finish(c, ERR_TIMED_OUT);
+    }
+}
+
+static int begin_local_backup(struct call *c)
+{
+    c->w.req.kind = REQUEST_READ; /* the result is reported as that of a read */
+    member_poll(c, await_own_state, c->m->o.request_ms);
+    return CALL_IS_POLLED;
+}
+
+static int begin_backup(struct call *c)
+{
+    c->proceed = begin_to_write;
+    return member_begin_read(c);
+}
+
+static void post_backup(struct etcdraft_member *m, int (*begin)(struct call *c),
+                        const char *path, etcdraft_member_done *done, void *ctx)
+{
+    char *whole = member_absolute(path == NULL ? "" : path);
+    struct call *c = member_new_call(
+        m, begin, (struct bytes){(const uint8_t *)whole, strlen(whole) + 1},
+        done, ctx);
+
+    xfree(whole);
+    member_post(c);
 }
 
 void etcdraft_member_backup(struct etcdraft_member *m, const char *path,
                             etcdraft_member_done *done, void *ctx)
 {
-    char *whole = member_absolute(path == NULL ? "" : path);
-    struct call *c = member_new_call(
-        m, member_begin_read,
-        (struct bytes){(const uint8_t *)whole, strlen(whole) + 1}, done, ctx);
+    post_backup(m, begin_backup, path, done, ctx);
+}
 
-    xfree(whole);
-    c->proceed = begin_to_write;
-    member_post(c);
+void etcdraft_member_backup_local(struct etcdraft_member *m, const char *path,
+                                  etcdraft_member_done *done, void *ctx)
+{
+    post_backup(m, begin_local_backup, path, done, ctx);
 }

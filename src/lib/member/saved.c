@@ -116,11 +116,11 @@ static int save(const struct program *p, void *state,
                              "the program could not save its state (%d)", rc);
 }
 
-static void put_head(const struct program *p, struct buf *out)
+static void put_head(const struct program *p, uint64_t last, struct buf *out)
 {
     uint8_t head[ENTRY_HEAD + 8];
 
-    entry_put_head(head, p->once.n == 0 ? ENTRY_PLAIN : ENTRY_ONCE, p->last);
+    entry_put_head(head, p->once.n == 0 ? ENTRY_PLAIN : ENTRY_ONCE, last);
     (void)buf_append(out, head, ENTRY_HEAD);
     if (p->once.n > 0) {
         (void)buf_append(out, head, 8); /* room for the length */
@@ -129,18 +129,19 @@ static void put_head(const struct program *p, struct buf *out)
     }
 }
 
-static struct machine_image *freeze_state(void *ctx)
+/* After a crash, a state on disk can be ahead of the node, which has not
+ * applied all of its commands again. Such a state fits no snapshot, so the node
+ * tries again later. A backup can use it, because a new group has a new log. */
+static struct machine_image *take_image(struct program *p, bool is_copy)
 {
-    struct program *p = ctx;
     struct image *i = new_image(p);
     struct etcdraft_member_stream s = {.memory = &i->state};
+    bool is_ahead = raftnode_applied(p->rn).index < p->o.applied;
 
+    i->is_copy = is_copy;
     member_end_batch(p->rn);
-    put_head(p, &i->head);
-    if (raftnode_applied(p->rn).index < p->o.applied ||
-        raftnode_why_failed(p->rn) != NULL) {
-        /* The state on disk is ahead of the node, which has not applied all of
-         * its commands again. The node tries to save the state later. */
+    put_head(p, is_ahead ? p->o.applied : p->last, &i->head);
+    if ((is_ahead && !is_copy) || raftnode_why_failed(p->rn) != NULL) {
         i->rc = ERR_STOPPED;
     } else if (p->o.freeze != NULL) {
         i->frozen = p->o.freeze(p->o.ctx);
@@ -154,12 +155,14 @@ static struct machine_image *freeze_state(void *ctx)
     return &i->base;
 }
 
+static struct machine_image *freeze_state(void *ctx)
+{
+    return take_image(ctx, false);
+}
+
 struct machine_image *member_copy_state(struct raftnode *rn)
 {
-    struct machine_image *image = freeze_state(raftnode_machine(rn)->ctx);
-
-    ((struct image *)image)->is_copy = true;
-    return image;
+    return take_image(raftnode_machine(rn)->ctx, true);
 }
 
 const char *member_explain_image(const struct machine_image *image)

@@ -24,15 +24,20 @@
 #include "src/lib/member/rescue.h"
 #include "src/net/addr.h"
 
+/* Result of call.begin if there is no request for the node. */
+#define CALL_IS_POLLED 1
+
 /* One request of the program, with all its attempts. */
 struct call {
     struct member_write w; /* other requests than writes use only w.req */
     struct etcdraft_member *m;
     struct list link;
-    /* Initialize w.req for the next attempt. Returns 0, or its result. */
+    /* Initialize w.req for the next attempt. Returns 0, its result, or
+     * CALL_IS_POLLED after member_poll. */
     int (*begin)(struct call *c);
     /* Optional. Go on after w.req has succeeded, and call member_finish. */
     void (*proceed)(struct call *c);
+    void (*poll)(struct call *c); /* see member_poll */
     etcdraft_member_done *done;
     void *ctx;
     int rc;
@@ -42,7 +47,7 @@ struct call {
 
     uint64_t id; /* of the member to change */
     enum learner_wish role;
-    uint64_t until_ms; /* end of the time in `probing` */
+    uint64_t until_ms; /* end of the time in `polled` */
 
     size_t len;
     uint8_t data[]; /* the command, or a text with its NUL */
@@ -95,7 +100,7 @@ struct etcdraft_member {
     /* A call is in one of these lists, which it passes in this order. */
     struct list inbox;    /* made by any thread */
     struct list calls;    /* passed to the node, or to a worker */
-    struct list probing;  /* additions that wait for the new member */
+    struct list polled;   /* waiting for a condition (member_poll) */
     struct list finished; /* the result is not reported yet */
     uv_mutex_t lock;      /* protects the inbox and is_shut */
     uv_async_t mail;      /* the inbox is not empty */
@@ -193,6 +198,10 @@ void member_feed(struct etcdraft_member *m);
 int member_begin_read(struct call *c);
 request_cb member_on_request_done;
 
+/* Call poll(c) in each turn, until it finishes the call or moves it to another
+ * list. Sets c->until_ms to `ms` from now. */
+void member_poll(struct call *c, void (*poll)(struct call *c), uint64_t ms);
+
 /* End the present attempt. */
 void member_finish(struct call *c, int rc);
 
@@ -207,8 +216,8 @@ void member_report_rest(struct etcdraft_member *m);
 
 /* --- functions in group.c --- */
 
-/* Continue additions, and pass news on to the other members and to the program.
- * Called in each turn. */
+/* Continue polled calls, and pass news on to the other members and to the
+ * program. Called in each turn. */
 void member_watch_group(struct etcdraft_member *m);
 
 #endif /* SRC_LIB_MEMBER_STATE_H */

@@ -266,7 +266,8 @@ static void cut_power(struct sim_vfs *disk)
 static void back_up(uint64_t id)
 {
     struct raftnode *rn = r.c.nodes[id].node;
-    struct rescue_state s = {rn, member_copy_state(rn), rn->applied};
+    struct rescue_state s = {rn, member_copy_state(rn),
+                             max_u64(rn->applied, programs[id].state.last)};
     struct errmsg em;
 
     if (chance(20)) {

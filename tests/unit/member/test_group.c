@@ -382,6 +382,64 @@ TEST(test_backups_that_cannot_be_written_or_read)
     expect_failure(1, path);
 }
 
+TEST(test_backup_of_a_survivor_without_a_majority)
+{
+    (void)snprintf(path, sizeof(path), "%s/backup", dir);
+    start_all();
+    assert_int_equal(add(2, 42), 0);
+    for (int i = 1; i <= N_FOUNDERS; i++) {
+        stop(i);
+    }
+    start(2, members);
+    await(backup_local, ones[2].m, path);
+    assert_int_equal(result.error, 0);
+    opener = restore;
+    start(4, NULL);
+    assert_int_equal(add(4, 0), 0);
+    assert_int_equal(answered, 42);
+}
+
+/* After a crash, the commit index on disk can be older than a state on disk. */
+TEST(test_backup_of_a_survivor_whose_state_is_ahead)
+{
+    (void)snprintf(path, sizeof(path), "%s/backup", dir);
+    start(1, alone(1));
+    start(2, NULL);
+    assert_int_equal(add_member(1, 2), 0);
+    run_until(info(1, 2).votes);
+    assert_int_equal(add(1, 0), 0);
+    etcdraft_member_fail(ones[2].m, "lost");
+    etcdraft_member_write(ones[1].m, "\7", 1, NULL, NULL);
+    run_until(number(1, ETCDRAFT_MEMBER_LEADER) == 0);
+    options.applied = number(1, ETCDRAFT_MEMBER_LAST_INDEX);
+    stop(2);
+    stop(1);
+
+    ones[1].first = 7;
+    start(1, NULL);
+    await(backup_local, ones[1].m, path);
+    assert_int_equal(result.error, 0);
+    assert_true(number(1, ETCDRAFT_MEMBER_FINAL) < options.applied);
+    options.applied = 0;
+    opener = restore;
+    start(4, NULL);
+    assert_int_equal(add(4, 1), 0);
+    assert_int_equal(answered, 8);
+}
+
+TEST(test_no_backup_of_a_member_without_a_state)
+{
+    (void)snprintf(path, sizeof(path), "%s/backup", dir);
+    options.request_ms = 50;
+    start(1, members);
+    start(4, NULL);
+    await(backup_local, ones[1].m, path);
+    assert_int_equal(result.error, ETCDRAFT_MEMBER_NOT_DONE);
+    await(backup_local, ones[4].m, path);
+    assert_int_equal(result.error, ETCDRAFT_MEMBER_NOT_DONE);
+    assert_int_equal(access(path, F_OK), -1);
+}
+
 static const struct vfs_ops *real;
 
 static int rename_and_fail(struct vfs *fs, const char *from, const char *to)
