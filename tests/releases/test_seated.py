@@ -2,20 +2,24 @@
 while their nodes run different releases. No acknowledged write may be lost."""
 
 import contextlib
+import itertools
+import subprocess
 import unittest
 
 import clock
-from cluster import BINARY, Writer
+from cluster import BINARY, PATIENCE, Writer
 from released import Releases, since
 from seated import SeatedCluster
 
 prepare = clock.prepare
 
+FLAGS = {"snapshot_count": 200, "auto_move_leader=false": True}
+
 
 @contextlib.contextmanager
 def cluster_under_load(*programs):
     """Yield a new cluster of these programs and its writer. Check the writes at the end."""
-    with SeatedCluster(len(programs), {"snapshot_count": 200}, start=False) as c:
+    with SeatedCluster(len(programs), FLAGS, start=False) as c:
         for node, program in zip(c.nodes, programs):
             node.binary = program
         c.start()
@@ -36,6 +40,14 @@ def wait_for_writes(c, writer):
     c.hurry_until(lambda: len(writer.acked) > before + 100, "more writes")
 
 
+def make_leader(c, node):
+    def leads():
+        subprocess.run([BINARY, "move-leader", "127.0.0.1:%d" % node.port, str(node.id)],
+                       capture_output=True, check=False, timeout=30 * PATIENCE)
+        return c.leader() is node
+    node.wait(leads, node.name + " to lead")
+
+
 class Seated(Releases):
     def test_upgrade_and_back(self):
         for release, old in since("0.6").items():
@@ -51,12 +63,32 @@ class Seated(Releases):
         pairs = [pair for old in since("0.6").values() for pair in ((BINARY, old), (old, BINARY))]
         for one, others in pairs:
             with self.subTest(one), cluster_under_load(one, others, others) as (c, writer):
-                highest_id = max(node.id for node in c.nodes)
-                wiped = c.nodes[0]
-                wiped.wipe()
-                wiped.start()
+                self.heal(c, writer, c.nodes[0], one)
+
+    def heal(self, c, writer, node, program):
+        """Wipe a node, and let it return with this program."""
+        highest_id = max(n.id for n in c.nodes)
+        node.wipe()
+        node.binary = program
+        node.start()
+        wait_for_writes(c, writer)
+        self.assertGreater(node.id, highest_id)
+
+    def test_disks_are_lost_in_the_middle_of_an_upgrade(self):
+        for release, old in since("0.6").items():
+            with self.subTest(release), cluster_under_load(old, old, old) as (c, writer):
+                upgraded, outdated, wiped = c.nodes
+                self.go_on_as(c, upgraded, BINARY)
+                for leader, program in itertools.product((outdated, upgraded), (old, BINARY)):
+                    make_leader(c, leader)
+                    self.heal(c, writer, wiped, program)
+
+                # Writes now need the vote of the healed node.
+                self.assertEqual(outdated.stop(), 0)
                 wait_for_writes(c, writer)
-                self.assertGreater(wiped.id, highest_id)
+                outdated.binary = BINARY
+                outdated.start()
+                wait_for_writes(c, writer)
 
 
 if __name__ == "__main__":
