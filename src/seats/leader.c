@@ -26,13 +26,16 @@
 /* What this node knows about the requests for one seat. */
 struct claim {
     char *url;
-    uint64_t seen;       /* process that has last answered at `url`, or 0 */
-    uint64_t seen_at;    /* tick of its first answer */
-    uint64_t idle_at;    /* tick of its last answer without a running node */
-    uint64_t id, term;   /* id that was proposed for `seen` in `term`, or 0 */
-    uint64_t added_at;   /* tick of that proposal */
-    uint64_t n_unproven; /* holders in a row that have not caught up */
+    uint64_t seen;        /* process that has last answered at `url`, or 0 */
+    uint64_t seen_at;     /* tick of its first answer */
+    uint64_t answered_at; /* tick of its last answer */
+    uint64_t idle_at;     /* tick of its last answer without a running node */
+    uint64_t id, term;    /* id that was proposed for `seen` in `term`, or 0 */
+    uint64_t added_at;    /* tick of that proposal */
+    uint64_t n_unproven;  /* holders in a row that have not caught up */
     uint64_t n_replaced;
+    uint64_t unseen;    /* last asker that was not the process `seen` */
+    uint64_t unseen_at; /* tick of its first request */
     bool was_copy; /* the holder that was removed for the asker was a copy */
 };
 
@@ -73,12 +76,16 @@ static bool is_plain_copy(const struct raftnode *rn, uint64_t id)
     return raftnode_is_copy(rn, id) && !raftnode_is_guest(rn, id);
 }
 
+static uint64_t ticks_of(const struct raftnode *rn, uint64_t timeouts)
+{
+    return timeouts * raftnode_get_config(rn)->election_ticks;
+}
+
 static bool is_silent(const struct raftnode *rn, const struct roster_member *m,
                       uint64_t timeouts)
 {
     return m->id != raftnode_id(rn) &&
-           follower_silence(rn, m->id) >=
-               timeouts * raftnode_get_config(rn)->election_ticks;
+           follower_silence(rn, m->id) >= ticks_of(rn, timeouts);
 }
 
 /* --- granting a seat --- */
@@ -123,8 +130,7 @@ static void add_holder(struct seat_leader *l, struct claim *c, bool is_copy)
 static const char *free_seat(struct raftnode *rn, struct claim *c,
                              const struct roster_member *m)
 {
-    uint64_t least =
-        SILENCE_TO_REPLACE * raftnode_get_config(rn)->election_ticks;
+    uint64_t least = ticks_of(rn, SILENCE_TO_REPLACE);
     uint64_t pause = min_u64(least << min_u64(c->n_unproven, 20),
                              PAUSE_MS_MAX / raftnode_get_config(rn)->tick_ms);
 
@@ -211,6 +217,25 @@ static const char *answer_claim(struct seat_leader *l, struct claim *c,
     return "the leader is adding a member for this seat";
 }
 
+/* Return why an asker has to wait that has not answered at its URL. Another
+ * process has the URL only if it still answers while the asker runs. An earlier
+ * answer may be from the predecessor of the asker. */
+static const char *answer_unseen(const struct raftnode *rn, struct claim *c,
+                                 const struct seat_report *asker,
+                                 struct seat_verdict *v)
+{
+    uint64_t now = raftnode_now(rn);
+
+    if (c->unseen != asker->process) {
+        c->unseen = asker->process;
+        c->unseen_at = now;
+    }
+    v->is_held = c->seen != 0 && c->answered_at > c->unseen_at &&
+                 now - c->answered_at < ticks_of(rn, SILENCE_TO_REPLACE);
+    return v->is_held ? "the leader finds another process at this URL"
+                      : NOT_REACHED;
+}
+
 /* Return the position of the claim for `url`, or l->n_claims. */
 static size_t find_claim(const struct seat_leader *l, const char *url)
 {
@@ -276,10 +301,10 @@ void seat_leader_ask(struct seat_leader *l, const struct seat_report *asker,
             c->url = xstrdup(asker->url);
             l->n_claims++;
         }
-        out->is_held = c->seen != 0 && c->seen != asker->process;
-        why = c->seen == 0   ? NOT_REACHED
-              : out->is_held ? "the leader finds another process at this URL"
-                             : answer_claim(l, c, asker, out);
+        bool is_seen = c->seen != 0 && c->seen == asker->process;
+
+        why = is_seen ? answer_claim(l, c, asker, out)
+                      : answer_unseen(l->rn, c, asker, out);
     }
     (void)errmsg_text(&out->why, 0, "%s", why);
 }
@@ -289,13 +314,19 @@ void seat_leader_saw(struct seat_leader *l, const char *url,
 {
     size_t i = find_claim(l, url);
 
-    if (i < l->n_claims && l->claims[i].seen != found->process) {
-        l->claims[i].seen = found->process;
-        l->claims[i].seen_at = raftnode_now(l->rn);
-        l->claims[i].id = 0;
+    if (i == l->n_claims) {
+        return;
     }
-    if (i < l->n_claims && found->state != SEAT_RUNNING) {
-        l->claims[i].idle_at = raftnode_now(l->rn);
+    struct claim *c = &l->claims[i];
+
+    c->answered_at = raftnode_now(l->rn);
+    if (c->seen != found->process) {
+        c->seen = found->process;
+        c->seen_at = c->answered_at;
+        c->id = 0;
+    }
+    if (found->state != SEAT_RUNNING) {
+        c->idle_at = c->answered_at;
     }
 }
 

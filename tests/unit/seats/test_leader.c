@@ -318,6 +318,35 @@ TEST(test_asker_must_answer_at_the_seat)
     expect(1, "1v 2v 3v");
 }
 
+/* Ask for `ticks`, while nothing answers at the URL of the seat. */
+static void ask_unreachable(unsigned ticks)
+{
+    for (; ticks > 0; ticks--) {
+        seat_leader_ask(leaders[1], &asker, true, &verdict);
+        run(1);
+    }
+}
+
+TEST(test_process_that_has_ended_is_no_twin)
+{
+    struct seat_report other = {.state = SEAT_EMPTY, .process = 7};
+
+    begin("123");
+    seat_leader_saw(leaders[1], asker.url, &asker);
+    stop(3);
+    new_asker(3, "123");
+    for (unsigned i = 0; i < 4 * TIMEOUT; i++) {
+        ask_unreachable(1);
+        assert_false(verdict.is_held);
+        assert_non_null(strstr(verdict.why.text, "has not reached"));
+    }
+    seat_leader_saw(leaders[1], asker.url, &other);
+    ask_unreachable(1);
+    assert_true(verdict.is_held);
+    ask_unreachable(3 * TIMEOUT);
+    assert_false(verdict.is_held);
+}
+
 TEST(test_no_removal_without_a_ready_majority)
 {
     begin("123");
