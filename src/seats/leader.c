@@ -37,6 +37,9 @@ struct claim {
     uint64_t unseen;    /* last asker that was not the process `seen` */
     uint64_t unseen_at; /* tick of its first request */
     bool was_copy; /* the holder that was removed for the asker was a copy */
+    /* If the removed holder had a vote, the next one gets it before this tick.
+     */
+    uint64_t keeps_vote_until;
 };
 
 struct seat_leader {
@@ -88,6 +91,72 @@ static bool is_silent(const struct raftnode *rn, const struct roster_member *m,
            follower_silence(rn, m->id) >= ticks_of(rn, timeouts);
 }
 
+/* Return whether the member is connected, and has the list of this node. */
+static bool has_same_list(const struct raftnode *rn, uint64_t id)
+{
+    struct hello h;
+
+    return raftnode_peer_hello(rn, id, &h) &&
+           h.list == raftnode_get_config(rn)->seat.list;
+}
+
+/* --- who gets a vote --- */
+
+/* Return whether the seat is between two holders, and keeps its vote. */
+static bool keeps_vote(const struct raftnode *rn, const struct claim *c)
+{
+    return raftnode_now(rn) < c->keeps_vote_until &&
+           addresses_holder(rn, c->url, RAFT_NONE).id == 0;
+}
+
+/* Return whether `m` votes in place of a listed seat, as it does after `member
+ * replace`: this node does not list it, but may not remove it either. */
+static bool is_substitute(const struct seat_leader *l,
+                          const struct roster_member *m)
+{
+    bool is_listed = m->url != NULL && seat_list_find(l->list, m->url) != NULL;
+
+    return !is_listed && !raftnode_is_copy(l->rn, m->id) &&
+           !has_same_list(l->rn, m->id) &&
+           !is_silent(l->rn, m, SILENCE_TO_REMOVE);
+}
+
+/* Return whether the list has a vote left for a vacant seat or a guest.
+ * Substitutes that are not connected count only with `counts_absent`. */
+static bool has_free_vote(const struct seat_leader *l, bool counts_absent)
+{
+    const struct raftnode *rn = l->rn;
+    size_t n_taken = 0;
+
+    for (size_t i = 0; i < l->list->n; i++) {
+        uint64_t id = addresses_holder(rn, l->list->items[i].url, RAFT_NONE).id;
+
+        n_taken += id != RAFT_NONE && !raftnode_is_guest(rn, id);
+    }
+    for (size_t i = 0; i < roster_size(raftnode_roster(rn)); i++) {
+        struct roster_member m = roster_at(raftnode_roster(rn), i);
+
+        n_taken += is_substitute(l, &m) &&
+                   (counts_absent || raftnode_is_connected(rn, m.id));
+    }
+    for (size_t i = 0; i < l->n_claims; i++) {
+        n_taken += keeps_vote(rn, &l->claims[i]);
+    }
+    return n_taken < l->list->n;
+}
+
+/* Return whether the asker will vote. An absent voter that is not listed may be
+ * the successor of a removed asker. For other askers, it is more likely their
+ * lost predecessor, so they do not wait for it. */
+static bool gets_vote(const struct seat_leader *l, const struct claim *c,
+                      const struct seat_report *asker)
+{
+    bool was_removed = roster_was_removed(raftnode_roster(l->rn), asker->id);
+    bool is_listed = seat_list_find(l->list, c->url) != NULL;
+
+    return keeps_vote(l->rn, c) || (is_listed && has_free_vote(l, was_removed));
+}
+
 /* --- granting a seat --- */
 
 /* Return an id above all present and removed ones. Snapshots before release 0.4
@@ -109,9 +178,11 @@ static uint64_t unused_id(const struct raftnode *rn)
     return id;
 }
 
-static void add_holder(struct seat_leader *l, struct claim *c, bool is_copy)
+static void add_holder(struct seat_leader *l, struct claim *c,
+                       const struct seat_report *asker)
 {
-    bool is_guest = !is_copy && seat_list_find(l->list, c->url) == NULL;
+    bool is_copy = asker->is_copy || c->was_copy;
+    bool is_guest = !is_copy && !gets_vote(l, c, asker);
     uint64_t id = unused_id(l->rn);
     struct buf b;
 
@@ -152,6 +223,10 @@ static const char *free_seat(struct raftnode *rn, struct claim *c,
         log_info(raftnode_logger(rn), "replacing member %" PRI_MEMBER " at %s",
                  m->id, c->url);
         c->was_copy = is_plain_copy(rn, m->id);
+        if (!raftnode_is_copy(rn, m->id) && strcmp(m->url, c->url) == 0) {
+            c->keeps_vote_until =
+                raftnode_now(rn) + ticks_of(rn, SILENCE_TO_REMOVE);
+        }
         c->n_replaced++;
         propose_change(rn, CONF_CHANGE_REMOVE_NODE, m->id, NULL);
     }
@@ -205,6 +280,7 @@ static const char *answer_claim(struct seat_leader *l, struct claim *c,
         v->id = c->id;
         c->id = c->seen = 0;
         c->was_copy = false;
+        c->keeps_vote_until = 0;
         c->n_unproven++;
     } else if (holder.id != 0) {
         v->is_held = follower_responded_after(l->rn, holder.id, c->seen_at);
@@ -212,7 +288,7 @@ static const char *answer_claim(struct seat_leader *l, struct claim *c,
     } else if (moved.id != 0) {
         return free_seat(l->rn, c, &moved);
     } else if (members_may_change(l->rn)) {
-        add_holder(l, c, asker->is_copy || c->was_copy);
+        add_holder(l, c, asker);
     }
     return "the leader is adding a member for this seat";
 }
@@ -339,15 +415,6 @@ uint64_t seat_leader_replacements(const struct seat_leader *l, const char *url)
 
 /* --- following the lists --- */
 
-/* Return whether the member is connected, and has the list of this node. */
-static bool has_same_list(const struct raftnode *rn, uint64_t id)
-{
-    struct hello h;
-
-    return raftnode_peer_hello(rn, id, &h) &&
-           h.list == raftnode_get_config(rn)->seat.list;
-}
-
 bool seat_leader_lists_differ(const struct seat_leader *l)
 {
     bool differ = false;
@@ -391,8 +458,10 @@ static void remove_unlisted(struct raftnode *rn, const struct id_list *listed)
 }
 
 /* Propose at most one change that brings the members closer to the list. */
-static void follow_list(struct raftnode *rn, const struct seat_list *list)
+static void follow_list(const struct seat_leader *l)
 {
+    struct raftnode *rn = l->rn;
+    const struct seat_list *list = l->list;
     struct id_list listed = {0};
     uint64_t guest = RAFT_NONE;
     bool one_may_lead = false;
@@ -407,8 +476,10 @@ static void follow_list(struct raftnode *rn, const struct seat_list *list)
         one_may_lead |= raftnode_may_lead(rn, id);
         are_ready &= readiness_of(rn, id).lacks == MEMBER_LACKS_NOTHING;
     }
-    if (guest != RAFT_NONE) { /* learners.c then gives it the vote */
-        propose_change(rn, CONF_CHANGE_UPDATE_NODE, guest, NULL);
+    if (guest != RAFT_NONE) {
+        if (has_free_vote(l, true)) { /* learners.c then promotes the guest */
+            propose_change(rn, CONF_CHANGE_UPDATE_NODE, guest, NULL);
+        }
     } else if (are_ready && raftnode_is_forming(rn)) {
         propose_begin_noop(rn, &b);
         int rc = conf_change_add_marks(
@@ -442,5 +513,5 @@ void seat_leader_tick(struct seat_leader *l)
             c->n_unproven = 0;
         }
     }
-    follow_list(rn, l->list);
+    follow_list(l);
 }

@@ -1,7 +1,11 @@
 /* What a member with --members does while it leads. It grants seats, ends the
  * forming of a new cluster, gives votes to the guests that it lists, and
  * removes the members that no voter lists. A guest is a copy that got its seat
- * from a leader that did not list it.
+ * from a leader that had no vote for it.
+ *
+ * The leader's list may be out of date. So a seat keeps its vote when its disk
+ * is lost, even if it is not listed. And a listed seat gets no vote while an
+ * unlisted member votes in its place.
  *
  * Timers and the look at a seat only prevent needless replacements. Safety
  * needs one rule: an id is told once, after its entry is committed. */

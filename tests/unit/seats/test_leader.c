@@ -651,6 +651,83 @@ TEST(test_removal_of_a_member_that_would_return)
     expect(1, "1v 2v");
 }
 
+/* --- votes while the lists differ --- */
+
+TEST(test_wiped_voter_that_the_leader_does_not_list_votes_again)
+{
+    begin("123");
+    start(1, "12");
+    lead(1);
+    stop(3);
+    new_asker(3, "123");
+    take_seat(4, "123");
+    expect(1, "1v 2v 4v");
+}
+
+TEST(test_wiped_guest_stays_a_guest)
+{
+    begin("123");
+    new_asker(4, "1234");
+    take_seat(4, "1234");
+    stop(4);
+    new_asker(4, "1234");
+    take_seat(5, "1234");
+    expect(1, "1v 2v 3v 5g");
+}
+
+/* Take the steps of `member replace`. Members 1 and 2 keep the old list. */
+static void replace_3_by_4(void)
+{
+    begin("123");
+    stop(3);
+    new_asker(4, "124");
+    take_seat(4, "124");
+    assert_int_equal(change(1, REQUEST_REMOVE_MEMBER, 3, 0, false), 0);
+    assert_int_equal(change(1, REQUEST_ADD_MEMBER, 4, LEARNER_ENDS, false), 0);
+    run(3 * TIMEOUT);
+    expect(1, "1v 2v 4v");
+}
+
+TEST(test_replaced_machine_returns_without_a_vote)
+{
+    replace_3_by_4();
+    new_asker(3, "123");
+    take_seat(5, "123");
+    lead(2);
+    run(70 * TIMEOUT);
+    expect(1, "1v 2v 4v 5g");
+    lead(1);
+    stop(2);
+    new_asker(2, "123");
+    take_seat(6, "123");
+    expect(1, "1v 4v 5g 6v");
+}
+
+TEST(test_replaced_machine_votes_only_if_its_successor_stays_away)
+{
+    replace_3_by_4();
+    stop(4);
+    new_asker(3, "123");
+    asker.id = 3;
+    take_seat(5, "123");
+    run(40 * TIMEOUT);
+    expect(1, "1v 2v 4v 5g");
+    run(30 * TIMEOUT);
+    expect(1, "1v 2v 5v");
+}
+
+TEST(test_lists_alone_exchange_a_running_member)
+{
+    begin("123");
+    new_asker(4, "124");
+    take_seat(4, "124");
+    for (uint64_t id = 1; id <= 3; id++) {
+        start(id, "124");
+    }
+    run(12 * TIMEOUT);
+    expect(1, "1v 2v 4v");
+}
+
 /* --- files from another URL --- */
 
 static void ask_with_files_of_3(bool is_copy)
@@ -677,7 +754,7 @@ TEST(test_running_original_of_a_clone_stays)
 {
     begin("123");
     ask_with_files_of_3(false);
-    expect(1, "1v 2v 3v 4l");
+    expect(1, "1v 2v 3v 4g");
 }
 
 static void begin_with_stopped_copy(void)
