@@ -86,6 +86,8 @@
     X(LISTS_SELF, "lists: each member lists only itself")                      \
     X(LISTS_CALLED, "lists: an empty list of one is called, and returns")      \
     X(LISTS_LIMIT, "lists: an empty list of one founds, and is stopped")       \
+    X(REPLACE_DONE, "replace: a new machine votes in place of a dead one")     \
+    X(REPLACE_RETURN, "replace: the dead machine returns as a guest")          \
     X(LISTS_GUEST_DATA, "lists: a removed machine with data is a guest")       \
     X(LISTS_GUEST_EMPTY, "lists: a removed machine without data is a guest")   \
     X(ROLL_DISKS, "rolling: with disks")                                       \

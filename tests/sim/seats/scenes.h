@@ -6,6 +6,7 @@
  *   losses.c     lost, damaged, copied and old disks
  *   beginnings.c founding, recovery and archives
  *   lists.c      changes of --members, and rolling updates
+ *   replace.c    `member replace` for a dead machine
  *   lives.c      several large events in the life of one cluster
  *   storms.c     random accidents that overlap */
 
@@ -149,6 +150,7 @@ void expect_heir(struct world *w, unsigned survivors);
     X(empty)                                                                   \
     X(size)                                                                    \
     X(lists)                                                                   \
+    X(replace)                                                                 \
     X(rolling)                                                                 \
     X(recover)                                                                 \
     X(archive)                                                                 \
