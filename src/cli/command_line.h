@@ -80,6 +80,8 @@ struct cli_command {
     /* The words, optional ones in brackets, and then the required flags. If the
      * second word begins with a slash, it is a key or a prefix. */
     const char *arguments;
+    /* A second form, which applies if exactly its words are given; or NULL. */
+    const char *short_arguments;
     const char *summary;
     const char *example;      /* arguments; a test runs them */
     const char *details;      /* lines for --help, or NULL */

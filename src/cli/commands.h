@@ -56,6 +56,11 @@ void help_put_command(struct buf *out, const struct cli_command *c,
 MUST_CHECK int member_find_id(const struct endpoint *to, const char *word,
                               uint64_t *id, struct errmsg *em);
 
+/* --- replace_seat.c --- */
+
+/* Run `member replace URL NAME PEER-URL`. */
+command_run replace_seat;
+
 /* --- module.c --- */
 
 /* Prints warnings and errors to stderr. */

@@ -48,6 +48,10 @@ void help_put_command(struct buf *out, const struct cli_command *c,
     if (!is_whole) {
         return;
     }
+    if (c->short_arguments != NULL) {
+        (void)buf_printf(out, "or:      raftexample %s %s\n", c->name,
+                         c->short_arguments);
+    }
     (void)buf_printf(out, "         %s\n", c->summary);
     if (c->flags != NULL) {
         (void)buf_append_byte(out, '\n');

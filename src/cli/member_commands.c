@@ -1,9 +1,9 @@
 /* The commands that show and change the members of a running cluster.
  *
- * `raftexample member replace` adds the new member, which catches up while the
- * others serve clients. When the new member has the role of the old one, and
- * has everything that was committed when the command began, the old member is
- * removed. If the old member leads, the cluster first transfers leadership.
+ * With fixed ids, `member replace` adds the new member, which catches up while
+ * the others serve clients. When the new member has the role of the old one,
+ * and has everything that was committed when the command began, the old member
+ * is removed. If the old member leads, the cluster first transfers leadership.
  * Steps that are already done have no effect, so the command can be repeated.
  * If the new member gets the URL of the old one, because it runs on the same
  * machine with another disk, the old one is removed first. */
@@ -648,7 +648,7 @@ static void print_cluster(const struct command_line *c)
     cluster_free(list);
 }
 
-int member_replace(const struct command_line *c, struct errmsg *em)
+static int replace_id(const struct command_line *c, struct errmsg *em)
 {
     struct replacement r = {.c = c, .old_id = c->ids[1], .new_id = c->ids[2]};
     int rc = prepare_replacement(&r, em);
@@ -679,4 +679,11 @@ int member_replace(const struct command_line *c, struct errmsg *em)
     }
     print_cluster(c);
     return 0;
+}
+
+int member_replace(const struct command_line *c, struct errmsg *em)
+{
+    bool has_new_id = c->words[3] != NULL;
+
+    return has_new_id ? replace_id(c, em) : replace_seat(c, em);
 }

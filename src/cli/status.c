@@ -9,6 +9,7 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/key_text.h"
+#include "src/cli/member_lists.h"
 #include "src/cli/status_use.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/survey.h"
@@ -29,6 +30,7 @@ static void summarize(struct report *r)
 {
     const struct survey *s = &r->s;
     const struct survey_member *ill = NULL;
+    uint64_t n_vacant = member_lists_count_vacant(s);
     size_t n_ill = 0;
     int n_live = 0;
     char who[LABEL_SIZE + 80];
@@ -41,9 +43,9 @@ static void summarize(struct report *r)
         n_ill += m->state != SURVEY_UP;
         n_live += m->is_voter && m->status != NULL;
     }
-    r->fault = s->leader == NULL                    ? "no leader answers"
-               : n_ill > 0 || s->leader->vacant > 0 ? "not all members are up"
-                                                    : NULL;
+    r->fault = s->leader == NULL           ? "no leader answers"
+               : n_ill > 0 || n_vacant > 0 ? "not all members are up"
+                                           : NULL;
     if (s->leader == NULL && n_live <= s->n_voters / 2) {
         (void)errmsg_text(&r->summary, 0,
                           "No majority: member %s reaches %d of %d voters. "
@@ -70,11 +72,10 @@ static void summarize(struct report *r)
     } else if (n_ill > 1) {
         (void)snprintf(who, sizeof(who), "%zu of %zu members are not up.",
                        n_ill, s->n_members);
-    } else if (s->leader->vacant > 0) {
-        (void)snprintf(who, sizeof(who), "%" PRIu64 " listed %s yet.",
-                       s->leader->vacant,
-                       s->leader->vacant == 1 ? "node is not a member"
-                                              : "nodes are not members");
+    } else if (n_vacant > 0) {
+        (void)snprintf(who, sizeof(who), "%" PRIu64 " listed %s yet.", n_vacant,
+                       n_vacant == 1 ? "node is not a member"
+                                     : "nodes are not members");
     } else if (s->n_members > 1) {
         (void)snprintf(who, sizeof(who), "All %zu members are up.",
                        s->n_members);
@@ -130,6 +131,21 @@ static void check_member(struct report *r, const struct survey_member *m)
                          m->listed.label, ahead > 0 ? ahead : -ahead,
                          ahead > 0 ? "ahead of" : "behind", r->s.own->label);
     }
+}
+
+static void suggest_replacement(struct report *r, const struct survey_member *m)
+{
+    struct buf words = {0};
+
+    (void)buf_append_str(&words, "raftexample member replace");
+    text_put_shell_word(&words, r->asked.url);
+    text_put_shell_word(&words, m->listed.label);
+    (void)buf_append_str(&words, r->s.own->has_seat ? " NEW-PEER-URL"
+                                                    : " NEW-ID NEW-PEER-URL");
+    warn_of(r, m,
+            "has been down for a long time. If its machine is lost, run: ",
+            buf_cstr(&words));
+    buf_release(&words);
 }
 
 /* Add the alarms, which only etcd's API lists. Unlike the survey, this request
@@ -191,7 +207,15 @@ static int make_report(const struct command_line *c, struct report *r,
         if (m->waits_for.text[0] != '\0') {
             warn_of(r, m, "says: ", m->waits_for.text);
         }
+        if (m->listed.is_guest) {
+            warn_of(r, m, "is a guest, without a vote: ",
+                    "add it to --members on all machines, or switch it off if "
+                    "it was replaced");
+        } else if (m->state == SURVEY_DOWN && m->listed.is_long_silent) {
+            suggest_replacement(r, m);
+        }
     }
+    member_lists_put_warnings(&r->warnings, &r->s);
     if (r->s.leader != NULL) {
         check_alarms(r, &to);
     }

@@ -300,9 +300,12 @@ const struct cli_command cli_commands[] = {
     {
         .name = "member replace",
         .arguments = "URL OLD-ID NEW-ID PEER-URL",
+        .short_arguments = "URL NAME PEER-URL",
         .summary = "replace a member by a new one with the same role",
         .example = "localhost:12380 3 5 http://127.0.0.1:52379",
-        .details = "After an interruption, repeat the command.",
+        .details = "With --members, give the NAME of the dead member and the PEER-URL of the new\n"
+                   "machine. With fixed ids, give both ids. After an interruption, repeat the\n"
+                   "command.",
         .flags = FLAGS(FORCE),
         .with_url = member_replace,
     },

@@ -277,6 +277,11 @@ int words_assign(struct command_line *c, const char *const *typed, size_t n,
     if (rc < 0) {
         return rc;
     }
+    if (c->command->short_arguments != NULL) {
+        struct form shorter = read_form(c->command->short_arguments);
+
+        f = n_set + (n - i) == shorter.n ? shorter : f;
+    }
     for (; i < n; i++) {
         if (n_set >= f.n) {
             return errmsg_text(em, ERR_USAGE, "%s: one argument too many",

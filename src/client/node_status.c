@@ -34,6 +34,8 @@ void client_read_members(struct bytes json, struct node_status *out)
             .id = json_field_u64(item, "id"),
             .is_named = json_field(item, "name").len > 0,
             .is_copy = json_field_is_true(item, "copy"),
+            .is_guest = json_field_is_true(item, "guest"),
+            .is_long_silent = json_field_is_true(item, "long_silent"),
             .is_awaited = json_field_is_true(item, "awaited"),
             .is_too_small = json_field_is_true(item, "too_small"),
         };

@@ -19,14 +19,16 @@ struct listed_member {
     char url[ADDR_URL_MAX]; /* peer URL */
     char role[16];          /* "voter", "learner" or "leaving" */
     bool is_copy;
-    bool is_awaited;   /* founding member that has never connected */
-    bool is_too_small; /* has too little memory for the data */
-    bool is_safe;      /* writes continue while it restarts */
-    bool is_unsafe;    /* writes stop; false if the node cannot tell */
-    bool is_connected; /* false also if the release does not report this */
-    bool is_cut_off;   /* the node reports that there is no connection */
-    bool is_behind;    /* lacks data, or its vote */
-    uint64_t match;    /* last index on its disk; only a leader reports it */
+    bool is_guest;       /* a copy until the lists give it a vote */
+    bool is_long_silent; /* only a leader reports it */
+    bool is_awaited;     /* founding member that has never connected */
+    bool is_too_small;   /* has too little memory for the data */
+    bool is_safe;        /* writes continue while it restarts */
+    bool is_unsafe;      /* writes stop; false if the node cannot tell */
+    bool is_connected;   /* false also if the release does not report this */
+    bool is_cut_off;     /* the node reports that there is no connection */
+    bool is_behind;      /* lacks data, or its vote */
+    uint64_t match;      /* last index on its disk; only a leader reports it */
     double clock_ahead_s;
 };
 

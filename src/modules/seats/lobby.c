@@ -12,7 +12,12 @@
 void seating_put_status(void *own, struct buf *body)
 {
     const struct seating *g = own;
+    struct buf list = {0};
 
+    seat_list_print(&g->list, &list);
+    (void)buf_append_str(body, ",\"list\":");
+    (void)json_put_text(body, buf_cstr(&list));
+    buf_release(&list);
     (void)buf_append_str(body, ",\"seat\":");
     (void)json_put_text(body, g->url);
     (void)buf_printf(

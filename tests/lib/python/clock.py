@@ -84,12 +84,13 @@ class TimedCluster(Cluster):
         return second
 
     @contextlib.contextmanager
-    def hurried(self):
-        """Let time pass as quickly as the nodes can follow, during a with statement."""
+    def hurried(self, pause_s=0):
+        """Let time pass as quickly as the nodes can follow, during a with statement.
+        `pause_s` is real time between two ticks."""
         end = threading.Event()
 
         def move():
-            while not end.is_set():
+            while not end.wait(pause_s):
                 self._step(self.flags["tick_ms"], end.is_set)
         mover = threading.Thread(target=move)
         self.shared[IS_MOVING] = True
