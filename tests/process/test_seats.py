@@ -252,6 +252,16 @@ class Healing(unittest.TestCase):
             self.assertEqual(node.get("/a", headers=ROOT_USER).body, b"1")
 
 
+class Wipes(unittest.TestCase):
+    def test_call_is_in_flight_when_the_node_takes_its_seat(self):
+        with SeatedCluster(1) as c:
+            new, mute = c.add_seat(), c.add_seat()
+            new.listing = c.nodes
+            with socket.create_server(("127.0.0.1", mute.peer_port)):
+                new.start()
+                c.wait_ready()
+
+
 class Guests(unittest.TestCase):
     def refused_until(self, c, *attempts):
         """Start an unlisted node with each of these variables. Only the last one helps."""

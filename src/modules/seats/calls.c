@@ -43,7 +43,7 @@ static void on_end(void *ctx, int rc, const char *why)
         why = refusal_of(buf_bytes(&c->body)) == REFUSAL_NEEDS_TLS
                   ? "it uses TLS, but this node does not"
                   : "it does not run with --members";
-    } else if (http_client_is_unresolved(c->client)) {
+    } else if (c->client != NULL && http_client_is_unresolved(c->client)) {
         why = "its name does not resolve";
     }
     list_remove(&c->link);
