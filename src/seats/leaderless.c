@@ -150,6 +150,9 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
             "%s has data of another cluster. If the members were restored from "
             "different backups, restore one, and start the others empty",
             s->stranger->name);
+    } else if (s->is_led_from_here && w->all.now < waiting_timeouts(w, 3)) {
+        /* The others may not have noticed the end of our predecessor yet. */
+        waiting_say(w, "leader", "waiting for a new leader%s%s", gap, own);
     } else if (s->is_led_from_here) {
         waiting_say(
             w, "holder",

@@ -261,6 +261,15 @@ class Wipes(unittest.TestCase):
                 new.start()
                 c.wait_ready()
 
+    def test_wiped_node_reports_no_twin(self):
+        with SeatedCluster(3) as c:
+            for choose in (lambda: c.followers()[0], c.wait_leader):
+                node = choose()
+                node.wipe()
+                node.start()
+                c.wait_ready()
+                self.assertNotRegex(node.log(), "another process|two processes")
+
 
 class Guests(unittest.TestCase):
     def refused_until(self, c, *attempts):

@@ -374,6 +374,8 @@ TEST(test_leader_at_our_own_url_is_reported)
     set_running(1, 2);
     set_running(3, 2);
     start();
+    run(2 * TIMEOUT);
+    expect(WAITING_CLOSE, "leader", "waiting for a new leader");
     expect_waiting("holder", "another process runs as db2");
 }
 
