@@ -52,7 +52,7 @@ USES_compress  := $(ESSENTIAL)
 USES_join      := $(ESSENTIAL) client
 
 # The commands.
-USES_cli       := $(ESSENTIAL) archive backup client depot src/seats/directory.h
+USES_cli       := $(ESSENTIAL) archive backup client depot src/seats/directory.h src/seats/list.h
 
 # raftexample-dump, libetcdraft and libetcdraft-member.
 USES_dump      := $(USES_node) kv
