@@ -105,6 +105,20 @@ static bool needs_probe(const struct roll_call *c, const char *url)
     return true;
 }
 
+/* Without a hello, a member would log the sender as one of an old release. */
+static void send_probe(struct http_client *client)
+{
+    char hello[HELLO_TEXT_SIZE];
+
+    hello_print(&(struct hello){.takes = CLUSTER_LEVEL_COMMANDS}, hello);
+    char *fields = xasprintf(HELLO_FIELD ": %s\r\n", hello);
+
+    http_client_request(client, &(struct http_request){.method = "GET",
+                                                       .target = PATH_PROBING,
+                                                       .fields = fields});
+    xfree(fields);
+}
+
 static void maybe_send_probe(struct roll_call *c, const char *url)
 {
     static const struct http_client_ops ops = {on_response, on_body, on_end};
@@ -123,9 +137,7 @@ static void maybe_send_probe(struct roll_call *c, const char *url)
         o.filter = c->m->tls->filter(c->m->tls_ctx);
     }
     *p = (struct probe){.url = url, .client = http_client_new(c->net, &o)};
-    http_client_request(
-        p->client,
-        &(struct http_request){.method = "GET", .target = PATH_PROBING});
+    send_probe(p->client);
 }
 
 /* Return the first address with this result, or NULL. */
