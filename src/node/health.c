@@ -98,6 +98,11 @@ bool raftnode_healthy(const struct raftnode *rn, const char **why)
         *why = raftnode_explain_no_leader(rn);
         return false;
     }
+    if (rn->holds_clients) {
+        *why = "this node has just started, and compares its data with that of "
+               "the listed nodes";
+        return false;
+    }
     if (rn->report.lacks_room != NULL) {
         *why = rn->report.lacks_room;
         return false;

@@ -77,6 +77,11 @@ uint64_t raftnode_commit_index(const struct raftnode *rn)
     return core_state(rn).hard.commit;
 }
 
+void raftnode_hold_clients(struct raftnode *rn, bool holds)
+{
+    rn->holds_clients = holds;
+}
+
 bool raftnode_is_replaying(const struct raftnode *rn)
 {
     return rn->applied < rn->applying.recovered;

@@ -87,6 +87,10 @@ void raftnode_report_committed(struct raftnode *rn, uint64_t index);
 
 /* --- requests of clients --- */
 
+/* Let writes and linearizable reads wait while the owner of the node checks
+ * that no other node has a newer history. Raft continues meanwhile. */
+void raftnode_hold_clients(struct raftnode *rn, bool holds);
+
 /* Return the id for the next request of this node, which is never 0.
  *
  * A node answers a request when it applies an entry with its id, so no other

@@ -32,6 +32,9 @@ enum write_wait write_wait_reason(const struct raftnode *rn)
     if (raftnode_is_forming(rn)) {
         return WAIT_FOR_FORMING;
     }
+    if (rn->holds_clients) {
+        return WAIT_FOR_HISTORIES;
+    }
     if (rn->requests.awaits_connection) {
         return WAIT_FOR_CONNECTION;
     }
@@ -70,7 +73,8 @@ enum write_wait write_wait_reason(const struct raftnode *rn)
 
 bool write_wait_holds_reads(const struct raftnode *rn)
 {
-    return !has_working_leader(rn) || raftnode_is_forming(rn);
+    return !has_working_leader(rn) || raftnode_is_forming(rn) ||
+           rn->holds_clients;
 }
 
 /* The sender has checked its own reasons. Here, forwarded writes wait only for
@@ -85,8 +89,8 @@ bool write_wait_holds_forwarded(const struct raftnode *rn)
     if (rawnode_transfer_pending(rn->raw) || waits_for_clocks(rn)) {
         return true;
     }
-    return flow_awaits_snapshot(rn) || rn->compaction.awaits_member ||
-           flow_room(rn) == 0;
+    return rn->holds_clients || flow_awaits_snapshot(rn) ||
+           rn->compaction.awaits_member || flow_room(rn) == 0;
 }
 
 /* --- the reason in the log --- */
@@ -116,6 +120,8 @@ static const char *describe_wait(enum write_wait reason)
         return "a leader";
     case WAIT_FOR_FORMING:
         return "the members of the new cluster";
+    case WAIT_FOR_HISTORIES:
+        return "the reports of the listed nodes";
     case WAIT_FOR_CONNECTION:
         return "the connection to the leader";
     case WAIT_FOR_HANDOVER:

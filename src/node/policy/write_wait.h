@@ -15,6 +15,7 @@ enum write_wait {
     /* These reasons hold back membership changes, too. */
     WAIT_FOR_LEADER,
     WAIT_FOR_FORMING,    /* members of a new cluster have not joined yet */
+    WAIT_FOR_HISTORIES,  /* see raftnode_hold_clients */
     WAIT_FOR_CONNECTION, /* the connection to the leader was just lost */
     WAIT_FOR_HANDOVER,
 
