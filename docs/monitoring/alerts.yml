@@ -47,6 +47,15 @@ groups:
           summary: "{{ $labels.instance }} has waited for ten minutes"
           description: "This node serves no clients, or does not vote yet. /readyz and its log have the reason, and what to do."
 
+      - alert: RaftexampleTwoHistories
+        expr: raftexample_waiting{job="raftexample", for="cluster"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has another history than a listed node"
+          description: "This node confirms nothing until you choose. raftexample status, /health and its log name both histories, their last writes, and the command that keeps each."
+
       - alert: RaftexampleListsDiffer
         expr: raftexample_lists_differ{job="raftexample"} == 1
         for: 1h

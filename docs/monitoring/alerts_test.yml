@@ -167,6 +167,18 @@ tests:
       - expr: ALERTS
         eval_time: 90m
 
+  - name: a node that has met another history
+    interval: 1m
+    input_series:
+      - series: raftexample_waiting{job="raftexample", instance="a", for="cluster"}
+        values: 1x5
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - labels: ALERTS{alertname="RaftexampleTwoHistories", alertstate="firing", severity="critical", job="raftexample", instance="a", for="cluster"}
+            value: 1
+
   - name: a change of the list that was not completed
     interval: 1m
     input_series:

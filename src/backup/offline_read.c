@@ -4,6 +4,7 @@
 
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
+#include "src/machine/times.h"
 #include "src/node/members/members.h"
 #include "src/node/members/offline.h"
 #include "src/node/services.h"
@@ -24,6 +25,9 @@ int offline_read(struct vfs *fs, const struct logger *lg, const char *wal_dir,
         return rc;
     }
     out->index = raftnode_applied(n.rn).index;
+    out->last_term = raftnode_applied(n.rn).term;
+    out->written_at =
+        machine_origin_of(n.rn, kvstore_revision(machine_store(n.rn))).second;
     out->store = machine_take_store(n.rn);
     out->roster = offline_take_roster(&n);
     out->identity = *members_identity(n.rn);

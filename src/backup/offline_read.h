@@ -19,6 +19,8 @@ struct offline_state {
     struct cluster_identity identity;
     uint64_t index; /* index of the last applied entry */
     uint64_t term;
+    uint64_t last_term;     /* term of the entry at `index` */
+    int64_t written_at;     /* second of the last write; 0 if unknown */
     uint64_t n_uncommitted; /* number of entries after the last committed one */
 };
 

@@ -67,6 +67,7 @@ struct command_line {
     bool without_users;
     bool uncommitted;
     bool in_place;
+    bool choose;
 };
 
 /* Run a command. Returns 0; or an error, whose text in `em` is printed unless

@@ -4,9 +4,11 @@
 #include "src/cli/commands.h"
 
 #include <errno.h>
+#include <time.h>
 #include <uv.h>
 
 #include "snap/snapshotter.h"
+#include "src/archive/survivor.h"
 #include "src/backup/data_dir.h"
 #include "src/backup/new_cluster.h"
 #include "src/backup/offline_read.h"
@@ -69,6 +71,21 @@ static void report_left_out(uint64_t n)
                  n);
 }
 
+static void report_age(const struct offline_state *s, uint64_t revision,
+                       const char *archive)
+{
+    uint64_t archived =
+        archive == NULL
+            ? 0
+            : survivor_find_archived(vfs_posix(), archive, &s->identity);
+    struct buf text = {0};
+
+    survivor_describe((struct last_write){revision, s->written_at}, time(NULL),
+                      archive, archived, &text);
+    (void)puts(buf_cstr(&text));
+    buf_release(&text);
+}
+
 /* Say how to use the newest snapshot of a damaged log, if it can be read. */
 static void offer_snapshot(const char *wal_dir, const char *snap_dir)
 {
@@ -110,6 +127,7 @@ static int recover(const struct command_line *l, const struct options *o,
     if (rc == 0) {
         struct new_cluster c = {
             .store = s.store, .index = s.index, .term = s.term};
+        uint64_t revision = kvstore_revision(s.store);
 
         new_cluster_set_parent(&c, &s.identity);
         rc = new_cluster_write(&c, o, &command_logger, em);
@@ -118,6 +136,7 @@ static int recover(const struct command_line *l, const struct options *o,
         }
         if (rc == 0) {
             new_cluster_report(&c, o);
+            report_age(&s, revision, o->archive);
         }
     } else if (rc == ERR_DAMAGED) {
         offer_snapshot(wal_dir, snap_dir);
@@ -129,13 +148,20 @@ static int recover(const struct command_line *l, const struct options *o,
     return rc;
 }
 
+static enum seat_recover request_of(const struct command_line *c)
+{
+    if (c->to.forces_changes) {
+        return c->choose ? SEAT_RECOVER_CHOSEN_FORCED : SEAT_RECOVER_FORCED;
+    }
+    return c->choose ? SEAT_RECOVER_CHOSEN : SEAT_RECOVER_ASKED;
+}
+
 /* Pass the request of --in-place to the node, and wait for its answer. */
 static int request_in_place(const struct command_line *c,
                             struct vfs_file **files, struct errmsg *em)
 {
     struct vfs_file *file = files[SEAT_REQUEST];
-    char text[sizeof(em->text) + 1] = {
-        c->to.forces_changes ? SEAT_RECOVER_FORCED : SEAT_RECOVER_ASKED};
+    char text[4 * sizeof(em->text)] = {(char)request_of(c)};
     bool is_running = true;
     /* Our lock must not make the request of a killed command valid again. */
     int64_t rc =
@@ -169,10 +195,11 @@ int recover_run(const struct command_line *c, struct errmsg *em)
     struct vfs_file *files[SEAT_FILES] = {NULL};
     int rc = 0;
 
-    if (c->in_place ? c->member_argc > 1 : c->to.forces_changes) {
-        return errmsg_text(em, ERR_USAGE,
-                           "use either --in-place, with or without --force, or "
-                           "the flags of a new member");
+    if (c->in_place ? c->member_argc > 1 : c->to.forces_changes || c->choose) {
+        return errmsg_text(
+            em, ERR_USAGE,
+            "use either --in-place, with or without --force and --choose, or "
+            "the flags of a new member");
     }
     if (!c->in_place) {
         return command_create_member(c, recover, em);

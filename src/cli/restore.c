@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "src/archive/survivor.h"
 #include "src/backup/new_cluster.h"
 #include "src/backup/restore.h"
 #include "src/base/alloc.h"
@@ -14,21 +15,6 @@
 #include "src/os/vfs.h"
 
 /* --- creating a member from an archive --- */
-
-/* Append a duration such as "45 seconds" or "3.5 hours". */
-static void put_age(struct buf *b, int64_t s)
-{
-    if (s < 120) {
-        (void)buf_printf(b, "%d second%s", s < 0 ? 0 : (int)s,
-                         s == 1 ? "" : "s");
-    } else if (s / 60 < 120) {
-        (void)buf_printf(b, "%d minutes", (int)(s / 60));
-    } else if (s / 3600 < 48) {
-        (void)buf_printf(b, "%.1f hours", (double)s / 3600);
-    } else {
-        (void)buf_printf(b, "%.1f days", (double)s / 86400);
-    }
-}
 
 /* Describe the restored state, its age, and the changes that it lacks. */
 static void describe(const struct archive_state *s,
@@ -47,7 +33,7 @@ static void describe(const struct archive_state *s,
     } else {
         (void)buf_printf(out, "\nthis is the state as of %s, ",
                          time_text_print_in(second, q->zone, time));
-        put_age(out, q->now - second);
+        survivor_put_age(out, q->now - second);
         (void)buf_append_str(out, " ago");
     }
     if (later->n_revisions == 0) {

@@ -191,6 +191,7 @@ const struct cli_command cli_commands[] = {
         .flags = FLAGS(
             SWITCH("uncommitted", uncommitted, "include the last log entries, which may not be committed"),
             SWITCH("in-place", in_place, "let the node that runs in DIR with --members continue alone"),
+            SWITCH("choose", choose, "with --in-place: keep this history, and give up the others"),
             SWITCH("force", to.forces_changes, "with --in-place: even if a member does not respond")),
         .without_url = recover_run,
         .takes_member_flags = true,

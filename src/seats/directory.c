@@ -23,6 +23,7 @@
 #include "src/node/storage/owner.h"
 #include "src/node/storage/persist.h"
 #include "src/os/time_text.h"
+#include "src/seats/report.h"
 #include "wal/inspect.h"
 
 #define NEW_LOG  "raftexample-new"
@@ -189,6 +190,64 @@ int seat_dir_set_damaged(struct seat_dir *d, const char *why, struct errmsg *em)
     return rc < 0 && rc != -ENOENT ? rc : seat_dir_inspect(d, em);
 }
 
+int seat_dir_write_histories(struct seat_dir *d, struct bytes content,
+                             struct errmsg *em)
+{
+    struct path draft = path_of(d->snap_dir, "histories.new");
+    struct vfs_file *file = NULL;
+    int64_t rc = vfs_open(d->cfg.fs, draft.text, VFS_WRITE | VFS_CREATE, &file);
+
+    rc = rc < 0 ? rc : vfs_truncate(file, 0);
+    rc = rc < 0 ? rc : vfs_pwrite(file, content.data, content.len, 0);
+    rc = rc < 0 ? rc : vfs_datasync(file);
+    (void)vfs_close(file);
+    rc = rc < 0 ? rc
+                : vfs_rename(d->cfg.fs, draft.text,
+                             PATH(d->snap_dir, "histories"));
+    return rc < 0 ? errmsg_set(em, (int)rc, "write %s", draft.text)
+                  : vfs_sync_names(d->cfg.fs, d->snap_dir, em);
+}
+
+/* Append a note without which the node can still start. */
+static void read_optional(const struct seat_dir *d, const char *name,
+                          struct buf *out)
+{
+    uint8_t *data = NULL;
+    struct errmsg em;
+    size_t len;
+    int rc = vfs_read_file(d->cfg.fs, PATH(d->snap_dir, name), 16 * MiB, &data,
+                           &len, &em);
+
+    if (rc == 0) {
+        (void)buf_append(out, data, len);
+    } else if (rc != -ENOENT) {
+        log_warn(d->cfg.lg, "%s", em.text);
+    }
+    xfree(data);
+}
+
+void seat_dir_read_histories(const struct seat_dir *d, struct buf *out)
+{
+    read_optional(d, "histories", out);
+}
+
+bool seat_dir_read_parent(const struct seat_dir *d, struct ancestor *out)
+{
+    struct file_head head = {0};
+    struct buf text = {0};
+
+    read_optional(d, "archive.json", &text);
+    bool has =
+        text.len > 0 && file_head_parse(buf_bytes(&text), &head) &&
+        text_get_hex((struct bytes){(const uint8_t *)head.parent.cluster, 16},
+                     &out->cluster);
+
+    out->revision = head.parent.point.revision;
+    file_head_release(&head);
+    buf_release(&text);
+    return has;
+}
+
 /* --- aside/ --- */
 
 /* Return the size of a file, or of all files below a directory. */
@@ -266,6 +325,30 @@ static size_t count_damages(const struct seat_dir *d)
     return n;
 }
 
+/* Members of different clusters can have the same id. If `dir` has the files of
+ * such a namesake of d->id, move them to a folder with a new number. */
+static int move_namesake(struct seat_dir *d, const char *dir, const char *own,
+                         struct errmsg *em)
+{
+    struct vfs *fs = d->cfg.fs;
+    const char *name = strrchr(own, '/') + 1;
+    struct path folder;
+    char number[24];
+    unsigned n = 0;
+
+    if (!vfs_exists(fs, own) || !vfs_exists(fs, PATH(dir, name))) {
+        return 0;
+    }
+    do {
+        (void)snprintf(number, sizeof(number), "earlier-%u", ++n);
+        folder = path_of(dir, number);
+    } while (vfs_exists(fs, PATH(folder.text, name)));
+    int rc = vfs_make_dirs(fs, folder.text, em);
+
+    return rc < 0 ? rc
+                  : move_dir(fs, PATH(dir, name), PATH(folder.text, name), em);
+}
+
 /* Move the directories of d->id out of the way of a member of `cluster`. */
 static int set_aside(struct seat_dir *d, const struct cluster_identity *cluster,
                      struct errmsg *em)
@@ -290,6 +373,10 @@ static int set_aside(struct seat_dir *d, const struct cluster_identity *cluster,
     if (rc == 0 && !is_kept && !is_resumed && d->state != SEAT_DIR_USABLE) {
         rc = note_write(fs, snaps.text, strrchr(d->log_dir, '-') + 1,
                         d->cfg.now_us(d->cfg.ctx) | 1, em);
+    }
+    if (is_kept) {
+        rc = rc < 0 ? rc : move_namesake(d, logs.text, d->log_dir, em);
+        rc = rc < 0 ? rc : move_namesake(d, snaps.text, d->snap_dir, em);
     }
     rc = rc < 0 ? rc : move_dir(fs, d->log_dir, log.text, em);
     /* A log may be left from the time before --wal-dir was set. */
@@ -387,7 +474,7 @@ int seat_dir_begin(struct seat_dir *d, uint64_t id,
 
 /* Rewrite the data as a child of d->cluster. Unless `is_repeated`, first record
  * that parent, because the data may already be the child's after a crash. */
-static int recover_alone(struct seat_dir *d, bool is_repeated,
+static int recover_alone(struct seat_dir *d, const char *url, bool is_repeated,
                          struct errmsg *em)
 {
     struct vfs *fs = d->cfg.fs;
@@ -407,7 +494,9 @@ static int recover_alone(struct seat_dir *d, bool is_repeated,
     }
     if (rc == 0 && !is_repeated) {
         d->cluster = s.identity;
-        rc = write_seat(fs, d->snap_dir, d->url, &d->cluster, NULL, 0, em);
+        d->recovered =
+            (struct last_write){kvstore_revision(s.store), s.written_at};
+        rc = write_seat(fs, d->snap_dir, url, &d->cluster, NULL, 0, em);
         rc = rc < 0 ? rc : note_write(fs, d->snap_dir, NOTE_RECOVERING, 1, em);
     }
     for (size_t i = 0; i < s.roster.n + s.roster.n_removed; i++) {
@@ -421,7 +510,7 @@ static int recover_alone(struct seat_dir *d, bool is_repeated,
     c.parent.is_recorded = !cluster_identity_same_id(&s.identity, &d->cluster);
     new_cluster_set_parent(&c, &d->cluster);
     rc = rc < 0 ? rc
-                : write_cluster(d, &c, (struct raftnode_peer){d->id, d->url},
+                : write_cluster(d, &c, (struct raftnode_peer){d->id, url},
                                 d->log_dir, d->snap_dir, em);
     buf_release(&removed);
     kvstore_free(s.store);
@@ -429,9 +518,9 @@ static int recover_alone(struct seat_dir *d, bool is_repeated,
     return rc;
 }
 
-int seat_dir_recover(struct seat_dir *d, struct errmsg *em)
+int seat_dir_recover(struct seat_dir *d, const char *url, struct errmsg *em)
 {
-    int rc = recover_alone(d, false, em);
+    int rc = recover_alone(d, url, false, em);
 
     return rc < 0 ? rc : seat_dir_inspect(d, em);
 }
@@ -441,7 +530,9 @@ enum seat_recover seat_dir_request(struct seat_dir *d)
     char c;
 
     return vfs_pread(d->files[SEAT_REQUEST], &c, 1, 0) == 1 &&
-                   (c == SEAT_RECOVER_ASKED || c == SEAT_RECOVER_FORCED) &&
+                   (c == SEAT_RECOVER_ASKED || c == SEAT_RECOVER_FORCED ||
+                    c == SEAT_RECOVER_CHOSEN ||
+                    c == SEAT_RECOVER_CHOSEN_FORCED) &&
                    vfs_is_locked(d->files[SEAT_COMMAND])
                ? (enum seat_recover)c
                : SEAT_RECOVER_NONE;
@@ -624,7 +715,7 @@ int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
     }
     rc = rc < 0 ? rc : read_notes(d, &is_recovering, em);
     if (rc == 0 && is_recovering != 0 && d->url[0] != '\0') {
-        rc = recover_alone(d, true, em);
+        rc = recover_alone(d, d->url, true, em);
     }
     if (rc < 0) {
         return rc;

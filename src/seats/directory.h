@@ -10,10 +10,12 @@
 #ifndef SRC_SEATS_DIRECTORY_H
 #define SRC_SEATS_DIRECTORY_H
 
+#include "src/archive/survivor.h"
 #include "src/backup/data_dir.h"
 #include "src/net/addr.h"
 #include "src/node/raftnode.h"
 
+struct ancestor;
 struct archive_state;
 struct vfs;
 struct vfs_file;
@@ -67,8 +69,9 @@ struct seat_dir {
     struct raftnode_peer *members;
     size_t n_members;
     struct vfs_file *files[SEAT_FILES];
-    struct errmsg unreadable; /* see seat_dir_set_unreadable; or empty */
-    int unreadable_rc;        /* its error, or 0 */
+    struct errmsg unreadable;    /* see seat_dir_set_unreadable; or empty */
+    int unreadable_rc;           /* its error, or 0 */
+    struct last_write recovered; /* the last write that a recovery has kept */
 };
 
 /* Create and lock the directory, and call seat_dir_inspect. Close `d` even
@@ -116,6 +119,19 @@ MUST_CHECK int seat_dir_begin(struct seat_dir *d, uint64_t id,
                               const struct raftnode_peer *members, size_t n,
                               struct errmsg *em);
 
+/* Replace the note `histories` in one step. Unlike other errors, those of this
+ * function leave `d` usable. */
+MUST_CHECK int seat_dir_write_histories(struct seat_dir *d,
+                                        struct bytes content,
+                                        struct errmsg *em);
+
+/* Append the note `histories`, unless it is missing or cannot be read. */
+void seat_dir_read_histories(const struct seat_dir *d, struct buf *out);
+
+/* Get the cluster from which these files were recovered or restored. Returns
+ * false if none is recorded. */
+bool seat_dir_read_parent(const struct seat_dir *d, struct ancestor *out);
+
 /* --- raftexample recover DIR --in-place --- */
 
 /* The first byte of SEAT_REQUEST. An answer continues with its text. */
@@ -123,6 +139,8 @@ enum seat_recover {
     SEAT_RECOVER_NONE = 0,
     SEAT_RECOVER_ASKED = '?',
     SEAT_RECOVER_FORCED = '!',
+    SEAT_RECOVER_CHOSEN = 'c',
+    SEAT_RECOVER_CHOSEN_FORCED = 'C',
     SEAT_RECOVER_DONE = '+',
     SEAT_RECOVER_REFUSED = '-',
 };
@@ -132,8 +150,9 @@ enum seat_recover seat_dir_request(struct seat_dir *d);
 void seat_dir_answer(struct seat_dir *d, bool is_done, const char *text);
 
 /* Make the usable data, with its uncommitted entries, a new cluster of one at
- * d->url. After ERR_INVALID or ERR_DAMAGED, nothing has changed. */
-MUST_CHECK int seat_dir_recover(struct seat_dir *d, struct errmsg *em);
+ * `url`. After ERR_INVALID or ERR_DAMAGED, nothing has changed. */
+MUST_CHECK int seat_dir_recover(struct seat_dir *d, const char *url,
+                                struct errmsg *em);
 
 /* Return whether seat_dir_recover has made `child` from `parent`. The id of a
  * recovered cluster ends with the first half of its parent's id. */

@@ -8,8 +8,6 @@
 #include "src/node/members/members.h"
 #include "src/seats/waiting_internal.h"
 
-#define TWO_HISTORIES "%s has another history. " CHOOSE_DATA "restart all nodes"
-
 /* Return whether this node has to finish a move, although another one leads.
  * After restarts during a move, both may dial each other's old URL. */
 static bool is_left_behind(struct waiting *w, const struct contact *leader)
@@ -27,6 +25,32 @@ static bool is_left_behind(struct waiting *w, const struct contact *leader)
            (dialed == NULL || strcmp(dialed, leader->url) != 0);
 }
 
+/* Return whether a listed node has all entries that `r` has committed. */
+static bool is_covered(const struct waiting *w, const struct seat_report *r)
+{
+    for_each_contact (c, &w->all) {
+        if (c->seat != NULL && report_has_data_of(&c->r, r) &&
+            !report_lacks_entries(&c->r, r)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Return an unlisted contact whose writes a move would leave behind, or NULL.
+ * Our own original may have confirmed more since it was last seen at work. */
+static const struct contact *find_newer_original(const struct waiting *w)
+{
+    for_each_contact (c, &w->all) {
+        const struct seat_report *r = &c->kept;
+
+        if (r->state != 0 && (r->id == w->self->id || !is_covered(w, r))) {
+            return c;
+        }
+    }
+    return NULL;
+}
+
 /* Start again with the URLs at which the members answer, if these differ from
  * the recorded ones. All listed seats must answer, most of them with data, and
  * no id twice, because the data may be a copy whose original still runs. */
@@ -37,6 +61,9 @@ static bool maybe_move(struct waiting *w, const struct contact *leader)
 
     if (w->all.self->seat == NULL ||
         (leader != NULL && !is_left_behind(w, leader))) {
+        return false;
+    }
+    if (leader == NULL && find_newer_original(w) != NULL) {
         return false;
     }
     w->n_peers = 0;
@@ -93,11 +120,15 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
         waiting_give_up(
             w, "this directory is out of date: its member was removed", "");
     } else if (w->rn != NULL &&
-               seat_is_parent(&w->self->cluster, &r->cluster)) {
+               report_compare(w->self, r) == RELATION_SUCCESSOR) {
         waiting_give_up(w, "the cluster was recovered on ", leader->name);
     } else if (w->rn != NULL) {
         waiting_say(w, "leader", "%s leads, but does not reach this node",
                     leader->name);
+    } else if (is_same && w->is_stopped) {
+        guard_explain(w, guard_obstacle(w));
+    } else if (report_lacks_entries(r, w->self)) {
+        guard_explain(w, leader);
     } else {
         const struct seat *holder = seat_list_find(&r->members, w->cfg.url);
 
@@ -123,33 +154,48 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
 static void advise_recovery(struct waiting *w, const struct survey *s)
 {
     bool has_files = w->self->state == SEAT_UNUSABLE;
-    const char *path = s->best->r.path;
-    struct buf word = {0};
+    const struct contact *survivor = s->best;
+    struct buf command = {0};
 
-    text_put_shell_word(&word, path[0] != '\0' ? path : "DIR");
+    if (s->unseated != NULL &&
+        report_compare(&survivor->r, &s->unseated->r) == RELATION_AHEAD) {
+        survivor = s->unseated;
+    }
+    in_place_put_command(&survivor->r, &command);
     waiting_say(
         w, "recover",
         "%.200s%s%zu of %zu voters have no data. Check their volumes. If they "
-        "are lost, run on %s: raftexample recover %s --in-place",
+        "are lost, run on %s: %s%s",
         has_files ? w->problem.text : "", has_files ? "; " : "",
-        s->n_voters - s->n_with_data - s->n_silent, s->n_voters, s->best->name,
-        buf_cstr(&word));
-    buf_release(&word);
+        s->n_voters - s->n_with_data - s->n_silent, s->n_voters, survivor->name,
+        buf_cstr(&command), survivor == s->best ? "" : " --choose");
+    buf_release(&command);
+}
+
+/* Return a contact between whose history and ours a person has to choose, or
+ * NULL. A successor that can elect a leader needs no person. */
+static const struct contact *find_conflict(const struct waiting *w,
+                                           const struct survey *s)
+{
+    bool may_elect = s->n_voters == 0 || 2 * s->n_with_data > s->n_voters;
+
+    if (s->rival != NULL) {
+        return s->rival;
+    }
+    if (w->is_away) {
+        return find_newer_original(w);
+    }
+    return s->child != NULL && may_elect ? NULL : guard_obstacle(w);
 }
 
 static void explain_no_leader(struct waiting *w, const struct survey *s)
 {
+    const struct contact *conflict = find_conflict(w, s);
     const char *gap = w->rn == NULL ? "; " : "";
     const char *own = w->rn == NULL ? w->problem.text : "";
 
-    if (s->stranger != NULL && s->stranger->r.leader != 0) {
-        waiting_say(w, "cluster", TWO_CLUSTERS, s->stranger->name);
-    } else if (s->stranger != NULL) {
-        waiting_say(
-            w, "cluster",
-            "%s has data of another cluster. If the members were restored from "
-            "different backups, restore one, and start the others empty",
-            s->stranger->name);
+    if (conflict != NULL) {
+        guard_explain(w, conflict);
     } else if (s->is_led_from_here && w->all.now < waiting_timeouts(w, 3)) {
         /* The others may not have noticed the end of our predecessor yet. */
         waiting_say(w, "leader", "waiting for a new leader%s%s", gap, own);
@@ -159,8 +205,6 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
             "the others follow a leader at this URL. If another process runs "
             "as %s, stop one of the two",
             w->all.self->name);
-    } else if (s->disputed != NULL) {
-        waiting_say(w, "cluster", TWO_HISTORIES, s->disputed->name);
     } else if (s->n_voters > 0 &&
                2 * (s->n_with_data + s->n_silent) <= s->n_voters) {
         advise_recovery(w, s);
@@ -172,13 +216,19 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
         waiting_say(
             w, "leader",
             "%s. A move needs the data of most members, and none at the URL of "
-            "another. If the others are lost, list only this node in "
-            "--members, run raftexample recover DIR --in-place --force, and "
-            "list all again",
+            "another. If the others are lost, run raftexample recover DIR "
+            "--in-place --choose",
             own);
-    } else if (s->n_voters > 0 || s->closed != NULL) {
+    } else if (s->n_voters > 0 || s->closed != NULL ||
+               (s->best != NULL && s->best->r.commit != 0)) {
         waiting_say(w, "leader", "waiting for a leader: %s has data%s%s",
                     s->best->name, gap, own);
+    } else if (s->unseated != NULL) {
+        waiting_say(w, "recover",
+                    "no node can run with the files that it has. Attach each "
+                    "volume to its own machine, or run on %s: raftexample "
+                    "recover DIR --in-place --choose%s%s",
+                    s->unseated->name, gap, own);
     } else {
         waiting_say(
             w, "disk",
@@ -189,42 +239,9 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
     }
 }
 
-/* Answer `recover --in-place` when all nodes were asked after the request. */
-static void decide_recovery(struct waiting *w, const struct survey *s,
-                            bool is_forced)
-{
-    const struct contact *unknown = s->silent ? s->silent : s->closed;
-    struct errmsg why;
-
-    if (s->child != NULL) {
-        (void)errmsg_text(&why, 0, "%s has recovered the cluster already",
-                          s->child->name);
-    } else if (s->leader != NULL || 2 * s->n_with_data > s->n_voters) {
-        (void)errmsg_text(&why, 0, "enough voters have data to elect a leader");
-    } else if (s->disputed != NULL) {
-        (void)errmsg_text(&why, 0, TWO_HISTORIES, s->disputed->name);
-    } else if (s->best != w->all.self) {
-        (void)errmsg_text(
-            &why, 0, "the log of %s is at least as new: run the command there",
-            s->best->name);
-    } else if (unknown != NULL && !is_forced) {
-        (void)errmsg_text(&why, 0,
-                          "%s does not run, and may have newer data: start it, "
-                          "or add --force if it is lost for good",
-                          unknown->name);
-    } else {
-        waiting_say(w, "data", "recovering the cluster from this member");
-        w->st.order = WAITING_CLOSE;
-        w->self->state = SEAT_CLOSED;
-        w->is_recovering = true;
-        return;
-    }
-    seat_dir_answer(w->cfg.dir, false, why.text);
-}
-
 static struct survey look_around(struct waiting *w)
 {
-    waiting_describe(w);
+    describe_node(w);
     for (size_t i = 0; i < w->self->members.n; i++) {
         (void)contacts_meet(&w->all, text_bytes(w->self->members.items[i].url));
     }
@@ -238,6 +255,14 @@ void leaderless_follow_move(struct waiting *w)
     (void)maybe_move(w, NULL);
 }
 
+/* Return whether all nodes are empty, or are left from a founding that cannot
+ * finish, because too many of its voters have lost their disks. */
+static bool may_found(const struct survey *s)
+{
+    return s->silent == NULL && s->used == NULL &&
+           2 * s->n_with_data <= s->n_voters;
+}
+
 void leaderless_decide(struct waiting *w, enum seat_recover request)
 {
     struct survey s = look_around(w);
@@ -245,16 +270,16 @@ void leaderless_decide(struct waiting *w, enum seat_recover request)
     w->st.is_leaderless = s.known_at > 0 && !s.is_led;
     w->st.awaits_later = s.is_later_silent && w->st.is_leaderless;
     w->st.lists_differ = s.differs != NULL;
-    if (s.silent != NULL || s.used != NULL) {
+    if (!may_found(&s)) {
         w->doubted_at = w->all.now;
     }
     if (request != SEAT_RECOVER_NONE && s.known_at >= w->requested_at) {
-        decide_recovery(w, &s, request == SEAT_RECOVER_FORCED);
+        in_place_decide(w, &s, request);
     } else if ((w->rn != NULL || w->is_away) && maybe_move(w, s.leader)) {
         return;
     } else if (s.leader != NULL) {
         decide_with_leader(w, s.leader);
-    } else if (s.silent == NULL && s.used == NULL) {
+    } else if (may_found(&s)) {
         founding_decide(w, &s);
     } else if (s.known_at > 0) {
         explain_no_leader(w, &s);

@@ -5,12 +5,22 @@
 #include "proto/pb_table.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/base/crc32c.h"
+#include "src/base/endian.h"
+
+#define STORED_HEAD 8 /* length and checksum of a stored report */
 
 static const struct pb_member seat_fields[] = {
     PB_MEMBER(1, PB_TEXT, struct seat, url, .max = MEMBER_URL_MAX),
     PB_MEMBER(2, PB_TEXT, struct seat, name, .max = MEMBER_URL_MAX),
     PB_MEMBER(3, PB_NUMBER, struct seat, id),
     PB_MEMBER(4, PB_FLAG, struct seat, is_voter),
+    PB_END,
+};
+
+static const struct pb_member ancestor_fields[] = {
+    PB_MEMBER(1, PB_NUMBER, struct ancestor, cluster),
+    PB_MEMBER(2, PB_NUMBER, struct ancestor, revision),
     PB_END,
 };
 
@@ -41,6 +51,15 @@ static const struct pb_member report_fields[] = {
     FIELD(20, PB_FLAG, restores),
     FIELD(21, PB_FLAG, is_disputed),
     FIELD(22, PB_TEXT, path, .max = SEAT_REPORT_MAX),
+    FIELD(23, PB_MESSAGES, ancestors, .members = ancestor_fields,
+          .size = sizeof(struct ancestor), .max = ANCESTORS_MAX),
+    FIELD(24, PB_NUMBER, first_revision),
+    FIELD(25, PB_NUMBER, commit),
+    FIELD(26, PB_NUMBER, revision),
+    FIELD(27, PB_NUMBER, written_at),
+    FIELD(28, PB_FLAG, has_writes),
+    FIELD(29, PB_FLAG, is_founding),
+    FIELD(30, PB_FLAG, is_serving),
     PB_END,
 };
 
@@ -94,7 +113,63 @@ void seat_report_release(struct seat_report *r)
     xfree(r->path);
     seat_list_release(&r->list);
     seat_list_release(&r->members);
+    xfree(r->ancestors);
     xfree(r->removed);
     xfree(r->refusal);
     *r = (struct seat_report){0};
+}
+
+void seat_report_copy(struct seat_report *to, const struct seat_report *from)
+{
+    struct buf b = {0};
+
+    seat_report_encode(from, &b);
+    seat_report_release(to);
+    int rc = seat_report_decode(buf_bytes(&b), to);
+    ASSERT(rc == 0);
+    buf_release(&b);
+}
+
+void seat_report_add_ancestor(struct seat_report *r, struct ancestor a)
+{
+    for (size_t i = 0; i < r->n_ancestors; i++) {
+        struct ancestor *known = &r->ancestors[i];
+
+        if (known->cluster == a.cluster) {
+            known->revision = max_u64(known->revision, a.revision);
+            return;
+        }
+    }
+    if (r->n_ancestors == ANCESTORS_MAX) {
+        r->n_ancestors--;
+        memmove(r->ancestors, r->ancestors + 1, r->n_ancestors * sizeof(a));
+    }
+    r->ancestors = xrealloc_array(r->ancestors, r->n_ancestors + 1, sizeof(a));
+    r->ancestors[r->n_ancestors++] = a;
+}
+
+void seat_report_store(const struct seat_report *r, struct buf *out)
+{
+    uint8_t head[STORED_HEAD];
+    struct buf body = {0};
+
+    seat_report_encode(r, &body);
+    put_be(head, body.len, 4);
+    put_be(head + 4, crc32c(0, body.data, body.len), 4);
+    (void)buf_append(out, head, sizeof(head));
+    (void)buf_append(out, body.data, body.len);
+    buf_release(&body);
+}
+
+bool seat_report_load(struct bytes *in, struct seat_report *out)
+{
+    if (in->len < STORED_HEAD || get_be(in->data, 4) > in->len - STORED_HEAD) {
+        return false;
+    }
+    struct bytes body = {in->data + STORED_HEAD, (size_t)get_be(in->data, 4)};
+    bool is_intact = get_be(in->data + 4, 4) == crc32c(0, body.data, body.len);
+
+    in->data += STORED_HEAD + body.len;
+    in->len -= STORED_HEAD + body.len;
+    return is_intact && seat_report_decode(body, out) == 0;
 }

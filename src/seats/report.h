@@ -20,6 +20,16 @@ enum seat_state {
     SEAT_RUNNING,
 };
 
+#define ANCESTORS_MAX 64
+
+/* A cluster from which a later one was recovered or restored. */
+struct ancestor {
+    uint64_t cluster; /* the first 8 bytes of its id */
+    /* Its last revision that the later cluster has received. UINT64_MAX if a
+     * person has chosen to give up all others. */
+    uint64_t revision;
+};
+
 /* All texts and lists are owned. A decoded report has no NULL texts. */
 struct seat_report {
     uint64_t state;        /* enum seat_state */
@@ -32,15 +42,27 @@ struct seat_report {
     /* The member whose files the sender has, and its cluster; 0 if unknown. */
     uint64_t id;
     struct cluster_identity cluster;
-    /* What the sender's node knows, or knew when it stopped. */
+    struct ancestor *ancestors; /* oldest first */
+    size_t n_ancestors;
+    uint64_t first_revision; /* at which a restored cluster began, or 0 */
+    /* What the files contain, even if they belong to another seat. Such files
+     * are reported without members. */
     uint64_t leader; /* 0 if there is none, or if the node does not run */
     uint64_t term;
     uint64_t last_term, last_index; /* the end of the log */
     struct seat_list members;       /* with the URLs that the node dials */
     uint64_t *removed;              /* ids of former members */
     size_t n_removed;
-    bool is_disputed; /* its log contradicted a leader's, and must be kept */
-    uint64_t granted; /* after a POST: the new id, which is among `members` */
+    /* The last applied entry. It is 0, like the next four fields, until the
+     * files are loaded, and in the reports of release 0.6. */
+    uint64_t commit;
+    uint64_t revision;  /* of the last write */
+    int64_t written_at; /* its time in seconds since 1970, or 0 if unknown */
+    bool has_writes;    /* has more than the empty store, or than its backup */
+    bool is_founding;   /* the cluster has never served clients */
+    bool is_serving;    /* the node has a leader, and accepts clients */
+    bool is_disputed;   /* its log contradicted a leader's, and must be kept */
+    uint64_t granted;   /* after a POST: the new id, which is among `members` */
     /* A line for the operator: why a leader grants no id yet, or why an empty
      * node objects to a founding. */
     char *refusal;
@@ -57,6 +79,19 @@ void seat_report_encode(const struct seat_report *r, struct buf *out);
  * zero then. */
 MUST_CHECK int seat_report_decode(struct bytes in, struct seat_report *out);
 void seat_report_release(struct seat_report *r);
+
+/* Release *to, and make it a copy of `from`, which is a decoded report. */
+void seat_report_copy(struct seat_report *to, const struct seat_report *from);
+
+/* Add an ancestor, or raise its revision. A full list drops its oldest one. */
+void seat_report_add_ancestor(struct seat_report *r, struct ancestor a);
+
+/* Append `r` with its length and checksum, as it is stored in a file. */
+void seat_report_store(const struct seat_report *r, struct buf *out);
+
+/* Take the next stored report from *in. Returns false at the end, and if the
+ * report is damaged. */
+bool seat_report_load(struct bytes *in, struct seat_report *out);
 
 /* The callback copies its arguments, and does not call back at once. */
 struct seat_seam {

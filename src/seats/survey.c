@@ -4,7 +4,6 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/seats/directory.h"
 
 /* How many unlisted nodes are asked, and for how many election timeouts. */
 #define CALLERS_MAX     64
@@ -63,6 +62,7 @@ static void drop_contact(struct contact **at)
 
     *at = c->next;
     seat_report_release(&c->r);
+    seat_report_release(&c->kept);
     xfree(c);
 }
 
@@ -73,11 +73,16 @@ void contacts_release(struct contacts *all)
     }
 }
 
+static bool has_expired(const struct contacts *all, const struct contact *c)
+{
+    return c->seat == NULL && c->kept.state == 0 && c->until < all->now;
+}
+
 void contacts_tick(struct contacts *all)
 {
     all->self->known_at = ++all->now;
     for_each_contact (c, all) {
-        while (c->next && c->next->seat == NULL && c->next->until < all->now) {
+        while (c->next != NULL && has_expired(all, c->next)) {
             drop_contact(&c->next);
         }
     }
@@ -100,12 +105,23 @@ void contacts_ask(struct contacts *all, struct contact *c)
     }
 }
 
-bool report_may_yield(const struct seat_report *own,
-                      const struct seat_report *other)
+void contacts_ask_if_due(struct contacts *all, struct contact *c)
 {
-    return !cluster_identity_has_id(&own->cluster) ||
-           cluster_identity_same_id(&own->cluster, &other->cluster) ||
-           seat_is_parent(&own->cluster, &other->cluster);
+    if (c->asked_at == 0 ||
+        2 * (all->now - c->asked_at) >= all->cfg->election_ticks) {
+        contacts_ask(all, c);
+    }
+}
+
+void contact_forget(struct contact *c)
+{
+    seat_report_release(&c->r);
+    c->known_at = 0;
+}
+
+const struct seat_report *contact_shown(const struct contact *c)
+{
+    return c->kept.state != 0 ? &c->kept : &c->r;
 }
 
 bool report_has_data_of(const struct seat_report *r,
@@ -119,11 +135,10 @@ bool report_has_data_of(const struct seat_report *r,
  * needs a newer log, because the member that recovers a cluster votes in it. */
 static bool is_better(const struct contact *a, const struct contact *b)
 {
-    if (a->r.last_term != b->r.last_term) {
-        return a->r.last_term > b->r.last_term;
-    }
-    if (a->r.last_index != b->r.last_index) {
-        return a->r.last_index > b->r.last_index;
+    enum relation relation = report_compare(&b->r, &a->r);
+
+    if (relation != RELATION_SAME && relation != RELATION_RIVAL) {
+        return relation == RELATION_AHEAD || relation == RELATION_SUCCESSOR;
     }
     return a->r.is_copy != b->r.is_copy ? b->r.is_copy
                                         : strcmp(a->url, b->url) < 0;
@@ -144,10 +159,19 @@ static void add_silent(struct survey *s, const struct contact *self,
 static void add_with_data(struct survey *s, const struct seat_report *own,
                           const struct contact *c)
 {
-    if (!report_may_yield(own, &c->r)) {
-        if (c->seat != NULL && !report_may_yield(&c->r, own) &&
-            (!s->stranger || c->r.members.n > s->stranger->r.members.n)) {
-            s->stranger = c;
+    enum relation relation = report_compare(own, &c->r);
+
+    if (relation == RELATION_RIVAL && c->seat != NULL &&
+        (s->rival == NULL || is_better(c, s->rival))) {
+        s->rival = c;
+    }
+    if (relation == RELATION_RIVAL || relation == RELATION_PREDECESSOR) {
+        return;
+    }
+    s->child = relation == RELATION_SUCCESSOR ? c : s->child;
+    if (c->r.state == SEAT_UNUSABLE) {
+        if (s->unseated == NULL || is_better(c, s->unseated)) {
+            s->unseated = c;
         }
         return;
     }
@@ -156,8 +180,7 @@ static void add_with_data(struct survey *s, const struct seat_report *own,
     } else if (s->best == NULL || is_better(c, s->best)) {
         s->best = c;
     }
-    s->child = seat_is_parent(&own->cluster, &c->r.cluster) ? c : s->child;
-    s->closed = c->r.state == SEAT_CLOSED ? c : s->closed;
+    s->closed = c->r.state == SEAT_CLOSED && c->r.commit == 0 ? c : s->closed;
 }
 
 static void add_listed(struct survey *s, const struct seat_report *own,
@@ -167,7 +190,8 @@ static void add_listed(struct survey *s, const struct seat_report *own,
         c->r.cluster_name != own->cluster_name) {
         s->differs = c;
     }
-    if (!c->r.is_copy && (s->founder == NULL || c->seat < s->founder->seat)) {
+    if (c->r.state == SEAT_EMPTY && !c->r.is_copy &&
+        (s->founder == NULL || c->seat < s->founder->seat)) {
         s->founder = c;
     }
     if ((s->objector == NULL || s->objector->r.restores) &&
@@ -176,10 +200,17 @@ static void add_listed(struct survey *s, const struct seat_report *own,
     }
 }
 
+/* The files of a founding that has lost its leader have no confirmed write. */
+static bool prevents_founding(const struct seat_report *r)
+{
+    return r->state > SEAT_EMPTY && (!r->is_founding || r->leader != 0);
+}
+
 struct survey survey_count(struct contacts *all)
 {
     struct survey s = {.known_at = all->now};
 
+    all->counted_at = all->now;
     for_each_contact (c, all) {
         const struct seat *leader =
             seat_list_find_id(&c->r.members, c->r.leader);
@@ -189,18 +220,13 @@ struct survey survey_count(struct contacts *all)
                 contacts_meet(all, text_bytes(leader->url)) == all->self;
         }
         s.is_led |= c->r.leader != 0;
-        if (c->asked_at == 0 ||
-            2 * (all->now - c->asked_at) >= all->cfg->election_ticks) {
-            contacts_ask(all, c);
-        }
+        contacts_ask_if_due(all, c);
         s.known_at = min_u64(s.known_at, c->known_at);
-        s.used = c->r.state > SEAT_EMPTY ? c : s.used;
+        s.used = prevents_founding(&c->r) ? c : s.used;
         if (c->r.state == 0) {
             add_silent(&s, all->self, c);
-        } else if (c->r.state >= SEAT_CLOSED) {
+        } else if (report_has_history(&c->r)) {
             add_with_data(&s, &all->self->r, c);
-        } else if (c->r.is_disputed && report_may_yield(&all->self->r, &c->r)) {
-            s.disputed = c;
         }
         if (c->r.state != 0 && c->seat != NULL) {
             add_listed(&s, &all->self->r, c);

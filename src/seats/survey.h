@@ -4,6 +4,7 @@
 #define SRC_SEATS_SURVEY_H
 
 #include "src/net/addr.h"
+#include "src/seats/compare.h"
 #include "src/seats/waiting.h"
 
 struct contact {
@@ -17,12 +18,16 @@ struct contact {
     /* The ticks of the last GET, of the GET that has led to `r`, and at which
      * an unlisted contact is forgotten. */
     uint64_t asked_at, known_at, until;
+    /* A response that forbids our node to serve or to move, or all zero. It
+     * outlasts the silence of the contact, and our restart (guard.c). */
+    struct seat_report kept;
 };
 
 struct contacts {
     const struct waiting_config *cfg;
     struct contact *self; /* the first contact, which is never asked */
     uint64_t now;         /* in ticks */
+    uint64_t counted_at;  /* tick of the last survey_count */
     uint64_t n_calls;
 };
 
@@ -46,9 +51,14 @@ uint64_t contacts_call(struct contacts *all, const char *url,
 /* Send a GET to `c`, which may be NULL, unless one is in flight. */
 void contacts_ask(struct contacts *all, struct contact *c);
 
-/* Return whether a leader of `other` may replace the files of `own`. */
-bool report_may_yield(const struct seat_report *own,
-                      const struct seat_report *other);
+/* Like contacts_ask, but at most twice per election timeout. */
+void contacts_ask_if_due(struct contacts *all, struct contact *c);
+
+/* Drop the last response of `c`, as if it had never been asked. */
+void contact_forget(struct contact *c);
+
+/* Return the report to go by: c->kept if there is one, and otherwise c->r. */
+const struct seat_report *contact_shown(const struct contact *c);
 
 /* Return whether `r` has usable data of the cluster of `other`. */
 bool report_has_data_of(const struct seat_report *r,
@@ -58,14 +68,14 @@ bool report_has_data_of(const struct seat_report *r,
 struct survey {
     const struct contact *leader;   /* leads, and may replace our files */
     const struct contact *best;     /* has the newest log, and does not lead */
-    const struct contact *stranger; /* has the largest unrelated cluster */
+    const struct contact *rival;    /* is listed, and has another history */
     const struct contact *child;    /* has recovered our cluster */
     const struct contact *closed;   /* has data, but an unknown log */
-    const struct contact *disputed; /* has another history of our cluster */
+    const struct contact *unseated; /* has the newest log that cannot run */
     const struct contact *silent;   /* may have data */
-    const struct contact *used;     /* is not empty */
+    const struct contact *used;     /* has files that prevent a founding */
     const struct contact *differs;  /* has another list or cluster name */
-    const struct contact *founder;  /* the first seat that is no copy */
+    const struct contact *founder;  /* the first empty seat that is no copy */
     const struct contact *objector; /* objects to a founding */
     uint64_t known_at;              /* all were asked at this tick or later */
     size_t n_silent;

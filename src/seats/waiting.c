@@ -1,13 +1,15 @@
 /* Decides what a process with --members does, from its directory and from the
- * reports of the other nodes. Unless its node has a leader, it asks for these
+ * reports of the other nodes. Unless its node has a leader, it asks all of them
  * twice per election timeout.
  *
  *   from      to        when
  *   EMPTY     RUNNING   a leader grants the seat, or all are empty (founding.c)
  *   UNUSABLE  RUNNING   a leader grants the seat (waiting_answer)
  *   UNUSABLE  RUNNING   a read error has passed (tick_closed)
- *   RUNNING   UNUSABLE  damage, removal, or the cluster was recovered elsewhere
- *   RUNNING   RUNNING   through CLOSED: a move, recovery, rival, or read error
+ *   RUNNING   UNUSABLE  damage or removal
+ *   RUNNING   CLOSED    a listed node has another history (guard.c)
+ *   CLOSED    RUNNING   that history is gone, or its leader grants the seat
+ *   RUNNING   RUNNING   through CLOSED: a move, recovery or read error
  *
  * No step leads back to EMPTY. The founding relies on that. */
 
@@ -19,6 +21,7 @@
 #include "src/base/flag_names.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
+#include "src/machine/machine.h"
 #include "src/node/members/members.h"
 #include "src/node/services.h"
 #include "src/seats/leader.h"
@@ -26,6 +29,16 @@
 
 #define STUCK_TIMEOUTS  10 /* election timeouts without a commit */
 #define REREAD_TIMEOUTS 60 /* between attempts to read a bad sector */
+
+/* Compare two reasons, without the last writes, which may change all the time.
+ */
+static bool differ_in_words(const char *a, const char *b)
+{
+    const char *numbers = strstr(a, ": revision ");
+
+    return (numbers != NULL ? strncmp(a, b, (size_t)(numbers - a))
+                            : strcmp(a, b)) != 0;
+}
 
 void waiting_say(struct waiting *w, const char *word, const char *fmt, ...)
 {
@@ -36,7 +49,8 @@ void waiting_say(struct waiting *w, const char *word, const char *fmt, ...)
     (void)flag_names_format(w->st.reason.text, sizeof(old.text), fmt, ap);
     va_end(ap);
     w->st.word = word;
-    if (w->all.now >= w->log_at || strcmp(old.text, w->st.reason.text) != 0) {
+    if (w->all.now >= w->log_at ||
+        differ_in_words(old.text, w->st.reason.text)) {
         log_warn(w->cfg.lg, "%s", w->st.reason.text);
         w->log_at = w->all.now + 60000 / w->cfg.tick_ms;
     }
@@ -58,7 +72,7 @@ void waiting_give_up(struct waiting *w, const char *why, const char *detail)
 
     w->self->state = SEAT_UNUSABLE;
     w->st.order = WAITING_CLOSE;
-    w->is_recovering = w->has_moved = w->has_rival = false;
+    w->is_recovering = w->has_moved = w->is_stopped = false;
     w->reread_at = w->all.now + waiting_timeouts(w, REREAD_TIMEOUTS);
     (void)errmsg_text(&w->problem, 0, "%s%s", why, detail);
     if (strcmp(old.text, w->problem.text) != 0) {
@@ -69,15 +83,23 @@ void waiting_give_up(struct waiting *w, const char *why, const char *detail)
 void waiting_use_directory(struct waiting *w)
 {
     struct seat_dir *d = w->cfg.dir;
+    struct ancestor parent;
     struct errmsg em;
 
     if (d->state == SEAT_DIR_EMPTY) {
         return;
     }
+    if (w->self->id != d->id) {
+        guard_load(w);
+    }
+    if (seat_dir_read_parent(d, &parent)) {
+        seat_report_add_ancestor(w->self, parent);
+    }
+    describe_nothing(w);
     w->self->id = d->id;
     w->self->cluster = d->cluster;
     w->self->state = SEAT_CLOSED;
-    w->is_away = false;
+    w->is_away = w->is_stopped = false;
     if (d->state != SEAT_DIR_USABLE) {
         waiting_give_up(w, d->damage.text, "");
     } else if (d->url[0] != '\0' && strcmp(d->url, w->cfg.url) != 0) {
@@ -87,6 +109,7 @@ void waiting_use_directory(struct waiting *w)
                                    : "this directory is a copy of ",
                         seat_list_name(w->cfg.list, d->url));
         w->self->state = w->is_away ? SEAT_CLOSED : SEAT_UNUSABLE;
+        describe_files(w);
     } else if (d->url[0] != '\0' ||
                waiting_check(w, seat_dir_set_url(d, w->cfg.url, &em), &em)) {
         w->st = (struct waiting_status){WAITING_OPEN, "data",
@@ -95,36 +118,6 @@ void waiting_use_directory(struct waiting *w)
         log_info(w->cfg.lg, "%s is member %" PRI_MEMBER, w->all.self->name,
                  d->id);
     }
-}
-
-void waiting_describe(struct waiting *w)
-{
-    struct seat_report *r = w->self;
-    const struct raftnode *rn = w->rn;
-
-    if (rn == NULL) {
-        return;
-    }
-    if (cluster_identity_has_id(members_identity(rn))) {
-        r->cluster = *members_identity(rn);
-    }
-    r->leader = raftnode_leader(rn);
-    r->term = raftnode_term(rn);
-    r->last_term = raftnode_last_entry(rn).term;
-    r->last_index = raftnode_last_entry(rn).index;
-    seat_list_release(&r->members);
-    for (size_t i = 0; i < roster_size(raftnode_roster(rn)); i++) {
-        uint64_t id = roster_at(raftnode_roster(rn), i).id;
-        const char *url = addresses_dialed(rn, id);
-        struct seat *s = seat_list_add(&r->members, url ? url : "", "");
-
-        s->id = id;
-        s->is_voter = !raftnode_is_learner(rn, id);
-    }
-    xfree(r->removed);
-    r->n_removed = raftnode_roster(rn)->n_removed;
-    r->removed =
-        xmemdup(raftnode_roster(rn)->removed, r->n_removed * sizeof(uint64_t));
 }
 
 void waiting_add_peer(struct waiting *w, uint64_t id, const char *url)
@@ -139,6 +132,20 @@ void waiting_add_peer(struct waiting *w, uint64_t id, const char *url)
 }
 
 /* --- responses of other nodes --- */
+
+/* A founder learns the id of its cluster after it has created its files. Record
+ * the id, because only the files of another cluster are kept for good. */
+static bool record_cluster(struct waiting *w)
+{
+    struct seat_dir *d = w->cfg.dir;
+    struct errmsg em;
+
+    if (d->state != SEAT_DIR_USABLE || cluster_identity_has_id(&d->cluster)) {
+        return true;
+    }
+    d->cluster = w->self->cluster;
+    return waiting_check(w, seat_dir_set_url(d, d->url, &em), &em);
+}
 
 /* Create the directories for the id that a leader has sent in w->reply. */
 static void take_seat(struct waiting *w)
@@ -156,7 +163,7 @@ static void take_seat(struct waiting *w)
     }
     /* A directory with only one member would found a cluster. */
     if (w->n_peers < 2 || own == NULL || own->id != r->granted ||
-        !report_may_yield(w->self, r)) {
+        !report_may_yield(w->self, r) || !record_cluster(w)) {
         return;
     }
     (void)errmsg_text(&em, 0, " in place of member %" PRI_MEMBER, w->replaced);
@@ -168,6 +175,8 @@ static void take_seat(struct waiting *w)
                                      w->peers, w->n_peers, &em),
                       &em)) {
         waiting_use_directory(w);
+        guard_inherit(w, r);
+        w->is_unsaved = true;
     }
 }
 
@@ -203,7 +212,8 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
         } else if (w->leader != NULL) {
             seat_leader_saw(w->leader, c->url, &r);
         }
-        if (r.process != c->r.process && c->seat != NULL) {
+        if (c->seat != NULL &&
+            (r.process != c->r.process || r.state != c->r.state)) {
             w->doubted_at = w->all.now;
         }
         seat_report_release(&c->r);
@@ -217,28 +227,13 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
 
 /* --- ticks --- */
 
-#define RECOVERED "this member is a new cluster, and the others join it"
-#define COPY_VOTES                                                             \
-    ". It votes now. To make it a copy again, wait until they vote, and "      \
-    "run: raftexample member demote %" PRI_MEMBER
-
 /* Open the node again, which was closed with usable data. */
 static void reopen(struct waiting *w)
 {
     struct seat_dir *d = w->cfg.dir;
     struct errmsg em = {{0}};
-    int rc = 0;
+    int rc = w->is_recovering ? in_place_run(w, &em) : 0;
 
-    if (w->is_recovering) {
-        rc = seat_dir_recover(d, &em);
-        if (rc == 0 && w->cfg.is_copy) {
-            (void)errmsg_text(&em, 0, RECOVERED COPY_VOTES, d->id);
-        }
-        seat_dir_answer(d, rc == 0,
-                        rc < 0 || w->cfg.is_copy ? em.text : RECOVERED);
-        rc = rc == ERR_INVALID || rc == ERR_DAMAGED ? 0 : rc;
-        w->is_recovering = false;
-    }
     rc = rc < 0 ? rc : seat_dir_inspect(d, &em);
     if (rc == 0 && d->state == SEAT_DIR_EMPTY) {
         rc = errmsg_text(&em, ERR_NOT_FOUND, "the data is gone: start again");
@@ -246,24 +241,6 @@ static void reopen(struct waiting *w)
     if (waiting_check(w, rc, &em)) {
         waiting_use_directory(w);
     }
-}
-
-/* Return the request of `recover --in-place`, unless it is refused at once. */
-static enum seat_recover poll_request(struct waiting *w)
-{
-    enum seat_recover request = seat_dir_request(w->cfg.dir);
-
-    if (request != SEAT_RECOVER_NONE &&
-        (w->rn == NULL || raftnode_leader(w->rn) != RAFT_NONE)) {
-        seat_dir_answer(w->cfg.dir, false,
-                        w->rn == NULL ? "this member has no usable data"
-                                      : "the cluster has a leader");
-        request = SEAT_RECOVER_NONE;
-    }
-    w->requested_at = request == SEAT_RECOVER_NONE ? 0
-                      : w->requested_at == 0       ? w->all.now
-                                                   : w->requested_at;
-    return request;
 }
 
 size_t waiting_vacant(const struct waiting *w)
@@ -280,23 +257,6 @@ size_t waiting_vacant(const struct waiting *w)
         n += url != NULL && seat_list_find(w->cfg.list, url) != NULL;
     }
     return w->cfg.list->n - min_size(n, w->cfg.list->n);
-}
-
-/* Keep the node closed while a listed seat has another cluster that is at least
- * as large, because clients would write to both. */
-static void avoid_rival(struct waiting *w)
-{
-    waiting_describe(w);
-    struct survey s = survey_count(&w->all);
-
-    if (s.stranger && s.stranger->r.members.n >= w->self->members.n) {
-        waiting_say(w, "cluster", TWO_CLUSTERS, s.stranger->name);
-        w->st.order = WAITING_CLOSE;
-        w->self->state = SEAT_CLOSED;
-        w->has_rival = true;
-    } else if (s.stranger == NULL && s.silent == NULL) {
-        w->has_rival = false;
-    }
 }
 
 /* Return whether this node leads, but commits nothing. A voter that has moved
@@ -318,26 +278,15 @@ static void tick_running(struct waiting *w, enum seat_recover request)
     uint64_t id = w->self->id;
     const char *why;
 
-    seat_leader_tick(w->leader);
+    if (!w->holds_clients) {
+        seat_leader_tick(w->leader);
+    }
     if (raftnode_is_cut_off(w->rn)) {
         leaderless_decide(w, request);
         return;
     }
     if (is_stuck(w) && waiting_vacant(w) > 0) {
         leaderless_follow_move(w);
-        return;
-    }
-    /* If half of the seats are vacant, their nodes could be another cluster. */
-    if (2 * waiting_vacant(w) >= w->cfg.list->n &&
-        raftnode_is_up_to_date(w->rn, &why)) {
-        avoid_rival(w);
-    } else {
-        for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
-            seat_report_release(&c->r);
-            c->known_at = 0;
-        }
-    }
-    if (w->has_rival) {
         return;
     }
     w->st.lists_differ = seat_leader_lists_differ(w->leader);
@@ -361,7 +310,7 @@ static void tick_running(struct waiting *w, enum seat_recover request)
     w->is_guest_logged = is_guest;
 }
 
-static void tick_closed(struct waiting *w)
+static void tick_closed(struct waiting *w, enum seat_recover request)
 {
     struct seat_dir *d = w->cfg.dir;
     struct errmsg em;
@@ -388,12 +337,7 @@ static void tick_closed(struct waiting *w)
     if (w->st.order != WAITING_CLOSE) {
         return;
     }
-    if (w->has_rival) {
-        avoid_rival(w);
-    } else if (w->self->is_disputed) {
-        waiting_say(w, "cluster", "%s; the files stay in place",
-                    w->problem.text);
-    } else if (w->all.self->seat == NULL) {
+    if (w->all.self->seat == NULL && !w->self->is_disputed) {
         waiting_say(w, "left",
                     "%s has left the cluster, and can be switched off: %s",
                     w->cfg.url, w->problem.text);
@@ -402,7 +346,7 @@ static void tick_closed(struct waiting *w)
                     "replace this disk, or delete %s/aside to try again: %s",
                     d->cfg.data_dir, w->problem.text);
     } else {
-        leaderless_decide(w, SEAT_RECOVER_NONE);
+        leaderless_decide(w, request);
     }
 }
 
@@ -410,15 +354,18 @@ void waiting_tick(struct waiting *w)
 {
     contacts_tick(&w->all);
     founding_poll_archive(w);
-    if (w->st.order == WAITING_OPEN && w->rn != NULL) {
-        tick_running(w, poll_request(w));
-    } else if (w->st.order != WAITING_CLOSE || w->rn != NULL) {
+    if (w->st.order != (w->rn != NULL ? WAITING_OPEN : WAITING_CLOSE)) {
         return; /* the order is not carried out yet */
-    } else if (w->self->state == SEAT_CLOSED && !w->is_away && !w->has_rival) {
+    }
+    guard_tick(w);
+    if (w->rn != NULL) {
+        if (!w->is_stopped) {
+            tick_running(w, in_place_poll(w));
+        }
+    } else if (w->self->state == SEAT_CLOSED && !w->is_away && !w->is_stopped) {
         reopen(w);
     } else {
-        (void)poll_request(w);
-        tick_closed(w);
+        tick_closed(w, in_place_poll(w));
     }
 }
 
@@ -468,13 +415,17 @@ uint64_t waiting_replacements(const struct waiting *w, const char *url)
 
 void waiting_called(struct waiting *w, struct bytes from, bool is_raft)
 {
-    (void)contacts_meet(&w->all, from);
-    w->doubted_at = is_raft ? w->all.now : w->doubted_at;
+    const struct contact *c = contacts_meet(&w->all, from);
+    bool has_no_writes = c != NULL && c->r.is_founding;
+
+    if (is_raft && !has_no_writes) {
+        w->doubted_at = w->all.now;
+    }
 }
 
 void waiting_get(struct waiting *w, struct buf *out)
 {
-    waiting_describe(w);
+    describe_node(w);
     seat_report_encode(w->self, out);
 }
 
@@ -487,14 +438,16 @@ int waiting_post(struct waiting *w, struct bytes body, bool may_be_guest,
     if (seat_report_decode(body, &r) < 0) {
         return ERR_MALFORMED;
     }
-    if (w->leader != NULL && w->st.order == WAITING_OPEN) {
+    if (w->leader != NULL && w->holds_clients) {
+        (void)errmsg_text(&v.why, 0, "the leader has just started");
+    } else if (w->leader != NULL && w->st.order == WAITING_OPEN) {
         seat_leader_ask(w->leader, &r, may_be_guest, &v);
     }
     if (v.needs_look) {
         contacts_ask(&w->all, contacts_meet(&w->all, text_bytes(r.url)));
     }
     seat_report_release(&r);
-    waiting_describe(w);
+    describe_node(w);
     r = *w->self;
     r.granted = v.id;
     r.refusal = v.why.text;
@@ -530,6 +483,8 @@ void waiting_started(struct waiting *w, struct raftnode *rn)
     w->leader = seat_leader_new(rn, w->cfg.list, w->cfg.cluster_name);
     w->self->state = SEAT_RUNNING;
     w->has_moved = false;
+    w->is_restored = machine_awaits_revision(rn);
+    guard_begin(w);
     w->n_io_errors = 0;
     w->st = (struct waiting_status){WAITING_OPEN, .word = ""};
     seat_report_release(&w->reply);
@@ -543,11 +498,17 @@ void waiting_ended(struct waiting *w, int rc, const char *why)
         w->rn == NULL ? SITUATION_STORAGE_ERROR : raftnode_get_failure(w->rn);
     struct errmsg em;
 
-    waiting_describe(w);
+    /* The only voter may have confirmed writes since its disk was set back. */
+    if (failure == SITUATION_ENTRIES_LOST && !raftnode_is_replaying(w->rn) &&
+        votes_alone(w->rn)) {
+        failure = SITUATION_ENTRIES_DIFFER;
+    }
+    describe_node(w);
     seat_leader_free(w->leader);
     w->leader = NULL;
     w->rn = NULL;
     w->self->leader = 0;
+    w->self->is_serving = false;
     if (end == RAFTNODE_RUNNING || w->st.order == WAITING_EXIT) {
         return;
     }
@@ -563,9 +524,11 @@ void waiting_ended(struct waiting *w, int rc, const char *why)
         (void)waiting_check(
             w, seat_dir_set_unreadable(w->cfg.dir, rc, why, &em), &em);
     } else if (failure == SITUATION_ENTRIES_LOST) {
+        describe_nothing(w);
         (void)waiting_check(w, seat_dir_set_damaged(w->cfg.dir, why, &em), &em);
     } else if (failure == SITUATION_ENTRIES_DIFFER) {
         w->self->is_disputed = true;
+        waiting_say(w, "cluster", "%s; the files stay in place", why);
     } else if (end == RAFTNODE_FAILED) {
         (void)waiting_check(w, ERR_STOPPED, &w->problem);
     }

@@ -113,6 +113,20 @@ class LostDisks(unittest.TestCase):
             check(c.nodes, "/k")
             self.assertEqual(len(os.listdir(os.path.join(data_of(c[3]), "before-recover"))), 2)
 
+    def test_recover_compares_the_survivor_with_the_archive(self):
+        with Cluster(3, start=False) as c:
+            archive = os.path.join(c.dir, "archive")
+            start(c.nodes, archive=archive)
+            wait_ready(c.nodes)
+            put(c[1], "/early")
+            c[1].stop()
+            put(c[2], "/late")
+            wait_for(lambda: "/late" in run("changes", archive)[1], "the archive")
+            wipe(c.nodes[1:])
+            start(c.nodes, archive=archive)
+            c[1].wait_said("--in-place")
+            self.assertRegex(recover(c[1])[1], r"survivor: revision \d+ at .* ago\nthe archive has more")
+
     def test_every_node_prints_the_command_that_works(self):
         """The survivor's directory is relative, and unlike those of the others."""
         with Cluster(3, start=False) as c:

@@ -1,5 +1,5 @@
 """A machine is restored from an image while the only other holder of some writes is down.
-The steps of "There are two histories" in docs/troubleshooting.md keep either history."""
+Emptying the directories of one history keeps the other one."""
 
 import shutil
 import unittest
@@ -11,6 +11,7 @@ from test_lost_disks import check, data_of, put, recover, run, start, wait_ready
 def write_history(nodes, key, n_writes=1):
     """Run `nodes` for a few writes, and return their term."""
     start(nodes)
+    wait_ready(nodes)
     for _ in range(n_writes):
         put(nodes[0], key)
     check(nodes, key)
@@ -49,7 +50,7 @@ class TwoHistories(unittest.TestCase):
         self.start_and_dispute(c[1])
 
     def stop_majority(self, c):
-        """n3 has the highest term, so each of the others elects it, and then stops."""
+        """n3 has the highest term, so the others cannot continue their history beside it."""
         fork(c)
         swap_with_image(c[2])
         start([c[3]])
@@ -58,7 +59,7 @@ class TwoHistories(unittest.TestCase):
 
     def start_and_dispute(self, node):
         start([node])
-        self.assertIn("this node or the others lost data", node.wait_said("stay in place")[0])
+        node.wait_said("or the second (run on n%d: raftexample recover" % node.id)
 
     def keep(self, ids, split, key, lost_key):
         c = self.enterContext(Cluster(3, start=False))
@@ -82,7 +83,7 @@ class TwoHistories(unittest.TestCase):
     def test_recover_does_not_choose_a_history(self):
         with Cluster(3, start=False) as c:
             self.stop_majority(c)
-            c[3].wait(lambda: not c[3].status()["leader"], "the end of its term")
+            c[3].wait(lambda: not (c[3].status() or {}).get("leader"), "the end of its term")
             status, said = recover(c[3], "--force")
             self.assertEqual(status, 1, said)
             self.assertIn("has another history", said)

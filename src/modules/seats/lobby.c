@@ -48,13 +48,31 @@ void seating_put_metrics(void *own, struct buf *body)
     }
 }
 
-/* Append /readyz if the seat alone decides it. */
+/* One object has the fields of /status, /health, and etcd's errors. */
+static void put_unhealthy(struct seating *g, struct buf *b)
+{
+    (void)buf_append_str(b,
+                         "{\"health\":\"false\",\"healthy\":false,\"reason\":");
+    (void)json_put_text(b, g->status->reason.text);
+    (void)buf_printf(b, ",\"code\":%d,\"message\":", RPC_UNAVAILABLE);
+    (void)json_put_text(b, g->status->reason.text);
+    seating_put_status(g, b);
+    (void)buf_append_str(b, "}\n");
+}
+
+/* Append /readyz or /health if the seat alone decides it. */
 int seating_readyz(void *own, enum module_port port, struct bytes path,
                    struct buf *body, const char **type)
 {
     const struct seating *g = own;
 
     (void)port;
+    if (body != NULL && text_is(path, "/health") &&
+        strcmp(g->status->word, "cluster") == 0) {
+        put_unhealthy(own, body);
+        *type = "application/json";
+        return 503;
+    }
     if (body == NULL || g->status->word[0] == '\0' ||
         !text_is(text_cut(&path, '?'), "/readyz")) {
         return 0;
@@ -98,14 +116,7 @@ static void on_request(void *ctx, struct http_exchange *x,
         code = 200;
     } else if (text_is(path, "/status") || text_is(path, "/health") ||
                text_starts_with(h->target, "/v3")) {
-        /* One object has the fields of these pages, and of etcd's errors. */
-        (void)buf_append_str(
-            &b, "{\"health\":\"false\",\"healthy\":false,\"reason\":");
-        (void)json_put_text(&b, reason(g));
-        (void)buf_printf(&b, ",\"code\":%d,\"message\":", RPC_UNAVAILABLE);
-        (void)json_put_text(&b, reason(g));
-        seating_put_status(g, &b);
-        (void)buf_append_str(&b, "}\n");
+        put_unhealthy(g, &b);
         type = "application/json";
     } else {
         (void)buf_printf(&b, "%s\n", reason(g));

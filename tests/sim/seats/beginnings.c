@@ -144,42 +144,21 @@ static void look_empty_in_turn(struct world *w)
     drive_swap(up);
 }
 
-/* The disk of the founder is lost before the cluster has confirmed anything. */
+/* A disk, mostly the founder's, is lost during the founding. */
 static void wipe_founder(struct world *w)
 {
     unsigned all = FIRST(chance(w, 70) ? 3 : 5);
-    struct computer *founder = &w->computers[1];
-    unsigned survivors = 0;
+    struct computer *lost = chance(w, 70) ? &w->computers[1] : pick(w, all);
 
     set_lists(w, all, all);
     start_all(w, all);
     AWAIT(w, w->clusters != NULL, PATIENCE_MS);
     RUN_UNTIL(w, w->clusters->voters == all, draw(w, 0, 3000))
-    drive_wipe(founder);
-    process_start(founder);
+    drive_wipe(lost);
+    process_start(lost);
     w->is_calm = true;
-    RUN_UNTIL(w, w->n_writes > 0, 30000)
-    if (w->n_writes > 0) {
-        count(w, FACT_EMPTY_FORMED);
-        settle(w, all);
-        return;
-    }
-    for_each_of (c, w, all) {
-        survivors |=
-            c->node != NULL && c->node->applied > 0 ? SEAT(c->number) : 0;
-    }
-    if (survivors != 0) {
-        (void)recover_any(w, survivors, false);
-        count(w, FACT_EMPTY_RECOVERED);
-    } else { /* the command can only advise to begin again */
-        for_each_of (c, w, all) {
-            EXPECT(w, is_refused(c, false));
-            drive_wipe(c);
-        }
-        start_all(w, all);
-        count(w, FACT_EMPTY_NO_ENTRIES);
-    }
     settle(w, all);
+    count(w, w->clusters->next == NULL ? FACT_EMPTY_FORMED : FACT_EMPTY_AGAIN);
 }
 
 /* No second cluster is founded while one member has data. */

@@ -7,7 +7,10 @@
  *   files       The log of a member leaves its place only after the removal of
  *               the member is committed, or its cluster was recovered.
  *   clusters    Only one cluster confirms writes. Another one is founded only
- *               if all listed machines were empty at one moment.
+ *               if all listed machines were empty at one moment, or if the
+ *               first founding has confirmed nothing.
+ *   histories   Only one history of that cluster confirms writes, and it has
+ *               all that were confirmed before.
  *   forming     A founded cluster confirms its first write after all listed
  *               seats vote.
  *   leaders     A term has one leader.
@@ -88,6 +91,12 @@ void check_note_drives(struct world *w)
     }
 }
 
+/* Return false if `cl` was founded, and has never confirmed a write. */
+static bool has_served(const struct cluster *cl)
+{
+    return cl->founders == 0;
+}
+
 /* Record a cluster of which `c` runs the first node. It is an heir if it has
  * begun with the data of another cluster. */
 static struct cluster *begin_cluster(struct computer *c)
@@ -111,7 +120,7 @@ static struct cluster *begin_cluster(struct computer *c)
         w->n_heirs--;
         w->confirming = cl;
     } else if (c->waiting != NULL) {
-        if (cl->next != NULL && !c->drive->may_found) {
+        if (cl->next != NULL && has_served(cl->next) && !c->drive->may_found) {
             fail(w, "clusters", "a second cluster is founded beside data");
         }
         cl->founders = c->drive->founders;
@@ -218,10 +227,20 @@ static void check_directory(struct computer *c, struct cluster *cl)
     }
 }
 
+/* Return whether `old` was recovered, or its founding repeated. */
+static bool is_replaced(const struct world *w, const struct cluster *old)
+{
+    for (const struct cluster *cl = w->clusters; cl != old; cl = cl->next) {
+        if (seat_is_parent(&old->identity, &cl->identity) || !has_served(old)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool may_give_up(const struct world *w, const struct drive *d)
 {
-    return !check_is_member(d->cluster, d->id) ||
-           seat_is_parent(&d->cluster->identity, &w->clusters->identity) ||
+    return !check_is_member(d->cluster, d->id) || is_replaced(w, d->cluster) ||
            d->is_copy;
 }
 
@@ -289,6 +308,22 @@ static void note_holders(struct computer *by, uint64_t revision)
     }
 }
 
+/* Clones have one cluster id, but give the same revision to different writes,
+ * and lack each other's writes. */
+static void check_one_history(struct computer *c, struct write write)
+{
+    struct world *w = c->world;
+
+    for (size_t i = 0; i < w->n_writes; i++) {
+        if (w->writes[i].revision == write.revision) {
+            fail(w, "histories",
+                 "two writes are confirmed at revision %" PRIu64,
+                 write.revision);
+        }
+    }
+    (void)check_has_all(c);
+}
+
 void check_confirmed(struct computer *c, struct write write)
 {
     struct world *w = c->world;
@@ -297,6 +332,7 @@ void check_confirmed(struct computer *c, struct write write)
     if (cl == NULL || (w->confirming != NULL && w->confirming != cl)) {
         fail(w, "clusters", "a second cluster confirms a write");
     }
+    check_one_history(c, write);
     note_members(cl, c->node);
     if ((cl->founders & ~cl->voters) != 0) {
         fail(w, "forming", "a write is confirmed before all seats vote");

@@ -76,8 +76,8 @@
     X(EMPTY_SILENT, "empty: the member with the data is silent")               \
     X(EMPTY_DAMAGED, "empty: the member with the data is damaged")             \
     X(EMPTY_FORMED, "empty: the founder is wiped, and a cluster forms")        \
-    X(EMPTY_RECOVERED, "empty: the founder is wiped, and recover is needed")   \
-    X(EMPTY_NO_ENTRIES, "empty: the founder is wiped before it sent entries")  \
+    X(EMPTY_AGAIN,                                                             \
+      "empty: the founder is wiped, and the founding is repeated")             \
     X(SIZE_GROWN, "size: the cluster has grown")                               \
     X(SIZE_SHRUNK, "size: the cluster has shrunk")                             \
     X(SIZE_ROLLED_BACK, "size: a change is rolled back halfway")               \
@@ -112,6 +112,12 @@
     X(ARCHIVE_WAIT, "archive: --if-empty wait begins nothing")                 \
     X(COPY, "copy: the replacement of a copy is a copy")                       \
     X(MOVED, "move: all members continue at new URLs")                         \
+    X(CHOSEN, "a person chooses one of two histories")                         \
+    X(TWINS, "twins: clones of a lone node wait")                              \
+    X(TWINS_STRAY, "twins: a clone does not stop the grown cluster")           \
+    X(OLD_VOLUMES, "old_volumes: a majority from before a recovery waits")     \
+    X(OUTDATED, "outdated: copies do not move while the originals pause")      \
+    X(SWAPPED, "swapped: recover is refused beside newer files")               \
     X(LIFE, "life: the cluster heals after several large events")              \
     X(STORM, "storm: the cluster heals after random accidents")                \
     X(CHAOS_HEALED, "chaos: the cluster heals by itself")                      \

@@ -240,18 +240,31 @@ unsigned found(struct world *w, unsigned n)
 
 /* --- recover --in-place --- */
 
-struct vfs_file *recover_begin(struct computer *c, bool is_forced)
+static struct vfs_file *send_request(struct computer *c, uint8_t request)
 {
-    uint8_t request = is_forced ? SEAT_RECOVER_FORCED : SEAT_RECOVER_ASKED;
     struct vfs_file *lock = NULL;
     int rc = vfs_open(sim_vfs_base(c->drive->disk), DATA_DIR "/seat.command",
                       VFS_READ | VFS_WRITE | VFS_CREATE, &lock);
 
-    trace(c->world, c, "** recover --in-place%s", is_forced ? " --force" : "");
+    trace(c->world, c, "** recover --in-place, request %c", request);
     rc = rc < 0 ? rc : vfs_lock(lock);
     ASSERT(rc == 0);
     sim_vfs_put(c->drive->disk, RECOVER_PATH, (struct bytes){&request, 1});
     return lock;
+}
+
+struct vfs_file *recover_begin(struct computer *c, bool is_forced)
+{
+    return send_request(c,
+                        is_forced ? SEAT_RECOVER_FORCED : SEAT_RECOVER_ASKED);
+}
+
+bool recover_chosen(struct computer *c)
+{
+    bool is_done = recover_end(c, send_request(c, SEAT_RECOVER_CHOSEN));
+
+    c->world->counts->facts[FACT_CHOSEN] += is_done;
+    return is_done;
 }
 
 bool recover_end(struct computer *c, struct vfs_file *lock)
@@ -296,6 +309,12 @@ struct computer *recover_any(struct world *w, unsigned survivors,
         survivors = without(survivors, c);
         if (recover_end(c, recover_begin(c, is_forced))) {
             count(w, FACT_RECOVER_DONE);
+            return c;
+        }
+    }
+    /* The newest log may be that of a removed member. */
+    for_each_computer (c, w) {
+        if (c->node == NULL && waits_for(c, "recover") && recover_chosen(c)) {
             return c;
         }
     }

@@ -7,6 +7,7 @@
  *   beginnings.c founding, recovery and archives
  *   lists.c      changes of --members, and rolling updates
  *   replace.c    `member replace` for a dead machine
+ *   histories.c  mistakes that bring two histories under one list
  *   lives.c      several large events in the life of one cluster
  *   storms.c     random accidents that overlap */
 
@@ -121,6 +122,9 @@ void lose_everything(struct world *w, unsigned all, bool is_kept);
 struct vfs_file *recover_begin(struct computer *c, bool is_forced);
 bool recover_end(struct computer *c, struct vfs_file *lock);
 
+/* Run the command with --choose, and return whether the node has agreed. */
+bool recover_chosen(struct computer *c);
+
 /* Run `recover` on each machine in `survivors` until one agrees, and expect the
  * new cluster to have every write that one of them has. Returns that machine.
  */
@@ -157,6 +161,10 @@ void expect_heir(struct world *w, unsigned survivors);
     X(copy)                                                                    \
     X(move)                                                                    \
     X(rough_move)                                                              \
+    X(twins)                                                                   \
+    X(old_volumes)                                                             \
+    X(outdated)                                                                \
+    X(swapped)                                                                 \
     X(life)                                                                    \
     X(storm)                                                                   \
     X(chaos)

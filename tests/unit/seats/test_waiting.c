@@ -207,6 +207,7 @@ TEST(test_replaced_member_takes_a_new_seat)
     members[1].id = 9;
     set_running(1, 1)->removed = (uint64_t[]){2};
     others[1].n_removed = 1;
+    others[1].last_term = others[1].last_index = 100;
     run(TIMEOUT);
     assert_int_equal(st->order, WAITING_CLOSE);
     assert_int_equal(n_posts, 0);
@@ -266,7 +267,20 @@ TEST(test_different_backups_are_named)
     start_running(false);
     set_running(1, 0)->cluster = other;
     run(TIMEOUT);
-    expect(WAITING_OPEN, "cluster", "different backups");
+    expect(WAITING_OPEN, "cluster",
+           "Last write on db1: unknown; on db2: revision 2");
+}
+
+TEST(test_long_path_does_not_cut_the_command)
+{
+    static char path[400];
+
+    memset(path, 'p', sizeof(path) - 1);
+    cfg.path = path;
+    start_running(false);
+    set_running(1, 0)->cluster = other;
+    run(TIMEOUT);
+    expect(WAITING_OPEN, "cluster", "recover DIR --in-place --choose");
 }
 
 TEST(test_no_restore_is_advised_beside_a_working_cluster)
@@ -274,7 +288,7 @@ TEST(test_no_restore_is_advised_beside_a_working_cluster)
     start_running(false);
     set_running(1, 1)->cluster = other;
     run(TIMEOUT);
-    expect(WAITING_OPEN, "cluster", "whose data you do not want");
+    expect(WAITING_OPEN, "cluster", "restart db2 with an empty directory");
 }
 
 /* Run with a leader and three members, which are a minority of the list. */
@@ -335,14 +349,25 @@ TEST(test_files_of_an_unknown_member_stay)
     assert_int_equal(n_posts, 0);
 }
 
+TEST(test_files_with_entries_that_the_leader_lacks_stay)
+{
+    start_running(true);
+    raftnode_fail(cluster->nodes[2].node, RAFTNODE_REMOVED, "removed");
+    waiting_ended(w, 0, NULL);
+    set_running(1, 1)->last_index = 1;
+    expect_waiting("cluster", "db1 has another history");
+    assert_int_equal(n_posts, 0);
+}
+
 TEST(test_log_that_contradicts_the_leader_stays)
 {
     start_running(true);
     raftnode_fail_with_advice(cluster->nodes[2].node, SITUATION_ENTRIES_DIFFER,
                               "entries differ");
     waiting_ended(w, 0, NULL);
+    expect(WAITING_CLOSE, "cluster", "entries differ");
     set_running(1, 1);
-    expect_waiting("cluster", "entries differ");
+    expect_waiting("cluster", "db1 has another history");
     assert_int_equal(n_posts, 0);
 }
 
@@ -469,7 +494,8 @@ TEST(test_recover_does_not_choose_between_histories)
     expect_recover(SEAT_RECOVER_FORCED, "db3 has another history");
     expect(WAITING_OPEN, "cluster", "db3 has another history");
     others[3].cluster = other;
-    expect_recover(SEAT_RECOVER_ASKED, NULL);
+    expect_recover(SEAT_RECOVER_FORCED, "db3 has data of another cluster");
+    expect_recover(SEAT_RECOVER_CHOSEN, NULL);
 }
 
 TEST(test_only_one_survivor_agrees_to_recover)
@@ -487,10 +513,18 @@ TEST(test_only_one_survivor_agrees_to_recover)
     learner->last_index--;
     expect_recover(SEAT_RECOVER_FORCED, "db1");
     learner->last_term--;
-    memcpy(learner->cluster.id + 8, ours.id, 8);
-    expect_recover(SEAT_RECOVER_FORCED, "db1 has recovered");
-    learner->cluster = ours;
     expect_recover(SEAT_RECOVER_ASKED, NULL);
+}
+
+TEST(test_cluster_is_not_recovered_twice)
+{
+    start_running(false);
+    set_empty(3);
+    memcpy(set_running(1, 0)->cluster.id + 8, ours.id, 8);
+    others[1].last_index = 100;
+    run(TIMEOUT);
+    waiting_ended(w, 0, NULL);
+    expect_recover(SEAT_RECOVER_FORCED, "db1");
 }
 
 TEST(test_copy_recovers_only_with_a_newer_log)
@@ -545,7 +579,7 @@ TEST(test_move_needs_data_at_most_seats)
     set_empty(3);
     start();
     expect_waiting("leader", "is from " URL(5));
-    expect_waiting("leader", "list only this node in --members");
+    expect_waiting("leader", "--in-place --choose");
     set_running(1, 0);
     run(TIMEOUT);
     assert_int_equal(st->order, WAITING_OPEN);

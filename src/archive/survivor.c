@@ -1,0 +1,84 @@
+/* The age of a survivor, and its comparison with the archive. */
+
+#include "src/archive/survivor.h"
+
+#include <inttypes.h>
+
+#include "src/archive/histories.h"
+#include "src/base/text.h"
+
+void last_write_print(struct last_write last, struct buf *out)
+{
+    char time[TIME_TEXT_SIZE];
+
+    if (last.revision <= 1) {
+        (void)buf_append_str(out, last.revision == 0 ? "unknown" : "none");
+        return;
+    }
+    (void)buf_printf(out, "revision %" PRIu64, last.revision);
+    if (last.second != 0) {
+        time_text_print(last.second, time);
+        (void)buf_printf(out, " at %s", time);
+    }
+}
+
+void survivor_put_age(struct buf *b, int64_t s)
+{
+    if (s < 120) {
+        (void)buf_printf(b, "%d second%s", s < 0 ? 0 : (int)s,
+                         s == 1 ? "" : "s");
+    } else if (s / 60 < 120) {
+        (void)buf_printf(b, "%d minutes", (int)(s / 60));
+    } else if (s / 3600 < 48) {
+        (void)buf_printf(b, "%.1f hours", (double)s / 3600);
+    } else {
+        (void)buf_printf(b, "%.1f days", (double)s / 86400);
+    }
+}
+
+uint64_t survivor_find_archived(struct vfs *fs, const char *archive,
+                                const struct cluster_identity *cluster)
+{
+    char id[CLUSTER_ID_TEXT_SIZE];
+    struct histories all;
+    struct errmsg em;
+    uint64_t revision = 0;
+    int rc = histories_open(fs, NULL, archive, &all, &em);
+
+    cluster_id_print(cluster, id);
+    for (size_t i = 0; rc == 0 && i < all.n; i++) {
+        if (strcmp(all.items[i].cluster, id) == 0) {
+            revision = max_u64(revision, all.items[i].last->f.to.revision);
+        }
+    }
+    histories_release(&all);
+    return revision;
+}
+
+void survivor_describe(struct last_write last, int64_t now, const char *archive,
+                       uint64_t archived, struct buf *out)
+{
+    (void)buf_append_str(out, "last write of this survivor: ");
+    last_write_print(last, out);
+    if (last.second != 0) {
+        (void)buf_append_str(out, ", ");
+        survivor_put_age(out, now - last.second);
+        (void)buf_append_str(out, " ago");
+    }
+    if (archive == NULL) {
+        return;
+    }
+    if (archived == 0) {
+        (void)buf_append_str(
+            out, "\nthe archive could not be compared, and may have more");
+    } else if (archived <= last.revision) {
+        (void)buf_append_str(out, "\nthe archive has no newer changes");
+        return;
+    } else {
+        (void)buf_printf(out, "\nthe archive has more, up to revision %" PRIu64,
+                         archived);
+    }
+    (void)buf_append_str(out,
+                         ". To see how to restore it: raftexample archive");
+    text_put_shell_word(out, archive);
+}

@@ -1,0 +1,69 @@
+"""Mistakes that bring two histories under one --members. The wrong one confirms nothing, and the
+command that the nodes print ends the wait. tests/sim/seats/histories.c has more of them."""
+
+import os
+import re
+import shlex
+import shutil
+import unittest
+
+from cluster import Cluster
+from test_lost_disks import check, data_of, put, run, start, wait_ready, wipe
+
+
+class OneHistory(unittest.TestCase):
+    def setUp(self):
+        self.c = c = self.enterContext(Cluster(3, start=False))
+        self.backup = os.path.join(c.dir, "backup")
+        start(c.nodes)
+        wait_ready(c.nodes)
+        put(c[1], "/early")
+        self.assertEqual(run("backup", "127.0.0.1:%d" % c[1].port, self.backup)[0], 0)
+
+    def restore(self, node, url):
+        status, said = run("restore", self.backup, "--id", "1", "--cluster", url, "--data-dir", data_of(node))
+        self.assertEqual(status, 0, said)
+
+    def wait_for_choice(self, node, kept):
+        """Return the command from /health of `node` that keeps the history of `kept`."""
+        def find():
+            page = node.page("/health")
+            return page and re.search(r"run on n%d: raftexample (.*? --choose)" % kept.id, page.body.decode())
+        return shlex.split(node.wait(find, "the command")[1])
+
+    def choose(self, command):
+        status, said = run(*command)
+        self.assertEqual(status, 0, said)
+        self.assertIn("last write of this survivor: revision", said)
+        wait_ready(self.c.nodes)
+
+    def test_same_restore_on_all_machines(self):
+        c = self.c
+        wipe(c.nodes)
+        for node in c.nodes:
+            self.restore(node, c[1].url)
+        start(c.nodes)
+        commands = [self.wait_for_choice(node, node) for node in c.nodes]
+        self.assertEqual([node.put("/lock", "x").status for node in c.nodes], [503] * 3)
+        self.choose(commands[1])
+        check(c.nodes, "/early")
+
+    def test_two_volumes_return_after_a_restore(self):
+        c = self.c
+        put(c[1], "/lost")
+        check(c.nodes, "/lost")
+        for node in c.nodes:
+            node.kill()
+            os.rename(data_of(node), data_of(node) + ".old")
+        self.restore(c[1], c[1].url)
+        start(c.nodes)
+        wait_ready(c.nodes)
+        put(c[1], "/late")
+        wipe(c.nodes[1:])
+        for node in c.nodes[1:]:
+            shutil.move(data_of(node) + ".old", data_of(node))
+        start(c.nodes[1:])
+        commands = [self.wait_for_choice(node, c[1]) for node in c.nodes]
+        self.assertEqual(c[2].put("/lock", "x").status, 503)
+        self.choose(commands[0])
+        check(c.nodes, "/late")
