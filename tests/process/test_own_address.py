@@ -3,6 +3,7 @@ node runs in a network namespace, with a host name and an /etc/hosts of its own.
 
 import contextlib
 import os
+import subprocess
 import tempfile
 import unittest
 
@@ -83,6 +84,16 @@ class OwnAddress(unittest.TestCase):
                 m.wait_said("waiting: ")
                 m.run("ip", "addr", "add", late + "/24", "dev", "eth0")
                 wait_reachable(m, late)
+
+    def test_health_does_not_wait_for_the_address(self):
+        with network_of(1) as net:
+            m = net[1]
+            env = dict(os.environ, RAFTEXAMPLE_DATA_DIR=m.dir,
+                       RAFTEXAMPLE_MEMBERS="http://10.77.0.8:1,http://10.77.0.9:1")
+            done = subprocess.run(m.command(BINARY, "health"), env=env, capture_output=True,
+                                  text=True, timeout=60, check=False)
+            self.assertEqual(done.returncode, 2)
+            self.assertIn("no member is", done.stderr)
 
 
 if __name__ == "__main__":

@@ -170,7 +170,7 @@ int self_find(struct seating *g, struct errmsg *em)
 {
     int rc;
 
-    while ((rc = look(g, g->url, em)) == ERR_PENDING) {
+    while ((rc = look(g, g->url, em)) == ERR_PENDING && g->o->starts_node) {
         wait_a_second(em);
     }
     return rc;
