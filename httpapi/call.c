@@ -321,14 +321,14 @@ void call_finish(struct httpapi_call *call, int outcome, uint64_t revision,
     } else if (outcome == ERR_LEVEL) {
         members_explain_level(call->api->node, why);
         a.text = why;
+    } else if (call->lines != NULL && call->lines->why != NULL) {
+        (void)snprintf(why, sizeof(why), "%s", call->lines->why);
+        a.text = why; /* copied, because answer_call frees call->lines */
     } else if (outcome == ERR_NO_SPACE) {
         machine_explain_space(call->api->node, why);
         a.text = why;
     } else if (outcome == ERR_UNHEALTHY) {
         a.text = members_explain_refusal(call->api->node);
-    } else if (call->lines != NULL && call->lines->why != NULL) {
-        (void)snprintf(why, sizeof(why), "%s", call->lines->why);
-        a.text = why; /* copied, because answer_call frees call->lines */
     } else if (outcome == ERR_CHANGED && route_has_condition(r)) {
         a.text = route_failed_condition(r, revision);
     } else if (outcome == ERR_REVISION_COMPACTED ||

@@ -444,6 +444,94 @@ TEST(test_conflict_in_a_later_part)
     expect_pair("/p/00", "theirs", 0);
 }
 
+/* Begin an undo of three parts whose client stops reading after the first. */
+static void write_first_part(const char *request)
+{
+    put_many(20);
+    delete_all("/p/", "/q"); /* revision 22 */
+    api_dial(&end, 1000);
+    api_send(&end, request);
+    assert_int_equal(kvstore_len(store_of()), 9);
+}
+
+static void expect_end_despite_conflict(void)
+{
+    put("/p/10", "theirs");
+    read_all();
+    assert_int_equal(kvstore_len(store_of()), 20);
+    assert_int_equal(count("\"value\":\"theirs\",\"kept\":true"), 1);
+    assert_int_equal(count("\r\n0\r\n\r\n"), 1);
+    expect_pair("/p/10", "theirs", 0);
+}
+
+static void compact_all(void)
+{
+    machine_of(r->c->nodes[1].node)->retention.bytes = MiB;
+    command(&(struct command){.kind = COMMAND_COMPACTION,
+                              .compact_to = kvstore_revision(store_of())});
+}
+
+TEST(test_undo_outlasts_the_history)
+{
+    write_first_part(UNDO "X-Undo-To: 21\r\n" E);
+    compact_all();
+    expect_end_despite_conflict();
+}
+
+TEST(test_undo_of_an_author_outlasts_the_history)
+{
+    r->c->nodes[1].wall_s = T0;
+    put_many(20);
+    for (unsigned i = 0; i < 20; i++) {
+        char key[20];
+
+        (void)snprintf(key, sizeof(key), "/p/%02u", i);
+        put_as("anna", key, "bad");
+    }
+    api_dial(&end, 1000);
+    api_send(&end, UNDO "X-Since: 21\r\nX-Undo-By: anna\r\n" E);
+    compact_all();
+    put_as("ben", "/q", "");
+    read_all();
+    assert_int_equal(count("\"before\":\"bad\""), 20);
+}
+
+TEST(test_confirmed_undo_finishes_after_a_conflict)
+{
+    write_first_part(UNDO "X-Undo-To: 21\r\nX-Revision: 22\r\n" E);
+    expect_end_despite_conflict();
+}
+
+TEST(test_one_large_undo_at_a_time)
+{
+    write_first_part(UNDO "X-Undo-To: 21\r\n" E);
+    expect_error(UNDO "X-Undo-To: 21\r\n" E, 503, "another large undo");
+    put("/q", "small");
+    expect("POST /q HTTP/1.1\r\n" H "X-Undo-To: 21\r\n" E, 200,
+           "{\"revision\":24,\"key\":\"/q\",\"before\":\"small\"}\n");
+    api_release(&end);
+    go_on();
+    api_dial(&end, SIZE_MAX);
+    api_send(&end, UNDO "X-Undo-To: 21\r\n" E);
+    read_all();
+    assert_int_equal(kvstore_len(store_of()), 20);
+}
+
+/* There is room for the first part, but not for all. */
+TEST(test_undo_without_room_does_not_begin)
+{
+    struct kv_machine *m = machine_of(r->c->nodes[1].node);
+
+    put_many(20);
+    delete_all("/p/", "/q");
+    m->store_bytes = kvstore_memory(m->store) + 12 * MiB;
+    expect_error(UNDO "X-Undo-To: 21\r\n" DRY_RUN E, 507, "raftexample import");
+    expect_error(UNDO "X-Undo-To: 21\r\n" E, 507, "export --at");
+    kvstore_set_max_data(m->store, 12 * MiB);
+    expect_error(UNDO "X-Undo-To: 21\r\n" E, 507, "raise --max-data");
+    assert_int_equal(kvstore_len(store_of()), 0);
+}
+
 /* The old versions are dropped because others need the memory: first before the
  * undo writes, then after it. */
 TEST(test_old_versions_are_dropped)
