@@ -12,7 +12,7 @@ import shutil
 import subprocess
 import threading
 import unittest
-from http.server import HTTPServer
+from http.server import BaseHTTPRequestHandler, HTTPServer
 
 from cluster import BINARY, PATIENCE, Cluster, Process, free_port, wait_for
 from test_commands import client_url
@@ -28,6 +28,47 @@ def run(*args, **kw):
 def keys_in(result):
     assert result.returncode == 0, result
     return [json.loads(line)["key"] for line in result.stdout.splitlines()]
+
+
+class AbortingNode(BaseHTTPRequestHandler):
+    """Aborts a list in its second line, and answers a request for the rest with `server.status`."""
+
+    protocol_version = "HTTP/1.1"
+
+    def do_GET(self):
+        is_rest = (self.headers["X-After"] == '{"key_base64":"L2svYQ=="}'
+                   and self.headers["X-Revision"] == "7")
+        body = b'{"key":"/k/b"}\n' if is_rest else b'{"key":"/k/a"}\n{"ke'
+        self.send_response(self.server.status if is_rest else 200)
+        self.send_header("Content-Type", "application/x-ndjson")
+        self.send_header("X-Revision", "7")
+        self.send_header("Transfer-Encoding", "chunked")
+        self.send_header("Connection", "close")
+        self.end_headers()
+        self.wfile.write(b"%x\r\n%s\r\n" % (len(body), body))
+        if is_rest:
+            self.wfile.write(b"0\r\n\r\n")
+
+    def log_message(self, *_):
+        pass
+
+
+class AbortedExport(unittest.TestCase):
+    def export(self, status):
+        server = HTTPServer(("127.0.0.1", 0), AbortingNode)
+        server.status = status
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        return run("export", "http://127.0.0.1:%d" % server.server_port, "/k/")
+
+    def test_continues_at_the_same_revision(self):
+        self.assertEqual(keys_in(self.export(200)), ["/k/a", "/k/b"])
+
+    def test_fails_if_the_revision_is_gone(self):
+        result = self.export(410)
+        self.assertNotEqual(result.returncode, 0)
+        self.assertIn("the export is incomplete", result.stderr)
 
 
 class WithArchive(unittest.TestCase):
