@@ -137,7 +137,7 @@ void feed_turn(struct feed *f)
     if (f->is_lost || is_full(f)) {
         return;
     }
-    if (f->watcher.is_paused) {
+    if (watcher_is_paused(&f->watcher)) {
         watcher_resume(&f->watcher);
     }
     if (f->is_inside) {
