@@ -45,7 +45,7 @@ struct httpapi_call *call_new(struct httpapi *api, struct http_exchange *x,
         buf_init(&call->search, HTTP_HEADERS_MAX);
         rope_init(&call->feed, NULL);
         buf_init(&call->authorization, HTTP_HEADERS_MAX);
-        list_init(&call->in_turn);
+        waiter_init(&call->in_turn, NULL);
     }
     call->api = api;
     call->x = x;
