@@ -13,6 +13,8 @@
  * - The client reads slowly. Output is queued in the streams, and services
  *   check for space before they add to it. New requests are refused while the
  *   connection holds too much memory (src/base/account.h).
+ * - Streams that the client does not read take all room of the session. They
+ * are reset after some seconds if other streams wait for this room.
  * - The client sends a request that breaks a rule or a limit. Its stream is
  *   reset.
  * - The client has vanished. After a long silence it gets a PING, and the
@@ -423,17 +425,8 @@ static void http2_on_broken(struct http_conn *c, int rc)
 static void http2_on_todo(struct http_conn *c)
 {
     struct http2_session *s = c->session;
-    struct list todo;
-    struct list *it;
 
-    list_init(&todo);
-    list_splice(&todo, &s->todo);
-    while ((it = list_pop_front(&todo)) != NULL) {
-        struct http2_stream *st =
-            container_of(it, struct http2_stream, todo_link);
-
-        st->ops->on_room(st);
-    }
+    http2_streams_serve(s);
     http2_wake(s);
 }
 
@@ -505,7 +498,7 @@ static void http2_on_deadline(struct http_conn *c)
         (void)send_ping_ack(s);
     }
     expire_streams(s);
-    http2_streams_uncrowd(s);
+    http2_streams_serve(s);
     update_deadline(s);
     http2_wake(s);
 }
@@ -616,8 +609,7 @@ void http2_accept(void *http2, struct http_conn *c,
     s->silent_since_ms = http2_now(s);
     list_init(&s->streams);
     list_init(&s->timed);
-    list_init(&s->todo);
-    list_init(&s->crowded);
+    wait_queue_init(&s->waiting);
     /* The client waits for the settings before its first call. */
     (void)nghttp2_submit_settings(s->ng, NGHTTP2_FLAG_NONE, settings,
                                   ARRAY_LEN(settings));

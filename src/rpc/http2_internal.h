@@ -10,6 +10,7 @@
 
 #include <nghttp2/nghttp2.h>
 
+#include "src/base/wait.h"
 #include "src/base/text.h"
 #include "src/net/http_conn.h"
 #include "src/net/uploads.h"
@@ -59,9 +60,10 @@ struct http2_session {
     const struct http_listener_options *o;
     nghttp2_session *ng;
     struct list streams;
-    struct list timed;   /* streams with a deadline */
-    struct list todo;    /* streams whose on_room must be called */
-    struct list crowded; /* streams that wait until others have less output */
+    struct list timed; /* streams with a deadline */
+    /* Streams whose on_room is called as soon as the session has room. */
+    struct wait_queue waiting;
+    uint64_t moved_ms; /* start of the waiting, or last output since then */
     /* When to check the deadlines of streams, send a GOAWAY, or respond to a
      * PING. */
     uint64_t due_ms;
@@ -110,7 +112,7 @@ struct http2_stream_ops {
 struct http2_stream {
     struct list node;       /* in the session's `streams` */
     struct list timed_link; /* in the session's `timed` */
-    struct list todo_link;  /* in the session's `todo` or `crowded` */
+    struct waiter waiter;   /* in the session's `waiting` */
     struct http2_session *s;
     const struct http2_stream_ops *ops;
     int32_t id;
@@ -204,9 +206,8 @@ void http2_stream_release(struct http2_stream *st);
 /* Count the stream to the payer, with `of_owner` bytes of its call or page. */
 void http2_stream_count(struct http2_stream *st, size_t of_owner);
 
-/* Let the streams continue that waited because the session had too much output,
- * if it now has little. */
-void http2_streams_uncrowd(struct http2_session *s);
+/* Call on_room of the waiting streams for as long as the session has room. */
+void http2_streams_serve(struct http2_session *s);
 
 /* Send the head of the response. The first field must be :status. Without a
  * body, the response is then complete. */

@@ -21,7 +21,10 @@
 
 /* Interval at which streams that wait for the output of others look whether the
  * limit of their session has risen. */
-#define CROWDED_MS 100
+#define RECHECK_MS 100
+
+/* Longest time for which unread streams may stop all others of a session. */
+#define DEADLOCK_MS 5000
 
 /* --- beginning and end of a stream --- */
 
@@ -63,26 +66,24 @@ void http2_stream_init(struct http2_stream *st, struct http2_session *s,
     list_push_back(&s->streams, &st->node);
     http_session_set_idle(s->c, false);
     list_init(&st->timed_link);
-    list_init(&st->todo_link);
+    waiter_init(&st->waiter, NULL);
     s->h->n_streams++;
     (void)nghttp2_session_set_stream_user_data(s->ng, id, st);
 }
 
-static size_t answers_max(const struct http2_session *s)
+static bool session_has_room(const struct http2_session *s)
 {
-    return payer_queue_max(s->c->payer, HTTP2_ANSWERS_MAX);
+    return s->out_bytes <= ACCOUNT_QUEUE_MIN ||
+           s->out_bytes <= payer_queue_max(s->c->payer, HTTP2_ANSWERS_MAX);
 }
 
-void http2_streams_uncrowd(struct http2_session *s)
+/* Arrange the next call of http2_streams_serve. */
+static void schedule_waiting(struct http2_session *s)
 {
-    if (list_is_empty(&s->crowded)) {
-        return;
-    }
-    if (s->out_bytes <= answers_max(s) / 2) {
-        list_splice(&s->todo, &s->crowded);
+    if (session_has_room(s)) {
         http_conn_todo(s->c);
     } else {
-        http2_session_check_at(s, http2_now(s) + CROWDED_MS);
+        http2_session_check_at(s, http2_now(s) + RECHECK_MS);
     }
 }
 
@@ -90,7 +91,10 @@ void http2_streams_uncrowd(struct http2_session *s)
 static void give_room(struct http2_session *s, size_t n)
 {
     s->out_bytes -= n;
-    http2_streams_uncrowd(s);
+    if (n > 0 && !wait_is_empty(&s->waiting)) {
+        s->moved_ms = http2_now(s);
+        schedule_waiting(s);
+    }
 }
 
 void http2_stream_release(struct http2_stream *st)
@@ -106,11 +110,80 @@ void http2_stream_release(struct http2_stream *st)
         http_session_set_idle(s->c, true);
     }
     list_remove(&st->timed_link);
-    list_remove(&st->todo_link);
+    wait_leave(&st->waiter);
     give_room(s, http2_stream_queued(st));
     http_net_give_buf(s->c->net, &st->out);
     payer_count(s->c->payer, &st->counted, 0);
     xfree(st->text);
+}
+
+/* --- waiting for room in the session --- */
+
+static void await_room(struct http2_stream *st)
+{
+    struct http2_session *s = st->s;
+
+    if (wait_is_empty(&s->waiting)) {
+        s->moved_ms = http2_now(s);
+        schedule_waiting(s);
+    }
+    wait_join(&s->waiting, &st->waiter);
+}
+
+static bool has_window(const struct http2_stream *st)
+{
+    return nghttp2_session_get_stream_remote_window_size(st->s->ng, st->id) > 0;
+}
+
+/* Return whether the client would accept output of a waiting stream, but has
+ * long read none of the streams that hold the room. */
+static bool is_deadlocked(const struct http2_session *s)
+{
+    bool accepts_output =
+        !s->c->writing && nghttp2_session_get_remote_window_size(s->ng) > 0;
+
+    if (!accepts_output || http2_now(s) - s->moved_ms < DEADLOCK_MS) {
+        return false;
+    }
+    list_for_each (it, &s->waiting.waiters) {
+        if (has_window(container_of(it, struct http2_stream, waiter.link))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Reset the streams whose output the client does not accept. gRPC libraries
+ * report ENHANCE_YOUR_CALM as RESOURCE_EXHAUSTED. */
+static void reset_unread(struct http2_session *s)
+{
+    list_for_each (it, &s->streams) {
+        struct http2_stream *st = container_of(it, struct http2_stream, node);
+
+        if (http2_stream_queued(st) > 0 && !has_window(st)) {
+            http2_stream_reset(st, NGHTTP2_ENHANCE_YOUR_CALM);
+        }
+    }
+}
+
+void http2_streams_serve(struct http2_session *s)
+{
+    struct waiter *first;
+
+    while ((first = wait_first(&s->waiting)) != NULL && session_has_room(s)) {
+        struct http2_stream *st =
+            container_of(first, struct http2_stream, waiter);
+
+        wait_leave(first);
+        st->ops->on_room(st);
+    }
+    if (wait_is_empty(&s->waiting)) {
+        return;
+    }
+    if (is_deadlocked(s)) {
+        reset_unread(s);
+    }
+    schedule_waiting(s);
 }
 
 /* --- output of a stream --- */
@@ -161,8 +234,7 @@ void http2_stream_move_output(struct http2_stream *st, struct buf *to, size_t n)
     }
     if (st->needs_room && http2_stream_queued(st) <= st->room_below) {
         st->needs_room = false;
-        list_move_back(&s->todo, &st->todo_link);
-        http_conn_todo(s->c);
+        await_room(st);
     }
     give_room(s, n);
 }
@@ -260,16 +332,13 @@ void http2_stream_reset(struct http2_stream *st, uint32_t code)
 
 bool http2_stream_has_room(struct http2_stream *st, size_t queue_max)
 {
-    struct http2_session *s = st->s;
-
     if (http2_stream_queued(st) > queue_max) {
         st->needs_room = true;
-        st->room_below = queue_max / 2;
+        st->room_below = queue_max;
         return false;
     }
-    if (s->out_bytes > ACCOUNT_QUEUE_MIN && s->out_bytes > answers_max(s)) {
-        list_move_back(&s->crowded, &st->todo_link);
-        http2_streams_uncrowd(s);
+    if (!session_has_room(st->s)) {
+        await_room(st);
         return false;
     }
     return true;

@@ -85,6 +85,44 @@ TEST(test_many_long_answers_wait)
     http_fixture_until(&site.f, has_sent_more, NULL);
 }
 
+/* Begin calls that nobody reads, until one has to wait. Returns that call. */
+static struct h2_answer *fill_session(void)
+{
+    struct h2_answer *a;
+
+    client.is_patient = true;
+    assert_int_equal(nghttp2_submit_window_update(client.ng, 0, 0, 1 << 30), 0);
+    do {
+        a = h2_call(&client, "/a.Test/Large", "", 0);
+        h2_turn(&client);
+    } while (served.n_messages == client.n_answers);
+    return a;
+}
+
+TEST(test_stream_continues_as_soon_as_there_is_room)
+{
+    struct h2_answer *first = fill_session();
+    struct h2_answer *second = h2_call(&client, "/a.Test/Large", "", 0);
+
+    h2_reset(&client, &client.answers[0]);
+    h2_turn(&client);
+    assert_string_equal(first->status, "200");
+    assert_string_equal(second->status, "");
+}
+
+TEST(test_unread_streams_do_not_stop_others_for_ever)
+{
+    struct h2_answer *waiting = fill_session();
+    struct http2_session *s =
+        container_of(site.l->conns.next, struct server_conn, node)->c.session;
+
+    h2_open_window(&client, waiting, LARGE_BYTES);
+    assert_false(client.answers[0].is_closed);
+    s->moved_ms -= 60000;
+    expect_call(waiting, "0", "");
+    assert_int_equal(client.answers[0].code, NGHTTP2_ENHANCE_YOUR_CALM);
+}
+
 TEST(test_last_resort)
 {
     for (int i = 0; i < 30; i++) {
