@@ -134,6 +134,11 @@ struct route_answer route_outcome(const struct route *r, int outcome)
           false}},
         {ERR_OVERLOADED,
          {503, RETRY, "too many requests are waiting: try again later", false}},
+        {ERR_LIST_ENDED,
+         {503, RETRY,
+          "the node needed the memory of the old versions that this request "
+          "was reading: try again, or raise --history-bytes",
+          false}},
         {ERR_AUTH_OLD,
          {503, RETRY, "users or roles changed during the request: try again",
           false}},

@@ -544,7 +544,8 @@ static void http2_on_idle_end(struct http_conn *c)
     http2_wake(s);
 }
 
-/* gRPC libraries show the text of a GOAWAY in the errors of the open calls. */
+/* gRPC libraries show the text of a GOAWAY in the errors of the open calls.
+ * Their status is UNAVAILABLE, so that watches and keepalives connect again. */
 static void http2_on_no_memory(struct http_conn *c)
 {
     struct http2_session *s = c->session;

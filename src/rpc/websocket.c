@@ -404,6 +404,17 @@ static void ws_on_drain(struct http_conn *c)
     }
 }
 
+static void ws_on_no_memory(struct http_conn *c)
+{
+    struct websocket *ws = c->session;
+
+    if (!ws->is_over) {
+        rpc_cancel(&ws->call);
+        rpc_end(&ws->call, RPC_RESOURCE_EXHAUSTED, ACCOUNT_REFUSAL);
+        http_conn_write(c);
+    }
+}
+
 static void ws_on_gone(struct http_conn *c)
 {
     struct websocket *ws = c->session;
@@ -428,6 +439,7 @@ static const struct http_conn_ops session_ops = {
     .on_deadline = http_conn_close,
     .on_drain = ws_on_drain,
     .on_idle_end = http_conn_close,
+    .on_no_memory = ws_on_no_memory,
     .on_gone = ws_on_gone,
 };
 

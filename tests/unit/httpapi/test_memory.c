@@ -4,6 +4,7 @@
 
 #include "src/base/account.h"
 
+#include "httpapi/routes.h"
 #include "src/base/bounds.h"
 #include "src/machine/state.h"
 #include "src/node/state.h"
@@ -179,4 +180,26 @@ TEST(test_unused_connections_end_first)
         assert_int_equal(ends[i].handle == NULL,
                          i >= 2 && i < 2 + N_CLIENTS / 2);
     }
+}
+
+TEST(test_ended_request_gets_a_status)
+{
+    account->limit = LIMIT;
+    account->n_ended = 0;
+    ask(&ends[0], "PUT /a HTTP/1.1\r\n" H "Content-Length: 9\r\n" E "half",
+        SIZE_MAX);
+    account->limit = account->used - 1;
+    api_pass(0);
+    assert_int_equal(account->n_ended, 1);
+    assert_contains(buf_cstr(&ends[0].got), "HTTP/1.1 429 ");
+    assert_contains(buf_cstr(&ends[0].got), ACCOUNT_REFUSAL);
+}
+
+TEST(test_status_of_a_list_that_kept_too_much)
+{
+    struct route_answer a =
+        route_outcome(&(struct route){.op = ROUTE_LIST}, ERR_LIST_ENDED);
+
+    assert_int_equal(a.status, 503);
+    assert_contains(a.text, "memory");
 }

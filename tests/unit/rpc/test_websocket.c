@@ -11,6 +11,7 @@
 #include "src/base/alloc.h"
 #include "src/base/endian.h"
 #include "src/base/text.h"
+#include "src/net/http_server.h"
 #include "tests/lib/http_site.h"
 #include "tests/lib/test.h"
 
@@ -410,4 +411,15 @@ TEST(test_single_bytes)
     raw_read_until(&site.f, fd, &site.got, "{\"result\":{\"ID\":\"1\"}}");
     (void)close(fd);
     buf_release(&b);
+}
+
+TEST(test_end_for_lack_of_memory)
+{
+    site.l->o.is_counted = true;
+    int fd = open_client("watch");
+
+    http_net_account(site.f.net)->limit = 1;
+    raw_read_until(&site.f, fd, &site.got, ACCOUNT_REFUSAL);
+    assert_int_equal(http_net_account(site.f.net)->n_ended, 1);
+    (void)close(fd);
 }
