@@ -3,17 +3,15 @@
 
 #include "src/modules/archive/feed.h"
 
-#include "src/base/bounds.h"
 #include "src/machine/machine.h"
 #include "src/machine/steps.h"
 #include "src/machine/times.h"
 
-#define LINES_MAX    (6 * MiB) /* size of the lines at which the feed is full */
-#define TAKE_CHANGES 1024      /* maximum number of changes read in one turn */
+#define TAKE_CHANGES 1024 /* maximum number of changes read in one turn */
 
 static bool is_full(const struct feed *f)
 {
-    return f->lines.len >= LINES_MAX;
+    return f->lines.len >= f->lines_max;
 }
 
 static void add_line(struct feed *f, const struct line *l)
@@ -99,7 +97,8 @@ static void take_changes(struct watcher *w)
 
 void feed_init(struct feed *f, struct raftnode *node)
 {
-    *f = (struct feed){.node = node, .is_lost = true};
+    *f = (struct feed){
+        .node = node, .lines_max = FEED_LINES_MAX, .is_lost = true};
 }
 
 void feed_release(struct feed *f)

@@ -11,15 +11,19 @@
 #define SRC_MODULES_ARCHIVE_FEED_H
 
 #include "src/archive/record.h"
+#include "src/base/bounds.h"
 #include "src/kv/point.h"
 #include "src/kv/watch.h"
 
 struct raftnode;
 
+#define FEED_LINES_MAX (6 * MiB) /* default and maximum of feed.lines_max */
+
 struct feed {
     struct raftnode *node; /* borrowed */
     struct watcher watcher;
     struct buf lines;  /* from line_pack; each has the sum after it */
+    size_t lines_max;  /* size of the lines at which the feed is full */
     size_t whole;      /* length of the lines without an incomplete revision */
     struct point from; /* last point before `lines`; sum 0: never started */
     int64_t since;     /* time up to which `from` was current; 0: unknown */

@@ -25,10 +25,10 @@
 /* Size of the text in one gzip member. Readers keep a member in memory. */
 #define MEMBER_BYTES MiB
 
-/* Sizes of waiting lines from which compression is quicker, or is left out, so
- * that the archive keeps up with the cluster. */
-#define QUICK_BYTES  (4 * MiB)
-#define STORED_BYTES (6 * MiB)
+/* Backlogs from which compression is quicker, or is left out, so that the
+ * archive keeps up with the cluster. */
+#define QUICK_PERCENT  67
+#define STORED_PERCENT 100
 
 /* --- the notes, and the share of the archive --- */
 
@@ -204,9 +204,10 @@ void shelf_compress(const struct shelf *s, struct buf *body, struct bytes lines)
     /* Lines wait for a bucket because its network is slow. A body that has
      * begun stays in memory until the end of its revision. */
     bool is_tight = depot_is_url(s->depot->location) || body->len > 0;
-    enum gzip_effort effort = is_tight || lines.len < QUICK_BYTES ? GZIP_SMALL
-                              : lines.len < STORED_BYTES          ? GZIP_QUICK
-                                                                  : GZIP_STORED;
+    enum gzip_effort effort =
+        is_tight || s->backlog_percent < QUICK_PERCENT ? GZIP_SMALL
+        : s->backlog_percent < STORED_PERCENT          ? GZIP_QUICK
+                                                       : GZIP_STORED;
     struct buf text = {0};
     struct line l;
 

@@ -23,6 +23,7 @@ struct shelf {
      * its share is missing. */
     bool was_there;
     bool has_folder; /* `folder` was made, and no write has failed since */
+    size_t backlog_percent; /* how full the feed was, for shelf_compress */
 };
 
 /* A file that this process has written, or is going to write. */
