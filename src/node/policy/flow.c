@@ -75,6 +75,14 @@ static uint64_t minus(uint64_t a, uint64_t b)
     return a - min_u64(a, b);
 }
 
+void flow_set_memory(struct raftnode *rn, struct flow_memory memory)
+{
+    rn->cfg.start_bytes = memory.state;
+    rn->cfg.log_bytes = memory.log;
+    rn->cfg.proposal_bytes = memory.proposals;
+    rn->cfg.window_bytes = memory.window;
+}
+
 uint64_t flow_borrow(const struct raftnode *rn, uint64_t most)
 {
     uint64_t left = minus(rn->cfg.start_bytes, rn->report.memory);

@@ -70,4 +70,15 @@ uint64_t flow_own_room(const struct raftnode *rn);
  * new entries, this may shorten m->entries without releasing them. */
 bool flow_admits(struct raftnode *rn, struct raft_message *m);
 
+/* Limits in bytes that replace those of raftnode_config. */
+struct flow_memory {
+    uint64_t state;     /* start_bytes; the log borrows what the state leaves */
+    uint64_t log;       /* log_bytes */
+    uint64_t proposals; /* proposal_bytes */
+    uint64_t window;    /* window_bytes */
+};
+
+/* Change the memory of a running node. */
+void flow_set_memory(struct raftnode *rn, struct flow_memory memory);
+
 #endif /* SRC_NODE_POLICY_FLOW_H */

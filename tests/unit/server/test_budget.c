@@ -35,6 +35,13 @@ TEST(test_shares)
     }
 }
 
+TEST(test_documented_limits)
+{
+    assert_int_equal(make(128 * MiB, 0).max_data, 72 * MiB);
+    assert_int_equal(make(256 * MiB, 0).max_data, 172 * MiB);
+    assert_int_equal(make(GiB, 0).max_data, 768 * MiB);
+}
+
 TEST(test_large_machine)
 {
     struct budget b = make(24 * GiB, 0);

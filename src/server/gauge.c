@@ -1,0 +1,108 @@
+/* Measures the memory, the more often the less is free. Between measurements,
+ * the use is the present counts plus what was last found to be uncounted. */
+
+#include "src/server/gauge.h"
+
+#include "src/base/bounds.h"
+#include "src/base/log.h"
+
+/* The next measurement comes before this growth could fill the memory. */
+#define GROWTH_PER_MS   (2 * MiB)
+#define INTERVAL_MIN_MS 2
+#define INTERVAL_MAX_MS 1000
+
+/* A trim stops the loop, so it waits until it may gain 1/TRIM_GAIN of the free
+ * memory. While memory is short, there is also one in each TRIM_INTERVAL_MS. */
+#define TRIM_GAIN        8
+#define TRIM_INTERVAL_MS 1000
+
+/* The log reports a lower level only after this time, because the use may
+ * cross a mark many times a second. */
+#define CALM_MS 3000
+
+static uint64_t minus(uint64_t a, uint64_t b)
+{
+    return a - min_u64(a, b);
+}
+
+static void read_resident(struct gauge *g, uint64_t counted)
+{
+    g->resident = g->system.resident(g->system.ctx);
+    g->uncounted = minus(g->resident, counted);
+    g->least_uncounted = min_u64(g->least_uncounted, g->uncounted);
+}
+
+static void measure(struct gauge *g, uint64_t counted, uint64_t now_ms)
+{
+    read_resident(g, counted);
+    uint64_t left = minus(g->budget->memory, counted + g->uncounted);
+    uint64_t gain = g->uncounted - g->least_uncounted;
+    bool is_trim_due =
+        g->level != GAUGE_ENOUGH && now_ms >= g->trimmed_ms + TRIM_INTERVAL_MS;
+
+    if (is_trim_due || gain > max_u64(left / TRIM_GAIN, MiB)) {
+        g->system.trim(g->system.ctx);
+        read_resident(g, counted);
+        g->least_uncounted = g->uncounted;
+        g->trimmed_ms = now_ms;
+    }
+    g->measure_ms = now_ms + min_u64(INTERVAL_MIN_MS + left / GROWTH_PER_MS,
+                                     INTERVAL_MAX_MS);
+}
+
+static void set_limits(struct gauge *g, struct gauge_counts counts)
+{
+    const struct budget *b = g->budget;
+    uint64_t percent = b->memory / 100;
+    uint64_t others = counts.log + g->uncounted;
+    uint64_t for_clients =
+        minus(GAUGE_CLIENTS_PERCENT * percent, others + counts.store);
+    /* What clients hold beyond their minimum, they must yield to the store. */
+    uint64_t kept = min_u64(counts.clients, b->clients);
+    uint64_t for_store = minus(GAUGE_STORE_PERCENT * percent, others + kept);
+
+    g->clients_max = max_u64(for_clients, b->clients);
+    g->store_max = min_u64(for_store, b->store);
+    if (counts.store > for_store) {
+        g->level = GAUGE_EXHAUSTED;
+    } else if (for_clients <= kept) {
+        g->level = GAUGE_SHORT;
+    } else {
+        g->level = GAUGE_ENOUGH;
+    }
+}
+
+static void report_level(const struct gauge *g, struct gauge_counts counts)
+{
+    if (g->level == GAUGE_ENOUGH) {
+        log_info(g->lg, "there is enough memory again");
+        return;
+    }
+    log_warn(g->lg,
+             "memory is short, so %s: of %" PRIu64
+             " bytes, the store takes %" PRIu64 ", the log %" PRIu64
+             ", clients %" PRIu64 ", and buffers or other processes %" PRIu64
+             "; if this lasts, give the node more memory",
+             g->level == GAUGE_SHORT ? "the largest clients wait"
+                                     : "writes that add data are refused",
+             g->budget->memory, counts.store, counts.log, counts.clients,
+             g->uncounted);
+}
+
+void gauge_update(struct gauge *g, struct gauge_counts counts, uint64_t now_ms)
+{
+    if (now_ms >= g->measure_ms) {
+        measure(g, counts.store + counts.log + counts.clients, now_ms);
+    }
+    set_limits(g, counts);
+    bool has_calmed =
+        g->level < g->logged && now_ms >= g->logged_seen_ms + CALM_MS;
+
+    if (g->level > g->logged || has_calmed) {
+        g->logged = g->level;
+        report_level(g, counts);
+    }
+    if (g->level == g->logged) {
+        g->logged_seen_ms = now_ms;
+    }
+}

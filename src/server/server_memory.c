@@ -1,0 +1,114 @@
+/* Connects the gauge (gauge.h) to the system, and passes its limits and those
+ * of the budget to the parts of the process. */
+
+#include "src/base/account.h"
+#include "src/base/bounds.h"
+#include "src/kv/kvstore.h"
+#include "src/machine/machine.h"
+#include "src/machine/resize.h"
+#include "src/net/http.h"
+#include "src/node/policy/flow.h"
+#include "src/os/platform.h"
+#include "src/server/server.h"
+
+/* If the process has less memory than this, save memory, not time. */
+#define LITTLE_MEMORY (2 * GiB)
+
+/* Interval at which the limit is read, and a quiet node trims its heap. */
+#define REVIEW_INTERVAL_MS 5000
+
+/* A node that applies more data than this between two reviews keeps its free
+ * memory for reuse, because a trim stops the loop. */
+#define QUIET_BYTES (16 * MiB)
+
+static uint64_t resident(void *ctx)
+{
+    struct server *s = ctx;
+
+    return memory_resident("", &s->memory_limit,
+                           http_net_account(s->host.net)->n_payers);
+}
+
+static void trim(void *ctx)
+{
+    struct server *s = ctx;
+
+    http_net_trim(s->host.net);
+    platform_trim_heap();
+}
+
+static void make_budget(struct server *s)
+{
+    s->budget = budget_make(s->o, s->memory_limit.bytes);
+    if (s->budget.memory < LITTLE_MEMORY) {
+        platform_return_large_blocks();
+    }
+}
+
+void server_memory_init(struct server *s)
+{
+    (void)memory_find_limit("", &s->memory_limit);
+    make_budget(s);
+    s->gauge = (struct gauge){
+        .system = {.ctx = s, .resident = resident, .trim = trim},
+        .budget = &s->budget,
+        .lg = s->lg,
+    };
+}
+
+void server_memory_turn(struct server *s)
+{
+    struct raftnode *rn = s->host.node;
+    struct account *account = http_net_account(s->host.net);
+    struct gauge_counts counts = {.store = kvstore_memory(machine_store(rn)),
+                                  .log = raftnode_held_bytes(rn),
+                                  .clients = account->used};
+
+    gauge_update(&s->gauge, counts, uv_now(&s->loop));
+    account->limit = (size_t)min_u64(s->gauge.clients_max, ACCOUNT_UNLIMITED);
+    machine_limit_store(rn, s->gauge.store_max);
+    flow_set_memory(rn, (struct flow_memory){.state = s->gauge.store_max,
+                                             .log = s->budget.log,
+                                             .proposals = s->budget.requests,
+                                             .window = s->budget.window});
+}
+
+/* Adapt to a new limit, because Kubernetes resizes running containers. */
+static void follow_limit(struct server *s)
+{
+    struct memory_limit limit;
+
+    if (!memory_find_limit("", &limit)) {
+        return;
+    }
+    s->memory_limit = limit;
+    if (limit.bytes == s->budget.memory) {
+        return;
+    }
+    log_info(s->lg,
+             "the memory limit has changed from %" PRIu64 " to %" PRIu64
+             " bytes",
+             s->budget.memory, limit.bytes);
+    make_budget(s);
+    struct machine_config cfg = server_machine_config(s->o, &s->budget);
+
+    machine_resize(s->host.node, &cfg);
+    if (s->host.transport != NULL) {
+        transport_limit_queues(s->host.transport, (size_t)s->budget.queue);
+    }
+}
+
+void server_memory_tick(struct server *s)
+{
+    uint64_t applied = raftnode_applied_bytes(s->host.node);
+
+    if (uv_now(&s->loop) < s->review_ms) {
+        return;
+    }
+    s->review_ms = uv_now(&s->loop) + REVIEW_INTERVAL_MS;
+    follow_limit(s);
+    if (applied - s->applied_at_review < QUIET_BYTES) {
+        trim(s);
+    }
+    s->applied_at_review = applied;
+}
