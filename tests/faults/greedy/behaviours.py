@@ -16,15 +16,18 @@ LARGE = [300 * KB, MB, 1500 * KB]  # sizes of values; a node accepts up to 1.5 M
 WATCH_APIS = ALL + ["websocket"]
 LEAK_PACES = ["fast", "fast", "fast", "windowless"]  # a client that does not read is stopped early
 FOLDER = "/greedy/"
+ROOM_MAX = 40 * MB  # ballast that one behaviour may replace
 
 
 class Greedy:
     """One run of a behaviour, with its choices and its clients."""
 
     def __init__(self, name: str, seed: str, number: int, loop: Loop, ports: list[int],
-                 revision: Callable[[], int]) -> None:
-        """Most clients use the first of `ports`. `revision` returns a recent revision."""
-        self.name, self.revision = name, revision
+                 revision: Callable[[], int], ballast: list[str]) -> None:
+        """Most clients use the first of `ports`. `revision` returns the current revision. `ballast`
+        has the folders, of 1 MB each, that filled the store at the start and still exist."""
+        self.name, self.revision, self.ballast = name, revision, ballast
+        self.room = 0  # bytes of ballast that this behaviour has deleted
         self.random = random.Random(seed)
         self.crowd = Crowd(loop)
         self.folder = f"{FOLDER}{number}/"
@@ -64,10 +67,21 @@ class Greedy:
         yield from self.crowd.write(self.write_port, self.draw("writer", apis), requests,
                                     min(4 * MB // size, 1000))
 
+    def make_room(self, total: int) -> Steps:
+        """Delete as much ballast as the keys of this behaviour need, so that the store stays
+        about as full as it is."""
+        deletions = []
+        while self.ballast and self.room < min(total, ROOM_MAX):
+            deletions.append(calls.delete(self.ballast.pop()))
+            self.room += MB
+        if deletions:
+            yield from self.crowd.write(self.write_port, "http", deletions, 4)
+
     def fill(self, total: int, size: int, n_keys: int = MB) -> Steps:
         """Write `total` bytes to at most `n_keys` keys of the folder. If the node refuses most of
         them, write them again more gently, because the next steps need the data."""
         value, api, n = self.value(size), self.draw("writer", ALL), total // size
+        yield from self.make_room(min(n, n_keys) * size)
         for in_flight in (4 * MB, 200 * KB):
             before = self.crowd.n_successes()
             puts = (calls.put(f"{self.folder}{i % n_keys}", value) for i in range(n))
@@ -77,6 +91,7 @@ class Greedy:
                 break
 
     def write_key(self, size: int, times: int = 1) -> Steps:
+        yield from self.make_room(size)
         yield from self.write([calls.put(self.key, self.value(size))] * times, size)
 
 
@@ -176,6 +191,25 @@ def backups(g: Greedy) -> Steps:
         yield from g.open(g.draw("clients", [2, 30]), ETCD, calls.backup())
 
 
+def undos(g: Greedy) -> Steps:
+    """Many clients undo the same changes at once."""
+    total, size = g.draw("MB", [4, 7]) * MB, g.draw("size", [KB, 20 * KB, MB])
+    yield from g.fill(total, size)
+    revision = g.revision()
+    yield from g.fill(total, size - 1)
+    yield from g.open(g.draw("clients", [3, 30, 100]), PLAIN, calls.undo(g.folder, revision))
+
+
+def changing_sizes(g: Greedy) -> Steps:
+    """Every other value shrinks, and the new values are too large for the gaps."""
+    size = g.draw("size", [900, 3 * KB, 20 * KB, 100 * KB])
+    n = min(40 * MB // size, 14000)
+    yield from g.fill(n * size, size)
+    yield from g.write((calls.put(f"{g.folder}{i}", b"") for i in range(0, n, 2)), KB)
+    value = g.value(size * 7 // 3)
+    yield from g.write((calls.put(f"{g.folder}{i}", value) for i in range(0, n, 4)), len(value))
+
+
 def full_store(g: Greedy) -> Steps:
     """A client writes more than the store can hold, and then overwrites its keys."""
     size = g.draw("size", [10 * KB, *LARGE])
@@ -223,4 +257,5 @@ BEHAVIOURS: dict[str, Callable[[Greedy], Steps]] = {
     behaviour.__name__.replace("_", "-"): behaviour
     for behaviour in (watchers, deletion, history, leaked_watches, leaked_streams,
                       leaked_connections, readers, pipelines, ranges, transactions, backups,
-                      full_store, overwrites, leases, uploads, stalled_uploads)}
+                      undos, changing_sizes, full_store, overwrites, leases, uploads,
+                      stalled_uploads)}

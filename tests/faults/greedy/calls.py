@@ -109,6 +109,18 @@ def changes(path: str, after: int) -> Call:
     return Call(path=path, fields={"X-Since": str(after)})
 
 
+def undo(folder: str, revision: int) -> Call:
+    return Call(method="POST", path=folder, fields={"X-Undo-To": str(revision)}, body=b"")
+
+
+def lock(name: str, lease: int) -> Call:
+    return Call("Lock/Lock", {"1 name": name.encode(), "2 lease": lease})
+
+
+def unlock(key: bytes) -> Call:
+    return Call("Lock/Unlock", {"1 key": key})
+
+
 def grant(lease: int, ttl: int) -> Call:
     return Call("Lease/LeaseGrant", {"1 TTL": ttl, "2 ID": lease})
 

@@ -6,6 +6,7 @@ wait, refuse its requests or end its connection."""
 import re
 import select
 import socket
+import ssl
 import struct
 import time
 from collections import Counter, deque
@@ -21,6 +22,8 @@ from cluster import PATIENCE
 PACES = ["fast", "slow", "never", "windowless"]
 
 CHUNK = 256 << 10
+TLS_RECORD = 16384
+WOULD_BLOCK = (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError)
 SLOW_BYTES, SLOW_PAUSE_S = 4096, 0.25
 FAST_BYTES = 60 << 20  # fast readers of one behaviour stop reading after this amount
 
@@ -32,8 +35,17 @@ WRITE_QUIET_S = 2 * PATIENCE
 Steps = Iterator[None]  # a generator that yields while it waits for the loop
 
 
+def trusting_context() -> ssl.SSLContext:
+    """Return a context that checks no certificate, which saves time with thousands of clients."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    return context
+
+
 class Loop:
-    def __init__(self) -> None:
+    def __init__(self, tls: ssl.SSLContext | None) -> None:
+        self.tls = tls
         self.poll = select.epoll()
         self.clients: dict[int, Client] = {}
         self.slow_due = 0.0
@@ -43,7 +55,8 @@ class Loop:
             self.clients[fd].on_ready(events)
         if time.monotonic() > self.slow_due:
             for client in [c for c in self.clients.values() if c.pace == "slow"]:
-                client.read(SLOW_BYTES)
+                if not client.handshake_events:
+                    client.read(SLOW_BYTES)
             self.slow_due = time.monotonic() + SLOW_PAUSE_S
 
     def disconnect(self) -> None:
@@ -80,16 +93,17 @@ class Crowd:
         while not self.is_quiet(QUIET_S):
             yield
 
-    def write(self, port: int, api: str, calls: Iterable[Call], depth: int) -> Steps:
+    def write(self, port: int, api: str, calls: Iterable[Call], depth: int,
+              quiet_s: float = WRITE_QUIET_S) -> Steps:
         """Send calls, with at most `depth` unanswered ones. Give up if the node lets the client
-        wait."""
+        wait for `quiet_s`."""
         # A node executes the POST requests of a connection one at a time, which would take long.
         n = min(depth, 100) if api == "gateway" else 1
         lanes = [self.connect(port, api, "writer") for _ in range(n)]
         todo = iter(calls)
         call = next(todo, None)
         self.progress_at = time.monotonic()
-        while (call or any(c.n_waiting for c in lanes)) and not self.is_quiet(WRITE_QUIET_S):
+        while (call or any(c.n_waiting for c in lanes)) and not self.is_quiet(quiet_s):
             for i in range(n):
                 if call and lanes[i].is_closed:
                     lanes[i] = self.connect(port, api, "writer")
@@ -122,6 +136,10 @@ class Client:
             self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1400)
             self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 16384)
             self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 32768)
+        self.handshake_events = 0  # what the handshake of TLS waits for
+        if crowd.loop.tls:
+            self.sock = crowd.loop.tls.wrap_socket(self.sock, do_handshake_on_connect=False)
+            self.handshake_events = select.EPOLLOUT
         self.sock.connect_ex(("127.0.0.1", port))
         crowd.loop.clients[self.sock.fileno()] = self
         crowd.loop.poll.register(self.sock, 0)
@@ -146,6 +164,7 @@ class Client:
 
     def update_events(self) -> None:
         events = select.EPOLLIN * self.reads_at_once() | select.EPOLLOUT * bool(self.out)
+        events = self.handshake_events or events
         if events != self.events and not self.is_closed:
             self.events = events
             self.crowd.loop.poll.modify(self.sock, events)
@@ -154,7 +173,22 @@ class Client:
         self.out.append(memoryview(data))
         self.update_events()
 
+    def shake_hands(self) -> None:
+        assert isinstance(self.sock, ssl.SSLSocket)
+        self.crowd.progress_at = time.monotonic()
+        try:
+            self.sock.do_handshake()
+            self.handshake_events = 0
+        except ssl.SSLWantReadError:
+            self.handshake_events = select.EPOLLIN
+        except OSError:
+            self.on_ended()
+        self.update_events()
+
     def on_ready(self, events: int) -> None:
+        if self.handshake_events:
+            self.shake_hands()
+            return
         if events & ~select.EPOLLOUT and self.read(CHUNK):
             self.crowd.progress_at = time.monotonic()
         if events & select.EPOLLOUT and not self.is_closed:
@@ -165,7 +199,7 @@ class Client:
         """Return whether any bytes have arrived."""
         try:
             data = self.sock.recv(size)
-        except BlockingIOError:
+        except WOULD_BLOCK:
             return False
         except OSError:
             data = b""
@@ -176,10 +210,20 @@ class Client:
             self.on_ended()
         return bool(data)
 
+    def send_some(self) -> int:
+        if not self.crowd.loop.tls:
+            return self.sock.sendmsg([self.out[i] for i in range(min(len(self.out), 512))])
+        record = bytearray()
+        for part in self.out:
+            record += part[:TLS_RECORD - len(record)]
+            if len(record) == TLS_RECORD:
+                break
+        return self.sock.send(record)
+
     def write(self) -> None:
         try:
-            n = self.sock.sendmsg([self.out[i] for i in range(min(len(self.out), 512))])
-        except BlockingIOError:
+            n = self.send_some()
+        except WOULD_BLOCK:
             return
         except OSError:
             self.on_ended()

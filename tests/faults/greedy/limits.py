@@ -14,11 +14,7 @@ from pathlib import Path
 from cluster import Node, preloaded_library, preloading
 
 MiB = 1 << 20
-MEMORY, DISK = 128 * MiB, 256 * MiB
-
-# ulimit -d also counts the unused stacks of threads, and gaps between blocks of memory. With this
-# limit, a node plans for MEMORY (src/os/memory.c). Its resident memory must stay below MEMORY.
-DATA_LIMIT = 80 * MiB + MEMORY * 4 // 3
+DISKS = {128 * MiB: 256 * MiB, 256 * MiB: 640 * MiB}  # size of the volume for each size of memory
 
 CLONE_NEWNS = 0x20000
 MS_PRIVATE_ALL = 0x44000  # MS_REC | MS_PRIVATE
@@ -39,14 +35,20 @@ def succeeds(*command: str | Path) -> bool:
         return False
 
 
-def make_group(name: str) -> Path | None:
-    """Make a control group with MEMORY and without swap. Returns None if that is not permitted."""
+def data_limit(memory: int) -> int:
+    """Return the ulimit -d with which a node plans for `memory` (src/os/memory.c). It also counts
+    the unused stacks of threads, and gaps between blocks of memory."""
+    return 80 * MiB + memory * 4 // 3
+
+
+def make_group(name: str, memory: int) -> Path | None:
+    """Make a control group without swap. Returns None if that is not permitted."""
     for line in Path("/proc/self/cgroup").read_text().splitlines():
         _, controllers, own = line.split(":", 2)
         if controllers == "memory":
-            limits = {"memory.limit_in_bytes": MEMORY, "memory.swappiness": 0}
+            limits = {"memory.limit_in_bytes": memory, "memory.swappiness": 0}
         elif controllers == "":
-            limits = {"memory.max": MEMORY, "memory.swap.max": 0}
+            limits = {"memory.max": memory, "memory.swap.max": 0}
         else:
             continue
         group = Path(f"/sys/fs/cgroup/{controllers}{own}", name)
@@ -63,12 +65,12 @@ def make_group(name: str) -> Path | None:
     return None
 
 
-def mount_image(directory: Path) -> bool:
-    """Mount an empty file system of the size DISK. It has no journal and ignores flushes, which
+def mount_image(directory: Path, size: int) -> bool:
+    """Mount an empty file system of `size` bytes. It has no journal and ignores flushes, which
     saves time, because no test cuts the power."""
     image = directory.with_suffix(".img")
     with image.open("wb") as f:
-        f.truncate(DISK)
+        f.truncate(size)
     return (succeeds("mkfs.ext4", "-q", "-m0", "-b4096", "-N1024", "-O", "^has_journal", image) and
             succeeds("mount", "-o", "loop,nobarrier", image, directory))
 
@@ -76,25 +78,31 @@ def mount_image(directory: Path) -> bool:
 class Member:
     """The limits of a node, and the most that it has used."""
 
-    def __init__(self, node: Node, may_group: bool, may_mount: bool) -> None:
-        self.node = node
+    def __init__(self, node: Node, memory: int, may_group: bool, may_mount: bool) -> None:
+        self.node, self.memory, self.disk = node, memory, DISKS[memory]
         self.peak_memory = self.peak_disk = 0
         self.directory = Path(node.cluster.dir, f"volume{node.id}")
         self.directory.mkdir()
-        self.is_mounted = may_mount and mount_image(self.directory)
-        self.group = make_group(f"greedy-{os.getpid()}-{node.id}") if may_group else None
+        self.is_mounted = may_mount and mount_image(self.directory, self.disk)
+        self.group = make_group(f"greedy-{os.getpid()}-{node.id}", memory) if may_group else None
 
     def describe(self) -> str:
-        return (f"{MEMORY // MiB} MiB of memory by {'control group' if self.group else 'ulimit -d'}"
-                f", {DISK // MiB} MiB of disk by {'ext4 image' if self.is_mounted else 'volume.c'}")
+        memory_by = "control group" if self.group else "ulimit -d"
+        disk_by = "ext4 image" if self.is_mounted else "volume.c"
+        return (f"{self.memory // MiB} MiB of memory by {memory_by}, "
+                f"{self.disk // MiB} MiB of disk by {disk_by}")
+
+    def limiter(self) -> list[str]:
+        """Return the words that run a command with the limit of memory."""
+        if self.group:
+            return ["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(self.group / "cgroup.procs")]
+        return ["prlimit", f"--data={data_limit(self.memory)}"]
 
     def start(self) -> None:
-        limit = (["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(self.group / "cgroup.procs")]
-                 if self.group else ["prlimit", f"--data={DATA_LIMIT}"])
         env = {} if self.is_mounted else preloading(
             preloaded_library("tests/faults/greedy/volume.c"),
-            {"VOLUME_DIR": str(self.directory), "VOLUME_BYTES": str(DISK)})
-        self.node.spawn(limit + self.node.command(data_dir=self.directory), env=env)
+            {"VOLUME_DIR": str(self.directory), "VOLUME_BYTES": str(self.disk)})
+        self.node.spawn(self.limiter() + self.node.command(data_dir=self.directory), env=env)
 
     def measure(self) -> None:
         """Update the peaks. The peak of a control group says nothing, because the page cache fills
@@ -116,7 +124,7 @@ class Member:
             status = self.node.proc.returncode
             why = " (out of memory)" if self.group and status == -9 else ""
             return f"member {self.node.id} has ended with status {status}{why}"
-        if self.peak_memory > MEMORY or self.peak_disk > DISK:
+        if self.peak_memory > self.memory or self.peak_disk > self.disk:
             return f"member {self.node.id} has exceeded its limits"
         return ""
 

@@ -1,6 +1,6 @@
 """The modest client, which must get the right answer to every request.
 
-It has the same address as the greedy clients, never makes the store grow, and repeats no
+It has the same address as the greedy clients, adds no key but that of a lock, and repeats no
 request."""
 
 import json
@@ -11,17 +11,19 @@ import time
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
+from typing import Any
 
 import calls
 import wire
 from calls import Call
-from cluster import PATIENCE, Closed, Conn
+from cluster import Closed, Node
 
 # Longest wait for an answer. It is shorter than the 30 s after which a node ends a stalled
 # client, so an answer that has to wait for this counts as missing.
 ANSWER_S = 20
 PAUSE_S = 0.15
 LEASE_TTL = 3600
+LOCKS_BYTES = 2000  # what the keys of all modest clients' locks count as data
 
 
 class Wrong(Exception):
@@ -33,12 +35,19 @@ def expect(got: object, wanted: object) -> None:
         raise Wrong(f"got {got!r:.300}, not {wanted!r:.100}")
 
 
+def status_of(node: Node) -> dict[str, Any]:
+    status = node.status()
+    if status is None:
+        raise Wrong(f"member {node.id} does not serve /status")
+    return dict(status)
+
+
 class Http:
     """A connection of HTTP/1.1."""
 
-    def __init__(self, port: int) -> None:
-        self.port = port
-        self.conn = Conn(port, ANSWER_S)
+    def __init__(self, node: Node) -> None:
+        self.node = node
+        self.conn = node.conn(ANSWER_S)
 
     def close(self) -> None:
         self.conn.close()
@@ -48,7 +57,7 @@ class Http:
         poll.register(self.conn.sock, select.POLLIN)
         if poll.poll(0):  # a node may close an idle connection
             self.close()
-            self.conn = Conn(self.port, ANSWER_S)
+            self.conn = self.node.conn(ANSWER_S)
         self.conn.send(call.http)
         response = self.conn.response()
         if response.status != status:
@@ -59,8 +68,8 @@ class Http:
 class EventStream:
     """A watch of the HTTP API. HTTP/1.0 has no chunks, so the stream consists of plain lines."""
 
-    def __init__(self, port: int, key: str) -> None:
-        self.sock = socket.create_connection(("127.0.0.1", port), ANSWER_S * PATIENCE)
+    def __init__(self, node: Node, key: str) -> None:
+        self.sock = node.conn(ANSWER_S).sock
         self.sock.sendall(calls.watch(key).http.replace(b"HTTP/1.1", b"HTTP/1.0"))
         self.lines = self.sock.makefile("rb")
         expect(self.lines.readline()[9:12], b"200")
@@ -83,8 +92,8 @@ class EventStream:
 class Grpc:
     """A connection of gRPC. Its requests are too small to use up a window."""
 
-    def __init__(self, port: int) -> None:
-        self.sock = socket.create_connection(("127.0.0.1", port), ANSWER_S * PATIENCE)
+    def __init__(self, node: Node) -> None:
+        self.sock = node.conn(ANSWER_S).sock
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.sock.sendall(wire.preface(wire.WINDOW_MAX))
         self.next_stream = 1
@@ -157,19 +166,20 @@ class Grpc:
 class Modest(threading.Thread):
     """Uses one member in rounds, until it is stopped or an answer is wrong."""
 
-    def __init__(self, member: int, port: int) -> None:
+    def __init__(self, node: Node) -> None:
         super().__init__(daemon=True)
-        self.member, self.port = member, port
+        self.node = node
+        self.member = member = node.id
         self.key = f"/modest/{member}"
         self.value = b"%08d" % 0
-        self.revision = self.n_rounds = 0
+        self.n_rounds = 0
         self.slowest = (0.0, "")  # seconds and name of a step; only for the report
         self.fault = ""
         self.halt = threading.Event()
-        self.http, self.grpc = Http(port), Grpc(port)
+        self.http, self.grpc = Http(node), Grpc(node)
         self.http.ask(calls.put(self.key, self.value), 204)
         self.grpc.ask(calls.grant(member, LEASE_TTL))
-        self.events = EventStream(port, self.key)
+        self.events = EventStream(node, self.key)
         expect([self.events.next(), self.events.next()], [("put", self.value), ("synced", b"")])
         self.watch = self.grpc.watch(self.key)
         self.keepalives = self.grpc.begin(calls.keep_alive(member))
@@ -197,6 +207,23 @@ class Modest(threading.Thread):
             expect({"values": [e.messages(2)[0].strings[5][0] for e in answer.messages(11)],
                     "canceled": answer.numbers.get(4)}, {"values": [self.value], "canceled": None})
 
+    def is_data_at_limit(self) -> bool:
+        status = status_of(self.node)
+        return bool(status["warning"].startswith("no room: the keys") or
+                    status["data_bytes"] + LOCKS_BYTES > status["data_limit"])
+
+    def take_lock(self) -> None:
+        """Compete with the other modest clients for a lock. A lock is a new key, so the limit of
+        the data may refuse it, but a lack of memory may not."""
+        was_at_limit = self.is_data_at_limit()
+        try:
+            held = self.grpc.ask(calls.lock("/modest/lock", self.member))
+        except Wrong as e:
+            if "space exceeded" in str(e) and (was_at_limit or self.is_data_at_limit()):
+                return
+            raise
+        self.grpc.ask(calls.unlock(held.strings[2][0]))
+
     def round(self) -> None:
         with self.step("PUT"):
             self.http.ask(self.next_value(), 204)
@@ -204,20 +231,22 @@ class Modest(threading.Thread):
             expect(self.grpc.get(self.key), [self.value])
         self.check_watches()
         with self.step("gRPC Put"):
-            self.revision = self.grpc.ask(self.next_value()).messages(1)[0].numbers[3]
+            self.grpc.ask(self.next_value())
         with self.step("GET"):
             expect(self.http.ask(calls.get(self.key), 200), self.value)
         self.check_watches()
         with self.step("gRPC LeaseKeepAlive"):
             self.grpc.send(self.keepalives, calls.keep_alive(self.member))
             expect(self.grpc.next(self.keepalives).numbers, {2: self.member, 3: LEASE_TTL})
-        with self.step("/health on a new connection"), closing(Http(self.port)) as http:
+        with self.step("gRPC Lock"):
+            self.take_lock()
+        with self.step("/health on a new connection"), closing(Http(self.node)) as http:
             http.ask(Call(path="/health"), 200)
         if self.n_rounds % 2:
-            with self.step("new event stream"), closing(EventStream(self.port, self.key)) as events:
+            with self.step("new event stream"), closing(EventStream(self.node, self.key)) as events:
                 expect(events.next(), ("put", self.value))
         else:
-            with self.step("gRPC on a new connection"), closing(Grpc(self.port)) as grpc:
+            with self.step("gRPC on a new connection"), closing(Grpc(self.node)) as grpc:
                 expect(grpc.get(self.key), [self.value])
                 grpc.watch(self.key)
         self.n_rounds += 1

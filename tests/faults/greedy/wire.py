@@ -139,7 +139,8 @@ def header_block(method: str, path: str, fields: dict[str, str]) -> bytes:
 
 @functools.cache
 def grpc_block(method: str) -> bytes:
-    return header_block("POST", "/etcdserverpb." + method,
+    package = "v3lockpb" if method.startswith("Lock/") else "etcdserverpb"
+    return header_block("POST", f"/{package}.{method}",
                         {"content-type": "application/grpc", "te": "trailers"})
 
 

@@ -1,0 +1,82 @@
+"""A node goes by the memory that is really in use, and by the limit that applies now. The limit is
+that of a control group, or else ulimit -d."""
+
+import os
+import re
+import resource
+import signal
+import subprocess
+import sys
+import unittest
+from contextlib import ExitStack, closing, contextmanager
+
+from cluster import BINARY, ROOT, Cluster, preloaded_library, preloading
+
+sys.path.append(os.path.join(ROOT, "tests", "faults", "greedy"))
+from limits import Member, MiB, data_limit  # noqa: E402
+from modest import Grpc  # noqa: E402
+
+
+def prepare():
+    return preloaded_library("tests/process/leak.c")
+
+
+def metric(node, name):
+    return int(re.search(r"\nraftexample_memory_%s (\d+)" % name,
+                         node.page("/metrics").body.decode())[1])
+
+
+@contextmanager
+def small_node(memory, may_group=True, certs=None):
+    with Cluster(1, start=False, certs=certs) as c, \
+            closing(Member(c[1], memory, may_group, may_mount=False)) as member:
+        c[1].spawn(member.limiter() + c[1].command(), env=preloading(prepare(), {}))
+        c.wait_ready()
+        yield c[1]
+
+
+class Memory(unittest.TestCase):
+    def setUp(self):
+        if subprocess.run(["prlimit", "--data=%d" % data_limit(128 * MiB), BINARY, "--version"],
+                          capture_output=True, check=False).returncode != 0:
+            self.skipTest("a sanitizer needs more memory")
+
+    def test_leak_stops_growth_until_it_ends(self):
+        with small_node(128 * MiB) as node:
+            self.assertEqual(node.put("/old", b"1").status, 204)
+            leaked = 0
+            while metric(node, "pressure") < 2:
+                leaked += 4 * MiB
+                node.signal(signal.SIGRTMIN)
+                node.wait(lambda: metric(node, "resident_bytes") > leaked, "the leak to show")
+            self.assertGreater(metric(node, "uncounted_bytes"), 100 * MiB)
+            self.assertLess(metric(node, "resident_bytes"), 123 * MiB)
+            node.wait_said("memory is short, so writes that add data are refused")
+            refusal = node.put("/new", b"1")
+            self.assertEqual(refusal.status, 507)
+            self.assertIn(b"memory", refusal.body)
+            self.assertEqual(node.put("/old", b"2").status, 204)
+            self.assertEqual(node.get("/old").body, b"2")
+
+            node.signal(signal.SIGRTMAX)
+            node.wait(lambda: node.put("/new", b"1").status == 204, "writes to work again")
+
+    def test_limit_is_read_again(self):
+        with small_node(256 * MiB, may_group=False) as node:
+            self.assertEqual(round(node.status()["data_limit"] / MiB), 143)
+            resource.prlimit(node.proc.pid, resource.RLIMIT_DATA, (data_limit(128 * MiB),) * 2)
+            node.wait(lambda: round(node.status()["data_limit"] / MiB) == 60, "the lower limit")
+
+    def test_watchers_get_the_unused_memory(self):
+        most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        if most < 4096:
+            self.skipTest("too few file descriptors")
+        resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+        with small_node(256 * MiB, certs="certs") as node, ExitStack() as stack:
+            watches = []
+            for _ in range(2000):
+                client = stack.enter_context(closing(Grpc(node)))
+                watches.append((client, client.watch("/key")))
+            self.assertEqual(node.put("/key", b"1").status, 204)
+            for client, stream in watches:
+                self.assertEqual(len(client.next(stream).messages(11)), 1)
