@@ -335,7 +335,9 @@ void etcdraft_member_close(struct etcdraft_member *m);
  *
  * A request waits for the next round of the member's loop, even if `done` has
  * made it. A member takes up to 65,536 writes with 256 MiB in all, and 65,536
- * reads. Further ones end with ETCDRAFT_MEMBER_NOT_DONE. */
+ * reads. Further ones end with ETCDRAFT_MEMBER_NOT_DONE. A write for which
+ * there is no memory is not copied, so etcdraft_member_repeat returns false for
+ * it, and the program has to send it again. */
 
 struct etcdraft_member_result {
     int error;        /* 0, or enum etcdraft_member_error */

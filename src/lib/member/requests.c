@@ -15,8 +15,34 @@
  * many further results. */
 #define LAST_ROUNDS 16
 
+/* Limit for the memory of writes that have no result yet (member.h). */
+#define WRITE_BYTES_MAX (256 * MiB + 65536 * sizeof(struct call))
+
 /* The call whose `done` this thread is in, or NULL. */
 static _Thread_local struct call *reporting;
+
+/* --- memory of writes --- */
+
+/* Count `bytes` more, unless that exceeds the limit. Any thread may do that. */
+static bool reserve_write(struct etcdraft_member *m, size_t bytes)
+{
+    size_t used = __atomic_load_n(&m->write_bytes, __ATOMIC_RELAXED);
+
+    do {
+        if (used + bytes > WRITE_BYTES_MAX) {
+            return false;
+        }
+    } while (!__atomic_compare_exchange_n(&m->write_bytes, &used, used + bytes,
+                                          true, __ATOMIC_RELAXED,
+                                          __ATOMIC_RELAXED));
+    return true;
+}
+
+static int refuse_uncopied(struct call *c)
+{
+    c->why = "too many writes are waiting: send this one again later";
+    return ERR_OVERLOADED;
+}
 
 /* --- results --- */
 
@@ -100,6 +126,8 @@ static void report(struct call *c)
         .len = c->w.answer.len,
     };
     c->is_repeated = false;
+    /* Make room first, because `done` may send the next write. */
+    (void)__atomic_fetch_sub(&c->m->write_bytes, c->reserved, __ATOMIC_RELAXED);
     if (c->done != NULL) {
         call_done(c);
     }
@@ -252,13 +280,15 @@ bool etcdraft_member_repeat(const struct etcdraft_member_result *r)
     struct call *c = reporting;
 
     if (c == NULL || r != &c->result || c->is_repeated || c->m->error != 0 ||
-        c->m->is_leaving) {
+        c->m->is_leaving || c->begin == refuse_uncopied) {
         return false;
     }
     c->is_repeated = r->error == ETCDRAFT_MEMBER_NOT_DONE ||
                      (r->error == ETCDRAFT_MEMBER_UNKNOWN &&
                       (!is_write(c) || (c->m->o.once && !c->w.is_too_late)));
     if (c->is_repeated) {
+        (void)__atomic_fetch_add(&c->m->write_bytes, c->reserved,
+                                 __ATOMIC_RELAXED);
         member_post(c);
     }
     return c->is_repeated;
@@ -292,10 +322,16 @@ void etcdraft_member_write(struct etcdraft_member *m, const void *data,
     if (len > PAYLOAD_SIZE_MAX) {
         member_post(
             member_new_call(m, refuse_size, (struct bytes){0}, done, ctx));
-    } else {
-        member_post(member_new_call(
+    } else if (reserve_write(m, sizeof(struct call) + len)) {
+        struct call *c = member_new_call(
             m, member_is_applying(m->host.node) ? refuse_in_apply : begin_write,
-            (struct bytes){data, len}, done, ctx));
+            (struct bytes){data, len}, done, ctx);
+
+        c->reserved = sizeof(struct call) + len;
+        member_post(c);
+    } else if (done != NULL) {
+        member_post(
+            member_new_call(m, refuse_uncopied, (struct bytes){0}, done, ctx));
     }
 }
 

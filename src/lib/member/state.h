@@ -44,6 +44,7 @@ struct call {
     const char *why; /* replaces the text of `rc`, or NULL */
     struct etcdraft_member_result result;
     bool is_repeated;
+    size_t reserved; /* its part of etcdraft_member.write_bytes */
 
     uint64_t id; /* of the member to change */
     enum learner_wish role;
@@ -106,6 +107,8 @@ struct etcdraft_member {
     uv_async_t mail;      /* the inbox is not empty */
     bool is_shut;         /* `mail` does not exist */
     bool has_work;        /* the next turn has work, and must not wait */
+
+    size_t write_bytes; /* memory of writes without a result; atomic access */
 
     struct backup_job backup;
     uint64_t leader;    /* last argument of the program's `leader` */

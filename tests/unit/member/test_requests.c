@@ -4,6 +4,7 @@
 
 #include <stdatomic.h>
 
+#include "src/lib/member/state.h"
 #include "src/node/loop/proposals.h"
 #include "src/node/state.h"
 #include "tests/unit/member/group.h"
@@ -290,4 +291,22 @@ TEST(test_results_follow_their_batch)
     }
     assert_true(n_batches < 250);
     etcdraft_member_close(m);
+}
+
+TEST(test_writes_beyond_the_limit_are_not_copied)
+{
+    static const char command[1000] = {1};
+    struct etcdraft_member_options o = {0};
+    struct etcdraft_member *m = open_alone(&o);
+    const size_t of_others = 512 * MiB;
+
+    n_repeated = 0;
+    result.error = 0;
+    m->write_bytes += of_others;
+    etcdraft_member_write(m, command, sizeof(command), repeat_or_count, NULL);
+    assert_int_equal(container_of(m->inbox.prev, struct call, link)->len, 0);
+    assert_int_equal(etcdraft_member_run(m, 10), 0);
+    assert_int_equal(result.error, ETCDRAFT_MEMBER_NOT_DONE);
+    assert_int_equal(n_repeated, 0);
+    assert_int_equal(m->write_bytes, of_others);
 }
