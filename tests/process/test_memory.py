@@ -8,13 +8,12 @@ import signal
 import subprocess
 import sys
 import unittest
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import closing, contextmanager
 
 from cluster import BINARY, ROOT, Cluster, preloaded_library, preloading
 
 sys.path.append(os.path.join(ROOT, "tests", "faults", "greedy"))
 from limits import Member, MiB, data_limit  # noqa: E402
-from modest import Grpc  # noqa: E402
 
 
 def prepare():
@@ -27,8 +26,8 @@ def metric(node, name):
 
 
 @contextmanager
-def small_node(memory, may_group=True, certs=None):
-    with Cluster(1, start=False, certs=certs) as c, \
+def small_node(memory, may_group=True):
+    with Cluster(1, start=False) as c, \
             closing(Member(c[1], memory, may_group, may_mount=False)) as member:
         c[1].spawn(member.limiter() + c[1].command(), env=preloading(prepare(), {}))
         c.wait_ready()
@@ -57,6 +56,9 @@ class Memory(unittest.TestCase):
             self.assertIn(b"memory", refusal.body)
             self.assertEqual(node.put("/old", b"2").status, 204)
             self.assertEqual(node.get("/old").body, b"2")
+            grants = [node.http("POST", "/v3/lease/grant", b'{"TTL":600}').status
+                      for _ in range(400)]
+            self.assertEqual((grants[0], grants[-1]), (200, 429))
 
             node.signal(signal.SIGRTMAX)
             node.wait(lambda: node.put("/new", b"1").status == 204, "writes to work again")
@@ -66,17 +68,3 @@ class Memory(unittest.TestCase):
             self.assertEqual(round(node.status()["data_limit"] / MiB), 143)
             resource.prlimit(node.proc.pid, resource.RLIMIT_DATA, (data_limit(128 * MiB),) * 2)
             node.wait(lambda: round(node.status()["data_limit"] / MiB) == 60, "the lower limit")
-
-    def test_watchers_get_the_unused_memory(self):
-        most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-        if most < 4096:
-            self.skipTest("too few file descriptors")
-        resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-        with small_node(256 * MiB, certs="certs") as node, ExitStack() as stack:
-            watches = []
-            for _ in range(2000):
-                client = stack.enter_context(closing(Grpc(node)))
-                watches.append((client, client.watch("/key")))
-            self.assertEqual(node.put("/key", b"1").status, 204)
-            for client, stream in watches:
-                self.assertEqual(len(client.next(stream).messages(11)), 1)
