@@ -20,7 +20,7 @@
  * cross a mark many times a second. */
 #define CALM_MS 3000
 
-static uint64_t minus(uint64_t a, uint64_t b)
+static uint64_t rest_of(uint64_t a, uint64_t b)
 {
     return a - min_u64(a, b);
 }
@@ -28,14 +28,14 @@ static uint64_t minus(uint64_t a, uint64_t b)
 static void read_resident(struct gauge *g, uint64_t counted)
 {
     g->resident = g->system.resident(g->system.ctx);
-    g->uncounted = minus(g->resident, counted);
+    g->uncounted = rest_of(g->resident, counted);
     g->least_uncounted = min_u64(g->least_uncounted, g->uncounted);
 }
 
-static void measure(struct gauge *g, uint64_t counted, uint64_t now_ms)
+static void measure_and_trim(struct gauge *g, uint64_t counted, uint64_t now_ms)
 {
     read_resident(g, counted);
-    uint64_t left = minus(g->budget->memory, counted + g->uncounted);
+    uint64_t left = rest_of(g->budget->memory, counted + g->uncounted);
     uint64_t gain = g->uncounted - g->least_uncounted;
     bool is_trim_due =
         g->level != GAUGE_ENOUGH && now_ms >= g->trimmed_ms + TRIM_INTERVAL_MS;
@@ -56,10 +56,10 @@ static void set_limits(struct gauge *g, struct gauge_counts counts)
     uint64_t percent = b->memory / 100;
     uint64_t others = counts.log + g->uncounted;
     uint64_t for_clients =
-        minus(GAUGE_CLIENTS_PERCENT * percent, others + counts.store);
+        rest_of(GAUGE_CLIENTS_PERCENT * percent, others + counts.store);
     /* What clients hold beyond their minimum, they must yield to the store. */
     uint64_t kept = min_u64(counts.clients, b->clients);
-    uint64_t for_store = minus(GAUGE_STORE_PERCENT * percent, others + kept);
+    uint64_t for_store = rest_of(GAUGE_STORE_PERCENT * percent, others + kept);
 
     g->clients_max = max_u64(for_clients, b->clients);
     g->store_max = min_u64(for_store, b->store);
@@ -92,7 +92,7 @@ static void report_level(const struct gauge *g, struct gauge_counts counts)
 void gauge_update(struct gauge *g, struct gauge_counts counts, uint64_t now_ms)
 {
     if (now_ms >= g->measure_ms) {
-        measure(g, counts.store + counts.log + counts.clients, now_ms);
+        measure_and_trim(g, counts.store + counts.log + counts.clients, now_ms);
     }
     set_limits(g, counts);
     bool has_calmed =

@@ -29,7 +29,7 @@ static uint64_t resident(void *ctx)
                            http_net_account(s->host.net)->n_payers);
 }
 
-static void trim(void *ctx)
+static void return_free_pages(void *ctx)
 {
     struct server *s = ctx;
 
@@ -50,7 +50,7 @@ void server_memory_init(struct server *s)
     (void)memory_find_limit("", &s->memory_limit);
     make_budget(s);
     s->gauge = (struct gauge){
-        .system = {.ctx = s, .resident = resident, .trim = trim},
+        .system = {.ctx = s, .resident = resident, .trim = return_free_pages},
         .budget = &s->budget,
         .lg = s->lg,
     };
@@ -108,7 +108,7 @@ void server_memory_tick(struct server *s)
     s->review_ms = uv_now(&s->loop) + REVIEW_INTERVAL_MS;
     follow_limit(s);
     if (applied - s->applied_at_review < QUIET_BYTES) {
-        trim(s);
+        return_free_pages(s);
     }
     s->applied_at_review = applied;
 }
