@@ -44,6 +44,7 @@ struct httpapi_call *call_new(struct httpapi *api, struct http_exchange *x,
         buf_init(&call->after, HTTP_HEADERS_MAX);
         buf_init(&call->search, HTTP_HEADERS_MAX);
         rope_init(&call->feed, NULL);
+        list_init(&call->lasting.link);
         buf_init(&call->authorization, HTTP_HEADERS_MAX);
         waiter_init(&call->in_turn, NULL);
     }

@@ -23,7 +23,7 @@ USES_machine   := $(USES_node) node kv
 USES_net       := base
 USES_transport := base proto net src/os/time_text.h
 USES_host      := $(USES_node) node net transport
-USES_httpapi   := base proto kv net src/node/raftnode.h src/node/policy/startup.h src/node/members/members.h \
+USES_httpapi   := base proto kv net src/node/raftnode.h src/node/services.h src/node/policy/startup.h src/node/members/members.h \
                   $(patsubst %,src/machine/%.h,machine moment requests times) src/os/time_text.h
 USES_server    := $(USES_host) host kv machine httpapi
 

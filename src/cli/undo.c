@@ -67,8 +67,9 @@ static int request_undo(struct undo *u, bool is_dry, struct history_printer *p,
     if (rc < 0 && !is_dry && p->n > 0) {
         return errmsg_prefix(em, rc,
                              "at least %" PRIu64
-                             " keys were restored before this error; repeat "
-                             "the command for the others",
+                             " keys were restored before this error; the node "
+                             "may still restore the others, so check its log "
+                             "before you repeat the command",
                              p->n);
     }
     return rc == 0 && p->n == 0 &&

@@ -517,6 +517,63 @@ TEST(test_one_large_undo_at_a_time)
     assert_int_equal(kvstore_len(store_of()), 20);
 }
 
+static void pass_ticks(unsigned n)
+{
+    for (unsigned i = 0; i < n; i++) {
+        sim_run(r->c, 1);
+        api_pass(0);
+    }
+}
+
+/* No response would show that the undo reverts a later write, so it is kept. */
+TEST(test_undo_outlasts_its_client)
+{
+    write_first_part(UNDO "X-Undo-To: 21\r\n" E);
+    put("/p/10", "theirs");
+    api_release(&end);
+    go_on();
+    assert_int_equal(kvstore_len(store_of()), 20);
+    expect_pair("/p/10", "theirs", 0);
+}
+
+TEST(test_stalled_client_blocks_no_undo)
+{
+    write_first_part(UNDO "X-Undo-To: 21\r\n" E);
+    pass_ticks(100);
+    assert_int_equal(kvstore_len(store_of()), 20);
+    assert_false(machine_of(r->c->nodes[1].node)->has_large_undo);
+    assert_int_equal(count("\r\n0\r\n\r\n"), 0);
+}
+
+TEST(test_part_is_repeated_after_a_timeout)
+{
+    struct raftnode *node = r->c->nodes[1].node;
+
+    write_first_part(UNDO "X-Undo-To: 21\r\n" E);
+    node->holds_clients = true;
+    read_all();
+    pass_ticks(2 * (unsigned)node->cfg.request_timeout_ticks);
+    assert_int_equal(kvstore_len(store_of()), 9);
+    node->holds_clients = false;
+    pass_ticks(10);
+    read_all();
+    assert_int_equal(kvstore_len(store_of()), 20);
+    assert_int_equal(count("{\"revision\":"), 20);
+    assert_int_equal(count("\r\n0\r\n\r\n"), 1);
+}
+
+TEST(test_node_stops_during_an_undo_without_client)
+{
+    write_first_part(UNDO "X-Undo-To: 21\r\n" E);
+    r->c->nodes[1].node->holds_clients = true;
+    api_release(&end);
+    go_on();
+    httpapi_drain(r->api);
+    assert_true(httpapi_is_busy(r->api));
+    api_close();
+    assert_false(machine_of(r->c->nodes[1].node)->has_large_undo);
+}
+
 /* There is room for the first part, but not for all. */
 TEST(test_undo_without_room_does_not_begin)
 {

@@ -1,0 +1,118 @@
+/* Lasting calls, whose work must finish even without their client.
+ *
+ * A lasting call normally sends its lines like any other call. If its client
+ * disconnects or stops reading, the call is detached from the connection. It
+ * then continues without output, with the rights of the client, and logs its
+ * result. */
+
+#include <errno.h>
+
+#include "httpapi/call.h"
+#include "src/base/alloc.h"
+#include "src/node/services.h"
+
+/* Time for which a lasting call waits for its client to read. */
+#define STALL_MS 5000
+
+void httpapi_make_lasting(struct httpapi_lines *l)
+{
+    if (!call_is_lasting(l->call)) {
+        list_push_back(&l->call->api->lasting, &l->call->lasting.link);
+    }
+}
+
+bool httpapi_has_client(const struct httpapi_lines *l)
+{
+    return l->call->x != NULL;
+}
+
+bool call_is_lasting(const struct httpapi_call *call)
+{
+    return !list_is_empty(&call->lasting.link);
+}
+
+static char *copy_name(const char *name)
+{
+    return name == NULL ? NULL : xstrdup(name);
+}
+
+void lasting_detach(struct httpapi_call *call)
+{
+    call_record_outcome(call, -ECANCELED);
+    call->lasting.peer = copy_name(http_exchange_peer(call->x));
+    call->lasting.certified = copy_name(call->client.certified);
+    call->client.peer = call->lasting.peer;
+    call->client.certified = call->lasting.certified;
+
+    rope_release(&call->feed);
+    rope_init(&call->feed, NULL);
+    call->in_turn.payer = NULL;
+    call->x = NULL;
+    call->lasting.awaits_client = false;
+    httpapi_lines_resume(call->lines);
+}
+
+void lasting_end_detached(struct httpapi_call *call, int rc)
+{
+    const struct logger *lg = call->api->o.lg;
+
+    if (rc == 0) {
+        log_info(lg, "finished the undo of the disconnected client %s",
+                 call->lasting.peer);
+    } else {
+        log_error(lg, "the undo of the disconnected client %s has failed: %s",
+                  call->lasting.peer,
+                  call->lines->why != NULL ? call->lines->why : err_str(rc));
+    }
+    lists_stop(call);
+    call_free(call);
+}
+
+void lasting_release(struct httpapi_call *call)
+{
+    list_remove(&call->lasting.link);
+    xfree(call->lasting.peer);
+    xfree(call->lasting.certified);
+    call->lasting = (struct lasting){0};
+    list_init(&call->lasting.link);
+}
+
+static void tick_call(struct httpapi_call *call)
+{
+    struct lasting *l = &call->lasting;
+    struct http_exchange *x = call->x;
+
+    if (!l->awaits_client) {
+        httpapi_lines_resume(call->lines);
+        return;
+    }
+    l->waited_ms += raftnode_get_config(call->api->node)->tick_ms;
+    if (l->waited_ms > STALL_MS) {
+        lasting_detach(call);
+        http_stream_abort(x);
+    }
+}
+
+void lasting_turn(struct httpapi *api)
+{
+    if (list_is_empty(&api->lasting) ||
+        api->lasting_tick == raftnode_now(api->node)) {
+        return;
+    }
+    api->lasting_tick = raftnode_now(api->node);
+    list_for_each (it, &api->lasting) {
+        tick_call(container_of(it, struct httpapi_call, lasting.link));
+    }
+}
+
+void lasting_close(struct httpapi *api)
+{
+    list_for_each_safe (it, &api->lasting) {
+        struct httpapi_call *call =
+            container_of(it, struct httpapi_call, lasting.link);
+
+        if (call->x == NULL) {
+            lasting_end_detached(call, ERR_STOPPED);
+        }
+    }
+}
