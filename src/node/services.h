@@ -128,6 +128,10 @@ struct snapshot_activity raftnode_snapshot_activity(const struct raftnode *rn);
  * applied. */
 void raftnode_schedule_snapshot(struct raftnode *rn);
 
+/* Report that a backup begins (1) or ceases (-1) to read the newest snapshot.
+ * On a small volume, the next snapshot is postponed meanwhile. */
+void raftnode_count_readers(struct raftnode *rn, int change);
+
 /* Drop the first entry from the log in memory, so that each new member begins
  * with a snapshot. */
 void raftnode_drop_first_entry(struct raftnode *rn);

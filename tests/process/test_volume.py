@@ -11,9 +11,11 @@ import json
 import os
 import socket
 import subprocess
+import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
-from cluster import Cluster, KeepAlive, request_bytes, wait_for
+from cluster import BINARY, Cluster, KeepAlive, request_bytes, wait_for
 
 MB = 1000000
 UNSHARE = ["unshare", "--mount"] + ([] if os.geteuid() == 0 else ["--map-root-user"])
@@ -65,9 +67,10 @@ def metric(node, name):
     return next(float(l.split()[1]) for l in lines if l.startswith(name + " "))
 
 
-def begin_backup(node):
+def begin_backup(node, is_database=True):
+    fields = {"User-Agent": "test"} if is_database else {}
     conn = node.conn()
-    conn.send(request_bytes("POST", "/v3/maintenance/snapshot", b"{}", {"User-Agent": "test"}))
+    conn.send(request_bytes("POST", "/v3/maintenance/snapshot", b"{}", fields))
     return conn
 
 
@@ -77,6 +80,32 @@ def holds_deleted_database(node):
             if "database.tmp" in os.readlink(link):
                 return True
     return False
+
+
+@contextlib.contextmanager
+def full_and_busy(node):
+    """Fill the store, and overwrite its keys until the block ends. No write may fail."""
+    value = os.urandom(MB // 10)
+    done = threading.Event()
+
+    def overwrite():
+        with KeepAlive(node) as k:
+            while not done.wait(0.001):
+                answer = k.put("/k0", value)
+                assert answer.status == 204, answer.body
+
+    n = 0
+    while node.put("/k%d" % n, value).status == 204:
+        n += 1
+    for i in range(n - 5, n):
+        node.http("DELETE", "/k%d" % i)
+    with ThreadPoolExecutor(1) as pool:
+        writer = pool.submit(overwrite)
+        try:
+            yield
+        finally:
+            done.set()
+            writer.result()
 
 
 @unittest.skipUnless(can_mount(), "no mount namespace")
@@ -139,6 +168,22 @@ class Volume(unittest.TestCase):
             with open(c.other, "ab") as f:
                 f.write(bytes(3 * MB))
             wait_for(is_refused, "the refusal of a backup")
+
+    def test_backup_of_a_full_and_busy_store(self):
+        with SmallCluster(96 * MB) as c:
+            c.start()
+            node = c[1]
+            with full_and_busy(node):
+                backup = subprocess.run([BINARY, "backup", "http://127.0.0.1:%d" % node.port, "-"],
+                                        capture_output=True, timeout=60, check=False)
+                self.assertEqual(backup.returncode, 0, backup.stderr)
+
+                # A client that stops reading loses its backup, and the writes continue.
+                with begin_backup(node, is_database=False) as conn:
+                    conn.sock.recv(1, socket.MSG_PEEK)
+                    goal = len(node.said("snapshot saved")) + 3
+                    wait_for(lambda: len(node.said("snapshot saved")) >= goal, "snapshots")
+                    self.assertIn(b"needs the disk space", conn.response().body[-300:])
 
     def test_backup_does_not_lower_the_limit(self):
         """The node can take the space of a backup back, so it refuses no write for it."""

@@ -285,7 +285,8 @@ bool snapshot_take_progress(struct raftnode *rn)
         begin_purge(rn);
         return true;
     }
-    return snapshot_is_due(rn) && maybe_begin_take(rn);
+    return snapshot_is_due(rn) && !snapshot_is_postponed(rn) &&
+           maybe_begin_take(rn);
 }
 
 void snapshot_take_stop(struct raftnode *rn)

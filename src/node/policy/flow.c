@@ -6,6 +6,7 @@
 #include "proto/hello.h"
 #include "src/base/bounds.h"
 #include "src/node/loop/snapshot_take.h"
+#include "src/node/policy/snapshot_due.h"
 #include "src/node/state.h"
 
 /* A small volume limits the window, because no snapshot can free the space of
@@ -126,6 +127,9 @@ void flow_adapt(struct raftnode *rn)
 
 bool flow_awaits_snapshot(const struct raftnode *rn)
 {
+    if (rn->take.n_readers > 0 && snapshot_due_delays_writes(rn)) {
+        return true;
+    }
     if (rn->disk.volume->use.log > rn->disk.volume->plan.log_max &&
         snapshot_take_frees_space(rn)) {
         return true;

@@ -169,6 +169,45 @@ bool snapshot_is_due(const struct raftnode *rn)
            !snapshot_take_is_superseded(rn);
 }
 
+/* --- backups on small volumes --- */
+
+void raftnode_count_readers(struct raftnode *rn, int change)
+{
+    rn->take.n_readers += change;
+    ASSERT(rn->take.n_readers >= 0);
+}
+
+/* Return whether a backup can keep the newest snapshot after it is replaced. */
+static bool has_room_for_backup(const struct raftnode *rn)
+{
+    const struct volume *v = rn->disk.volume;
+    uint64_t log = v->use.is_split ? 0 : v->plan.log_max;
+
+    return !v->use.is_known ||
+           volume_spare(v, rn->newest.bytes) > rn->newest.bytes + log;
+}
+
+bool snapshot_is_postponed(const struct raftnode *rn)
+{
+    if (rn->take.n_readers == 0 || has_room_for_backup(rn)) {
+        return false;
+    }
+    bool is_needed_now = raftnode_needs_snapshot(rn) || rn->take.is_lost ||
+                         rn->report.is_short || rn->disk.volume->plan.is_full;
+
+    /* Leave waiting writes half of their time for the snapshot itself. */
+    return !is_needed_now &&
+           rn->take.delayed_ticks < rn->cfg.request_timeout_ticks / 2;
+}
+
+bool snapshot_due_delays_writes(const struct raftnode *rn)
+{
+    const struct volume *v = rn->disk.volume;
+
+    return snapshot_is_postponed(rn) &&
+           (v->use.log > v->plan.log_max || is_log_too_long(rn));
+}
+
 /* --- turns, pace and pauses --- */
 
 /* Return whether a snapshot neither waits for a turn nor is paced. */
@@ -205,10 +244,14 @@ void snapshot_due_begin_pause(struct raftnode *rn)
     uint64_t took = rn->now - rn->take.begun_at;
 
     rn->take.paused_until = rn->now + PAUSE_TICKS + PAUSE_TIMES * took;
+    rn->take.delayed_ticks = 0;
 }
 
 void snapshot_due_tick(struct raftnode *rn)
 {
     watch_trust(rn);
+    if (snapshot_due_delays_writes(rn)) {
+        rn->take.delayed_ticks++;
+    }
     snapshot_due_pace(rn);
 }

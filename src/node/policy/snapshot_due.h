@@ -11,6 +11,13 @@ struct raftnode;
 /* Return whether a snapshot should begin now. */
 bool snapshot_is_due(const struct raftnode *rn);
 
+/* Return whether a snapshot that is due must wait, because it would end a
+ * backup that is reading the previous one. */
+bool snapshot_is_postponed(const struct raftnode *rn);
+
+/* Return whether the log may not grow until a postponed snapshot is taken. */
+bool snapshot_due_delays_writes(const struct raftnode *rn);
+
 /* Return whether the snapshot that is due may begin. A large one that is not
  * urgent waits for those of other members (snapshot_turn.h). */
 bool snapshot_due_take_turn(struct raftnode *rn);
