@@ -16,6 +16,7 @@ LARGE = [300 * KB, MB, 1500 * KB]  # sizes of values; a node accepts up to 1.5 M
 WATCH_APIS = ALL + ["websocket"]
 LEAK_PACES = ["fast", "fast", "fast", "windowless"]  # a client that does not read is stopped early
 FOLDER = "/greedy/"
+TLS_CLIENTS_MAX = 1000  # handshakes are slow, and these take the memory of 7,000 plain connections
 ROOM_MAX = 40 * MB  # ballast that one behaviour may replace
 
 
@@ -53,6 +54,8 @@ class Greedy:
              depth: int = 1, withheld: int = 0) -> Steps:
         """Open `n` connections, each of which sends `call` `depth` times."""
         api, pace = self.draw("api", [*apis, "mixed"]), self.draw("reads", paces)
+        if self.crowd.loop.tls:
+            n = min(n, TLS_CLIENTS_MAX)
         for i in range(n):
             client = self.crowd.connect(self.ports[i % len(self.ports)],
                                         self.random.choice(apis) if api == "mixed" else api, pace)
