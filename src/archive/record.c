@@ -15,6 +15,11 @@
 /* Extra bytes that text_get_base64 reserves for a text. */
 #define BASE64_ROOM 3
 
+/* A value is text if it has at most CONTROLS_MIN control characters, plus
+ * 1/CONTROLS_SHARE of its length. This bounds the memory for writing a file. */
+#define CONTROLS_MIN   16
+#define CONTROLS_SHARE 5
+
 /* --- printing archive lines as JSON --- */
 
 /* Append the revision that created the key, its version, and its lease. The
@@ -44,6 +49,31 @@ static void put_latest(struct buf *b, const struct line *l)
     }
 }
 
+/* Return whether JSON would make `v` much longer. It needs six bytes for a
+ * control character other than a newline. */
+static bool swells_as_text(struct bytes v)
+{
+    size_t n_controls = 0;
+
+    for (size_t i = json_plain_len(v); i < v.len; i++) {
+        uint8_t c = v.data[i];
+
+        n_controls += c < ' ' && c != '\n';
+    }
+    return n_controls > CONTROLS_MIN + v.len / CONTROLS_SHARE;
+}
+
+static void put_line_value(struct buf *b, struct bytes value)
+{
+    if (swells_as_text(value)) {
+        (void)buf_append_str(b, ",\"value_base64\":\"");
+        text_put_base64(b, value);
+        (void)buf_append_byte(b, '"');
+    } else {
+        pair_json_put_member(b, ',', "value", value);
+    }
+}
+
 void line_print(struct buf *b, const struct line *l)
 {
     char time[TIME_TEXT_SIZE];
@@ -58,7 +88,7 @@ void line_print(struct buf *b, const struct line *l)
         pair_json_put_member(b, ',', "key", l->pair.key);
     }
     if (l->kind == LINE_PUT) {
-        pair_json_put_member(b, ',', "value", l->pair.value);
+        put_line_value(b, l->pair.value);
     }
     if (l->by.len > 0) {
         pair_json_put_member(b, ',', "by", l->by);

@@ -16,6 +16,23 @@ static void expect_text(const struct line *l, const char *want)
     buf_release(&b);
 }
 
+TEST(test_no_value_makes_a_line_swell)
+{
+    uint8_t value[1000];
+    struct line l = {
+        .kind = LINE_PUT,
+        .pair = {.key = text_bytes("/a"), .value = {value, sizeof(value)}}};
+
+    for (int c = 0; c <= UINT8_MAX; c++) {
+        struct buf b = {0};
+
+        memset(value, c, sizeof(value));
+        line_print(&b, &l);
+        assert_in_range(b.len, sizeof(value), 2 * sizeof(value) + 100);
+        buf_release(&b);
+    }
+}
+
 TEST(test_lines_are_json)
 {
     struct line l = {.kind = LINE_PUT,
