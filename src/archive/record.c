@@ -15,10 +15,11 @@
 /* Extra bytes that text_get_base64 reserves for a text. */
 #define BASE64_ROOM 3
 
-/* A value is text if it has at most CONTROLS_MIN control characters, plus
- * 1/CONTROLS_SHARE of its length. This bounds the memory for writing a file. */
+/* A key or value is text if it has at most CONTROLS_MIN control characters,
+ * plus 1/CONTROLS_SHARE of its length. This bounds the memory for writing a
+ * file. */
 #define CONTROLS_MIN   16
-#define CONTROLS_SHARE 5
+#define CONTROLS_SHARE 16
 
 /* --- printing archive lines as JSON --- */
 
@@ -50,27 +51,28 @@ static void put_latest(struct buf *b, const struct line *l)
 }
 
 /* Return whether JSON would make `v` much longer. It needs six bytes for a
- * control character other than a newline. */
+ * control character other than white space. */
 static bool swells_as_text(struct bytes v)
 {
     size_t n_controls = 0;
 
-    for (size_t i = json_plain_len(v); i < v.len; i++) {
+    for (size_t i = 0; i < v.len; i++) {
         uint8_t c = v.data[i];
+        bool is_space = c == '\n' || c == '\r' || c == '\t';
 
-        n_controls += c < ' ' && c != '\n';
+        n_controls += (c < ' ' && !is_space) || c == 0x7f;
     }
     return n_controls > CONTROLS_MIN + v.len / CONTROLS_SHARE;
 }
 
-static void put_line_value(struct buf *b, struct bytes value)
+static void put_line_member(struct buf *b, const char *name, struct bytes v)
 {
-    if (swells_as_text(value)) {
-        (void)buf_append_str(b, ",\"value_base64\":\"");
-        text_put_base64(b, value);
+    if (swells_as_text(v)) {
+        (void)buf_printf(b, ",\"%s_base64\":\"", name);
+        text_put_base64(b, v);
         (void)buf_append_byte(b, '"');
     } else {
-        pair_json_put_member(b, ',', "value", value);
+        pair_json_put_member(b, ',', name, v);
     }
 }
 
@@ -85,10 +87,10 @@ void line_print(struct buf *b, const struct line *l)
     }
     (void)buf_printf(b, "\"revision\":%" PRIu64, l->revision);
     if (line_is_change(l)) {
-        pair_json_put_member(b, ',', "key", l->pair.key);
+        put_line_member(b, "key", l->pair.key);
     }
     if (l->kind == LINE_PUT) {
-        put_line_value(b, l->pair.value);
+        put_line_member(b, "value", l->pair.value);
     }
     if (l->by.len > 0) {
         pair_json_put_member(b, ',', "by", l->by);
