@@ -1,5 +1,8 @@
 # Alert rules for Prometheus. They expect that the scrape job of the members is
 # named raftexample. ../monitoring.md shows how to use them.
+#
+# `raftexample status` and the web pages report the same troubles.
+# tests/process/test_warnings.py names the counterpart of each rule.
 groups:
   - name: raftexample
     rules:

@@ -12,6 +12,7 @@
 #include "src/cli/member_lists.h"
 #include "src/cli/status_use.h"
 #include "src/client/cluster_calls.h"
+#include "src/client/json_field.h"
 #include "src/client/survey.h"
 
 #define PAUSE_MS 300 /* between two surveys of --wait */
@@ -99,6 +100,26 @@ static void warn_of(struct report *r, const struct survey_member *m,
 {
     (void)buf_printf(&r->warnings, "member %s %s%s\n", m->listed.label, what,
                      why);
+}
+
+/* Add the warnings that the member itself reports. */
+static void relay_warnings(struct report *r, const struct survey_member *m)
+{
+    struct bytes all = json_field(buf_bytes(&m->status->json), "warnings");
+    struct bytes item;
+
+    while (json_field_take_item(&all, &item)) {
+        struct json_reader reader;
+        struct errmsg ignored;
+
+        json_init(&reader, item, &ignored);
+        if (json_take_string(&reader) == 0) {
+            (void)buf_printf(&r->warnings, "member %s: ", m->listed.label);
+            text_put_shown(&r->warnings, buf_bytes(&reader.text));
+            (void)buf_append_byte(&r->warnings, '\n');
+        }
+        json_release(&reader);
+    }
 }
 
 static void check_member(struct report *r, const struct survey_member *m)
@@ -203,6 +224,7 @@ static int make_report(const struct command_line *c, struct report *r,
 
         if (m->status != NULL) {
             check_member(r, m);
+            relay_warnings(r, m);
         }
         if (m->waits_for.text[0] != '\0') {
             warn_of(r, m, "says: ", m->waits_for.text);

@@ -79,6 +79,39 @@ function clusterName({cluster_name: name}, members) {
         : hosts.length <= 3 ? hosts.join(', ') : `${hosts.slice(0, 2).join(', ')} and ${hosts.length - 2} more`;
 }
 
+/* --- what to change before something fails --- */
+
+/* Returns the warnings in the status of a member. Earlier releases lack some of the fields. */
+function warningsOf({warnings = [], archive, clocks = {}}) {
+    const lines = [...warnings];
+
+    if (archive?.reason) {
+        lines.push(`the archive is incomplete: ${archive.reason}`);
+    }
+    if (Object.values(clocks).some((ahead) => Math.abs(ahead) > 1)) {
+        lines.push('the clock differs from that of another member: check it with timedatectl');
+    }
+    return lines;
+}
+
+/* Shows each warning once, with the members that report it. */
+function showWarnings(statuses) {
+    const reporters = new Map();
+    const lists = new Set(statuses.flatMap(({list}) => list?.split(',').sort().join() ?? []));
+
+    for (const status of statuses) {
+        for (const text of warningsOf(status)) {
+            reporters.set(text, [...reporters.get(text) ?? [], nameOf(status.id)]);
+        }
+    }
+    const lines = [...reporters].map(([text, members]) => `${members.join(', ')}: ${text}.`);
+    if (lists.size > 1) {
+        lines.push('The lists differ: give all machines the same --members, and restart them one at a time.');
+    }
+    setText($('warnings'), lines.join('\n'));
+    $('warnings').hidden = lines.length === 0;
+}
+
 /* --- requests to the client port of the node that served the page --- */
 
 /* The URL of the node, which may have the path of a proxy. It has no "/" at the end. */

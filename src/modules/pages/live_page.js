@@ -515,6 +515,7 @@ function showSummary(state) {
         $('keys').href = url ?? '';
     }
     showVerdict(verdictOf(state));
+    showWarnings(state.all.filter((m) => m.answers).map((m) => m.status));
 }
 
 /* --- table of the members --- */

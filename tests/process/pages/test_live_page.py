@@ -222,6 +222,11 @@ class Sentences(unittest.TestCase):
                     wait_for(lambda: (b.run("document.querySelector('#verdict')?.textContent"),
                                       b.run("document.querySelector('#detail')?.textContent"))
                              == (verdict, "Node 1 leads. " + detail), detail)
+            for status, text in (({"warnings": ["the disk is full"]}, "Node 1: the disk is full."),
+                                 ({"archive": {"reason": "no space"}}, "is incomplete: no space."),
+                                 ({"clocks": {"2": -5}}, "the clock differs")):
+                b.run("Object.assign(window.own, %s)" % json.dumps(status))
+                wait_for(lambda t=text: t in b.run("document.querySelector('#warnings').innerText"), text)
             # Another member replaces the node that served the page.
             b.run("Object.assign(window.own, {warning: '', members: [...window.own.members,"
                   "{id: 2, url: 'http://10.0.0.2:2380', role: 'voter'}]})")
