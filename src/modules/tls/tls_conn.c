@@ -173,6 +173,14 @@ static void note_handshake(struct tls_conn *c)
 
 /* --- resuming sessions --- */
 
+/* Return whether the handshake began after the last reload. */
+static bool has_current_files(const struct tls_conn *c)
+{
+    const SSL_CTX *ctx = SSL_get_SSL_CTX(c->ssl);
+
+    return ctx == c->t->server || ctx == c->t->client;
+}
+
 /* Keep a session for which a ticket was sent or received. Sessions of TLS 1.2
  * are not kept, because their secret can decrypt a recorded connection. */
 static int on_new_session(SSL *ssl, SSL_SESSION *session)
@@ -182,7 +190,7 @@ static int on_new_session(SSL *ssl, SSL_SESSION *session)
     unsigned len = 0;
     const uint8_t *id = SSL_SESSION_get_id(session, &len);
 
-    if (SSL_version(ssl) < TLS1_3_VERSION || c->n_loads != t->n_loads ||
+    if (SSL_version(ssl) < TLS1_3_VERSION || !has_current_files(c) ||
         t->o.now_s == NULL) {
         return 0;
     }

@@ -312,3 +312,25 @@ TEST(test_session_ends_with_its_certificate)
     close_end(&server);
     close_end(&client);
 }
+
+/* A session keeps the certificate of its handshake, so resuming it would undo
+ * the renewal. */
+TEST(test_ticket_that_arrives_after_a_reload)
+{
+    struct end server;
+    struct end client;
+
+    open_end(&server, "db.pem", "db.key", "ca.pem", NULL);
+    open_end(&client, "app.pem", "app.key", "ca.pem", NULL);
+    dial(&server, &client);
+    carry(&client, &server);
+    carry(&server, &client);
+    certs_make(&files, &(struct cert_spec){.name = "app", .by = "ca"});
+    assert_false(tls_refresh(client.tls));
+    assert_true(may_go_on(&client));
+    assert_false(shake_hands(&server, &client));
+    assert_false(reconnect(&server, &client));
+    assert_true(reconnect(&server, &client));
+    close_end(&client);
+    close_end(&server);
+}
