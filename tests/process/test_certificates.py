@@ -79,6 +79,51 @@ class Certificates(unittest.TestCase):
         self.run_in_dir(SCRIPT, "certs")
         self.assertEqual(self.read("certs/ca.pem"), before)
 
+    def make_ca(self, days):
+        os.makedirs(self.dir.name + "/certs", exist_ok=True)
+        self.run_in_dir("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+                        "-nodes", "-keyout", "certs/ca.key", "-out", "certs/ca.pem", "-subj", "/CN=short",
+                        "-days", str(days))
+
+    def test_nothing_outlives_its_ca(self):
+        self.make_ca(days=10)
+        for words, cert in ((["db1"], "certs/db1/node.pem"), (["--client", "a"], "certs/a/client.pem")):
+            self.assertRegex(self.run_in_dir(SCRIPT, "certs", *words), "only 9 days.* --new-ca")
+            for days, status in ((8, 0), (9, 1)):
+                self.run_in_dir("openssl", "x509", "-in", cert, "-checkend", str(days * 86400 + 1),
+                                status=status)
+        self.make_ca(days=1)
+        self.assertIn("--new-ca", self.run_in_dir(SCRIPT, "certs", "db1", status=1))
+        os.unlink(self.dir.name + "/certs/ca.key")  # a new CA does not need the old key
+        self.run_in_dir(SCRIPT, "certs", "--new-ca")
+        self.assertNotIn("expires", self.run_in_dir(SCRIPT, "certs", "db1"))
+
+    def test_replacing_the_ca(self):
+        def verify(cert, status=0):
+            return self.run_in_dir("openssl", "verify", "-x509_strict", "-crl_check", "-CRLfile",
+                                   "certs/crl.pem", "-CAfile", "certs/a b/ca.pem", cert, status=status)
+        for words in (["fd00::1", "*.example", "10.0.0.1"], ["--client", "a b"], ["--client", "gone"]):
+            self.run_in_dir(SCRIPT, "certs", *words)
+        shutil.copy(self.dir.name + "/certs/node.pem", self.dir.name + "/old.pem")
+        self.assertIn("has no old CA", self.run_in_dir(SCRIPT, "certs", "--drop-old-ca", status=1))
+        self.run_in_dir(SCRIPT, "certs", "--new-ca")
+        self.assertIn("already has a new CA", self.run_in_dir(SCRIPT, "certs", "--new-ca", status=1))
+        self.run_in_dir(SCRIPT, "certs", "--revoke", "gone")
+        self.assertIn("revoked", verify("certs/gone/client.pem", status=2))
+
+        renewals = self.run_in_dir(SCRIPT, "certs", "--drop-old-ca", status=1).splitlines()[1:]
+        self.assertEqual(len(renewals), 2)
+        for command in renewals:
+            self.run_in_dir("bash", "-c", command)
+        self.assertEqual(self.names("certs/node.pem"), self.names("old.pem"))
+        verify("old.pem")
+        verify("certs/node.pem")
+
+        self.run_in_dir(SCRIPT, "certs", "--drop-old-ca")
+        verify("old.pem", status=2)
+        verify("certs/node.pem")
+        verify("certs/a b/client.pem")
+
     def test_client(self):
         self.run_in_dir(SCRIPT, "certs")
         member = self.read("certs/node.pem")
