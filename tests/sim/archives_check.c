@@ -115,14 +115,22 @@ static uint64_t check_moment(struct archiving *g, struct archive_moment at,
     return found;
 }
 
+/* Return a revision up to `last` that the cluster has had in this run. */
+static uint64_t choose_revision(struct sim *s, uint64_t last)
+{
+    uint64_t first = min_u64(max_u64(s->age.revision, 1), last);
+
+    return last -
+           choose(&s->choices, SITE_VICTIM, (uint32_t)(last - first + 1));
+}
+
 static void check_revision(struct archiving *g)
 {
     uint64_t last = checker_state(g->s->checker)->revision;
     struct archive_moment at = {0};
 
     if (last > 0) {
-        at.revision =
-            last - choose(&g->s->choices, SITE_VICTIM, (uint32_t)last);
+        at.revision = choose_revision(g->s, last);
         (void)check_moment(g, at, at.revision,
                            place_has(g->archivist.place, &present, &at));
     }
@@ -144,7 +152,7 @@ static bool has_lost_times(const struct archiving *g)
 static void check_second(struct archiving *g, const struct raftnode *rn)
 {
     uint64_t last = kvstore_revision(machine_store(rn));
-    uint64_t some = last - choose(&g->s->choices, SITE_VICTIM, (uint32_t)last);
+    uint64_t some = choose_revision(g->s, last);
     struct archive_moment at = {.second = machine_origin_of(rn, some).second};
     uint64_t revision;
 

@@ -492,7 +492,7 @@ void trial_run(struct sim *s)
     sim_draw_ids(s);
     run_begin(s);
     while (!run_is_well(s)) {
-        if (s->now > 10 * ELECTION_US) {
+        if (s->now - s->skipped_us > 10 * ELECTION_US) {
             fail(&t, "the cluster does not begin to work");
         }
         sim_step(s);

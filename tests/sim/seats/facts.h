@@ -9,6 +9,8 @@
     X(READ, "a read is checked")                                               \
     X(SNAPSHOT, "a snapshot is received")                                      \
     X(CLUSTER, "a cluster begins")                                             \
+    X(OLD, "the cluster is old")                                               \
+    X(LATE_TICK, "a tick comes late")                                          \
     X(SEAT, "a directory is created for a new id")                             \
     X(ASIDE, "old files leave their place")                                    \
     X(STOP, "a process stops in order")                                        \

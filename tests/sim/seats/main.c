@@ -53,7 +53,7 @@ static void run_seed(const struct args *a, struct job *j, uint64_t seed)
     w->counts = &j->counts;
     world_init(w);
     scene_of(a, seed)->play(w);
-    j->seconds += w->now / SECOND;
+    j->seconds += (w->now - w->skipped) / SECOND;
     world_release(w);
     xfree(w);
     if (blocks_in_use() != blocks) {

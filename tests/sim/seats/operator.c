@@ -231,9 +231,19 @@ void settle(struct world *w, unsigned seats)
 
 unsigned found(struct world *w, unsigned n)
 {
+    bool is_old = w->age.is_old && w->clusters == NULL;
+    bool has_seats = w->computers[1].flags.program == PROGRAM_MEMBERS;
+
+    if (is_old && has_seats) {
+        age_write_drives(w, n);
+    }
     set_lists(w, FIRST(n), FIRST(n));
     start_all(w, FIRST(n));
     settle(w, FIRST(n));
+    if (is_old) {
+        age_skip_uptime(w);
+        settle(w, FIRST(n));
+    }
     await_writes(w, draw(w, 0, 6));
     return FIRST(n);
 }

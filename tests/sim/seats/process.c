@@ -306,10 +306,20 @@ static void close_node(struct computer *c)
 
 /* --- turns --- */
 
+/* Return by how much the next tick is late, as on a busy machine. */
+static uint64_t draw_tick_delay(struct world *w)
+{
+    if (!chance(w, w->weather.late_tick_percent)) {
+        return 0;
+    }
+    count(w, FACT_LATE_TICK);
+    return draw(w, 1, 2 * TICK);
+}
+
 static void on_tick(struct world *w, struct computer *c, void *data)
 {
     (void)data;
-    schedule(w, c->tick, on_tick, c, NULL);
+    schedule(w, c->tick + draw_tick_delay(w), on_tick, c, NULL);
     if (c->node != NULL) {
         network_tick(c);
         raftnode_tick(c->node);
@@ -466,7 +476,7 @@ static void parse_list(struct computer *c)
     buf_release(&text);
 }
 
-static int begin_waiting(struct computer *c, struct errmsg *em)
+int process_open_dir(struct computer *c, struct errmsg *em)
 {
     struct world *w = c->world;
     struct seat_dir_config dir = {
@@ -480,7 +490,13 @@ static int begin_waiting(struct computer *c, struct errmsg *em)
         .ctx = c,
         .now_us = wall_us,
     };
-    int rc = seat_dir_open(&c->dir, &dir, em);
+
+    return seat_dir_open(&c->dir, &dir, em);
+}
+
+static int begin_waiting(struct computer *c, struct errmsg *em)
+{
+    int rc = process_open_dir(c, em);
 
     if (rc < 0) {
         return rc;
@@ -650,11 +666,16 @@ static void draw_weather(struct world *w)
     x->value_bytes = chance(w, 50) ? 20 : 1000;
     x->snapshot_count = chance(w, 40) ? 10000 : draw(w, 5, 40);
     x->segment_bytes = chance(w, 50) ? 16384 : 4096;
+    x->late_tick_percent = w->age.is_old ? draw(w, 0, 8) : 0;
 }
 
 void world_init(struct world *w)
 {
+    struct rng ages; /* the seed itself would tie the age to the scene */
+
     the_world = w;
+    rng_seed(&ages, ~w->seed);
+    w->age = sim_age_draw(rng_next(&ages));
     rng_seed(&w->rng, w->seed);
     draw_weather(w);
     w->archive = sim_vfs_new();

@@ -8,6 +8,7 @@
  *   network.c   connections between nodes
  *   calls.c     requests to /raft/seat
  *   drives.c    accidents of volumes
+ *   age.c       clusters that are old when the scene begins
  *   clients.c   clients that write and read all the time
  *   check.c     what must hold at every moment
  *   scenes.h    the accidents, and what each of them must lead to
@@ -25,6 +26,7 @@
 #include "src/modules/archive/archive.h"
 #include "src/seats/directory.h"
 #include "src/seats/waiting.h"
+#include "tests/lib/sim_age.h"
 #include "tests/lib/sim_vfs.h"
 #include "tests/sim/seats/facts.h"
 
@@ -202,6 +204,7 @@ struct write {
 struct weather {
     uint32_t delay_us; /* longest usual delay of a message */
     uint32_t late_percent;
+    uint32_t late_tick_percent;
     uint32_t loss_percent;
     uint32_t bad_post_percent; /* POSTs that are doubled, or lose the answer */
     uint32_t disk_us;          /* longest time of a write */
@@ -233,6 +236,7 @@ struct world {
     struct counts *counts;
     struct rng rng;
     struct weather weather;
+    struct sim_age age;
     bool is_calm;                             /* no message is lost or late */
     bool is_idle;                             /* clients send nothing */
     struct computer computers[COMPUTERS + 1]; /* from index 1 on */
@@ -240,6 +244,7 @@ struct world {
     struct sim_vfs *archive; /* disk with the archive of all machines */
 
     uint64_t now;
+    uint64_t skipped; /* part of `now` that was not simulated */
     uint64_t steps;
     uint64_t next_seq;
     struct event *heap;
@@ -290,6 +295,9 @@ void events_release(struct world *w);
  * seat N and an empty disk, and is off. */
 void world_init(struct world *w);
 void world_release(struct world *w);
+
+/* Open c->dir. Errors are those of seat_dir_open. */
+int process_open_dir(struct computer *c, struct errmsg *em);
 
 /* Start the process unless it runs, and restart it whenever it ends. */
 void process_start(struct computer *c);
@@ -374,6 +382,14 @@ bool drive_has(const struct drive *d, const char *dir, uint64_t id,
 
 /* Return a hash of the segments of the member's log. */
 uint32_t drive_hash_log(const struct drive *d);
+
+/* --- age.c --- */
+
+/* Make the empty machines 1 to `n`, which are off, voters of an old cluster. */
+void age_write_drives(struct world *w, unsigned n);
+
+/* Advance all clocks by the uptime. The cluster must have settled. */
+void age_skip_uptime(struct world *w);
 
 /* --- clients.c --- */
 
