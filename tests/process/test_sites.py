@@ -122,14 +122,13 @@ class Requests(unittest.TestCase):
 
     def test_unknown_names_of_programs(self):
         """Containers use names that the node cannot know. Requests with such names
-        succeed, and each name is logged once."""
+        succeed without a warning."""
         for _ in range(3):
             for name in ("store.default.svc", "node1"):
                 r = self.node.get("/a", headers={"Host": name + ":80"})
                 self.assertEqual((r.status, r.body), (200, b"mine"))
         self.node.stop()  # after this, the log is complete
-        self.assertEqual(len(self.node.said("the request is for store.default.svc:80")), 1)
-        self.assertEqual(len(self.node.said("--hosts")), 2)
+        self.assertEqual(self.node.said("--hosts"), [])
         self.restart(hosts="node1, store.default.svc")
         for name in ("store.default.svc", "node1"):
             r = self.node.get("/a", headers=dict(MOZILLA, Host=name))
