@@ -48,6 +48,19 @@ class Rights(unittest.TestCase):
             c.start()
             Random(self, [node.port for node in c.nodes], [admin, *others, *strangers]).run(REQUESTS)
 
+    def test_prefix_wins_over_rights_for_the_cluster(self):
+        web = Client("web", {"Authorization": "Bearer web"})
+        with Cluster(1, start=False) as c:
+            c.flags["tokens"] = os.path.join(c.dir, "tokens")
+            with open(c.flags["tokens"], "w", encoding="utf-8") as f:
+                f.write("web:" + line(web, ["read", "write", "members", "admin"], b"/web/"))
+            c.start()
+            self.assertEqual(c[1].put("/web/a", "1", headers=web.headers).status, 204)
+            for path in ("maintenance/snapshot", "auth/user/add", "cluster/member/add"):
+                self.assertEqual(c[1].http("POST", "/v3/" + path, "{}", web.headers).status, 403)
+            c[1].stop()
+            self.assertEqual(len(c[1].said("web:HASH members,admin")), 1)
+
     def test_users(self):
         with Cluster(3, {"bcrypt_cost": 4}) as c:
             RandomUsers(self, [node.port for node in c.nodes]).run(REQUESTS)

@@ -11,6 +11,9 @@
 
 #define BLANKS " \t"
 
+/* Rights that lead to all keys, so that no prefix can limit them. */
+#define CLUSTER_RIGHTS ((unsigned)(ACCESS_MEMBERS | ACCESS_ROOT))
+
 void rules_release(struct rules *r)
 {
     for (size_t i = 0; i < r->n; i++) {
@@ -212,7 +215,12 @@ static const char *parse_line(char *line, size_t number, struct rules *r)
         return "the second word must list read, write, members or admin, with "
                "commas and without blanks";
     }
-    return parse_prefixes(line, rule);
+    why = parse_prefixes(line, rule);
+    if (rule->n_prefixes > 0) {
+        rule->ignored_rights = rule->rights & CLUSTER_RIGHTS;
+        rule->rights &= ~CLUSTER_RIGHTS;
+    }
+    return why;
 }
 
 int rules_parse(const char *path, struct rules *r, struct errmsg *em)
@@ -251,6 +259,33 @@ static bool is_same_rule(const struct rule *a, const struct rule *b)
     return true;
 }
 
+static void put_rights(struct buf *b, unsigned rights, const char *separator)
+{
+    const char *before = "";
+
+    for (size_t i = 0; i < ARRAY_LEN(right_names); i++) {
+        if ((rights & 1u << i) != 0) {
+            (void)buf_printf(b, "%s%s", before, right_names[i]);
+            before = separator;
+        }
+    }
+}
+
+void rule_explain_ignored(struct buf *b, const struct rule *r)
+{
+    put_rights(b, r->ignored_rights, ",");
+    (void)buf_append_str(
+        b, " is ignored, because it gives access to all keys, and the line has "
+           "a prefix: remove it, or move it to a line of its own");
+    (void)buf_append_str(b, r->is_for_all ? ": " : " with the same HASH: ");
+    if (r->name.len > 0) {
+        (void)buf_append(b, r->name.data, r->name.len);
+        (void)buf_append_byte(b, ':');
+    }
+    (void)buf_append_str(b, r->is_for_all ? "- " : "HASH ");
+    put_rights(b, r->ignored_rights, ",");
+}
+
 void rule_describe(struct buf *b, const struct rule *r)
 {
     (void)buf_append_str(b, r->is_for_all ? "everybody" : "token");
@@ -258,11 +293,8 @@ void rule_describe(struct buf *b, const struct rule *r)
         (void)buf_append_byte(b, ' ');
         text_put_quoted(b, r->name);
     }
-    for (size_t i = 0; i < ARRAY_LEN(right_names); i++) {
-        if ((r->rights & 1u << i) != 0) {
-            (void)buf_printf(b, " %s", right_names[i]);
-        }
-    }
+    (void)buf_append_str(b, r->rights == 0 ? " nothing" : " ");
+    put_rights(b, r->rights, " ");
     for (size_t i = 0; i < r->n_prefixes; i++) {
         (void)buf_append_byte(b, ' ');
         text_put_quoted(b, r->prefixes[i]);

@@ -11,8 +11,9 @@ struct rule {
     uint8_t hash[ACCESS_HASH];
     bool is_for_all; /* applies to every request */
     unsigned rights;
-    struct bytes *prefixes; /* each borrows rules.text */
-    size_t n_prefixes;      /* 0 for all keys */
+    unsigned ignored_rights; /* listed, but in conflict with the prefixes */
+    struct bytes *prefixes;  /* each borrows rules.text */
+    size_t n_prefixes;       /* 0 for all keys */
 };
 
 struct rules {
@@ -30,6 +31,10 @@ void rules_release(struct rules *r);
 /* Describe a rule. The text names the token, but has no part of its hash, from
  * which a short token could be guessed. */
 void rule_describe(struct buf *b, const struct rule *r);
+
+/* Append why r->ignored_rights have no effect, and the line that would grant
+ * them. As in rule_describe, the hash is left out. */
+void rule_explain_ignored(struct buf *b, const struct rule *r);
 
 /* Log the rules of `r` that `other` does not have. Returns whether there are
  * any. */
