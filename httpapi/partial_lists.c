@@ -54,29 +54,32 @@ static bool is_single_key(struct bytes from, struct bytes end)
            memcmp(end.data, from.data, from.len) == 0;
 }
 
-static bool is_prefix(struct bytes from, struct bytes end)
-{
-    struct buf b = {0};
-    bool is;
-
-    is = key_compare(key_end_of_prefix(&b, from), end) == 0;
-    buf_release(&b);
-    return is;
-}
-
 /* Return whether all keys of a range begin with `prefix`, as `from` does. */
 static bool ends_with_prefix(struct bytes prefix, struct bytes end)
 {
     return (end.len > prefix.len && key_begins_with(end, prefix)) ||
-           is_prefix(prefix, end);
+           call_range_is_prefix(prefix, end);
 }
 
-/* Return whether a range contains keys that begin with `path`. */
+static bool is_encoded(struct bytes path)
+{
+    struct buf b = {0};
+    bool has_escapes = spellings_decode(&b, path).len < path.len;
+
+    buf_release(&b);
+    return has_escapes;
+}
+
+/* Return whether a range contains keys that begin with `path`. An encoded path
+ * counts only if a bound of the range begins with it, because it may otherwise
+ * be in the range by accident (check_decoded). */
 static bool has_part(struct bytes path, struct bytes from, struct bytes end)
 {
-    return key_begins_with(from, path) ||
-           (key_compare(from, path) < 0 &&
-            (key_is_open_end(end) || key_compare(path, end) < 0));
+    if (key_begins_with(from, path)) {
+        return true;
+    }
+    return key_is_in_range(path, from, end) &&
+           (key_begins_with(end, path) || !is_encoded(path));
 }
 
 /* --- names of stored keys --- */
@@ -178,7 +181,7 @@ static void add_range(void *arg, struct bytes from, struct bytes end)
             add_way(w, folder, false);
         } else if (is_single_key(from, end)) {
             add_way(w, from, true);
-        } else if (from.len > path.len && is_prefix(from, end)) {
+        } else if (from.len > path.len && call_range_is_prefix(from, end)) {
             add_way(w, from, false);
         } else {
             read_range(w, path, from, end);

@@ -4,6 +4,15 @@
 #include "httpapi/call.h"
 #include "src/machine/machine.h"
 
+/* Return whether the request is for all keys that begin with its path. */
+static bool is_for_prefix(const struct httpapi_call *call)
+{
+    const struct route *r = &call->route;
+
+    return r->op == ROUTE_LIST || r->op == ROUTE_WATCH || r->is_recursive ||
+           (call->lines != NULL && !call->lines->is_of_key);
+}
+
 /* Check whether the client has a right for the keys that begin with `key`, or
  * only for `key` if the request is for a single key. */
 static enum access_verdict check_spelling(const struct httpapi_call *call,
@@ -11,13 +20,11 @@ static enum access_verdict check_spelling(const struct httpapi_call *call,
                                           struct bytes key)
 {
     const struct http_gate *gate = call->api->o.listener.gate;
-    const struct route *r = &call->route;
     struct bytes end = {0};
     enum access_verdict v;
     struct buf b = {0};
 
-    if (r->op == ROUTE_LIST || r->op == ROUTE_WATCH || r->is_recursive ||
-        (call->lines != NULL && !call->lines->is_of_key)) {
+    if (is_for_prefix(call)) {
         end = key_end_of_prefix(&b, key);
     }
     /* An empty X-Prefix selects all keys. Their range begins with a zero byte,
@@ -30,13 +37,71 @@ static enum access_verdict check_spelling(const struct httpapi_call *call,
     return v;
 }
 
+bool call_range_is_prefix(struct bytes from, struct bytes end)
+{
+    struct buf b = {0};
+    bool is_prefix = bytes_equal(key_end_of_prefix(&b, from), end);
+
+    buf_release(&b);
+    return is_prefix;
+}
+
+/* The search for a grant that covers a request once both are decoded. */
+struct grant_search {
+    struct bytes key; /* decoded path of the request */
+    bool is_for_prefix;
+    bool is_found;
+};
+
+/* Return whether the requested keys are all in a range. */
+static bool is_within(const struct grant_search *s, struct bytes from,
+                      struct bytes end)
+{
+    bool ends_among_keys =
+        s->is_for_prefix && (end.len == 0 || key_begins_with(end, s->key));
+
+    return key_is_in_range(s->key, from, end) && !ends_among_keys;
+}
+
+static void match_grant(void *arg, struct bytes from, struct bytes end)
+{
+    struct grant_search *s = arg;
+    struct buf from_buf = {0};
+    struct buf end_buf = {0};
+    struct bytes first = spellings_decode(&from_buf, from);
+
+    /* The end of a prefix may not be decodable: /%C3%9F ends at /%C3%9G. */
+    if (call_range_is_prefix(from, end)) {
+        s->is_found |= key_begins_with(s->key, first);
+    } else {
+        s->is_found |= is_within(s, first, spellings_decode(&end_buf, end));
+    }
+    buf_release(&from_buf);
+    buf_release(&end_buf);
+}
+
+/* Check a right for the decoded path. Escapes sort before letters, so a range
+ * can contain a spelling by accident: /%C3%A9 is between / and /n, but /é is
+ * not. A grant that is itself written with escapes is decoded, too. */
+static enum access_verdict check_decoded(const struct httpapi_call *call,
+                                         enum access_right right)
+{
+    const struct http_gate *gate = call->api->o.listener.gate;
+    struct buf b = {0};
+    struct grant_search s = {.key = spellings_decode(&b, buf_bytes(&call->key)),
+                             .is_for_prefix = is_for_prefix(call)};
+    enum access_verdict v = check_spelling(call, right, s.key);
+
+    if (v != ACCESS_GRANTED) {
+        gate->each_grant(gate->access, &call->client, right, match_grant, &s);
+    }
+    buf_release(&b);
+    return s.is_found ? ACCESS_GRANTED : v;
+}
+
 /* Check whether the client has a right for the requested key, or for all keys
- * that begin with the path. A right for one spelling of the key, such as
- * /straße, is also a right for the others.
- *
- * Only the spellings that common programs send are checked. For example, a
- * right for the range from / to /b must not allow a read of /secret as
- * /%73ecret. */
+ * that begin with the path. The request can reach every spelling of the key.
+ * The right must cover one that common programs send, and the decoded key. */
 static enum access_verdict check_right(const struct httpapi_call *call,
                                        enum access_right right)
 {
@@ -52,7 +117,7 @@ static enum access_verdict check_right(const struct httpapi_call *call,
         v = check_spelling(call, right, all.items[i]);
     }
     spellings_release(&all);
-    return v;
+    return v == ACCESS_GRANTED ? check_decoded(call, right) : v;
 }
 
 bool call_may_learn(const struct httpapi_call *call)

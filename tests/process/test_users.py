@@ -83,6 +83,26 @@ class Users(unittest.TestCase):
                     self.assertEqual(status, 400, (name, wrong, answer))
                     self.assertEqual(c[1].http("GET", "/app/a", None, basic(name, wrong)).status, 401)
 
+    def test_range_has_no_keys_by_their_escapes(self):
+        """Escapes sort before letters, but the letters that they encode need not."""
+        with Cluster(1, {"bcrypt_cost": 4}) as c:
+            node = c[1]
+            self.set_up(c)
+            root, ann = self.token(node, "root", "secret"), basic("ann", "word")
+            as_list = {"Accept": "application/x-ndjson"}
+            for folder in ("/users/", "/%C3%BC/"):
+                self.call(node, "auth/role/grant", root, name="app", perm={
+                    "permType": "READWRITE", "key": b64(folder), "range_end": b64(folder + "n")})
+                self.assertEqual(node.put(folder + "andr%C3%A9", "1", headers=ann).status, 204)
+                self.assertEqual(node.get(folder + "%C3", headers={**ann, **as_list}).status, 403)
+                for name in ("%C3%A9mile/", "%c3%a9mile/", "%7Bx%7D/"):
+                    for method, headers in (
+                            ("GET", {}), ("PUT", {}), ("DELETE", {}), ("GET", as_list),
+                            ("GET", {**as_list, "X-Delimiter": "/"}),
+                            ("DELETE", {"X-Recursive": "true"})):
+                        r = node.http(method, folder + name, None, {**ann, **headers})
+                        self.assertEqual(r.status, 403, (method, folder + name, headers))
+
     def test_history(self):
         """A user can undo changes below the permitted prefix, with a password or a
         token, but no others."""

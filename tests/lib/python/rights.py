@@ -109,13 +109,20 @@ class Client:
         """Return whether etcd's API permits the use of these keys."""
         return self.is_admin or covers(self.ranges[right], start, end or start + b"\0")
 
+    def may_decoded(self, right, start, end):
+        """Return whether the ranges, as they are or decoded, contain these names."""
+        decoded = [(name_of(low), name_of(high)) for low, high in self.ranges[right]]
+        return self.may(right, start, end) or covers(decoded, start, end)
+
     def may_use(self, right, name):
         """Return whether HTTP permits the use of the key."""
-        return any(self.may(right, key) for key in spellings(name))
+        return (any(self.may(right, key) for key in spellings(name))
+                and self.may_decoded(right, name, name + b"\0"))
 
     def may_use_all(self, right, path):
         """Return whether HTTP permits the use of all keys that begin with the path."""
-        return any(self.may(right, key, end_of(key)) for key in spellings(path))
+        return (any(self.may(right, key, end_of(key)) for key in spellings(path))
+                and self.may_decoded(right, path, end_of(path)))
 
     def may_find(self, path):
         """Return whether the client gets the names by which it finds some keys below the
