@@ -2,6 +2,8 @@
  *
  *   READING --body--> RUNNING --rpc_end--> over
  *
+ * If the client has sent a password, the body is held until that is checked.
+ *
  * Methods with `sends_many` respond with a stream. A single response has a
  * Content-Length, unless its first pieces exceed rpc_piece. */
 
@@ -22,7 +24,8 @@ struct gateway_call {
     struct http_exchange *x;
     struct json_writer writer;
     struct buf out;
-    size_t left; /* bytes of the current message still to be written */
+    struct buf held; /* the body, while the password is being checked */
+    size_t left;     /* bytes of the current message still to be written */
     bool is_streaming;
     bool is_taking; /* take_requests is running: do not free the call */
     bool is_over;
@@ -37,7 +40,7 @@ static struct gateway_call *gateway_of_call(const struct rpc_call *call)
 
 static void count_call(struct gateway_call *gc)
 {
-    http_exchange_hold(gc->x, sizeof(*gc) + gc->out.cap);
+    http_exchange_hold(gc->x, sizeof(*gc) + gc->out.cap + gc->held.cap);
 }
 
 static void begin_stream(struct gateway_call *gc)
@@ -188,6 +191,8 @@ static void free_call(struct gateway_call *gc)
     if (gc->is_taking) {
         return;
     }
+    rpc_release(&gc->call);
+    buf_release(&gc->held);
     json_abandon(&gc->writer);
     buf_release(&gc->out);
     xfree(gc);
@@ -212,11 +217,14 @@ static void gateway_end_call(struct rpc_call *call, enum rpc_status status,
     free_call(gc);
 }
 
+static void gateway_resume(struct rpc_call *call);
+
 static const struct rpc_carrier carrier = {
     .begin_message = gateway_begin_message,
     .write = gateway_write_data,
     .has_room = gateway_has_room,
     .end = gateway_end_call,
+    .resume = gateway_resume,
 };
 
 /* --- requests of calls in JSON --- */
@@ -263,16 +271,13 @@ static int take_requests(struct gateway_call *gc, struct bytes body,
     return rc;
 }
 
-static void gateway_on_complete(void *ctx, struct http_exchange *x,
-                                struct bytes body)
+static void run_call(struct gateway_call *gc, struct bytes body)
 {
-    struct gateway_call *gc = http_exchange_data(x);
     struct errmsg em = {{0}};
     int rc;
 
-    (void)ctx;
     if (gc->call.method->is_long) {
-        http_release_body(x);
+        http_release_body(gc->x);
     }
     if (!rpc_admit(&gc->call)) {
         return;
@@ -285,6 +290,31 @@ static void gateway_on_complete(void *ctx, struct http_exchange *x,
     } else if (rc < 0) {
         rpc_cancel(&gc->call);
         gateway_end_call(&gc->call, RPC_INVALID_ARGUMENT, em.text);
+    }
+}
+
+static void gateway_resume(struct rpc_call *call)
+{
+    struct gateway_call *gc = gateway_of_call(call);
+    struct buf body = gc->held; /* run_call may free `gc` */
+
+    gc->held = (struct buf){0};
+    count_call(gc);
+    run_call(gc, buf_bytes(&body));
+    buf_release(&body);
+}
+
+static void gateway_on_complete(void *ctx, struct http_exchange *x,
+                                struct bytes body)
+{
+    struct gateway_call *gc = http_exchange_data(x);
+
+    (void)ctx;
+    if (rpc_holds_input(&gc->call)) {
+        (void)buf_append(&gc->held, body.data, body.len);
+        count_call(gc);
+    } else {
+        run_call(gc, body);
     }
 }
 

@@ -30,6 +30,7 @@ struct grpc_call {
     struct http2_stream st;
     struct rpc_call call;
     struct buf in;      /* input that was not passed to the service yet */
+    bool has_held_end;  /* the request has ended during the login */
     bool has_head;      /* the head of the response was sent */
     bool is_over;       /* the service is no longer involved in this call */
     bool service_waits; /* the service waits for space in the output */
@@ -167,12 +168,15 @@ static bool grpc_refuse_call(struct rpc_call *call, bool moves)
     return true;
 }
 
+static void grpc_resume(struct rpc_call *call);
+
 static const struct rpc_carrier carrier = {
     .begin_message = grpc_begin_message,
     .write = grpc_write_data,
     .has_room = grpc_has_room,
     .end = grpc_end_call,
     .refuse = grpc_refuse_call,
+    .resume = grpc_resume,
 };
 
 /* --- requests of gRPC calls --- */
@@ -288,6 +292,12 @@ static void grpc_take_data(struct grpc_call *g, struct bytes data, bool ends)
         }
         (void)buf_append(&g->in, data.data, data.len);
     }
+    if (rpc_holds_input(&g->call)) {
+        g->has_held_end = ends;
+        http2_stream_set_deadline(&g->st, g->st.latest_ms);
+        http2_stream_pause(&g->st, true);
+        return;
+    }
     if (m->takes_many) {
         take_messages(g);
         if (ends && !g->is_over && m->on_half_close != NULL) {
@@ -315,6 +325,17 @@ static void grpc_on_data(struct http2_stream *st, struct bytes data, bool ends)
     } else {
         http2_stream_count(st, sizeof(*g) + g->in.cap);
     }
+}
+
+static void grpc_resume(struct rpc_call *call)
+{
+    struct grpc_call *g = grpc_of_call(call);
+
+    if (!g->is_over && !call->method->takes_many) {
+        http2_stream_await_more(&g->st, 0);
+    }
+    http2_stream_pause(&g->st, false);
+    grpc_on_data(&g->st, (struct bytes){0}, g->has_held_end);
 }
 
 static void grpc_on_room(struct http2_stream *st)
@@ -355,6 +376,7 @@ static void grpc_on_close(struct http2_stream *st)
         rpc_cancel(&g->call);
     }
     drop_input(g);
+    rpc_release(&g->call);
     http2_stream_release(st);
     xfree(g);
 }

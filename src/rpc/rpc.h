@@ -93,10 +93,13 @@ struct rpc_services {
     bool is_waiting; /* `elsewhere` returns why the services are not open yet */
     /* Set call->client when a call begins. `authorization` is the client's
      * Authorization header or token (data is NULL if there is none), `peer` its
-     * address, and `certified` the name in its certificate, or NULL. May be
-     * NULL. */
+     * address, and `certified` the name in its certificate, or NULL. To check a
+     * password, set call->is_logging_in, and call rpc_end_login when that is
+     * done. May be NULL. */
     void (*identify)(struct rpc_call *call, struct bytes authorization,
                      const char *peer, const char *certified);
+    /* Cancel the password check that `identify` has begun. */
+    void (*cancel_login)(struct rpc_call *call);
     /* Return whether the client may make this request. If not, end the call, or
      * pass the request to rpc_deliver later. Called before on_message. May be
      * NULL. */
@@ -127,6 +130,8 @@ struct rpc_carrier {
      * set. Returns false, and does nothing, if a response has begun. NULL if
      * the protocol has no such end. */
     bool (*refuse)(struct rpc_call *call, bool moves);
+    /* Process the input that was held because of rpc_holds_input. */
+    void (*resume)(struct rpc_call *call);
 };
 
 struct rpc_call {
@@ -142,6 +147,9 @@ struct rpc_call {
     void (*on_cancel)(struct rpc_call *call);
     bool needs_leader; /* the call must fail if there is no leader */
     struct access_client client;
+    struct access_login login;
+    bool is_logging_in;  /* the client's password is being checked */
+    bool has_held_input; /* the carrier waits for the end of the login */
     /* For the log of slow calls. The request is freed long before a write ends,
      * so the observer of the services can keep the beginning of its key. */
     uint64_t asked_ns; /* if not 0, the next response calls on_answer */
@@ -161,6 +169,33 @@ static inline void rpc_begin(struct rpc_call *call, struct bytes authorization,
     call->ctx = s->ctx;
     if (s->identify != NULL) {
         s->identify(call, authorization, peer, certified);
+    }
+}
+
+/* Return whether the carrier must hold its input, because the client is not
+ * identified yet. If so, the carrier's `resume` is called later. */
+static inline bool rpc_holds_input(struct rpc_call *call)
+{
+    call->has_held_input = call->is_logging_in;
+    return call->has_held_input;
+}
+
+/* Continue a call whose password was checked. This may end and free the call,
+ * except inside `identify`. */
+static inline void rpc_end_login(struct rpc_call *call)
+{
+    call->is_logging_in = false;
+    if (call->has_held_input) {
+        call->carrier->resume(call);
+    }
+}
+
+/* Cancel the login, if one is running. Carriers do this before they free a
+ * call. */
+static inline void rpc_release(struct rpc_call *call)
+{
+    if (call->is_logging_in) {
+        call->services->cancel_login(call);
     }
 }
 

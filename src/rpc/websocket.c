@@ -193,11 +193,17 @@ static void ws_end_call(struct rpc_call *call, enum rpc_status status,
                                                : CLOSE_FAILED);
 }
 
+static void ws_resume(struct rpc_call *call)
+{
+    http_conn_resume(websocket_of(call)->c);
+}
+
 static const struct rpc_carrier carrier = {
     .begin_message = ws_begin_message,
     .write = ws_write_data,
     .has_room = ws_has_room,
     .end = ws_end_call,
+    .resume = ws_resume,
 };
 
 /* --- frames from the client of a WebSocket --- */
@@ -351,6 +357,9 @@ static size_t ws_on_input(struct http_conn *c, struct bytes in)
     struct websocket *ws = c->session;
     size_t done = 0;
 
+    if (c->state == HTTP_CONN_OPEN && rpc_holds_input(&ws->call)) {
+        c->paused = true;
+    }
     while (c->state == HTTP_CONN_OPEN && !c->paused) {
         struct bytes rest = {in.data + done, in.len - done};
         size_t n =
@@ -376,6 +385,9 @@ static void ws_on_todo(struct http_conn *c)
     struct websocket *ws = c->session;
 
     c->notify_sent = false;
+    if (ws->call.is_logging_in) {
+        return;
+    }
     if (ws->service_waits && !ws->is_over) {
         ws->service_waits = false;
         ws->call.method->on_room(&ws->call);
@@ -423,6 +435,7 @@ static void ws_on_gone(struct http_conn *c)
         rpc_report_end(&ws->call, RPC_CANCELLED);
         rpc_cancel(&ws->call);
     }
+    rpc_release(&ws->call);
     payer_count(c->payer, &ws->counted, 0);
     json_abandon(&ws->writer);
     buf_release(&ws->out);

@@ -103,6 +103,57 @@ class Users(unittest.TestCase):
                         r = node.http(method, folder + name, None, {**ann, **headers})
                         self.assertEqual(r.status, 403, (method, folder + name, headers))
 
+    def test_password_that_is_not_cached(self):
+        """Each protocol of etcd's API waits for the check of a password."""
+        watch = json.dumps({"create_request": {"key": b64("/app/a")}}).encode()
+
+        def by_json(headers):
+            return node.http("POST", "/v3/lease/grant", '{"TTL":60}', headers).status == 200
+
+        def is_watching(request):
+            with node.conn() as conn:
+                conn.send(request)
+                got = b""
+                while b'"created"' not in got:
+                    more = conn.sock.recv(65536)
+                    self.assertTrue(more, got)
+                    got += more
+                return b'"canceled"' not in got
+
+        def by_stream(headers):
+            return is_watching(request_bytes("POST", "/v3/watch", watch, headers))
+
+        def by_websocket(headers):
+            head = request_bytes("GET", "/v3/watch", None, {
+                **headers, "Connection": "Upgrade", "Upgrade": "websocket",
+                "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": b64("k" * 16)})
+            return is_watching(head + bytes([0x81, 0x80 | len(watch)]) + bytes(4) + watch)
+
+        def by_grpc(headers, value=b"\x01v"):
+            put = b"\x0a\x06/app/a\x12" + value
+            return b"grpc-status: 0" in subprocess.run(
+                ["curl", "-s", "-m", "20", "--http2-prior-knowledge", "-D", "-", "-o", os.devnull,
+                 "-H", "Content-Type: application/grpc",
+                 "-H", "Authorization: " + headers["Authorization"], "--data-binary", "@-",
+                 "http://127.0.0.1:%d/etcdserverpb.KV/Put" % node.port],
+                input=b"\0" + len(put).to_bytes(4, "big") + put, stdout=subprocess.PIPE).stdout
+
+        def by_grpc_with_flow_control(headers):
+            return by_grpc(headers, b"\x80\x80\x20" + bytes(1 << 19))
+
+        with Cluster(1, {"bcrypt_cost": 8}) as c:
+            node = c[1]
+            self.set_up(c)
+            root = self.token(node, "root", "secret")
+            for works in (by_json, by_stream, by_websocket, by_grpc, by_grpc_with_flow_control):
+                password = works.__name__
+                with self.subTest(password):
+                    self.call(node, "auth/user/changepw", root, name="ann", password=password)
+                    with node.conn() as leaver:
+                        leaver.send(request_bytes("POST", "/v3/watch", watch, basic("ann", "gone")))
+                    self.assertFalse(works(basic("ann", "wrong")))
+                    self.assertTrue(works(basic("ann", password)))
+
     def test_history(self):
         """A user can undo changes below the permitted prefix, with a password or a
         token, but no others."""
