@@ -145,6 +145,51 @@ TEST(test_renewal_of_the_certificate_for_dialing)
     tls_free(p.tls);
 }
 
+/* With a certificate for dialing, the peer port either refuses clients, or
+ * reports that it cannot. */
+TEST(test_clients_at_the_peer_port)
+{
+    static const struct cert_spec specs[] = {
+        {.name = "node", .by = "ca", .usage = "serverAuth,clientAuth"},
+        {.name = "out", .by = "ca", .usage = "clientAuth"},
+        {.name = "alice", .by = "ca", .usage = "clientAuth"},
+        {.name = "other", .is_ca = true},
+    };
+    static const struct {
+        const char *cert;
+        const char *key;
+        const char *names;
+        bool is_open;
+    } cases[] = {
+        {"node.pem", "node.key", NULL, false},
+        {"out.pem", "out.key", NULL, true},
+        {"out.pem", "out.key", "node,out", false},
+    };
+    struct port alice;
+    struct port other_ca;
+
+    for (size_t i = 0; i < ARRAY_LEN(specs); i++) {
+        certs_make(&t.files, &specs[i]);
+    }
+    assert_int_equal(open_port(&alice, "alice", "ca", NULL), 0);
+    assert_int_equal(open_port(&other_ca, "node", "other", NULL), 0);
+    for_each_row (i, cases) {
+        struct port p;
+
+        dial_with(cases[i].cert, cases[i].key);
+        t.rules.names = cases[i].names;
+        assert_int_equal(open_port(&p, "node", "ca", "127.0.0.1"), 0);
+        assert_true(meet(p.tls, p.tls).works);
+        assert_int_equal(meet(p.tls, alice.tls).works, cases[i].is_open);
+        assert_int_equal(tls_admits_clients(p.tls, alice.tls),
+                         cases[i].is_open);
+        assert_false(tls_admits_clients(p.tls, other_ca.tls));
+        tls_free(p.tls);
+    }
+    tls_free(alice.tls);
+    tls_free(other_ca.tls);
+}
+
 /* An expired CA does not replace a valid one. */
 TEST(test_renewal_of_the_ca)
 {
