@@ -368,6 +368,23 @@ def sha(token):
     return hashlib.sha256(token.encode()).hexdigest()
 
 
+class PeerClientCertificate(unittest.TestCase):
+    def test_warning_until_members_are_named(self):
+        with Cluster(1, certs="certs") as c:
+            node = c[1]
+            subprocess.run([os.path.join(ROOT, "scripts", "certificates"), c.certs, "--client", "out"],
+                           check=True, stdout=subprocess.DEVNULL)
+            flags = {"peer_client_cert": c.certs + "/out/client.pem",
+                     "peer_client_key": c.certs + "/out/client.key"}
+            node.stop()
+            node.start(**flags)
+            node.wait_said("list the members in --peer-names")
+            self.assertIn("--peer-names", str(node.status()["warnings"]))
+            node.stop()
+            node.start(**flags, peer_names="out,127.0.0.1")
+            self.assertNotIn("--peer-names", str(node.status()))
+
+
 class MembersFromLoopback(unittest.TestCase):
     def changes(self, node, fields):
         """Return whether each API permits a change of the members. There is no member 9."""
