@@ -14,7 +14,7 @@ int offline_read(struct vfs *fs, const struct logger *lg, const char *wal_dir,
                  struct errmsg *em)
 {
     struct machine machine = machine_new(&(struct machine_config){
-        .history_ticks = UINT64_MAX, .history_bytes = UINT64_MAX});
+        .history_ms = UINT64_MAX, .history_bytes = UINT64_MAX});
     struct offline_node n;
     int rc =
         offline_replay(fs, lg, wal_dir, snap_dir, is_whole, machine, &n, em);

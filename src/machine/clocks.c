@@ -326,3 +326,11 @@ uint64_t clocks_slowest(struct kv_machine *m)
     }
     return min_u64(now, second_of(t->clocks.lowest, t->steady_ms(t->ctx)));
 }
+
+uint64_t clocks_steady_ms(const struct kv_machine *m)
+{
+    if (m->times.steady_ms == NULL) {
+        return raftnode_now(m->rn) * m->cfg->tick_ms;
+    }
+    return m->times.steady_ms(m->times.ctx);
+}

@@ -167,7 +167,7 @@ static int new_node(struct computer *c, struct raftnode_recovered *found,
         .seed = rng_next(&w->rng),
         .started_at = wall_us(c),
         .chance = c->process,
-        .history_ticks = 100,
+        .history_ms = 100 * TICK / MS,
         .history_bytes = MiB,
         .max_data = GiB, /* a server always has a limit */
         .clock_ms = wall_ms,
