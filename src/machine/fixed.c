@@ -68,6 +68,7 @@ struct machine machine_new_fixed(const struct machine_config *cfg,
     take_data(m, data);
     m->shown = data->shown;
     out.check = check_fixed;
+    out.first_entry = NULL;
     out.tick = tick_fixed;
     out.turn = turn_fixed;
     out.adopt = adopt_fixed;

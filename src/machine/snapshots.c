@@ -34,6 +34,7 @@ void snapshots_describe(void *machine, struct raft_snapshot *snap)
 {
     times_save(machine, snap);
     steps_save(machine, snap);
+    lease_records_save(machine, snap);
 }
 
 int snapshots_write(void *image, int (*sink)(void *arg, struct bytes piece),
@@ -114,6 +115,7 @@ int snapshots_adopt(void *machine, const struct raft_snapshot *snap,
     }
     times_restore(m, snap);
     steps_restore(m, snap);
+    lease_records_restore(m, snap);
     return rc;
 }
 

@@ -62,7 +62,6 @@ struct applied_entry raftnode_applied(const struct raftnode *rn)
     return (struct applied_entry){
         .index = rn->applied,
         .term = rn->applying.term,
-        .earlier_term = rn->applying.earlier_term,
         .level = rn->membership.identity.level,
     };
 }

@@ -52,8 +52,7 @@ bool raftnode_is_ending(const struct raftnode *rn);
 struct applied_entry {
     uint64_t index;
     uint64_t term;
-    uint64_t earlier_term; /* last term before `term` that has entries, or 0 */
-    uint64_t level;        /* level of the cluster after the entry */
+    uint64_t level; /* level of the cluster after the entry */
 };
 
 struct applied_entry raftnode_applied(const struct raftnode *rn);

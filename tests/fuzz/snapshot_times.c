@@ -1,6 +1,6 @@
 /* Goal: any times and steps in the metadata of a snapshot are ignored, or can
  * be used. Method: restore them from three parts of the input, and look them
- * up. */
+ * up. The last part also serves as the records of leases. */
 
 #include "src/machine/state.h"
 #include "src/node/state.h"
@@ -32,6 +32,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     if (machine_next_step(&rn, machine_oldest_point(&rn), &step) == 1) {
         fuzz_use(step.users);
     }
+    (void)kvstore_grant(m->store, 1, 60);
+    snap->term = 1;
+    snap->leases = fuzz_copy(steps);
+    snap->leases_len = (uint32_t)steps.len;
+    lease_records_restore(m, snap);
+    fuzz_use_number(kvstore_lease_record(m->store, 1).left_ms);
     raft_snapshot_unref(snap);
     rn.machine.free(m);
     return 0;

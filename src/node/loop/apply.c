@@ -32,10 +32,7 @@ static void record_term(struct applying *a, struct entry_id id)
 
 static void set_applied(struct raftnode *rn, uint64_t index, uint64_t term)
 {
-    if (term != rn->applying.term) {
-        rn->applying.earlier_term = rn->applying.term;
-        rn->applying.term = term;
-    }
+    rn->applying.term = term;
     record_term(&rn->applying, (struct entry_id){term, index});
     rn->applied = index;
 }

@@ -1,0 +1,68 @@
+"""Leaders of this release and of an earlier one take turns, and no lease expires early."""
+
+import unittest
+
+import clock
+from cluster import BINARY, wait_for
+from released import Releases, cluster_of, since
+
+prepare = clock.prepare
+
+TTL = 7200
+RENEWED, FORGOTTEN = 7, 8  # ids of leases
+
+
+class Leases(Releases):
+    def left(self, node, lease):
+        return int(node.call("lease/timetolive", ID=lease)["TTL"])
+
+    def hand_over(self, c, node):
+        c.wait_caught_up()
+        leader = c.wait_leader()
+        if leader is not node:
+            leader.call("maintenance/transfer-leadership", targetID=node.id)
+        wait_for(lambda: c.leader() is node, "the new leader")
+
+    def use_up_half(self, c):
+        """Upgrade two nodes, and let node 1 log that half of both leases is left."""
+        c.start()
+        c.wait_level(3)
+        for node in (c[1], c[2]):
+            self.go_on_as(c, node, BINARY)
+        self.hand_over(c, c[1])
+        for lease in (RENEWED, FORGOTTEN):
+            c[1].call("lease/grant", ID=lease, TTL=TTL)
+            self.assertGreater(self.left(c[1], lease), TTL * 0.9)
+        c.pass_time(TTL / 2, TTL * 500)
+        c.pass_time(1)
+        c.wait_ready()
+        self.assertLess(self.left(c[1], FORGOTTEN), TTL * 0.6)
+
+    def test_leaders_of_both(self):
+        for release, old in since("0.6").items():
+            with self.subTest(release), cluster_of(old, {"level": 3}) as c:
+                self.use_up_half(c)
+                c[1].call("lease/keepalive", ID=RENEWED)
+                for node in (c[2], c[3], c[1]):
+                    self.hand_over(c, node)
+                    self.assertGreater(self.left(node, RENEWED), TTL * 0.9)
+                    self.assertAlmostEqual(self.left(node, FORGOTTEN), TTL / 2, delta=300)
+
+    def test_renewal_without_an_entry(self):
+        """The earlier release ignores the times in a snapshot, and so logs no renewal."""
+        for release, old in since("0.6").items():
+            with self.subTest(release), cluster_of(old, {"level": 3, "snapshot_count": 20}) as c:
+                self.use_up_half(c)
+                for i in range(60):
+                    self.assertEqual(c[1].put("/a", "%d" % i).status, 204)
+                c[2].wait_snapshots()
+                self.go_on_as(c, c[2], old)
+                self.hand_over(c, c[2])
+                self.assertGreater(self.left(c[2], FORGOTTEN), TTL * 0.9)
+                c[2].call("lease/keepalive", ID=RENEWED)
+                self.hand_over(c, c[1])
+                self.assertGreater(self.left(c[1], RENEWED), TTL * 0.9)
+
+
+if __name__ == "__main__":
+    unittest.main()
