@@ -131,3 +131,11 @@ void clocks_tick(struct sim *s, struct host *m)
                        WALL_BEGIN / 1000);
     }
 }
+
+uint64_t clocks_tick_delay_us(const struct sim *s, const struct host *m)
+{
+    uint64_t chance = hash_of(s, s->now + m->n.id);
+    bool is_late = s->swarm.clock_rates && !s->is_calm && chance % 4 == 0;
+
+    return is_late ? chance / 4 % m->tick_us : 0;
+}

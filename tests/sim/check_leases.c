@@ -1,0 +1,102 @@
+/* Checks that no lease ends later than docs/guarantees.md allows (I35).
+ *
+ * Faults can delay a revocation for any time, so these checks look at the
+ * countdown of the leader. Together, they limit what a new leader adds to half
+ * of the TTL:
+ *
+ *   1. A leader starts from the last time in the log, whichever term wrote it,
+ *      and counts in real time.
+ *   2. The time in the log is at most half of the TTL behind.
+ *   3. A leader tries to revoke a lease at the first tick after its end. */
+
+#include <inttypes.h>
+
+#include "src/kv/state.h"
+#include "src/machine/state.h"
+#include "tests/sim/check_internal.h"
+
+#define ROUNDING_MS 2
+
+static uint64_t logged_left_ms(const struct state_lease *lease)
+{
+    return lease->logged_ms == 0 ? lease->ttl * 1000 : lease->logged_ms;
+}
+
+static void check_deadline(struct checker *k, const struct sim_node *n,
+                           struct state_lease *lease, uint64_t left_ms)
+{
+    uint64_t now_ms = *k->now / 1000;
+    /* The simulated clients renew no private leases. */
+    bool may_be_renewed =
+        !lease->is_private && logged_left_ms(lease) == lease->ttl * 1000;
+
+    if (may_be_renewed || lease->deadline_term != raft_of(n)->term) {
+        lease->deadline_term = may_be_renewed ? 0 : raft_of(n)->term;
+        lease->deadline_ms = now_ms + logged_left_ms(lease);
+    }
+    uint64_t allowed_ms = max_u64(lease->deadline_ms, now_ms) - now_ms;
+
+    if (left_ms > allowed_ms + ROUNDING_MS) {
+        checker_fail(k, "I35",
+                     "leader %d gives lease %" PRIi64 " another %" PRIu64
+                     " ms, but only %" PRIu64 " ms are left",
+                     (int)n->id, lease->id, left_ms, allowed_ms);
+    }
+}
+
+static void check_logged_time(struct checker *k, const struct sim_node *n,
+                              const struct state_lease *lease, uint64_t left_ms)
+{
+    const struct raft *r = raft_of(n);
+    bool can_propose = r->lead_transferee == RAFT_NONE &&
+                       tracker_progress(&r->trk, r->id) != NULL;
+    bool is_all_applied = raft_log_last_index(&r->log) == n->node->applied;
+    /* The client may have given up its renewal after the entry was proposed. */
+    bool is_renewal = lease->logged_ms == lease->ttl * 1000;
+
+    if (!can_propose || !is_all_applied || is_renewal) {
+        return;
+    }
+    if (logged_left_ms(lease) > left_ms + lease->ttl * 1000 / 2 + ROUNDING_MS) {
+        checker_fail(k, "I35",
+                     "lease %" PRIi64 " has %" PRIu64
+                     " ms left at leader %d, but %" PRIu64 " ms in the log",
+                     lease->id, left_ms, (int)n->id, logged_left_ms(lease));
+    }
+}
+
+static void check_lease(struct checker *k, const struct sim_node *n,
+                        struct state_lease *lease)
+{
+    const struct kv_machine *m = machine_of(n->node);
+    uint64_t now_ms = clocks_steady_ms(m);
+    uint64_t end_ms = kvstore_lease_end(m->store, lease->id);
+
+    if (end_ms == UINT64_MAX) {
+        return; /* the revocation is proposed */
+    }
+    if (end_ms <= now_ms) {
+        checker_fail(k, "I35", "leader %d keeps the expired lease %" PRIi64,
+                     (int)n->id, lease->id);
+    }
+    check_deadline(k, n, lease, end_ms - now_ms);
+    check_logged_time(k, n, lease, end_ms - now_ms);
+}
+
+void checker_leases(struct checker *k, const struct sim_node *n)
+{
+    const struct raftnode *rn = n->node;
+    bool counts_down = raft_of(n)->role == RAFT_LEADER &&
+                       machine_of(rn)->lease_clock.term == raft_of(n)->term &&
+                       !raftnode_is_ending(rn);
+
+    if (!counts_down || rn->applied != k->committed) {
+        return;
+    }
+    if (!list_is_empty(&machine_store(rn)->state->leases.waiting)) {
+        return; /* the next turn starts their countdowns */
+    }
+    for (size_t i = 0; i < k->state.n_leases; i++) {
+        check_lease(k, n, &k->state.leases[i]);
+    }
+}
