@@ -168,7 +168,9 @@ static inline void open_member(int i, const char *list, uv_loop_t *its_loop)
     o.apply = o.apply == NULL ? apply : o.apply;
     o.save = o.save != NULL ? o.save : o.freeze == NULL ? save : save_frozen;
     o.load = load;
-    o.log = getenv("LOG") == NULL ? NULL : on_line;
+    if (o.log == NULL && getenv("LOG") != NULL) {
+        o.log = on_line;
+    }
     o.loop = its_loop;
     o.ended = on_ended;
     o.closed = on_closed;
