@@ -91,7 +91,11 @@ class CertifiedCluster(SeatedCluster):
         for node in self.nodes:
             ends = {other.url: self.end_of(other) for other in self.others(node)}
             wait_for(lambda n=node, e=ends: reported(n) == e, "the new certificates")
-        self.pass_time(3)  # a node renews one stream per tick
+        # A node renews one of its four streams per tick. Requests between the ticks keep the
+        # clock from outrunning the handshakes on a busy machine.
+        for _ in range(16):
+            self.pass_time(self.flags["tick_ms"] / 1000)
+            self.wait_leader()
 
     @contextlib.contextmanager
     def undisturbed(self):
