@@ -61,45 +61,85 @@ size_t http_conn_held(const struct http_conn *c)
 /* A connection that has been active this often is not a leaked one. */
 #define OFTEN 16
 
-/* Return whether to end `c` rather than `other`. The largest payer is ended
- * first. Among small ones, the largest is simply one that is in use. So there,
- * those that were hardly used come first, and then those that have been quiet
- * for longest. */
-static bool ends_before(const struct http_conn *c,
-                        const struct http_conn *other)
+static bool is_often_active(const struct http_conn *c)
 {
-    size_t weight = payer_weight(c->payer);
-    size_t others = payer_weight(other->payer);
+    return c->n_active >= OFTEN;
+}
 
-    if (max_size(weight, others) > ACCOUNT_SMALL) {
-        return weight > others;
+/* A request of HTTP/2 has a connection too, but its session is the payer. */
+static bool is_payer(const struct http_conn *c)
+{
+    return c->payer != NULL && c->carrier == NULL;
+}
+
+struct census {
+    size_t closed_bytes; /* memory that closed connections are about to free */
+    size_t n_open;
+    size_t n_busy;
+    struct http_conn *largest; /* NULL if all open connections are small */
+};
+
+static struct census take_census(struct http_net *net)
+{
+    struct census all = {0};
+    size_t most = ACCOUNT_SMALL;
+
+    list_for_each (it, &net->conns) {
+        struct http_conn *c = container_of(it, struct http_conn, node);
+
+        if (!is_payer(c)) {
+            continue;
+        }
+        if (c->state == HTTP_CONN_CLOSING) {
+            all.closed_bytes += http_conn_held(c);
+            continue;
+        }
+        size_t weight = payer_weight(c->payer);
+
+        all.n_open++;
+        all.n_busy += is_often_active(c);
+        if (weight > most) {
+            most = weight;
+            all.largest = c;
+        }
     }
-    if ((c->n_active < OFTEN) != (other->n_active < OFTEN)) {
-        return c->n_active < OFTEN;
+    return all;
+}
+
+/* Small connections overdraw the account by their number, so return a typical
+ * one: the one of median age among the busy ones or among the others, whichever
+ * are more. This spares the clients that came before a crowd, however quiet
+ * they are, and those that have just connected. */
+static struct http_conn *middle_of_crowd(struct http_net *net,
+                                         const struct census *all)
+{
+    size_t n_others = all->n_open - all->n_busy;
+    bool is_crowd_busy = all->n_busy > n_others;
+    size_t n_older = max_size(all->n_busy, n_others) / 2;
+
+    list_for_each (it, &net->conns) {
+        struct http_conn *c = container_of(it, struct http_conn, node);
+        bool is_in_crowd = is_payer(c) && c->state != HTTP_CONN_CLOSING &&
+                           is_often_active(c) == is_crowd_busy;
+
+        if (is_in_crowd && n_older == 0) {
+            return c;
+        }
+        n_older -= is_in_crowd;
     }
-    return c->active_ms < other->active_ms;
+    return NULL;
 }
 
 /* Return the next connection to end, or NULL if the account is in balance once
  * the closed connections are freed. */
 static struct http_conn *next_to_end(struct http_net *net)
 {
-    struct http_conn *found = NULL;
-    size_t closed = 0;
+    struct census all = take_census(net);
 
-    list_for_each (it, &net->conns) {
-        struct http_conn *c = container_of(it, struct http_conn, node);
-
-        if (c->payer == NULL || c->carrier != NULL) {
-            continue;
-        }
-        if (c->state == HTTP_CONN_CLOSING) {
-            closed += http_conn_held(c);
-        } else if (found == NULL || ends_before(c, found)) {
-            found = c;
-        }
+    if (net->account.used <= net->account.limit + all.closed_bytes) {
+        return NULL;
     }
-    return net->account.used > net->account.limit + closed ? found : NULL;
+    return all.largest != NULL ? all.largest : middle_of_crowd(net, &all);
 }
 
 void http_net_balance(struct http_net *net)

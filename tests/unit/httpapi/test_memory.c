@@ -25,6 +25,7 @@ static void setup(void **state)
 {
     r = API_RIG(.n = 1);
     account = http_net_account(r->w.net);
+    account->limit = ACCOUNT_UNLIMITED;
 }
 
 static void teardown(void **state)
@@ -160,26 +161,64 @@ TEST(test_last_resort)
     assert_non_null(strstr(buf_cstr(&modest->got), "event: put"));
 }
 
-/* The store has grown, and left less memory than the connections take. The
- * first one is the oldest, but was used often. The second one is in use, and
- * holds a little more than the others. */
-TEST(test_unused_connections_end_first)
+static void connect_and_use(struct fake_end *end, int n_requests)
 {
-    for (size_t i = 0; i < N_CLIENTS; i++) {
-        ask(&ends[i], "", SIZE_MAX);
-        for (int n = i == 0 ? 20 : 1; n > 0; n--) {
-            api_send(&ends[i], "GET /k HTTP/1.1\r\n" H E);
-        }
-        api_pass(10);
+    ask(end, "", SIZE_MAX);
+    for (int i = 0; i < n_requests; i++) {
+        api_send(end, "GET /k HTTP/1.1\r\n" H E);
     }
-    api_send(&ends[1],
-             "GET /k HTTP/1.1\r\n" H "Accept: text/event-stream\r\n" E);
+    api_pass(10);
+}
+
+/* Act as if the store had grown, and left memory for half of the clients. */
+static void end_half_of_the_clients(void)
+{
+    account->n_ended = 0;
     account->limit = account->used - N_CLIENTS / 2 * HTTP_CONN_BYTES;
     api_pass(0);
+    assert_int_equal(account->n_ended, N_CLIENTS / 2);
+}
+
+TEST(test_busy_connection_outlasts_leaked_ones)
+{
+    size_t busy = N_CLIENTS / 2;
+
     for (size_t i = 0; i < N_CLIENTS; i++) {
-        assert_int_equal(ends[i].handle == NULL,
-                         i >= 2 && i < 2 + N_CLIENTS / 2);
+        connect_and_use(&ends[i], i == busy ? 20 : 1);
     }
+    end_half_of_the_clients();
+    assert_non_null(ends[busy].handle);
+}
+
+/* A quiet watch and a client that now waits were there before the crowd. A
+ * health check has just connected. */
+static void expect_only_the_crowd_to_end(int n_requests_each)
+{
+    struct fake_end *watch = &ends[0];
+    struct fake_end *waiting = &ends[1];
+    struct fake_end *newcomer = &ends[N_CLIENTS - 1];
+
+    ask(watch, "GET /k HTTP/1.1\r\n" H "Accept: text/event-stream\r\n" E,
+        SIZE_MAX);
+    connect_and_use(waiting, 20);
+    for (size_t i = 2; i < N_CLIENTS - 1; i++) {
+        connect_and_use(&ends[i], n_requests_each);
+    }
+    connect_and_use(newcomer, 0);
+    end_half_of_the_clients();
+    assert_non_null(waiting->handle);
+    assert_non_null(watch->handle);
+    assert_non_null(newcomer->handle);
+}
+
+TEST(test_crowd_of_leaked_connections)
+{
+    expect_only_the_crowd_to_end(1);
+}
+
+TEST(test_crowd_of_busy_connections)
+{
+    expect_only_the_crowd_to_end(20);
 }
 
 TEST(test_ended_request_gets_a_status)
