@@ -20,6 +20,12 @@
  * cross a mark many times a second. */
 #define CALM_MS 3000
 
+/* Clients leave this much free, but at most 1/HEADROOM_SHARE of the memory. It
+ * holds the program's code, and three copies of the largest log entry, which a
+ * single turn may make. On a small node, the percentages leave less. */
+#define HEADROOM_BYTES (32 * MiB)
+#define HEADROOM_SHARE 4
+
 static uint64_t rest_of(uint64_t a, uint64_t b)
 {
     return a - min_u64(a, b);
@@ -57,11 +63,14 @@ static void set_limits(struct gauge *g, struct gauge_counts counts)
     uint64_t others = counts.log + g->uncounted;
     uint64_t for_clients =
         rest_of(GAUGE_CLIENTS_PERCENT * percent, others + counts.store);
+    uint64_t headroom = min_u64(HEADROOM_BYTES, b->memory / HEADROOM_SHARE);
+    uint64_t below_headroom =
+        rest_of(b->memory - headroom, others + counts.store);
     /* What clients hold beyond their minimum, they must yield to the store. */
     uint64_t kept = min_u64(counts.clients, b->clients);
     uint64_t for_store = rest_of(GAUGE_STORE_PERCENT * percent, others + kept);
 
-    g->clients_max = max_u64(for_clients, b->clients);
+    g->clients_max = max_u64(min_u64(for_clients, below_headroom), b->clients);
     g->store_max = min_u64(for_store, b->store);
     if (counts.store > for_store) {
         g->level = GAUGE_EXHAUSTED;

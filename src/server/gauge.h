@@ -7,8 +7,8 @@
  *
  *   1. Free pages go back to the system. The store's limit falls, so that old
  *      versions and the log get less.
- *   2. Clients may hold what is left below GAUGE_CLIENTS_PERCENT. The largest
- *      ones wait before that (src/base/account.h).
+ *   2. Clients may hold what is left below GAUGE_CLIENTS_PERCENT, or less on
+ *      a small node. The largest ones wait before that (src/base/account.h).
  *   3. Above GAUGE_STORE_PERCENT, the store exceeds its limit, and refuses to
  *      grow (src/machine/space.c).
  *

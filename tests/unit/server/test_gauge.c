@@ -63,7 +63,19 @@ TEST(test_leak_limits_clients_and_then_the_store)
 
     assert_int_equal(level_at(&r, 45 * MiB), GAUGE_ENOUGH);
     assert_int_equal(r.gauge.store_max, r.budget.store);
-    assert_true(r.gauge.clients_max > 60 * MiB);
+    assert_true(r.gauge.clients_max > 50 * MiB);
+}
+
+/* The code takes 7 MiB, and an undo makes three copies of 8 MiB in a turn. */
+TEST(test_clients_leave_room_for_the_largest_entry)
+{
+    struct rig r;
+
+    init(&r);
+    assert_int_equal(level_at(&r, 41 * MiB), GAUGE_ENOUGH);
+    uint64_t fullest = r.counts.store + r.gauge.clients_max;
+
+    assert_true(fullest + (7 + 3 * 8) * MiB <= r.budget.memory);
 }
 
 TEST(test_gaps_are_returned_before_anybody_waits)
