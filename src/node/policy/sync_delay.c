@@ -17,8 +17,7 @@
 #define SLOW_SYNC_NS      6000000 /* timers are too coarse for shorter syncs */
 #define RETURNS_NEEDED    4 /* independent writes seldom score this by chance */
 
-/* Return whether all entries are client writes, which may wait. An empty entry
- * must not wait, because a new leader needs it to commit anything. */
+/* Return whether all entries are client writes, which may wait. */
 static bool has_only_writes(const struct raft_entries *v)
 {
     for (size_t i = 0; i < v->len; i++) {
@@ -44,12 +43,25 @@ static bool has_only_acknowledgements(const struct raft_message *m)
     return true;
 }
 
-static bool may_wait(const struct raftnode *rn, const struct append *a)
+/* Return whether the log on disk has no entry of the entries' term yet. A new
+ * leader needs such an entry to commit anything. */
+static bool begins_new_term(struct raftnode *rn, const struct raft_entries *v)
+{
+    uint64_t last = memory_storage_last_index(&rn->log);
+    uint64_t term;
+    int rc = rn->log.base.ops->term(&rn->log.base, last, &term);
+
+    ASSERT(rc == 0);
+    return v->len > 0 && v->items[v->len - 1]->term != term;
+}
+
+static bool may_wait(struct raftnode *rn, const struct append *a)
 {
     const struct hard_state *on_disk = &rn->log.hard_state;
     bool changes_vote = a->m.term != 0 && (a->m.term != on_disk->term ||
                                            a->m.vote != on_disk->vote);
-    bool is_for_election = changes_vote || a->n_held > 0;
+    bool is_for_election =
+        changes_vote || a->n_held > 0 || begins_new_term(rn, &a->m.entries);
     bool is_only_sync = a->must_sync && a->m.entries.len == 0;
 
     if (is_for_election || is_only_sync || a->m.snapshot != NULL) {

@@ -113,3 +113,31 @@ TEST(test_aborted_transfer)
     rawnode_abort_transfer(n->raw);
     assert_false(rawnode_transfer_pending(n->raw));
 }
+
+static struct raft_entry *first_entry_if_set(void *is_set, uint64_t term)
+{
+    struct bytes data = {(const uint8_t *)"first", 5};
+
+    return *(bool *)is_set ? raft_entry_new(RAFT_ENTRY_NORMAL, data) : NULL;
+}
+
+static int note_length(void *len, struct raft_entry *const *entries, size_t n)
+{
+    *(size_t *)len = entries[n - 1]->len;
+    return 0;
+}
+
+TEST(test_application_supplies_the_first_entry)
+{
+    for (int i = 0; i < 2; i++) {
+        struct node *n = NODE(.voters = IDS(1, 2, 3));
+        bool is_set = i == 1;
+        size_t len = SIZE_MAX;
+
+        rawnode_set_first_entry(n->raw, &is_set, first_entry_if_set);
+        raft_become_candidate(n->r);
+        raft_become_leader(n->r);
+        assert_int_equal(rawnode_scan_log(n->raw, 0, &len, note_length), 0);
+        assert_int_equal(len, is_set ? 5 : 0);
+    }
+}
