@@ -38,6 +38,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     snap->leases_len = (uint32_t)steps.len;
     lease_records_restore(m, snap);
     fuzz_use_number(kvstore_lease_record(m->store, 1).left_ms);
+    parent_adopt(m, steps);
+    fuzz_use_number(m->parent.value.point.sum);
     raft_snapshot_unref(snap);
     rn.machine.free(m);
     return 0;

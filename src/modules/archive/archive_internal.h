@@ -3,6 +3,7 @@
  *   archive.c          problems, jobs, and writing changes
  *   archive_listing.c  where to continue, and what has disappeared
  *   archive_standby.c  which member uploads to a bucket
+ *   archive_parent.c   from which cluster this one was restored
  *   archive_chores.c   bases, joins and deletions */
 
 #ifndef SRC_MODULES_ARCHIVE_ARCHIVE_INTERNAL_H
@@ -68,6 +69,11 @@ void archive_maybe_list(struct archive *a);
 
 /* Decide whether this member uploads to the bucket, and announce it. */
 void archive_share_work(struct archive *a);
+
+/* --- functions in archive_parent.c --- */
+
+/* Put the parent into a->head. If the head had none, request a new file. */
+void archive_update_parent(struct archive *a);
 
 /* --- functions in archive_chores.c --- */
 

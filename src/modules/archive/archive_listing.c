@@ -443,7 +443,6 @@ static void on_listed(void *arg)
     } else if (!a->is_closed && machine_point(a->o.node).sum != 0) {
         if (!a->has_notes) {
             a->has_notes = true;
-            a->head.parent = a->notes.parent;
             a->passed = a->notes.passed;
         }
         a->must_list = a->must_sweep = false;

@@ -15,7 +15,6 @@
 #include "src/base/text.h"
 #include "src/node/storage/notes.h"
 
-#define NOTE_PARENT "archive.json"   /* written by src/backup/new_cluster.c */
 #define NOTE_PLACE  "archive-place"  /* checksum of the path DIR/CLUSTER */
 #define NOTE_PASSED "archive-passed" /* shelf_notes.passed */
 
@@ -40,11 +39,10 @@ static uint64_t place_sum(const struct shelf *s)
            crc32c(crc32c(0, dir, strlen(dir)), s->cluster, strlen(s->cluster));
 }
 
-static int read_parent(struct shelf *s, struct head_parent *out,
-                       struct errmsg *em)
+/* Set s->was_there if release 0.5 has recorded a folder in this depot. */
+static int read_old_place(struct shelf *s, struct errmsg *em)
 {
     char *path = vfs_join(s->data_dir, NOTE_PARENT);
-    struct file_head head;
     uint8_t *text;
     size_t len;
     int rc = vfs_read_file(s->data_fs, path, MiB, &text, &len, em);
@@ -53,17 +51,9 @@ static int read_parent(struct shelf *s, struct head_parent *out,
     if (rc < 0) {
         return rc == -ENOENT ? 0 : rc;
     }
-    /* Earlier releases also name the folder that they have written, and a
-     * former folder of the same cluster. */
     path = xasprintf("\"%s/%s/", s->depot->location, s->cluster);
     s->was_there = memmem(text, len, path, strlen(path)) != NULL;
     xfree(path);
-    if (file_head_parse((struct bytes){text, len}, &head) &&
-        strcmp(head.parent.cluster, s->cluster) != 0) {
-        *out = head.parent;
-        out->folder = NULL;
-    }
-    file_head_release(&head);
     xfree(text);
     return 0;
 }
@@ -91,7 +81,7 @@ int shelf_read_notes(struct shelf *s, struct shelf_notes *out,
 {
     uint64_t place = 0;
     uint64_t passed = 0;
-    int rc = read_parent(s, &out->parent, em);
+    int rc = read_old_place(s, em);
 
     rc = rc < 0 ? rc
                 : note_read(s->data_fs, s->data_dir, NOTE_PLACE, &place, em);

@@ -12,6 +12,8 @@
 
 struct raft_snapshot;
 
+#define NOTE_PARENT "archive.json" /* written by src/backup/new_cluster.c */
+
 struct shelf {
     struct depot *depot;  /* owned by the archive, like the strings */
     const char *cluster;  /* id of the cluster, which names its folder */
@@ -37,10 +39,9 @@ struct own_file {
     uint64_t delete_ms;    /* when to delete it; 0 while it is needed */
 };
 
-/* What earlier processes and `restore` have left in the data directory. */
+/* What earlier processes have left in the data directory. */
 struct shelf_notes {
-    struct head_parent parent; /* without `folder` */
-    int64_t passed;            /* see struct archive; 0 if unknown */
+    int64_t passed; /* see struct archive; 0 if unknown */
 };
 
 /* Read the notes, and set s->was_there. If there is no time in them, take the
