@@ -4,10 +4,22 @@
 
 #define LONG_PASSWORD 64 /* longer than any mistyped port */
 
-bool secrets_has_pem(const char *value)
+bool secrets_has_key(const char *value)
 {
-    return strstr(value, "-----BEGIN ") != NULL ||
-           strstr(value, "LS0tLS1CRUdJTi") != NULL;
+    static const char *const marks[] = {
+        "-----BEGIN ",          /* PEM */
+        "LS0tLS1CRUdJTi",       /* PEM in base64 */
+        "AGE-SECRET-KEY-",      /* age */
+        "QUdFLVNFQ1JFVC1LRVkt", /* age in base64 */
+        "IyBjcmVhdGVkOi",       /* "# created:" of age-keygen in base64 */
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(marks); i++) {
+        if (strstr(value, marks[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Return whether a word with a colon may begin a login. A URL or a time without

@@ -6,11 +6,11 @@
 
 #include "src/base/err.h"
 
-#define SECRETS_PEM_ADVICE "give the name of the file, not its content"
+#define SECRETS_KEY_ADVICE "give the name of the file, not its content"
 
-/* Return whether `value` has the content of a PEM file, such as a private key.
+/* Return whether `value` has the content of a PEM file, or a key of age.
  * It may be in base64, as Kubernetes shows it. */
-bool secrets_has_pem(const char *value);
+bool secrets_has_key(const char *value);
 
 /* Replace USER:PASSWORD by *** in the message, and return its text. */
 const char *secrets_hide_logins(struct errmsg *em);

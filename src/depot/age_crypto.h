@@ -1,0 +1,40 @@
+/* The primitives of age, from OpenSSL. Check age_crypto_is_available before you
+ * use the others, which assert that OpenSSL has their algorithms. */
+
+#ifndef SRC_DEPOT_AGE_CRYPTO_H
+#define SRC_DEPOT_AGE_CRYPTO_H
+
+#include "src/depot/age_keys.h"
+
+#define AGE_NONCE_BYTES 12
+#define AGE_TAG_BYTES   16
+
+/* Return whether OpenSSL offers the algorithms. In FIPS mode, it does not. */
+bool age_crypto_is_available(void);
+
+/* Compute key->recipient from key->secret. */
+void age_complete_key(struct age_key *key);
+
+/* Compute the shared secret of X25519 [RFC 7748]. Returns false if `peer` has a
+ * low order, so that the result would be zero. */
+bool age_agree(const struct age_key *own, const uint8_t peer[AGE_KEY_BYTES],
+               uint8_t out[AGE_KEY_BYTES]);
+
+/* Compute HMAC [RFC 2104] and HKDF [RFC 5869], both with SHA-256. */
+void age_hmac(struct bytes key, struct bytes text, uint8_t out[AGE_KEY_BYTES]);
+void age_hkdf(struct bytes secret, struct bytes salt, const char *info,
+              uint8_t out[AGE_KEY_BYTES]);
+
+/* Encrypt `len` bytes in place with ChaCha20-Poly1305 [RFC 8439], and write the
+ * tag behind them. */
+void age_encrypt(const uint8_t key[AGE_KEY_BYTES],
+                 const uint8_t nonce[AGE_NONCE_BYTES], uint8_t *data,
+                 size_t len);
+
+/* Reverse age_encrypt. Returns false, and leaves garbage, if the tag is wrong.
+ */
+bool age_decrypt(const uint8_t key[AGE_KEY_BYTES],
+                 const uint8_t nonce[AGE_NONCE_BYTES], uint8_t *data,
+                 size_t len);
+
+#endif /* SRC_DEPOT_AGE_CRYPTO_H */

@@ -1,0 +1,297 @@
+/* Decodes identities from Bech32 [BIP 173], and recognises what people mistake
+ * for one. Messages give the number of a line, and never its text. */
+
+/* OpenSSL comes first, because its headers use a name that banned.h forbids. */
+#include <openssl/crypto.h>
+#include <openssl/rand.h>
+
+#include "src/depot/age_keys.h"
+
+#include <errno.h>
+
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "src/depot/age_crypto.h"
+#include "src/base/endian.h"
+#include "src/server/secrets.h"
+
+#define FILE_MAX ((size_t)65536)
+#define UTF8_BOM "\xef\xbb\xbf"
+
+/* An identity is the prefix, "1", and digits of five bits each. */
+#define PREFIX       "age-secret-key-"
+#define DIGITS       "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
+#define KEY_DIGITS   52
+#define CHECK_DIGITS 6
+
+/* --- one line --- */
+
+static bool begins_like(struct bytes line, const char *start)
+{
+    line.len = min_size(line.len, strlen(start));
+    return text_alike(line, start);
+}
+
+static uint32_t add_to_checksum(uint32_t sum, uint32_t digit)
+{
+    static const uint32_t generator[] = {0x3b6a57b2, 0x26508e6d, 0x1ea119fa,
+                                         0x3d4233dd, 0x2a1462b3};
+    uint32_t next = (sum & 0x1ffffff) << 5 ^ digit;
+
+    for (size_t i = 0; i < ARRAY_LEN(generator); i++) {
+        if ((sum >> (25 + i) & 1) != 0) {
+            next ^= generator[i];
+        }
+    }
+    return next;
+}
+
+static uint32_t checksum_of_prefix(void)
+{
+    uint32_t sum = 1;
+
+    for (const char *c = PREFIX; *c != '\0'; c++) {
+        sum = add_to_checksum(sum, (uint32_t)*c >> 5);
+    }
+    sum = add_to_checksum(sum, 0);
+    for (const char *c = PREFIX; *c != '\0'; c++) {
+        sum = add_to_checksum(sum, (uint32_t)*c & 31);
+    }
+    return sum;
+}
+
+static bool decode_identity(struct bytes line, uint8_t out[AGE_KEY_BYTES])
+{
+    const struct bytes digits = text_bytes(DIGITS);
+    const size_t first = strlen(PREFIX "1");
+    uint32_t sum = checksum_of_prefix();
+    uint32_t bits = 0;
+    unsigned n_bits = 0;
+    size_t len = 0;
+
+    if (line.len != first + KEY_DIGITS + CHECK_DIGITS ||
+        !begins_like(line, PREFIX "1")) {
+        return false;
+    }
+    for (size_t i = first; i < line.len; i++) {
+        const uint8_t *found =
+            text_find(digits, (char)text_lower(line.data[i]));
+
+        if (found == NULL) {
+            return false;
+        }
+        uint32_t digit = (uint32_t)(found - digits.data);
+
+        sum = add_to_checksum(sum, digit);
+        bits = (bits & 0xff) << 5 | digit;
+        n_bits += 5;
+        if (n_bits >= 8 && len < AGE_KEY_BYTES) {
+            n_bits -= 8;
+            out[len++] = (uint8_t)(bits >> n_bits);
+        }
+    }
+    return sum == 1;
+}
+
+#define USE_KEYGEN ": create a key with age-keygen -o FILE"
+#define IS_LOCKED                                                              \
+    "is encrypted or protected by a passphrase: decrypt the file with age -d"
+#define IS_UTF16 "is in UTF-16: save the file as UTF-8"
+
+/* Return why a line is no identity. */
+static const char *explain_line(struct bytes line)
+{
+    static const struct {
+        const char *start;
+        const char *why;
+    } mistakes[] = {
+        {PREFIX "1", "has a mistyped or incomplete key: copy it again"},
+        {PREFIX "pq-",
+         "has a post-quantum key, which is not supported" USE_KEYGEN},
+        {"age-plugin-", "needs a plugin, which is not supported" USE_KEYGEN},
+        {"age1", "has a public key: use the file with the secret key, because "
+                 "files are also read back"},
+        {"age-encryption.org/", IS_LOCKED},
+        {"-----BEGIN AGE", IS_LOCKED},
+        {"-----BEGIN", "has a key for SSH or TLS" USE_KEYGEN},
+        {"ssh-", "has a key for SSH" USE_KEYGEN},
+        {"\xff\xfe", IS_UTF16},
+        {"\xfe\xff", IS_UTF16},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(mistakes); i++) {
+        if (begins_like(line, mistakes[i].start)) {
+            return mistakes[i].why;
+        }
+    }
+    return "is not a secret key of age" USE_KEYGEN;
+}
+
+/* Take the next line, without what editors add. Each file of a concatenation
+ * may begin with a byte order mark. */
+static struct bytes take_line(struct bytes *text)
+{
+    struct bytes line = text_cut(text, '\n');
+
+    if (text_starts_with(line, UTF8_BOM)) {
+        line.data += strlen(UTF8_BOM);
+        line.len -= strlen(UTF8_BOM);
+    }
+    if (line.len > 0 && line.data[line.len - 1] == '\r') {
+        line.len--;
+    }
+    return text_trim(line);
+}
+
+/* age-keygen prints "Public key:" to stderr, which people save with the rest.
+ */
+static bool is_comment(struct bytes line)
+{
+    return line.len == 0 || line.data[0] == '#' ||
+           text_starts_with(line, "Public key: ");
+}
+
+/* --- the file --- */
+
+static uint32_t id_of(const struct age_key *key)
+{
+    uint8_t mac[AGE_KEY_BYTES];
+
+    age_hmac((struct bytes){key->secret, AGE_KEY_BYTES},
+             text_bytes("raftexample id"), mac);
+    return (uint32_t)get_be(mac, sizeof(uint32_t));
+}
+
+static int add_keys(struct age_keys *keys, struct bytes text, struct errmsg *em)
+{
+    if (!age_crypto_is_available()) {
+        return errmsg_text(em, ERR_INVALID,
+                           "OpenSSL lacks X25519 or ChaCha20-Poly1305 on this "
+                           "machine, for example because of its FIPS mode");
+    }
+    for (size_t number = 1; text.len > 0; number++) {
+        struct bytes line = take_line(&text);
+
+        if (is_comment(line)) {
+            continue;
+        }
+        if (keys->n == AGE_KEYS_MAX) {
+            return errmsg_text(em, ERR_INVALID,
+                               "the file has more than %d keys", AGE_KEYS_MAX);
+        }
+        struct age_key *key = &keys->items[keys->n];
+
+        if (!decode_identity(line, key->secret)) {
+            return errmsg_text(em, ERR_INVALID, "line %zu %s", number,
+                               explain_line(line));
+        }
+        age_complete_key(key);
+        key->id = id_of(key);
+        keys->n++;
+    }
+    return keys->n > 0 ? 0
+                       : errmsg_text(em, ERR_INVALID,
+                                     "the file has no secret key" USE_KEYGEN);
+}
+
+static void fill_from_openssl(void *ctx, uint8_t *out, size_t len)
+{
+    int result = RAND_bytes(out, (int)len);
+
+    (void)ctx;
+    ASSERT(result == 1);
+}
+
+int age_keys_parse(const char *path, struct bytes text, struct age_keys **out,
+                   struct errmsg *em)
+{
+    struct age_keys *keys = xcalloc(1, sizeof(*keys));
+    int rc = add_keys(keys, text, em);
+
+    if (rc < 0) {
+        age_keys_free(keys);
+        return errmsg_prefix(em, rc, "--archive-key %s", path);
+    }
+    keys->path = xstrdup(path);
+    keys->fill_random = fill_from_openssl;
+    *out = keys;
+    return 0;
+}
+
+int age_keys_read(const char *path, struct age_keys **out, struct errmsg *em)
+{
+    *out = NULL;
+    if (path == NULL) {
+        return 0;
+    }
+    if (secrets_has_key(path)) {
+        return errmsg_text(em, ERR_INVALID,
+                           "--archive-key: " SECRETS_KEY_ADVICE);
+    }
+    FILE *file = fopen(path, "re");
+
+    if (file == NULL) {
+        return errmsg_set(em, -errno, "--archive-key %s", path);
+    }
+    uint8_t *text = xmalloc(FILE_MAX);
+    size_t len = fread(text, 1, FILE_MAX, file);
+    int rc;
+
+    if (ferror(file)) {
+        rc = errmsg_set(em, -errno, "--archive-key %s", path);
+    } else if (len == FILE_MAX) {
+        rc = errmsg_text(em, ERR_INVALID,
+                         "--archive-key %s is too large for a key file", path);
+    } else {
+        rc = age_keys_parse(path, (struct bytes){text, len}, out, em);
+    }
+    (void)fclose(file);
+    OPENSSL_cleanse(text, len);
+    xfree(text);
+    return rc;
+}
+
+struct age_keys *age_keys_copy(const struct age_keys *keys)
+{
+    if (keys == NULL) {
+        return NULL;
+    }
+    struct age_keys *copy = xmalloc(sizeof(*copy));
+
+    *copy = *keys;
+    copy->path = xstrdup(keys->path);
+    return copy;
+}
+
+void age_keys_free(struct age_keys *keys)
+{
+    if (keys != NULL) {
+        OPENSSL_cleanse(keys->items, sizeof(keys->items));
+        xfree(keys->path);
+        xfree(keys);
+    }
+}
+
+/* --- messages --- */
+
+void age_keys_put_flag(struct buf *command, const struct age_keys *keys)
+{
+    if (keys != NULL) {
+        (void)buf_append_str(command, " --archive-key");
+        text_put_shell_word(command, keys->path);
+    }
+}
+
+int age_keys_refuse(const struct age_keys *keys, const char *path,
+                    struct errmsg *em)
+{
+    if (keys == NULL) {
+        return errmsg_text(em, ERR_ARCHIVE_KEY,
+                           "--archive-key FILE is missing, and %s is encrypted",
+                           path);
+    }
+    return errmsg_text(em, ERR_ARCHIVE_KEY,
+                       "--archive-key %s lacks the key with which %s is "
+                       "encrypted: add that key to the file",
+                       keys->path, path);
+}
