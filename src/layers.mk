@@ -47,7 +47,7 @@ USES_changes   := $(ESSENTIAL)
 USES_pages     := $(ESSENTIAL) src/modules/etcdapi/version.h
 USES_etcdflags := $(ESSENTIAL) backup client src/modules/etcdapi/version.h
 USES_archiver  := $(ESSENTIAL) archive backup depot
-USES_seating   := $(ESSENTIAL) browser client pages rpc seats tls
+USES_seating   := $(ESSENTIAL) browser client pages rpc seats tls src/depot/age_keys.h
 USES_compress  := $(ESSENTIAL)
 USES_join      := $(ESSENTIAL) client
 

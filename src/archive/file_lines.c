@@ -10,6 +10,7 @@
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/depot/depot.h"
+#include "src/archive/encryption.h"
 
 /* Maximum size of a gzip stream after decompression. JSON may make a large
  * value six times longer. */
@@ -59,12 +60,15 @@ static bool end_file(struct file_lines *l, int rc)
     if (rc == ERR_EOF && !l->f->is_old && !point_equal(l->at, l->f->to)) {
         rc = l->at.revision == l->f->to.revision ? ERR_CHANGED : ERR_TORN;
     }
+    char *name = encryption_other_name(l->depot, l->f->name);
+
     l->rc = !is_about_content(rc)
-                ? depot_read_failed(l->depot, l->f->name, rc, &l->why)
+                ? depot_read_failed(l->depot, name, rc, &l->why)
                 : errmsg_text(&l->why, rc,
                               "%s/%s is damaged or incomplete after revision "
                               "%" PRIu64,
-                              l->depot->location, l->f->name, l->at.revision);
+                              l->depot->location, name, l->at.revision);
+    xfree(name);
     return false;
 }
 

@@ -11,10 +11,13 @@
 char *histories_path(const struct histories *all, const char *name)
 {
     const char *top = all->depot->location;
+    char *stored = encryption_other_name(all->depot, name);
+    char *path = name[0] == '\0'         ? xstrdup(top)
+                 : strcmp(top, ".") == 0 ? xstrdup(stored)
+                                         : vfs_join(top, stored);
 
-    return name[0] == '\0'         ? xstrdup(top)
-           : strcmp(top, ".") == 0 ? xstrdup(name)
-                                   : vfs_join(top, name);
+    xfree(stored);
+    return path;
 }
 
 /* Return whether other files may still be read after this error. */

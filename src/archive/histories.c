@@ -9,6 +9,7 @@
 #include "src/archive/paths.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
+#include "src/archive/keyed_names.h"
 
 /* A running member writes each change within this time. */
 #define DELAY_S 5
@@ -540,10 +541,10 @@ static size_t find_cluster_in(const char *path)
 }
 
 int histories_open_folders(struct vfs *fs, const struct s3_system *s3,
-                           const char *dir, struct histories *out,
-                           struct errmsg *em)
+                           const struct age_keys *keys, const char *dir,
+                           struct histories *out, struct errmsg *em)
 {
-    char *path = xstrdup(dir);
+    char *path = keyed_other_path(keys, dir);
 
     for (size_t n = strlen(path); n > 1 && path[n - 1] == '/'; n--) {
         path[n - 1] = '\0';
@@ -553,20 +554,24 @@ int histories_open_folders(struct vfs *fs, const struct s3_system *s3,
                                            : xasprintf("%.*s", (int)at, path);
 
     *out = (struct histories){0};
-    int rc = depot_open(top, fs, s3, &out->depot, em);
+    int rc = archive_depot_open(top, fs, s3, keys, &out->depot, em);
 
     out->owns_depot = rc == 0;
     rc = rc < 0 ? rc : histories_list(out, path + at, em);
+    rc = rc < 0 ? rc
+                : encryption_check_plain(out->depot, &out->listing, path + at,
+                                         &out->notes, em);
     histories_find_strays(out, path + at);
     xfree(top);
     xfree(path);
     return rc;
 }
 
-int histories_open(struct vfs *fs, const struct s3_system *s3, const char *dir,
+int histories_open(struct vfs *fs, const struct s3_system *s3,
+                   const struct age_keys *keys, const char *dir,
                    struct histories *out, struct errmsg *em)
 {
-    int rc = histories_open_folders(fs, s3, dir, out, em);
+    int rc = histories_open_folders(fs, s3, keys, dir, out, em);
 
     return rc < 0 ? rc : find_histories(out, em);
 }

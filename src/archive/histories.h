@@ -20,6 +20,7 @@
 #include "src/archive/file_lines.h"
 #include "src/depot/depot.h"
 #include "src/os/time_text.h"
+#include "src/archive/encryption.h"
 
 #define NO_HISTORY SIZE_MAX
 #define WHOLE_FILE UINT64_MAX
@@ -136,12 +137,13 @@ struct histories {
  * `s3` are as for depot_open. Returns 0 even if nothing was found, but -ENOENT
  * for a missing directory or bucket. *out must be released in all cases. */
 MUST_CHECK int histories_open(struct vfs *fs, const struct s3_system *s3,
-                              const char *dir, struct histories *out,
-                              struct errmsg *em);
+                              const struct age_keys *keys, const char *dir,
+                              struct histories *out, struct errmsg *em);
 
 /* Like histories_open, but only finds out->folders, which takes less time. */
 MUST_CHECK int histories_open_folders(struct vfs *fs,
                                       const struct s3_system *s3,
+                                      const struct age_keys *keys,
                                       const char *dir, struct histories *out,
                                       struct errmsg *em);
 

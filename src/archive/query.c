@@ -521,7 +521,7 @@ static int read_once(const struct archive_query *q, struct archive_state *out,
 {
     struct histories all;
     struct reading r = {.q = q, .all = &all, .at = q->at, .out = out};
-    int rc = histories_open(q->fs, q->s3, q->dir, &all, em);
+    int rc = histories_open(q->fs, q->s3, q->keys, q->dir, &all, em);
 
     *out = (struct archive_state){0};
     (void)buf_append(&out->notes, all.notes.data, all.notes.len);
@@ -584,8 +584,8 @@ bool archive_exists(struct vfs *fs, const char *dir)
 {
     struct histories all;
     struct errmsg em;
-    int rc = histories_open_folders(fs, NULL, dir, &all, &em);
-    bool exists = rc == -EACCES || all.unread != NULL;
+    int rc = histories_open_folders(fs, NULL, NULL, dir, &all, &em);
+    bool exists = rc == -EACCES || rc == ERR_ARCHIVE_KEY || all.unread != NULL;
 
     for (size_t i = 0; i < all.n_folders; i++) {
         exists |= all.folders[i].is_named;

@@ -22,8 +22,9 @@ struct archive_own {
 
 struct archive_query {
     struct vfs *fs;
-    const struct s3_system *s3; /* NULL except in tests */
-    const char *dir;            /* as for histories_open */
+    const struct s3_system *s3;  /* NULL except in tests */
+    const struct age_keys *keys; /* --archive-key, or NULL */
+    const char *dir;             /* as for histories_open */
     struct archive_moment at;
     /* `cb` receives the changes from `since` up to `at`. If the cluster was
      * restored from an earlier one, these include the changes of the earlier

@@ -37,13 +37,14 @@ void survivor_put_age(struct buf *b, int64_t s)
 }
 
 uint64_t survivor_find_archived(struct vfs *fs, const char *archive,
+                                const struct age_keys *keys,
                                 const struct cluster_identity *cluster)
 {
     char id[CLUSTER_ID_TEXT_SIZE];
     struct histories all;
     struct errmsg em;
     uint64_t revision = 0;
-    int rc = histories_open(fs, NULL, archive, &all, &em);
+    int rc = histories_open(fs, NULL, keys, archive, &all, &em);
 
     cluster_id_print(cluster, id);
     for (size_t i = 0; rc == 0 && i < all.n; i++) {
@@ -56,7 +57,8 @@ uint64_t survivor_find_archived(struct vfs *fs, const char *archive,
 }
 
 void survivor_describe(struct last_write last, int64_t now, const char *archive,
-                       uint64_t archived, struct buf *out)
+                       const struct age_keys *keys, uint64_t archived,
+                       struct buf *out)
 {
     (void)buf_append_str(out, "last write of this survivor: ");
     last_write_print(last, out);
@@ -81,4 +83,5 @@ void survivor_describe(struct last_write last, int64_t now, const char *archive,
     (void)buf_append_str(out,
                          ". To see how to restore it: raftexample archive");
     text_put_shell_word(out, archive);
+    age_keys_put_flag(out, keys);
 }

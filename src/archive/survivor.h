@@ -6,6 +6,7 @@
 #include "proto/cluster_identity.h"
 #include "src/base/buf.h"
 
+struct age_keys;
 struct vfs;
 
 struct last_write {
@@ -22,12 +23,14 @@ void survivor_put_age(struct buf *b, int64_t s);
 /* Return the last revision of `cluster` in `archive`, a path or URL. Returns 0
  * if there is none, or if the archive cannot be read. Blocks. */
 uint64_t survivor_find_archived(struct vfs *fs, const char *archive,
+                                const struct age_keys *keys,
                                 const struct cluster_identity *cluster);
 
 /* Append a line about the age of the survivor and, unless `archive` is NULL,
  * one about `archived`, the result of survivor_find_archived. The last line has
  * no line break. */
 void survivor_describe(struct last_write last, int64_t now, const char *archive,
-                       uint64_t archived, struct buf *out);
+                       const struct age_keys *keys, uint64_t archived,
+                       struct buf *out);
 
 #endif /* SRC_ARCHIVE_SURVIVOR_H */

@@ -337,7 +337,7 @@ void timeline_read(const struct timeline_query *q, struct timeline *out)
     struct loading l = {.q = q, .out = out};
     size_t history = NO_HISTORY;
     struct errmsg em;
-    int rc = histories_open(q->fs, q->s3, q->dir, &l.all, &em);
+    int rc = histories_open(q->fs, q->s3, q->keys, q->dir, &l.all, &em);
 
     *out = (struct timeline){.store = NULL};
     revision_times_init(&out->origins);

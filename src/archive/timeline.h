@@ -14,17 +14,19 @@
 #include "src/kv/revision_times.h"
 
 struct kvstore;
+struct age_keys;
 struct s3_system;
 struct vfs;
 
 struct timeline_query {
     struct vfs *fs;
-    const struct s3_system *s3; /* NULL except in tests */
-    const char *dir;            /* the archive, or a part of it */
-    const char *history;        /* archive_state.dir of the history to read */
-    int64_t now;                /* as in struct archive_query */
-    uint64_t revision;          /* a revision that the result must include */
-    uint64_t bytes_max;         /* memory limit of the store */
+    const struct s3_system *s3;  /* NULL except in tests */
+    const struct age_keys *keys; /* --archive-key, or NULL */
+    const char *dir;             /* the archive, or a part of it */
+    const char *history;         /* archive_state.dir of the history to read */
+    int64_t now;                 /* as in struct archive_query */
+    uint64_t revision;           /* a revision that the result must include */
+    uint64_t bytes_max;          /* memory limit of the store */
 };
 
 struct timeline {

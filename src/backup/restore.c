@@ -1,6 +1,6 @@
 /* Loads the whole backup into a store in memory, for new_cluster_write. A pipe,
- * an object in a bucket, or the content of a gzip file is first copied to a
- * file. */
+ * an object in a bucket, or the content of a gzip or age file is first copied
+ * to a file. */
 
 #include "src/backup/restore.h"
 
@@ -22,6 +22,7 @@
 #include "src/kv/users.h"
 #include "src/os/vfs.h"
 #include "src/server/advice.h"
+#include "src/depot/age.h"
 
 #define COPY_BYTES (64 * KiB)
 
@@ -287,6 +288,32 @@ static int unpack(const struct restore *r, struct vfs_file **file,
     return rc < 0 ? errmsg_set(em, rc, "unpack %s", r->from) : 0;
 }
 
+/* If *file is encrypted, replace it by a temporary one with its content. */
+static int decrypt(const struct restore *r, const struct logger *lg,
+                   struct vfs_file **file, struct errmsg *em)
+{
+    struct vfs_file *content = NULL;
+    struct vfs_file *plain = NULL;
+    int rc = age_probe(*file);
+
+    if (rc == 0 && r->keys != NULL) {
+        log_warn(lg, "%s is not encrypted, so --archive-key is not used",
+                 r->from);
+    }
+    if (rc <= 0) {
+        return rc < 0 ? errmsg_set(em, rc, "read %s", r->from) : 0;
+    }
+    rc = age_open(*file, r->from, r->keys, &content, em);
+    rc = rc < 0 ? rc : open_scratch(r->o->data_dir, &plain, em);
+    if (rc == 0 && (rc = part_file_copy(content, plain)) < 0) {
+        (void)errmsg_set(em, rc, "decrypt %s", r->from);
+    }
+    (void)vfs_close(content);
+    (void)vfs_close(*file);
+    *file = plain;
+    return rc;
+}
+
 static void report(struct new_cluster c, const struct options *o)
 {
     char *moment = xasprintf("as of entry %" PRIu64 " of the old log\n"
@@ -312,7 +339,8 @@ int restore_backup(const struct restore *r, const struct logger *lg,
     }
     ASSERT(file != NULL);
     c.store = kvstore_new(0);
-    rc = unpack(r, &file, em);
+    rc = decrypt(r, lg, &file, em);
+    rc = rc < 0 ? rc : unpack(r, &file, em);
     rc = rc < 0 ? rc : load(file, r, lg, &c, em);
     if (r->origin != NULL) {
         c.origin = r->origin;

@@ -6,10 +6,13 @@
 
 #include "src/server/options.h"
 
+struct age_keys;
+
 struct restore {
-    const char *from;        /* file or URL to read, or "-" for stdin */
-    const struct options *o; /* flags of the member to create */
-    bool skips_users;        /* leave out the users and roles of etcd */
+    const char *from;            /* file or URL to read, or "-" for stdin */
+    const struct age_keys *keys; /* --archive-key, or NULL */
+    const struct options *o;     /* flags of the member to create */
+    bool skips_users;            /* leave out the users and roles of etcd */
     bool is_start;      /* the caller is a starting server, not an operator */
     const char *origin; /* value for new_cluster.origin, or NULL */
     struct entry_id at; /* last log entry in `from`, if `origin` is set */

@@ -16,6 +16,7 @@
 struct entry {
     const struct histories *all;
     const struct archive_history *h;
+    const struct age_keys *keys;
     size_t index;
     struct archive_spans spans;
     struct archive_state last; /* last state of the history */
@@ -70,6 +71,7 @@ static void put_text(struct buf *b, const struct entry *e)
     if (e->has_last) {
         (void)buf_append_str(b, "  raftexample restore");
         text_put_shell_word(b, h->dir);
+        age_keys_put_flag(b, e->keys);
         (void)buf_append_str(b, " --id N --cluster ID=URL,...\n");
     }
 }
@@ -178,9 +180,10 @@ static size_t nth_begun(const struct histories *all, size_t n)
 static bool print_history(const struct command_line *c, struct histories *all,
                           size_t index)
 {
-    struct entry e = {.all = all, .h = &all->items[index], .index = index};
+    struct entry e = {
+        .all = all, .h = &all->items[index], .keys = c->keys, .index = index};
     const struct archive_query q = {
-        .fs = vfs_posix(), .dir = e.h->dir, .zone = LOCAL};
+        .fs = vfs_posix(), .keys = c->keys, .dir = e.h->dir, .zone = LOCAL};
     struct errmsg em;
     struct buf b = {0};
 
@@ -211,7 +214,7 @@ static bool print_history(const struct command_line *c, struct histories *all,
 int archive_run(const struct command_line *c, struct errmsg *em)
 {
     struct histories all;
-    int rc = histories_open(vfs_posix(), NULL, c->words[0], &all, em);
+    int rc = histories_open(vfs_posix(), NULL, c->keys, c->words[0], &all, em);
 
     if (rc == 0 && all.n == 0) {
         rc = errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", c->words[0]);

@@ -36,6 +36,7 @@ struct archive_query archive_moment_query(const struct command_line *c)
 {
     return (struct archive_query){
         .fs = vfs_posix(),
+        .keys = c->keys,
         .dir = c->from != NULL ? c->from : c->words[0],
         .at = archive_moment_of(c->at),
         .now = (int64_t)time(NULL),

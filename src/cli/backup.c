@@ -34,7 +34,6 @@
 struct backup {
     struct endpoint from; /* the member that sends the backup */
     struct backup_target to;
-    uint64_t len;             /* bytes written */
     struct backup_hash *hash; /* checksum of data written to a pipe */
     bool is_verified;         /* the checksum of piped data was right */
     enum refusal refusal;     /* why the last request was refused */
@@ -43,10 +42,9 @@ struct backup {
 
 /* --- receiving the stream of a backup --- */
 
-/* Write a blob directly to the pipe. The last blob is the checksum of the
- * others, and is verified. */
-static int pipe_blob(struct backup *b, const Etcd__SnapshotResponse *m,
-                     struct errmsg *em)
+/* Verify a backup that goes directly to the pipe. The last blob is the checksum
+ * of the others. */
+static void hash_blob(struct backup *b, const Etcd__SnapshotResponse *m)
 {
     uint8_t hash[BACKUP_HASH];
 
@@ -58,21 +56,21 @@ static int pipe_blob(struct backup *b, const Etcd__SnapshotResponse *m,
         b->is_verified = m->blob.len == sizeof(hash) &&
                          memcmp(hash, m->blob.data, sizeof(hash)) == 0;
     }
-    return backup_target_pipe((struct bytes){m->blob.data, m->blob.len}, em);
 }
 
 static int write_blob(struct backup *b, const Etcd__SnapshotResponse *m,
                       struct errmsg *em)
 {
-    int rc = b->to.file == NULL
-                 ? pipe_blob(b, m, em)
-                 : vfs_pwrite(b->to.file, m->blob.data, m->blob.len, b->len);
+    int rc = backup_target_write(&b->to,
+                                 (struct bytes){m->blob.data, m->blob.len}, em);
 
     if (rc < 0) {
-        return b->to.file == NULL ? rc : backup_target_fail(&b->to, rc, em);
+        return rc;
     }
-    b->len += m->blob.len;
-    progress_bar_show(&b->shown, b->len, b->len + m->remaining_bytes);
+    if (b->to.file == NULL) {
+        hash_blob(b, m);
+    }
+    progress_bar_show(&b->shown, b->to.len, b->to.len + m->remaining_bytes);
     return 0;
 }
 
@@ -158,8 +156,11 @@ static void print_cluster_name(const struct endpoint *from)
 static int finish_backup(struct backup *b, struct errmsg *em)
 {
     struct backup_file content;
-    int rc;
+    int rc = backup_target_end(&b->to, em);
 
+    if (rc < 0) {
+        return rc;
+    }
     if (b->to.file == NULL) {
         return b->is_verified
                    ? 0
@@ -168,7 +169,7 @@ static int finish_backup(struct backup *b, struct errmsg *em)
                                  "its checksum is wrong: discard it, and "
                                  "repeat this command");
     }
-    rc = backup_file_check(b->to.file, b->to.part, &content, em);
+    rc = backup_file_check(b->to.content, b->to.part, &content, em);
     if (rc == 0 && content.is_unhashed) { /* members always send a checksum */
         rc = errmsg_text(em, ERR_DAMAGED,
                          "%s has sent an incomplete backup: repeat this "
@@ -176,16 +177,16 @@ static int finish_backup(struct backup *b, struct errmsg *em)
                          b->from.url);
     }
     if (rc == 0) {
-        rc = backup_file_read(b->to.file, b->to.part, &content, em);
+        rc = backup_file_read(b->to.content, b->to.part, &content, em);
     }
-    return rc < 0 ? rc : backup_target_finish(&b->to, b->len, em);
+    return rc < 0 ? rc : backup_target_finish(&b->to, em);
 }
 
 /* Return whether the backup can begin again with another member. This is
  * impossible after data was written to a pipe. */
 static bool can_begin(const struct backup *b)
 {
-    return b->to.file != NULL || b->len == 0;
+    return b->to.file != NULL || b->to.len == 0;
 }
 
 /* Receive the backup. A member of a new cluster refuses this for a moment after
@@ -194,7 +195,7 @@ static int receive_patiently(struct backup *b, struct errmsg *em)
 {
     int rc = receive(b, em);
 
-    for (int i = 0; i < LEVEL_TRIES && b->len == 0; i++) {
+    for (int i = 0; i < LEVEL_TRIES && b->to.len == 0; i++) {
         if (b->refusal != REFUSAL_LEVEL_PENDING) {
             break;
         }
@@ -235,13 +236,10 @@ static int receive_any(struct backup *b, const struct command_line *c,
         if (i > 0) {
             (void)fprintf(stderr, "raftexample backup: %s\n", em->text);
         }
-        if (b->to.file != NULL) {
-            rc = vfs_truncate(b->to.file, 0);
-            if (rc < 0) {
-                return backup_target_fail(&b->to, rc, em);
-            }
+        rc = backup_target_reset(&b->to, em);
+        if (rc < 0) {
+            return rc;
         }
-        b->len = 0;
         b->from.url = c->urls[(first + i) % c->n_urls];
         rc = receive_patiently(b, em);
     }
@@ -262,7 +260,7 @@ static int receive_any(struct backup *b, const struct command_line *c,
 int backup_run(const struct command_line *c, struct errmsg *em)
 {
     struct backup b = {.hash = backup_hash_begin()};
-    int rc = backup_target_init(&b.to, c->words[1], c->keep, em);
+    int rc = backup_target_init(&b.to, c->words[1], c->keep, c->keys, em);
 
     if (rc == 0) {
         rc = receive_any(&b, c, em);
@@ -271,8 +269,8 @@ int backup_run(const struct command_line *c, struct errmsg *em)
         rc = finish_backup(&b, em);
     }
     if (b.to.is_named) { /* true even if deleting an old backup has failed */
-        (void)printf("%s: %" PRIu64 " bytes, checksum verified", b.to.path,
-                     b.len);
+        (void)printf("%s: %" PRId64 " bytes, %schecksum verified", b.to.path,
+                     vfs_size(b.to.file), c->keys == NULL ? "" : "encrypted, ");
         print_cluster_name(&b.from);
         (void)printf("\n");
     }

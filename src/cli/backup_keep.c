@@ -80,20 +80,43 @@ static int compare_origins(const void *a, const void *b)
                                       : 0;
 }
 
+/* Read the origin of a backup that may be encrypted. */
+static int read_origin(struct vfs_file *file, const char *name,
+                       const struct age_keys *keys, struct backup_origin *out,
+                       struct errmsg *em)
+{
+    struct vfs_file *content = NULL;
+
+    if (age_probe(file) != 1) {
+        return backup_file_origin(file, name, out, em);
+    }
+    int rc = age_open(file, name, keys, &content, em);
+
+    rc = rc < 0 ? rc : backup_file_origin(content, name, out, em);
+    (void)vfs_close(content);
+    return rc;
+}
+
 static bool is_backup_of(struct depot *d, const char *name,
+                         const struct age_keys *keys,
                          const struct cluster_identity *cluster,
                          struct backup_origin *o)
 {
     struct vfs_file *file;
+    struct errmsg em;
 
     if (depot_read(d, name, &file, NULL) < 0) {
         return false;
     }
-    bool is = backup_file_origin(file, name, o, NULL) == 0 &&
-              cluster_identity_has_id(cluster) &&
-              cluster_identity_same_id(&o->cluster, cluster);
+    int rc = read_origin(file, name, keys, o, &em);
+
     (void)vfs_close(file);
-    return is;
+    if (rc == ERR_ARCHIVE_KEY) {
+        (void)fprintf(stderr, "raftexample backup: --keep skips a file: %s\n",
+                      em.text);
+    }
+    return rc == 0 && cluster_identity_has_id(cluster) &&
+           cluster_identity_same_id(&o->cluster, cluster);
 }
 
 /* List the names in the depot. A directory may be large and have other uses, so
@@ -118,7 +141,7 @@ static int list_names(struct depot *d, struct vfs_names *out, struct errmsg *em)
 
 int backup_keep_last(const char *dir, const char *path,
                      const struct backup_origin *o, uint64_t n,
-                     struct errmsg *em)
+                     const struct age_keys *keys, struct errmsg *em)
 {
     struct vfs_names names = {0};
     struct depot *d = NULL;
@@ -133,7 +156,7 @@ int backup_keep_last(const char *dir, const char *path,
 
         k->name = names.names[i];
         if (has_name(k->name) && !text_ends_in(path, k->name) &&
-            is_backup_of(d, k->name, &o->cluster, &k->o)) {
+            is_backup_of(d, k->name, keys, &o->cluster, &k->o)) {
             n_others++;
         }
     }

@@ -8,12 +8,9 @@
 
 #include "src/backup/part_file.h"
 #include "src/base/alloc.h"
-#include "src/base/bounds.h"
 #include "src/cli/backup_keep.h"
 #include "src/cli/command_line.h"
 #include "src/depot/depot.h"
-
-#define COPY_BYTES (64 * KiB)
 
 static int refuse_existing(const char *path, struct errmsg *em)
 {
@@ -100,12 +97,13 @@ static int open_bucket(struct backup_target *t, const char *url,
 }
 
 int backup_target_init(struct backup_target *out, const char *name,
-                       uint64_t keep, struct errmsg *em)
+                       uint64_t keep, const struct age_keys *keys,
+                       struct errmsg *em)
 {
     char *dir;
     int rc;
 
-    *out = (struct backup_target){.keep = keep};
+    *out = (struct backup_target){.keep = keep, .keys = keys};
     if (depot_is_url(name)) {
         return open_bucket(out, name, em);
     }
@@ -125,6 +123,10 @@ int backup_target_init(struct backup_target *out, const char *name,
 
 void backup_target_release(struct backup_target *t)
 {
+    age_writer_free(t->age);
+    if (t->content != t->file) {
+        (void)vfs_close(t->content);
+    }
     (void)vfs_close(t->file);
     if (t->part != NULL) {
         (void)vfs_unlink(vfs_posix(), t->part);
@@ -134,8 +136,12 @@ void backup_target_release(struct backup_target *t)
     xfree(t->part);
 }
 
-int backup_target_fail(const struct backup_target *t, int rc, struct errmsg *em)
+/* Set `em` to a message for the error `rc` of a write. Returns `rc`. */
+static int fail_write(const struct backup_target *t, int rc, struct errmsg *em)
 {
+    if (t->file == NULL) {
+        return errmsg_set(em, rc, "write the backup to the pipe");
+    }
     return rc == -ENOSPC || rc == -EDQUOT
                ? errmsg_text(em, rc,
                              "write %s: %s: free some space, or choose another "
@@ -148,32 +154,72 @@ int backup_target_fail(const struct backup_target *t, int rc, struct errmsg *em)
                : errmsg_set(em, rc, "write %s", t->part);
 }
 
-static int copy_to_pipe(struct vfs_file *file, uint64_t len, struct errmsg *em)
+static int write_stdout(struct vfs_file *f, const struct iovec *iov,
+                        size_t n_iov, uint64_t off)
 {
-    uint8_t *bytes = xmalloc(COPY_BYTES);
-    int rc = 0;
-
-    for (uint64_t at = 0; rc == 0 && at < len;) {
-        int64_t n =
-            vfs_pread(file, bytes, (size_t)min_u64(COPY_BYTES, len - at), at);
-
-        if (n <= 0) {
-            rc = errmsg_set(em, n < 0 ? (int)n : -EIO, "read the backup");
-        } else {
-            rc = backup_target_pipe((struct bytes){bytes, (size_t)n}, em);
-            at += (uint64_t)n;
+    (void)f;
+    (void)off;
+    for (size_t i = 0; i < n_iov; i++) {
+        if (fwrite(iov[i].iov_base, 1, iov[i].iov_len, stdout) <
+            iov[i].iov_len) {
+            return -errno;
         }
     }
-    xfree(bytes);
-    return rc;
+    return fflush(stdout) == 0 ? 0 : -errno;
 }
 
-int backup_target_pipe(struct bytes piece, struct errmsg *em)
+/* Return stdout as a file that can only be written sequentially. */
+static struct vfs_file *stdout_file(void)
 {
-    return fwrite(piece.data, 1, piece.len, stdout) < piece.len ||
-                   fflush(stdout) != 0
-               ? errmsg_set(em, -errno, "write the backup to the pipe")
-               : 0;
+    static const struct vfs_file_ops ops = {.pwritev = write_stdout};
+    static struct vfs_file file = {&ops};
+
+    return &file;
+}
+
+int backup_target_write(struct backup_target *t, struct bytes piece,
+                        struct errmsg *em)
+{
+    struct vfs_file *file = t->file != NULL ? t->file : stdout_file();
+
+    if (t->keys != NULL && t->age == NULL) {
+        t->age = age_writer_new(t->keys, file);
+    }
+    int rc = t->age != NULL ? age_writer_put(t->age, piece)
+                            : vfs_pwrite(file, piece.data, piece.len, t->len);
+
+    t->len += piece.len;
+    return rc < 0 ? fail_write(t, rc, em) : 0;
+}
+
+int backup_target_reset(struct backup_target *t, struct errmsg *em)
+{
+    if (t->file == NULL) {
+        ASSERT(t->len == 0);
+        return 0;
+    }
+    int rc = vfs_truncate(t->file, 0);
+
+    age_writer_free(t->age);
+    t->age = NULL;
+    t->len = 0;
+    return rc < 0 ? fail_write(t, rc, em) : 0;
+}
+
+int backup_target_end(struct backup_target *t, struct errmsg *em)
+{
+    if (t->age == NULL) {
+        t->content = t->file;
+        return 0;
+    }
+    int rc = age_writer_end(t->age);
+
+    if (rc < 0) {
+        return fail_write(t, rc, em);
+    }
+    return t->file == NULL
+               ? 0
+               : age_open(t->file, t->part, t->keys, &t->content, em);
 }
 
 /* Give the file its final name. An existing file is an error, unless it is a
@@ -220,21 +266,21 @@ static int upload(struct backup_target *t, struct errmsg *em)
     return rc;
 }
 
-int backup_target_finish(struct backup_target *t, uint64_t len,
-                         struct errmsg *em)
+int backup_target_finish(struct backup_target *t, struct errmsg *em)
 {
     struct backup_origin o;
     int rc;
 
     if (t->path == NULL && t->dir == NULL) {
-        return copy_to_pipe(t->file, len, em);
+        rc = part_file_copy(t->file, stdout_file());
+        return rc < 0 ? errmsg_set(em, rc, "write the backup to the pipe") : 0;
     }
     rc = vfs_sync_result(vfs_datasync(t->file));
     if (rc < 0) {
-        return backup_target_fail(t, rc, em);
+        return fail_write(t, rc, em);
     }
     if (t->dir != NULL) {
-        rc = backup_file_origin(t->file, t->part, &o, em);
+        rc = backup_file_origin(t->content, t->part, &o, em);
         if (rc < 0) {
             return rc;
         }
@@ -242,6 +288,6 @@ int backup_target_finish(struct backup_target *t, uint64_t len,
     }
     rc = t->bucket != NULL ? upload(t, em) : take_name(t, em);
     return rc == 0 && t->keep > 0
-               ? backup_keep_last(t->dir, t->path, &o, t->keep, em)
+               ? backup_keep_last(t->dir, t->path, &o, t->keep, t->keys, em)
                : rc;
 }

@@ -1,11 +1,12 @@
 /* The destination of a backup: a file, a directory of backups, the same in
  * a bucket, or a pipe. The backup is first written to a temporary file. It
- * reaches the destination when it is complete. */
+ * reaches the destination when it is complete. With a key, even the temporary
+ * file is encrypted. */
 
 #ifndef SRC_CLI_BACKUP_TARGET_H
 #define SRC_CLI_BACKUP_TARGET_H
 
-#include "src/base/err.h"
+#include "src/depot/age.h"
 
 struct depot;
 struct vfs_file;
@@ -19,28 +20,37 @@ struct backup_target {
     struct depot *bucket; /* the bucket that contains `path`, or NULL */
     uint64_t keep;        /* number of backups to keep in `dir`; 0 keeps all */
     bool is_named;        /* the backup has its final name */
+    const struct age_keys *keys; /* --archive-key, or NULL; borrowed */
+    struct age_writer *age; /* NULL without keys, or before the first write */
+    uint64_t len;           /* bytes written, before encryption */
+    /* The backup in `file`, decrypted if necessary. Set by backup_target_end.
+     */
+    struct vfs_file *content;
 };
 
 /* Prepare the destination `name`: a new file, a directory, a URL, or "-" for a
  * pipe. `keep` is the value of --keep, or 0. Release *out even after an error.
  */
 MUST_CHECK int backup_target_init(struct backup_target *out, const char *name,
-                                  uint64_t keep, struct errmsg *em);
+                                  uint64_t keep, const struct age_keys *keys,
+                                  struct errmsg *em);
 
 /* Close the file, and free the memory. Deletes the file unless
  * backup_target_finish has given it its final name. */
 void backup_target_release(struct backup_target *t);
 
-/* Set `em` to a message for the error `rc` of a write. Returns `rc`. */
-int backup_target_fail(const struct backup_target *t, int rc,
-                       struct errmsg *em);
+/* Append a piece of the backup. */
+MUST_CHECK int backup_target_write(struct backup_target *t, struct bytes piece,
+                                   struct errmsg *em);
 
-/* Write a piece of the backup to stdout, which is a pipe. */
-MUST_CHECK int backup_target_pipe(struct bytes piece, struct errmsg *em);
+/* Discard what was written. Nothing may have gone directly to the pipe. */
+MUST_CHECK int backup_target_reset(struct backup_target *t, struct errmsg *em);
 
-/* Move the complete backup durably to its final name, or write its `len` bytes
- * to stdout. Then delete old backups. */
-MUST_CHECK int backup_target_finish(struct backup_target *t, uint64_t len,
-                                    struct errmsg *em);
+/* End the writing, and open t->content if there is a temporary file. */
+MUST_CHECK int backup_target_end(struct backup_target *t, struct errmsg *em);
+
+/* Move the temporary file durably to its final name, or write it to stdout.
+ * Then delete old backups. */
+MUST_CHECK int backup_target_finish(struct backup_target *t, struct errmsg *em);
 
 #endif /* SRC_CLI_BACKUP_TARGET_H */

@@ -172,6 +172,40 @@ static bool may_have_url(const struct parser *p, options_getenv *env, void *ctx)
              env(ctx, client_variables[CLIENT_URL]) != NULL));
 }
 
+/* Return whether the command reads or writes an archive or a backup. */
+static bool uses_archive_key(const struct command_line *c)
+{
+    struct typo t = {.typed = text_bytes("archive-key")};
+    bool has_files = c->n_urls == 0 || c->from != NULL ||
+                     strcmp(c->command->name, "backup") == 0;
+
+    return has_files && !c->in_place &&
+           find_flag(c->command->flags, &t) != NULL;
+}
+
+/* Complete --archive-key from --env-file or the environment. Refuse the flag
+ * where it has no effect, so that nobody takes an export for encrypted. */
+static int find_archive_key(struct command_line *c, options_getenv *env,
+                            void *ctx, struct errmsg *em)
+{
+    if (!uses_archive_key(c)) {
+        return c->archive_key == NULL
+                   ? 0
+                   : errmsg_text(em, ERR_USAGE,
+                                 "--archive-key has no effect here, because "
+                                 "the command reads no archive");
+    }
+    const char *values[] = {c->credentials.env_file.values[CLIENT_ARCHIVE_KEY],
+                            env(ctx, client_variables[CLIENT_ARCHIVE_KEY])};
+
+    for (size_t i = 0; c->archive_key == NULL && i < ARRAY_LEN(values); i++) {
+        if (values[i] != NULL && values[i][0] != '\0') {
+            c->archive_key = values[i];
+        }
+    }
+    return 0;
+}
+
 int command_line_parse(const struct cli_command *command, int argc,
                        char *const *argv, options_getenv *env, void *env_ctx,
                        struct command_line *out, struct errmsg *em)
@@ -195,6 +229,9 @@ int command_line_parse(const struct cli_command *command, int argc,
     if (rc == 0) {
         rc = words_assign(out, p.words, p.n_words, em);
     }
+    if (rc == 0) {
+        rc = find_archive_key(out, env, env_ctx, em);
+    }
     if (rc == 0 && out->n_urls > 0 && p.member_flag != NULL) {
         rc = errmsg_text(
             em, ERR_USAGE,
@@ -211,6 +248,7 @@ void command_line_release(struct command_line *c)
         xfree(c->urls[i]);
     }
     xfree(c->member_argv);
+    age_keys_free(c->keys);
     credentials_release(&c->credentials);
 }
 

@@ -6,6 +6,7 @@
 
 #include "src/client/credentials.h"
 #include "src/server/flag.h"
+#include "src/depot/age_keys.h"
 
 #define COMMAND_WORDS_MAX 4
 #define COMMAND_URLS_MAX  8
@@ -32,6 +33,7 @@ struct command_line {
     size_t n_urls;                /* 0 if words[0] is a path, or is missing */
     struct endpoint to;           /* the member to call, one of `urls` */
     struct credentials credentials;
+    struct age_keys *keys; /* read from archive_key, or NULL; owned */
 
     /* With command->takes_member_flags: the flags for options_parse, after the
      * name of the program. The array is owned. */
@@ -48,6 +50,7 @@ struct command_line {
     const char *host;
     const char *port;
     const char *may_restart;
+    const char *archive_key; /* also from its variable */
     uint64_t keep;
     uint64_t ttl_s;
     uint64_t if_revision;

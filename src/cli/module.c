@@ -92,8 +92,11 @@ static void choose_member(struct command_line *line)
 static int run_parsed(struct command_line *line, struct errmsg *em)
 {
     const struct cli_command *c = line->command;
-    int rc;
+    int rc = age_keys_read(line->archive_key, &line->keys, em);
 
+    if (rc < 0) {
+        return rc;
+    }
     if (line->n_urls > 1 && !c->tries_all) {
         choose_member(line);
     }

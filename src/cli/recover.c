@@ -72,16 +72,16 @@ static void report_left_out(uint64_t n)
 }
 
 static void report_age(const struct offline_state *s, uint64_t revision,
-                       const char *archive)
+                       const char *archive, const struct age_keys *keys)
 {
     uint64_t archived =
         archive == NULL
             ? 0
-            : survivor_find_archived(vfs_posix(), archive, &s->identity);
+            : survivor_find_archived(vfs_posix(), archive, keys, &s->identity);
     struct buf text = {0};
 
     survivor_describe((struct last_write){revision, s->written_at}, time(NULL),
-                      archive, archived, &text);
+                      archive, keys, archived, &text);
     (void)puts(buf_cstr(&text));
     buf_release(&text);
 }
@@ -136,7 +136,7 @@ static int recover(const struct command_line *l, const struct options *o,
         }
         if (rc == 0) {
             new_cluster_report(&c, o);
-            report_age(&s, revision, o->archive);
+            report_age(&s, revision, o->archive, l->keys);
         }
     } else if (rc == ERR_DAMAGED) {
         offer_snapshot(wal_dir, snap_dir);

@@ -52,6 +52,7 @@ static void describe(const struct archive_state *s,
     if (!s->is_damaged) {
         (void)buf_append_str(out, ". To list them: raftexample changes");
         text_put_shell_word(out, later->dir);
+        age_keys_put_flag(out, q->keys);
         (void)buf_printf(out, " --since %" PRIu64, s->revision);
     }
 }
@@ -146,8 +147,10 @@ static int find_object(const char *url, struct errmsg *em)
 static int restore(const struct command_line *c, const struct options *o,
                    struct errmsg *em)
 {
-    const struct restore r = {
-        .from = c->words[0], .o = o, .skips_users = c->without_users};
+    const struct restore r = {.from = c->words[0],
+                              .keys = c->keys,
+                              .o = o,
+                              .skips_users = c->without_users};
     enum vfs_kind kind;
     struct archive_file f; /* a file of changes selects its history */
     bool is_dir = vfs_stat(vfs_posix(), r.from, &kind) == 0 && kind == VFS_DIR;

@@ -78,6 +78,7 @@ static bool read_timeline(struct server_fixed *node, struct fixed_data *out)
     struct view *v = container_of(node, struct view, node);
     struct timeline_query q = {
         .fs = v->q.fs,
+        .keys = v->q.keys,
         .dir = v->q.dir,
         .history = v->state.dir,
         .now = v->q.now,
@@ -126,6 +127,7 @@ static void on_open(struct server_fixed *node, const char *url)
     archive_moment_describe(v->c, &v->state, &b);
     (void)buf_append_str(&b, ". To restore this state: raftexample restore");
     text_put_shell_word(&b, v->state.dir);
+    age_keys_put_flag(&b, v->q.keys);
     (void)buf_printf(&b, " --at %s --id N --cluster ID=URL,...", at);
     (void)puts(buf_cstr(&b));
     (void)fflush(stdout);
@@ -168,6 +170,7 @@ int view_run(const struct command_line *c, struct errmsg *em)
 
     v.c = c;
     v.q = archive_moment_query(c);
+    v.q.keys = age_keys_copy(c->keys);
     if (server_fixed_options(c->host == NULL ? "127.0.0.1" : c->host,
                              c->port == NULL ? "12390" : c->port, &o,
                              em) == 0) {

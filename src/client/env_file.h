@@ -22,6 +22,7 @@ enum client_variable {
     CLIENT_CACERT,
     CLIENT_CERT,
     CLIENT_KEY,
+    CLIENT_ARCHIVE_KEY,
     CLIENT_N_VARIABLES
 };
 

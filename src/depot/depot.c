@@ -60,6 +60,9 @@ void depot_close(struct depot *d)
 void depot_cancel(struct depot *d)
 {
     __atomic_store_n(&d->is_cancelled, true, __ATOMIC_RELAXED);
+    if (d->inner != NULL) {
+        depot_cancel(d->inner);
+    }
 }
 
 int depot_check(struct depot *d, struct errmsg *em)

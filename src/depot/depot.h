@@ -17,7 +17,8 @@
  *   s3.c           a bucket: its files, uploads in parts, and listings
  *   s3_request.c   signs and repeats a request, and explains refusals
  *   s3_settings.c  the endpoint and the credentials
- *   s3_http.c      the real struct s3_system (s3.h) */
+ *   s3_http.c      the real struct s3_system (s3.h)
+ *   age*.c         the encryption of files, for archives and backups */
 
 #ifndef SRC_DEPOT_DEPOT_H
 #define SRC_DEPOT_DEPOT_H
@@ -35,6 +36,7 @@ struct s3_system;
 struct depot {
     const struct depot_ops *ops;
     char *location;           /* path or URL, without "/" at the end; owned */
+    struct depot *inner;      /* the depot that this one wraps, or NULL */
     bool is_cancelled;        /* access is atomic */
     struct errmsg read_error; /* cause of the last failed read, or empty */
 };

@@ -1,4 +1,4 @@
-/* What a directory and a bucket implement. Only for the files of src/depot. */
+/* What a directory, a bucket, and a wrapper around them implement. */
 
 #ifndef SRC_DEPOT_DEPOT_OPS_H
 #define SRC_DEPOT_DEPOT_OPS_H

@@ -51,6 +51,7 @@ void founding_look_at_archive(struct waiting *w, bool needs_state)
     archive_state_release(&w->old.state);
     w->old = (struct old_cluster){.fs = d->archive_fs ? d->archive_fs : d->fs,
                                   .archive = w->cfg.archive,
+                                  .keys = w->cfg.archive_keys,
                                   .list = w->cfg.list,
                                   .url = w->cfg.url,
                                   .needs_state = needs_state};

@@ -41,9 +41,9 @@ static void run_look(void *arg)
     struct archive_look *look = arg;
     const struct seat_dir_config *d = &look->cfg->dir->cfg;
 
-    look->revision =
-        survivor_find_archived(d->archive_fs ? d->archive_fs : d->fs,
-                               look->cfg->archive, &look->cluster);
+    look->revision = survivor_find_archived(
+        d->archive_fs ? d->archive_fs : d->fs, look->cfg->archive,
+        look->cfg->archive_keys, &look->cluster);
     __atomic_store_n(&look->is_running, false, __ATOMIC_RELEASE);
 }
 
@@ -198,7 +198,7 @@ static void answer_done(struct waiting *w)
             d->id);
     }
     (void)buf_append_str(&text, "\n");
-    survivor_describe(d->recovered, now, w->cfg.archive,
+    survivor_describe(d->recovered, now, w->cfg.archive, w->cfg.archive_keys,
                       is_looking(w) ? 0 : w->look.revision, &text);
     seat_dir_answer(d, true, buf_cstr(&text));
     buf_release(&text);

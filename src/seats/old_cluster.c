@@ -11,7 +11,7 @@ static enum old_cluster_result look(struct old_cluster *o, const char *dir)
 {
     struct histories all;
     struct errmsg em;
-    int rc = histories_open_folders(o->fs, NULL, dir, &all, &em);
+    int rc = histories_open_folders(o->fs, NULL, o->keys, dir, &all, &em);
     bool has = false;
 
     /* A node creates a missing directory, but not a missing bucket. */
@@ -49,7 +49,8 @@ static enum old_cluster_result look(struct old_cluster *o, const char *dir)
 
 static enum old_cluster_result read_state(struct old_cluster *o)
 {
-    const struct archive_query q = {.fs = o->fs, .dir = o->archive};
+    const struct archive_query q = {
+        .fs = o->fs, .keys = o->keys, .dir = o->archive};
     struct errmsg em;
     int rc = archive_read(&q, &o->state, &em);
     enum old_cluster_result ours = rc == 0 && !o->state.is_damaged
@@ -60,7 +61,7 @@ static enum old_cluster_result read_state(struct old_cluster *o)
         return ours;
     }
     archive_state_release(&o->state);
-    if (err_is_of_system(rc) || rc == ERR_CHANGED) {
+    if (err_is_of_system(rc) || rc == ERR_CHANGED || rc == ERR_ARCHIVE_KEY) {
         (void)errmsg_text(&o->why, 0,
                           "the restore has failed, and will be tried again: %s",
                           em.text);

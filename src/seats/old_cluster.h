@@ -19,7 +19,8 @@ enum old_cluster_result {
 struct old_cluster {
     /* The request. The pointers are borrowed. */
     struct vfs *fs;
-    const char *archive; /* path or URL */
+    const char *archive;         /* path or URL */
+    const struct age_keys *keys; /* or NULL */
     const struct seat_list *list;
     const char *url; /* this node's seat */
     bool needs_state;

@@ -35,7 +35,8 @@ struct waiting_config {
     enum if_empty if_empty;
     uint64_t election_ticks;
     uint64_t tick_ms;
-    const char *archive;  /* --archive, or NULL */
+    const char *archive;                 /* --archive, or NULL */
+    const struct age_keys *archive_keys; /* --archive-key, or NULL */
     struct seat_dir *dir; /* open; has the id and the paths of the node */
     const char *path;     /* absolute path of `dir`, or NULL if it is unknown */
     struct seat_seam seam;

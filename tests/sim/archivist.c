@@ -255,6 +255,7 @@ void archivist_start(struct archivist *g, uint64_t id, uint64_t seed)
     struct archive_options o = {
         .fs = &g->access.fs,
         .s3 = &g->access.s3,
+        .keys = g->place->keys[seed % 2],
         .dir = place_location(g->place),
         .keep_s = g->keep_s,
         .id = id,

@@ -91,7 +91,7 @@ void place_check_bases(struct place *p)
     struct access a;
 
     access_init(&a, p);
-    int rc = histories_open(&a.fs, &a.s3, q.dir, &all, NULL);
+    int rc = histories_open(&a.fs, &a.s3, p->keys[0], q.dir, &all, NULL);
 
     for (; rc == 0 && r.history < all.n; r.history++) {
         const struct archive_history *h = reading_history(&r);

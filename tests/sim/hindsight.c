@@ -86,6 +86,7 @@ void hindsight_open(struct place *p, const char *folder,
     access_init(&a, p);
     timeline_read(&(struct timeline_query){.fs = &a.fs,
                                            .s3 = &a.s3,
+                                           .keys = p->keys[0],
                                            .dir = dir,
                                            .history = got->dir,
                                            .revision = got->revision,

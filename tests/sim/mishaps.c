@@ -233,6 +233,7 @@ void place_begin_copy(const struct place *from, struct place *to)
     struct medium *v = &to->v;
 
     place_init(to, from->checker, from->choices, false);
+    place_set_keys(to, from->keys[0] != NULL);
     to->has_lost_files = true; /* the list lacks deleted files */
     v->files = xgrow(NULL, &v->cap, from->v.n + 1, sizeof(*v->files));
     for (size_t i = 0; i < from->v.n; i++) {

@@ -9,8 +9,22 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "tests/sim/record.h"
+#include "tests/lib/test_keys.h"
+#include "src/archive/keyed_names.h"
+#include "src/depot/age_header.h"
 
 #define BUCKET "bucket"
+
+void place_set_keys(struct place *p, bool is_encrypted)
+{
+    static const char *const files[] = {KEY_A "\n" KEY_B, KEY_B "\n" KEY_A};
+
+    rng_seed(&p->key_rng, 1);
+    for (size_t i = 0; i < ARRAY_LEN(files); i++) {
+        age_keys_free(p->keys[i]);
+        p->keys[i] = is_encrypted ? test_keys_new(files[i], &p->key_rng) : NULL;
+    }
+}
 
 void place_init(struct place *p, struct checker *checker, struct choices *c,
                 bool is_bucket)
@@ -24,6 +38,7 @@ void place_init(struct place *p, struct checker *checker, struct choices *c,
                         .is_bucket = is_bucket,
                         .v.disk = sim_vfs_new()};
     mem_bucket_init(&p->bucket);
+    place_set_keys(p, choose_percent(c, SITE_SWARM, 20));
     if (is_bucket && choose(c, SITE_SWARM, 2) == 1) {
         p->bucket.page_size = choose_between(c, SITE_SWARM, 5, 30);
     }
@@ -53,6 +68,7 @@ void place_release(struct place *p)
     medium_release(&p->away);
     mem_bucket_release(&p->bucket);
     xfree(p->spots);
+    place_set_keys(p, false);
 }
 
 const char *place_location(const struct place *p)
@@ -172,12 +188,39 @@ static struct place_file *add(struct place *p, const char *name,
                              .content = content,
                              .fate = FATE_PRESENT,
                              .written_s = p->bucket.now_s};
-    if (!archive_file_parse(f->name, &f->f) || f->f.is_old) {
+    char *ordinary = keyed_other_path(p->keys[0], name);
+
+    if (!archive_file_parse(ordinary, &f->f) || f->f.is_old) {
         checker_fail(p->checker, "I43", "an archive has the file %s", name);
+    }
+    f->f.name = f->name;
+    xfree(ordinary);
+    if (p->keys[0] != NULL &&
+        !text_starts_with(buf_bytes(&content), AGE_VERSION_LINE)) {
+        checker_fail(p->checker, "I43", "%s is not encrypted", name);
     }
     f->from = spot_of(p, f->f.from);
     f->to = spot_of(p, f->f.to);
     return f;
+}
+
+/* A repeated upload is encrypted anew, so its stored bytes differ. */
+static bool have_same_content(const struct place *p, struct bytes a,
+                              struct bytes b)
+{
+    struct buf x = {0};
+    struct buf y = {0};
+
+    if (key_compare(a, b) == 0) {
+        return true;
+    }
+    bool have = test_keys_decrypt(p->keys[0], a, &x) == 0 &&
+                test_keys_decrypt(p->keys[0], b, &y) == 0 &&
+                key_compare(buf_bytes(&x), buf_bytes(&y)) == 0;
+
+    buf_release(&x);
+    buf_release(&y);
+    return have;
 }
 
 /* Compare a file with the list, after a process may have changed it. */
@@ -202,7 +245,8 @@ static void notice(struct access *a, const char *path)
     } else if (f == NULL) {
         a->on_put(a, add(p, name, content));
         return;
-    } else if (key_compare(buf_bytes(&content), buf_bytes(&f->content)) == 0) {
+    } else if (have_same_content(p, buf_bytes(&content),
+                                 buf_bytes(&f->content))) {
         f->fate = FATE_PRESENT;
     } else if (f->fate != FATE_DESTROYED) {
         checker_fail(p->checker, "I43", "%s gets another content", name);
@@ -363,6 +407,7 @@ int place_read(struct place *p, const struct archive_query *q,
     a.s3.part_bytes *= 4;
     whole.fs = &a.fs;
     whole.s3 = &a.s3;
+    whole.keys = p->keys[0];
     whole.dir = dir;
     rc = archive_read(&whole, out, em);
     for (size_t i = 0; i < out->n_choices; i++) {

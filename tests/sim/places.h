@@ -69,6 +69,10 @@ struct place {
     size_t n_spots;
     size_t spots_cap;
     uint64_t version; /* changes with the list of files */
+    /* Two keys in both orders, as during a rotation. NULL without encryption.
+     */
+    struct age_keys *keys[2];
+    struct rng key_rng;
 
     /* Faults. */
     bool has_logins;         /* credentials come from a web identity token */
@@ -107,6 +111,9 @@ void place_init(struct place *p, struct checker *checker, struct choices *c,
                 bool is_bucket);
 void place_release(struct place *p);
 void medium_release(struct medium *v);
+
+/* Give keys to all processes, or take them away. The place must be empty. */
+void place_set_keys(struct place *p, bool is_encrypted);
 
 /* Return the path or the URL of the archive. */
 const char *place_location(const struct place *p);

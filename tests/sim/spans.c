@@ -77,7 +77,8 @@ void place_check_spans(struct place *p)
         return;
     }
     access_init(&a, p);
-    int rc = histories_open(&a.fs, &a.s3, place_location(p), &all, NULL);
+    int rc =
+        histories_open(&a.fs, &a.s3, p->keys[0], place_location(p), &all, NULL);
 
     for (size_t i = 0; rc == 0 && i < all.n; i++) {
         struct archive_spans spans;
@@ -99,8 +100,9 @@ void place_check_way_out(struct place *p, const char *folder,
     struct access a;
 
     access_init(&a, p);
-    archive_try_choices(&(struct archive_query){.fs = &a.fs, .s3 = &a.s3},
-                        refusal);
+    archive_try_choices(
+        &(struct archive_query){.fs = &a.fs, .s3 = &a.s3, .keys = p->keys[0]},
+        refusal);
     for (size_t i = 0; i < refusal->n_choices; i++) {
         has_way |= refusal->choices[i].refusal == NULL;
     }

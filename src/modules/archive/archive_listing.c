@@ -9,6 +9,7 @@
 #include "src/base/bounds.h"
 #include "src/base/log.h"
 #include "src/machine/steps.h"
+#include "src/archive/keyed_names.h"
 
 /* Interval of listings. It grows by the same time for each LIST_FILES files. */
 #define LIST_MS         10000
@@ -310,6 +311,24 @@ static void check_uploader(struct archive *a, const struct archive_files *files)
 
 /* --- when a base is needed --- */
 
+/* Return whether this member has a key with which no base is encrypted yet. The
+ * plain files, or those of the previous key, are needed until there is one. */
+static bool has_new_key(const struct archive *a,
+                        const struct archive_files *files)
+{
+    const struct age_keys *keys = a->o.keys;
+
+    for (size_t i = 0; keys != NULL && i < files->n; i++) {
+        const struct archive_file *f = &files->items[i];
+
+        if (f->is_base && f->size > 0 &&
+            keyed_find_key(keys, f->name) == &keys->items[0]) {
+            return false;
+        }
+    }
+    return keys != NULL;
+}
+
 static void check_base(struct archive *a, const struct archive_files *files)
 {
     struct point written = archive_written(a);
@@ -336,6 +355,7 @@ static void check_base(struct archive *a, const struct archive_files *files)
         return;
     }
     a->lacks_base &= a->needs_base;
+    a->needs_base |= has_new_key(a, files);
     for (size_t i = 0; i < files->n; i++) {
         const struct archive_file *f = &files->items[i];
 
@@ -434,6 +454,8 @@ static void on_listed(void *arg)
     if (a->list_ms == UINT64_MAX) {
         a->list_ms = a->now_ms + interval * (1 + a->listing.n / LIST_FILES);
     }
+    /* A member that lacks a key of the archive must not add files to it. */
+    a->must_list |= a->changes.rc == ERR_ARCHIVE_KEY;
     if (a->changes.rc < 0 && (a->must_list || !a->is_bucket)) {
         archive_fail(a);
         a->needs_file = true; /* its success ends the alarm */

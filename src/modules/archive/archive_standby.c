@@ -17,11 +17,14 @@
 /* A hello has numbers of up to 18 digits. */
 #define HELLO_NUMBER_MAX UINT64_C(999999999999999999)
 
+/* A member with a key announces another sum than one without. It therefore does
+ * not stand by while the uploads are plain. */
 static uint64_t bucket_sum(const struct archive *a)
 {
     const char *url = a->changes.shelf.depot->location;
+    uint32_t start = a->o.keys == NULL ? 0 : 1;
 
-    return (uint64_t)crc32c(0, url, strlen(url)) + 1;
+    return (uint64_t)crc32c(start, url, strlen(url)) + 1;
 }
 
 /* Find the member that uploads: the leader, or else the one with the lowest id.

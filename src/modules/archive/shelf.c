@@ -130,12 +130,27 @@ static int make_folder(struct shelf *s, struct errmsg *em)
     return rc;
 }
 
+/* Fail if this member lacks a key of another cluster in the archive, from which
+ * its own may have been restored. Other errors are ignored, because a member
+ * needs no rights there. */
+static int check_keys_of_others(const struct shelf *s, struct errmsg *em)
+{
+    struct depot_listing all;
+    int rc = depot_list(s->depot, "", &all, em);
+
+    depot_listing_release(&all);
+    return rc == ERR_ARCHIVE_KEY ? rc : 0;
+}
+
 int shelf_list(struct shelf *s, struct depot_listing *out, struct errmsg *em)
 {
     int rc = depot_list(s->depot, s->cluster, out, em);
 
     if (rc == 0 || (rc == -ENOENT && !depot_is_url(s->depot->location))) {
         rc = check_share(s, em);
+    }
+    if (rc == 0 && out->n == 0) {
+        rc = check_keys_of_others(s, em);
     }
     if (rc < 0) {
         depot_listing_release(out);
@@ -273,12 +288,15 @@ static int get_part(const struct shelf *s, struct own_file *part, struct buf *b,
     char *name = archive_file_name(s->folder, &part->f);
     int rc = depot_get(s->depot, name, b, em);
 
-    if (rc == ERR_TOO_LARGE ||
+    if (rc == ERR_TOO_LARGE || rc == ERR_DAMAGED || rc == ERR_ARCHIVE_KEY ||
         (rc == 0 && ((int64_t)b->len != part->f.size ||
                      crc32c(0, b->data + part->head_len,
                             b->len - part->head_len) != part->crc))) {
+        char *stored = encryption_other_name(s->depot, name);
+
         part->f.size = 0;
-        rc = errmsg_set(em, ERR_DAMAGED, "%s/%s", s->depot->location, name);
+        rc = errmsg_set(em, ERR_DAMAGED, "%s/%s", s->depot->location, stored);
+        xfree(stored);
     }
     xfree(name);
     return rc;

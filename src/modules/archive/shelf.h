@@ -8,7 +8,7 @@
 
 #include "src/archive/file_head.h"
 #include "src/archive/names.h"
-#include "src/depot/depot.h"
+#include "src/archive/encryption.h"
 
 struct raft_snapshot;
 

@@ -12,12 +12,14 @@
 #include "src/server/notify.h"
 #include "src/server/peer_urls.h"
 #include "src/server/server.h"
+#include "src/depot/age_keys.h"
 
 extern const struct module tls_module, browser_module; /* for the lobby */
 
 /* These outlast the servers of the process. */
 static struct seating g;
 static struct seat_dir dir;
+static struct age_keys *archive_keys;
 static char dir_path[PATH_MAX];
 static uv_timer_t ticks; /* in the loop of the current phase */
 static struct {
@@ -166,6 +168,7 @@ static int open_process(const struct options *o, const struct logger *lg,
 
     rc = rc < 0 ? rc : empty_start_check_volume(o->data_dir, "/etc/fstab", em);
     rc = rc < 0 ? rc : empty_start_check_volume(wal, "/etc/fstab", em);
+    rc = rc < 0 ? rc : age_keys_read(o->archive_key, &archive_keys, em);
     rc = rc < 0 ? rc : calls_init(&g, em);
     rc = rc < 0 ? rc : tls_module.open(&lobby.s, &lobby.tls, em);
     rc = rc < 0 ? rc : browser_module.open(&lobby.s, &lobby.browser, em);
@@ -186,6 +189,7 @@ static int open_process(const struct options *o, const struct logger *lg,
         .election_ticks = o->election_ticks,
         .tick_ms = o->tick_ms,
         .archive = o->archive,
+        .archive_keys = archive_keys,
         .dir = &dir,
         .path = realpath(o->data_dir, dir_path),
         .seam = {.ctx = &g, .call = calls_begin},

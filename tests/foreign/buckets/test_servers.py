@@ -186,3 +186,27 @@ class OnRclone(WithServer, unittest.TestCase):
 
 class OnSeaweed(WithServer, unittest.TestCase):
     kind = judges.Seaweed
+
+
+class WithKey(WithServer):
+    """Nodes and commands get --archive-key from the same variables as the server's address."""
+
+    @classmethod
+    def setUpClass(cls):
+        judges.need("age-keygen")
+        super().setUpClass()
+        key = cls.server.env["RAFTEXAMPLE_ARCHIVE_KEY"] = cls.server.dir + "/archive.key"
+        subprocess.run(["age-keygen", "-o", key], capture_output=True, check=True)
+
+    def test_cluster_returns_from_the_bucket(self):
+        super().test_cluster_returns_from_the_bucket()
+        self.assertIn("is encrypted", self.command("export", "s3://judge/returns", status=1,
+                                                   RAFTEXAMPLE_ARCHIVE_KEY=""))
+
+
+class OnRcloneWithKey(WithKey, unittest.TestCase):
+    kind = judges.Rclone
+
+
+class OnSeaweedWithKey(WithKey, unittest.TestCase):
+    kind = judges.Seaweed

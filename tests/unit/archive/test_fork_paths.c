@@ -49,8 +49,8 @@ TEST(test_a_span_of_a_fork_ends_where_its_folder_does)
     put(other, 50, "3");
     put(other, 60, "4");
     finish(other, 70);
-    assert_int_equal(histories_open(sim_vfs_base(disk), NULL, "ar", &all, &em),
-                     0);
+    assert_int_equal(
+        histories_open(sim_vfs_base(disk), NULL, NULL, "ar", &all, &em), 0);
     assert_string_equal(all.items[0].dir, other->dir);
     spans_find(&all, 0, 0, &spans);
     expect(other->dir, spans.items[0].to - BEGIN, "1");
@@ -134,8 +134,8 @@ TEST(test_the_first_state_is_not_listed_if_a_fork_has_it)
     put(p, 50, "4");
     write_base(p, 51);
     finish(p, 60);
-    assert_int_equal(histories_open(sim_vfs_base(disk), NULL, "ar", &all, &em),
-                     0);
+    assert_int_equal(
+        histories_open(sim_vfs_base(disk), NULL, NULL, "ar", &all, &em), 0);
     assert_string_equal(all.items[all.n - 1].cluster, BANK);
     spans_find(&all, all.n - 1, 0, &spans);
     assert_int_equal(spans.items[0].first, 1001);

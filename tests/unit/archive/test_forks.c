@@ -569,8 +569,8 @@ TEST(test_a_span_ends_with_its_last_revision)
     finish(start(SHOP, p), 50);
     put(p, 20, "2");
     finish(p, 22);
-    assert_int_equal(histories_open(sim_vfs_base(disk), NULL, "ar", &all, &em),
-                     0);
+    assert_int_equal(
+        histories_open(sim_vfs_base(disk), NULL, NULL, "ar", &all, &em), 0);
     spans_find(&all, 0, 0, &spans);
     assert_int_equal(spans.items[0].to, BEGIN + 22);
     spans_release(&spans);

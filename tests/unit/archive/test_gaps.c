@@ -338,7 +338,7 @@ SLOW_PROPERTY(test_listed_seconds_can_be_restored, COST)
     if (is_ambiguous(&model.original.files)) {
         return;
     }
-    int rc = histories_open(sim_vfs_base(disk), NULL, "ar", &all, &em);
+    int rc = histories_open(sim_vfs_base(disk), NULL, NULL, "ar", &all, &em);
 
     for (size_t i = 0; rc == 0 && i < all.n; i++) {
         spans_find(&all, i, 0, &spans);

@@ -126,8 +126,8 @@ static void expect_spans(const char *dir, const char *want)
     struct buf text = {0};
     size_t named = 0;
 
-    assert_int_equal(histories_open(sim_vfs_base(disk), NULL, dir, &all, &em),
-                     0);
+    assert_int_equal(
+        histories_open(sim_vfs_base(disk), NULL, NULL, dir, &all, &em), 0);
     while (!all.items[named].is_named) {
         named++;
     }
@@ -192,8 +192,8 @@ TEST(test_damage_that_was_verified_ends_a_span)
     finish(p, 22);
     write_base(p, 40);
     finish(p, 50);
-    assert_int_equal(histories_open(sim_vfs_base(disk), NULL, "ar", &all, &em),
-                     0);
+    assert_int_equal(
+        histories_open(sim_vfs_base(disk), NULL, NULL, "ar", &all, &em), 0);
     histories_verify(&all, 0, &all.notes);
     spans_find(&all, 0, 0, &spans);
     assert_int_equal(spans.n, 2);

@@ -553,8 +553,9 @@ static void expect_verdicts(struct archive_rig *r, const char *want)
     struct histories all;
     struct buf problems = {0};
 
-    assert_int_equal(
-        histories_open(sim_vfs_base(r->disk), NULL, "archive", &all, NULL), 0);
+    assert_int_equal(histories_open(sim_vfs_base(r->disk), NULL, NULL,
+                                    "archive", &all, NULL),
+                     0);
     histories_verify(&all, 0, &problems);
     for (size_t i = 0; want[i] != '\0'; i++) {
         const char *path = archive_rig_file(r, true, i);

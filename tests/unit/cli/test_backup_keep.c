@@ -99,7 +99,8 @@ TEST(test_what_is_kept)
         xfree(other);
     }
     for (uint64_t keep = 4; keep > 0; keep--) {
-        assert_int_equal(backup_keep_last(dir, path, &now, keep, NULL), 0);
+        assert_int_equal(backup_keep_last(dir, path, &now, keep, NULL, NULL),
+                         0);
         assert_true(vfs_exists(vfs_posix(), path));
         for_each_row (i, files) {
             char *other = vfs_dir_path(files[i].name);
@@ -125,10 +126,10 @@ TEST(test_new_one_has_less)
 
     save(path, &now, 0);
     save(other, &later, 0);
-    assert_int_equal(backup_keep_last(dir, path, &now, 1, NULL), 0);
+    assert_int_equal(backup_keep_last(dir, path, &now, 1, NULL, NULL), 0);
     assert_true(vfs_exists(vfs_posix(), path));
     assert_true(vfs_exists(vfs_posix(), other));
-    assert_int_equal(backup_keep_last(dir, other, &later, 1, NULL), 0);
+    assert_int_equal(backup_keep_last(dir, other, &later, 1, NULL, NULL), 0);
     assert_false(vfs_exists(vfs_posix(), path));
     assert_true(vfs_exists(vfs_posix(), other));
     xfree(dir);

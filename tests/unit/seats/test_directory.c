@@ -727,7 +727,7 @@ TEST(test_damaged_archive_is_not_restored)
     struct histories all;
 
     make_archive();
-    assert_ok(histories_open(archive_fs, NULL, "archive", &all, &em));
+    assert_ok(histories_open(archive_fs, NULL, NULL, "archive", &all, &em));
     for (size_t i = 0; i < all.n_files; i++) {
         const struct archive_file *f = &all.files[i].f;
         char *path = histories_path(&all, f->name);

@@ -1,0 +1,504 @@
+/* Wraps the depot of a directory or bucket. It does so without keys, too, in
+ * order to refuse what is encrypted. */
+
+#include "src/archive/encryption.h"
+
+#include <openssl/crypto.h>
+
+#include "src/archive/keyed_names.h"
+#include "src/archive/names.h"
+#include "src/backup/gzip.h"
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "src/depot/age.h"
+#include "src/depot/depot_ops.h"
+
+#define LABEL_BYTES ((int64_t)sizeof(struct file_label))
+
+struct encryption {
+    struct depot depot;
+    const struct age_keys *keys; /* or NULL */
+};
+
+static const struct age_keys *keys_of(struct depot *d)
+{
+    return d->inner == NULL ? NULL
+                            : container_of(d, struct encryption, depot)->keys;
+}
+
+/* Return the path of the other form of `name`, owned by the caller. The name
+ * alone may lack its folder, because the depot can be that folder. */
+static char *other_path(struct depot *d, const char *name)
+{
+    char *path = xasprintf("%s/%s", d->location, name);
+    char *other = keyed_other_path(keys_of(d), path);
+
+    xfree(path);
+    return other;
+}
+
+static const char *name_in(const struct depot *d, const char *path)
+{
+    return path + strlen(d->location) + 1;
+}
+
+char *encryption_other_name(struct depot *d, const char *name)
+{
+    char *path = other_path(d, name);
+    char *other = xstrdup(name_in(d, path));
+
+    xfree(path);
+    return other;
+}
+
+/* --- writing a file --- */
+
+struct upload {
+    struct depot_upload outer;
+    struct depot_upload *inner; /* NULL once it is finished */
+    struct age_writer *age;     /* NULL without keys */
+};
+
+static int append_upload(struct depot_upload *outer, struct bytes piece)
+{
+    struct upload *u = container_of(outer, struct upload, outer);
+    int rc = u->age != NULL ? age_writer_put(u->age, piece)
+                            : vfs_pwrite(&u->inner->file, piece.data, piece.len,
+                                         u->inner->size);
+
+    outer->why = u->inner->why;
+    return rc;
+}
+
+static struct depot_upload *create_upload(struct depot *d, const char *name)
+{
+    const struct age_keys *keys = keys_of(d);
+    struct upload *u = xcalloc(1, sizeof(*u));
+    char *path = other_path(d, name);
+
+    u->inner = depot_create(d->inner, name_in(d, path));
+    if (keys != NULL) {
+        struct file_label label = keyed_label(&keys->items[0], path);
+
+        ASSERT(keyed_find_key(keys, path) == &keys->items[0]);
+        u->age = age_writer_new(keys, &u->inner->file);
+        u->outer.rc = append_upload(
+            &u->outer, (struct bytes){label.bytes, sizeof(label.bytes)});
+    }
+    xfree(path);
+    return &u->outer;
+}
+
+static int commit_upload(struct depot_upload *outer)
+{
+    struct upload *u = container_of(outer, struct upload, outer);
+    struct depot_upload *inner = u->inner;
+
+    if (u->age != NULL) {
+        inner->rc = age_writer_end(u->age);
+    }
+    u->inner = NULL;
+    return depot_finish(inner, &outer->why);
+}
+
+static void release_upload(struct depot_upload *outer)
+{
+    struct upload *u = container_of(outer, struct upload, outer);
+
+    if (u->inner != NULL) {
+        depot_abandon(u->inner);
+    }
+    age_writer_free(u->age);
+    xfree(u);
+}
+
+/* --- reading a file --- */
+
+struct download {
+    struct vfs_file outer;
+    struct depot *depot;
+    struct vfs_file *stored;
+    struct vfs_file *content; /* decrypted, or the same as `stored` */
+    int64_t skip;             /* size of the label in `content`, or 0 */
+};
+
+static int64_t read_download(struct vfs_file *outer, void *p, size_t len,
+                             uint64_t off)
+{
+    struct download *f = container_of(outer, struct download, outer);
+    int64_t n = vfs_pread(f->content, p, len, off + (uint64_t)f->skip);
+
+    if (n < 0) {
+        f->depot->read_error = f->depot->inner->read_error;
+    }
+    return n;
+}
+
+static int64_t size_of_download(struct vfs_file *outer)
+{
+    struct download *f = container_of(outer, struct download, outer);
+
+    return vfs_size(f->content) - f->skip;
+}
+
+static int close_download(struct vfs_file *outer)
+{
+    struct download *f = container_of(outer, struct download, outer);
+
+    if (f->content != f->stored) {
+        (void)vfs_close(f->content);
+    }
+    int rc = vfs_close(f->stored);
+
+    xfree(f);
+    return rc;
+}
+
+/* Open f->content, and read what stands in the place of its label. */
+static int decrypt(struct download *f, const char *path,
+                   struct file_label *label, struct errmsg *em)
+{
+    int rc = age_open(f->stored, path, keys_of(f->depot), &f->content, em);
+
+    if (rc == 0 &&
+        vfs_pread(f->content, label, sizeof(*label), 0) != LABEL_BYTES) {
+        *label = (struct file_label){{0}};
+    }
+    return rc;
+}
+
+static int refuse_renamed(const char *path, struct errmsg *em)
+{
+    return errmsg_text(
+        em, ERR_ARCHIVE_KEY,
+        "%s was not encrypted under this name: give the file and its folder "
+        "their original names, or move it out of the archive",
+        path);
+}
+
+static bool is_gzip(struct vfs_file *file)
+{
+    char start[sizeof(GZIP_MAGIC)] = "";
+
+    return vfs_pread(file, start, strlen(GZIP_MAGIC), 0) > 0 &&
+           strcmp(start, GZIP_MAGIC) == 0;
+}
+
+static int open_in_encrypted_folder(struct download *f, const char *path,
+                                    struct errmsg *em)
+{
+    const struct age_key *key = keyed_find_key(keys_of(f->depot), path);
+    struct file_label label;
+
+    if (key == NULL) {
+        return age_keys_refuse(keys_of(f->depot), path, em);
+    }
+    int rc = decrypt(f, path, &label, em);
+
+    if (rc == ERR_DAMAGED && is_gzip(f->stored)) {
+        return errmsg_text(em, ERR_ARCHIVE_KEY,
+                           "%s is not encrypted, although its folder is: move "
+                           "it out of the archive",
+                           path);
+    }
+    if (rc == ERR_ARCHIVE_KEY) { /* the folder shows that the key is right */
+        return errmsg_set(em, ERR_DAMAGED, "decrypt %s", path);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    struct file_label expected = keyed_label(key, path);
+
+    f->skip = LABEL_BYTES;
+    return CRYPTO_memcmp(&label, &expected, sizeof(label)) == 0
+               ? 0
+               : refuse_renamed(path, em);
+}
+
+/* The operator may have encrypted the files of a plain folder with age. A file
+ * with a label has been moved here, however, and its name is still masked. */
+static int open_in_plain_folder(struct download *f, const char *path,
+                                struct errmsg *em)
+{
+    struct file_label label;
+    int rc = age_probe(f->stored);
+
+    if (rc <= 0) {
+        return rc;
+    }
+    rc = decrypt(f, path, &label, em);
+    return rc == 0 && keyed_is_label(&label) ? refuse_renamed(path, em) : rc;
+}
+
+static int open_stored(struct download *f, const char *path, struct errmsg *em)
+{
+    const char *name = name_in(f->depot, path);
+    int rc = depot_read(f->depot->inner, name, &f->content, em);
+
+    if (rc < 0) {
+        f->content = NULL;
+        return rc;
+    }
+    f->stored = f->content;
+    rc = keyed_is_encrypted(path) ? open_in_encrypted_folder(f, path, em)
+                                  : open_in_plain_folder(f, path, em);
+    return err_is_of_system(rc) || rc == ERR_STOPPED
+               ? depot_read_failed(f->depot->inner, name, rc, em)
+               : rc;
+}
+
+static int open_download(struct depot *d, const char *name,
+                         struct vfs_file **out, struct errmsg *em)
+{
+    static const struct vfs_file_ops ops = {.close = close_download,
+                                            .pread = read_download,
+                                            .size = size_of_download};
+    struct download *f = xcalloc(1, sizeof(*f));
+    char *path = other_path(d, name);
+
+    f->outer.ops = &ops;
+    f->depot = d;
+    int rc = open_stored(f, path, em);
+
+    xfree(path);
+    if (rc < 0) {
+        (void)close_download(&f->outer);
+        return rc;
+    }
+    *out = &f->outer;
+    return 0;
+}
+
+/* --- listing and deleting files --- */
+
+/* Parse the name of a file of this archive, and not of one in a subfolder. */
+static bool parse_own(const char *name, struct archive_file *out)
+{
+    return archive_count_folders(name) <= ARCHIVE_FOLDERS_MAX &&
+           archive_file_parse(name, out);
+}
+
+/* Return whether somebody has added the usual suffix of age to a file. */
+static bool has_added_suffix(const char *name)
+{
+    struct archive_file f;
+
+    if (!text_ends_in(name, ".age")) {
+        return false;
+    }
+    char *stem = xasprintf("%.*s", (int)(strlen(name) - strlen(".age")), name);
+    bool has = parse_own(stem, &f);
+
+    xfree(stem);
+    return has;
+}
+
+/* Return the size of a file without the encryption, or 0 if it was cut off. */
+static int64_t ordinary_size(int64_t stored)
+{
+    int64_t size = age_content_size((uint64_t)stored);
+
+    return size > LABEL_BYTES ? size - LABEL_BYTES : 0;
+}
+
+static int make_ordinary(struct depot *d, struct depot_entry *e,
+                         struct errmsg *em)
+{
+    char *path = other_path(d, e->name);
+    struct archive_file f;
+    int rc = 0;
+
+    if (has_added_suffix(e->name)) {
+        rc = errmsg_text(em, ERR_ARCHIVE_KEY,
+                         "%s cannot be read under this name: remove .age from "
+                         "all such names, and use --archive-key",
+                         path);
+    } else if (keyed_find_key(keys_of(d), path) != NULL) {
+        memcpy(e->name, name_in(d, path), strlen(e->name));
+        e->size = e->size > 0 ? ordinary_size(e->size) : e->size;
+    } else if (keyed_is_encrypted(path) && parse_own(e->name, &f)) {
+        path[archive_folder_len(path)] = '\0';
+        rc = age_keys_refuse(keys_of(d), path, em);
+    }
+    xfree(path);
+    return rc;
+}
+
+static int list_ordinary(struct depot *d, const char *folder,
+                         struct depot_listing *out, struct errmsg *em)
+{
+    int rc = depot_list(d->inner, folder, out, em);
+
+    for (size_t i = 0; rc == 0 && i < out->n; i++) {
+        rc = make_ordinary(d, &out->items[i], em);
+    }
+    return rc;
+}
+
+static int remove_stored(struct depot *d, const char *name, struct errmsg *em)
+{
+    char *stored = encryption_other_name(d, name);
+    int rc = depot_delete(d->inner, stored, em);
+
+    xfree(stored);
+    return rc;
+}
+
+/* --- the depot --- */
+
+static int sweep_inner(struct depot *d, const char *folder, struct errmsg *em)
+{
+    return depot_sweep(d->inner, folder, em);
+}
+
+static int make_inner_folder(struct depot *d, const char *folder,
+                             struct errmsg *em)
+{
+    return depot_make_folder(d->inner, folder, em);
+}
+
+static void close_both(struct depot *d)
+{
+    depot_close(d->inner);
+    xfree(container_of(d, struct encryption, depot));
+}
+
+int archive_depot_open(const char *location, struct vfs *fs,
+                       const struct s3_system *s3, const struct age_keys *keys,
+                       struct depot **out, struct errmsg *em)
+{
+    static const struct depot_ops ops = {
+        .create = create_upload,
+        .append = append_upload,
+        .commit = commit_upload,
+        .release = release_upload,
+        .read = open_download,
+        .list = list_ordinary,
+        .remove = remove_stored,
+        .sweep = sweep_inner,
+        .make_folder = make_inner_folder,
+        .close = close_both,
+    };
+    struct depot *inner;
+    int rc = depot_open(location, fs, s3, &inner, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    struct encryption *e = xcalloc(1, sizeof(*e));
+
+    e->depot = (struct depot){
+        .ops = &ops, .location = xstrdup(inner->location), .inner = inner};
+    e->keys = keys;
+    *out = &e->depot;
+    return 0;
+}
+
+/* --- plain files among encrypted ones --- */
+
+/* The files of one kind, plain or encrypted, in a part of a listing. */
+struct extent {
+    size_t n;
+    struct archive_file furthest; /* has the highest revision */
+    int64_t until;                /* latest time of all files */
+};
+
+struct extents {
+    struct extent plain;
+    struct extent encrypted;
+};
+
+static void extend(struct extent *x, const struct archive_file *f)
+{
+    if (x->n++ == 0 || f->to.revision > x->furthest.to.revision) {
+        x->furthest = *f;
+    }
+    x->until = f->until > x->until ? f->until : x->until;
+}
+
+static struct extents measure(const struct depot *d,
+                              const struct depot_entry *entries, size_t n)
+{
+    struct extents x = {0};
+
+    for (size_t i = 0; i < n; i++) {
+        char *path = vfs_join(d->location, entries[i].name);
+        struct archive_file f;
+
+        if (parse_own(entries[i].name, &f)) {
+            extend(keyed_is_encrypted(path) ? &x.encrypted : &x.plain, &f);
+        }
+        xfree(path);
+    }
+    return x;
+}
+
+/* Return how many entries, from `first` on, are in the same top folder. */
+static size_t count_cluster(const struct depot_listing *l, size_t first)
+{
+    const char *name = l->items[first].name;
+    size_t len = strcspn(name, "/") + 1;
+    size_t end = first + 1;
+
+    while (end < l->n && strncmp(l->items[end].name, name, len) == 0) {
+        end++;
+    }
+    return end - first;
+}
+
+/* Return a plain file that goes beyond the encrypted ones of its cluster, or
+ * NULL. A cluster that has none is compared with the time `encrypted_until`. */
+static const char *find_newer_plain(const struct depot *d,
+                                    const struct depot_listing *l,
+                                    int64_t encrypted_until)
+{
+    for (size_t first = 0; first < l->n;) {
+        size_t n = count_cluster(l, first);
+        struct extents x = measure(d, l->items + first, n);
+        bool is_newer = x.encrypted.n > 0 ? x.plain.furthest.to.revision >
+                                                x.encrypted.furthest.to.revision
+                                          : x.plain.until > encrypted_until;
+
+        if (is_newer) {
+            return x.plain.furthest.name;
+        }
+        first += n;
+    }
+    return NULL;
+}
+
+int encryption_check_plain(struct depot *d, const struct depot_listing *l,
+                           const char *named, struct buf *notes,
+                           struct errmsg *em)
+{
+    if (keys_of(d) == NULL) {
+        return 0;
+    }
+    struct extents all = measure(d, l->items, l->n);
+
+    if (all.plain.n == 0) {
+        return 0;
+    }
+    bool is_chosen = archive_count_folders(named) > 0;
+    const char *newer = is_chosen || all.encrypted.n == 0
+                            ? NULL
+                            : find_newer_plain(d, l, all.encrypted.until);
+
+    if (newer != NULL) {
+        return errmsg_text(
+            em, ERR_ARCHIVE_KEY,
+            "%s/%.*s is not encrypted, and is newer than the encrypted files. "
+            "If a member without --archive-key wrote it, name this folder in "
+            "place of the archive. Otherwise move it away",
+            d->location, (int)archive_folder_len(newer), newer);
+    }
+    const char *example = all.plain.furthest.name;
+
+    (void)buf_printf(
+        notes,
+        "%zu of %zu files are not encrypted by a member, so the key does not "
+        "protect them, for example those in %s/%.*s\n",
+        all.plain.n, all.plain.n + all.encrypted.n, d->location,
+        (int)archive_folder_len(example), example);
+    return 0;
+}

@@ -1,0 +1,126 @@
+"""Encrypt archives and backups with --archive-key. The program age judges the format."""
+
+import glob
+import gzip
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import subprocess
+import unittest
+
+import clock
+from clock import TimedCluster
+from cluster import BINARY, PATIENCE, wait_for
+from test_archive import bases_in, replace_data, wait_archived, wait_begun
+from test_commands import client_url, command, files_of
+from test_lost_disks import start, wait_ready
+
+prepare = clock.prepare
+
+
+def output(*args, data=None, **env):
+    return subprocess.run(args, input=data, capture_output=True, check=True,
+                          env={**os.environ, **env}, timeout=60 * PATIENCE).stdout
+
+
+@unittest.skipUnless(shutil.which("age"), "age is not installed")
+class ArchiveKey(unittest.TestCase):
+    def setUp(self):
+        c = self.c = TimedCluster(1, start=False, back_s=3600)
+        self.addCleanup(c.__exit__, None, None, None)
+        self.key, self.other = c.dir + "/my key", c.dir + "/other"
+        for path in self.key, self.other:
+            output("age-keygen", "-o", path)
+        self.flag = ("--archive-key", self.key)
+        self.archive = c.dir + "/archive"
+        c.flags.update(archive=self.archive, archive_key=self.key)
+        c.start()
+        wait_begun(c, self.archive)
+        self.assertEqual(c[1].put("/password", "swordfish").status, 204)
+        self.assertEqual(c[1].put("/chunks", os.urandom(200000)).status, 204)
+        wait_archived(c[1])
+
+    def decrypt(self, data):
+        return output("age", "-d", "-i", self.key, data=data)
+
+    def encrypt(self, data):
+        return output("age", "-e", "-i", self.other, "-i", self.key, data=data)
+
+    def test_age_reads_and_writes_the_files_of_an_archive(self):
+        self.assertEqual(self.c[1].stop(), 0)
+        text = b""
+        for path in map(pathlib.Path, files_of(self.archive)):
+            packed = self.decrypt(path.read_bytes())
+            text += output("zcat", data=packed)
+            path.write_bytes(self.encrypt(packed))
+        self.assertIn(b"swordfish", text)
+        self.assertIn("swordfish", command("export", self.archive, *self.flag))
+        replace_data(self.c, bases_in(self.archive)[0], *self.flag)
+
+    def test_commands(self):
+        member = ("--id", 1, "--cluster", self.c[1].url, "--data-dir", self.c.dir + "/new")
+        undo = ("undo", client_url(self.c[1]), "/", "--to", 1, "--dry-run", "--from")
+        for args in (("export",), ("changes",), ("archive", "--verify"), ("restore", *member), undo):
+            with self.subTest(args[0]):
+                args += (self.archive,)
+                self.assertIn("--archive-key FILE is missing", command(*args, status=1))
+                self.assertIn("lacks the key", command(*args, "--archive-key", self.other, status=1))
+                command(*args, env={"RAFTEXAMPLE_ARCHIVE_KEY": self.key})
+        listed = command("archive", self.archive, *self.flag)
+        printed = re.search(r"raftexample restore (.*) --id N", listed)[1]
+        self.assertIn("swordfish", command("export", *shlex.split(printed)))
+        self.assertIn("no effect", command("export", client_url(self.c[1]), *self.flag, status=2))
+
+    def test_a_key_in_place_of_its_file_is_not_repeated(self):
+        secret = pathlib.Path(self.key).read_text().split()[-1]
+        for args, status in (("export", self.archive), 1), (("--archive", self.archive), 2):
+            said = command(*args, "--archive-key", secret, status=status)
+            self.assertIn("the name of the file", said)
+            self.assertNotIn(secret[-20:], said)
+
+    def test_backups(self):
+        url, folder = client_url(self.c[1]), self.c.dir + "/backups"
+        os.mkdir(folder)
+        for i in range(2):
+            self.c[1].put("/n", str(i))
+            command("backup", url, folder, "--keep", 1, *self.flag)
+        kept, = pathlib.Path(folder).iterdir()
+        for temporary in self.c.dir, self.c.dir + "/missing":
+            piped = output(BINARY, "backup", url, "-", *self.flag, TMPDIR=temporary)
+            self.assertIn(b"swordfish", self.decrypt(piped))
+        self.assertEqual(self.c[1].stop(), 0)
+
+        stored = kept.read_bytes()
+        restore = ("restore", kept, "--id", 1, "--cluster", self.c[1].url, "--data-dir", folder + "2")
+        self.assertIn("--archive-key FILE is missing", command(*restore, status=1))
+        kept.write_bytes(stored[:-1])
+        self.assertIn("damaged", command(*restore, *self.flag, status=1))
+        for data in stored, self.encrypt(gzip.compress(self.decrypt(stored))):
+            kept.write_bytes(data)
+            self.assertIn("has 4 keys", replace_data(self.c, kept, *self.flag))
+
+    def test_an_empty_node_waits_for_the_right_key(self):
+        node = self.c[1]
+        self.assertEqual(node.stop(), 0)
+        files = files_of(self.archive)
+        for flags, text in ({}, "FILE is missing"), ({"archive_key": self.other}, "lacks the key"):
+            start([node], archive=self.archive, if_empty="restore", **flags)
+            node.wait_said(text)
+            self.assertEqual(node.page("/readyz").status, 503)
+            node.stop()
+        self.assertEqual(files_of(self.archive), files)
+        start([node], archive=self.archive, if_empty="restore", archive_key=self.key)
+        wait_ready([node])
+        self.assertEqual(node.get("/password").body, b"swordfish")
+
+    def test_a_restored_cluster_without_the_key_uploads_nothing(self):
+        node = self.c[1]
+        self.assertEqual(node.stop(), 0)
+        replace_data(self.c, self.archive, *self.flag)
+        del self.c.flags["archive_key"]
+        self.c.start()
+        wait_for(lambda: "--archive-key" in node.status()["archive"]["reason"], "the alarm")
+        self.assertEqual(node.stop(), 0)
+        self.assertEqual(len(glob.glob(self.archive + "/*")), 1)
