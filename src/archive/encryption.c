@@ -269,6 +269,18 @@ static int open_download(struct depot *d, const char *name,
     return 0;
 }
 
+static void read_stored_ahead(struct depot *d, const char *const *names,
+                              size_t n)
+{
+    struct vfs_names stored = {xcalloc(n + 1, sizeof(char *)), n};
+
+    for (size_t i = 0; i < n; i++) {
+        stored.names[i] = encryption_other_name(d, names[i]);
+    }
+    depot_read_ahead(d->inner, (const char *const *)stored.names, n);
+    vfs_names_release(&stored);
+}
+
 /* --- listing and deleting files --- */
 
 /* Parse the name of a file of this archive, and not of one in a subfolder. */
@@ -373,6 +385,7 @@ int archive_depot_open(const char *location, struct vfs *fs,
         .commit = commit_upload,
         .release = release_upload,
         .read = open_download,
+        .read_ahead = read_stored_ahead,
         .list = list_ordinary,
         .remove = remove_stored,
         .sweep = sweep_inner,

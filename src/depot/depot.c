@@ -146,6 +146,13 @@ int depot_read(struct depot *d, const char *name, struct vfs_file **out,
     return rc < 0 ? rc : d->ops->read(d, name, out, em);
 }
 
+void depot_read_ahead(struct depot *d, const char *const *names, size_t n)
+{
+    if (d->ops->read_ahead != NULL) {
+        d->ops->read_ahead(d, names, n);
+    }
+}
+
 int depot_read_failed(struct depot *d, const char *name, int rc,
                       struct errmsg *em)
 {

@@ -14,7 +14,8 @@
  *
  *   depot.c        what both kinds have in common
  *   directory.c    a directory of a struct vfs
- *   s3.c           a bucket: its files, uploads in parts, and listings
+ *   s3.c           a bucket: uploads in parts, listings and deletions
+ *   s3_download.c  reads files in parts, and several files at once
  *   s3_request.c   signs and repeats a request, and explains refusals
  *   s3_settings.c  the endpoint and the credentials
  *   s3_http.c      the real struct s3_system (s3.h)
@@ -106,6 +107,12 @@ MUST_CHECK int depot_put(struct depot *d, const char *name,
  * pieces of some MiB, so only sequential reading is fast. */
 MUST_CHECK int depot_read(struct depot *d, const char *name,
                           struct vfs_file **out, struct errmsg *em);
+
+/* Announce the files that will be read next, in their order, so that a bucket
+ * can fetch several at once. That takes at most 8 MiB, and the names, which are
+ * copied. The caller may still skip files or read others, and errors are only
+ * reported for files that it reads. Replaces the previous announcement. */
+void depot_read_ahead(struct depot *d, const char *const *names, size_t n);
 
 /* Describe the error `rc` that occurred while the file `name` was read. Unlike
  * errmsg_set, this includes the reason that a bucket has given. Returns `rc`.

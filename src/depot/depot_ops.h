@@ -16,6 +16,8 @@ struct depot_ops {
     void (*release)(struct depot_upload *u);
     int (*read)(struct depot *d, const char *name, struct vfs_file **out,
                 struct errmsg *em);
+    /* May be NULL. */
+    void (*read_ahead)(struct depot *d, const char *const *names, size_t n);
     /* Add the files in any order. */
     int (*list)(struct depot *d, const char *folder, struct depot_listing *out,
                 struct errmsg *em);

@@ -1,11 +1,9 @@
 /* A depot in a bucket of S3.
  *
  * A file of up to one part is written with a single PUT. A larger one is a
- * multipart upload, which is aborted after an error. A file is read with one
- * GET for each part, so that a lost connection only repeats that part. */
+ * multipart upload, which is aborted after an error. */
 
 #include <errno.h>
-#include <inttypes.h>
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
@@ -13,11 +11,6 @@
 
 #define PART_BYTES (8 * MiB) /* 10,000 parts allow files of 78 GiB */
 #define PAGES_MAX  10000     /* ends a listing whose pages form a circle */
-
-static struct s3 *s3_of(struct depot *d)
-{
-    return container_of(d, struct s3, depot);
-}
 
 /* Append the query for the upload in `xml`. */
 static void put_upload_query(struct buf *out, struct bytes xml)
@@ -117,114 +110,6 @@ static void release_upload(struct depot_upload *upload)
     buf_release(&u->query);
     xfree(u->name);
     xfree(u);
-}
-
-/* --- reading a file --- */
-
-struct download {
-    struct vfs_file file;
-    struct s3 *s;
-    char *name;
-    uint64_t size;   /* 0 before the first response */
-    uint64_t at;     /* offset of `part` */
-    struct buf part; /* the last part that was received */
-};
-
-static int fetch_part(struct download *f, uint64_t at, struct errmsg *em)
-{
-    struct s3_exchange *x = &f->s->x;
-    char range[64];
-    uint64_t first = 0;
-
-    (void)snprintf(range, sizeof(range), "bytes=%" PRIu64 "-%" PRIu64, at,
-                   at + f->s->system.part_bytes - 1);
-    int rc =
-        s3_call(f->s, (struct s3_request){"GET", f->name, .range = range}, em);
-    struct bytes given = s3_field(buf_bytes(&x->head), "content-range");
-    uint64_t size = x->answer.len;
-    bool is_valid = true;
-
-    if (rc < 0) { /* 416: an empty file has no first byte */
-        return x->status == 416 && at == 0 && f->size == 0 ? 0 : rc;
-    }
-    if (x->status == 206 || given.len > 0) {
-        /* "bytes FIRST-LAST/SIZE". rclone sends it with the status 200. */
-        (void)text_cut(&given, ' ');
-        is_valid = text_get_u64(text_cut(&given, '-'), at, &first) &&
-                   text_cut(&given, '/').len > 0 &&
-                   text_get_u64(given, INT64_MAX, &size);
-    }
-    if (!is_valid || (f->size > 0 && f->size != size) ||
-        first + x->answer.len > size ||
-        (size > 0 && first + x->answer.len <= at)) {
-        return errmsg_text(
-            em, -EIO,
-            "GET %s/%s: the response lacks the %s, or the file was replaced",
-            f->s->depot.location, f->name, range);
-    }
-    buf_release(&f->part);
-    f->part = x->answer;
-    buf_init(&x->answer, buf_limit(&f->part));
-    f->at = first;
-    f->size = size;
-    return 0;
-}
-
-static int64_t read_download(struct vfs_file *file, void *p, size_t len,
-                             uint64_t off)
-{
-    struct download *f = container_of(file, struct download, file);
-    size_t done = 0;
-
-    while (done < len && off + done < f->size) {
-        uint64_t at = off + done;
-
-        if (at < f->at || at >= f->at + f->part.len) {
-            int rc = fetch_part(f, at, &f->s->depot.read_error);
-
-            if (rc < 0) {
-                return rc;
-            }
-        }
-        size_t n = min_size(len - done, (size_t)(f->at + f->part.len - at));
-
-        memcpy((uint8_t *)p + done, f->part.data + (at - f->at), n);
-        done += n;
-    }
-    return (int64_t)done;
-}
-
-static int64_t download_size(struct vfs_file *file)
-{
-    return (int64_t)container_of(file, struct download, file)->size;
-}
-
-static int close_download(struct vfs_file *file)
-{
-    struct download *f = container_of(file, struct download, file);
-
-    buf_release(&f->part);
-    xfree(f->name);
-    xfree(f);
-    return 0;
-}
-
-static int open_download(struct depot *d, const char *name,
-                         struct vfs_file **out, struct errmsg *em)
-{
-    static const struct vfs_file_ops ops = {
-        .close = close_download, .pread = read_download, .size = download_size};
-    struct download *f = xmalloc(sizeof(*f));
-
-    *f = (struct download){{&ops}, s3_of(d), xstrdup(name), .size = 0};
-    int rc = fetch_part(f, 0, em);
-
-    if (rc < 0) {
-        (void)close_download(&f->file);
-    } else {
-        *out = &f->file;
-    }
-    return rc;
 }
 
 /* --- listing and deleting files --- */
@@ -345,6 +230,7 @@ static void close_bucket(struct depot *d)
 {
     struct s3 *s = s3_of(d);
 
+    s3_read_ahead(d, NULL, 0);
     s3_http_close(&s->system);
     s3_keys_release(&s->keys);
     buf_release(&s->x.head);
@@ -365,7 +251,8 @@ int s3_open(const char *url, struct vfs *fs, const struct s3_system *system,
         .append = append_upload,
         .commit = commit_upload,
         .release = release_upload,
-        .read = open_download,
+        .read = s3_read,
+        .read_ahead = s3_read_ahead,
         .list = list_objects,
         .remove = delete_object,
         .sweep = abort_uploads,

@@ -8,6 +8,9 @@
 #include "src/base/err.h"
 #include "src/net/addr.h"
 
+/* Maximum number of requests in flight, each on its own connection. */
+#define S3_PARALLEL_MAX 32
+
 /* One HTTP request and its response. Both bodies are in memory. */
 struct s3_exchange {
     struct addr to;
@@ -31,6 +34,9 @@ struct s3_system {
      * status. After an error, the server may have executed the request. The
      * request is repeated unless the error is ERR_REFUSED or ERR_STOPPED. */
     int (*exchange)(void *ctx, struct s3_exchange *x, struct errmsg *em);
+    /* Run `n` exchanges at once, and wait for all of them. One that fails gets
+     * the status 0. */
+    void (*exchange_all)(void *ctx, struct s3_exchange *all, size_t n);
     /* Size of the parts of uploads and downloads in bytes; 0 selects 8 MiB. */
     size_t part_bytes;
 };

@@ -18,6 +18,15 @@ struct s3_keys {
     char *token; /* session token, or NULL */
 };
 
+/* The files of depot_read_ahead. Those in [first, end) were requested together,
+ * and `batch` has the responses that were not used yet. */
+struct s3_ahead {
+    struct vfs_names files;
+    size_t first;
+    size_t end;
+    struct s3_exchange batch[S3_PARALLEL_MAX];
+};
+
 /* All strings are owned. */
 struct s3 {
     struct depot depot;
@@ -32,7 +41,18 @@ struct s3 {
     struct s3_exchange x; /* has the last response */
     int64_t renew_at; /* time at which the keys of a web identity are renewed */
     int64_t skew_s;   /* clock of the server minus the local clock */
+    struct s3_ahead ahead;
 };
+
+static inline struct s3 *s3_of(struct depot *d)
+{
+    return container_of(d, struct s3, depot);
+}
+
+/* The functions `read` and `read_ahead` of struct depot_ops (s3_download.c). */
+MUST_CHECK int s3_read(struct depot *d, const char *name, struct vfs_file **out,
+                       struct errmsg *em);
+void s3_read_ahead(struct depot *d, const char *const *names, size_t n);
 
 /* Set the prefix, the region and the endpoints (s3_settings.c). */
 MUST_CHECK int s3_configure(struct s3 *s, const char *url, struct errmsg *em);
@@ -60,6 +80,12 @@ struct s3_request {
 /* Send a request, and repeat it after errors that may pass. Returns 0 for a
  * status 2xx, otherwise -errno or ERR_STOPPED. The response is in s->x. */
 MUST_CHECK int s3_call(struct s3 *s, struct s3_request r, struct errmsg *em);
+
+/* Send `n` requests at once, and do not repeat them. out[i], whose buffers must
+ * be empty, gets the response to requests[i], or the status 0 after an error.
+ */
+void s3_try_all(struct s3 *s, const struct s3_request *requests, size_t n,
+                struct s3_exchange *out);
 
 /* Send the request in `x` once, as it is. `end` is as in struct s3_request. */
 MUST_CHECK int s3_send(struct s3 *s, struct s3_exchange x, const char *end,

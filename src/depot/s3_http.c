@@ -1,6 +1,6 @@
 /* The real struct s3_system. It runs the HTTP client of src/net in an event
- * loop of its own, on the calling thread, and only during an exchange. The
- * connection stays open for the next one. A timer ends the exchange if the
+ * loop of its own, on the calling thread, and only during an exchange.
+ * Connections stay open for the next ones. A timer ends the exchanges if the
  * depot is cancelled. The process must ignore SIGPIPE. */
 
 #include "src/base/alloc.h"
@@ -15,23 +15,30 @@
 
 static const struct logger silent = {.level = LOG_NONE};
 
+/* A connection, which carries one exchange at a time. */
+struct channel {
+    struct s3_http *h;
+    struct http_client *client; /* or NULL */
+    struct addr to;             /* server of `client` */
+    struct s3_exchange *x;      /* the running exchange, or NULL */
+    int rc;                     /* result of the last exchange */
+    struct errmsg *em;
+};
+
 struct s3_http {
     struct s3 *s;
     uv_loop_t loop;
     uv_timer_t poll;
     uv_prepare_t flush;
     struct http_net *net; /* NULL before the first exchange */
-    struct tls *tls;      /* of `client`, or NULL */
-    struct http_client *client;
-    struct addr to;        /* server of `client` */
-    struct s3_exchange *x; /* the running exchange, or NULL */
-    int rc;                /* result of the last exchange */
-    struct errmsg *em;
+    struct tls *tls;      /* shared by the channels, or NULL */
+    struct channel channels[S3_PARALLEL_MAX];
+    size_t n_running; /* channels that have an exchange */
 };
 
 static void on_s3_head(void *ctx, const struct http_head *head)
 {
-    struct s3_exchange *x = ((struct s3_http *)ctx)->x;
+    struct s3_exchange *x = ((struct channel *)ctx)->x;
 
     x->status = head->status;
     for (const struct http_field *f = head->fields;
@@ -43,27 +50,30 @@ static void on_s3_head(void *ctx, const struct http_head *head)
 
 static void on_s3_end(void *ctx, int rc, const char *why)
 {
-    struct s3_http *h = ctx;
+    struct channel *c = ctx;
     bool is_distrusted = rc == ERR_TLS_UNKNOWN_CA || rc == ERR_TLS_BAD_CERT;
 
-    h->rc = is_distrusted || rc == ERR_TLS_ALERT_NO_CERT ? ERR_REFUSED : rc;
-    h->x = NULL;
-    uv_stop(&h->loop);
+    c->rc = is_distrusted || rc == ERR_TLS_ALERT_NO_CERT ? ERR_REFUSED : rc;
     if (rc < 0) {
-        errmsg_text(h->em, rc, "%s:%u: %s%s", h->to.host, h->to.port, why,
+        errmsg_text(c->em, rc, "%s:%u: %s%s", c->to.host, c->to.port, why,
                     is_distrusted ? "; for a private CA, set AWS_CA_BUNDLE"
                                   : "");
-        http_client_close(h->client);
-        h->client = NULL;
+        http_client_close(c->client);
+        c->client = NULL;
+        c->x->status = 0;
+    }
+    c->x = NULL;
+    if (--c->h->n_running == 0) {
+        uv_stop(&c->h->loop);
     }
 }
 
 static void on_s3_body(void *ctx, struct bytes piece)
 {
-    struct s3_http *h = ctx;
+    struct channel *c = ctx;
 
-    if (buf_append(&h->x->answer, piece.data, piece.len) < 0) {
-        on_s3_end(h, ERR_REFUSED, "the response is too long");
+    if (buf_append(&c->x->answer, piece.data, piece.len) < 0) {
+        on_s3_end(c, ERR_REFUSED, "the response is too long");
     }
 }
 
@@ -76,8 +86,12 @@ static void on_poll(uv_timer_t *timer)
 {
     struct s3_http *h = container_of(timer, struct s3_http, poll);
 
-    if (h->x != NULL && depot_check(&h->s->depot, NULL) < 0) {
-        on_s3_end(h, ERR_STOPPED, "stopped");
+    for (size_t i = 0; i < S3_PARALLEL_MAX; i++) {
+        struct channel *c = &h->channels[i];
+
+        if (c->x != NULL && depot_check(&h->s->depot, NULL) < 0) {
+            on_s3_end(c, ERR_STOPPED, "stopped");
+        }
     }
 }
 
@@ -172,7 +186,7 @@ static const char *find_cas(const struct s3 *s)
     return s->ca_file;
 }
 
-static int open_client(struct s3_http *h, const struct addr *to,
+static int open_client(struct channel *c, const struct addr *to,
                        struct errmsg *em)
 {
     static const struct http_client_ops ops = {on_s3_head, on_s3_body,
@@ -181,7 +195,8 @@ static int open_client(struct s3_http *h, const struct addr *to,
                                     .connect_timeout_ms = CONNECT_MS,
                                     .head_max = 64 * KiB,
                                     .ops = &ops,
-                                    .ctx = h};
+                                    .ctx = c};
+    struct s3_http *h = c->h;
 
     if (set_proxy(&o, em) < 0 ||
         (to->is_tls && h->tls == NULL &&
@@ -191,16 +206,14 @@ static int open_client(struct s3_http *h, const struct addr *to,
     }
     (void)tls_refresh(h->tls);
     o.filter = tls_filter(h->tls);
-    http_client_close(h->client);
-    h->client = http_client_new(h->net, &o);
-    h->to = *to;
+    http_client_close(c->client);
+    c->client = http_client_new(h->net, &o);
+    c->to = *to;
     return 0;
 }
 
-static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
+static int prepare_loop(struct s3_http *h, struct errmsg *em)
 {
-    struct s3_http *h = ctx;
-
     if (h->net == NULL) {
         int rc = uv_loop_init(&h->loop);
 
@@ -213,27 +226,68 @@ static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
         (void)uv_prepare_init(&h->loop, &h->flush);
         (void)uv_prepare_start(&h->flush, on_flush);
     }
-    /* Notice if the server has closed the connection in the meantime. */
+    /* Notice if the server has closed connections in the meantime. */
     (void)uv_run(&h->loop, UV_RUN_NOWAIT);
-    if ((h->client == NULL || !addr_equal(&h->to, &x->to)) &&
-        open_client(h, &x->to, em) < 0) {
-        return ERR_REFUSED;
+    return 0;
+}
+
+/* Begin an exchange. After await_exchanges, its result is in c->rc. */
+static void begin_exchange(struct channel *c, struct s3_exchange *x,
+                           struct errmsg *em)
+{
+    bool can_reuse = c->client != NULL && addr_equal(&c->to, &x->to);
+
+    c->rc = can_reuse ? 0 : open_client(c, &x->to, em);
+    if (c->rc < 0) {
+        return;
     }
-    h->x = x;
-    h->em = em;
+    c->x = x;
+    c->em = em;
+    c->h->n_running++;
     http_client_request(
-        h->client,
+        c->client,
         &(struct http_request){x->method, x->target, x->fields, x->body,
                                .has_body = x->method[0] == 'P', /* PUT, POST */
                                .read_timeout_ms = SILENCE_MS});
-    (void)uv_run(&h->loop, UV_RUN_DEFAULT); /* until on_s3_end */
+}
+
+static void await_exchanges(struct s3_http *h)
+{
+    if (h->n_running > 0) {
+        (void)uv_run(&h->loop, UV_RUN_DEFAULT); /* until the last on_s3_end */
+    }
     /* A lookup cannot be cancelled. Wait for it on this thread, which a process
      * can leave behind, and not in s3_http_close. */
     (void)uv_run(&h->loop, UV_RUN_NOWAIT);
     while (http_net_only_resolves(h->net)) {
         (void)uv_run(&h->loop, UV_RUN_ONCE);
     }
-    return h->rc;
+}
+
+static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
+{
+    struct s3_http *h = ctx;
+    int rc = prepare_loop(h, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    begin_exchange(&h->channels[0], x, em);
+    await_exchanges(h);
+    return h->channels[0].rc;
+}
+
+static void exchange_all(void *ctx, struct s3_exchange *all, size_t n)
+{
+    struct s3_http *h = ctx;
+
+    if (prepare_loop(h, NULL) < 0) {
+        return;
+    }
+    for (size_t i = 0; i < n; i++) {
+        begin_exchange(&h->channels[i], &all[i], NULL);
+    }
+    await_exchanges(h);
 }
 
 static const char *get_variable(void *ctx, const char *name)
@@ -263,8 +317,12 @@ struct s3_system s3_http_open(struct s3 *s)
     struct s3_http *h = xcalloc(1, sizeof(*h));
 
     h->s = s;
-    return (struct s3_system){h, get_variable, get_time, pause_for,
-                              .exchange = exchange};
+    for (size_t i = 0; i < S3_PARALLEL_MAX; i++) {
+        h->channels[i].h = h;
+    }
+    return (struct s3_system){
+        h,         get_variable,         get_time,
+        pause_for, .exchange = exchange, .exchange_all = exchange_all};
 }
 
 void s3_http_close(const struct s3_system *system)
@@ -272,7 +330,9 @@ void s3_http_close(const struct s3_system *system)
     struct s3_http *h = system->exchange == exchange ? system->ctx : NULL;
 
     if (h != NULL && h->net != NULL) {
-        http_client_close(h->client);
+        for (size_t i = 0; i < S3_PARALLEL_MAX; i++) {
+            http_client_close(h->channels[i].client);
+        }
         uv_close((uv_handle_t *)&h->poll, NULL);
         uv_close((uv_handle_t *)&h->flush, NULL);
         (void)uv_run(&h->loop, UV_RUN_DEFAULT);

@@ -196,6 +196,26 @@ static int explain_refusal(const struct s3 *s, struct errmsg *em)
     return rc;
 }
 
+/* Return whether the response in `x` is a success. S3 sends some errors after
+ * the status 200. Other servers accept a PUT without storing anything, or
+ * answer a GET with a page of their own. `end` is as in struct s3_request. */
+static bool is_success(const struct s3_exchange *x, const char *end)
+{
+    struct bytes head = buf_bytes(&x->head);
+    struct bytes answer = buf_bytes(&x->answer);
+    bool moves_content = strcmp(x->method, "PUT") == 0 ||
+                         s3_field(text_bytes(x->fields), "range").len > 0;
+
+    if (x->status / 100 != 2) {
+        return false;
+    }
+    if (moves_content) {
+        return s3_field(head, "etag").len > 0 ||
+               s3_field(head, "content-range").len > 0;
+    }
+    return end == NULL || skip_past(&answer, end);
+}
+
 int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
             struct errmsg *em)
 {
@@ -205,22 +225,12 @@ int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
     x.answer = s->x.answer;
     s->x = x;
     int rc = s->system.exchange(s->system.ctx, &s->x, em);
-    struct bytes head = buf_bytes(&s->x.head);
-    struct bytes answer = buf_bytes(&s->x.answer);
-    bool moves_content = strcmp(x.method, "PUT") == 0 ||
-                         s3_field(text_bytes(x.fields), "range").len > 0;
 
     if (rc < 0) {
         s->x.status = 0;
         return rc == ERR_STOPPED ? rc : rc == ERR_REFUSED ? -EIO : -EAGAIN;
     }
-    /* S3 sends some errors after the status 200. Other servers accept a PUT
-     * without storing anything, or answer a GET with a page of their own. */
-    bool is_whole = moves_content ? s3_field(head, "etag").len > 0 ||
-                                        s3_field(head, "content-range").len > 0
-                                  : end == NULL || skip_past(&answer, end);
-
-    return s->x.status / 100 == 2 && is_whole ? 0 : explain_refusal(s, em);
+    return is_success(&s->x, end) ? 0 : explain_refusal(s, em);
 }
 
 /* --- signing and repeating a request --- */
@@ -293,40 +303,76 @@ static void sign(const struct s3 *s, const struct s3_request *r,
     xfree(secret);
 }
 
+/* Set the request of `x`. It borrows its texts from the two buffers. */
+static void compose(const struct s3 *s, const struct s3_request *r,
+                    struct buf *target, struct buf *fields,
+                    struct s3_exchange *x)
+{
+    uint8_t md5[16];
+
+    (void)buf_append_str(target, s->bucket.path);
+    if (r->name != NULL) {
+        s3_escape(target, "/", s->prefix, "/");
+        s3_escape(target, "", r->name, "/");
+    } else if (target->len == 0) {
+        (void)buf_append_byte(target, '/');
+    }
+    sign(s, r, buf_cstr(target), fields);
+    if (r->query != NULL) {
+        (void)buf_printf(target, "?%s", r->query);
+    }
+    if (r->range != NULL) {
+        (void)buf_printf(fields, "Range: %s\r\n", r->range);
+    }
+    if (strcmp(r->method, "PUT") == 0 &&
+        EVP_Digest(r->body.data, r->body.len, md5, NULL, EVP_md5(), NULL)) {
+        (void)buf_append_str(fields, "Content-MD5: ");
+        text_put_base64(fields, (struct bytes){md5, sizeof(md5)});
+        (void)buf_append_str(fields, "\r\n");
+    }
+    x->to = s->bucket.addr;
+    x->method = r->method;
+    x->target = buf_cstr(target);
+    x->fields = buf_cstr(fields);
+    x->body = r->body;
+}
+
 static int try_request(struct s3 *s, const struct s3_request *r,
                        struct errmsg *em)
 {
     struct buf target = {0};
     struct buf fields = {0};
-    uint8_t md5[16];
+    struct s3_exchange x = {.status = 0};
 
-    (void)buf_append_str(&target, s->bucket.path);
-    if (r->name != NULL) {
-        s3_escape(&target, "/", s->prefix, "/");
-        s3_escape(&target, "", r->name, "/");
-    } else if (target.len == 0) {
-        (void)buf_append_byte(&target, '/');
-    }
-    sign(s, r, buf_cstr(&target), &fields);
-    if (r->query != NULL) {
-        (void)buf_printf(&target, "?%s", r->query);
-    }
-    if (r->range != NULL) {
-        (void)buf_printf(&fields, "Range: %s\r\n", r->range);
-    }
-    if (strcmp(r->method, "PUT") == 0 &&
-        EVP_Digest(r->body.data, r->body.len, md5, NULL, EVP_md5(), NULL)) {
-        (void)buf_append_str(&fields, "Content-MD5: ");
-        text_put_base64(&fields, (struct bytes){md5, sizeof(md5)});
-        (void)buf_append_str(&fields, "\r\n");
-    }
-    struct s3_exchange x = {s->bucket.addr, r->method, buf_cstr(&target),
-                            buf_cstr(&fields), .body = r->body};
+    compose(s, r, &target, &fields, &x);
     int rc = s3_send(s, x, r->end, em);
 
     buf_release(&target);
     buf_release(&fields);
     return rc;
+}
+
+void s3_try_all(struct s3 *s, const struct s3_request *requests, size_t n,
+                struct s3_exchange *out)
+{
+    struct buf targets[S3_PARALLEL_MAX] = {{0}};
+    struct buf fields[S3_PARALLEL_MAX] = {{0}};
+
+    ASSERT(n <= S3_PARALLEL_MAX);
+    if (s3_find_keys(s, NULL) < 0) {
+        return;
+    }
+    for (size_t i = 0; i < n; i++) {
+        compose(s, &requests[i], &targets[i], &fields[i], &out[i]);
+    }
+    s->system.exchange_all(s->system.ctx, out, n);
+    for (size_t i = 0; i < n; i++) {
+        if (!is_success(&out[i], requests[i].end)) {
+            out[i].status = 0;
+        }
+        buf_release(&targets[i]);
+        buf_release(&fields[i]);
+    }
 }
 
 /* Sign with the time of the server from now on, if that differs. Returns

@@ -55,6 +55,9 @@ static void use(struct depot *d)
     check(depot_put(d, "a/f", text_bytes("two parts"), &em), &em);
     check(depot_sweep(d, "a", &em), &em);
     check(depot_delete(d, "a/f", &em), &em);
+    depot_read_ahead(d, (const char *[]){"a/f", "a/g"}, 2);
+    check(depot_get(d, "a/f", &content, &em), &em);
+    check(depot_get(d, "a/g", &content, &em), &em);
     depot_listing_release(&l);
     buf_release(&content);
 }

@@ -388,6 +388,18 @@ static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
                : 0;
 }
 
+static void exchange_all(void *ctx, struct s3_exchange *all, size_t n)
+{
+    struct mem_link *l = ctx;
+
+    l->n_batches++;
+    for (size_t i = 0; i < n; i++) {
+        if (l->system.exchange(l, &all[i], NULL) < 0) {
+            all[i].status = 0;
+        }
+    }
+}
+
 static const char *find_variable(const char *const *all, const char *name)
 {
     for (size_t len = strlen(name); all != NULL && *all != NULL; all++) {
@@ -423,7 +435,8 @@ static void sleep_ms(void *ctx, unsigned ms)
 
 void mem_link_init(struct mem_link *l, struct mem_bucket *b)
 {
-    *l = (struct mem_link){
-        .system = {l, variable, now_s, sleep_ms, .exchange = exchange},
-        .bucket = b};
+    *l = (struct mem_link){.system = {l, variable, now_s, sleep_ms,
+                                      .exchange = exchange,
+                                      .exchange_all = exchange_all},
+                           .bucket = b};
 }

@@ -79,6 +79,7 @@ struct mem_link {
     enum mem_fault (*fault)(void *ctx, const struct s3_exchange *x);
     void *ctx;
     uint64_t n_requests;
+    uint64_t n_batches; /* calls of exchange_all */
     uint64_t slept_ms;
     char last_url[512]; /* URL of the last request */
 };

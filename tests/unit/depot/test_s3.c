@@ -188,6 +188,71 @@ TEST(test_file_that_disappears_while_it_is_read)
     vfs_close(f);
 }
 
+/* --- reading ahead --- */
+
+static char announced[100][8];
+
+/* Announce files whose content is their name. */
+static void announce_files(void)
+{
+    const char *names[ARRAY_LEN(announced)];
+
+    for_each_row (i, announced) {
+        (void)snprintf(announced[i], sizeof(announced[i]), "%d", (int)i);
+        names[i] = announced[i];
+        assert_int_equal(depot_put(depot, names[i], text_bytes(names[i]), &em),
+                         0);
+    }
+    depot_read_ahead(depot, names, ARRAY_LEN(names));
+}
+
+TEST(test_announced_files_are_fetched_in_batches)
+{
+    announce_files();
+    for_each_row (i, announced) {
+        assert_int_equal(get(announced[i], text_bytes(announced[i])), 0);
+        assert_in_range(bucket.n_gets, i + 1, i + S3_PARALLEL_MAX);
+    }
+    assert_int_equal(way.n_batches, 4);
+    assert_int_equal(bucket.n_gets, ARRAY_LEN(announced));
+}
+
+TEST(test_announcement_changes_no_result)
+{
+    announce_files();
+    mem_bucket_remove(&bucket, "p/1");
+    mem_bucket_put(&bucket, "p/2", text_bytes(""));
+    mem_bucket_put(&bucket, "p/3", text_bytes(CONTENT));
+    assert_int_equal(get("0", text_bytes("0")), 0);
+    assert_int_equal(get("0", text_bytes("0")), 0);
+    assert_int_equal(get("1", text_bytes("")), -ENOENT);
+    assert_int_equal(get("2", text_bytes("")), 0);
+    assert_int_equal(get("other", text_bytes("")), -ENOENT);
+    assert_int_equal(get("3", text_bytes(CONTENT)), 0);
+    assert_int_equal(get("90", text_bytes("90")), 0);
+    assert_int_equal(get("4", text_bytes("4")), 0);
+}
+
+static enum mem_fault fail_each_third(void *ctx, const struct s3_exchange *x)
+{
+    return way.n_requests % 3 == 0 ? *(enum mem_fault *)ctx : MEM_NO_FAULT;
+}
+
+TEST(test_failed_request_of_a_batch_is_repeated)
+{
+    static enum mem_fault faults[] = {MEM_LOSE_RESPONSE, MEM_SLOW_DOWN,
+                                      MEM_LATE_ERROR};
+
+    way.fault = fail_each_third;
+    for_each_row (k, faults) {
+        way.ctx = &faults[k];
+        announce_files();
+        for_each_row (i, announced) {
+            assert_int_equal(get(announced[i], text_bytes(announced[i])), 0);
+        }
+    }
+}
+
 /* --- refusals --- */
 
 static enum mem_fault slow_down(void *ctx, const struct s3_exchange *x)
