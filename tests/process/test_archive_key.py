@@ -59,6 +59,27 @@ class ArchiveKey(unittest.TestCase):
         self.assertIn("swordfish", command("export", self.archive, *self.flag))
         replace_data(self.c, bases_in(self.archive)[0], *self.flag)
 
+    def test_a_plain_archive_that_was_encrypted_by_hand(self):
+        self.assertEqual(self.c[1].stop(), 0)
+        plain = self.c.flags["archive"] = self.c.dir + "/plain"
+        del self.c.flags["archive_key"]
+        self.c.start()
+        wait_begun(self.c, plain)
+        self.assertEqual(self.c[1].stop(), 0)
+        for path in map(pathlib.Path, files_of(plain)):
+            path.write_bytes(self.encrypt(path.read_bytes()))
+        self.assertIn("swordfish", command("export", plain, *self.flag))
+        self.assertIn("FILE is missing", command("export", plain, status=1))
+        path.rename("%s.age" % path)
+        self.assertIn("remove .age", command("export", plain, *self.flag, status=1))
+
+    def test_a_renamed_folder_is_refused(self):
+        self.assertEqual(self.c[1].stop(), 0)
+        folder, = glob.glob(self.archive + "/*/*")
+        os.rename(folder, folder + ".old")
+        self.assertIn("original names", command("export", self.archive, *self.flag, status=1))
+        self.assertIn("FILE is missing", command("export", self.archive, status=1))
+
     def test_commands(self):
         member = ("--id", 1, "--cluster", self.c[1].url, "--data-dir", self.c.dir + "/new")
         undo = ("undo", client_url(self.c[1]), "/", "--to", 1, "--dry-run", "--from")
@@ -87,8 +108,11 @@ class ArchiveKey(unittest.TestCase):
             self.c[1].put("/n", str(i))
             command("backup", url, folder, "--keep", 1, *self.flag)
         kept, = pathlib.Path(folder).iterdir()
+        variables = pathlib.Path(self.c.dir, "variables")
+        variables.write_text("RAFTEXAMPLE_ARCHIVE_KEY='%s'\n" % self.key)
+        variables.chmod(0o600)
         for temporary in self.c.dir, self.c.dir + "/missing":
-            piped = output(BINARY, "backup", url, "-", *self.flag, TMPDIR=temporary)
+            piped = output(BINARY, "backup", url, "-", "--env-file", variables, TMPDIR=temporary)
             self.assertIn(b"swordfish", self.decrypt(piped))
         self.assertEqual(self.c[1].stop(), 0)
 

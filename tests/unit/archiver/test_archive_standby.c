@@ -11,6 +11,7 @@
 #include "tests/lib/mem_bucket.h"
 #include "tests/lib/sim_corruption.h"
 #include "tests/lib/test.h"
+#include "tests/lib/test_keys.h"
 
 #define URL   "s3://bucket/prefix"
 #define BEGIN INT64_C(1797948000)
@@ -25,6 +26,8 @@ static struct {
     bool is_denied[N + 1];
     uint64_t now_ms;
     unsigned n_keys;
+    struct age_keys *key_files[2]; /* the reader uses the second */
+    struct rng rng;
 } w;
 
 static uint64_t wall_ms(void *ctx)
@@ -95,6 +98,8 @@ static void tear_down(void **state)
     }
     mem_bucket_release(&w.buckets[0]);
     mem_bucket_release(&w.buckets[1]);
+    age_keys_free(w.key_files[0]);
+    age_keys_free(w.key_files[1]);
 }
 
 FIXTURE(NULL, tear_down);
@@ -128,8 +133,10 @@ static void pass(unsigned seconds, uint64_t writer)
 static void expect_all(void)
 {
     struct sim_vfs *disk = sim_vfs_new();
-    struct archive_query q = {
-        .fs = sim_vfs_base(disk), .s3 = &w.links[0].system, .dir = URL};
+    struct archive_query q = {.fs = sim_vfs_base(disk),
+                              .s3 = &w.links[0].system,
+                              .keys = w.key_files[1],
+                              .dir = URL};
     struct archive_state got;
     struct bytes value;
     struct errmsg em;
@@ -187,6 +194,48 @@ TEST(test_each_change_is_uploaded_once)
     assert_int_equal(w.buckets[0].n_gets, before.n_gets);
     expect_all();
     assert_int_equal(count_bases(), 1);
+}
+
+static void restart_with_keys(uint64_t id, const struct age_keys *keys)
+{
+    struct archive_options o = w.archives[id].o;
+
+    o.keys = keys;
+    archive_close(&w.archives[id]);
+    sim_settle(w.c);
+    archive_release(&w.archives[id]);
+    archive_init(&w.archives[id], &o);
+}
+
+TEST(test_a_key_is_introduced_and_replaced_member_by_member)
+{
+    uint64_t leader = begin(0);
+    uint64_t first = leader % N + 1;
+
+    rng_seed(&w.rng, 1);
+    w.key_files[0] = test_keys_new(KEY_A, &w.rng);
+    w.key_files[1] = test_keys_new(KEY_B "\n" KEY_A, &w.rng);
+    pass(10, leader);
+
+    /* One follower with a key is enough to end the plain uploads. */
+    restart_with_keys(first, w.key_files[0]);
+    pass(320, leader);
+    assert_false(w.archives[first].stands_by);
+    assert_false(archive_is_ok(&w.archives[leader]));
+    uint64_t last_plain = w.archives[leader].durable;
+
+    pass(20, leader);
+    assert_int_equal(w.archives[leader].durable, last_plain);
+
+    for (size_t i = 0; i < ARRAY_LEN(w.key_files); i++) {
+        for (uint64_t id = 1; id <= N; id++) {
+            restart_with_keys(id, w.key_files[i]);
+            pass(20, leader);
+        }
+        expect_all();
+        assert_int_equal(count_uploaders(), 1);
+        assert_int_equal(count_bases(), 2 + i);
+    }
 }
 
 /* The stores forget their history before the next leader takes over. */
