@@ -1,13 +1,11 @@
 /* Decodes identities from Bech32 [BIP 173], and recognises what people mistake
  * for one. Messages give the number of a line, and never its text. */
 
-/* OpenSSL comes first, because its headers use a name that banned.h forbids. */
-#include <openssl/crypto.h>
-#include <openssl/rand.h>
-
 #include "src/depot/age_keys.h"
 
 #include <errno.h>
+#include <openssl/crypto.h>
+#include <uv.h>
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
@@ -194,12 +192,14 @@ static int add_keys(struct age_keys *keys, struct bytes text, struct errmsg *em)
                                      "the file has no secret key" USE_KEYGEN);
 }
 
-static void fill_from_openssl(void *ctx, uint8_t *out, size_t len)
+/* A clone of a running machine would repeat the numbers of a generator in this
+ * process, whereas the kernel can notice the cloning. */
+static void fill_from_kernel(void *ctx, uint8_t *out, size_t len)
 {
-    int result = RAND_bytes(out, (int)len);
+    int rc = uv_random(NULL, NULL, out, len, 0, NULL);
 
     (void)ctx;
-    ASSERT(result == 1);
+    ASSERT(rc == 0);
 }
 
 int age_keys_parse(const char *path, struct bytes text, struct age_keys **out,
@@ -213,7 +213,7 @@ int age_keys_parse(const char *path, struct bytes text, struct age_keys **out,
         return errmsg_prefix(em, rc, "--archive-key %s", path);
     }
     keys->path = xstrdup(path);
-    keys->fill_random = fill_from_openssl;
+    keys->fill_random = fill_from_kernel;
     *out = keys;
     return 0;
 }

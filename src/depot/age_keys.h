@@ -25,7 +25,7 @@ struct age_keys {
     char *path; /* of the key file, for messages; owned */
     struct age_key items[AGE_KEYS_MAX];
     size_t n; /* at least 1 */
-    /* Fills `out` with random bytes. Only the simulator replaces it. */
+    /* Fills `out` with random bytes. Only tests replace it. */
     void (*fill_random)(void *ctx, uint8_t *out, size_t len);
     void *ctx;
 };
