@@ -27,7 +27,7 @@ struct time_correction {
     uint32_t back;
 };
 
-/* If there are more, the oldest ones are joined. */
+/* If there are more, two are joined, which makes some times less certain. */
 #define CORRECTIONS_MAX 32
 
 struct corrections {

@@ -245,7 +245,11 @@ static void keep_step(struct revision_times *o, uint64_t revision, uint64_t now)
     struct time_correction c = step_correction(o);
 
     c.revision = revision;
-    c.until = o->step > 0 ? (uint32_t)now : UINT32_MAX;
+    if (o->step > 0 && now != UINT32_MAX) {
+        c.until = (uint32_t)now;
+    } else {
+        c.until = (uint32_t)min_u64((uint64_t)o->latest + c.width, UINT32_MAX);
+    }
     correct_rows(o, &c);
     correct_time(&c, &o->second, &o->latest);
     o->step = 0;
