@@ -47,6 +47,18 @@ static struct member_clock *find_clock(const struct clocks *c, uint64_t id)
     return NULL;
 }
 
+static struct member_clock *find_or_add_clock(struct clocks *c, uint64_t id)
+{
+    struct member_clock *clock = find_clock(c, id);
+
+    if (clock == NULL) {
+        c->items = xrealloc_array(c->items, c->n + 1, sizeof(*c->items));
+        clock = &c->items[c->n++];
+        *clock = (struct member_clock){.id = id};
+    }
+    return clock;
+}
+
 static bool is_fresh(const struct member_clock *c, uint64_t steady)
 {
     return c != NULL && steady - c->at < MEASURED_MS;
@@ -80,22 +92,35 @@ void machine_report_clock(struct raftnode *rn, uint64_t id, uint64_t wall_ms,
                           uint64_t age_ms)
 {
     struct kv_machine *m = machine_of(rn);
-    struct clocks *c = &m->times.clocks;
-    struct member_clock *clock = find_clock(c, id);
     int64_t ahead;
 
     if (m->times.steady_ms == NULL || wall_ms == 0) {
         return;
     }
-    if (clock == NULL) {
-        c->items = xrealloc_array(c->items, c->n + 1, sizeof(*c->items));
-        clock = &c->items[c->n++];
-        *clock = (struct member_clock){.id = id};
-    }
+    struct member_clock *clock = find_or_add_clock(&m->times.clocks, id);
+
+    clock->is_measured = true;
     clock->at = m->times.steady_ms(m->times.ctx);
     clock->offset = (int64_t)(wall_ms + age_ms - clock->at);
     if (machine_clock_ahead(rn, id, &ahead)) {
         log_difference(m, clock, ahead);
+    }
+}
+
+void machine_confirm_clock(struct raftnode *rn, uint64_t id)
+{
+    struct time_keeper *t = &machine_of(rn)->times;
+
+    if (t->clock_ms == NULL || t->steady_ms == NULL) {
+        return;
+    }
+    struct member_clock *clock = find_or_add_clock(&t->clocks, id);
+    uint64_t steady = t->steady_ms(t->ctx);
+
+    if (!clock->is_measured || !is_fresh(clock, steady)) {
+        clock->is_measured = false;
+        clock->at = steady;
+        clock->offset = (int64_t)(t->clock_ms(t->ctx) - steady);
     }
 }
 
@@ -108,7 +133,7 @@ bool machine_clock_ahead(const struct raftnode *rn, uint64_t id,
     uint64_t steady = t->steady_ms == NULL ? 0 : t->steady_ms(t->ctx);
 
     *ahead_ms = 0;
-    if (wall == 0 || !is_fresh(c, steady) ||
+    if (wall == 0 || !is_fresh(c, steady) || !c->is_measured ||
         !roster_has(raftnode_roster(rn), id)) {
         return false;
     }

@@ -19,6 +19,11 @@ struct raftnode;
 void machine_report_clock(struct raftnode *rn, uint64_t id, uint64_t wall_ms,
                           uint64_t age_ms);
 
+/* Report that the clock of member `id` is within CLOCK_TOLERANCE of this node's
+ * clock. Until it is measured, the two count as equal, so that writes have a
+ * time even if probes are slow. */
+void machine_confirm_clock(struct raftnode *rn, uint64_t id);
+
 /* Get how far a member's clock is ahead of this node's clock. Negative if it is
  * behind. Returns false if this is unknown. */
 bool machine_clock_ahead(const struct raftnode *rn, uint64_t id,

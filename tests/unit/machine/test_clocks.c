@@ -119,6 +119,19 @@ TEST(test_start)
     expect_now(n, T0 + 30, T0 + 30);
 }
 
+/* The probes are slow, but a stream has shown that another clock agrees. */
+TEST(test_confirmed_clock_counts_until_it_is_measured)
+{
+    struct sim_node *n = start(3);
+
+    machine_confirm_clock(n->node, sim_other(n->id));
+    expect_now(n, T0, T0);
+    assert_true(clocks_are_lacking(machine_of(n->node)));
+    report(n, (const int64_t[]){2, 2});
+    machine_confirm_clock(n->node, sim_other(n->id));
+    expect_now(n, T0 + 2, T0 + 2);
+}
+
 /* The leader ignores a jump of its clock, as the other two clocks agree. */
 TEST(test_jump_between_probes)
 {
