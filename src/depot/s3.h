@@ -18,6 +18,7 @@ struct s3_exchange {
     const char *target; /* path and query, with percent escapes */
     const char *fields; /* header lines ending in "\r\n", without Host */
     struct bytes body;
+    bool needs_new_connection;
     /* The response. Its buffers are empty before the exchange. */
     int status;
     struct buf head; /* lines of "name: value\n" */

@@ -41,6 +41,9 @@ struct s3 {
     struct s3_exchange x; /* has the last response */
     int64_t renew_at; /* time at which the keys of a web identity are renewed */
     int64_t skew_s;   /* clock of the server minus the local clock */
+    /* The last request has failed in a way that may be due to its connection,
+     * which can lead to a broken server behind a load balancer. */
+    bool needs_new_connection;
     struct s3_ahead ahead;
 };
 

@@ -13,6 +13,10 @@
 #define SILENCE_MS 20000
 #define POLL_MS    50u /* how often a cancellation is looked for */
 
+/* A download times out unless this much arrives within each SILENCE_MS. Other
+ * responses may trickle: S3 sends spaces while it completes an upload. */
+#define PROGRESS_BYTES (16 * KiB)
+
 static const struct logger silent = {.level = LOG_NONE};
 
 /* A connection, which carries one exchange at a time. */
@@ -23,6 +27,8 @@ struct channel {
     struct s3_exchange *x;      /* the running exchange, or NULL */
     int rc;                     /* result of the last exchange */
     struct errmsg *em;
+    uint64_t progress_ms; /* when the response last made progress */
+    size_t progress_len;  /* its length at that time */
 };
 
 struct s3_http {
@@ -82,15 +88,29 @@ static void on_flush(uv_prepare_t *prepare)
     http_net_flush(container_of(prepare, struct s3_http, flush)->net);
 }
 
+static void check_exchange(struct channel *c)
+{
+    uint64_t now_ms = uv_now(&c->h->loop);
+    bool is_download = strcmp(c->x->method, "GET") == 0;
+
+    if (c->x->answer.len >= c->progress_len + PROGRESS_BYTES) {
+        c->progress_len = c->x->answer.len;
+        c->progress_ms = now_ms;
+    }
+    if (depot_check(&c->h->s->depot, NULL) < 0) {
+        on_s3_end(c, ERR_STOPPED, "stopped");
+    } else if (is_download && now_ms > c->progress_ms + SILENCE_MS) {
+        on_s3_end(c, ERR_TIMED_OUT, "wait for the response: timed out");
+    }
+}
+
 static void on_poll(uv_timer_t *timer)
 {
     struct s3_http *h = container_of(timer, struct s3_http, poll);
 
     for (size_t i = 0; i < S3_PARALLEL_MAX; i++) {
-        struct channel *c = &h->channels[i];
-
-        if (c->x != NULL && depot_check(&h->s->depot, NULL) < 0) {
-            on_s3_end(c, ERR_STOPPED, "stopped");
+        if (h->channels[i].x != NULL) {
+            check_exchange(&h->channels[i]);
         }
     }
 }
@@ -235,7 +255,8 @@ static int prepare_loop(struct s3_http *h, struct errmsg *em)
 static void begin_exchange(struct channel *c, struct s3_exchange *x,
                            struct errmsg *em)
 {
-    bool can_reuse = c->client != NULL && addr_equal(&c->to, &x->to);
+    bool can_reuse = c->client != NULL && addr_equal(&c->to, &x->to) &&
+                     !x->needs_new_connection;
 
     c->rc = can_reuse ? 0 : open_client(c, &x->to, em);
     if (c->rc < 0) {
@@ -243,6 +264,8 @@ static void begin_exchange(struct channel *c, struct s3_exchange *x,
     }
     c->x = x;
     c->em = em;
+    c->progress_ms = uv_now(&c->h->loop);
+    c->progress_len = 0;
     c->h->n_running++;
     http_client_request(
         c->client,

@@ -16,10 +16,10 @@
 /* A request is repeated with doubling pauses, which add up to 4 s. */
 #define TRIES          6
 #define FIRST_PAUSE_MS 125u
-#define GIVE_UP_S      15 /* no further try begins after this time */
+#define TIMEOUTS_MAX   3 /* a server that stays silent gets fewer tries */
 
-/* Within this file, -EAGAIN is an error that may pass, and ERR_REFUSED means
- * that the keys are unknown or have expired. */
+/* Within this file, -EAGAIN and ERR_TIMED_OUT are errors that may pass, and
+ * ERR_REFUSED means that the keys are unknown or have expired. */
 
 #define SKEW_MAX_S 120 /* stores accept signatures within 5 to 15 minutes */
 #define QUOTE_MAX  140
@@ -223,12 +223,18 @@ int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
     buf_release(&s->x.answer);
     x.head = s->x.head;
     x.answer = s->x.answer;
+    x.needs_new_connection = s->needs_new_connection;
     s->x = x;
     int rc = s->system.exchange(s->system.ctx, &s->x, em);
 
     if (rc < 0) {
         s->x.status = 0;
-        return rc == ERR_STOPPED ? rc : rc == ERR_REFUSED ? -EIO : -EAGAIN;
+    }
+    if (rc == ERR_STOPPED || rc == ERR_TIMED_OUT) {
+        return rc;
+    }
+    if (rc < 0) {
+        return rc == ERR_REFUSED ? -EIO : -EAGAIN;
     }
     return is_success(&s->x, end) ? 0 : explain_refusal(s, em);
 }
@@ -396,7 +402,7 @@ static bool adopt_clock(struct s3 *s)
 
 int s3_call(struct s3 *s, struct s3_request r, struct errmsg *em)
 {
-    int64_t give_up = s->system.now_s(s->system.ctx) + GIVE_UP_S;
+    unsigned n_timeouts = 0;
     bool has_renewed = false;
     int rc;
 
@@ -413,9 +419,12 @@ int s3_call(struct s3 *s, struct s3_request r, struct errmsg *em)
             s->renew_at = 0;
             has_renewed = true;
             rc = -EAGAIN;
+        } else if (rc == ERR_TIMED_OUT) {
+            n_timeouts++;
+            rc = -EAGAIN;
         }
-        if (rc != -EAGAIN || i == TRIES ||
-            s->system.now_s(s->system.ctx) >= give_up) {
+        s->needs_new_connection = rc == -EAGAIN;
+        if (rc != -EAGAIN || i == TRIES || n_timeouts == TIMEOUTS_MAX) {
             break;
         }
         s->system.sleep_ms(s->system.ctx, FIRST_PAUSE_MS << (i - 1));

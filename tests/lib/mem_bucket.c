@@ -373,6 +373,8 @@ static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
     x->status = 200;
     if (fault == MEM_SLOW_DOWN) {
         refuse(x, 503, "SlowDown");
+    } else if (fault == MEM_SERVER_ERROR) {
+        refuse(x, 500, "InternalError");
     } else if (fault == MEM_DENY) {
         refuse(x, 403, "AccessDenied");
     } else if (fault == MEM_EXPIRED) {
@@ -382,6 +384,9 @@ static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
         refuse(x, 200, "InternalError");
     } else if (fault != MEM_LOSE_REQUEST) {
         execute(l->bucket, x);
+    }
+    if (fault == MEM_SILENCE) {
+        return errmsg_set(em, ERR_TIMED_OUT, "%s", x->to.host);
     }
     return fault == MEM_LOSE_REQUEST || fault == MEM_LOSE_RESPONSE
                ? errmsg_set(em, -ECONNRESET, "%s", x->to.host)

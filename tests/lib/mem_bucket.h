@@ -64,6 +64,8 @@ enum mem_fault {
     MEM_DENY,          /* 403 AccessDenied */
     MEM_EXPIRED,       /* 400 ExpiredToken */
     MEM_LATE_ERROR,    /* an upload or download gets 200 and an error */
+    MEM_SILENCE,       /* the request is executed, but times out */
+    MEM_SERVER_ERROR,  /* 500 InternalError */
     MEM_N_FAULTS
 };
 

@@ -274,6 +274,40 @@ TEST(test_slow_down_is_repeated_with_growing_pauses)
     expect_message("503 SlowDown");
 }
 
+struct slow_faults {
+    enum mem_fault fault;
+    uint64_t n;
+};
+
+/* Let the first requests fail, each after a minute. */
+static enum mem_fault fail_slowly(void *ctx, const struct s3_exchange *x)
+{
+    const struct slow_faults *f = ctx;
+
+    assert_int_equal(x->needs_new_connection, way.n_requests > 0);
+    bucket.now_s += 60;
+    return way.n_requests < f->n ? f->fault : MEM_NO_FAULT;
+}
+
+TEST(test_slow_request_is_repeated_on_a_new_connection)
+{
+    struct slow_faults most[] = {
+        {MEM_SILENCE, 2}, {MEM_SERVER_ERROR, 5}, {MEM_LOSE_RESPONSE, 5}};
+
+    way.fault = fail_slowly;
+    for_each_row (i, most) {
+        assert_int_equal(reopen("s3://b/p"), 0);
+        way.ctx = &most[i];
+        way.n_requests = 0;
+        assert_int_equal(put("f"), 0);
+        way.n_requests = 0;
+        assert_int_equal(get("f", text_bytes("small")), 0);
+        way.n_requests = 0;
+        most[i].n++;
+        assert_int_equal(count_files(""), -EIO);
+    }
+}
+
 TEST(test_refusals_name_their_cause)
 {
     bucket.forbids_deletion = true;
