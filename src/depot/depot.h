@@ -10,6 +10,7 @@
  *
  *   -ENOENT      the file, its folder or the bucket does not exist
  *   -EACCES      the rights or the credentials do not allow it
+ *   -EREMOTE     the file is in cold storage
  *   ERR_STOPPED  depot_cancel was called
  *
  *   depot.c        what both kinds have in common

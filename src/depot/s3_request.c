@@ -134,6 +134,32 @@ static void put_quoted(const struct s3 *s, const char *before, const char *tag,
     xfree(text);
 }
 
+static int error_of_status(int status)
+{
+    bool is_late_error = status < 300;
+    bool is_server_error = status >= 500 && status != 501;
+
+    if (status == 401 || status == 403 || status == 405) {
+        return -EACCES;
+    }
+    return is_late_error || is_server_error || status == 408 || status == 429
+               ? -EAGAIN
+               : -EIO;
+}
+
+/* Return the advice for a response without a known code, or NULL. */
+static const char *advise_on_status(int status, const char *code)
+{
+    if (status == 413) {
+        return "the upload is too large for a proxy in front of the store: "
+               "raise its limit above 8 MiB (client_max_body_size in nginx)";
+    }
+    if (code[0] == '\0' && status != 416 && status < 500) {
+        return "check AWS_ENDPOINT_URL and the proxy: this is not S3";
+    }
+    return NULL;
+}
+
 static int explain_refusal(const struct s3 *s, struct errmsg *em)
 {
     static const struct {
@@ -144,6 +170,9 @@ static int explain_refusal(const struct s3 *s, struct errmsg *em)
         {"NoSuchKey", -ENOENT, NULL},
         {"NoSuchBucket", -ENOENT, "create the bucket, or correct its name"},
         {"NoSuchUpload", -EIO, "the store has discarded the upload"},
+        {"InvalidObjectState", -EREMOTE,
+         "the file is in cold storage: bring it back with `aws s3api "
+         "restore-object`, and try again when that has finished"},
         {"Skewed", -EACCES, "correct the clock of this machine"},
         {"Identity", -EACCES, "the role must trust the issuer of the token"},
         {"Token", ERR_REFUSED, "renew the credentials"},
@@ -159,15 +188,8 @@ static int explain_refusal(const struct s3 *s, struct errmsg *em)
     struct bytes region =
         s3_field(buf_bytes(&s->x.head), "x-amz-bucket-region");
     int status = s->x.status;
-    int rc = status == 401 || status == 403 || status == 405 ? -EACCES
-             : status < 300 || status == 408 || status == 429 ||
-                     (status >= 500 && status != 501)
-                 ? -EAGAIN
-                 : -EIO;
-    const char *advice =
-        code[0] == '\0' && status != 416 && status < 500
-            ? "check AWS_ENDPOINT_URL and the proxy: this is not S3"
-            : NULL;
+    int rc = error_of_status(status);
+    const char *advice = advise_on_status(status, code);
     struct buf text = {0};
 
     for (size_t i = ARRAY_LEN(known); i-- > 0;) {

@@ -375,6 +375,8 @@ static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
         refuse(x, 503, "SlowDown");
     } else if (fault == MEM_SERVER_ERROR) {
         refuse(x, 500, "InternalError");
+    } else if (fault == MEM_TOO_LARGE && x->body.len > 0) {
+        x->status = 413;
     } else if (fault == MEM_DENY) {
         refuse(x, 403, "AccessDenied");
     } else if (fault == MEM_EXPIRED) {

@@ -66,6 +66,7 @@ enum mem_fault {
     MEM_LATE_ERROR,    /* an upload or download gets 200 and an error */
     MEM_SILENCE,       /* the request is executed, but times out */
     MEM_SERVER_ERROR,  /* 500 InternalError */
+    MEM_TOO_LARGE,     /* a proxy responds 413 to an upload */
     MEM_N_FAULTS
 };
 

@@ -374,6 +374,21 @@ TEST(test_odd_responses_are_never_a_success)
     assert_int_equal(get("f", text_bytes("")), -EIO);
 }
 
+TEST(test_limit_of_a_proxy_and_cold_storage_are_named)
+{
+    way.system.exchange = respond_alike;
+    assert_int_equal(reopen("s3://b/p"), 0);
+    fixed_status = 413;
+    fixed_answer = "<html>413 Request Entity Too Large</html>";
+    assert_int_equal(put("f"), -EIO);
+    expect_message("too large for a proxy");
+    fixed_status = 403;
+    fixed_answer = "<Code>InvalidObjectState</Code>";
+    assert_int_equal(get("f", text_bytes("")), -EREMOTE);
+    expect_message("aws s3api restore-object");
+    assert_int_equal(way.slept_ms, 0);
+}
+
 TEST(test_message_of_server_shows_no_secret)
 {
     static const char *const secrets[] = {
