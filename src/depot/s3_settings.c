@@ -38,17 +38,30 @@ static char *copy_trimmed(struct bytes v)
     return v.len == 0 ? NULL : xasprintf("%.*s", (int)v.len, v.data);
 }
 
+/* Return the name of the variable that selects the profile. */
+static const char *profile_variable(const struct s3 *s)
+{
+    return variable(s, "AWS_PROFILE") != NULL ? "AWS_PROFILE"
+                                              : "AWS_DEFAULT_PROFILE";
+}
+
+static const char *profile_name(const struct s3 *s)
+{
+    return either(variable(s, profile_variable(s)), "default");
+}
+
 /* Append the settings of the profile in a shared file to `out`, as lines for
- * s3_field. A missing file is empty. */
+ * s3_field. Returns the number of its sections. A missing file is empty. */
 static int read_profile(const struct s3 *s, const char *path_variable,
                         const char *name, struct buf *out, struct errmsg *em)
 {
-    const char *profile = either(variable(s, "AWS_PROFILE"), "default");
+    const char *profile = profile_name(s);
     const char *given = variable(s, path_variable);
     char *path =
         given != NULL
             ? xstrdup(given)
             : xasprintf("%s/.aws/%s", either(variable(s, "HOME"), ""), name);
+    int n_sections = 0;
     uint8_t *data = NULL;
     size_t len = 0;
     struct buf text = {0};
@@ -69,6 +82,7 @@ static int read_profile(const struct s3 *s, const char *path_variable,
             (void)text_cut(&line,
                            text_starts_with(line, "[profile ") ? ' ' : '[');
             is_inside = text_is(text_trim(text_cut(&line, ']')), profile);
+            n_sections += is_inside;
         } else if (is_inside) {
             struct bytes key = text_trim(text_cut(&line, '='));
 
@@ -81,16 +95,37 @@ static int read_profile(const struct s3 *s, const char *path_variable,
     xfree(data);
     xfree(path);
     buf_release(&text);
-    return rc < 0 ? rc : 0;
+    return rc < 0 ? rc : n_sections;
 }
 
+/* Read the profile from both shared files. It must exist even if variables have
+ * the keys, because the data would otherwise go to the default endpoint. */
 static int read_profiles(const struct s3 *s, struct buf *out, struct errmsg *em)
 {
     *out = (struct buf){0};
-    int rc =
+    int in_credentials =
         read_profile(s, "AWS_SHARED_CREDENTIALS_FILE", "credentials", out, em);
 
-    return rc < 0 ? rc : read_profile(s, "AWS_CONFIG_FILE", "config", out, em);
+    if (in_credentials < 0) {
+        return in_credentials;
+    }
+    int in_config = read_profile(s, "AWS_CONFIG_FILE", "config", out, em);
+
+    if (in_config < 0) {
+        return in_config;
+    }
+    if (in_credentials + in_config == 0 &&
+        strcmp(profile_name(s), "default") != 0) {
+        return errmsg_text(
+            em, ERR_INVALID,
+            "%s=%s: there is no such profile in %s or %s: correct or unset the "
+            "variable",
+            profile_variable(s), profile_name(s),
+            either(variable(s, "AWS_CONFIG_FILE"), "~/.aws/config"),
+            either(variable(s, "AWS_SHARED_CREDENTIALS_FILE"),
+                   "~/.aws/credentials"));
+    }
+    return 0;
 }
 
 /* Return a copy of `value`, otherwise of the setting `key`, otherwise NULL. */

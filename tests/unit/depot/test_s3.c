@@ -530,6 +530,36 @@ TEST(test_wrong_settings_are_refused_without_repeating_them)
     assert_int_equal(reopen("s3://b"), ERR_INVALID);
 }
 
+TEST(test_both_variables_select_a_profile)
+{
+    static const struct {
+        const char *variables[2];
+        const char *expected; /* NULL if the profile is refused */
+    } cases[] = {
+        {{"AWS_DEFAULT_PROFILE=a"}, "http://localhost:2/b/f"},
+        {{"AWS_DEFAULT_PROFILE=a", "AWS_PROFILE=default"},
+         "http://localhost:1/b/f"},
+        {{"AWS_PROFILE=typo"}, NULL},
+        {{"AWS_DEFAULT_PROFILE=typo"}, NULL},
+    };
+
+    sim_vfs_put(disk, "config",
+                text_bytes("[default]\nendpoint_url=http://localhost:1\n"
+                           "[profile a]\nendpoint_url=http://localhost:2\n"));
+    for_each_row (i, cases) {
+        way.variables = VARIABLES("AWS_ENDPOINT_URL=", "AWS_CONFIG_FILE=config",
+                                  cases[i].variables[0], cases[i].variables[1]);
+        if (cases[i].expected == NULL) {
+            assert_int_equal(reopen("s3://b"), ERR_INVALID);
+            expect_message(cases[i].variables[0]);
+        } else {
+            assert_int_equal(reopen("s3://b"), 0);
+            assert_int_equal(put("f"), 0);
+            assert_string_equal(way.last_url, cases[i].expected);
+        }
+    }
+}
+
 TEST(test_nothing_is_contacted_without_credentials)
 {
     way.variables = VARIABLES("AWS_ACCESS_KEY_ID=");
