@@ -19,6 +19,7 @@ struct s3_exchange {
     const char *fields; /* header lines ending in "\r\n", without Host */
     struct bytes body;
     bool needs_new_connection;
+    bool avoids_proxy;
     /* The response. Its buffers are empty before the exchange. */
     int status;
     struct buf head; /* lines of "name: value\n" */

@@ -39,7 +39,7 @@ struct s3 {
     struct s3_endpoint sts; /* only set with a web identity */
     struct s3_keys keys;
     struct s3_exchange x; /* has the last response */
-    int64_t renew_at; /* time at which the keys of a web identity are renewed */
+    int64_t renew_at; /* when to renew the keys of a login; 0: no such keys */
     int64_t skew_s;   /* clock of the server minus the local clock */
     /* The last request has failed in a way that may be due to its connection,
      * which can lead to a broken server behind a load balancer. */
@@ -90,7 +90,13 @@ MUST_CHECK int s3_call(struct s3 *s, struct s3_request r, struct errmsg *em);
 void s3_try_all(struct s3 *s, const struct s3_request *requests, size_t n,
                 struct s3_exchange *out);
 
-/* Send the request in `x` once, as it is. `end` is as in struct s3_request. */
+/* Send the request in `x` once, as it is. Returns 0 for any HTTP status. The
+ * response is in s->x. */
+MUST_CHECK int s3_transmit(struct s3 *s, struct s3_exchange x,
+                           struct errmsg *em);
+
+/* Like s3_transmit, but a refusal of S3 or STS is an error. `end` is as in
+ * struct s3_request. */
 MUST_CHECK int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
                        struct errmsg *em);
 

@@ -206,11 +206,12 @@ static const char *find_cas(const struct s3 *s)
     return s->ca_file;
 }
 
-static int open_client(struct channel *c, const struct addr *to,
+static int open_client(struct channel *c, const struct s3_exchange *x,
                        struct errmsg *em)
 {
     static const struct http_client_ops ops = {on_s3_head, on_s3_body,
                                                on_s3_end};
+    const struct addr *to = &x->to;
     struct http_client_options o = {.addr = *to,
                                     .connect_timeout_ms = CONNECT_MS,
                                     .head_max = 64 * KiB,
@@ -218,7 +219,7 @@ static int open_client(struct channel *c, const struct addr *to,
                                     .ctx = c};
     struct s3_http *h = c->h;
 
-    if (set_proxy(&o, em) < 0 ||
+    if ((!x->avoids_proxy && set_proxy(&o, em) < 0) ||
         (to->is_tls && h->tls == NULL &&
          tls_new(&(struct tls_options){.ca = find_cas(h->s), .lg = &silent},
                  &h->tls, em) < 0)) {
@@ -258,7 +259,7 @@ static void begin_exchange(struct channel *c, struct s3_exchange *x,
     bool can_reuse = c->client != NULL && addr_equal(&c->to, &x->to) &&
                      !x->needs_new_connection;
 
-    c->rc = can_reuse ? 0 : open_client(c, &x->to, em);
+    c->rc = can_reuse ? 0 : open_client(c, x, em);
     if (c->rc < 0) {
         return;
     }

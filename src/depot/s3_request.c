@@ -238,8 +238,7 @@ static bool is_success(const struct s3_exchange *x, const char *end)
     return end == NULL || skip_past(&answer, end);
 }
 
-int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
-            struct errmsg *em)
+int s3_transmit(struct s3 *s, struct s3_exchange x, struct errmsg *em)
 {
     buf_release(&s->x.head);
     buf_release(&s->x.answer);
@@ -252,11 +251,19 @@ int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
     if (rc < 0) {
         s->x.status = 0;
     }
-    if (rc == ERR_STOPPED || rc == ERR_TIMED_OUT) {
+    if (rc == 0 || rc == ERR_STOPPED || rc == ERR_TIMED_OUT) {
         return rc;
     }
+    return rc == ERR_REFUSED ? -EIO : -EAGAIN;
+}
+
+int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
+            struct errmsg *em)
+{
+    int rc = s3_transmit(s, x, em);
+
     if (rc < 0) {
-        return rc == ERR_REFUSED ? -EIO : -EAGAIN;
+        return rc;
     }
     return is_success(&s->x, end) ? 0 : explain_refusal(s, em);
 }

@@ -8,12 +8,18 @@
 #include "src/base/bounds.h"
 #include "src/depot/s3_client.h"
 #include "src/server/text_file.h"
+#include "src/base/json.h"
+#include "src/os/time_text.h"
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyz0123456789-"
 #define TOKEN_FILE "AWS_WEB_IDENTITY_TOKEN_FILE"
 #define FORM_TYPE  "Content-Type: application/x-www-form-urlencoded\r\n"
 #define RENEW_S    1800 /* half of the default duration of a session */
 #define RETRY_S    60
+
+#define AGENT_URI        "AWS_CONTAINER_CREDENTIALS_FULL_URI"
+#define AGENT_TOKEN      "AWS_CONTAINER_AUTHORIZATION_TOKEN"
+#define AGENT_TOKEN_FILE AGENT_TOKEN "_FILE"
 
 /* Return the value of a variable, or NULL if it is missing or empty. */
 static const char *variable(const struct s3 *s, const char *name)
@@ -36,6 +42,11 @@ static char *copy_trimmed(struct bytes v)
     }
     v = text_trim(v);
     return v.len == 0 ? NULL : xasprintf("%.*s", (int)v.len, v.data);
+}
+
+static char *copy_variable(const struct s3 *s, const char *name)
+{
+    return copy_trimmed(text_bytes(either(variable(s, name), "")));
 }
 
 /* Return the name of the variable that selects the profile. */
@@ -276,21 +287,37 @@ static int take_keys(struct s3 *s, struct s3_keys k, struct errmsg *em)
     return 0;
 }
 
-/* Exchange the token for keys [AWS STS, AssumeRoleWithWebIdentity]. The file is
- * read each time, because Kubernetes replaces it. */
+/* Read the file that the variable `name` names. *out is owned by the caller, or
+ * NULL. Each login reads it again, because Kubernetes replaces it. */
+static int read_token(const struct s3 *s, const char *name, char **out,
+                      struct errmsg *em)
+{
+    uint8_t *data;
+    size_t len;
+
+    *out = NULL;
+    if (vfs_read_file(s->fs, variable(s, name), MiB, &data, &len, em) < 0) {
+        return errmsg_prefix(em, -EACCES, "%s", name);
+    }
+    *out = copy_trimmed((struct bytes){data, len});
+    xfree(data);
+    return 0;
+}
+
+/* Gets temporary keys. Returns after how many seconds to renew them. */
+typedef int login_fn(struct s3 *s, struct errmsg *em);
+
+/* Log in with a web identity [AWS STS, AssumeRoleWithWebIdentity]. */
 static int assume_role(struct s3 *s, struct errmsg *em)
 {
     struct buf body = {0};
     const char *session = variable(s, "AWS_ROLE_SESSION_NAME");
-    uint8_t *data;
-    size_t len;
-    int rc =
-        vfs_read_file(s->fs, variable(s, TOKEN_FILE), MiB, &data, &len, em);
+    char *token;
+    int rc = read_token(s, TOKEN_FILE, &token, em);
 
     if (rc < 0) {
-        return errmsg_prefix(em, -EACCES, TOKEN_FILE);
+        return rc;
     }
-    char *token = copy_trimmed((struct bytes){data, len});
     char *target = xasprintf("%s/", s->sts.path);
 
     s3_escape(
@@ -316,42 +343,154 @@ static int assume_role(struct s3 *s, struct errmsg *em)
     buf_release(&body);
     xfree(target);
     xfree(token);
-    xfree(data);
-    return rc < 0 ? errmsg_prefix(em, rc, "log in with " TOKEN_FILE) : 0;
+    return rc < 0 ? errmsg_prefix(em, rc, "log in with " TOKEN_FILE) : RENEW_S;
+}
+
+/* --- the agent of EKS Pod Identity --- */
+
+struct agent_answer {
+    struct s3_keys keys;
+    int64_t expiry; /* 0 if unknown */
+};
+
+static void on_agent_member(void *ctx, const struct json_member *m)
+{
+    struct agent_answer *a = ctx;
+    char **field = NULL;
+
+    if (text_is(m->name, "AccessKeyId")) {
+        field = &a->keys.id;
+    } else if (text_is(m->name, "SecretAccessKey")) {
+        field = &a->keys.secret;
+    } else if (text_is(m->name, "Token")) {
+        field = &a->keys.token;
+    } else if (text_is(m->name, "Expiration") &&
+               !time_text_parse(m->value, 0, &a->expiry)) {
+        a->expiry = 0;
+    }
+    if (field != NULL && *field == NULL && m->is_string) {
+        *field = copy_trimmed(m->value);
+    }
+}
+
+/* Take the keys from the agent's response. Returns half of their lifetime in
+ * seconds. No message quotes the response, which may contain secrets. */
+static int take_agent_keys(struct s3 *s, struct errmsg *em)
+{
+    int64_t now = s->system.now_s(s->system.ctx) + s->skew_s;
+    struct agent_answer a = {.expiry = 0};
+    int status = s->x.status;
+
+    if (status != 200) {
+        return errmsg_text(em,
+                           status >= 500 || status == 429 ? -EAGAIN : -EACCES,
+                           "%s responds %d: check the token, and the role of "
+                           "the service account",
+                           s->x.to.host, status);
+    }
+    if (json_read_members(buf_bytes(&s->x.answer), on_agent_member, &a) < 0) {
+        s3_keys_release(&a.keys);
+        return errmsg_text(em, -EACCES, "the response is not a JSON object");
+    }
+    if (take_keys(s, a.keys, NULL) < 0) {
+        return errmsg_text(em, -EACCES, "the response has no valid keys");
+    }
+    return a.expiry <= now
+               ? RETRY_S
+               : (int)min_u64((uint64_t)(a.expiry - now) / 2, RENEW_S);
+}
+
+/* Send the request for keys. `token` may be NULL. The request avoids the proxy,
+ * because the agent runs on this machine. */
+static int call_agent(struct s3 *s, const char *token, struct errmsg *em)
+{
+    const char *url = variable(s, AGENT_URI);
+    struct s3_exchange x = {.method = "GET", .avoids_proxy = true};
+    struct bytes path;
+
+    if (!s3_parse_url(text_bytes(url), &x.to, &path) ||
+        strpbrk(url, " \r\n") != NULL) {
+        return errmsg_text(
+            em, -EACCES, "set it to a URL of the form http://HOST[:PORT]/PATH");
+    }
+    if (token != NULL && strpbrk(token, "\r\n") != NULL) {
+        return errmsg_text(em, -EACCES, "the token has more than one line");
+    }
+    char *fields =
+        token == NULL ? xstrdup("") : xasprintf("Authorization: %s\r\n", token);
+
+    x.target = path.len == 0 ? "/" : (const char *)path.data;
+    x.fields = fields;
+    int rc = s3_transmit(s, x, em);
+
+    xfree(fields);
+    return rc;
+}
+
+/* Log in at the agent [AWS SDKs and Tools, Container credential provider]. */
+static int log_in_at_agent(struct s3 *s, struct errmsg *em)
+{
+    char *token;
+    int rc = 0;
+
+    if (variable(s, AGENT_TOKEN_FILE) != NULL) {
+        rc = read_token(s, AGENT_TOKEN_FILE, &token, em);
+    } else {
+        token = copy_variable(s, AGENT_TOKEN);
+    }
+    rc = rc < 0 ? rc : call_agent(s, token, em);
+    rc = rc < 0 ? rc : take_agent_keys(s, em);
+    xfree(token);
+    return rc < 0 ? errmsg_prefix(em, rc, "log in at " AGENT_URI) : rc;
+}
+
+/* --- choosing the credentials --- */
+
+/* Log in if that is due. While logins fail, the old keys are used until the
+ * store refuses them. */
+static int maybe_log_in(struct s3 *s, login_fn *log_in, struct errmsg *em)
+{
+    int64_t now = s->system.now_s(s->system.ctx);
+    bool has_keys = s->renew_at != 0;
+
+    if (has_keys && now < s->renew_at) {
+        return 0;
+    }
+    int rc = log_in(s, em);
+
+    if (rc < 0 && !has_keys) {
+        return rc;
+    }
+    s->renew_at = now + (rc < 0 ? RETRY_S : rc);
+    return 0;
 }
 
 int s3_find_keys(struct s3 *s, struct errmsg *em)
 {
-    const char *id = variable(s, "AWS_ACCESS_KEY_ID");
-    int64_t now = s->system.now_s(s->system.ctx);
-    struct buf p = {0};
-    int rc = 0;
+    struct buf profile;
+    struct s3_keys k;
 
-    if (id == NULL && variable(s, TOKEN_FILE) != NULL) {
-        /* While STS fails, use the old keys until they are refused. */
-        bool has_keys = s->renew_at != 0;
-
-        if (!has_keys || now >= s->renew_at) {
-            rc = assume_role(s, em);
-            s->renew_at = rc == 0    ? now + RENEW_S
-                          : has_keys ? now + RETRY_S
-                                     : 0;
-        }
-        return has_keys ? 0 : rc;
+    if (variable(s, "AWS_ACCESS_KEY_ID") != NULL) {
+        k = (struct s3_keys){copy_variable(s, "AWS_ACCESS_KEY_ID"),
+                             copy_variable(s, "AWS_SECRET_ACCESS_KEY"),
+                             copy_variable(s, "AWS_SESSION_TOKEN")};
+        return take_keys(s, k, em);
+    }
+    if (variable(s, TOKEN_FILE) != NULL) {
+        return maybe_log_in(s, assume_role, em);
     }
     /* Read the files each time, because other programs renew the keys. */
-    rc = id == NULL ? read_profiles(s, &p, em) : 0;
-    const char *secret =
-        id == NULL ? NULL : variable(s, "AWS_SECRET_ACCESS_KEY");
-    const char *token = id == NULL ? NULL : variable(s, "AWS_SESSION_TOKEN");
-
-    rc = rc < 0 ? -EACCES
-                : take_keys(s,
-                            (struct s3_keys){
-                                setting(id, &p, "aws_access_key_id"),
-                                setting(secret, &p, "aws_secret_access_key"),
-                                setting(token, &p, "aws_session_token")},
-                            em);
-    buf_release(&p);
-    return rc;
+    if (read_profiles(s, &profile, em) < 0) {
+        buf_release(&profile);
+        return -EACCES;
+    }
+    k = (struct s3_keys){setting(NULL, &profile, "aws_access_key_id"),
+                         setting(NULL, &profile, "aws_secret_access_key"),
+                         setting(NULL, &profile, "aws_session_token")};
+    buf_release(&profile);
+    if (k.id == NULL && variable(s, AGENT_URI) != NULL) {
+        s3_keys_release(&k);
+        return maybe_log_in(s, log_in_at_agent, em);
+    }
+    return take_keys(s, k, em);
 }

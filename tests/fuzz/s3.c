@@ -1,7 +1,8 @@
-/* Goal: no response of a bucket, and no setting, crashes the client or makes it
- * loop, and each error has a message of one line. Method: the lines of the
- * input are the URL, the endpoint, the profile and then the responses, which
- * all operations of a depot get in turn. A tab stands for a line break. */
+/* Goal: no response of a bucket or of a login, and no setting, crashes the
+ * client or makes it loop, and each error has a message of one line. Method:
+ * the lines of the input are the URL, the endpoint, the profile and then the
+ * responses, which all operations of a depot get in turn. A tab stands for a
+ * line break. */
 
 #include "src/depot/depot.h"
 
@@ -77,7 +78,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     char *endpoint = take_setting("AWS_ENDPOINT_URL=");
     const char *variables[] = {
         endpoint, "AWS_ACCESS_KEY_ID=", "AWS_CONFIG_FILE=file",
-        len % 2 ? "AWS_WEB_IDENTITY_TOKEN_FILE=file" : NULL, NULL};
+        len % 2 ? "AWS_WEB_IDENTITY_TOKEN_FILE=file"
+                : "AWS_CONTAINER_CREDENTIALS_FULL_URI=" MEM_AGENT_URL,
+        NULL};
     struct sim_vfs *disk = sim_vfs_new();
     struct mem_bucket bucket;
     struct mem_link way;

@@ -7,6 +7,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
+#include "src/os/time_text.h"
 
 /* --- objects --- */
 
@@ -214,6 +215,24 @@ static void log_in(struct mem_bucket *b, struct s3_exchange *x)
     xfree(token);
 }
 
+/* Respond as the agent of EKS Pod Identity does. */
+static void serve_keys(struct mem_bucket *b, struct s3_exchange *x)
+{
+    char expiry[TIME_TEXT_SIZE];
+
+    ASSERT(x->avoids_proxy);
+    b->n_logins++;
+    if (!text_is(after(x, "Authorization: "), b->web_token)) {
+        x->status = 400;
+        return;
+    }
+    time_text_print(b->now_s + 600, expiry);
+    (void)buf_printf(&x->answer,
+                     "{\"AccessKeyId\":\"%s\",\"SecretAccessKey\":\"SECRET\","
+                     "\"Token\":\"%s\",\"Expiration\":\"%s\"}",
+                     b->key_id, b->token, expiry);
+}
+
 static void list_page(struct mem_bucket *b, struct s3_exchange *x,
                       struct bytes query)
 {
@@ -316,6 +335,10 @@ static void execute(struct mem_bucket *b, struct s3_exchange *x)
 
     if (strcmp(x->method, "POST") == 0 && path.len == 0) {
         log_in(b, x);
+        return;
+    }
+    if (strcmp(x->target, MEM_AGENT_PATH) == 0) {
+        serve_keys(b, x);
         return;
     }
     if (refuse_signer(b, x)) {

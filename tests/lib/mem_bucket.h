@@ -14,6 +14,9 @@
 
 #include "src/depot/s3.h"
 
+#define MEM_AGENT_PATH "/v1/credentials"
+#define MEM_AGENT_URL  "http://127.0.0.1:9001" MEM_AGENT_PATH
+
 struct mem_object {
     char *key;
     struct buf content;
@@ -34,7 +37,8 @@ struct mem_bucket {
     size_t page_size;   /* objects in a page of a listing; 1000 */
     const char *region; /* "us-east-1" */
     const char *key_id; /* the valid key; "KEY" */
-    /* The valid session token, or NULL. STS returns it for `web_token`. */
+    /* The valid session token, or NULL. STS returns it for `web_token`, and so
+     * does the agent at MEM_AGENT_URL, with a lifetime of 10 minutes. */
     const char *token;
     const char *web_token;
     bool forbids_deletion;

@@ -99,6 +99,13 @@ class Buckets(unittest.TestCase):
                         AWS_ROLE_ARN="arn:aws:iam::1:role/a", AWS_ENDPOINT_URL_STS=sts.url)
         self.assertEqual((list(self.bucket.objects), sts.objects), (["f"], {}))
 
+    def test_pod_identity_avoids_the_proxy(self):
+        with Bucket() as agent:
+            self.backup("s3://b/f", AWS_ACCESS_KEY_ID="", AWS_CONTAINER_AUTHORIZATION_TOKEN="POD",
+                        AWS_CONTAINER_CREDENTIALS_FULL_URI=agent.url + "/v1/credentials",
+                        http_proxy=self.bucket.url)
+        self.assertEqual(self.bucket.proxied, ["GET", "PUT"])
+
     def test_proxy(self):
         # No server listens at the endpoint, so only the proxy can answer.
         endpoint = "127.0.0.1:%d" % free_port()

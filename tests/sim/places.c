@@ -32,6 +32,10 @@ void place_init(struct place *p, struct checker *checker, struct choices *c,
     static const char *const web_identity[] = {
         "AWS_ACCESS_KEY_ID=", "AWS_SECRET_ACCESS_KEY=", "AWS_ROLE_ARN=role",
         "AWS_WEB_IDENTITY_TOKEN_FILE=token", NULL};
+    static const char *const pod_identity[] = {
+        "AWS_ACCESS_KEY_ID=",
+        ("AWS_CONTAINER_CREDENTIALS_FULL_URI=" MEM_AGENT_URL),
+        "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=token", NULL};
 
     *p = (struct place){.checker = checker,
                         .choices = c,
@@ -44,7 +48,7 @@ void place_init(struct place *p, struct checker *checker, struct choices *c,
     }
     if (is_bucket && choose(c, SITE_SWARM, 3) == 2) {
         p->has_logins = true;
-        p->vars = web_identity;
+        p->vars = choose(c, SITE_SWARM, 2) == 0 ? web_identity : pod_identity;
         p->bucket.token = "first";
         p->bucket.web_token = "pod";
         sim_vfs_put(p->v.disk, "token", text_bytes("pod"));

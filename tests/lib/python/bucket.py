@@ -1,11 +1,13 @@
 """A bucket of S3 in memory, served on a loopback port, for tests with real processes.
 
 It has PUT, GET, DELETE and listings, but no uploads in parts, so files must be smaller than
-8 MiB. It checks signatures. It can also act as STS, and as the HTTP proxy in front of itself.
+8 MiB. It checks signatures. It can also act as STS, as the agent of EKS Pod Identity, and as the
+HTTP proxy in front of itself.
 """
 
 import hashlib
 import hmac
+import json
 import os
 import re
 import ssl
@@ -84,7 +86,16 @@ class Handler(BaseHTTPRequestHandler):
         self.respond(200, "<Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>%s"
                      "</SecretAccessKey><SessionToken>a+b=</SessionToken></Credentials>" % (KEY, SECRET))
 
+    def serve_keys(self):
+        """Exchange the token "POD" for the keys."""
+        if self.headers["Authorization"] != "POD":
+            return self.respond(400)
+        self.respond(200, json.dumps({"AccessKeyId": KEY, "SecretAccessKey": SECRET, "Token": "a+b=",
+                                      "Expiration": "2100-01-01T00:00:00Z"}))
+
     def serve(self):
+        if self.path == "/v1/credentials":
+            return self.serve_keys()
         url = urllib.parse.urlsplit(self.path)
         query = dict(urllib.parse.parse_qsl(url.query))
         key = urllib.parse.unquote(url.path[1:].partition("/")[2])

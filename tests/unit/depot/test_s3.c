@@ -619,3 +619,65 @@ TEST(test_keys_of_web_identity_are_renewed)
     sim_vfs_set(disk, "token", 0, text_bytes("WEB2"));
     assert_int_equal(put("f"), 0);
 }
+
+#define POD_IDENTITY                                                           \
+    "AWS_ACCESS_KEY_ID=", ("AWS_CONTAINER_CREDENTIALS_FULL_"                   \
+                           "URI=" MEM_AGENT_URL)
+
+TEST(test_keys_of_pod_identity_are_renewed_before_they_expire)
+{
+    way.variables =
+        VARIABLES(POD_IDENTITY, "AWS_CONTAINER_AUTHORIZATION_TOKEN=UNUSED",
+                  "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=token");
+    assert_int_equal(put("f"), -EACCES);
+    expect_message("open token");
+    sim_vfs_put(disk, "token", text_bytes("POD1\n"));
+    bucket.web_token = "POD1";
+    bucket.token = "FIRST";
+    assert_int_equal(put("f"), 0);
+    bucket.now_s += 299;
+    assert_int_equal(put("f"), 0);
+    assert_int_equal(bucket.n_logins, 1);
+
+    bucket.web_token = "POD2"; /* the agent refuses, but the keys are valid */
+    bucket.now_s += 1;
+    assert_int_equal(put("f") + put("f"), 0);
+    assert_int_equal(bucket.n_logins, 2);
+
+    bucket.token = "SECOND";
+    assert_int_equal(put("f"), -EACCES);
+    expect_message("FULL_URI: 127.0.0.1 responds 400");
+    sim_vfs_set(disk, "token", 0, text_bytes("POD2"));
+    assert_int_equal(put("f"), 0);
+}
+
+TEST(test_pod_identity_comes_after_the_profile)
+{
+    way.variables = VARIABLES(POD_IDENTITY, "AWS_CONFIG_FILE=config",
+                              "AWS_CONTAINER_AUTHORIZATION_TOKEN=POD");
+    sim_vfs_put(disk, "config",
+                text_bytes("[default]\naws_access_key_id=KEY\n"
+                           "aws_secret_access_key=S"));
+    assert_int_equal(put("f"), 0);
+    assert_int_equal(bucket.n_logins, 0);
+    sim_vfs_remove(disk, "config");
+    bucket.web_token = "POD";
+    bucket.token = "FIRST";
+    assert_int_equal(put("f"), 0);
+}
+
+TEST(test_wrong_settings_of_pod_identity_contact_nothing)
+{
+    const char *const *cases[] = {
+        VARIABLES("AWS_ACCESS_KEY_ID=",
+                  "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI=/v2"),
+        VARIABLES("AWS_CONTAINER_CREDENTIALS_FULL_URI=/v1", POD_IDENTITY),
+        VARIABLES(POD_IDENTITY, "AWS_CONTAINER_AUTHORIZATION_TOKEN=a\nb"),
+    };
+
+    for_each_row (i, cases) {
+        way.variables = cases[i];
+        assert_int_equal(put("f"), -EACCES);
+        assert_int_equal(way.n_requests, 0);
+    }
+}
