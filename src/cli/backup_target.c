@@ -91,9 +91,14 @@ static int open_bucket(struct backup_target *t, const char *url,
     rc = depot_read(t->bucket, name, &old, em);
     if (rc == 0) {
         (void)vfs_close(old);
+    }
+    if (rc == 0 || rc == -EREMOTE) {
         return refuse_existing(url, em);
     }
-    return rc == -ENOENT ? open_temporary(t, em) : rc;
+    /* With a key that may only write, the upload has to check the name. It does
+     * not always do so, because some stores reject conditions. */
+    t->may_exist = rc == -EACCES;
+    return rc == -ENOENT || t->may_exist ? open_temporary(t, em) : rc;
 }
 
 int backup_target_init(struct backup_target *out, const char *name,
@@ -261,6 +266,7 @@ static int upload(struct backup_target *t, struct errmsg *em)
         depot_abandon(u);
         return errmsg_set(em, rc, "read %s", t->part);
     }
+    u->keeps_existing = t->may_exist;
     rc = depot_finish(u, em);
     t->is_named = rc == 0;
     return rc;

@@ -19,7 +19,8 @@ struct backup_target {
     const char *dir;      /* directory for the backup, or NULL; borrowed */
     struct depot *bucket; /* the bucket that contains `path`, or NULL */
     uint64_t keep;        /* number of backups to keep in `dir`; 0 keeps all */
-    bool is_named;        /* the backup has its final name */
+    bool may_exist; /* the bucket has refused to show whether `path` exists */
+    bool is_named;  /* the backup has its final name */
     const struct age_keys *keys; /* --archive-key, or NULL; borrowed */
     struct age_writer *age; /* NULL without keys, or before the first write */
     uint64_t len;           /* bytes written, before encryption */

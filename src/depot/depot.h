@@ -75,6 +75,9 @@ struct depot_upload {
     uint64_t size;     /* bytes written so far */
     int rc;            /* first error */
     struct errmsg why; /* message of `rc` */
+    /* If the caller sets this, depot_finish returns -EEXIST instead of
+     * replacing a file. Only buckets that obey If-None-Match do so. */
+    bool keeps_existing;
 };
 
 /* Create `folder` and all that is missing above it, including the directory of

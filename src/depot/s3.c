@@ -94,6 +94,7 @@ static int commit_upload(struct depot_upload *upload)
                                 .end = "</CompleteMultipartUploadResult>",
                                 .body = buf_bytes(&u->sent)};
     }
+    r.keeps_existing = upload->keeps_existing;
     return rc < 0 ? rc : s3_call(s3_of(upload->depot), r, &upload->why);
 }
 

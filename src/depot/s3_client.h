@@ -78,6 +78,7 @@ struct s3_request {
     const char *range; /* value of the field Range, or NULL */
     const char *end;   /* text that a complete response contains, or NULL */
     struct bytes body;
+    bool keeps_existing; /* as in struct depot_upload */
 };
 
 /* Send a request, and repeat it after errors that may pass. Returns 0 for a

@@ -173,6 +173,8 @@ static int explain_refusal(const struct s3 *s, struct errmsg *em)
         {"InvalidObjectState", -EREMOTE,
          "the file is in cold storage: bring it back with `aws s3api "
          "restore-object`, and try again when that has finished"},
+        {"PreconditionFailed", -EEXIST,
+         "the file already exists: choose another name"},
         {"Skewed", -EACCES, "correct the clock of this machine"},
         {"Identity", -EACCES, "the role must trust the issuer of the token"},
         {"Token", ERR_REFUSED, "renew the credentials"},
@@ -355,6 +357,9 @@ static void compose(const struct s3 *s, const struct s3_request *r,
     sign(s, r, buf_cstr(target), fields);
     if (r->query != NULL) {
         (void)buf_printf(target, "?%s", r->query);
+    }
+    if (r->keeps_existing) {
+        (void)buf_append_str(fields, "If-None-Match: *\r\n");
     }
     if (r->range != NULL) {
         (void)buf_printf(fields, "Range: %s\r\n", r->range);

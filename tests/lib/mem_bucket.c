@@ -352,7 +352,10 @@ static void execute(struct mem_bucket *b, struct s3_exchange *x)
         b->bytes_put += x->body.len;
         (void)buf_append_str(&x->head, "ETag: \"1\"\n");
     }
-    if (path.len == 0 && number(query, "list-type") == 2) {
+    if (text_is(after(x, "If-None-Match: "), "*") &&
+        mem_bucket_find(b, key) != NULL) {
+        refuse(x, 412, "PreconditionFailed");
+    } else if (path.len == 0 && number(query, "list-type") == 2) {
         list_page(b, x, query);
     } else if (path.len == 0) {
         list_uploads(b, x);

@@ -52,6 +52,12 @@ class Buckets(unittest.TestCase):
             new.start()
             self.assertEqual(new[1].get("/a").body, b"1")
 
+    def test_backup_needs_only_the_right_to_write(self):
+        self.bucket.denied = {"GET", "DELETE"}
+        self.backup("s3://b/p/")
+        self.backup("s3://b/f")
+        self.assertIn("already exists", self.backup("s3://b/f", status=1))
+
     def test_folder_keeps_the_last_backups(self):
         self.bucket.objects["p/other"] = b"1"
         names = []

@@ -109,6 +109,10 @@ class Handler(BaseHTTPRequestHandler):
             self.refuse(*self.server.refusal)
         elif not self.is_signed(url, body):
             self.refuse(403, "SignatureDoesNotMatch")
+        elif self.command in self.server.denied:
+            self.refuse(403, "AccessDenied")
+        elif self.headers["If-None-Match"] == "*" and key in objects:
+            self.refuse(412, "PreconditionFailed")
         elif not key:
             self.respond(200, "<ListBucketResult>%s</ListBucketResult>" % "".join(
                 "<Contents><Key>%s</Key><Size>%d</Size></Contents>" % (escape(name), len(content))
@@ -143,6 +147,7 @@ class Bucket(ThreadingHTTPServer):
         self.frozen = set()  # keys that a lifecycle rule has moved to cold storage
         self.requests = []  # method or LIST, and key
         self.refusal = None  # status and code of all responses
+        self.denied = set()  # methods that the policy forbids
         self.proxy_login = None  # required value of Proxy-Authorization
         self.proxied = []  # methods of the requests that were addressed to the proxy
         if certs:

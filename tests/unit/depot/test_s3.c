@@ -172,6 +172,24 @@ TEST(test_interrupted_upload_is_aborted_or_swept)
     assert_int_equal(bucket.uploads.n + bucket.objects.n, 0);
 }
 
+static int put_if_missing(const char *name, const char *content)
+{
+    struct depot_upload *u = depot_create(depot, name);
+
+    u->keeps_existing = true;
+    assert_int_equal(vfs_pwrite(&u->file, content, strlen(content), 0), 0);
+    return depot_finish(u, &em);
+}
+
+TEST(test_existing_file_is_kept_without_reading_it)
+{
+    assert_int_equal(put_if_missing("f", "first"), 0);
+    assert_int_equal(put_if_missing("f", "second"), -EEXIST);
+    assert_int_equal(put_if_missing("f", CONTENT), -EEXIST);
+    assert_int_equal(bucket.n_gets + bucket.uploads.n, 0);
+    assert_int_equal(get("f", text_bytes("first")), 0);
+}
+
 TEST(test_file_that_disappears_while_it_is_read)
 {
     struct vfs_file *f;
