@@ -328,7 +328,8 @@ static int make_ordinary(struct depot *d, struct depot_entry *e,
     } else if (keyed_find_key(keys_of(d), path) != NULL) {
         memcpy(e->name, name_in(d, path), strlen(e->name));
         e->size = e->size > 0 ? ordinary_size(e->size) : e->size;
-    } else if (keyed_is_encrypted(path) && parse_own(e->name, &f)) {
+    } else if (keyed_is_encrypted(path) &&
+               (text_ends_in(path, "/") || parse_own(e->name, &f))) {
         path[archive_folder_len(path)] = '\0';
         rc = age_keys_refuse(keys_of(d), path, em);
     }
@@ -336,15 +337,31 @@ static int make_ordinary(struct depot *d, struct depot_entry *e,
     return rc;
 }
 
-static int list_ordinary(struct depot *d, const char *folder,
-                         struct depot_listing *out, struct errmsg *em)
-{
-    int rc = depot_list(d->inner, folder, out, em);
+struct translation {
+    struct depot *depot;
+    const struct depot_scan *outer;
+};
 
-    for (size_t i = 0; rc == 0 && i < out->n; i++) {
-        rc = make_ordinary(d, &out->items[i], em);
-    }
+static int visit_stored(void *ctx, const char *name, int64_t size,
+                        struct errmsg *em)
+{
+    const struct translation *t = ctx;
+    struct depot_entry e = {xstrdup(name), size};
+    int rc = make_ordinary(t->depot, &e, em);
+
+    rc = rc < 0 ? rc : t->outer->visit(t->outer->ctx, e.name, e.size, em);
+    xfree(e.name);
     return rc;
+}
+
+static int scan_ordinary(struct depot *d, const struct depot_scan *scan,
+                         struct errmsg *em)
+{
+    struct translation t = {d, scan};
+    struct depot_scan inner = {scan->folder, visit_stored, &t,
+                               scan->is_shallow};
+
+    return depot_scan(d->inner, &inner, em);
 }
 
 static int remove_stored(struct depot *d, const char *name, struct errmsg *em)
@@ -386,7 +403,7 @@ int archive_depot_open(const char *location, struct vfs *fs,
         .release = release_upload,
         .read = open_download,
         .read_ahead = read_stored_ahead,
-        .list = list_ordinary,
+        .scan = scan_ordinary,
         .remove = remove_stored,
         .sweep = sweep_inner,
         .make_folder = make_inner_folder,

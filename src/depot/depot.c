@@ -199,17 +199,50 @@ static int compare_entries(const void *a, const void *b)
                   ((const struct depot_entry *)b)->name);
 }
 
+void depot_listing_sort(struct depot_listing *l)
+{
+    if (l->n > 1) {
+        qsort(l->items, l->n, sizeof(*l->items), compare_entries);
+    }
+}
+
+int depot_scan(struct depot *d, const struct depot_scan *scan,
+               struct errmsg *em)
+{
+    return d->ops->scan(d, scan, em);
+}
+
+struct collection {
+    const struct depot *depot;
+    struct depot_listing *out;
+};
+
+static int collect(void *ctx, const char *name, int64_t size, struct errmsg *em)
+{
+    struct collection *c = ctx;
+    size_t max = c->depot->list_max;
+
+    if (max != 0 && c->out->n == max) {
+        return errmsg_text(em, ERR_TOO_LARGE, "%s has more than %zu files",
+                           c->depot->location, max);
+    }
+    depot_listing_add(c->out, name, size);
+    return 0;
+}
+
 int depot_list(struct depot *d, const char *folder, struct depot_listing *out,
                struct errmsg *em)
 {
+    struct collection c = {d, out};
+
     *out = (struct depot_listing){0};
-    int rc = d->ops->list(d, folder, out, em);
+    int rc =
+        depot_scan(d, &(struct depot_scan){folder, collect, .ctx = &c}, em);
 
     if (rc < 0) {
         depot_listing_release(out);
-    } else if (out->n > 1) {
-        qsort(out->items, out->n, sizeof(*out->items), compare_entries);
     }
+    depot_listing_sort(out);
     return rc;
 }
 

@@ -39,6 +39,7 @@ struct depot {
     const struct depot_ops *ops;
     char *location;           /* path or URL, without "/" at the end; owned */
     struct depot *inner;      /* the depot that this one wraps, or NULL */
+    size_t list_max;          /* limit of files for depot_list; 0: none */
     bool is_cancelled;        /* access is atomic */
     struct errmsg read_error; /* cause of the last failed read, or empty */
 };
@@ -145,10 +146,31 @@ struct depot_listing {
 
 /* List all finished files in and below `folder`, which is "" for the whole
  * depot. A missing folder is empty, but a missing directory of the depot or a
- * missing bucket is -ENOENT. *out is empty after an error. */
+ * missing bucket is -ENOENT. Returns ERR_TOO_LARGE for more than d->list_max
+ * files. *out is empty after an error. */
 MUST_CHECK int depot_list(struct depot *d, const char *folder,
                           struct depot_listing *out, struct errmsg *em);
 void depot_listing_release(struct depot_listing *l);
+
+/* Append a copy of `name` to a listing, which may then need to be sorted. */
+void depot_listing_add(struct depot_listing *l, const char *name, int64_t size);
+void depot_listing_sort(struct depot_listing *l);
+
+struct depot_scan {
+    const char *folder;
+    /* Receives the fields of a struct depot_entry. An error ends the scan. */
+    int (*visit)(void *ctx, const char *name, int64_t size, struct errmsg *em);
+    void *ctx;
+    /* Do not enter the folders in `folder`, but visit each as "NAME/". This
+     * takes few requests, however many files there are. Only for buckets. */
+    bool is_shallow;
+};
+
+/* Visit the files of depot_list without collecting them, so that a bucket needs
+ * memory for only one page. Most stores send them in the order of their names.
+ */
+MUST_CHECK int depot_scan(struct depot *d, const struct depot_scan *scan,
+                          struct errmsg *em);
 
 /* Delete a file, and the folders that become empty. It is not an error if the
  * file is missing. After a crash, a directory may have the file again. */

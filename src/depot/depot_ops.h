@@ -18,8 +18,7 @@ struct depot_ops {
                 struct errmsg *em);
     /* May be NULL. */
     void (*read_ahead)(struct depot *d, const char *const *names, size_t n);
-    /* Add the files in any order. */
-    int (*list)(struct depot *d, const char *folder, struct depot_listing *out,
+    int (*scan)(struct depot *d, const struct depot_scan *scan,
                 struct errmsg *em);
     int (*remove)(struct depot *d, const char *name, struct errmsg *em);
     int (*sweep)(struct depot *d, const char *folder, struct errmsg *em);
@@ -35,8 +34,5 @@ MUST_CHECK int s3_open(const char *url, struct vfs *fs,
 
 /* Return ERR_STOPPED if depot_cancel was called, otherwise 0. */
 MUST_CHECK int depot_check(struct depot *d, struct errmsg *em);
-
-/* Add a copy of `name` to a listing. */
-void depot_listing_add(struct depot_listing *l, const char *name, int64_t size);
 
 #endif /* SRC_DEPOT_DEPOT_OPS_H */

@@ -222,12 +222,22 @@ static int visit(const struct walk *w, const char *name, size_t depth)
     return rc;
 }
 
-static int list_files(struct depot *d, const char *folder,
-                      struct depot_listing *out, struct errmsg *em)
+static int scan_files(struct depot *d, const struct depot_scan *scan,
+                      struct errmsg *em)
 {
-    return vfs_exists(fs_of(d), d->location)
-               ? visit(&(struct walk){d, false, out, em}, folder, 0)
-               : errmsg_set(em, -ENOENT, "read %s", d->location);
+    struct depot_listing l = {0};
+
+    ASSERT(!scan->is_shallow);
+    if (!vfs_exists(fs_of(d), d->location)) {
+        return errmsg_set(em, -ENOENT, "read %s", d->location);
+    }
+    int rc = visit(&(struct walk){d, false, &l, em}, scan->folder, 0);
+
+    for (size_t i = 0; rc == 0 && i < l.n; i++) {
+        rc = scan->visit(scan->ctx, l.items[i].name, l.items[i].size, em);
+    }
+    depot_listing_release(&l);
+    return rc;
 }
 
 static int remove_file(struct depot *d, const char *name, struct errmsg *em)
@@ -273,7 +283,7 @@ struct depot *directory_new(struct vfs *fs)
         .commit = commit_part,
         .release = release_part,
         .read = open_file,
-        .list = list_files,
+        .scan = scan_files,
         .remove = remove_file,
         .sweep = sweep_parts,
         .make_folder = make_folder,

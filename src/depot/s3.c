@@ -10,7 +10,6 @@
 #include "src/depot/s3_client.h"
 
 #define PART_BYTES (8 * MiB) /* 10,000 parts allow files of 78 GiB */
-#define PAGES_MAX  10000     /* ends a listing whose pages form a circle */
 
 /* Append the query for the upload in `xml`. */
 static void put_upload_query(struct buf *out, struct bytes xml)
@@ -115,69 +114,146 @@ static void release_upload(struct depot_upload *upload)
 
 /* --- listing and deleting files --- */
 
-/* Add the files of a page. Returns false if it is malformed. */
-static bool add_page(const struct s3 *s, const char *prefix, struct bytes xml,
-                     struct depot_listing *out)
+/* A listing in progress [AWS S3, ListObjectsV2]. The strings are owned. */
+struct pages {
+    struct s3 *s;
+    const struct depot_scan *scan;
+    char *prefix; /* beginning of all listed keys */
+    char *token;  /* requests the next page; "" for the first one */
+    /* In a shallow scan, the last folder from which the server has sent files
+     * in spite of the delimiter, without its "/". Otherwise NULL. */
+    char *entered;
+};
+
+static int refuse_page(const struct pages *p, struct errmsg *em)
 {
-    struct bytes item;
-    bool is_valid = true;
-
-    while (is_valid && (item = s3_xml_next(&xml, "Contents")).data != NULL) {
-        char *key = s3_xml_text(item, "Key");
-        uint64_t size;
-
-        /* Some programs create an object "NAME/" for each folder. */
-        if (!text_ends_in(key, "/")) {
-            is_valid =
-                text_starts_with(text_bytes(key), prefix) &&
-                text_get_u64(s3_xml_next(&item, "Size"), INT64_MAX, &size);
-            if (is_valid) {
-                depot_listing_add(out, key + strlen(s->prefix), (int64_t)size);
-            }
-        }
-        xfree(key);
-    }
-    return is_valid;
+    return errmsg_text(
+        em, -EIO,
+        "LIST %s: the response is not a listing of the form ListObjectsV2",
+        p->s->depot.location);
 }
 
-static int list_objects(struct depot *d, const char *folder,
-                        struct depot_listing *out, struct errmsg *em)
+static int visit_key(const struct pages *p, const char *key, uint64_t size,
+                     struct errmsg *em)
 {
-    struct s3 *s = s3_of(d);
-    char *prefix = xasprintf("%s%s%s", s->prefix, folder, *folder ? "/" : "");
-    struct buf query = {0};
-    struct s3_request r = {"GET", .end = "</ListBucketResult>"};
-    char *token = xstrdup("");
-    bool has_more = true;
+    if (!text_starts_with(text_bytes(key), p->prefix)) {
+        return refuse_page(p, em);
+    }
+    return p->scan->visit(p->scan->ctx, key + strlen(p->s->prefix),
+                          (int64_t)size, em);
+}
+
+/* Visit the folder that is the first `len` bytes of `key`, unless the previous
+ * key was in it, too. Shortens `key`. */
+static int visit_entered(struct pages *p, char *key, size_t len,
+                         struct errmsg *em)
+{
+    if (p->entered != NULL &&
+        text_is((struct bytes){(uint8_t *)key, len}, p->entered)) {
+        return 0;
+    }
+    xfree(p->entered);
+    p->entered = xasprintf("%.*s", (int)len, key);
+    key[len + 1] = '\0';
+    return visit_key(p, key, 0, em);
+}
+
+static int visit_object(struct pages *p, struct bytes item, struct errmsg *em)
+{
+    char *key = s3_xml_text(item, "Key");
+    const char *slash = strchr(key + strnlen(key, strlen(p->prefix)), '/');
+    uint64_t size;
+    int rc;
+
+    if (p->scan->is_shallow && slash != NULL) {
+        rc = visit_entered(p, key, (size_t)(slash - key), em);
+    } else if (text_ends_in(key, "/")) {
+        rc = 0; /* some programs create such an object for each folder */
+    } else if (text_get_u64(s3_xml_next(&item, "Size"), INT64_MAX, &size)) {
+        rc = visit_key(p, key, size, em);
+    } else {
+        rc = refuse_page(p, em);
+    }
+    xfree(key);
+    return rc;
+}
+
+/* Visit the page in the last response. Returns 1 if another page follows. */
+static int visit_page(struct pages *p, struct errmsg *em)
+{
+    struct bytes xml = buf_bytes(&p->s->x.answer);
+    struct bytes rest = xml;
+    struct bytes item;
     int rc = 0;
 
-    for (size_t n = 0; rc == 0 && has_more; n++) {
-        s3_escape(&query,
-                  n == 0 ? "list-type=2&prefix=" : "&list-type=2&prefix=",
-                  prefix, "");
-        r.query = buf_cstr(&query);
-        rc = s3_call(s, r, em);
-        struct bytes xml = buf_bytes(&s->x.answer);
-        char *next = s3_xml_text(xml, "NextContinuationToken");
-        bool is_valid = rc == 0 && add_page(s, prefix, xml, out);
-
-        has_more = text_alike(s3_xml_next(&xml, "IsTruncated"), "true");
-        if (rc == 0 && (!is_valid || (has_more && (next[0] == '\0' ||
-                                                   strcmp(next, token) == 0 ||
-                                                   n == PAGES_MAX)))) {
-            rc = errmsg_text(em, -EIO,
-                             "LIST %s: the response is not a listing of the "
-                             "form ListObjectsV2",
-                             d->location);
-        }
-        buf_reset(&query);
-        s3_escape(&query, "continuation-token=", next, "");
-        xfree(token);
-        token = next;
+    xfree(p->entered);
+    p->entered = NULL;
+    while (rc == 0 && (item = s3_xml_next(&rest, "Contents")).data != NULL) {
+        rc = visit_object(p, item, em);
     }
-    xfree(token);
+    rest = p->scan->is_shallow ? xml : text_bytes("");
+    while (rc == 0 &&
+           (item = s3_xml_next(&rest, "CommonPrefixes")).data != NULL) {
+        char *folder = s3_xml_text(item, "Prefix");
+
+        rc = visit_key(p, folder, 0, em);
+        xfree(folder);
+    }
+    xfree(p->token);
+    p->token = s3_xml_text(xml, "NextContinuationToken");
+    return rc < 0 ? rc : text_alike(s3_xml_next(&xml, "IsTruncated"), "true");
+}
+
+static int request_page(const struct pages *p, struct errmsg *em)
+{
+    struct buf query = {0};
+
+    if (p->token[0] != '\0' && p->entered == NULL) {
+        s3_escape(&query, "continuation-token=", p->token, "");
+        (void)buf_append_byte(&query, '&');
+    }
+    if (p->scan->is_shallow) {
+        (void)buf_append_str(&query, "delimiter=%2F&");
+    }
+    s3_escape(&query, "list-type=2&prefix=", p->prefix, "");
+    if (p->entered != NULL) { /* skip the rest of that folder */
+        s3_escape(&query, "&start-after=", p->entered, "");
+        (void)buf_append_byte(&query, '/' + 1);
+    }
+    struct s3_request r = {"GET", .query = buf_cstr(&query),
+                           .end = "</ListBucketResult>"};
+    int rc = s3_call(p->s, r, em);
+
     buf_release(&query);
-    xfree(prefix);
+    return rc;
+}
+
+/* To notice pages that form a circle, each token is compared with that of the
+ * last page whose number is a power of two. */
+static int scan_objects(struct depot *d, const struct depot_scan *scan,
+                        struct errmsg *em)
+{
+    struct pages p = {s3_of(d), scan, .token = xstrdup("")};
+    char *earlier = xstrdup("");
+    int rc = 1;
+
+    p.prefix = xasprintf("%s%s%s", p.s->prefix, scan->folder,
+                         scan->folder[0] != '\0' ? "/" : "");
+    for (size_t n = 1; rc > 0; n++) {
+        rc = request_page(&p, em);
+        rc = rc < 0 ? rc : visit_page(&p, em);
+        if (rc > 0 && (p.token[0] == '\0' || strcmp(p.token, earlier) == 0)) {
+            rc = refuse_page(&p, em);
+        }
+        if ((n & (n - 1)) == 0) {
+            xfree(earlier);
+            earlier = xstrdup(p.token);
+        }
+    }
+    xfree(earlier);
+    xfree(p.prefix);
+    xfree(p.token);
+    xfree(p.entered);
     return rc;
 }
 
@@ -254,7 +330,7 @@ int s3_open(const char *url, struct vfs *fs, const struct s3_system *system,
         .release = release_upload,
         .read = s3_read,
         .read_ahead = s3_read_ahead,
-        .list = list_objects,
+        .scan = scan_objects,
         .remove = delete_object,
         .sweep = abort_uploads,
         .close = close_bucket,

@@ -44,10 +44,21 @@ static void check(int rc, const struct errmsg *em)
     ASSERT(rc == 0 || strpbrk(em->text, "\r\n") == NULL);
 }
 
+static int check_name(void *ctx, const char *name, int64_t size,
+                      struct errmsg *em)
+{
+    (void)ctx;
+    (void)em;
+    ASSERT(text_starts_with(text_bytes(name), "a/"));
+    ASSERT(size >= 0);
+    return 0;
+}
+
 static void use(struct depot *d)
 {
     struct errmsg em = {{0}};
     struct depot_listing l;
+    struct depot_scan folders = {"a", check_name, .is_shallow = true};
     struct buf content;
 
     buf_init(&content, 4096);
@@ -59,6 +70,7 @@ static void use(struct depot *d)
     depot_read_ahead(d, (const char *[]){"a/f", "a/g"}, 2);
     check(depot_get(d, "a/f", &content, &em), &em);
     check(depot_get(d, "a/g", &content, &em), &em);
+    check(depot_scan(d, &folders, &em), &em);
     depot_listing_release(&l);
     buf_release(&content);
 }

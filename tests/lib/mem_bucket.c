@@ -233,26 +233,54 @@ static void serve_keys(struct mem_bucket *b, struct s3_exchange *x)
                      b->key_id, b->token, expiry);
 }
 
+/* List the folder that is the first `len` bytes of `key`. Returns the index of
+ * the first object after that folder. */
+static size_t list_folder(const struct mem_bucket *b, struct s3_exchange *x,
+                          const char *key, size_t len)
+{
+    char *folder = xasprintf("%.*s/", (int)len, key);
+
+    (void)buf_append_str(&x->answer, "<CommonPrefixes>");
+    put_element(&x->answer, "Prefix", folder);
+    (void)buf_append_str(&x->answer, "</CommonPrefixes>");
+    folder[len]++;
+    size_t next = lower_bound(b, folder);
+
+    xfree(folder);
+    return next;
+}
+
 static void list_page(struct mem_bucket *b, struct s3_exchange *x,
                       struct bytes query)
 {
     char *prefix = parameter(query, "prefix");
     char *from = parameter(query, "continuation-token");
+    bool is_shallow =
+        strstr(x->target, "delimiter=%2F") != NULL && !b->ignores_delimiter;
+
+    from = from != NULL ? from : parameter(query, "start-after");
     size_t i = lower_bound(b, from != NULL ? from : prefix);
 
     b->n_lists++;
     (void)buf_append_str(&x->answer, "<ListBucketResult>");
-    for (size_t end = i + b->page_size; i < b->objects.n; i++) {
+    for (size_t n = 0; i < b->objects.n; n++) {
         const struct mem_object *o = &b->objects.items[i];
 
         if (!text_starts_with(text_bytes(o->key), prefix)) {
             break;
         }
-        if (i == end) {
+        if (n == b->page_size) {
             put_element(&x->answer, "IsTruncated", "true");
             put_element(&x->answer, "NextContinuationToken", o->key);
             break;
         }
+        const char *slash = strchr(o->key + strlen(prefix), '/');
+
+        if (is_shallow && slash != NULL) {
+            i = list_folder(b, x, o->key, (size_t)(slash - o->key));
+            continue;
+        }
+        i++;
         (void)buf_append_str(&x->answer, "<Contents>");
         put_element(&x->answer, "Key", o->key);
         (void)buf_printf(&x->answer, "<Size>%zu</Size></Contents>",

@@ -42,6 +42,7 @@ struct mem_bucket {
     const char *token;
     const char *web_token;
     bool forbids_deletion;
+    bool ignores_delimiter;
     bool is_missing;
     struct mem_objects objects; /* sorted by their keys */
     struct mem_objects uploads; /* unfinished uploads in parts */

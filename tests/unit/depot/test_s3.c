@@ -117,6 +117,38 @@ TEST(test_listing_of_more_than_a_thousand_objects)
     assert_int_equal(bucket.n_lists, 3);
     assert_int_equal(count_files(""), 2002);
     assert_int_equal(count_files("none"), 0);
+    depot->list_max = 2001;
+    assert_int_equal(count_files("a"), 2001);
+    assert_int_equal(count_files(""), ERR_TOO_LARGE);
+}
+
+static int print_name(void *ctx, const char *name, int64_t size,
+                      struct errmsg *why)
+{
+    (void)buf_printf(ctx, "%s ", name);
+    return 0;
+}
+
+TEST(test_shallow_scan_skips_the_files_in_folders)
+{
+    struct buf names = {0};
+    struct depot_scan scan = {"a", print_name, &names, .is_shallow = true};
+
+    bucket.page_size = 2;
+    for (int i = 0; i < 30; i++) {
+        char name[32];
+
+        (void)snprintf(name, sizeof(name), "a/%d/%d", i % 3, i);
+        assert_int_equal(put(name), 0);
+    }
+    for (int i = 0; i < 2; i++) {
+        bucket.ignores_delimiter = i == 1;
+        bucket.n_lists = 0;
+        assert_int_equal(depot_scan(depot, &scan, &em), 0);
+        assert_string_equal(buf_cstr(&names), "a/0/ a/1/ a/2/ ");
+        assert_int_equal(bucket.n_lists, bucket.ignores_delimiter ? 4 : 2);
+        buf_release(&names);
+    }
 }
 
 static enum mem_fault random_fault(void *ctx, const struct s3_exchange *x)
