@@ -131,15 +131,15 @@ static int make_folder(struct shelf *s, struct errmsg *em)
 }
 
 /* Fail if this member lacks a key of another cluster in the archive, from which
- * its own may have been restored. Other errors are ignored, because a member
- * needs no rights there. */
+ * its own may have been restored. A member needs no right to list the others,
+ * and the directory need not exist yet. */
 static int check_keys_of_others(const struct shelf *s, struct errmsg *em)
 {
     struct depot_listing all;
     int rc = depot_list(s->depot, "", &all, em);
 
     depot_listing_release(&all);
-    return rc == ERR_ARCHIVE_KEY ? rc : 0;
+    return rc == -EACCES || rc == -ENOENT ? 0 : rc;
 }
 
 int shelf_list(struct shelf *s, struct depot_listing *out, struct errmsg *em)

@@ -3,6 +3,8 @@
 
 #include "src/archive/encryption.h"
 
+#include <errno.h>
+
 #include "src/archive/keyed_names.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
@@ -124,6 +126,23 @@ TEST(test_a_node_without_the_key_changes_nothing)
     run_with(old_key);
     archive_rig_settle(r);
     archive_rig_expect_all(r);
+}
+
+TEST(test_a_failed_listing_does_not_pass_for_a_plain_archive)
+{
+    struct shelf s = {.cluster = "new", .fs = sim_vfs_base(r->disk)};
+    struct depot_listing l;
+
+    assert_int_equal(
+        archive_depot_open("archive", s.fs, NULL, NULL, &s.depot, NULL), 0);
+    for (uint64_t k = 0; k < 3; k++) {
+        sim_vfs_fail(
+            r->disk,
+            (struct sim_fault){.ops = SIM_CALL_LIST, .after = k, .rc = -EIO});
+        assert_true(shelf_list(&s, &l, NULL) < 0);
+        sim_vfs_heal(r->disk);
+    }
+    depot_close(s.depot);
 }
 
 TEST(test_names_have_no_real_checksum)
