@@ -4,6 +4,8 @@
 
 #include "src/base/alloc.h"
 #include "src/seats/waiting_internal.h"
+#include "src/base/log.h"
+#include "src/base/text.h"
 
 /* In election timeouts: the time between the two rounds of a founding, and
  * between two attempts to restore an archive. */
@@ -74,6 +76,17 @@ void founding_begin(struct waiting *w)
     }
 }
 
+/* Log the reader's warnings, such as that files are not encrypted. */
+static void log_archive_notes(const struct waiting *w)
+{
+    for (struct bytes rest = buf_bytes(&w->old.state.notes); rest.len > 0;) {
+        struct bytes line = text_cut(&rest, '\n');
+
+        log_warn(w->cfg.lg, "archive: %.*s", (int)line.len,
+                 (const char *)line.data);
+    }
+}
+
 /* Begin a cluster of one, empty or from the archive. The caller repeats this
  * until the archive has been read, unless a node has got data meanwhile. */
 static void found(struct waiting *w, bool restores)
@@ -92,6 +105,7 @@ static void found(struct waiting *w, bool restores)
     rc = restores ? seat_dir_restore(w->cfg.dir, self.url, &w->old.state, &em)
                   : seat_dir_begin(w->cfg.dir, 1, &none, &self, 1, &em);
     if (waiting_check(w, rc, &em)) {
+        log_archive_notes(w);
         waiting_use_directory(w);
     }
     founding_poll_archive(

@@ -73,6 +73,10 @@ class ArchiveKey(unittest.TestCase):
         path.rename("%s.age" % path)
         self.assertIn("remove .age", command("export", plain, *self.flag, status=1))
 
+        os.rename("%s.age" % path, path)
+        start(self.c.nodes, archive=plain, if_empty="restore", archive_key=self.key)
+        self.c[1].wait_said("are not encrypted by a member")
+
     def test_a_renamed_folder_is_refused(self):
         self.assertEqual(self.c[1].stop(), 0)
         folder, = glob.glob(self.archive + "/*/*")
