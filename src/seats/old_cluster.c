@@ -66,15 +66,21 @@ static enum old_cluster_result read_state(struct old_cluster *o)
                           "the restore has failed, and will be tried again: %s",
                           em.text);
     } else if (ours == OLD_CLUSTER_NONE) {
+        struct buf key_flag = {0};
+
+        age_keys_put_flag(&key_flag, o->keys);
         (void)errmsg_text(
             &o->why, 0,
             "the archive %s is not restored: %.200s. Choose a state with "
-            "raftexample archive, stop this node, and run %s%s --data-dir DIR",
+            "raftexample archive, stop this node, and run %s%s%s --data-dir "
+            "DIR",
             o->archive,
             rc < 0 ? em.text
                    : "its last changes are damaged, or of other members",
             /* As an argument, this keeps its flags (flag_names.h). */
-            "raftexample restore ARCHIVE --id 1 --cluster 1=", o->url);
+            "raftexample restore ARCHIVE --id 1 --cluster 1=", o->url,
+            buf_cstr(&key_flag));
+        buf_release(&key_flag);
     }
     return OLD_CLUSTER_UNUSABLE;
 }
