@@ -27,6 +27,13 @@ static int find_size(struct vfs_file *file, uint64_t *size)
     return 0;
 }
 
+bool base_has_header(struct vfs_file *file)
+{
+    uint64_t size;
+
+    return find_size(file, &size) == 0;
+}
+
 int base_load(struct vfs_file *file, const char *path, struct kvstore *store,
               struct errmsg *em)
 {

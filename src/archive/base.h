@@ -15,4 +15,7 @@ struct vfs_file;
 MUST_CHECK int base_load(struct vfs_file *file, const char *path,
                          struct kvstore *store, struct errmsg *em);
 
+/* Return whether the file begins like a base. */
+bool base_has_header(struct vfs_file *file);
+
 #endif /* SRC_ARCHIVE_BASE_H */

@@ -1,10 +1,12 @@
-/* Opens the file with the best rank (rank_of), and skips its lines up to the
- * current point. Leaves it as soon as a file with more trust begins. Marks on
- * the files keep the search from looping. */
+/* Opens the file that continues the chain best, and skips its lines up to the
+ * current point. Marks on the files keep the search from looping. */
 
 #include "src/archive/chain.h"
 
 #include "src/base/alloc.h"
+
+/* Number of files that are announced to the depot at a time. */
+#define READ_AHEAD_FILES 1024
 
 enum chain_mark {
     FILE_UNUSED,
@@ -12,41 +14,47 @@ enum chain_mark {
     FILE_USED,
 };
 
-void chain_open(struct chain *c, struct histories *all, size_t history,
+/* How well a file continues the chain, the worst first. */
+enum fit {
+    FIT_NONE,
+    FIT_OLD_FORM,  /* the chain would lose its checksum */
+    FIT_INSIDE,    /* the file may have the point among its lines */
+    FIT_BEGINS,    /* the file begins at the point */
+    FIT_SAME_FORM, /* the chain is in the old form, and stays in it */
+};
+
+void chain_open(struct chain *c, struct catalog *catalog, const struct run *run,
                 struct point from)
 {
-    *c = (struct chain){.all = all,
-                        .h = &all->items[history],
+    *c = (struct chain){.catalog = catalog,
+                        .run = run,
                         .at = from,
-                        .index = SIZE_MAX,
-                        .trust = TRUST_MAX,
-                        .users = {.revision = from.revision},
-                        .users_folder = SIZE_MAX};
-    c->marks = xcalloc(c->h->n_files, sizeof(*c->marks));
+                        .users = {.revision = from.revision}};
+    c->marks = xcalloc(run->files.n, sizeof(*c->marks));
 }
 
 static void leave_file(struct chain *c)
 {
-    if (c->index == SIZE_MAX) {
+    const struct run_files *files = &c->run->files;
+
+    if (c->file == NULL) {
         return;
     }
     bool is_used = c->is_joined || (c->lines.rc < 0 && c->lines.rc != ERR_EOF);
 
     /* A file that has begun at a later step may have the new point. */
-    for (size_t i = 0; c->is_joined && c->has_searched && i < c->h->n_files;
-         i++) {
+    for (size_t i = 0; c->is_joined && c->has_searched && i < files->n; i++) {
         c->marks[i] = c->marks[i] == FILE_SEARCHED ? FILE_UNUSED : c->marks[i];
     }
     c->has_searched = !c->is_joined;
-    c->marks[c->index] = is_used ? FILE_USED : FILE_SEARCHED;
-    histories_close_file(c->all, &c->lines);
-    c->lines = (struct file_lines){0};
-    c->index = SIZE_MAX;
+    c->marks[c->file - files->items] = is_used ? FILE_USED : FILE_SEARCHED;
+    catalog_close_file(c->catalog, c->file->source, &c->lines);
+    c->file = NULL;
 }
 
 void chain_close(struct chain *c)
 {
-    if (c->all != NULL) {
+    if (c->catalog != NULL) {
         leave_file(c);
         xfree(c->marks);
         *c = (struct chain){0};
@@ -55,153 +63,112 @@ void chain_close(struct chain *c)
 
 /* --- choosing the next file --- */
 
-/* Return the rank of a file of the new form that `begins` with the current
- * point, or may have it later. */
-static uint64_t rank_for(uint64_t trust, bool begins)
+static enum fit fit_of(const struct chain *c, size_t i, struct point at)
 {
-    return 2 + 2 * trust + begins;
-}
-
-/* Return how well a file continues the chain, or 0 if it cannot. */
-static uint64_t rank_of(const struct chain *c, size_t i)
-{
-    const struct archive_file *f = &c->h->files[i].f;
+    const struct archive_file *f = &c->run->files.items[i].f;
+    bool is_unused = c->marks[i] == FILE_UNUSED;
 
     if (f->is_base || c->marks[i] == FILE_USED ||
-        f->to.revision < c->at.revision) {
-        return 0;
+        f->to.revision < at.revision) {
+        return FIT_NONE;
     }
-    if (f->is_old) { /* its end may have users */
-        return c->marks[i] == FILE_SEARCHED ? 0
-               : c->at.sum == 0             ? UINT64_MAX
-                                            : f->to.revision > c->at.revision;
+    if (f->is_old && at.sum == 0) { /* even its last revision may have users */
+        return is_unused ? FIT_SAME_FORM : FIT_NONE;
     }
-    bool begins = point_equal(f->from, c->at);
-    bool may_have = c->marks[i] != FILE_SEARCHED &&
-                    (!point_equal(f->from, f->to) || c->at.sum == 0);
+    if (f->is_old) {
+        return is_unused && f->to.revision > at.revision ? FIT_OLD_FORM
+                                                         : FIT_NONE;
+    }
+    if (point_equal(f->to, at)) {
+        return FIT_NONE;
+    }
+    if (point_equal(f->from, at)) {
+        return FIT_BEGINS;
+    }
+    bool may_have = !point_equal(f->from, f->to) || at.sum == 0;
 
-    return !point_equal(f->to, c->at) && (begins || may_have)
-               ? rank_for(c->h->files[i].trust, begins)
-               : 0;
+    return is_unused && may_have ? FIT_INSIDE : FIT_NONE;
 }
 
-/* A file that was cut is from another fork, and has the times of that one. */
-static bool goes_further(const struct archive_file *f,
-                         const struct archive_file *than)
+/* A file that was cut may be from another fork, and have the times of that. */
+static bool is_better(const struct archive_file *f,
+                      const struct archive_file *than)
 {
-    return f->to.revision != than->to.revision
-               ? f->to.revision > than->to.revision
-               : f->is_cut < than->is_cut;
+    return f->is_cut != than->is_cut ? than->is_cut
+                                     : f->to.revision > than->to.revision;
 }
 
-/* Find the best of the files from `first` on, and then the one that goes
- * furthest. Returns SIZE_MAX if none has at least the rank `least`. */
-static size_t choose_file(const struct chain *c, size_t first, uint64_t least)
+/* Return the best file from the index `first` on with at least the fit `least`,
+ * or NULL. */
+static const struct run_file *best_file(const struct chain *c, struct point at,
+                                        size_t first, enum fit least)
 {
-    const struct history_file *files = c->h->files;
-    size_t best = SIZE_MAX;
+    const struct run_files *files = &c->run->files;
+    const struct run_file *best = NULL;
+    size_t end = run_files_find(files, at.revision + 1);
 
-    for (size_t i = first;
-         i < c->h->n_files && files[i].f.from.revision <= c->at.revision; i++) {
-        uint64_t rank = rank_of(c, i);
+    for (size_t i = first; i < end; i++) {
+        enum fit fit = fit_of(c, i, at);
 
-        if (rank > least ||
-            (rank == least &&
-             (best == SIZE_MAX || goes_further(&files[i].f, &files[best].f)))) {
-            best = i;
-            least = rank;
+        if (fit < least) {
+            continue;
+        }
+        if (best == NULL || fit > least ||
+            is_better(&files->items[i].f, &best->f)) {
+            best = &files->items[i];
+            least = fit;
         }
     }
     return best;
 }
 
-/* Find a file with at least that `trust` which begins at the current point. */
-static size_t choose_beginning(struct chain *c, uint64_t trust)
+/* Return the file with which to continue from `at`, or NULL. */
+static const struct run_file *file_after(const struct chain *c, struct point at)
 {
-    const struct archive_history *h = c->h;
+    const struct run_file *file = NULL;
 
-    while (c->ahead < h->n_files &&
-           h->files[c->ahead].f.from.revision < c->at.revision) {
-        c->ahead++;
+    if (at.sum != 0 && point_equal(at, c->run->tip)) {
+        return NULL;
     }
-    return c->at.sum == 0 ? SIZE_MAX
-                          : choose_file(c, c->ahead, rank_for(trust, true));
+    if (at.sum != 0) { /* the usual case needs no search through all files */
+        file = best_file(c, at, run_files_find(&c->run->files, at.revision),
+                         FIT_BEGINS);
+    }
+    return file != NULL ? file : best_file(c, at, 0, FIT_OLD_FORM);
 }
 
-/* Return when another process with no less trust was first at the end of
- * `file`, or 0. */
-static int64_t reached_at(const struct archive_history *h,
-                          const struct history_file *file)
+/* Announce c->file and those that follow it by their names, so that a bucket
+ * fetches several at once. */
+static void read_ahead(struct chain *c)
 {
-    uint64_t end = file->f.to.revision;
+    const char *names[READ_AHEAD_FILES];
+    const struct run_file *file = c->file;
+    size_t n = 0;
 
-    for (size_t i = history_files_find(h->files, h->n_files, end);
-         i < h->n_files && h->files[i].f.from.revision == end; i++) {
-        const struct history_file *next = &h->files[i];
+    while (file != NULL && n < ARRAY_LEN(names)) {
+        struct point end = file->f.to;
+        size_t first = run_files_find(&c->run->files, end.revision);
 
-        if (next->folder != file->folder && next->f.since != 0 &&
-            next->trust >= file->trust && !file->f.is_old &&
-            point_equal(next->f.from, file->f.to)) {
-            return next->f.since;
-        }
+        names[n++] = file->f.name;
+        file = end.sum == 0 ? NULL : best_file(c, end, first, FIT_BEGINS);
     }
-    return 0;
-}
-
-/* Return until when the named folder had no change after the current point, if
- * `next` is from another process with less trust. Otherwise return 0. */
-static int64_t named_until(const struct chain *c,
-                           const struct history_file *next)
-{
-    int64_t until = 0;
-
-    for (size_t i = 0; !next->is_named && i < c->h->n_files; i++) {
-        const struct history_file *f = &c->h->files[i];
-
-        if (f->is_named && f->trust > next->trust && !f->f.is_base &&
-            c->at.sum != 0 && point_equal(f->f.to, c->at) &&
-            f->f.until > until) {
-            until = f->f.until;
-        }
-    }
-    return until;
-}
-
-static size_t choose_next(struct chain *c)
-{
-    size_t i = choose_beginning(c, c->trust); /* usually there is one */
-
-    return i != SIZE_MAX ? i : choose_file(c, 0, 1);
+    depot_read_ahead(c->catalog->depot, names, n);
+    c->n_announced = n;
 }
 
 static bool enter_file(struct chain *c)
 {
-    const struct archive_history *h = c->h;
-
-    c->index = choose_next(c);
-    if (c->index == SIZE_MAX || c->all->rc < 0) {
-        c->index = SIZE_MAX;
+    c->file = c->catalog->rc < 0 ? NULL : file_after(c, c->at);
+    if (c->file == NULL) {
         return false;
     }
-    file_lines_open(&c->lines, c->all->depot, &h->files[c->index].f);
-    c->reached_at = reached_at(h, &h->files[c->index]);
-    if (h->files[c->index].trust < c->trust) {
-        c->not_before = named_until(c, &h->files[c->index]);
+    if (c->n_announced == 0 || c->lines.rc != ERR_EOF || c->has_searched) {
+        read_ahead(c);
     }
-    c->trust = h->files[c->index].trust;
+    c->n_announced--;
+    file_lines_open(&c->lines, c->catalog->depot, &c->file->f);
     c->is_joined = false;
     return true;
-}
-
-/* Leave the open file for a better one. It may still be needed after that. */
-static void maybe_give_way(struct chain *c)
-{
-    size_t index = c->index;
-
-    if (index != SIZE_MAX && choose_beginning(c, c->trust + 1) != SIZE_MAX) {
-        leave_file(c);
-        c->marks[index] = FILE_UNUSED;
-    }
 }
 
 /* --- the lines of the open file --- */
@@ -213,63 +180,45 @@ static bool has_arrived(const struct chain *c)
     struct point at = c->lines.at;
 
     return at.revision == c->at.revision &&
-           (at.sum == c->at.sum || c->at.sum == 0 || c->lines.f->is_old);
-}
-
-/* Return whether users of the old form are newer than the last ones. They are
- * repeated in later files, and each member has written them with its own
- * time. */
-static bool take_old_users(struct chain *c, const struct line *l)
-{
-    size_t folder = c->h->files[c->index].folder;
-
-    if (l->revision < c->users.revision ||
-        (l->revision == c->users.revision && folder != c->users_folder &&
-         l->second <= c->users.second)) {
-        return false;
-    }
-    c->users = (struct line){.revision = l->revision, .second = l->second};
-    c->users_folder = folder;
-    return true;
+           (at.sum == c->at.sum || c->at.sum == 0 || c->file->f.is_old);
 }
 
 static void end_of_file(struct chain *c)
 {
     int rc = c->lines.rc;
+    /* A crash has left many old files with an incomplete end. */
+    bool is_usual = rc == ERR_EOF || (c->file->f.is_old && rc == ERR_TORN);
 
-    /* The last write before a crash has left the end of an old file. */
-    if (rc != ERR_EOF && c->damage.text[0] == '\0' &&
-        !(c->lines.f->is_old && rc == ERR_TORN)) {
+    if (!is_usual && c->damage.text[0] == '\0') {
         c->damage = c->lines.why;
     }
     c->is_wrong |= rc == ERR_CHANGED && c->is_joined;
     leave_file(c);
 }
 
+/* Return whether a line of the open file is to be returned. */
+static bool take_line(struct chain *c, const struct line *l)
+{
+    if (l->kind == LINE_USERS && l->is_old) {
+        return legacy_take_users(&c->users, l, c->file->source->folder);
+    }
+    return c->is_joined && l->kind != LINE_BEGIN;
+}
+
 static void pass_line(struct chain *c, struct line *l)
 {
     int64_t latest = l->latest;
 
-    history_correct(c->h, c->lines.f->is_old, l->revision, &l->second,
-                    &l->latest);
+    run_correct(c->run, l->is_old, l->revision, &l->second, &l->latest);
     if (l->kind == LINE_USERS && l->latest < latest) {
         l->latest = latest; /* the step may be later than the correction */
-    }
-    /* A fork has repeated the change, and only knows when it did so. */
-    if (c->reached_at != 0 && l->second > c->reached_at + HISTORY_OVERLAP_S) {
-        l->second = c->second;
-    }
-    /* A copy has made the change while the named machine was still quiet. */
-    if (l->second != 0 && l->second < c->not_before) {
-        l->second = c->not_before;
-        l->latest =
-            l->latest != 0 && l->latest < l->second ? l->second : l->latest;
     }
     if (l->second > c->second && (l->kind != LINE_USERS || l->sum != 0)) {
         c->second = l->second;
     }
     if (l->sum != 0) {
-        c->users = (struct line){.revision = l->revision, .second = l->second};
+        c->users.revision = l->revision;
+        c->users.second = l->second;
     }
     c->before = c->at;
     if (c->is_joined && l->kind != LINE_MARK && !l->is_followed) {
@@ -280,11 +229,10 @@ static void pass_line(struct chain *c, struct line *l)
 
 bool chain_next(struct chain *c, struct line *out)
 {
-    maybe_give_way(c);
-    while (c->index != SIZE_MAX || enter_file(c)) {
+    while (c->file != NULL || enter_file(c)) {
         if (!c->is_joined && has_arrived(c)) {
             c->is_joined = true;
-            c->at.sum = c->lines.f->is_old ? c->at.sum : c->lines.at.sum;
+            c->at.sum = c->file->f.is_old ? c->at.sum : c->lines.at.sum;
             *out = (struct line){.kind = LINE_BEGIN};
             return true;
         }
@@ -292,9 +240,7 @@ bool chain_next(struct chain *c, struct line *out)
             end_of_file(c);
         } else if (!c->is_joined && out->revision > c->at.revision) {
             leave_file(c);
-        } else if (out->kind == LINE_USERS && out->sum == 0
-                       ? take_old_users(c, out)
-                       : c->is_joined && out->kind != LINE_BEGIN) {
+        } else if (take_line(c, out)) {
             pass_line(c, out);
             return true;
         }
@@ -310,109 +256,18 @@ void chain_reject(struct chain *c)
     leave_file(c);
 }
 
-int64_t chain_second_of(struct histories *all, size_t history,
-                        struct point from, struct point to)
-{
-    struct chain c;
-    struct line l;
-
-    chain_open(&c, all, history, from);
-    while (!point_equal(c.at, to) && c.at.revision <= to.revision &&
-           chain_next(&c, &l)) {
-    }
-    int64_t second = point_equal(c.at, to) ? c.second : 0;
-
-    chain_close(&c);
-    return second;
-}
-
-/* --- the end of the chain --- */
-
-/* Return whether a file that may have the point `p` has it by its name. Names
- * do not show the steps at their first and last revision. */
-static bool surely_has(const struct archive_file *f, struct point p)
-{
-    return f->is_old || p.sum == 0 || point_equal(f->from, p) ||
-           (f->from.revision < p.revision && p.revision < f->to.revision);
-}
-
-/* Go to the end of the open or the next file, unless it must be read. */
-static bool skip_file(struct chain *c)
-{
-    bool is_open = c->index != SIZE_MAX;
-    size_t i = is_open ? c->index : choose_next(c);
-    const struct history_file *file = i == SIZE_MAX ? NULL : &c->h->files[i];
-
-    if (file == NULL || file->is_bad ||
-        !(is_open ? c->is_joined : surely_has(&file->f, c->at))) {
-        return false;
-    }
-    c->index = i;
-    c->is_joined = true;
-    c->trust = file->trust;
-    c->before = c->at;
-    c->at = file->f.to;
-    leave_file(c);
-    return true;
-}
-
-/* Return whether h->dir, with which a listed moment is restored, has `f`. */
-static bool is_in_dir(const struct chain *c, const struct history_file *f)
-{
-    char *path = histories_path(c->all, f->f.name);
-    bool is = archive_is_below(path, c->h->dir) ||
-              strcmp(c->h->dir, c->all->depot->location) == 0;
-
-    xfree(path);
-    return is;
-}
-
-/* Return whether a file may be from another machine than the rest of the
- * history: the user has not named it, or its process has written a fork. */
-static bool may_be_of_copy(const struct chain *c, const struct history_file *f)
-{
-    bool may = c->h->is_named && !f->is_named;
-
-    for (size_t i = 0; i < c->all->n && f->folder != c->h->last->folder; i++) {
-        may |= c->all->items[i].last->folder == f->folder;
-    }
-    return may || (c->is_listed && c->h->last->is_named && !is_in_dir(c, f));
-}
-
 int64_t chain_until(const struct chain *c)
 {
-    /* Before a gap, a copy may have stayed at this point for longer. */
-    bool is_end = c->at.sum == 0 || point_equal(c->at, c->h->last->f.to);
     int64_t until = c->second;
 
-    for (size_t i = 0; i < c->h->n_files; i++) {
-        const struct archive_file *f = &c->h->files[i].f;
+    for (size_t i = 0; i < c->run->files.n; i++) {
+        const struct archive_file *f = &c->run->files.items[i].f;
+        bool ends_here = point_equal(f->to, c->at) ||
+                         (f->is_old && f->to.revision == c->at.revision);
 
-        if (!f->is_base && f->until > until &&
-            (point_equal(f->to, c->at) ||
-             (f->is_old && f->to.revision == c->at.revision)) &&
-            (is_end || !may_be_of_copy(c, &c->h->files[i]))) {
+        if (!f->is_base && ends_here && f->until > until) {
             until = f->until;
         }
-    }
-    return until;
-}
-
-int64_t chain_skip_all(struct chain *c)
-{
-    struct line l;
-
-    c->is_listed = true;
-    c->before = c->at;
-    while (skip_file(c) || chain_next(c, &l)) {
-    }
-    int64_t until = chain_until(c);
-
-    if (until == c->second) { /* no name has a time that counts */
-        int64_t last = chain_second_of(c->all, (size_t)(c->h - c->all->items),
-                                       c->before, c->at);
-
-        until = last > until ? last : until;
     }
     return until;
 }

@@ -1,31 +1,26 @@
-/* Reads the lines of a history from a point on. It goes through any files that
- * have the current point, so another file can replace a damaged one. */
+/* Reads the lines of a run from a point on. It goes through any files that have
+ * the current point, so another file can replace a damaged one. */
 
 #ifndef SRC_ARCHIVE_CHAIN_H
 #define SRC_ARCHIVE_CHAIN_H
 
-#include "src/archive/histories.h"
+#include "src/archive/legacy.h"
 
 struct chain {
-    struct histories *all; /* borrowed; NULL if the chain is closed */
-    const struct archive_history *h;
+    struct catalog *catalog; /* borrowed; NULL if the chain is closed */
+    const struct run *run;
     /* The point after the returned lines. Its sum is 0 in the old form. */
     struct point at;
-    struct point before; /* value of `at` before the last line or skip */
+    struct point before; /* value of `at` before the last line */
     int64_t second;      /* latest time of a returned line, or 0 */
 
-    uint8_t *marks;    /* for each file of `h`: how far it was used; owned */
-    size_t index;      /* index of the open file in `h`, or SIZE_MAX */
-    uint64_t trust;    /* of the open file, or the previous one */
-    size_t ahead;      /* the files before this index begin before `at` */
-    bool has_searched; /* the previous file lacked `at` */
-    bool is_listed;    /* chain_skip_all was called */
+    const struct run_file *file; /* the open file, or NULL */
     struct file_lines lines;
-    int64_t reached_at;  /* another process was at its end by then; or 0 */
-    int64_t not_before;  /* earliest time of the next lines, or 0 */
-    bool is_joined;      /* the open file has reached `at` */
-    struct line users;   /* time and revision of the last users */
-    size_t users_folder; /* folder of `users` */
+    bool is_joined; /* the open file has reached `at` */
+    uint8_t *marks; /* for each file of the run: how far it was used; owned */
+    bool has_searched;  /* the previous file lacked `at` */
+    size_t n_announced; /* files that the depot may still be reading ahead */
+    struct legacy_users users;
 
     struct errmsg damage; /* about the first file that was damaged, or empty */
     /* The lines contradict a checksum or the store, and no other file has
@@ -33,7 +28,7 @@ struct chain {
     bool is_wrong;
 };
 
-void chain_open(struct chain *c, struct histories *all, size_t history,
+void chain_open(struct chain *c, struct catalog *catalog, const struct run *run,
                 struct point from);
 void chain_close(struct chain *c);
 
@@ -49,15 +44,5 @@ void chain_reject(struct chain *c);
 /* After the last line: return the time up to which nothing else has happened,
  * or 0. */
 int64_t chain_until(const struct chain *c);
-
-/* Go to the last line, and return chain_until as a restore from h->dir would
- * find it. Reads a file only if it is marked as bad, or if names do not show
- * whether it continues the chain, or that time. */
-int64_t chain_skip_all(struct chain *c);
-
-/* Return when a history reached the point `to`, by its lines from `from` on, or
- * 0 if they do not show it. */
-int64_t chain_second_of(struct histories *all, size_t history,
-                        struct point from, struct point to);
 
 #endif /* SRC_ARCHIVE_CHAIN_H */

@@ -141,6 +141,7 @@ bool file_lines_next(struct file_lines *l, struct line *out)
             change_sum(out->revision, out->kind == LINE_DELETION, &out->pair);
     }
     if (line_is_change(out)) {
+        l->second = out->second;
         l->begun = out->revision;
         if (!out->is_followed) {
             l->at = (struct point){out->revision, l->at.sum + l->added};

@@ -23,6 +23,7 @@ struct file_lines {
     /* The point after the last complete revision or step. Its sum is 0 in the
      * old form. */
     struct point at;
+    int64_t second; /* time of the last change; 0 if unknown */
     uint64_t begun; /* revision of the last change */
     uint64_t added; /* what the changes after `at` add to the sum */
     /* After the last line: ERR_EOF if the file is whole, ERR_CHANGED if it has

@@ -47,9 +47,6 @@ struct archive_files {
 char *archive_folder_name(const char *cluster, uint64_t member, int64_t second,
                           uint32_t chance);
 
-/* Return when the process of a folder began by its own clock, or 0. */
-int64_t archive_folder_second(const char *folder);
-
 /* Return the name of `f` in `folder`, owned by the caller. */
 char *archive_file_name(const char *folder, const struct archive_file *f);
 

@@ -1,10 +1,13 @@
 /* Finds the files of an archive that have been kept for long enough.
  *
- * The bases divide a history into sections. A section is deleted as a whole,
+ * The bases divide a run into sections. A section is deleted as a whole,
  * once its end is older than the period that each of its writers has recorded.
- * That is at least HISTORY_SILENCE_S, in which a quiet copy writes a file.
- * A cluster deletes only in its own history, its forks and its ancestors. A
- * file that several of these share stays until none of them needs it. */
+ * That is at least RUN_SILENCE_S, in which a quiet copy writes a file.
+ * A cluster deletes only in its own runs, and in those of its ancestors. A file
+ * that several runs share stays until none of them needs it.
+ *
+ * Nothing is deleted on the strength of a file that cannot be read. Such a base
+ * ends no section, and a folder without a readable head is kept for ever. */
 
 #ifndef SRC_ARCHIVE_OLD_FILES_H
 #define SRC_ARCHIVE_OLD_FILES_H

@@ -1,334 +1,38 @@
-/* Selects the history that a query means (find_meant), reads its parents and
- * then the history itself, and starts over once if a file has disappeared. */
+/* Answers a query in four steps:
+ *
+ * 1. List the files (catalog.h), and find their runs (runs.h).
+ * 2. Select the runs that claim the moment (choice.h).
+ * 3. For the last state, take the run that all others precede. For another
+ *    moment, all these runs must have the same state. Otherwise refuse.
+ * 4. Replay that run (replayer.h). */
 
 #include "src/archive/query.h"
 
 #include <errno.h>
+#include <inttypes.h>
 
-#include "src/archive/replay.h"
+#include "src/archive/reading.h"
+#include "src/archive/spans.h"
 #include "src/base/alloc.h"
-#include "src/base/bounds.h"
-#include "src/base/text.h"
 
-/* --- the histories that have a moment --- */
+/* --- describing the state that was read --- */
 
-/* Return whether r->at is before the history began. A fork of the old form
- * shares its first revision with its parent. */
-static bool is_earlier(const struct reading *r, const struct archive_history *h)
+/* Record the changes of the run's history after `revision` as left out, unless
+ * others are. */
+static void leave_out(const struct reading *r, const struct run *run,
+                      uint64_t revision)
 {
-    if (r->at.second != 0) {
-        return r->at.second <= h->began;
-    }
-    return r->at.revision != 0 && h->parent != NO_HISTORY &&
-           r->at.revision <
-               h->first->f.from.revision +
-                   (h->is_fork && r->all->items[h->parent].is_named);
-}
-
-/* Return whether the history `j` is meant rather than `i`. A history replaces
- * the one before it, from the end of that one on. A fork also has the time in
- * which its machine was set back, but the earlier history has what happened
- * then. Neither is preferred for a time at which both were written. */
-static bool is_preferred(const struct reading *r, size_t j, size_t i)
-{
-    const struct archive_history *items = r->all->items;
-    bool is_later = histories_replaced_at(r->all, i, j) != 0;
-    bool is_before =
-        r->at.second != 0 && r->at.second <= items[is_later ? i : j].until;
-
-    if (is_later) {
-        return !is_before;
-    }
-    int64_t start = is_before ? histories_replaced_at(r->all, j, i) : 0;
-
-    /* Changes from before `start` show an earlier process, whose files are
-     * lost. It may have run at the requested time. */
-    return is_before && r->at.second <= start &&
-           !histories_left_before(r->all, i, j, r->at.second) &&
-           !histories_left_before(r->all, i, j, start - HISTORY_OVERLAP_S);
-}
-
-/* Return whether a history is a trial, and no cluster with writes has inherited
- * the requested revision from it. */
-static bool is_trial(const struct reading *r, size_t history)
-{
-    const struct archive_history *items = r->all->items;
-    bool is = items[history].is_trial;
-
-    for (size_t i = 0; is && r->at.revision != 0 && i < r->all->n; i++) {
-        is = items[i].parent != history ||
-             items[i].shared.revision < r->at.revision || is_trial(r, i);
-    }
-    return is;
-}
-
-/* Set may[i] for the histories in `from` that may be meant, and return their
- * number. Looks either at the trials, or at all others. */
-static size_t pick(const struct reading *r, const bool *from, bool trials,
-                   bool *may)
-{
-    const struct archive_history *items = r->all->items;
-    bool *fits = xcalloc(r->all->n, sizeof(*fits));
-    size_t n = 0;
-
-    for (size_t i = 0; i < r->all->n; i++) {
-        fits[i] = from[i] && is_trial(r, i) == trials &&
-                  !is_earlier(r, &items[i]) &&
-                  r->at.revision <= items[i].last->f.to.revision;
-    }
-    for (size_t i = 0; i < r->all->n; i++) {
-        may[i] = fits[i];
-        for (size_t j = 0; j < r->all->n && may[i] && r->at.revision == 0;
-             j++) {
-            may[i] = j == i || !fits[j] || !is_preferred(r, j, i);
-        }
-        n += may[i];
-    }
-    xfree(fits);
-    return n;
-}
-
-/* Return whether one of these histories has lasted until the requested time. */
-static bool lasts(const struct reading *r, const bool *may)
-{
-    for (size_t i = 0; i < r->all->n; i++) {
-        if (may[i] &&
-            r->at.second <= history_last_second(&r->all->items[i], r->q->now)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Return whether r->at is before all histories of the cluster of `h`. */
-static bool is_before_cluster(const struct reading *r,
-                              const struct archive_history *h)
-{
-    for (size_t i = 0; i < r->all->n; i++) {
-        const struct archive_history *other = &r->all->items[i];
-
-        if (other->last->home == h->last->home && !is_earlier(r, other)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* Return whether r->at is before `h` left its parent. If `h` begins after a
- * gap, it may have left long before its first file. */
-static bool is_of_parent(const struct reading *r,
-                         const struct archive_history *h)
-{
-    if (h->parent == NO_HISTORY || !is_earlier(r, h)) {
-        return false;
-    }
-    return r->at.second == 0 || !history_follows_gap(h) ||
-           is_before_cluster(r, h);
-}
-
-/* Replace each history in `from` by those that it may continue, if r->at is
- * before it began. Returns false if none remains. */
-static bool go_up(const struct reading *r, bool *from)
-{
-    bool *parents = xcalloc(r->all->n, sizeof(*parents));
-    bool has = false;
-
-    for (size_t i = 0; i < r->all->n; i++) {
-        const struct archive_history *h = &r->all->items[i];
-
-        if (!from[i] || !is_of_parent(r, h)) {
-            continue;
-        }
-        parents[h->parent] = has = true;
-        for (size_t k = 0; k < r->all->n; k++) {
-            parents[k] |= r->all->items[k].last->home ==
-                              r->all->items[h->parent].last->home &&
-                          histories_have_point(r->all, k, h->shared);
-        }
-    }
-    memcpy(from, parents, r->all->n * sizeof(*from));
-    xfree(parents);
-    return has;
-}
-
-/* Set may[i] to whether history i may be meant, and return the number of such
- * histories. A trial is only meant if no other history has the moment. */
-static size_t find_meant(const struct reading *r, bool *may)
-{
-    bool *from = xcalloc(r->all->n, sizeof(*from));
-    size_t n;
-
-    for (size_t i = 0; i < r->all->n; i++) {
-        from[i] = r->all->items[i].is_named;
-    }
-    do {
-        n = pick(r, from, false, may);
-        if (!lasts(r, may)) {
-            size_t n_trials = pick(r, from, true, may);
-
-            n = n == 0 || lasts(r, may) ? n_trials : pick(r, from, false, may);
-        }
-    } while (n == 0 && go_up(r, from));
-    xfree(from);
-    return n;
-}
-
-static int refuse_own(const struct reading *r, struct errmsg *em)
-{
-    return errmsg_text(em, ERR_NOT_FOUND,
-                       "%s does not have the history of this cluster",
-                       r->q->dir);
-}
-
-/* Let only the history of a running cluster count as named. If the archive does
- * not have its point yet, all that may still get it remain. */
-static int name_own(struct reading *r, struct errmsg *em)
-{
-    const struct archive_own *own = &r->q->own;
-    size_t found = NO_HISTORY;
-    size_t n = 0;
-
-    for (size_t i = 0; i < r->all->n; i++) {
-        struct archive_history *h = &r->all->items[i];
-        struct point last = h->last->f.to;
-        bool is_of_cluster =
-            h->cluster[0] == '\0' ||
-            text_starts_with(text_bytes(h->cluster), own->cluster);
-
-        if (is_of_cluster && histories_have_point(r->all, i, own->point)) {
-            found = i;
-        }
-        h->is_named &= is_of_cluster && (own->point.sum == 0 || last.sum == 0 ||
-                                         last.revision <= own->point.revision);
-        n += h->is_named;
-    }
-    for (size_t i = 0; found != NO_HISTORY && i < r->all->n; i++) {
-        r->all->items[i].is_named = i == found;
-    }
-    r->stop = own->point;
-    r->out->is_behind &= found == NO_HISTORY;
-    return found != NO_HISTORY || n > 0 ? 0 : refuse_own(r, em);
-}
-
-/* Check that the changes have led to the point of the running cluster. Those
- * before a gap may be from a copy of its machine. */
-static int check_own(const struct reading *r, struct errmsg *em)
-{
-    struct point own = r->q->own.point;
-    const struct archive_state *s = r->out;
-    bool is_due = own.sum != 0 && !s->is_behind && moment_is_last(&r->at) &&
-                  s->revision >= own.revision;
-
-    return is_due && s->sum != 0 && s->sum != own.sum ? refuse_own(r, em) : 0;
-}
-
-/* --- reading the history that is meant --- */
-
-/* Return whether the state at q->since had changes that the restored cluster
- * `h` lacks. Call this after reading its parent up to h->shared. */
-static bool is_since_lost(const struct reading *r,
-                          const struct archive_history *h)
-{
-    uint64_t revision = r->q->since.revision;
-    struct archive_state s;
-
-    if (r->has_passed || h->is_fork || h->shared.revision == 0) {
-        return false;
-    }
-    if (r->q->since.second != 0) {
-        const struct archive_history *parent = &r->all->items[h->parent];
-        bool is_known =
-            reading_restore(r, h->parent, &r->q->since, (struct point){0}, &s);
-
-        /* In a gap, or after its end, assume its last state. */
-        revision = is_known || r->q->since.second <= parent->began
-                       ? s.revision
-                       : parent->last->f.to.revision;
-        archive_state_release(&s);
-    }
-    return revision > h->shared.revision;
-}
-
-/* Pass the changes of the parent histories to q->cb, oldest first. */
-static int read_parents(struct reading *r, struct errmsg *em)
-{
-    const struct archive_moment *since = &r->q->since;
-    const struct archive_history *h = reading_history(r);
-    char began[TIME_TEXT_ZONE_SIZE];
-    size_t child = r->history;
-
-    if (r->q->cb == NULL || h->parent == NO_HISTORY ||
-        (since->second != 0 ? since->second > h->began
-                            : since->revision >= h->first->f.from.revision)) {
-        return 0;
-    }
-    r->history = h->parent;
-    int rc = read_parents(r, em);
-
-    if (rc < 0) {
-        return rc;
-    }
-    r->at = (struct archive_moment){.second = h->began == 0 ? 0 : h->began + 1};
-    r->stop = (struct point){0};
-    if (h->shared.revision != 0 && r->q->skips_lost) {
-        r->at = (struct archive_moment){.revision = h->shared.revision};
-        r->stop = h->shared;
-    }
-    r->inherited = h->shared.revision;
-    rc = reading_run(r, em);
-    r->inherited = 0;
-    if (r->out->revision < r->at.revision) {
-        r->out->missing = h->first->f.from.revision;
-    }
-    if (rc == 0 && !h->is_fork && r->out->revision < h->shared.revision) {
-        reading_note_gap(r, r->out->revision, h->shared.revision);
-    }
-    r->history = child;
-    (void)buf_printf(&r->out->notes, "from %s on: %s, which was made from %s\n",
-                     time_text_print_in(h->began, r->q->zone, began), h->dir,
-                     r->all->items[h->parent].dir);
-    if (rc == 0 && r->q->refuses_lost && is_since_lost(r, h)) {
-        return reading_refuse_lost(r, em);
-    }
-    return rc == ERR_NOT_FOUND ? 0 : rc;
-}
-
-/* If the user has named an old folder, check that its machine had the state
- * that was read. That is unknown before the folder began. */
-static int check_past(const struct reading *r, struct errmsg *em)
-{
-    const struct archive_history *items = r->all->items;
-
-    if (r->q->cb != NULL || reading_history(r)->is_named) {
-        return 0;
-    }
-    for (size_t i = 0; r->at.second != 0 && i < r->all->n; i++) {
-        size_t next = items[i].is_named ? i : NO_HISTORY;
-
-        while (next != NO_HISTORY && items[next].parent != r->history) {
-            next = items[next].parent;
-        }
-        if (next != NO_HISTORY && items[next].is_fork &&
-            r->out->revision > items[next].shared.revision) {
-            return reading_refuse_past(r, next, em);
-        }
-    }
-    return 0;
-}
-
-/* Record the changes of `h` after `revision` as left out, unless others are. */
-static void leave_out(struct archive_later *later,
-                      const struct archive_history *h, uint64_t revision)
-{
-    uint64_t last = h->last->f.to.revision;
+    struct archive_later *later = &r->out->later;
+    const struct run *end = run_history_end(run);
+    uint64_t last = end->tip.revision;
 
     if (later->n_revisions > 0 || revision == 0 || last <= revision) {
         return;
     }
-    *later =
-        (struct archive_later){last - revision, last, h->seen, xstrdup(h->dir)};
-    for (size_t i = 0; i < h->n_files; i++) {
-        const struct archive_file *f = &h->files[i].f;
+    *later = (struct archive_later){last - revision, last, end->seen,
+                                    run_history_path(r->all, end)};
+    for (size_t i = 0; i < end->files.n; i++) {
+        const struct archive_file *f = &end->files.items[i].f;
 
         if (f->to.revision == last && f->until != 0 &&
             f->until < later->second) {
@@ -337,111 +41,223 @@ static void leave_out(struct archive_later *later,
     }
 }
 
-/* Describe the history that was read, and what its state leaves out. */
-static void describe(const struct reading *r)
+static void find_later(const struct reading *r)
 {
-    const struct archive_history *items = r->all->items;
-    const struct archive_history *h = reading_history(r);
+    const struct runs *all = r->all;
+    const struct run *run = r->replay.run;
+    const struct run *parent = run_parent(all, run);
+
+    leave_out(r, run, r->out->revision);
+    for (const struct run *it = all->items; it < all->items + all->n; it++) {
+        if (it->trial != RUN_TRIAL && it->home != run->home &&
+            run_descends(all, it, run)) {
+            leave_out(r, it, it->first.revision);
+        }
+    }
+    if (parent != NULL) {
+        leave_out(r, parent, run->origin->point.revision);
+    }
+}
+
+static void note_run(const struct reading *r, const struct run *run,
+                     const char *text)
+{
+    char *path = run_path(r->all, run);
+
+    (void)buf_printf(&r->out->notes, "%s %s\n", path, text);
+    xfree(path);
+}
+
+/* Report that the newest changes in the archive cannot be read. */
+static void note_damage(const struct reading *r)
+{
+    const struct run *end = r->skipped != NULL ? r->skipped : r->replay.run;
+    struct buf *notes = &r->out->notes;
+
+    run_print_problems(r->replay.run, notes);
+    if (r->out->revision < end->tip.revision) {
+        (void)buf_printf(notes,
+                         "the changes after revision %" PRIu64
+                         " and up to %" PRIu64
+                         " cannot be read, because something is missing\n",
+                         r->out->revision, end->tip.revision);
+    } else {
+        (void)buf_printf(notes,
+                         "the end of the archive, after revision %" PRIu64
+                         ", is incomplete or damaged\n",
+                         r->out->revision);
+    }
+}
+
+/* Report all that may be newer than the last state that was read. */
+static void note_newer(const struct reading *r)
+{
+    const struct run_set *selected = &r->choice.selected;
+    const struct run *run = r->replay.run;
+    const struct run *end = run_history_end(run);
+
+    r->out->is_damaged = r->skipped != NULL || run->has_rest ||
+                         !replayer_is_complete(&r->replay);
+    if (r->out->is_damaged) {
+        note_damage(r);
+    }
+    if (!run_set_has(selected, end)) {
+        note_run(r, end, "has later changes, after a gap");
+    }
+    for (size_t i = 0; i < selected->n; i++) {
+        if (selected->items[i]->trial == RUN_TRIAL &&
+            selected->items[i] != run &&
+            run_descends(r->all, selected->items[i], run)) {
+            note_run(r, selected->items[i],
+                     "was restored from an earlier state, has had no writes, "
+                     "and is not used");
+        }
+    }
+}
+
+static void add_notes(const struct reading *r)
+{
+    const struct replayer *p = &r->replay;
+    char known[TIME_TEXT_ZONE_SIZE];
+    char until[TIME_TEXT_ZONE_SIZE];
+
+    if (p->lacks_ttl && r->q->cb == NULL) {
+        (void)buf_printf(&r->out->notes,
+                         "keys with a TTL of %d seconds may have had another "
+                         "one, which the archive lacks\n",
+                         LOST_TTL);
+    }
+    if (!p->is_reached && p->at.second > p->until) {
+        (void)buf_printf(
+            &r->out->notes,
+            "nothing was archived from %s to %s: this is the last "
+            "state, which is right if the archive was working then\n",
+            time_text_print_in(p->until, r->q->zone, known),
+            time_text_print_in(p->at.second, r->q->zone, until));
+    }
+    if (p->at.second != 0 && p->run->trial == RUN_TRIAL) {
+        note_run(r, p->run,
+                 "was restored from an earlier state, and has had no writes");
+    }
+    if (!p->is_reached && moment_is_last(&p->at)) {
+        note_newer(r);
+    }
+}
+
+/* Return a path that gives the same state again, by its time or revision. */
+static char *path_of_state(const struct reading *r)
+{
+    const struct run *run = r->replay.run;
+
+    for (size_t i = 0; i < r->all->n; i++) {
+        const struct run *other = &r->all->items[i];
+
+        if (other->home == run->home &&
+            !run_set_has(&r->choice.selected, other)) {
+            return run_path(r->all, run);
+        }
+    }
+    return run_history_path(r->all, run);
+}
+
+/* Move the state from r->replay to r->out. */
+static void take_state(struct reading *r)
+{
+    const struct catalog *c = r->all->catalog;
     struct archive_state *out = r->out;
+    struct replayer *p = &r->replay;
 
-    out->dir = xstrdup(h->dir);
-    out->name = xstrdup(h->name);
-    (void)snprintf(out->cluster, sizeof(out->cluster), "%s", h->cluster);
-    leave_out(&out->later, h, out->revision);
+    out->store = p->store;
+    p->store = NULL;
+    out->revision = p->point.revision;
+    out->sum = p->point.sum;
+    out->second = p->second;
+    out->until = p->until;
+    out->is_partial = p->playback.is_partial;
+    out->folder = catalog_path(c, p->source->source->folder->name);
+    out->dir = path_of_state(r);
+    out->name = xstrdup(p->run->name);
+    (void)snprintf(out->cluster, sizeof(out->cluster), "%s", p->run->cluster);
     for (size_t i = 0; i < r->all->n; i++) {
-        out->bytes += items[i].bytes;
-        if (items[i].is_across_gap) {
-            leave_out(&out->later, &items[i], out->revision);
-        }
-        if (items[i].origin != r->history) {
-            continue;
-        }
-        if (!items[i].is_trial) {
-            leave_out(&out->later, &items[i],
-                      max_u64(items[i].first->f.from.revision,
-                              items[i].left_revision));
-        } else if (items[i].is_named && moment_is_last(&r->at)) {
-            (void)buf_printf(&out->notes,
-                             "%s was restored from an earlier state, has had "
-                             "no writes, and is not used\n",
-                             items[i].dir);
-        }
+        out->bytes += run_bytes(&r->all->items[i]);
     }
-    if (h->origin != NO_HISTORY) {
-        leave_out(&out->later, &items[h->origin], h->left_revision);
-    }
+    find_later(r);
+    add_notes(r);
 }
 
-/* Return the point at which the named folder was at the requested time, if it
- * had no changes then. A copy of its machine may have had some. */
-static struct point quiet_point(const struct reading *r)
+/* --- replaying the runs that claim the moment --- */
+
+static void prepare_replay(struct reading *r, const struct run *run)
 {
-    const struct archive_history *h = reading_history(r);
-    struct point p = {0};
-    bool has_others = false;
-
-    for (size_t i = 0; i < h->n_files && r->q->cb == NULL && r->at.second != 0;
-         i++) {
-        const struct archive_file *f = &h->files[i].f;
-        /* An earlier file may have changes of the second f->since. */
-        int64_t quiet_from = f->since + !point_is_first(f->from);
-
-        has_others |= !h->files[i].is_named;
-        if (h->files[i].is_named && !f->is_base &&
-            point_equal(f->from, f->to) && quiet_from <= r->at.second &&
-            r->at.second <= f->until) {
-            p = f->to;
-        }
-    }
-    return has_others ? p : (struct point){0};
+    replayer_release(&r->replay);
+    r->replay = (struct replayer){.all = r->all,
+                                  .run = run,
+                                  .at = r->q->at,
+                                  .stop = r->q->own.point,
+                                  .now = choice_now(&r->choice, run),
+                                  .notes = &r->out->notes};
 }
 
-static int read_history(struct reading *r, struct errmsg *em)
+static enum replay_result replay_run(struct reading *r, const struct run *run)
 {
-    struct point stop = r->stop.sum != 0 ? r->stop : quiet_point(r);
-    bool was_unsure = r->all->is_unsure;
-    int rc = read_parents(r, em);
+    prepare_replay(r, run);
+    enum replay_result result = replayer_restore(&r->replay);
 
-    r->at = r->q->at;
-    r->stop = stop;
-    rc = rc < 0 ? rc : reading_run(r, em);
-    r->all->is_unsure = was_unsure; /* checksums connect these files */
-    rc = rc < 0 ? rc : reading_check_end(r, em);
-    rc = rc < 0 ? rc : check_past(r, em);
-    rc = rc < 0 ? rc : check_own(r, em);
-    if (r->since_doubt.first == 0) {
-        reading_pass_held(r);
-    } else if (rc == 0) {
-        rc = reading_refuse_doubt(r, &r->since_doubt, em);
+    if (result == REPLAY_NO_BASE) {
+        r->lacks_base = true;
+    } else {
+        r->lacks_lines |= !replayer_is_complete(&r->replay);
     }
-    describe(r);
-    return rc;
+    return result;
 }
 
-/* Return whether these histories have the same state at r->at, because that is
- * from before their fork. */
-static bool agree(const struct reading *r, const bool *may)
+/* Turn the result of r->replay into an answer or an error. */
+static int conclude(struct reading *r, enum replay_result result,
+                    struct errmsg *em)
 {
-    const struct archive_history *first = reading_history(r);
-    struct point p = {0};
-    bool is = !moment_is_last(&r->at);
-
-    for (size_t i = 0; i < r->all->n; i++) {
-        is &= !may[i] || r->all->items[i].last->home == first->last->home;
+    switch (result) {
+    case REPLAY_DONE:
+        take_state(r);
+        return 0;
+    case REPLAY_NO_BASE:
+    case REPLAY_TOO_SHORT:
+        replayer_release(&r->replay);
+        return reading_refuse_moment(r, em);
+    case REPLAY_UNCERTAIN:
+        return reading_refuse_doubt(r, &r->replay.doubt, em);
+    case REPLAY_WRONG:
+        return errmsg_text(em, ERR_DAMAGED,
+                           "%s: the changes after revision %" PRIu64
+                           " do not fit to the state before them",
+                           r->q->dir, r->replay.point.revision);
     }
-    for (size_t i = r->history; is && i < r->all->n; i++) {
-        struct archive_state s;
+    UNREACHABLE();
+}
 
-        if (may[i]) {
-            is = reading_restore(r, i, &r->at, quiet_point(r), &s) &&
-                 !r->all->items[i].last->f.is_old &&
-                 (i == r->history ||
-                  point_equal(p, (struct point){s.revision, s.sum}));
-            p = (struct point){s.revision, s.sum};
-            archive_state_release(&s);
+static int refuse_claims(struct reading *r, struct errmsg *em)
+{
+    replayer_release(&r->replay); /* there may be no memory for two stores */
+    return reading_refuse_choice(r, &r->choice.claims, em);
+}
+
+/* Read a moment for which all runs that claim it must have the same point. */
+static int read_agreed(struct reading *r, struct errmsg *em)
+{
+    const struct run_set *claims = &r->choice.claims;
+    enum replay_result result = replay_run(r, claims->items[0]);
+    struct point point = r->replay.point;
+
+    for (size_t i = 1; i < claims->n; i++) {
+        const struct run *run = claims->items[i];
+        bool may_agree = result == REPLAY_DONE && point.sum != 0 &&
+                         run->home == claims->items[0]->home;
+
+        if (!may_agree || replay_run(r, run) != REPLAY_DONE ||
+            !point_equal(r->replay.point, point)) {
+            return refuse_claims(r, em);
         }
     }
-    return is;
+    return conclude(r, result, em);
 }
 
 static bool is_not_after(void *revision, const struct kv_pair *pair)
@@ -449,69 +265,184 @@ static bool is_not_after(void *revision, const struct kv_pair *pair)
     return pair->numbers.mod <= *(const uint64_t *)revision;
 }
 
-/* Check that the last state of the archive is not that of a trial. If a gap may
- * hide the writes of a cluster, only a key that it has written shows them. */
-static int check_trial(const struct reading *r, bool *may, struct errmsg *em)
+/* Return whether the replayed run may be a trial that hides another cluster.
+ * Where files are missing, only a key that a client has written rules this out.
+ */
+static bool may_be_trial(const struct reading *r)
 {
-    const struct archive_history *h = reading_history(r);
-    uint64_t restored = h->shared.revision;
+    const struct run *run = r->replay.run;
+    bool has_rival = false;
+
+    for (size_t i = 0; i < r->choice.claims.n; i++) {
+        has_rival |= run_descends(r->all, run, r->choice.claims.items[i]);
+    }
+    if (run->trial != RUN_MAYBE_TRIAL || !has_rival ||
+        r->q->is_member != NULL) {
+        return false;
+    }
+    uint64_t restored = run->origin->point.revision;
     struct bytes after = {0};
 
-    if (!h->may_be_trial || !r->all->items[h->parent].is_named ||
-        !moment_is_last(&r->at) || r->q->cb != NULL ||
-        kvstore_list(r->out->store, (struct bytes){0}, &after,
-                     kvstore_revision(r->out->store), SIZE_MAX, is_not_after,
-                     &restored)) {
-        return 0;
-    }
-    may[h->parent] = true;
-    return reading_refuse_choice(r, may, 2, em);
+    return !kvstore_list(r->replay.store, (struct bytes){0}, &after,
+                         kvstore_revision(r->replay.store), SIZE_MAX,
+                         is_not_after, &restored);
 }
 
-static int read_moment(struct reading *r, struct errmsg *em)
+/* Return whether the last state of `run` is in the past of `later`. Otherwise
+ * it has changes that a restore has left out on purpose. */
+static bool leads_to(const struct run *run, const struct run *later)
 {
-    int rc = r->q->own.cluster == NULL ? 0 : name_own(r, em);
-    bool *may = xcalloc(r->all->n, sizeof(*may));
-    size_t n = find_meant(r, may);
-
-    while (n > 0 && !may[r->history]) {
-        r->history++;
+    if (run_same_cluster(run, later)) {
+        return true;
     }
-    if (r->all->unread != NULL && (r->q->own.cluster == NULL || rc < 0)) {
-        rc = reading_refuse_unread(r, em);
-    } else if (rc == 0) {
-        rc = n == 0                    ? reading_refuse_all(r, em)
-             : n > 1 && !agree(r, may) ? reading_refuse_choice(r, may, n, em)
-                                       : read_history(r, em);
-        rc = rc < 0 ? rc : check_trial(r, may, em);
-    }
-    xfree(may);
-    return r->q->cb == NULL && r->q->own.cluster == NULL &&
-                   r->all->unread == NULL
-               ? reading_check_gap(r, rc, em)
-               : rc;
+    return later->origin != NULL &&
+           strcmp(later->origin->cluster, run->cluster) == 0 &&
+           run->tip.revision <= later->origin->point.revision;
 }
 
-/* Fail if a file could not be read, and the result is incomplete or may be of
- * the wrong history. What seems to be missing may be there. */
-static int check_errors(const struct reading *r, struct errmsg *em)
+/* Read the latest run. If it has no base, fall back to the one before it. */
+static int read_latest(struct reading *r, struct errmsg *em)
 {
-    const struct histories *all = r->all;
-    bool lacks_changes = r->out->is_damaged || r->has_gap;
-    bool lacks_base = r->out->missing != 0 || r->was_partial;
-    bool may_be_other = all->is_unsure && (all->n > 1 || all->has_gaps);
+    struct run_set *claims = &r->choice.claims;
+    enum replay_result result = REPLAY_NO_BASE;
 
-    if (all->rc < 0 ||
-        (all->read_rc < 0 && (lacks_changes || lacks_base || may_be_other))) {
-        return errmsg_text(em, all->read_rc, "%s", all->why.text);
+    while (result == REPLAY_NO_BASE && claims->n > 0) {
+        const struct run *run = runs_latest(r->all, claims);
+
+        if (run == NULL) {
+            return refuse_claims(r, em);
+        }
+        if (r->skipped != NULL && !leads_to(run, r->replay.run)) {
+            break;
+        }
+        result = replay_run(r, run);
+        if (result == REPLAY_NO_BASE) {
+            r->skipped = r->skipped == NULL ? run : r->skipped;
+            run_set_remove(claims, run);
+        }
     }
-    if (all->has_missed && lacks_changes) {
+    if (result == REPLAY_DONE && may_be_trial(r)) {
+        return refuse_claims(r, em);
+    }
+    return conclude(r, result, em);
+}
+
+static int read_changes(struct reading *r, struct errmsg *em)
+{
+    const struct run *run = runs_latest(r->all, &r->choice.claims);
+
+    if (run == NULL) {
+        return refuse_claims(r, em);
+    }
+    prepare_replay(r, run);
+    int rc = reading_list_changes(r, em);
+
+    return rc < 0 ? rc : conclude(r, replayer_result(&r->replay), em);
+}
+
+/* Return whether the runs that claim a revision follow each other in one
+ * cluster. Only lost steps lie between them, so they have the same keys. */
+static bool differ_in_steps(const struct reading *r)
+{
+    const struct run_set *claims = &r->choice.claims;
+
+    for (size_t i = 1; i < claims->n; i++) {
+        if (!run_same_cluster(claims->items[i], claims->items[0])) {
+            return false;
+        }
+    }
+    return r->q->at.second == 0 && runs_latest(r->all, claims) != NULL;
+}
+
+/* Refuse a query for which no run, or no single family, is selected. */
+static int check_selection(const struct reading *r, struct errmsg *em)
+{
+    const struct archive_query *q = r->q;
+    const struct choice *c = &r->choice;
+
+    if (c->may_be_unread) {
+        return reading_refuse_unread(r, em);
+    }
+    if (c->selected.n == 0) {
+        bool is_of_others =
+            r->all->n > 0 && (q->own.cluster != NULL || q->is_member != NULL);
+
+        return errmsg_text(em, ERR_NOT_FOUND, "%s %s", q->dir,
+                           is_of_others
+                               ? "does not have the history of this cluster"
+                               : "has no archive");
+    }
+    if (c->has_strangers) {
+        return reading_refuse_choice(r, &c->selected, em);
+    }
+    return c->claims.n == 0 ? reading_refuse_moment(r, em) : 0;
+}
+
+static int read_claims(struct reading *r, struct errmsg *em)
+{
+    if (r->q->cb != NULL) {
+        return read_changes(r, em);
+    }
+    if (moment_is_last(&r->q->at) || differ_in_steps(r)) {
+        return read_latest(r, em);
+    }
+    return read_agreed(r, em);
+}
+
+/* --- errors of the depot --- */
+
+/* Fail if the runs may be wrong because a read has failed. */
+static int check_runs(const struct runs *all, struct errmsg *em)
+{
+    const struct catalog *c = all->catalog;
+
+    return c->rc < 0 || (c->is_unsure && all->n > 1) ? catalog_error(c, em) : 0;
+}
+
+/* Fail if the result lacks something that a skipped file may have. `n_skipped`
+ * is the number of files that were skipped before the replay. */
+static int check_replay(const struct reading *r, size_t n_skipped,
+                        struct errmsg *em)
+{
+    const struct catalog *c = r->all->catalog;
+    bool lacks = r->lacks_lines || r->lacks_base || r->out->is_damaged;
+
+    if (r->replay.is_unproven || (lacks && c->n_skipped > n_skipped) ||
+        (lacks && c->is_unsure)) {
+        return catalog_error(c, em);
+    }
+    if (c->has_missed && (r->lacks_lines || r->out->is_damaged)) {
         return errmsg_text(em, ERR_CHANGED,
                            "files of %s were joined or deleted while it was "
                            "read: repeat the command, or read a copy",
                            r->q->dir);
     }
-    return 0;
+    return check_runs(r->all, em);
+}
+
+/* --- queries --- */
+
+/* Answer the query with the runs of r->choice, and release `r`. */
+static int answer(struct reading *r, struct errmsg *em)
+{
+    const struct catalog *c = r->all->catalog;
+    size_t n_skipped = c->n_skipped;
+
+    (void)buf_append(&r->out->notes, c->notes.data, c->notes.len);
+    r->out->is_behind = r->q->own.point.sum != 0 && !r->choice.has_own_point;
+    int rc = check_runs(r->all, em);
+
+    rc = rc < 0 ? rc : check_selection(r, em);
+    rc = rc < 0 ? rc : read_claims(r, em);
+    replayer_release(&r->replay);
+    choice_release(&r->choice);
+    int read_rc = check_replay(r, n_skipped, em);
+
+    if (read_rc < 0) {
+        archive_state_release(r->out);
+        return read_rc;
+    }
+    return rc;
 }
 
 /* List and read the archive once. Sets *is_stale if a file has disappeared
@@ -519,33 +450,20 @@ static int check_errors(const struct reading *r, struct errmsg *em)
 static int read_once(const struct archive_query *q, struct archive_state *out,
                      bool *is_stale, struct errmsg *em)
 {
-    struct histories all;
-    struct reading r = {.q = q, .all = &all, .at = q->at, .out = out};
-    int rc = histories_open(q->fs, q->s3, q->keys, q->dir, &all, em);
+    struct catalog catalog;
+    struct runs all;
+    struct reading r = {.q = q, .all = &all, .out = out};
+    int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, em);
 
     *out = (struct archive_state){0};
-    (void)buf_append(&out->notes, all.notes.data, all.notes.len);
-    for (size_t i = 0; q->at.second != 0 && i < all.n; i++) {
-        history_set_trust(&all, &all.items[i], q->at.second);
-    }
     if (rc == 0) {
-        out->is_behind = q->own.point.sum != 0; /* until name_own finds it */
-        rc = histories_have_named(&all) ? read_moment(&r, em)
-             : all.unread != NULL
-                 ? reading_refuse_unread(&r, em)
-                 : errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", q->dir);
+        runs_find(&catalog, &all);
+        choice_init(&r.choice, &all, q);
+        rc = answer(&r, em);
+        runs_release(&all);
     }
-    chain_close(&r.lines);
-    int read_rc = check_errors(&r, em);
-
-    if (read_rc < 0) {
-        archive_state_release(out);
-        rc = read_rc;
-    }
-    *is_stale = all.has_missed && !r.has_passed;
-    buf_release(&r.held);
-    buf_release(&r.users);
-    histories_release(&all);
+    *is_stale = catalog.has_missed && !r.has_passed;
+    catalog_release(&catalog);
     return rc;
 }
 
@@ -562,11 +480,25 @@ int archive_read(const struct archive_query *q, struct archive_state *out,
     return rc;
 }
 
+int archive_read_history(const struct archive_query *q, const struct runs *all,
+                         const struct run_set *history,
+                         struct archive_state *out, struct errmsg *em)
+{
+    struct reading r = {
+        .q = q, .all = all, .choice = {.all = all, .q = q}, .out = out};
+
+    *out = (struct archive_state){0};
+    for (size_t i = 0; i < history->n; i++) {
+        run_set_add(&r.choice.selected, history->items[i]);
+        run_set_add(&r.choice.claims, history->items[i]);
+    }
+    return answer(&r, em);
+}
+
 void archive_state_release(struct archive_state *s)
 {
     kvstore_free(s->store);
     xfree(s->folder);
-    xfree(s->base);
     xfree(s->dir);
     xfree(s->name);
     xfree(s->later.dir);
@@ -582,14 +514,84 @@ void archive_state_release(struct archive_state *s)
 
 bool archive_exists(struct vfs *fs, const char *dir)
 {
-    struct histories all;
+    struct catalog all;
     struct errmsg em;
-    int rc = histories_open_folders(fs, NULL, NULL, dir, &all, &em);
+    int rc = catalog_open(fs, NULL, NULL, dir, &all, &em);
     bool exists = rc == -EACCES || rc == ERR_ARCHIVE_KEY || all.unread != NULL;
 
     for (size_t i = 0; i < all.n_folders; i++) {
         exists |= all.folders[i].is_named;
     }
-    histories_release(&all);
+    catalog_release(&all);
     return exists;
+}
+
+/* --- plans --- */
+
+static int plan_latest(struct reading *r, struct archive_plan *out,
+                       struct errmsg *em)
+{
+    const struct run *run = runs_latest(r->all, &r->choice.claims);
+    struct archive_span span;
+
+    if (run == NULL) {
+        return refuse_claims(r, em);
+    }
+    if (run->last->is_locked) {
+        return catalog_error(r->all->catalog, em);
+    }
+    if (run->has_rest || !run_span(r->all, run, &span)) {
+        return errmsg_text(em, ERR_NOT_FOUND,
+                           "the last changes in %s cannot be read, because "
+                           "something is missing or damaged",
+                           r->q->dir);
+    }
+    *out = (struct archive_plan){
+        .founded = run->founded, .last = run->tip, .until = run->until};
+    (void)snprintf(out->cluster, sizeof(out->cluster), "%s", run->cluster);
+    return 0;
+}
+
+static int plan(struct catalog *c, const struct archive_query *q,
+                struct archive_plan *out, struct errmsg *em)
+{
+    struct archive_state refusal = {0};
+    struct runs all;
+    struct reading r = {.q = q, .all = &all, .out = &refusal};
+
+    runs_find(c, &all);
+    choice_init(&r.choice, &all, q);
+    int rc = check_runs(&all, em);
+
+    rc = rc < 0 ? rc : check_selection(&r, em);
+    rc = rc < 0 ? rc : plan_latest(&r, out, em);
+    archive_state_release(&refusal);
+    choice_release(&r.choice);
+    runs_release(&all);
+    return rc == ERR_NOT_FOUND && c->has_missed ? ERR_CHANGED : rc;
+}
+
+int archive_plan(const struct archive_query *q, struct archive_plan *out,
+                 struct errmsg *em)
+{
+    struct catalog catalog;
+    int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, em);
+
+    rc = rc < 0 ? rc : plan(&catalog, q, out, em);
+    catalog_release(&catalog);
+    return rc;
+}
+
+int archive_plan_in(struct depot *d, const struct archive_query *q,
+                    struct archive_plan *out, struct errmsg *em)
+{
+    struct catalog catalog;
+    int rc = catalog_open_in(d, "", &catalog, em);
+
+    rc = rc < 0 ? rc
+                : encryption_check_plain(d, &catalog.listing, "",
+                                         &catalog.notes, em);
+    rc = rc < 0 ? rc : plan(&catalog, q, out, em);
+    catalog_release(&catalog);
+    return rc;
 }

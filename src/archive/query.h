@@ -1,13 +1,26 @@
 /* Reads an archive (docs/formats.md, "Archives") without a node: the state at a
  * moment, and the changes up to it.
  *
- * An archive may have several clusters and histories (histories.h). If a
+ * An archive may have several clusters and runs (runs.h). If a
  * request matches several, the result only lists them. */
 
 #ifndef SRC_ARCHIVE_QUERY_H
 #define SRC_ARCHIVE_QUERY_H
 
-#include "src/archive/histories.h"
+#include "src/archive/runs.h"
+#include "src/os/time_text.h"
+
+/* A moment: the beginning of `second`, counted from 1970. If that is 0, the
+ * state after `revision`. If both are 0, the last state. */
+struct archive_moment {
+    int64_t second;
+    uint64_t revision;
+};
+
+static inline bool moment_is_last(const struct archive_moment *m)
+{
+    return m->second == 0 && m->revision == 0;
+}
 
 /* Receives a change, which is valid only during the call. `second` is the time
  * of the change, or 0 if unknown. `by` is its author, or empty if unknown. */
@@ -24,7 +37,7 @@ struct archive_query {
     struct vfs *fs;
     const struct s3_system *s3;  /* NULL except in tests */
     const struct age_keys *keys; /* --archive-key, or NULL */
-    const char *dir;             /* as for histories_open */
+    const char *dir;             /* as for catalog_open */
     struct archive_moment at;
     /* `cb` receives the changes from `since` up to `at`. If the cluster was
      * restored from an earlier one, these include the changes of the earlier
@@ -37,7 +50,12 @@ struct archive_query {
     bool needs_times;  /* fail if a change without a time may precede `since` */
     void *arg;
     struct archive_own own;
-    int64_t now;           /* the current time for history_last_second, or 0 */
+    /* For --if-empty restore, and otherwise NULL. A cluster only counts if this
+     * returns true for the peer URLs of one of its members. A trial then counts
+     * like any other cluster, and a refusal need not have choices. */
+    bool (*is_member)(const void *members, const char *urls);
+    const void *members;
+    int64_t now;           /* the current time for run_last_second, or 0 */
     struct time_zone zone; /* for the times in messages */
 };
 
@@ -67,10 +85,7 @@ struct archive_state {
     int64_t second;  /* time of the last write; 0 if unknown */
     int64_t until;   /* the state was current until then; 0 if unknown */
     char *folder;    /* folder that was read last, owned */
-    char *base;      /* base from which it was made, or NULL; owned */
     bool is_damaged; /* the newest changes cannot be read */
-    bool lacks_ttl;  /* a lease may have LOST_TTL in place of its own */
-    uint64_t stuck;  /* for spans_find; also set after an error */
     /* `store` lacks keys, because there was no base. Always false if
      * archive_query.cb is NULL. */
     bool is_partial;
@@ -87,7 +102,7 @@ struct archive_state {
      * that the archive lacks; or 0. */
     uint64_t missing;
     struct archive_later later;
-    uint64_t bytes; /* size of all histories that were found */
+    uint64_t bytes; /* size of all runs that were found */
 
     char *dir; /* path to restore this state from; owned */
     char cluster[CLUSTER_ID_TEXT_SIZE]; /* id of the cluster, or empty */
@@ -110,7 +125,7 @@ bool archive_exists(struct vfs *fs, const char *dir);
  * case.
  *
  *   ERR_NOT_FOUND  there is no archive, it lacks this time or revision, or
- *                  several histories match the request; `em` has the reason
+ *                  several runs match the request; `em` has the reason
  *   ERR_CHANGED    files have disappeared that the last state or q->cb needs
  *   ERR_DAMAGED, or an error of the depot */
 MUST_CHECK int archive_read(const struct archive_query *q,
@@ -122,5 +137,30 @@ void archive_state_release(struct archive_state *s);
  * suggests. Frees s->store. */
 void archive_try_choices(const struct archive_query *refused,
                          struct archive_state *s);
+
+/* Like archive_read, but read the last state of `history`, a part of `all`. */
+MUST_CHECK int archive_read_history(const struct archive_query *q,
+                                    const struct runs *all,
+                                    const struct run_set *history,
+                                    struct archive_state *out,
+                                    struct errmsg *em);
+
+/* The last state that archive_read would restore. */
+struct archive_plan {
+    char cluster[CLUSTER_ID_TEXT_SIZE];
+    int64_t founded; /* earliest time of the cluster in the archive, or 0 */
+    struct point last;
+    int64_t until; /* the state was current until then; 0 if unknown */
+};
+
+/* Choose the run for the last state as archive_read does, but do not replay it.
+ * Errors are those of archive_read. ERR_NOT_FOUND also stands for a state that
+ * would lack the last changes. */
+MUST_CHECK int archive_plan(const struct archive_query *q,
+                            struct archive_plan *out, struct errmsg *em);
+
+/* Like archive_plan, in an open depot. q->dir is only used in messages. */
+MUST_CHECK int archive_plan_in(struct depot *d, const struct archive_query *q,
+                               struct archive_plan *out, struct errmsg *em);
 
 #endif /* SRC_ARCHIVE_QUERY_H */

@@ -1,7 +1,7 @@
 /* Reports the files that people have unpacked or moved. Nothing reads them, so
  * an archive would otherwise seem to end earlier, or not to exist. */
 
-#include "src/archive/histories.h"
+#include "src/archive/catalog.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
@@ -20,57 +20,57 @@ static bool parse_unpacked(const struct depot_listing *l, size_t i,
 }
 
 /* Name the archive ARCHIVE of the file ARCHIVE/CLUSTER/FOLDER/FILE, once. */
-static void note_inner_archive(struct histories *all, const char *name)
+static void note_inner_archive(struct catalog *c, const char *name)
 {
-    char *path = histories_path(all, name);
+    char *path = catalog_path(c, name);
 
     for (int i = 0; i <= ARCHIVE_FOLDERS_MAX; i++) {
         path[archive_folder_len(path)] = '\0';
     }
     char *note = xasprintf("there is an archive in %s\n", path);
 
-    if (!text_ends_in(buf_cstr(&all->notes), note)) {
-        (void)buf_append_str(&all->notes, note);
+    if (!text_ends_in(buf_cstr(&c->notes), note)) {
+        (void)buf_append_str(&c->notes, note);
     }
     xfree(note);
     xfree(path);
 }
 
-void histories_find_strays(struct histories *all, const char *named)
+void catalog_find_strays(struct catalog *c, const char *named)
 {
-    struct archive_files *found = &all->unpacked;
+    struct archive_files *found = &c->unpacked;
     size_t cap = 0;
 
-    for (size_t i = 0; i < all->listing.n; i++) {
-        const char *name = all->listing.items[i].name;
+    for (size_t i = 0; i < c->listing.n; i++) {
+        const char *name = c->listing.items[i].name;
         struct archive_file f;
 
         if (archive_count_folders(name) > ARCHIVE_FOLDERS_MAX) {
-            if (all->n_files == 0 && archive_file_parse(name, &f)) {
-                note_inner_archive(all, name);
+            if (c->n_files == 0 && archive_file_parse(name, &f)) {
+                note_inner_archive(c, name);
             }
         } else if (archive_is_below(name, named) &&
-                   parse_unpacked(&all->listing, i, &f)) {
+                   parse_unpacked(&c->listing, i, &f)) {
             found->items = xgrow(found->items, &cap, found->n + 1, sizeof(f));
             found->items[found->n++] = f;
         }
     }
     if (found->n > 0) {
-        char *path = histories_path(all, found->items[0].name);
+        char *path = catalog_path(c, found->items[0].name);
 
-        (void)buf_printf(&all->notes,
+        (void)buf_printf(&c->notes,
                          "%s was unpacked, and is not read: run gzip on it%s\n",
                          path, found->n > 1 ? " and on all such files" : "");
         xfree(path);
     }
 }
 
-bool histories_unpacked_after(const struct histories *all, struct point end)
+bool catalog_unpacked_after(const struct catalog *c, struct point end)
 {
     bool is = false;
 
-    for (size_t i = 0; i < all->unpacked.n; i++) {
-        const struct archive_file *f = &all->unpacked.items[i];
+    for (size_t i = 0; i < c->unpacked.n; i++) {
+        const struct archive_file *f = &c->unpacked.items[i];
         /* Changes of users keep the revision. An old name lacks the end. */
         bool continues =
             f->is_old ? !f->is_base

@@ -4,8 +4,9 @@
 
 #include <inttypes.h>
 
-#include "src/archive/histories.h"
+#include "src/archive/legacy.h"
 #include "src/base/text.h"
+#include "src/os/time_text.h"
 
 void last_write_print(struct last_write last, struct buf *out)
 {
@@ -41,18 +42,19 @@ uint64_t survivor_find_archived(struct vfs *fs, const char *archive,
                                 const struct cluster_identity *cluster)
 {
     char id[CLUSTER_ID_TEXT_SIZE];
-    struct histories all;
+    struct catalog all;
     struct errmsg em;
     uint64_t revision = 0;
-    int rc = histories_open(fs, NULL, keys, archive, &all, &em);
+    int rc = catalog_open(fs, NULL, keys, archive, &all, &em);
 
     cluster_id_print(cluster, id);
-    for (size_t i = 0; rc == 0 && i < all.n; i++) {
-        if (strcmp(all.items[i].cluster, id) == 0) {
-            revision = max_u64(revision, all.items[i].last->f.to.revision);
+    legacy_measure_files(&all);
+    for (size_t i = 0; rc == 0 && all.rc == 0 && i < all.n_files; i++) {
+        if (strcmp(all.files[i].folder->head.cluster, id) == 0) {
+            revision = max_u64(revision, all.files[i].f.to.revision);
         }
     }
-    histories_release(&all);
+    catalog_release(&all);
     return revision;
 }
 

@@ -1,12 +1,13 @@
-/* Finds the last successor of a history, and plays back all its ancestors,
- * oldest first. Of the parts between gaps, only one stays in the store. */
+/* Finds the last cluster that has replaced a run, and walks up to its tip
+ * (walk.h). Of the parts between gaps, only one stays in the store. */
 
 #include "src/archive/timeline.h"
 
 #include <inttypes.h>
 
-#include "src/archive/chain.h"
-#include "src/archive/playback.h"
+#include "src/archive/choice.h"
+#include "src/archive/walk.h"
+#include "src/base/alloc.h"
 
 /* Compare the size of the store with its limit after this number of lines. */
 #define LINES_PER_CHECK 1024
@@ -16,12 +17,10 @@
 
 struct loading {
     const struct timeline_query *q;
-    struct histories all;
+    const struct runs *all;
     struct timeline *out;
-    struct chain lines;
-    struct playback playback;
-    uint64_t revision;    /* last revision in out->store */
-    int64_t until;        /* it was the last one until this time */
+    struct walk walk;
+    int64_t until;        /* the previous leg had its last state until then */
     uint64_t last_origin; /* last revision in out->origins */
     int64_t first_second; /* time of the first state until the next, or 0 */
     size_t n;             /* number of lines read */
@@ -101,8 +100,9 @@ static void on_change(void *arg, const struct kv_change *c,
  * changes. After that, returns false to stop loading. */
 static bool has_room(struct loading *l)
 {
-    struct kvstore *s = l->out->store;
-    bool is_before = l->revision < l->q->revision;
+    struct kvstore *s = l->walk.replay.store;
+    uint64_t revision = l->walk.replay.point.revision;
+    bool is_before = revision < l->q->revision;
     uint64_t most = l->q->bytes_max / 4 * (is_before ? 3 : 4);
     uint64_t since;
 
@@ -110,7 +110,7 @@ static bool has_room(struct loading *l)
         return true;
     }
     if (!is_before) {
-        note_left_out(l, "after", l->revision, "they need too much memory");
+        note_left_out(l, "after", revision, "they need too much memory");
         l->is_over = true;
         return false;
     }
@@ -123,248 +123,216 @@ static bool has_room(struct loading *l)
     return true;
 }
 
-static void load_lines(struct loading *l, uint64_t last)
+/* --- the legs of the walk --- */
+
+static const char *cause_of_gap(const struct loading *l)
 {
-    struct line line;
-
-    while (has_room(l) && chain_next(&l->lines, &line)) {
-        bool is_change = line_is_change(&line);
-
-        if (is_change && line.revision > last) {
-            l->until = line.second;
-            return;
-        }
-        if (line.kind != LINE_USERS && !playback_line(&l->playback, &line)) {
-            chain_reject(&l->lines);
-        } else if (is_change && !line.is_followed) {
-            l->revision = line.revision;
-        }
-    }
-    l->until = chain_until(&l->lines);
+    return l->all->catalog->n_skipped > 0 ? "a file cannot be read"
+                                          : "files are missing in the archive";
 }
 
-/* --- loading bases --- */
-
-static void close_lines(struct loading *l)
+/* Continue with the changes of a restored cluster. Between the restored state
+ * and its beginning, the parent had other states or none, so these times are
+ * made uncertain. Later times belong to the child, even if the parent still had
+ * that state. */
+static void enter_child(struct loading *l, const struct run *child)
 {
-    if (l->playback.store != NULL) {
-        (void)playback_end(&l->playback);
-        l->playback.store = NULL;
-    }
-    chain_close(&l->lines);
-}
-
-/* Open the changes of `history` after the point `from`. */
-static void open_lines(struct loading *l, size_t history, struct point from)
-{
-    close_lines(l);
-    l->revision = from.revision;
-    kvstore_skip_to(l->out->store, from.revision);
-    kvstore_keep_loaded(l->out->store);
-    l->playback = (struct playback){.cb = on_change, .arg = l};
-    playback_begin(&l->playback, l->out->store);
-    chain_open(&l->lines, &l->all, history, from);
-}
-
-/* Replace the loaded history with the state in `store`, which is that of the
- * point `from`, and known from the time `second` on. */
-static void begin_again(struct loading *l, size_t history,
-                        struct kvstore *store, struct point from,
-                        int64_t second)
-{
-    close_lines(l);
-    kvstore_free(l->out->store);
-    l->out->store = store;
-    begin_times(l, from.revision, second);
-    open_lines(l, history, from);
-}
-
-/* Continue with the changes of a restored cluster or a fork. Between the last
- * shared state and its beginning, the parent had other states or none, so these
- * times are made uncertain. Later times belong to the child, even if the parent
- * still had that state. */
-static void enter_child(struct loading *l, size_t history, struct point from)
-{
-    int64_t began = l->all.items[history].began;
     int64_t until = l->until != 0 ? l->until : l->out->origins.second;
+    int64_t began = child->began != 0 ? child->began : until;
 
-    if (until != 0) {
-        began = began != 0 ? began : until;
-        add_revision(l, &(struct line){.revision = from.revision,
+    if (began < l->out->origins.second && l->first_second == 0) {
+        /* The parent's clock was ahead, and times must not decrease. */
+        begin_times(l, child->first.revision, began);
+    } else if (until != 0) {
+        add_revision(l, &(struct line){.revision = child->first.revision,
                                        .second = began < until ? began : until,
                                        .latest = began});
     }
-    open_lines(l, history, from);
 }
 
-/* Read the first readable base from `revision` on into `store`, except one at
- * the current point. Returns NULL if there is none. */
-static const struct archive_file *read_next_base(struct loading *l,
-                                                 size_t history,
-                                                 uint64_t revision,
-                                                 struct kvstore *store)
+/* Report the changes of `parent` that the restore of `child` has left out. */
+static void note_lost(struct loading *l, const struct run *parent,
+                      const struct run *child)
 {
-    const struct archive_history *h = &l->all.items[history];
-    struct errmsg em;
+    uint64_t restored = child->origin->point.revision;
 
-    for (size_t i = history_files_find(h->files, h->n_files, revision);
-         i < h->n_files; i++) {
-        if (!h->files[i].f.is_base || h->files[i].is_bad ||
-            (l->lines.h == h && point_equal(h->files[i].f.to, l->lines.at))) {
+    if (restored == 0 || run_history_end(parent)->tip.revision <= restored) {
+        return;
+    }
+    char *from = run_history_path(l->all, parent);
+    char *to = run_history_path(l->all, child);
+
+    (void)buf_printf(&l->out->notes,
+                     "the changes in %s after revision %" PRIu64
+                     " are left out, because %s continues from this revision\n",
+                     from, restored, to);
+    xfree(from);
+    xfree(to);
+}
+
+static void begin_leg(struct loading *l)
+{
+    const struct walk *w = &l->walk;
+    const struct replayer *r = &w->replay;
+
+    if (w->boundary == WALK_RESTORE) {
+        note_lost(l, w->left, r->run);
+    }
+    if (w->has_kept_store) {
+        enter_child(l, r->run);
+        return;
+    }
+    if (w->boundary != WALK_START) {
+        note_left_out(l, "up to", w->left_at.revision, cause_of_gap(l));
+    }
+    kvstore_keep_loaded(r->store);
+    begin_times(l, r->point.revision,
+                r->base != NULL ? r->base->f.until : r->run->began);
+}
+
+/* Return the time of the line after a restored point, or else r->until. */
+static int64_t end_of_leg(struct replayer *r)
+{
+    struct line next;
+
+    while (r->stop.sum != 0 && point_equal(r->chain.at, r->stop) &&
+           chain_next(&r->chain, &next)) {
+        if (next.second != 0) {
+            return next.second;
+        }
+    }
+    return r->until;
+}
+
+/* Walk until a gap follows the requested state, which is in the run `shown`. */
+static void load_legs(struct loading *l, const struct run *shown)
+{
+    struct walk *w = &l->walk;
+    struct replayer *r = &w->replay;
+    bool has_state = false;
+
+    while (!l->is_over && (!has_state || walk_keeps_store(w)) &&
+           walk_next_leg(w)) {
+        begin_leg(l);
+        while (has_room(l) && walk_line(w)) {
+        }
+        replayer_end(r);
+        l->until = l->is_over ? r->second : end_of_leg(r);
+        has_state |= r->run == shown && r->point.revision >= l->q->revision;
+    }
+    bool is_whole =
+        w->todo.n == 0 && r->run->next == NULL && replayer_is_complete(r);
+
+    if (!is_whole && !l->is_over && has_state) {
+        note_left_out(l, "after", r->point.revision, cause_of_gap(l));
+    }
+    l->out->second = is_whole && l->until == r->run->until
+                         ? run_last_second(r->run, l->q->now)
+                         : l->until;
+}
+
+/* --- the runs of the walk --- */
+
+static bool has_path(const struct runs *all, const struct run *run,
+                     const char *path)
+{
+    char *own = run_path(all, run);
+    char *history = run_history_path(all, run);
+    bool has = strcmp(own, path) == 0 || strcmp(history, path) == 0;
+
+    xfree(own);
+    xfree(history);
+    return has;
+}
+
+/* Find the run of the requested state, or return NULL. The path of a run may
+ * have changed since that state was read, so its point is enough. */
+static const struct run *find_shown(const struct loading *l)
+{
+    struct point point = {l->q->revision, l->q->sum};
+    const struct run *found = NULL;
+
+    for (size_t i = l->all->n; i-- > 0;) {
+        const struct run *run = &l->all->items[i];
+
+        if (point.revision < run->first.revision ||
+            point.revision > run->tip.revision ||
+            (point.sum != 0 && !run_has_point(l->all, run, point))) {
             continue;
         }
-        h->files[i].is_bad = true; /* so that it is not read again */
-        if (histories_read_base(&l->all, &h->files[i], store, &em) == 0) {
-            return &h->files[i].f;
+        if (has_path(l->all, run, l->q->history)) {
+            return run;
         }
-        (void)buf_printf(&l->out->notes, "%s\n", em.text);
-    }
-    return NULL;
-}
-
-/* Begin again with the next readable base, unless the loaded part of the
- * history has q->revision. If only a step is missing, that base has the last
- * loaded revision, `from`. Returns false at the end of the history. */
-static bool go_on(struct loading *l, size_t history, uint64_t from)
-{
-    struct kvstore *store = kvstore_new(0);
-    const struct archive_file *b = read_next_base(l, history, from, store);
-
-    if (b == NULL || (l->out->store != NULL && l->revision >= l->q->revision)) {
-        kvstore_free(store);
-        if (b != NULL) {
-            note_left_out(l, "after", l->revision,
-                          "some of them are missing in the archive");
-            l->is_over = true;
-        }
-        return false;
-    }
-    if (l->out->store != NULL) {
-        note_left_out(l, "up to", l->revision,
-                      "later ones are missing in the archive");
-    }
-    begin_again(l, history, store, b->to, b->until);
-    return true;
-}
-
-/* --- loading the histories of a cluster --- */
-
-static void load_history(struct loading *l, size_t history, uint64_t last)
-{
-    const struct archive_history *h = &l->all.items[history];
-    uint64_t end = min_u64(last, h->last->f.to.revision);
-    bool is_open = true;
-
-    if (history_begins_empty(h)) {
-        struct kvstore *empty = kvstore_new(0);
-
-        kvstore_begin_revisions(empty);
-        begin_again(l, history, empty, h->first->f.from, h->began);
-    } else if (l->out->store != NULL && history_joins_parent(h, false) &&
-               l->revision == h->shared.revision) {
-        enter_child(l, history, h->first->f.from);
-    } else {
-        is_open = go_on(l, history, 0);
-    }
-    while (is_open) {
-        load_lines(l, last);
-        l->is_over |= l->all.rc < 0; /* a failed read is no gap */
-        is_open =
-            !l->is_over && l->revision < end && go_on(l, history, l->revision);
-    }
-}
-
-/* Load the histories from which a cluster was restored, and then its own up to
- * the revision `last`. */
-static void load_with_parents(struct loading *l, size_t history, uint64_t last)
-{
-    const struct archive_history *h = &l->all.items[history];
-    uint64_t shared = h->shared.revision != 0 ? h->shared.revision : UINT64_MAX;
-
-    if (h->parent != NO_HISTORY) {
-        load_with_parents(l, h->parent, shared);
-    }
-    if (h->left_revision != 0) {
-        const struct archive_history *origin = &l->all.items[h->origin];
-
-        if (origin->last->f.to.revision > h->left_revision) {
-            (void)buf_printf(&l->out->notes,
-                             "the changes in %s after revision %" PRIu64
-                             " are left out, because %s continues from this "
-                             "revision\n",
-                             origin->dir, h->left_revision, h->dir);
+        if (found == NULL && point.sum != 0 && !point_is_first(point)) {
+            found = run;
         }
     }
-    if (!l->is_over) {
-        load_history(l, history, last);
-    }
+    return found;
 }
 
-/* Find the cluster that replaced `history` and was restored from q->revision or
- * later. Returns NO_HISTORY if there is none. */
-static size_t find_next(struct loading *l, size_t history)
+/* Follow the clusters that have replaced `run`, as long as they were restored
+ * from q->revision or later. Returns the last run on this way. */
+static const struct run *find_last(const struct loading *l,
+                                   const struct run *run)
 {
-    const struct archive_history *items = l->all.items;
-    size_t next = NO_HISTORY;
+    for (size_t i = l->all->n; i-- > 0;) {
+        const struct run *child = &l->all->items[i];
 
-    for (size_t i = 0; i < l->all.n; i++) {
-        if (items[i].origin == history && !items[i].is_trial &&
-            items[i].left_revision >= max_u64(l->q->revision, 1) &&
-            histories_replaced_at(&l->all, history, i) != 0 &&
-            (next == NO_HISTORY || items[i].seen > items[next].seen)) {
-            next = i;
+        if (run_begins_at_origin(child, false) && child->trial != RUN_TRIAL &&
+            child->origin->point.revision >= l->q->revision &&
+            run_precedes(l->all, run, child) &&
+            run_parent(l->all, child) == run) {
+            return find_last(l, child);
         }
     }
-    return next;
+    return run;
 }
 
-/* Do not prefer the times of a named folder that ends before q->revision, or
- * in another history. A machine may have been set back, and repeated changes
- * later. */
-static void set_trust(struct loading *l, struct archive_history *h)
+static void load(struct loading *l)
 {
-    for (const struct history_file *f = h->files; f < h->files + h->n_files;
-         f++) {
-        if (h->is_named && f->is_named && f->f.to.revision >= l->q->revision) {
-            return;
-        }
+    const struct run *shown = find_shown(l);
+    struct replayer *r = &l->walk.replay;
+
+    if (shown == NULL) {
+        return;
     }
-    history_set_trust(&l->all, h, INT64_MAX);
+    *r = (struct replayer){.all = l->all,
+                           .run = find_last(l, shown),
+                           .cb = on_change,
+                           .arg = l,
+                           .notes = &l->out->notes};
+    l->walk.since.second = 1; /* before all changes */
+    walk_init(&l->walk);
+    load_legs(l, shown);
+    if (l->is_cut) {
+        note_left_out(l, "up to", kvstore_compacted(r->store),
+                      "they need too much memory");
+    }
+    if (!r->is_unproven) {
+        l->out->store = r->store;
+        r->store = NULL;
+    }
+    replayer_release(r);
+    walk_release(&l->walk);
 }
 
 void timeline_read(const struct timeline_query *q, struct timeline *out)
 {
-    struct loading l = {.q = q, .out = out};
-    size_t history = NO_HISTORY;
+    struct catalog catalog;
+    struct runs all;
     struct errmsg em;
-    int rc = histories_open(q->fs, q->s3, q->keys, q->dir, &l.all, &em);
+    int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, &em);
 
     *out = (struct timeline){.store = NULL};
     revision_times_init(&out->origins);
-    for (size_t i = 0; rc == 0 && i < l.all.n; i++) {
-        history = strcmp(l.all.items[i].dir, q->history) == 0 ? i : history;
+    if (rc == 0) {
+        runs_find(&catalog, &all);
+        load(&(struct loading){.q = q, .all = &all, .out = out});
+        runs_release(&all);
+        rc = catalog_error(&catalog, &em);
     }
-    for (size_t i = history; i != NO_HISTORY; i = find_next(&l, i)) {
-        set_trust(&l, &l.all.items[i]);
-        history = i;
+    if (rc < 0 && strstr(buf_cstr(&out->notes), em.text) == NULL) {
+        (void)buf_printf(&out->notes, "%s\n", em.text);
     }
-    if (history != NO_HISTORY) {
-        const struct archive_history *h = &l.all.items[history];
-
-        load_with_parents(&l, history, UINT64_MAX);
-        out->second =
-            l.revision == h->last->f.to.revision && l.until == h->until
-                ? history_last_second(h, q->now)
-                : l.until;
-    }
-    close_lines(&l);
-    if (rc < 0 || l.all.read_rc < 0) {
-        (void)buf_printf(&out->notes, "%s\n",
-                         rc < 0 ? em.text : l.all.why.text);
-    }
-    if (l.is_cut && out->store != NULL) {
-        note_left_out(&l, "up to", kvstore_compacted(out->store),
-                      "they need too much memory");
-    }
-    histories_release(&l.all);
+    catalog_release(&catalog);
 }

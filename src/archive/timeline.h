@@ -26,6 +26,7 @@ struct timeline_query {
     const char *history;         /* archive_state.dir of the history to read */
     int64_t now;                 /* as in struct archive_query */
     uint64_t revision;           /* a revision that the result must include */
+    uint64_t sum;                /* its checksum; 0 if unknown */
     uint64_t bytes_max;          /* memory limit of the store */
 };
 

@@ -1,4 +1,4 @@
-/* Finds damaged files in a history.
+/* Finds damaged files in a run.
  *
  * The checksums of a base cannot show that the memory of its writer was
  * damaged. So its keys are also compared with those that the previous base and
@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "src/archive/replay.h"
+#include "src/archive/replayer.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
@@ -45,80 +45,98 @@ static bool find_difference(const struct kvstore *s,
 
 /* Report a problem if the files before `base` lead to its point, but not to its
  * keys, which are in `store`. */
-static void compare_with_past(const struct reading *r,
-                              const struct archive_file *base,
-                              const struct kvstore *store, struct buf *problems)
+static void compare_with_past(const struct runs *all, const struct run *run,
+                              struct catalog_file *base,
+                              const struct kvstore *store)
 {
-    struct archive_moment at = {.revision = base->to.revision};
-    struct archive_state past;
+    struct point point = base->f.to;
+    struct replayer past = {
+        .all = all, .run = run, .at.revision = point.revision, .stop = point};
     struct buf key = {0};
 
-    if (reading_restore(r, r->history, &at, base->to, &past) &&
-        past.sum == base->to.sum &&
+    if (replayer_restore(&past) == REPLAY_DONE &&
+        point_equal(past.point, point) &&
         (find_difference(past.store, store, &key) ||
          find_difference(store, past.store, &key))) {
-        char *path = histories_path(r->all, base->name);
+        char *path = catalog_path(all->catalog, base->f.name);
+        char *earlier = past.base == NULL
+                            ? xstrdup("earlier files")
+                            : catalog_path(all->catalog, past.base->f.name);
+        char *text =
+            xasprintf("%s and %s disagree about the key %s, which suggests "
+                      "damaged memory. Check it with export --at %" PRIu64
+                      ", and move the wrong base out of the archive",
+                      path, earlier, buf_cstr(&key), point.revision);
 
-        (void)buf_printf(problems,
-                         "%s and %s disagree about the key %s, which suggests "
-                         "damaged memory. Check it with export --at %" PRIu64
-                         ", and move the wrong base out of the archive\n",
-                         path, past.base != NULL ? past.base : "earlier files",
-                         buf_cstr(&key), at.revision);
+        catalog_note_problem(base, text);
+        xfree(text);
+        xfree(earlier);
         xfree(path);
     }
     buf_release(&key);
-    archive_state_release(&past);
+    replayer_release(&past);
 }
 
-static int verify_base(const struct reading *r, struct history_file *base,
-                       struct buf *problems, struct errmsg *em)
+static int verify_base(const struct runs *all, const struct run *run,
+                       struct catalog_file *base, struct errmsg *em)
 {
     struct kvstore *store = kvstore_new(0);
-    int rc = histories_read_base(r->all, base, store, em);
+    int rc = catalog_read_base(all->catalog, base, store, em);
 
     if (rc == 0 && !base->f.is_old) {
-        compare_with_past(r, &base->f, store, problems);
+        compare_with_past(all, run, base, store);
     }
+    base->is_bad = rc < 0;
     kvstore_free(store);
     return rc;
 }
 
-static int verify_lines(struct depot *d, const struct archive_file *f,
+static int verify_lines(struct catalog *c, struct catalog_file *file,
                         struct errmsg *em)
 {
     struct file_lines lines;
     struct line l;
 
-    file_lines_open(&lines, d, f);
+    file_lines_open(&lines, c->depot, &file->f);
     while (file_lines_next(&lines, &l)) {
     }
-    file_lines_close(&lines);
+    catalog_close_file(c, file, &lines);
     *em = lines.why;
     return lines.rc == ERR_EOF ? 0 : lines.rc;
 }
 
-void histories_verify(struct histories *all, size_t history,
-                      struct buf *problems)
+void run_verify(const struct runs *all, const struct run *run)
 {
-    const struct archive_history *h = &all->items[history];
-    const struct archive_query q = {.dir = h->dir};
-    const struct reading r = {.q = &q, .all = all, .history = history};
+    const struct run_file *files = run->files.items;
 
-    /* No reading may begin with a base before it is verified. */
-    for (size_t i = 0; i < h->n_files; i++) {
-        h->files[i].is_bad = h->files[i].f.is_base;
+    /* No replay may begin with a base before it is verified. */
+    for (size_t i = 0; i < run->files.n; i++) {
+        files[i].source->is_bad = files[i].f.is_base;
     }
-    for (size_t i = 0; i < h->n_files; i++) {
-        struct history_file *f = &h->files[i];
+    for (size_t i = 0; i < run->files.n; i++) {
+        struct catalog_file *file = files[i].source;
         struct errmsg em;
-        int rc = f->f.is_base ? verify_base(&r, f, problems, &em)
-                              : verify_lines(all->depot, &f->f, &em);
 
-        f->is_bad = rc < 0 && (f->f.is_base || rc != -ENOENT);
+        if (files[i].f.is_cut) { /* some run has the end of this file */
+            continue;
+        }
+        int rc = file->f.is_base ? verify_base(all, run, file, &em)
+                                 : verify_lines(all->catalog, file, &em);
+
         /* A member may have deleted the file since the listing. */
         if (rc < 0 && rc != -ENOENT) {
-            (void)buf_printf(problems, "%s\n", em.text);
+            catalog_note_problem(file, em.text);
+        }
+    }
+}
+
+void run_print_problems(const struct run *run, struct buf *b)
+{
+    for (size_t i = 0; i < run->files.n; i++) {
+        const char *problem = run->files.items[i].source->problem;
+
+        if (problem != NULL && strstr(buf_cstr(b), problem) == NULL) {
+            (void)buf_printf(b, "%s\n", problem);
         }
     }
 }

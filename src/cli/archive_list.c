@@ -3,8 +3,9 @@
 
 #include <inttypes.h>
 
-#include "src/archive/query.h"
+#include "src/archive/choice.h"
 #include "src/archive/spans.h"
+#include "src/base/alloc.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
@@ -14,11 +15,13 @@
 
 /* What `raftexample archive` prints about one history of changes. */
 struct entry {
-    const struct histories *all;
-    const struct archive_history *h;
+    const struct runs *all;
+    struct run_set runs;   /* oldest first, with a gap between each two */
+    const struct run *end; /* the last of `runs` */
+    char *dir;             /* path that selects the history; owned */
+    char *parent;          /* path from which it was restored, or NULL; owned */
     const struct age_keys *keys;
-    size_t index;
-    struct archive_spans spans;
+    uint64_t bytes;
     struct archive_state last; /* last state of the history */
     bool has_last;
     bool is_sound;       /* all files were read without a problem */
@@ -35,21 +38,21 @@ static const char *print_time(int64_t second, char out[TIME_TEXT_ZONE_SIZE])
 
 static void put_text(struct buf *b, const struct entry *e)
 {
-    const struct archive_history *h = e->h;
+    const struct run *run = e->end;
     char time[TIME_TEXT_ZONE_SIZE];
     struct buf times = {0};
 
-    (void)buf_printf(b, "%s%s%s", h->name == NULL ? "cluster" : h->name,
-                     h->cluster[0] == '\0' ? "" : " ", h->cluster);
-    histories_print_members(e->all, e->index, b);
+    (void)buf_printf(b, "%s%s%s", run->name == NULL ? "cluster" : run->name,
+                     run->cluster[0] == '\0' ? "" : " ", run->cluster);
+    run_print_members(run, b);
     (void)buf_append_byte(b, '\n');
-    if (h->origin != NO_HISTORY) {
-        (void)buf_printf(b, "  made from %s, began at %s%s\n",
-                         e->all->items[h->origin].dir,
-                         print_time(h->left_second, time),
-                         h->is_trial ? ", without writes since then" : "");
+    if (e->parent != NULL) {
+        (void)buf_printf(b, "  made from %s, began at %s%s\n", e->parent,
+                         print_time(e->runs.items[0]->began, time),
+                         run->trial == RUN_TRIAL ? ", without writes since then"
+                                                 : "");
     }
-    spans_print(&e->spans, LOCAL, &times);
+    runs_print_spans(e->all, &e->runs, LOCAL, &times);
     if (times.len > 0) {
         (void)buf_printf(b, "  any second from %s\n", buf_cstr(&times));
     }
@@ -60,7 +63,7 @@ static void put_text(struct buf *b, const struct entry *e)
             e->last.revision, print_time(e->last.second, time),
             kvstore_len(e->last.store));
     }
-    (void)buf_printf(b, "  %.1f MB%s\n", (double)h->bytes / 1e6,
+    (void)buf_printf(b, "  %.1f MB%s\n", (double)e->bytes / 1e6,
                      e->is_sound ? ", and no file is damaged" : "");
     for (struct bytes rest = buf_bytes(&e->problems); rest.len > 0;) {
         struct bytes line = text_cut(&rest, '\n');
@@ -70,7 +73,7 @@ static void put_text(struct buf *b, const struct entry *e)
     }
     if (e->has_last) {
         (void)buf_append_str(b, "  raftexample restore");
-        text_put_shell_word(b, h->dir);
+        text_put_shell_word(b, e->dir);
         age_keys_put_flag(b, e->keys);
         (void)buf_append_str(b, " --id N --cluster ID=URL,...\n");
     }
@@ -96,18 +99,23 @@ static void put_time(struct buf *b, const char *name, int64_t second)
     }
 }
 
-static void put_spans(struct buf *b, const struct archive_spans *spans)
+static void put_spans(struct buf *b, const struct entry *e)
 {
-    (void)buf_append_str(b, ",\"spans\":[");
-    for (size_t i = 0; i < spans->n; i++) {
-        const struct archive_span *s = &spans->items[i];
+    size_t n = 0;
 
+    (void)buf_append_str(b, ",\"spans\":[");
+    for (size_t i = 0; i < e->runs.n; i++) {
+        struct archive_span s;
+
+        if (!run_span(e->all, e->runs.items[i], &s)) {
+            continue;
+        }
         (void)buf_printf(
             b, "%s{\"first_revision\":%" PRIu64 ",\"last_revision\":%" PRIu64,
-            i == 0 ? "" : ",", s->first, s->last);
-        if (s->from != 0) {
-            put_time(b, "from", s->from);
-            put_time(b, "to", s->to);
+            n++ == 0 ? "" : ",", s.first, s.last);
+        if (s.from != 0) {
+            put_time(b, "from", s.from);
+            put_time(b, "to", s.to);
         }
         (void)buf_append_byte(b, '}');
     }
@@ -128,101 +136,139 @@ static void put_problems(struct buf *b, const struct buf *problems)
 
 static void put_json(struct buf *b, const struct entry *e)
 {
-    const struct archive_history *h = e->h;
-    const struct file_head *f = histories_next_member(e->all, e->index, 0);
+    const struct run *run = e->end;
+    const struct file_head *f = run_next_member(run, 0);
 
     (void)buf_append_str(b, "{\"dir\":");
-    (void)json_put_text(b, h->dir);
-    put_member(b, "cluster", h->cluster);
-    put_member(b, "name", h->name);
+    (void)json_put_text(b, e->dir);
+    put_member(b, "cluster", run->cluster);
+    put_member(b, "name", run->name);
     (void)buf_append_str(b, ",\"urls\":[");
     for (const char *comma = ""; f != NULL; comma = ",") {
         (void)buf_append_str(b, comma);
         (void)json_put_text(b, f->urls);
-        f = histories_next_member(e->all, e->index, f->member);
+        f = run_next_member(run, f->member);
     }
     (void)buf_append_byte(b, ']');
-    if (h->origin != NO_HISTORY) {
-        put_member(b, "parent", e->all->items[h->origin].dir);
+    if (e->parent != NULL) {
+        put_member(b, "parent", e->parent);
     }
-    put_time(b, "began", h->left_second);
-    put_spans(b, &e->spans);
+    put_time(b, "began", e->runs.items[0]->began);
+    put_spans(b, e);
     if (e->has_last) {
         (void)buf_printf(b, ",\"revision\":%" PRIu64 ",\"keys\":%zu",
                          e->last.revision, kvstore_len(e->last.store));
         put_time(b, "time", e->last.second);
     }
-    (void)buf_printf(b, ",\"bytes\":%" PRIu64, h->bytes);
+    (void)buf_printf(b, ",\"bytes\":%" PRIu64, e->bytes);
     put_problems(b, &e->problems);
     (void)buf_append_str(b, "}\n");
 }
 
 /* --- the command that lists an archive --- */
 
-/* Return the index of the n-th history in the order of start times. */
-static size_t nth_begun(const struct histories *all, size_t n)
+/* Add `run` and the runs before it to the entry. */
+static void add_runs(struct entry *e, const struct run *run)
 {
-    for (size_t i = 0; i < all->n; i++) {
-        size_t before = 0;
-
-        for (size_t j = 0; j < all->n; j++) {
-            before +=
-                all->items[j].left_second < all->items[i].left_second + (j < i);
-        }
-        if (before == n) {
-            return i;
-        }
+    if (run->previous != NULL) {
+        add_runs(e, run->previous);
     }
-    return 0;
+    run_set_add(&e->runs, run);
+    e->bytes += run_bytes(run);
 }
 
-/* Print a history, and return whether it has problems. */
-static bool print_history(const struct command_line *c, struct histories *all,
-                          size_t index)
+/* Read the last state of the history, and collect its problems. */
+static void examine(struct entry *e, bool is_verified)
 {
-    struct entry e = {
-        .all = all, .h = &all->items[index], .keys = c->keys, .index = index};
-    const struct archive_query q = {
-        .fs = vfs_posix(), .keys = c->keys, .dir = e.h->dir, .zone = LOCAL};
+    const struct archive_query q = {.dir = e->dir, .zone = LOCAL};
     struct errmsg em;
-    struct buf b = {0};
 
-    if (c->verify) { /* before e.last takes memory, too */
-        histories_verify(all, index, &e.problems);
-    }
-    e.has_last = archive_read(&q, &e.last, &em) == 0;
-    spans_find(all, index, e.last.stuck, &e.spans);
-    if (!e.has_last) {
-        (void)buf_printf(&e.problems, "%s\n", em.text);
+    e->has_last =
+        archive_read_history(&q, e->all, &e->runs, &e->last, &em) == 0;
+    if (!e->has_last) {
+        (void)buf_printf(&e->problems, "%s\n", em.text);
     }
     /* The last state may also need a file that is not there to be verified. */
-    if (!c->verify || (e.problems.len == 0 && e.last.is_damaged)) {
-        (void)buf_append(&e.problems, e.last.notes.data, e.last.notes.len);
+    if (!is_verified || e->last.is_damaged) {
+        (void)buf_append(&e->problems, e->last.notes.data, e->last.notes.len);
     }
-    bool has_problems = e.problems.len > 0;
+    for (size_t i = 0; i < e->runs.n; i++) {
+        run_print_problems(e->runs.items[i], &e->problems);
+    }
+    e->is_sound = is_verified && e->problems.len == 0;
+}
 
-    e.is_sound = c->verify && !has_problems;
-    (c->json ? put_json : put_text)(&b, &e);
-    (void)fwrite(b.data, 1, b.len, stdout);
-    spans_release(&e.spans);
+/* Describe the history that ends with `end`. Returns whether it is sound. */
+static bool put_history(struct buf *b, const struct command_line *c,
+                        const struct runs *all, const struct run *end)
+{
+    struct entry e = {.all = all,
+                      .end = end,
+                      .keys = c->keys,
+                      .dir = run_history_path(all, end)};
+    const struct run *parent = run_parent(all, end);
+
+    e.parent = parent == NULL ? NULL : run_history_path(all, parent);
+    add_runs(&e, end);
+    examine(&e, c->verify);
+    (c->json ? put_json : put_text)(b, &e);
+    run_set_release(&e.runs);
     archive_state_release(&e.last);
     buf_release(&e.problems);
+    xfree(e.parent);
+    xfree(e.dir);
+    return e.is_sound;
+}
+
+/* Print all histories, and return whether they are sound. Damage that is found
+ * on the way ends a run, so the list then starts over. */
+static bool print_histories(const struct command_line *c,
+                            struct catalog *catalog)
+{
+    struct buf b = {0};
+    bool must_verify = c->verify;
+    size_t n_damaged;
+    bool is_sound;
+
+    do {
+        struct runs all;
+
+        runs_find(catalog, &all);
+        n_damaged = catalog->n_damaged;
+        for (size_t i = 0; must_verify && i < all.n; i++) {
+            run_verify(&all, &all.items[i]);
+        }
+        must_verify = false;
+        is_sound = true;
+        buf_reset(&b);
+        for (size_t i = 0; i < all.n; i++) {
+            if (all.items[i].next == NULL) {
+                is_sound &= put_history(&b, c, &all, &all.items[i]);
+            }
+        }
+        runs_release(&all);
+    } while (catalog->n_damaged > n_damaged);
+    (void)fputs(buf_cstr(&b), stdout);
     buf_release(&b);
-    return has_problems;
+    return is_sound;
 }
 
 int archive_run(const struct command_line *c, struct errmsg *em)
 {
-    struct histories all;
-    int rc = histories_open(vfs_posix(), NULL, c->keys, c->words[0], &all, em);
+    struct catalog catalog;
+    int rc =
+        catalog_open(vfs_posix(), NULL, c->keys, c->words[0], &catalog, em);
 
-    if (rc == 0 && all.n == 0) {
+    if (rc == 0 && catalog.n_files == 0) {
         rc = errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", c->words[0]);
     }
-    for (size_t i = 0; rc >= 0 && i < all.n; i++) {
-        rc |= print_history(c, &all, nth_begun(&all, i)) && c->verify;
+    if (rc == 0) {
+        bool is_sound = print_histories(c, &catalog);
+
+        rc = catalog.rc < 0 ? catalog_error(&catalog, em)
+                            : c->verify && !is_sound;
     }
-    (void)fprintf(stderr, "%s", buf_cstr(&all.notes));
-    histories_release(&all);
+    (void)fprintf(stderr, "%s", buf_cstr(&catalog.notes));
+    catalog_release(&catalog);
     return rc;
 }

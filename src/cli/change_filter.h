@@ -4,7 +4,7 @@
 #ifndef SRC_CLI_CHANGE_FILTER_H
 #define SRC_CLI_CHANGE_FILTER_H
 
-#include "src/archive/histories.h"
+#include "src/archive/query.h"
 
 struct change_filter {
     const char *by; /* author; "-" for changes without one; NULL for all */

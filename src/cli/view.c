@@ -83,6 +83,7 @@ static bool read_timeline(struct server_fixed *node, struct fixed_data *out)
         .history = v->state.dir,
         .now = v->q.now,
         .revision = v->state.revision,
+        .sum = v->state.sum,
         .bytes_max = memory_available("") / 2,
     };
 

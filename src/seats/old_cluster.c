@@ -9,9 +9,9 @@
 /* Look for our members in `dir`, which is the archive or a part of it. */
 static enum old_cluster_result look(struct old_cluster *o, const char *dir)
 {
-    struct histories all;
+    struct catalog all;
     struct errmsg em;
-    int rc = histories_open_folders(o->fs, NULL, o->keys, dir, &all, &em);
+    int rc = catalog_open(o->fs, NULL, o->keys, dir, &all, &em);
     bool has = false;
 
     /* A node creates a missing directory, but not a missing bucket. */
@@ -21,7 +21,7 @@ static enum old_cluster_result look(struct old_cluster *o, const char *dir)
         rc = errmsg_text(&em, ERR_DAMAGED, "%s", all.unread);
     }
     for (size_t i = 0; i < all.n_folders; i++) {
-        const struct history_folder *f = &all.folders[i];
+        const struct catalog_folder *f = &all.folders[i];
 
         has |= f->is_named && (f->head.urls == NULL ||
                                seat_list_find(o->list, f->head.urls) != NULL);
@@ -31,7 +31,7 @@ static enum old_cluster_result look(struct old_cluster *o, const char *dir)
                          "%s was unpacked: run gzip on all such files",
                          all.unpacked.items[0].name);
     }
-    histories_release(&all);
+    catalog_release(&all);
     if (rc < 0) {
         (void)errmsg_text(&o->why, 0,
                           "the archive may have the data of these members, and "
@@ -47,10 +47,18 @@ static enum old_cluster_result look(struct old_cluster *o, const char *dir)
     return has ? OLD_CLUSTER_FOUND : OLD_CLUSTER_NONE;
 }
 
+static bool is_listed(const void *list, const char *urls)
+{
+    return seat_list_find(list, urls) != NULL;
+}
+
 static enum old_cluster_result read_state(struct old_cluster *o)
 {
-    const struct archive_query q = {
-        .fs = o->fs, .keys = o->keys, .dir = o->archive};
+    const struct archive_query q = {.fs = o->fs,
+                                    .keys = o->keys,
+                                    .dir = o->archive,
+                                    .is_member = is_listed,
+                                    .members = o->list};
     struct errmsg em;
     int rc = archive_read(&q, &o->state, &em);
     enum old_cluster_result ours = rc == 0 && !o->state.is_damaged

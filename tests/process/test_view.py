@@ -151,7 +151,7 @@ class Small(unittest.TestCase):
             self.assertEqual(values, ["1", "2", "3", "4", "5"])
 
     def test_old_files_in_cold_storage(self):
-        """The view says why it has no history, and does not blame the archive."""
+        """The view says why it lacks the older history, and does not blame the archive."""
         with Bucket() as bucket:
             for path in pathlib.Path(self.archive).glob("*/*/*"):
                 bucket.objects[str(path.relative_to(self.archive))] = path.read_bytes()
@@ -160,7 +160,7 @@ class Small(unittest.TestCase):
             with View(self.cluster.dir, "s3://b", **bucket.env) as v:
                 self.assertEqual(v.value("/a"), b"5")
                 self.assertIn("InvalidObjectState", v.log())
-                self.assertIn("no other moment can be read", v.log())
+                self.assertIn("are left out, because a file cannot be read", v.log())
                 self.assertNotIn("missing", v.log())
 
     def test_agrees_with_export(self):

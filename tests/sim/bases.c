@@ -2,7 +2,7 @@
  * their states have the same bytes. So each base must give the state that the
  * files before it give (I43). */
 
-#include "src/archive/replay.h"
+#include "src/archive/replayer.h"
 #include "tests/lib/kv_whole.h"
 #include "tests/sim/check.h"
 #include "tests/sim/places.h"
@@ -18,24 +18,23 @@ struct restored {
 };
 
 /* Returns false if the archive lacks the state at `to`, or a TTL in it. */
-static bool read_state(const struct reading *r, struct point to,
-                       struct restored *out)
+static bool read_state(const struct runs *all, const struct run *run,
+                       struct point to, struct restored *out)
 {
-    struct archive_moment at = {.revision = to.revision};
-    struct archive_state got;
-    bool is_read = reading_restore(r, r->history, &at, to, &got) &&
-                   got.sum == to.sum && !got.lacks_ttl;
+    struct replayer r = {
+        .all = all, .run = run, .at.revision = to.revision, .stop = to};
+    bool is_read = replayer_restore(&r) == REPLAY_DONE &&
+                   point_equal(r.point, to) && !r.lacks_ttl;
 
     if (is_read) {
-        out->has_unknown_ttl = record_sum_of(got.store).has_unknown_ttl;
-        out->is_from_parent =
-            got.base == NULL && reading_history(r)->parent != NO_HISTORY;
-        kvstore_go_on_at(got.store, to.revision + SKIPPED);
-        int rc = kvstore_snapshot(got.store, &out->bytes);
+        out->has_unknown_ttl = record_sum_of(r.store).has_unknown_ttl;
+        out->is_from_parent = r.base == NULL && run->origin != NULL;
+        kvstore_go_on_at(r.store, to.revision + SKIPPED);
+        int rc = kvstore_snapshot(r.store, &out->bytes);
 
         ASSERT(rc == 0);
     }
-    archive_state_release(&got);
+    replayer_release(&r);
     return is_read;
 }
 
@@ -49,18 +48,18 @@ static bool may_differ(const struct restored *with,
 }
 
 /* Compare the states with and without `base`, which then stays unused. */
-static void check_base(struct place *p, const struct reading *r,
-                       struct history_file *base)
+static void check_base(struct place *p, const struct runs *all,
+                       const struct run *run, struct catalog_file *base)
 {
     struct restored with;
     struct restored without;
 
     buf_init(&with.bytes, BUF_UNLIMITED);
     buf_init(&without.bytes, BUF_UNLIMITED);
-    bool is_read = read_state(r, base->f.to, &with);
+    bool is_read = read_state(all, run, base->f.to, &with);
 
     base->is_bad = true;
-    if (is_read && read_state(r, base->f.to, &without) &&
+    if (is_read && read_state(all, run, base->f.to, &without) &&
         !may_differ(&with, &without) &&
         !bytes_equal(buf_bytes(&with.bytes), buf_bytes(&without.bytes))) {
         checker_fail(p->checker, "I43",
@@ -72,11 +71,13 @@ static void check_base(struct place *p, const struct reading *r,
 }
 
 /* Accidents damage files, but no memory. */
-static void check_verification(struct place *p, const struct reading *r)
+static void check_verification(struct place *p, const struct runs *all,
+                               const struct run *run)
 {
     struct buf problems = {0};
 
-    histories_verify(r->all, r->history, &problems);
+    run_verify(all, run);
+    run_print_problems(run, &problems);
     if (strstr(buf_cstr(&problems), "damaged memory") != NULL) {
         checker_fail(p->checker, "I43", "%s", buf_cstr(&problems));
     }
@@ -85,23 +86,25 @@ static void check_verification(struct place *p, const struct reading *r)
 
 void place_check_bases(struct place *p)
 {
-    struct archive_query q = {.dir = place_location(p)};
-    struct histories all;
-    struct reading r = {.q = &q, .all = &all};
+    struct catalog catalog;
+    struct runs all = {0};
     struct access a;
 
     access_init(&a, p);
-    int rc = histories_open(&a.fs, &a.s3, p->keys[0], q.dir, &all, NULL);
+    if (catalog_open(&a.fs, &a.s3, p->keys[0], place_location(p), &catalog,
+                     NULL) == 0) {
+        runs_find(&catalog, &all);
+    }
+    for (size_t k = 0; k < all.n; k++) {
+        const struct run *run = &all.items[k];
 
-    for (; rc == 0 && r.history < all.n; r.history++) {
-        const struct archive_history *h = reading_history(&r);
-
-        check_verification(p, &r);
-        for (size_t i = h->n_files; i-- > 0;) {
-            if (h->files[i].f.is_base) {
-                check_base(p, &r, &h->files[i]);
+        check_verification(p, &all, run);
+        for (size_t i = run->files.n; i-- > 0;) {
+            if (run->files.items[i].f.is_base) {
+                check_base(p, &all, run, run->files.items[i].source);
             }
         }
     }
-    histories_release(&all);
+    runs_release(&all);
+    catalog_release(&catalog);
 }

@@ -3,6 +3,7 @@
  *
  * - a copy of a whole machine runs with the settings of the original;
  * - a machine is set back to an earlier image of its disk;
+ * - either of these then has a wrong clock;
  * - a new cluster is restored from the archive, to use it or only as a trial;
  * - clusters that have nothing in common are founded, with other periods;
  * - members are lost, and return after keys and users have changed;
@@ -434,7 +435,7 @@ static void check_recent(struct branching *b, const struct tenant *t)
     struct archive_state got;
     size_t i = r->n_states - 1;
 
-    while (i > 0 && r->states[i].second > now_of(b) - LATE_S) {
+    while (i > 0 && r->states[i].second > now_of(b) + t->ahead_s - LATE_S) {
         i--;
     }
     s.fates = FATE_PRESENT;

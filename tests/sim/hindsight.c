@@ -90,6 +90,7 @@ void hindsight_open(struct place *p, const char *folder,
                                            .dir = dir,
                                            .history = got->dir,
                                            .revision = got->revision,
+                                           .sum = got->sum,
                                            .bytes_max = UINT64_MAX},
                   out);
     if (!has_revision(out, got->revision) ||

@@ -25,6 +25,7 @@ struct reading {
     char *dir;                       /* folder that is read, or NULL; owned */
     const struct archive_state *got; /* NULL if only sum.keys is known */
     struct record_sum sum;           /* of got->store */
+    bool is_forked;                  /* see has_forks */
 };
 
 NORETURN static void fail(const struct reading *r, const char *why,
@@ -86,6 +87,50 @@ static int64_t first_time(const struct place *p, const struct record *of)
     return first == INT64_MAX || first < of->founded ? of->founded : first;
 }
 
+/* --- copies and rollbacks --- */
+
+static const char *original_cluster(const struct record *of)
+{
+    return of->parent == NULL ? of->cluster : original_cluster(of->parent);
+}
+
+/* Return whether two machines have continued one state, in the family of `of`.
+ * Two restores that give the same id and revision look like that, too. */
+static bool has_forks(const struct judge *j, const struct record *of)
+{
+    for (size_t i = 0; i < j->n_records; i++) {
+        const struct record *one = j->records[i];
+        bool is_kin = strcmp(original_cluster(one), original_cluster(of)) == 0;
+
+        for (size_t k = 0; is_kin && k < i; k++) {
+            if (record_has(j->records[k], one, 0)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Return whether some machine had reached the state `i` of `of` before the
+ * requested second, and some machine had not left it by then. */
+static bool is_at_recorded_second(const struct reading *r,
+                                  const struct record *of, size_t i)
+{
+    bool has_begun = i == 0 && of->parent == NULL;
+    bool has_lasted = false;
+
+    for (size_t k = 0; k < r->j->n_records; k++) {
+        const struct record *other = r->j->records[k];
+
+        if (record_has(other, of, i)) {
+            has_begun |= other->states[i].second < r->at->second;
+            has_lasted |= i + 1 == other->n_states ||
+                          other->states[i + 1].second >= r->at->second;
+        }
+    }
+    return has_begun && has_lasted;
+}
+
 /* --- the right answers --- */
 
 static struct judge_state find_answer(const struct reading *r,
@@ -98,6 +143,9 @@ static bool is_at_moment(const struct reading *r, const struct record *of,
     const struct archive_moment *at = r->at;
     const struct record_state *s = &of->states[i];
 
+    if (at->second != 0 && r->is_forked) {
+        return is_at_recorded_second(r, of, i);
+    }
     if (at->second != 0) {
         return (s->second < at->second || (i == 0 && of->parent == NULL)) &&
                (i + 1 == of->n_states || s[1].second >= at->second);
@@ -151,8 +199,15 @@ static struct judge_state check_state(const struct reading *r,
 {
     struct judge_state found = {0};
 
-    if (f != NULL) {
-        found = find_answer(r, (struct judge_state){f->record, f->state});
+    /* A folder with a gap has several runs, and a fork may continue any. */
+    for (size_t i = r->place->v.n; f != NULL && i-- > 0;) {
+        const struct place_file *it = &r->place->v.files[i];
+        bool may_select = it == f || (r->is_forked && r->place->has_failed &&
+                                      place_same_folder(it, f));
+
+        if (found.record == NULL && may_select) {
+            found = find_answer(r, (struct judge_state){it->record, it->state});
+        }
     }
     for (size_t i = r->j->n_records; f == NULL && i-- > 0;) {
         if (found.record == NULL &&
@@ -167,26 +222,6 @@ static struct judge_state check_state(const struct reading *r,
     return found;
 }
 
-/* Return the history that was read. A damaged one may end before its fork, so
- * that its state is also that of the history `found`. */
-static const struct record *record_read(const struct reading *r,
-                                        struct judge_state found)
-{
-    const struct record *of = found.record;
-
-    for (size_t i = 0; r->got->is_damaged && i < r->place->v.n; i++) {
-        const struct place_file *f = &r->place->v.files[i];
-        char *folder = folder_of(f);
-
-        if (text_ends_in(r->got->dir, folder) &&
-            record_has(f->record, found.record, found.i)) {
-            of = f->record;
-        }
-        xfree(folder);
-    }
-    return of;
-}
-
 /* Check that no files of the history `of` lead further than the result. */
 static void check_newest(const struct reading *r, const struct record *of,
                          size_t i)
@@ -194,10 +229,12 @@ static void check_newest(const struct reading *r, const struct record *of,
     struct selection s = {FATE_PRESENT, is_of_record, of};
     const struct place_file *last = place_reach(r->place, &s, r->at);
 
-    /* After a damaged file, nothing shows for how long a copy had the same
-     * changes. */
-    if (last != NULL && last->state > i &&
-        (last->record == of || !r->got->is_damaged)) {
+    /* A folder selects its own run, but the result must mention a later one. */
+    bool is_mentioned = r->dir != NULL && r->got->notes.len > 0 &&
+                        memmem(r->got->notes.data, r->got->notes.len,
+                               "after a gap", strlen("after a gap")) != NULL;
+
+    if (last != NULL && last->state > i && !is_mentioned) {
         fail(r, "is older than ", last->name);
     }
 }
@@ -289,19 +326,6 @@ static void check_trial(const struct reading *r, struct judge_state found)
 
 /* --- refusals --- */
 
-/* Return whether the archive has a fork that begins at `f` or after it. */
-static bool has_fork_after(const struct place *p, const struct place_file *f)
-{
-    for (const struct place_file *g = p->v.files; g < p->v.files + p->v.n;
-         g++) {
-        if (g->fate == FATE_PRESENT && !is_of_record(f->record, g) &&
-            record_has(g->record, f->record, f->state)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Count the choices of the refusal whose state is at the revision of `end` or
  * later, but has another checksum. */
 static size_t count_later(const struct reading *r, struct point end)
@@ -320,7 +344,7 @@ static size_t count_later(const struct reading *r, struct point end)
 }
 
 /* Return whether the history of the folder that ends with `f` must return the
- * moment. A moment after the end of the folder may be in several histories. */
+ * moment. */
 static bool is_due(const struct reading *r, const struct place_file *f)
 {
     const struct archive_moment *at = r->at;
@@ -332,13 +356,6 @@ static bool is_due(const struct reading *r, const struct place_file *f)
     /* The last state may be behind a gap, and thus of another machine. */
     if (moment_is_last(at) &&
         count_later(r, place_follow(r->place, &s, f)->f.to) > 0) {
-        return false;
-    }
-    /* The user must choose among forks. One may begin with a step, which keeps
-     * the revision. */
-    if ((moment_is_last(at) || at->revision == f->f.to.revision) &&
-        has_fork_after(r->place, f) &&
-        count_later(r, (struct point){f->f.to.revision, 0}) > 1) {
         return false;
     }
     /* Writers must not delete what a moment in their period needs. */
@@ -357,40 +374,35 @@ static bool is_due(const struct reading *r, const struct place_file *f)
 static void check_refusal(const struct reading *r, const struct place_file *f,
                           int rc, const struct errmsg *em)
 {
-    if (!r->place->is_failing && (!place_may_refuse(r->place, rc) ||
-                                  (f != NULL && is_due(r, f) &&
-                                   !place_offers(r->place, r->at, r->got)))) {
+    if (r->place->is_failing) {
+        return;
+    }
+    bool is_needless =
+        f != NULL && is_due(r, f) && !place_offers(r->place, r->at, r->got);
+
+    /* The times of another machine may count, so no second is due. */
+    if (is_needless && r->is_forked) {
+        is_needless =
+            r->at->second == 0 && !place_is_offered(r->place, r->at, r->got);
+    }
+    if (is_needless || !place_may_refuse(r->place, rc)) {
         fail(r, "is refused: ", em->text);
     }
 }
 
 /* --- other ways to read --- */
 
-/* Return whether `second` is between two restores that gave the same id and
- * revision, of which `of` is the later one. Its files then look like those of a
- * machine that was set back to its first state. */
-static bool is_between_twins(const struct judge *j, const struct record *of,
-                             int64_t second)
-{
-    bool is = false;
-
-    for (size_t i = 0; i < j->n_records && second <= of->founded; i++) {
-        is |=
-            j->records[i]->founded < second && record_has(j->records[i], of, 0);
-    }
-    return is;
-}
-
 /* Return whether a cluster with the state `anchor` had these keys then. */
 static bool had_keys(const struct reading *r, struct judge_state anchor,
                      struct archive_moment at, uint64_t keys)
 {
-    const struct reading other = {
-        .j = r->j, .place = r->place, .at = &at, .sum.keys = keys};
+    const struct reading other = {.j = r->j,
+                                  .place = r->place,
+                                  .at = &at,
+                                  .sum.keys = keys,
+                                  .is_forked = r->is_forked};
 
-    return find_answer(&other, anchor).record != NULL ||
-           (keys == anchor.record->states[0].sum.keys &&
-            is_between_twins(r->j, anchor.record, at.second));
+    return find_answer(&other, anchor).record != NULL;
 }
 
 /* Return whether the files of the history `of` reach this second. */
@@ -437,6 +449,25 @@ static void check_undo(const struct reading *r, const struct place_file *f)
     }
 }
 
+/* Return whether `second` may belong to a cluster that was restored from `of`,
+ * because the clock of `of` was ahead. */
+static bool is_of_child(const struct reading *r, const struct record *of,
+                        int64_t second, uint64_t keys)
+{
+    const struct archive_moment at = {.second = second};
+
+    for (size_t i = 0; r->is_forked && i < r->j->n_records; i++) {
+        const struct record *child = r->j->records[i];
+
+        if (child->parent != NULL && child->founded < second &&
+            record_descends(child->parent, of) &&
+            had_keys(r, (struct judge_state){child, 0}, at, keys)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Check a view of `s` at the states of its record up to `end`, and at those of
  * its ancestors. After `s`, the view may continue with a fork or a restored
  * cluster, so later states are only requested by their times. */
@@ -458,7 +489,8 @@ static void check_shown(const struct reading *r, const struct timeline *t,
 
             if (revision != 0 &&
                 (i <= s.i || revision <= states[end].point.revision) &&
-                !had_keys(r, anchor, moments[k], keys)) {
+                !had_keys(r, anchor, moments[k], keys) &&
+                !is_of_child(r, s.record, moments[k].second, keys)) {
                 fail(r, "has a view with wrong keys at ",
                      xasprintf("second %" PRIi64 ", revision %" PRIu64,
                                moments[k].second, revision));
@@ -521,13 +553,13 @@ static struct judge_state check_result(struct reading *r,
     r->sum = record_sum_of(r->got->store);
     struct judge_state found = check_state(r, f);
 
-    if (is_last && !(is_failing && r->got->is_damaged)) {
-        check_newest(r, record_read(r, found), found.i);
+    if (!r->is_forked && is_last && !(is_failing && r->got->is_damaged)) {
+        check_newest(r, found.record, found.i);
     }
-    if (f == NULL && !is_failing) {
+    if (!r->is_forked && f == NULL && !is_failing) {
         check_choice(r, found.record);
     }
-    if (f == NULL && is_last && !r->got->is_damaged) {
+    if (!r->is_forked && f == NULL && is_last && !r->got->is_damaged) {
         check_trial(r, found);
     }
     if (!is_failing) {
@@ -552,6 +584,12 @@ struct judge_state judge_read(struct judge *j, struct place *p,
     }
     rc = place_read(p, &(struct archive_query){.dir = r.dir, .at = *at}, out,
                     &em);
+    const char *cluster = f != NULL ? f->record->cluster : out->cluster;
+
+    for (size_t i = 0; i < j->n_records; i++) {
+        r.is_forked |= strcmp(j->records[i]->cluster, cluster) == 0 &&
+                       has_forks(j, j->records[i]);
+    }
     if (rc < 0) {
         check_refusal(&r, f, rc, &em);
     } else {

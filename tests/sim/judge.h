@@ -30,6 +30,11 @@ struct judge_state {
  * - An undo to the moment, or a view of its history, has wrong keys.
  * - An error of the disk leads to another state.
  *
+ * Files do not show which machine has written them. So after a cluster or one
+ * of its relatives was copied or set back, less is demanded. A result must be a
+ * state that really existed in the chosen run, by the times that any machine
+ * has recorded for that run. A refusal must offer requests that work.
+ *
  * Returns the state of the result, whose `record` is NULL after a refusal. *out
  * must be released. */
 struct judge_state judge_read(struct judge *j, struct place *p,

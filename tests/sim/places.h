@@ -213,6 +213,11 @@ void place_check_bases(struct place *p);
 
 /* --- spans.c --- */
 
+/* Return whether a refusal offers a path that has the moment, or that only
+ * refuses it because its time is uncertain. */
+bool place_is_offered(struct place *p, const struct archive_moment *at,
+                      const struct archive_state *refusal);
+
 /* Check that the moments which the archive lists can be restored. */
 void place_check_spans(struct place *p);
 

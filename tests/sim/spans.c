@@ -5,10 +5,12 @@
 
 #include <inttypes.h>
 
+#include "src/archive/choice.h"
 #include "src/archive/spans.h"
+#include "src/base/alloc.h"
 
-static bool is_offered(struct place *p, const struct archive_moment *at,
-                       const struct archive_state *refusal)
+bool place_is_offered(struct place *p, const struct archive_moment *at,
+                      const struct archive_state *refusal)
 {
     bool is = false;
 
@@ -24,33 +26,31 @@ static bool is_offered(struct place *p, const struct archive_moment *at,
 
 /* Names do not show uncertain times. A restore may also ask which
  * of several histories is meant. */
-static void check_listed(struct place *p, const struct archive_history *h,
-                         struct archive_moment at)
+static void check_listed(struct place *p, char *dir, struct archive_moment at)
 {
     struct archive_state got;
-    int rc = place_read_choice(p, &(struct archive_choice){.dir = h->dir}, &at,
-                               &got);
+    int rc =
+        place_read_choice(p, &(struct archive_choice){.dir = dir}, &at, &got);
 
-    if (rc < 0 && !got.is_uncertain && !is_offered(p, &at, &got)) {
+    if (rc < 0 && !got.is_uncertain && !place_is_offered(p, &at, &got)) {
         checker_fail(p->checker, "I46",
                      "%s lists second %" PRIi64 ", revision %" PRIu64
                      ", but refuses it",
-                     h->dir, at.second, at.revision);
+                     dir, at.second, at.revision);
     }
     archive_state_release(&got);
 }
 
-static void check_span(struct place *p, const struct archive_history *h,
-                       const struct archive_span *s)
+static void check_span(struct place *p, char *dir, const struct archive_span *s)
 {
     const int64_t steps = 4;
 
-    check_listed(p, h, (struct archive_moment){.revision = s->first});
-    check_listed(p, h, (struct archive_moment){.revision = s->last});
+    check_listed(p, dir, (struct archive_moment){.revision = s->first});
+    check_listed(p, dir, (struct archive_moment){.revision = s->last});
     for (int64_t i = 0; s->from != 0 && i <= steps; i++) {
         int64_t second = s->from + (s->to - s->from) * i / steps;
 
-        check_listed(p, h, (struct archive_moment){.second = second});
+        check_listed(p, dir, (struct archive_moment){.second = second});
     }
 }
 
@@ -70,26 +70,29 @@ static bool has_damaged_file(struct place *p)
 
 void place_check_spans(struct place *p)
 {
-    struct histories all;
+    struct catalog catalog;
+    struct runs all = {0};
     struct access a;
 
     if (p->is_failing || has_damaged_file(p)) {
         return;
     }
     access_init(&a, p);
-    int rc =
-        histories_open(&a.fs, &a.s3, p->keys[0], place_location(p), &all, NULL);
-
-    for (size_t i = 0; rc == 0 && i < all.n; i++) {
-        struct archive_spans spans;
-
-        spans_find(&all, i, 0, &spans);
-        for (size_t k = 0; k < spans.n; k++) {
-            check_span(p, &all.items[i], &spans.items[k]);
-        }
-        spans_release(&spans);
+    if (catalog_open(&a.fs, &a.s3, p->keys[0], place_location(p), &catalog,
+                     NULL) == 0) {
+        runs_find(&catalog, &all);
     }
-    histories_release(&all);
+    for (size_t i = 0; i < all.n; i++) {
+        char *dir = run_history_path(&all, run_history_end(&all.items[i]));
+        struct archive_span span;
+
+        if (run_span(&all, &all.items[i], &span)) {
+            check_span(p, dir, &span);
+        }
+        xfree(dir);
+    }
+    runs_release(&all);
+    catalog_release(&catalog);
 }
 
 void place_check_way_out(struct place *p, const char *folder,

@@ -24,7 +24,7 @@
 
 static int64_t wall_of(const struct tenant *t)
 {
-    return t->w->place.bucket.now_s;
+    return t->w->place.bucket.now_s + t->ahead_s;
 }
 
 static struct tenant *tenant_of(struct archivist *g)
@@ -82,13 +82,14 @@ static void on_put(struct archivist *g, struct place_file *f)
 }
 
 /* Return whether the cluster of `f` has written nothing for its period. */
-static bool seems_ended(const struct place *p, const struct place_file *f)
+static bool seems_ended(const struct place *p, const struct place_file *f,
+                        int64_t now)
 {
     for (size_t i = 0; i < p->v.n; i++) {
         const struct place_file *it = &p->v.files[i];
 
         if (it->record == f->record && it->fate == FATE_PRESENT &&
-            it->f.until + (int64_t)f->keep_s >= p->bucket.now_s) {
+            it->f.until + (int64_t)f->keep_s >= now) {
             return false;
         }
     }
@@ -118,7 +119,7 @@ static void on_expired(struct archivist *g, const struct place_file *f)
 
         if (it->record != t->record && it->record->is_running &&
             record_has(it->record, f->record, f->state) &&
-            seems_ended(g->place, it)) {
+            seems_ended(g->place, it, wall_of(t))) {
             g->place->has_failed = g->place->has_lost_files = true;
         }
     }
@@ -212,6 +213,14 @@ struct tenant *tenant_new(struct tenant_world *w, uint64_t n,
     return t;
 }
 
+/* Return by how many seconds the clock of a copied machine is set ahead. */
+static int64_t choose_jump(const struct tenant *t)
+{
+    static const int64_t jumps[] = {0, 0, 0, 4, 20, 3600};
+
+    return jumps[choose(t->w->choices, SITE_FAULT, ARRAY_LEN(jumps))];
+}
+
 struct tenant *tenant_copy(struct tenant *from, struct record *record)
 {
     struct tenant *t =
@@ -221,6 +230,7 @@ struct tenant *tenant_copy(struct tenant *from, struct record *record)
         sim_vfs_free(t->c.nodes[id].disk);
         t->c.nodes[id].disk = sim_vfs_clone(from->c.nodes[id].disk);
     }
+    t->ahead_s = from->ahead_s + choose_jump(t);
     t->has_copy = from->has_copy = true;
     tenant_start(t);
     return t;
@@ -334,6 +344,7 @@ void tenant_keep_image(struct tenant *t)
         sim_vfs_free(t->members[id].image);
         t->members[id].image = sim_vfs_clone(t->c.nodes[id].disk);
     }
+    t->imaged_s = wall_of(t);
     t->n_imaged = t->record->n_states;
 }
 
@@ -345,6 +356,12 @@ void tenant_set_back(struct tenant *t, struct record *record)
         t->c.nodes[id].disk = t->members[id].image;
         t->members[id].image = NULL;
         t->members[id].archivist.knows_share = false;
+    }
+    /* A virtual machine that resumes goes on with the time of its image. */
+    if (choose(t->w->choices, SITE_FAULT, 2) == 1) {
+        t->ahead_s -= wall_of(t) - t->imaged_s;
+    } else {
+        t->ahead_s += choose_jump(t);
     }
     t->record = record;
 }

@@ -38,6 +38,8 @@ struct tenant {
     bool is_trial;        /* restored only to look at it, so nobody writes */
     bool has_copy;        /* another cluster has or had the same id */
     uint64_t troubled_ms; /* last start or stop of a member */
+    int64_t ahead_s;      /* error of its clocks */
+    int64_t imaged_s;     /* its time when the images were made */
     size_t n_imaged;      /* states of the record that the images have */
 };
 
@@ -54,7 +56,8 @@ struct tenant *tenant_new(struct tenant_world *w, uint64_t n,
                           struct record *record,
                           const struct tenant_source *from);
 
-/* Create a cluster whose members have copies of the disks of `from`. */
+/* Create a cluster whose members have copies of the disks of `from`. Its
+ * clocks may be wrong. */
 struct tenant *tenant_copy(struct tenant *from, struct record *record);
 void tenant_free(struct tenant *t);
 
@@ -69,7 +72,7 @@ void tenant_stop(struct tenant *t, bool is_crash);
 void tenant_lose_member(struct tenant *t, bool is_crash);
 
 /* Keep copies of the disks, and replace the disks by these copies later. The
- * members must be down for the latter. */
+ * members must be down for the latter, and may then have wrong clocks. */
 void tenant_keep_image(struct tenant *t);
 void tenant_set_back(struct tenant *t, struct record *record);
 

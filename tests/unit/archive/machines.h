@@ -5,8 +5,8 @@
 #define TESTS_UNIT_ARCHIVE_MACHINES_H
 
 #include "proto/command.h"
-#include "src/archive/histories.h"
-#include "src/archive/query.h"
+#include "src/archive/choice.h"
+#include "src/archive/spans.h"
 #include "src/archive/timeline.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
@@ -36,6 +36,8 @@ static struct process processes[8];
 static size_t n_processes;
 static struct archive_state got;
 static struct timeline shown;
+static struct catalog catalog;
+static struct runs all;
 static struct errmsg em;
 
 static void release_shown(void)
@@ -63,6 +65,8 @@ static void tear_down(void **state)
     }
     archive_state_release(&got);
     release_shown();
+    runs_release(&all);
+    catalog_release(&catalog);
     sim_vfs_free(disk);
 }
 
@@ -268,9 +272,39 @@ static inline void follow_choices(void)
                                   .at = refusal.choices[i].at};
 
         test_row("%s", refusal.choices[i].text);
-        assert_int_equal(read_query(q, LAST), 0);
+        assert_int_equal(
+            read_query(q, q.at.second == 0 ? LAST : q.at.second - BEGIN), 0);
     }
     archive_state_release(&refusal);
+}
+
+/* Fill `catalog` and `all`. They stay empty if the archive is missing. */
+static inline void find_runs(const char *dir)
+{
+    runs_release(&all);
+    catalog_release(&catalog);
+    if (catalog_open(sim_vfs_base(disk), NULL, NULL, dir, &catalog, &em) == 0) {
+        runs_find(&catalog, &all);
+    }
+}
+
+/* Check the spans of the runs that end in `dir`, given as their seconds. */
+static inline void expect_spans(const char *dir, const char *want)
+{
+    struct buf text = {0};
+
+    find_runs(dir);
+    for (size_t i = 0; i < all.n; i++) {
+        struct archive_span s;
+
+        if (all.items[i].last->is_named && run_span(&all, &all.items[i], &s) &&
+            s.from != 0) {
+            (void)buf_printf(&text, "%s%d-%d", text.len == 0 ? "" : " ",
+                             (int)(s.from - BEGIN), (int)(s.to - BEGIN));
+        }
+    }
+    assert_string_equal(buf_cstr(&text), want);
+    buf_release(&text);
 }
 
 /* Load the history around the last result into `shown`, as `view` does. */
@@ -281,6 +315,7 @@ static inline void show(const char *dir)
                                            .dir = dir,
                                            .history = got.dir,
                                            .revision = got.revision,
+                                           .sum = got.sum,
                                            .bytes_max = UINT64_MAX},
                   &shown);
 }

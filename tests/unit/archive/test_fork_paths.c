@@ -24,41 +24,6 @@ TEST(test_a_choice_names_no_folder_that_has_both_forks)
     follow_choices();
 }
 
-/* Before the gap, only another process shows that nothing has changed. The
- * folder that selects the history gives none of those seconds. */
-TEST(test_a_span_of_a_fork_ends_where_its_folder_does)
-{
-    struct process *p = found();
-    struct process *copy = start(SHOP, p);
-    struct archive_spans spans;
-    struct histories all;
-
-    put(copy, 15, "copy");
-    finish(copy, 70);
-    p = start(SHOP, p);
-    put(p, 20, "2");
-    finish(p, 22);
-    finish(p, 40);
-    put(p, 45, "lost");
-    finish(p, 46);
-    delete_last(p);
-    struct process *other = start(SHOP, p);
-
-    put(p, 50, "3");
-    finish(p, 51);
-    put(other, 50, "3");
-    put(other, 60, "4");
-    finish(other, 70);
-    assert_int_equal(
-        histories_open(sim_vfs_base(disk), NULL, NULL, "ar", &all, &em), 0);
-    assert_string_equal(all.items[0].dir, other->dir);
-    spans_find(&all, 0, 0, &spans);
-    expect(other->dir, spans.items[0].to - BEGIN, "1");
-    refuse(other->dir, spans.items[0].to - BEGIN + 1, 1);
-    spans_release(&spans);
-    histories_release(&all);
-}
-
 /* Only a base is left of the copy. It is the newest one, and leads nowhere. */
 TEST(test_a_base_beside_whole_files_is_no_part_of_them)
 {
@@ -75,9 +40,8 @@ TEST(test_a_base_beside_whole_files_is_no_part_of_them)
     }
 }
 
-/* Two restores lead to the same revision. One had no writes, but a cluster that
- * was restored from it has. */
-TEST(test_an_inherited_revision_is_not_that_of_a_trial)
+/* Two restores lead to the same revision. */
+TEST(test_a_revision_of_two_clusters_is_a_choice)
 {
     struct process *p = found();
     struct process *trial = restore(BANK, p, 1000);
@@ -89,30 +53,9 @@ TEST(test_an_inherited_revision_is_not_that_of_a_trial)
     p = restore("c2c2c2c2c2c2c2c2c2c2c2c2c2c2c2c2", p, 1000);
     put(p, 40, "3");
     finish(p, 50);
-    assert_int_equal(read_query(q, LAST), 0);
-    expect_value("2");
-    p = restore("d3d3d3d3d3d3d3d3d3d3d3d3d3d3d3d3", trial, 2000);
-    put(p, 40, "4");
-    finish(p, 50);
     assert_int_equal(read_query(q, LAST), ERR_NOT_FOUND);
     assert_int_equal(got.n_choices, 2);
-}
-
-/* Both machines have the same change, and then only the copy has another. */
-TEST(test_a_copy_adds_no_change_to_the_seconds_of_a_folder)
-{
-    struct process *p = found();
-    struct process *copy = start(SHOP, p);
-
-    put(copy, 20, "2");
-    put(copy, 22, "copy");
-    finish(copy, 30);
-    put(p, 20, "2");
-    finish(p, 25);
-    expect(p->dir, 25, "2");
-    expect(copy->dir, 25, "copy");
-    write_base(copy, 23);
-    expect(p->dir, 25, "2");
+    follow_choices();
 }
 
 /* The parent's files lead to the restored revision, but in another fork. */
@@ -120,8 +63,6 @@ TEST(test_the_first_state_is_not_listed_if_a_fork_has_it)
 {
     struct process *p = found();
     struct process *again = start(SHOP, p);
-    struct archive_spans spans;
-    struct histories all;
 
     put(p, 20, "2");
     finish(p, 21);
@@ -134,13 +75,7 @@ TEST(test_the_first_state_is_not_listed_if_a_fork_has_it)
     put(p, 50, "4");
     write_base(p, 51);
     finish(p, 60);
-    assert_int_equal(
-        histories_open(sim_vfs_base(disk), NULL, NULL, "ar", &all, &em), 0);
-    assert_string_equal(all.items[all.n - 1].cluster, BANK);
-    spans_find(&all, all.n - 1, 0, &spans);
-    assert_int_equal(spans.items[0].first, 1001);
-    spans_release(&spans);
-    histories_release(&all);
+    expect_spans("ar/" BANK, "52-60");
 }
 
 /* At that second, the copy still had a state from the original's folder. */
@@ -159,7 +94,8 @@ TEST(test_a_choice_across_a_gap_selects_its_own_fork)
     later->file.since = 0;
     put(later, 40, "later");
     finish(later, 42);
-    refuse(later->dir, 18, 1);
+    refuse(later->dir, 18, 2);
     assert_string_equal(got.choices[0].dir, copy->dir);
+    follow_choices();
     expect(copy->dir, 18, "1");
 }

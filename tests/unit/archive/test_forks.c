@@ -136,117 +136,6 @@ TEST(test_a_damaged_file_does_not_hide_a_fork)
     assert_false(got.is_damaged);
 }
 
-/* A machine that was set back repeats a change, and so arrives at the same
- * point. Its file has the change, but not the time in the other history. */
-TEST(test_a_fork_has_repeated_a_change_later)
-{
-    struct process *first = found();
-    struct process *second = start(SHOP, first);
-
-    put(first, 20, "2");
-    finish(first, 21);
-    delete_last(first);
-    put(first, 40, "3");
-    finish(first, 41);
-    put(second, 50, "2");
-    put(second, 60, "other");
-    finish(second, 61);
-    expect(first->dir, LAST, "3");
-    refuse(first->dir, 30, 2);
-    expect(second->dir, 30, "1");
-}
-
-/* The times of a folder end with its files. What the machine had then is
- * unknown, and the process that went on had not repeated the change yet. */
-TEST(test_a_folder_has_no_times_after_its_end)
-{
-    struct process *first = found();
-    struct process *back = start(SHOP, first);
-
-    put(first, 20, "2");
-    finish(first, 21);
-    put(back, 30, "2");
-    put(back, 32, "3");
-    finish(back, 40);
-    expect(first->dir, 21, "2");
-    expect(first->dir, 25, "1");
-    expect(first->dir, 31, "2");
-}
-
-/* Let `p` make the changes from "b" to "g" at random seconds, and write files
- * and bases at random points. Sets values[t] to the value at second t. */
-static void change_at_random(struct process *p, struct rng *rng, char *values,
-                             size_t n_values)
-{
-    int64_t t = 20;
-
-    memset(values, '1', n_values);
-    for (char value[] = "b"; value[0] <= 'g'; value[0]++) {
-        uint64_t choice = rng_below(rng, 6);
-
-        t += 1 + (int64_t)rng_below(rng, 6);
-        put(p, t, value);
-        memset(values + t + 1, value[0], n_values - (size_t)t - 1);
-        if (choice < 2 || choice == 5) {
-            write_base(p, t);
-        }
-        if (choice % 2 == 1) {
-            finish(p, t + 1);
-        }
-    }
-}
-
-/* A machine and its copy make the same changes, but not at the same times, and
- * may then differ. Each folder has the times of its own machine. */
-TEST(test_a_copy_repeats_changes_at_other_times)
-{
-    for (uint64_t seed = 1; seed <= 60; seed++) {
-        char values[2][60];
-        struct rng rng;
-
-        tear_down(state);
-        set_up(state);
-        rng_seed(&rng, seed);
-        (void)start(SHOP, found());
-        for (size_t i = 0; i < 2; i++) {
-            change_at_random(&processes[i], &rng, values[i], sizeof(values[i]));
-            if (rng_below(&rng, 3) > 0) {
-                put(&processes[i], 70, i == 0 ? "original" : "copy");
-            }
-            finish(&processes[i], 71);
-        }
-        for (size_t i = 0; i < 2 * 40; i++) {
-            size_t t = 20 + i / 2;
-
-            expect(processes[i % 2].dir, (int64_t)t,
-                   (char[]){values[i % 2][t], '\0'});
-        }
-    }
-}
-
-/* The copy repeats a change and restarts. Its new folder lacks that change, so
- * the time is from the process that has come further in this history. */
-TEST(test_a_restarted_copy_has_repeated_a_change)
-{
-    struct process *p = found();
-    struct process *copy = start(SHOP, p);
-
-    put(p, 20, "2");
-    write_base(p, 20);
-    finish(p, 21);
-    put(p, 22, "original");
-    finish(p, 50);
-    put(copy, 30, "2");
-    put(copy, 32, "copy");
-    finish(copy, 33);
-    copy = start(SHOP, copy);
-    put(copy, 40, "restarted");
-    finish(copy, 50);
-    expect(copy->dir, 30, "1");
-    expect(copy->dir, 31, "2");
-    expect(p->dir, 21, "2");
-}
-
 TEST(test_a_copy_of_the_memory_shares_the_folder)
 {
     struct process *p = found();
@@ -293,62 +182,33 @@ TEST(test_a_machine_that_was_set_back)
     finish(p, 50);
     put(back, 100, "new");
     finish(back, 102);
-    expect("ar", LAST, "new");
-    assert_int_equal(got.later.n_revisions, 2);
-    expect("ar", 30, "lost");
+    refuse("ar", LAST, 2);
+    follow_choices();
+    refuse("ar", 30, 2);
+    follow_choices();
+    expect("ar", 15, "1");
     expect("ar", 101, "new");
     expect(back->dir, 30, "1");
 }
 
-/* The first file of a process may come late, after an outage of the archive. */
-TEST(test_a_late_first_file_is_no_new_beginning)
+/* The abandoned change may seem to be the later one. */
+TEST(test_no_clock_decides_between_forks)
 {
-    struct process *p = found();
-    struct process *copy = start(SHOP, p);
-    struct process *late = start(SHOP, p);
-    char *folder = archive_folder_name(SHOP, 1, BEGIN + 20, 0);
+    for (int64_t second = 13; second < 200; second += 15) {
+        tear_down(state);
+        set_up(state);
+        struct process *image = found();
+        struct process *p = start(SHOP, image);
+        struct process *back = start(SHOP, image);
 
-    xfree(late->dir);
-    late->dir = xasprintf("ar/%s", folder);
-    xfree(folder);
-    put(copy, 30, "copy");
-    finish(copy, 40);
-    finish(copy, 101);
-    put(late, 50, "original");
-    finish(late, 100);
-    refuse("ar", LAST, 2);
-}
-
-/* A machine restarts shortly before the last file of its copy. */
-TEST(test_a_restart_does_not_replace_a_running_copy)
-{
-    struct process *p = found();
-    struct process *copy = start(SHOP, p);
-    struct process *again = start(SHOP, p);
-
-    put(copy, 20, "copy");
-    finish(copy, 21);
-    put(copy, 31, "copy");
-    finish(copy, 32);
-    put(again, 30, "original");
-    finish(again, 30);
-    refuse("ar", LAST, 2);
-}
-
-/* The archive fails. The original restarts meanwhile, after the last file of
- * its copy, but its changes show that it was not set back. */
-TEST(test_a_late_restart_does_not_replace_a_copy)
-{
-    struct process *p = found();
-    struct process *copy = start(SHOP, p);
-    struct process *again = start(SHOP, p);
-
-    put(copy, 20, "copy");
-    finish(copy, 30);
-    put(again, 22, "original");
-    finish(again, 50);
-    refuse("ar", 25, 2);
-    refuse("ar", LAST, 2);
+        put(p, 100, "abandoned");
+        finish(p, 104);
+        put(back, second, "in use");
+        finish(back, second + 5);
+        refuse("ar", LAST, 2);
+        follow_choices();
+        expect(back->dir, LAST, "in use");
+    }
 }
 
 /* The files of the copy's first process are lost, and its second one writes
@@ -408,7 +268,8 @@ TEST(test_a_trial_is_not_the_newest_history)
     expect("ar", 205, "1");
     expect(real->dir, 25, "2");
     expect(trial->dir, LAST, "1");
-    refuse("ar", 60, 1);
+    refuse("ar", 60, 3);
+    follow_choices();
 }
 
 TEST(test_a_trial_does_not_hide_a_change_of_users)
@@ -447,21 +308,6 @@ TEST(test_a_gap_leaves_open_whether_a_cluster_is_a_trial)
     expect("ar", LAST, "3");
 }
 
-/* Two restores of one state have the same first point. The first cluster has
- * changed it since. */
-TEST(test_the_first_second_of_a_repeated_restore)
-{
-    struct process *p = found();
-    struct process *first = restore(BANK, p, 1000);
-    struct process *second = restore(BANK, p, 1000);
-
-    write_base(first, 20);
-    put(first, 21, "2");
-    finish(first, 30);
-    finish(second, 40);
-    expect(second->dir, 40, "1");
-}
-
 /* The named folder begins after a gap, but its cluster was restored long
  * before, while the parent went on. */
 TEST(test_a_gap_does_not_lead_to_the_parent)
@@ -479,29 +325,11 @@ TEST(test_a_gap_does_not_lead_to_the_parent)
     delete_last(p);
     p = start(BANK, p);
     finish(p, 50);
-    refuse(p->dir, 25, 2);
-    assert_string_equal(got.choices[0].dir, "ar/" SHOP);
-    assert_string_equal(got.choices[1].dir, before_gap->dir);
+    refuse(p->dir, 25, 3);
+    assert_string_equal(got.choices[2].dir, before_gap->dir);
+    follow_choices();
     expect(before_gap->dir, 25, "2");
     expect(p->dir, 11, "1");
-}
-
-/* The original was quiet just after the first change of its copy, and has then
- * restarted. It was not set back, although its process began last. */
-TEST(test_a_restart_beside_a_young_copy)
-{
-    struct process *p = found();
-    struct process *copy = start(SHOP, p);
-
-    put(copy, 20, "copy");
-    finish(copy, 20);
-    finish(p, 21);
-    put(copy, 24, "more");
-    finish(copy, 24);
-    p = start(SHOP, p);
-    put(p, 24, "original");
-    finish(p, 24);
-    refuse("ar", LAST, 2);
 }
 
 /* A folder has two gaps, and between them a file that ends before a step of
@@ -563,268 +391,9 @@ TEST(test_the_file_of_another_fork_is_the_second_choice)
 TEST(test_a_span_ends_with_its_last_revision)
 {
     struct process *p = found();
-    struct archive_spans spans;
-    struct histories all;
 
     finish(start(SHOP, p), 50);
     put(p, 20, "2");
     finish(p, 22);
-    assert_int_equal(
-        histories_open(sim_vfs_base(disk), NULL, NULL, "ar", &all, &em), 0);
-    spans_find(&all, 0, 0, &spans);
-    assert_int_equal(spans.items[0].to, BEGIN + 22);
-    spans_release(&spans);
-    histories_release(&all);
-}
-
-/* Return the revision that `shown` has for a time, or 0 if it is uncertain. */
-static uint64_t shown_at(int64_t second)
-{
-    struct revision_times_moment at =
-        revision_times_at(&shown.origins, (uint64_t)(BEGIN + second));
-
-    return at.first != at.last ? 0
-           : at.first == NULL  ? kvstore_revision(shown.store)
-                               : at.first->revision - 1;
-}
-
-/* The parent has lost a change. No time after it leads to a wrong state. */
-TEST(test_the_timeline_of_a_restored_cluster)
-{
-    struct process *p = found();
-    struct process *child = restore(BANK, p, 1000);
-
-    put(p, 20, "lost");
-    finish(p, 30);
-    finish(child, 100);
-    put(child, 110, "2");
-    finish(child, 120);
-    expect("ar", LAST, "2");
-    show("ar");
-    assert_int_equal(shown.second, BEGIN + 120);
-    for (int64_t s = 2; s <= 110; s++) {
-        assert_int_equal(shown_at(s) == 0, s > 20 && s <= 100);
-    }
-}
-
-TEST(test_the_timeline_of_a_cluster_whose_parent_runs_on)
-{
-    struct process *p = found();
-    struct process *child = restore(BANK, p, 1000);
-
-    finish(child, 20);
-    put(child, 30, "2");
-    put(child, 40, "3");
-    finish(child, 60);
-    finish(p, 50);
-    expect(child->dir, LAST, "3");
-    show("ar");
-    assert_int_equal(shown_at(35), 1001);
-    assert_int_equal(shown_at(45), 1002);
-}
-
-/* The named machine was set back, and has repeated a change much later. */
-TEST(test_the_timeline_beyond_a_named_folder)
-{
-    struct process *p = found();
-    struct process *late = start(SHOP, p);
-
-    put(p, 20, "2");
-    put(p, 30, "3");
-    put(p, 40, "4");
-    finish(p, 60);
-    put(late, 50, "2");
-    finish(late, 52);
-    expect(late->dir, LAST, "4");
-    show(late->dir);
-    assert_int_equal(shown_at(35), 4);
-}
-
-/* The base was uploaded some time after its snapshot. */
-TEST(test_the_timeline_after_a_late_base)
-{
-    struct process *p = start(SHOP, NULL);
-
-    put(p, 10, "1");
-    p = start(SHOP, p);
-    write_base(p, 50);
-    put(p, 20, "2");
-    put(p, 30, "3");
-    put(p, 40, "4");
-    finish(p, 60);
-    expect("ar", LAST, "4");
-    show("ar");
-    assert_int_equal(shown_at(25), 3);
-    assert_int_equal(shown_at(45), 5);
-}
-
-static void append_value(void *values, const struct kv_change *c,
-                         int64_t second, struct bytes by)
-{
-    assert_int_equal(buf_append(values, c->pair.value.data, c->pair.value.len),
-                     0);
-}
-
-/* Check the values that were written in the history of `dir`. */
-static void expect_changes(const char *dir, const char *expected)
-{
-    struct buf values;
-    struct archive_query q = {
-        .dir = dir, .since.second = BEGIN, .cb = append_value, .arg = &values};
-
-    buf_init(&values, BUF_UNLIMITED);
-    assert_int_equal(read_query(q, LAST), 0);
-    assert_string_equal(buf_cstr(&values), expected);
-    assert_null(strstr(buf_cstr(&got.notes), "missing"));
-    buf_release(&values);
-}
-
-TEST(test_changes_of_the_second_of_a_restore)
-{
-    struct process *old = found();
-
-    put(old, 20, "2");
-    struct process *next = restore(BANK, old, 1000);
-
-    put(old, 20, "3");
-    put(old, 21, "4");
-    finish(old, 22);
-    put(next, 20, "5");
-    finish(next, 30);
-    expect_changes("ar/" BANK, "1235");
-}
-
-TEST(test_changes_before_a_restore_with_a_slow_clock)
-{
-    struct process *old = found();
-
-    put(old, 20, "2");
-    finish(old, 22);
-    struct process *next = restore(BANK, old, 1000);
-
-    put(next, 15, "3");
-    finish(next, 30);
-    expect_changes("ar/" BANK, "123");
-}
-
-/* Read the changes of `p` since a time, as `undo --from` does. */
-static int read_for_undo(const struct process *p, int64_t since)
-{
-    struct buf values = {0};
-
-    int rc = read_query((struct archive_query){.dir = "ar",
-                                               .since.second = BEGIN + since,
-                                               .cb = append_value,
-                                               .arg = &values,
-                                               .skips_lost = true,
-                                               .refuses_lost = true,
-                                               .needs_times = true,
-                                               .own = {p->head.cluster, p->at}},
-                        LAST);
-
-    buf_release(&values);
-    return rc;
-}
-
-/* Only the step shows that the change is older than some moments. */
-TEST(test_no_undo_of_a_change_without_a_time)
-{
-    struct process *p = found();
-
-    put(p, -BEGIN, "2");
-    change_user(p, 30, AUTH_USER_ADD);
-    put(p, 40, "3");
-    finish(p, 42);
-    assert_int_equal(read_for_undo(p, 20), ERR_NOT_FOUND);
-    assert_true(got.is_uncertain);
-    assert_int_equal(read_for_undo(p, 35), 0);
-}
-
-TEST(test_no_undo_to_a_gap_of_the_parent)
-{
-    struct process *p = found();
-    struct process *child = restore(BANK, p, 1000);
-
-    put(p, 20, "lost");
-    finish(p, 22);
-    delete_last(p);
-    put(p, 30, "lost, too");
-    finish(p, 32);
-    put(child, 110, "2");
-    finish(child, 120);
-    assert_int_equal(read_for_undo(child, 11), 0);
-    assert_int_equal(read_for_undo(child, 25), ERR_NOT_FOUND);
-}
-
-TEST(test_no_undo_across_the_lost_beginning_of_a_child)
-{
-    struct process *child = restore(BANK, found(), 1000);
-
-    put(child, 110, "2");
-    finish(child, 112);
-    delete_last(child);
-    write_base(child, 115);
-    put(child, 120, "3");
-    finish(child, 122);
-    assert_int_equal(read_for_undo(child, 118), 0);
-    assert_int_equal(got.missing, 0);
-    assert_int_equal(read_for_undo(child, 11), 0);
-    assert_int_equal(got.missing, 1001);
-}
-
-/* The only file that shows the fork is lost. */
-TEST(test_no_undo_with_the_changes_of_a_copy)
-{
-    struct process *p = found();
-    struct process *copy = start(SHOP, p);
-
-    put(p, 20, "original");
-    finish(p, 22);
-    delete_last(p);
-    change_user(p, 23, AUTH_USER_ADD);
-    finish(p, 24);
-    put(copy, 30, "copy");
-    put(copy, 31, "more");
-    finish(copy, 32);
-    assert_int_equal(read_for_undo(p, 11), ERR_NOT_FOUND);
-}
-
-/* The view goes on from the named folder to the machine that was set back, and
- * has repeated one of its changes. */
-TEST(test_a_view_has_the_times_of_the_fork_that_it_follows)
-{
-    struct process *p = found();
-    struct process *back = start(SHOP, p);
-
-    put(p, 20, "2");
-    finish(p, 22);
-    put(p, 30, "lost");
-    finish(p, 32);
-    put(back, 60, "2");
-    put(back, 61, "3");
-    finish(back, 62);
-    expect(p->dir, 11, "1");
-    show(p->dir);
-    assert_int_equal(shown_at(40), 2);
-}
-
-TEST(test_the_parent_is_no_fork_that_had_the_state_only_later)
-{
-    struct process *p = found();
-    struct process *back = start(SHOP, p);
-
-    put(p, 20, "2");
-    struct process *child = restore(BANK, p, 1000);
-
-    put(p, 21, "lost");
-    finish(p, 22);
-    put(child, 30, "3");
-    finish(child, 90);
-    put(back, 60, "2");
-    put(back, 61, "other");
-    put(back, 62, "longer");
-    finish(back, 63);
-    expect(child->dir, LAST, "3");
-    show(child->dir);
-    assert_int_equal(shown_at(40), 1001);
+    expect_spans("ar", "2-22");
 }

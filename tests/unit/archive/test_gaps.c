@@ -315,6 +315,10 @@ SLOW_PROPERTY(test_a_folder_gives_no_state_of_the_other_side, COST)
     const struct folder *own = &model.folders[n];
 
     for (int i = 1; i <= own->end; i++) {
+        /* In a gap of the folder, a copy may continue its run. */
+        if (!own->files.has_event[i] || !own->files.has_event[i + 1]) {
+            continue;
+        }
         PROPERTY_CHECK(p, !read_moment(p, processes[n].dir, moment_of(i)) ||
                               is_among(own->side, i, i));
     }
@@ -327,31 +331,23 @@ static bool has_second(struct property *p, const char *dir, int64_t second)
     return read_moment(p, dir, (struct archive_moment){.second = second});
 }
 
-/* The list may have too much if a lone base could be from a copy: after a lost
- * step, or if little else is left of a real copy. */
 SLOW_PROPERTY(test_listed_seconds_can_be_restored, COST)
 {
-    struct archive_spans spans;
-    struct histories all;
-
     write_cluster(p);
-    if (is_ambiguous(&model.original.files)) {
-        return;
+    if (property_chance(p, 50)) {
+        write_copy(p);
     }
-    int rc = histories_open(sim_vfs_base(disk), NULL, NULL, "ar", &all, &em);
+    find_runs("ar");
+    for (size_t i = 0; i < all.n; i++) {
+        char *dir = run_path(&all, &all.items[i]);
+        struct archive_span s;
 
-    for (size_t i = 0; rc == 0 && i < all.n; i++) {
-        spans_find(&all, i, 0, &spans);
-        for (size_t k = 0; k < spans.n; k++) {
-            const struct archive_span *s = &spans.items[k];
-
-            PROPERTY_CHECK(p, s->from == 0 ||
-                                  (has_second(p, all.items[i].dir, s->from) &&
-                                   has_second(p, all.items[i].dir, s->to)));
+        if (run_span(&all, &all.items[i], &s) && s.from != 0) {
+            PROPERTY_CHECK(p, has_second(p, dir, s.from));
+            PROPERTY_CHECK(p, has_second(p, dir, s.to));
         }
-        spans_release(&spans);
+        xfree(dir);
     }
-    histories_release(&all);
 }
 
 /* Return the revision that `shown` has for a second, or 0 if it is unsure. */

@@ -3,7 +3,7 @@
 
 #include "src/archive/old_files.h"
 
-#include "tests/unit/archive/machines.h"
+#include "tests/unit/archive/cold_storage.h"
 
 /* Delete what `p` may delete at this time, and return the number of files. */
 static size_t delete_old(const struct process *p, int64_t now)
@@ -138,7 +138,7 @@ TEST(test_a_quiet_original_is_not_taken_for_ended)
     finish(original, 30);
     finish(p, 100);
     assert_int_equal(delete_old(p, 90), 0);
-    expect(original->dir, 29, "1");
+    expect("ar", 14, "1");
     assert_int_equal(delete_old(p, 100), 3);
 }
 
@@ -159,5 +159,82 @@ TEST(test_a_quiet_original_has_time_for_its_next_file)
     finish(p, 60);
     assert_int_equal(delete_old(p, 60), 0);
     finish(original, 72);
-    expect(original->dir, 70, "1");
+    assert_int_equal(delete_old(p, 100), 0);
+    expect("ar", 14, "1");
+}
+
+/* Return a process with one file that has expired at the second 1000. */
+static struct process *with_old_file(void)
+{
+    struct process *p = start(SHOP, NULL);
+
+    p->head.keep_s = 100;
+    put(p, 10, "1");
+    finish(p, 12);
+    put(p, 20, "2");
+    finish(p, 22);
+    write_base(p, 23);
+    finish(p, 950);
+    return p;
+}
+
+TEST(test_a_base_that_cannot_be_read_replaces_no_files)
+{
+    struct process *p = with_old_file();
+
+    freeze_until(23);
+    assert_int_equal(delete_old(p, 1000), 0);
+    freeze_until(0);
+    assert_int_equal(delete_old(p, 1000), 1);
+}
+
+TEST(test_a_parent_stays_while_the_base_of_its_child_cannot_be_read)
+{
+    struct process *parent = with_old_file();
+    struct process *p = restore(BANK, parent, 1000);
+
+    write_base(p, 30);
+    finish(p, 2000);
+    freeze_until(30);
+    assert_int_equal(delete_old(p, 2000), 0);
+    freeze_until(0);
+    assert_int_equal(delete_old(p, 2000), 4);
+}
+
+TEST(test_a_parent_expires_after_the_restored_point)
+{
+    struct process *parent = start(SHOP, NULL);
+
+    parent->head.keep_s = 100;
+    put(parent, 10, "1");
+    finish(parent, 12);
+    struct process *p = restore(BANK, parent, 1000);
+
+    put(parent, 20, "bad");
+    finish(parent, 22);
+    put(parent, 30, "worse");
+    write_base(parent, 31);
+    finish(parent, 200);
+    write_base(p, 210);
+    put(p, 220, "in use");
+    finish(p, 230);
+    assert_int_equal(delete_old(p, 230), 2);
+    expect("ar", LAST, "in use");
+    assert_int_equal(delete_old(p, 400), 2);
+    expect("ar", LAST, "in use");
+}
+
+TEST(test_an_abandoned_fork_expires)
+{
+    struct process *lost = with_old_file();
+    struct process *p = start(SHOP, lost);
+
+    put(lost, 960, "abandoned");
+    finish(lost, 961);
+    put(p, 970, "in use");
+    finish(p, 1000);
+    assert_int_equal(delete_old(p, 1000), 1);
+    refuse("ar", LAST, 2);
+    assert_int_equal(delete_old(p, 1100), 1);
+    expect("ar", LAST, "in use");
 }

@@ -550,13 +550,16 @@ static void write_next_base(struct archive_rig *r)
 /* `want` has an 'x' for each base that must be named, and else a '.'. */
 static void expect_verdicts(struct archive_rig *r, const char *want)
 {
-    struct histories all;
+    struct catalog catalog;
+    struct runs all;
     struct buf problems = {0};
 
-    assert_int_equal(histories_open(sim_vfs_base(r->disk), NULL, NULL,
-                                    "archive", &all, NULL),
+    assert_int_equal(catalog_open(sim_vfs_base(r->disk), NULL, NULL, "archive",
+                                  &catalog, NULL),
                      0);
-    histories_verify(&all, 0, &problems);
+    runs_find(&catalog, &all);
+    run_verify(&all, &all.items[0]);
+    run_print_problems(&all.items[0], &problems);
     for (size_t i = 0; want[i] != '\0'; i++) {
         const char *path = archive_rig_file(r, true, i);
 
@@ -566,7 +569,8 @@ static void expect_verdicts(struct archive_rig *r, const char *want)
     }
     assert_true(problems.len == 0 ||
                 strstr(buf_cstr(&problems), "the key \"old\"") != NULL);
-    histories_release(&all);
+    runs_release(&all);
+    catalog_release(&catalog);
     buf_release(&problems);
 }
 

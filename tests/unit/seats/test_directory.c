@@ -724,18 +724,18 @@ TEST(test_unreadable_archive_prevents_a_founding)
 
 TEST(test_damaged_archive_is_not_restored)
 {
-    struct histories all;
+    struct catalog all;
 
     make_archive();
-    assert_ok(histories_open(archive_fs, NULL, NULL, "archive", &all, &em));
+    assert_ok(catalog_open(archive_fs, NULL, NULL, "archive", &all, &em));
     for (size_t i = 0; i < all.n_files; i++) {
         const struct archive_file *f = &all.files[i].f;
-        char *path = histories_path(&all, f->name);
+        char *path = catalog_path(&all, f->name);
 
         sim_vfs_flip(rig->disk, path, (uint64_t)f->size - 12, 1);
         xfree(path);
     }
-    histories_release(&all);
+    catalog_release(&all);
     assert_int_equal(find_old("archive", 1, false), OLD_CLUSTER_FOUND);
     assert_int_equal(find_old("archive", 1, true), OLD_CLUSTER_UNUSABLE);
     assert_non_null(strstr(old.why.text, "raftexample restore"));

@@ -174,7 +174,7 @@ TEST(test_two_clusters_are_a_choice)
     assert_string_equal(got.choices[1].dir, "ar/" BANK);
     refuse("ar", at_second(750), 2);
     refuse("ar", at_second(900), 2);
-    expect("ar", at_second(300), "shop"); /* the other one had not begun */
+    refuse("ar", at_second(300), 2); /* its older files may have expired */
     expect("ar/" SHOP, last, "shop");
     expect("ar/" BANK, last, "bank");
     expect("ar/" BANK "/1/", at_second(650), "bank");
@@ -189,7 +189,7 @@ TEST(test_the_folder_of_a_dead_member)
     CHANGES("ar/" BANK "/2", true, AT(1, 10), PUT(2, 20, "/a", "old", 1, 2),
             PUT(3, 30, "/a", "new", 2, 2));
     refuse("ar", last, 2);
-    assert_string_equal(got.choices[1].dir, "ar/" BANK);
+    assert_string_equal(got.choices[0].dir, "ar/" BANK);
     expect("ar/" BANK, last, "new");
     assert_string_equal(got.folder, "ar/" BANK "/2");
 }
@@ -213,7 +213,7 @@ TEST(test_a_restored_cluster_is_the_continuation)
     expect("ar", at_second(500), "shop");
     expect("ar/" BANK, at_second(500), "shop");
     expect("ar/" SHOP, last, "shop");
-    refuse("ar", at_second(1500), 1); /* no cluster was there */
+    refuse("ar", at_second(1500), 2); /* no cluster was there */
 }
 
 /* A cluster was restored for a test, while the old one continued. */
@@ -292,8 +292,8 @@ TEST(test_a_copy_of_a_machine)
     CHANGES("ar/" SHOP "/1-2", true, AT(1, 10), PUT(2, 20, "/a", "both", 1, 2),
             PUT(3, 110, "/a", "copy", 2, 2), PUT(4, 310, "/b", "1", 1, 4));
     refuse("ar", last, 2);
-    assert_string_equal(got.choices[0].dir, "ar/" SHOP "/1-2");
-    assert_string_equal(got.choices[1].dir, "ar/" SHOP "/1");
+    assert_string_equal(got.choices[0].dir, "ar/" SHOP "/1");
+    assert_string_equal(got.choices[1].dir, "ar/" SHOP "/1-2");
     assert_non_null(strstr(got.choices[1].text, "last change: \"/b\" \"1\""));
     expect("ar/" SHOP "/1", last, "real");
     expect("ar/" SHOP "/1-2", last, "copy");
@@ -337,7 +337,8 @@ TEST(test_a_machine_that_was_set_back)
              text_bytes("{\"cluster\":\"" SHOP "\",\"parent\":{\"cluster\":"
                         "\"" SHOP "\",\"folder\":\"1\",\"revision\":2},"
                         "\"began\":\"2026-12-22T14:15:00Z\"}"));
-    expect("ar", last, "2");
+    refuse("ar", last, 2);
+    expect("ar/" SHOP "/1-2", last, "2");
     assert_string_equal(got.folder, "ar/" SHOP "/1-2");
     expect("ar", at_second(950), "1");
     expect("ar", at_second(200), "2");
@@ -363,9 +364,10 @@ TEST(test_a_machine_that_was_copied_twice)
             PUT(4, 320, "/a", "original", 3, 2), AT(4, 400));
     put_text("ar/" SHOP "/1-3", "about.json",
              BRANCH("1-2", "3", "2026-12-22T14:05:00Z"));
-    refuse("ar", last, 2);
-    assert_string_equal(got.choices[0].dir, "ar/" SHOP "/1-3");
-    assert_string_equal(got.choices[1].dir, "ar/" SHOP "/1");
+    refuse("ar", last, 3);
+    expect("ar/" SHOP "/1", last, "first");
+    expect("ar/" SHOP "/1-2", last, "second");
+    expect("ar/" SHOP "/1-3", last, "original");
 }
 
 /* The machine was set back twice, to the revisions 3 and 2. A folder contains
@@ -388,7 +390,7 @@ TEST(test_a_machine_that_was_set_back_twice)
     expect("ar/" SHOP "/1-2", last, "x");
     expect("ar/" SHOP "/1-3", last, "y");
     refuse("ar/" SHOP "/1-3", at_second(180), 2);
-    expect("ar/" SHOP "/1-3", at_second(25), "1");
+    expect("ar", at_second(25), "1");
     expect("ar/" SHOP "/1-3", (struct archive_moment){.revision = 2}, "1");
     assert_int_equal(
         read_at("ar/" SHOP "/1-3", (struct archive_moment){.revision = 5}, 0),
@@ -438,7 +440,6 @@ TEST(test_a_machine_before_its_folder)
              BRANCH("1", "2", "2026-12-22T14:15:00Z"));
     expect("ar", at_second(350), "2");
     expect("ar/" SHOP "/1", at_second(350), "2");
-    expect("ar/" SHOP "/1-2", at_second(300), "1");
     refuse("ar/" SHOP "/1-2", at_second(350), 2);
     assert_string_equal(got.choices[0].dir, "ar/" SHOP "/1-2");
     assert_int_equal(got.choices[0].at.revision, 2);
@@ -458,7 +459,7 @@ TEST(test_a_member_with_three_folders)
     put_text("ar/" SHOP "/1-3", "about.json",
              BRANCH("1-2", "3", "2026-12-22T14:00:50Z"));
     expect("ar", last, "2");
-    expect("ar", at_second(25), "1");
+    expect("ar", at_second(26), "1");
 }
 
 /* --- several folders of one history --- */
@@ -555,7 +556,9 @@ TEST(test_lost_soon_after_a_restore)
             PUT(1001, 2010, "/a", "restored", 2, 2), AT(1001, 3000));
     put_text("ar/" BANK "/1", "about.json",
              text_bytes(CHILD("2", "2026-12-22T14:33:20Z")));
-    refuse("ar", last, 1);
+    expect("ar", last, "shop");
+    assert_true(got.is_damaged);
+    refuse("ar/" BANK, last, 2);
     assert_string_equal(got.choices[0].dir, "ar/" SHOP);
     assert_int_equal(got.choices[0].at.revision, 2);
 }

@@ -1,0 +1,405 @@
+/* Lists the named cluster and its ancestors, and reads each folder's head. */
+
+#include "src/archive/catalog.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "src/archive/base.h"
+#include "src/archive/keyed_names.h"
+#include "src/archive/legacy.h"
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+
+/* Give up on the head of a folder after this number of locked files. */
+#define LOCKED_HEADS_MAX 2
+
+char *catalog_path(const struct catalog *c, const char *name)
+{
+    const char *top = c->depot->location;
+    char *stored = encryption_other_name(c->depot, name);
+    char *path = name[0] == '\0'         ? xstrdup(top)
+                 : strcmp(top, ".") == 0 ? xstrdup(stored)
+                                         : vfs_join(top, stored);
+
+    xfree(stored);
+    return path;
+}
+
+/* --- reading files --- */
+
+bool catalog_is_lock(int rc)
+{
+    return rc == -EREMOTE || rc == -EACCES || rc == -EPERM;
+}
+
+/* Return whether other files may still be read after this error. */
+static bool is_of_one_file(const struct depot *d, int rc)
+{
+    return catalog_is_lock(rc) ||
+           (!depot_is_url(d->location) && (rc == -EIO || rc == -EISDIR));
+}
+
+void catalog_note_error(struct catalog *c, int rc, const struct errmsg *why)
+{
+    c->has_missed |= rc == -ENOENT;
+    if (c->rc == 0 && file_lines_is_unread(rc)) {
+        c->rc = is_of_one_file(c->depot, rc) ? 0 : rc;
+        c->n_skipped++;
+        c->read_rc = rc;
+        c->why = *why;
+    }
+}
+
+void catalog_note_doubt(struct catalog *c, int rc)
+{
+    c->is_unsure |= file_lines_is_unread(rc) && !catalog_is_lock(rc);
+}
+
+int catalog_error(const struct catalog *c, struct errmsg *em)
+{
+    return errmsg_text(em, c->read_rc, "%s", c->why.text);
+}
+
+void catalog_note_problem(struct catalog_file *file, const char *text)
+{
+    if (file->problem == NULL) {
+        file->problem = xstrdup(text);
+    }
+}
+
+void catalog_close_file(struct catalog *c, struct catalog_file *file,
+                        struct file_lines *l)
+{
+    bool is_damage =
+        l->rc == ERR_TORN || l->rc == ERR_DAMAGED || l->rc == ERR_TOO_LARGE;
+
+    if (is_damage && !file->is_damaged && !point_equal(l->at, file->f.to) &&
+        l->at.revision <= file->f.to.revision) {
+        file->is_damaged = true;
+        file->good = l->at;
+        file->good_until = l->second;
+        catalog_note_problem(file, l->why.text);
+        c->n_damaged++;
+    }
+    file->is_locked |= catalog_is_lock(l->rc);
+    catalog_note_error(c, l->rc, &l->why);
+    file_lines_close(l);
+}
+
+int catalog_read_base(struct catalog *c, const struct catalog_file *base,
+                      struct kvstore *store, struct errmsg *em)
+{
+    char *path = catalog_path(c, base->f.name);
+    struct vfs_file *file;
+    int rc = depot_read(c->depot, base->f.name, &file, em);
+
+    if (rc == 0) {
+        rc = base_load(file, path, store, em);
+        (void)vfs_close(file);
+        if (rc < 0 && c->depot->read_error.text[0] != '\0') {
+            rc = depot_read_failed(c->depot, base->f.name, rc, em);
+        } else if (rc < 0 && !err_is_of_system(rc)) {
+            rc = ERR_DAMAGED;
+        }
+    }
+    if (rc == 0 && kvstore_revision(store) != base->f.to.revision) {
+        rc = errmsg_text(em, ERR_DAMAGED, "%s has the revision %" PRIu64, path,
+                         kvstore_revision(store));
+    }
+    catalog_note_error(c, rc, em);
+    xfree(path);
+    return rc;
+}
+
+/* --- heads of folders --- */
+
+/* Read the newest head in the last folder. Its files are sorted by name, and
+ * so by their numbers. */
+static void read_new_head(struct catalog *c, struct catalog_folder *f,
+                          size_t first_file)
+{
+    size_t n_locked = 0;
+    int error = 0;
+
+    for (size_t i = c->n_files;
+         c->rc == 0 && n_locked < LOCKED_HEADS_MAX && i-- > first_file;) {
+        struct catalog_file *file = &c->files[i];
+        struct file_lines l;
+
+        if (file->f.is_base) {
+            continue;
+        }
+        file_lines_open(&l, c->depot, &file->f);
+        f->has_head = file_lines_head(&l, &f->head);
+        catalog_close_file(c, file, &l);
+        if (f->has_head) {
+            return;
+        }
+        n_locked += file->is_locked;
+        error = file_lines_is_unread(l.rc) ? l.rc : error;
+    }
+    f->is_locked = n_locked > 0;
+    catalog_note_doubt(c, error);
+}
+
+/* Return whether two folders are in the same place, and of the same cluster. */
+static bool are_neighbours(const struct catalog_folder *a,
+                           const struct catalog_folder *b)
+{
+    size_t len = archive_folder_len(a->name);
+
+    return len == archive_folder_len(b->name) &&
+           memcmp(a->name, b->name, len) == 0 &&
+           strcmp(a->head.cluster, b->head.cluster) == 0;
+}
+
+/* Complete the last folder, which has the files from `first_file` on. */
+static void end_folder(struct catalog *c, size_t first_file)
+{
+    struct catalog_folder *f = &c->folders[c->n_folders - 1];
+    struct bytes above = {(const uint8_t *)f->name,
+                          archive_folder_len(f->name)};
+
+    if (f->is_old) {
+        legacy_read_head(c, f);
+    } else {
+        read_new_head(c, f, first_file);
+    }
+    if (f->head.cluster[0] == '\0' && archive_is_cluster(above)) {
+        memcpy(f->head.cluster, above.data, above.len);
+    }
+    while (!are_neighbours(&c->folders[f->home], f)) {
+        f->home++;
+    }
+    f->n_files = c->n_files - first_file;
+    for (size_t i = first_file + 1; i < c->n_files; i++) {
+        f->has_twins |= c->files[i].f.number == c->files[i - 1].f.number;
+    }
+}
+
+/* --- listing an archive --- */
+
+/* Add the files of one form in the entries [first, end), which are those of one
+ * folder. */
+static void add_folder(struct catalog *c, size_t first, size_t end, bool is_old,
+                       const char *named)
+{
+    const struct depot_entry *entries = c->listing.items;
+    struct catalog_folder folder = {.is_old = is_old};
+    size_t first_file = c->n_files;
+
+    for (size_t i = first; i < end; i++) {
+        struct catalog_file file = {0};
+
+        if (archive_file_parse(entries[i].name, &file.f) &&
+            file.f.is_old == is_old) {
+            file.f.size = entries[i].size;
+            file.is_named = archive_is_below(file.f.name, named);
+            folder.is_named |= file.is_named;
+            c->files[c->n_files++] = file;
+        }
+    }
+    if (c->n_files > first_file) {
+        const char *name = entries[first].name;
+
+        folder.name = xasprintf("%.*s", (int)archive_folder_len(name), name);
+        c->folders = xgrow(c->folders, &c->folders_cap, c->n_folders + 1,
+                           sizeof(*c->folders));
+        c->folders[c->n_folders++] = folder;
+        end_folder(c, first_file);
+    }
+}
+
+static bool are_in_one_folder(const char *a, const char *b)
+{
+    size_t len = archive_folder_len(a);
+
+    return len == archive_folder_len(b) && memcmp(a, b, len) == 0;
+}
+
+/* Report a file or folder that this process may not read. */
+static void note_forbidden(struct catalog *c, const struct depot_entry *e,
+                           const char *named)
+{
+    char *path = catalog_path(c, e->name);
+
+    (void)buf_printf(&c->notes, "%s cannot be read: %s\n", path,
+                     err_str((int)e->size));
+    if (c->unread == NULL && archive_count_folders(e->name) == 0 &&
+        (archive_is_below(e->name, named) ||
+         archive_is_below(named, e->name))) {
+        c->unread = xstrdup(path);
+    }
+    xfree(path);
+}
+
+static int add_listing(struct catalog *c, const char *top, const char *named,
+                       struct errmsg *em)
+{
+    struct depot_listing *to = &c->listing;
+    struct depot_listing l;
+    size_t first = to->n;
+    int rc = depot_list(c->depot, top, &l, em);
+
+    to->items = xgrow(to->items, &to->cap, to->n + l.n + 1, sizeof(*to->items));
+    for (size_t i = 0; i < l.n; i++) {
+        to->items[to->n++] = l.items[i];
+    }
+    xfree(l.items);
+    c->files = xrealloc_array(c->files, to->n + 1, sizeof(*c->files));
+    for (size_t i = first; i < to->n; i++) {
+        const char *name = to->items[i].name;
+
+        if (to->items[i].size < 0) {
+            note_forbidden(c, &to->items[i], named);
+        }
+        if (i + 1 < to->n && are_in_one_folder(name, to->items[i + 1].name)) {
+            continue;
+        }
+        if (archive_count_folders(name) <= ARCHIVE_FOLDERS_MAX) {
+            add_folder(c, first, i + 1, true, named);
+            add_folder(c, first, i + 1, false, named);
+        }
+        first = i + 1;
+    }
+    return rc;
+}
+
+/* Return whether the parent of the i-th folder was listed before. */
+static bool is_parent_listed(const struct catalog *c, size_t i)
+{
+    const char *cluster = c->folders[i].head.parent.cluster;
+
+    for (size_t k = 0; k < c->n_folders; k++) {
+        if (archive_is_below(c->folders[k].name, cluster) ||
+            (k < i &&
+             strcmp(c->folders[k].head.parent.cluster, cluster) == 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Let folders and files point to each other, once their arrays no longer move.
+ */
+static void link_folders(struct catalog *c)
+{
+    struct catalog_file *file = c->files;
+
+    for (size_t i = 0; i < c->n_folders; i++) {
+        c->folders[i].files = file;
+        for (size_t k = 0; k < c->folders[i].n_files; k++) {
+            (file++)->folder = &c->folders[i];
+        }
+    }
+}
+
+/* `named` is a name in the depot, or "". */
+static int list_clusters(struct catalog *c, const char *named,
+                         struct errmsg *em)
+{
+    char *cluster = xasprintf("%.*s", (int)strcspn(named, "/"), named);
+
+    if (!archive_is_cluster(text_bytes(cluster))) {
+        cluster[0] = '\0';
+    }
+    int rc = add_listing(c, cluster, named, em);
+
+    for (size_t i = 0; rc == 0 && cluster[0] != '\0' && i < c->n_folders; i++) {
+        if (!is_parent_listed(c, i)) {
+            struct head_parent parent = c->folders[i].head.parent;
+
+            rc = add_listing(c, parent.cluster, named, em);
+        }
+    }
+    xfree(cluster);
+    link_folders(c);
+    catalog_find_strays(c, named);
+    return rc == 0 && c->rc < 0 ? catalog_error(c, em) : rc;
+}
+
+/* --- opening an archive --- */
+
+/* Return where the name in the depot begins in `path`: at the id of a cluster,
+ * if that is one of the last three names, or else at the name of a file.
+ * Otherwise return the length of `path`. */
+static size_t find_name_in(const char *path)
+{
+    const char *host = strstr(path, "://");
+    size_t low = host == NULL ? 0
+                              : (size_t)(host - path) + strlen("://") +
+                                    strcspn(host + strlen("://"), "/");
+    size_t end = strlen(path);
+    struct archive_file file;
+    bool is_file = archive_file_parse(path, &file);
+
+    for (int n = is_file ? 3 : 2; n > 0 && end > low; n--) {
+        size_t at = end;
+
+        while (at > low && path[at - 1] != '/') {
+            at--;
+        }
+        if (archive_is_cluster(
+                (struct bytes){(const uint8_t *)path + at, end - at})) {
+            return at;
+        }
+        end = at - (at > 0);
+    }
+    if (is_file) {
+        return archive_folder_len(path) + (strchr(path, '/') != NULL);
+    }
+    return strlen(path);
+}
+
+int catalog_open(struct vfs *fs, const struct s3_system *s3,
+                 const struct age_keys *keys, const char *dir,
+                 struct catalog *out, struct errmsg *em)
+{
+    char *path = keyed_other_path(keys, dir);
+
+    for (size_t n = strlen(path); n > 1 && path[n - 1] == '/'; n--) {
+        path[n - 1] = '\0';
+    }
+    size_t at = find_name_in(path);
+    char *top = at == 0 && path[0] != '\0' ? xstrdup(".")
+                                           : xasprintf("%.*s", (int)at, path);
+
+    *out = (struct catalog){0};
+    int rc = archive_depot_open(top, fs, s3, keys, &out->depot, em);
+
+    out->owns_depot = rc == 0;
+    rc = rc < 0 ? rc : list_clusters(out, path + at, em);
+    rc = rc < 0 ? rc
+                : encryption_check_plain(out->depot, &out->listing, path + at,
+                                         &out->notes, em);
+    xfree(top);
+    xfree(path);
+    return rc;
+}
+
+int catalog_open_in(struct depot *d, const char *named, struct catalog *out,
+                    struct errmsg *em)
+{
+    *out = (struct catalog){.depot = d};
+    return list_clusters(out, named, em);
+}
+
+void catalog_release(struct catalog *c)
+{
+    for (size_t i = 0; i < c->n_folders; i++) {
+        file_head_release(&c->folders[i].head);
+        xfree(c->folders[i].name);
+    }
+    for (size_t i = 0; i < c->n_files; i++) {
+        xfree(c->files[i].problem);
+    }
+    depot_close(c->owns_depot ? c->depot : NULL);
+    depot_listing_release(&c->listing);
+    archive_files_release(&c->unpacked);
+    xfree(c->unread);
+    xfree(c->folders);
+    xfree(c->files);
+    buf_release(&c->notes);
+    *c = (struct catalog){0};
+}

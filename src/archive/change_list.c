@@ -1,0 +1,267 @@
+/* Passes the changes of a walk (walk.h) to archive_query.cb, from the moment
+ * q->since on, and reports each gap and each restore. */
+
+#include <inttypes.h>
+
+#include "src/archive/reading.h"
+#include "src/archive/walk.h"
+#include "src/base/alloc.h"
+
+struct change_list {
+    struct reading *r;
+    struct walk walk;
+    /* Changes that may have been made before q->since. They wait here until a
+     * later line shows whether they were. */
+    struct buf held;
+    struct doubt doubt; /* those in `held` that must not be passed */
+};
+
+/* --- changes --- */
+
+static void pass(struct change_list *list, const struct kv_change *c,
+                 const struct line *l)
+{
+    struct reading *r = list->r;
+
+    r->has_passed = true;
+    r->lacks_base |= list->walk.replay.playback.is_partial;
+    r->out->is_expired = l->is_expired;
+    r->out->may_be_expired =
+        l->is_old && c->is_deletion && c->before.numbers.lease != 0;
+    r->q->cb(r->q->arg, c, l->second, l->by);
+}
+
+/* Add a change to list->held, as two lines: the key with its new value, and the
+ * key with its previous value. */
+static void hold(struct change_list *list, const struct kv_change *c,
+                 const struct line *l)
+{
+    struct line before = {.kind = LINE_MARK};
+
+    if (c->has_before) {
+        before = (struct line){.kind = LINE_PUT, .pair = c->before};
+    }
+    line_pack(&list->held, l);
+    line_pack(&list->held, &before);
+}
+
+static void pass_held(struct change_list *list)
+{
+    struct bytes in = buf_bytes(&list->held);
+    struct line before;
+    struct line l;
+
+    while (line_unpack(&in, &l) && line_unpack(&in, &before)) {
+        struct kv_change c = {.revision = l.revision,
+                              .is_deletion = l.kind == LINE_DELETION,
+                              .pair = l.pair,
+                              .has_before = before.kind == LINE_PUT,
+                              .before = before.pair};
+
+        pass(list, &c, &l);
+    }
+    buf_reset(&list->held);
+}
+
+/* Forget the held changes, because a later line is from before q->since. */
+static void drop_held(struct change_list *list)
+{
+    buf_reset(&list->held);
+    list->doubt = (struct doubt){0};
+}
+
+/* Implements playback_cb. */
+static void on_change(void *arg, const struct kv_change *c,
+                      const struct line *l)
+{
+    struct change_list *list = arg;
+    const struct archive_query *q = list->r->q;
+    enum line_order order = line_order(l, &q->since);
+
+    if (order == ORDER_BEFORE && !list->r->has_passed) {
+        drop_held(list);
+    } else if (order == ORDER_UNCERTAIN && !list->r->has_passed) {
+        hold(list, c, l);
+        if (l->second != 0 || q->needs_times) {
+            doubt_add(&list->doubt, l);
+        }
+    } else if (list->doubt.first == 0) {
+        pass_held(list);
+        pass(list, c, l);
+    }
+}
+
+static void list_leg(struct change_list *list)
+{
+    struct walk *w = &list->walk;
+    const struct line *l = &w->replay.line;
+
+    while (walk_line(w)) {
+        bool is_step = l->sum != 0;
+
+        if (is_step && line_order(l, &w->since) == ORDER_BEFORE) {
+            drop_held(list);
+        }
+    }
+    replayer_end(&w->replay);
+    list->r->lacks_lines |= !replayer_is_complete(&w->replay) &&
+                            w->replay.point.revision < w->limit;
+}
+
+/* --- boundaries --- */
+
+/* Report that lines are missing after the previous leg, up to `revision`. */
+static void note_gap(const struct change_list *list, uint64_t revision)
+{
+    struct archive_state *out = list->r->out;
+    uint64_t after = list->walk.left_at.revision;
+
+    out->missing = list->walk.replay.point.revision;
+    if (after < revision) {
+        (void)buf_printf(&out->notes,
+                         "the changes after revision %" PRIu64
+                         " and up to %" PRIu64 " are missing\n",
+                         after, revision);
+    }
+}
+
+/* Return whether no change between q->since and the leg can be missing. */
+static bool begins_in_time(const struct walk *w)
+{
+    const struct replayer *r = &w->replay;
+
+    if (r->point.revision <= REVISION_OF_NOTHING) {
+        return true;
+    }
+    if (w->since.second == 0) {
+        return r->point.revision <= w->since.revision;
+    }
+    if (r->base != NULL && base_is_before(&r->base->f, &w->since)) {
+        return true;
+    }
+    return r->run->origin != NULL && !run_follows_gap(r->run) &&
+           r->run->began < w->since.second;
+}
+
+static void note_late_beginning(const struct change_list *list)
+{
+    struct archive_state *out = list->r->out;
+
+    out->missing = list->walk.replay.point.revision;
+    (void)buf_printf(&out->notes,
+                     "the archive begins after revision %" PRIu64
+                     ": earlier changes are missing\n",
+                     out->missing);
+}
+
+static void note_restore(const struct change_list *list)
+{
+    const struct reading *r = list->r;
+    const struct walk *w = &list->walk;
+    const struct run *run = w->replay.run;
+    struct point origin = run->origin->point;
+    bool must_meet = r->q->skips_lost && origin.revision != 0;
+    char *path = run_history_path(r->all, run);
+    char *parent = run_history_path(r->all, w->left);
+    char began[TIME_TEXT_ZONE_SIZE];
+
+    if (w->left_at.revision < origin.revision ||
+        (must_meet && !legacy_same_point(w->left_at, origin))) {
+        note_gap(list, origin.revision);
+    }
+    (void)buf_printf(&r->out->notes, "from %s on: %s, which was made from %s\n",
+                     time_text_print_in(run->began, r->q->zone, began), path,
+                     parent);
+    if (run_follows_gap(run) && !w->has_kept_store) {
+        note_late_beginning(list);
+    }
+    xfree(parent);
+    xfree(path);
+}
+
+/* Return whether the state at q->since had changes that the restore before the
+ * current leg has left out. */
+static bool is_since_lost(const struct change_list *list)
+{
+    const struct walk *w = &list->walk;
+    uint64_t restored = w->replay.run->origin->point.revision;
+
+    if (list->r->has_passed || restored == 0 ||
+        w->left->home == w->replay.run->home) {
+        return false;
+    }
+    if (w->since.second == 0) {
+        return w->since.revision > restored;
+    }
+    if (w->since.second <= w->left->began) {
+        return false;
+    }
+    struct replayer then = {
+        .all = list->r->all, .run = w->left, .at = w->since};
+    /* In a gap of the parent, or after its end, assume its last state. */
+    uint64_t revision = replayer_restore(&then) == REPLAY_DONE
+                            ? then.point.revision
+                            : run_history_end(w->left)->tip.revision;
+
+    replayer_release(&then);
+    return revision > restored;
+}
+
+static int cross_boundary(const struct change_list *list, struct errmsg *em)
+{
+    const struct walk *w = &list->walk;
+
+    if (w->replay.is_unproven) {
+        return catalog_error(list->r->all->catalog, em);
+    }
+    switch (w->boundary) {
+    case WALK_START:
+        if (!begins_in_time(w)) {
+            note_late_beginning(list);
+        }
+        break;
+    case WALK_BASE:
+        break;
+    case WALK_GAP:
+        note_gap(list, w->replay.point.revision);
+        break;
+    case WALK_RESTORE:
+        note_restore(list);
+        if (list->r->q->refuses_lost && is_since_lost(list)) {
+            return reading_refuse_lost(list->r, w->replay.run, em);
+        }
+        break;
+    }
+    return 0;
+}
+
+int reading_list_changes(struct reading *r, struct errmsg *em)
+{
+    struct change_list list = {.r = r,
+                               .walk = {.replay = r->replay,
+                                        .since = r->q->since,
+                                        .has_lost_changes = !r->q->skips_lost,
+                                        .allows_partial = true}};
+    int rc = 0;
+
+    list.walk.replay.cb = on_change;
+    list.walk.replay.arg = &list;
+    walk_init(&list.walk);
+    while (rc == 0 && walk_next_leg(&list.walk)) {
+        rc = cross_boundary(&list, em);
+        if (rc == 0) {
+            list_leg(&list);
+        }
+    }
+    chain_close(&list.walk.replay.chain);
+    r->replay = list.walk.replay;
+    r->lacks_base |= r->out->missing != 0;
+    if (rc == 0 && list.doubt.first != 0) {
+        rc = reading_refuse_doubt(r, &list.doubt, em);
+    } else if (rc == 0) {
+        pass_held(&list);
+    }
+    buf_release(&list.held);
+    walk_release(&list.walk);
+    return rc;
+}

@@ -1,0 +1,525 @@
+/* The times of each run, and how runs are related. See runs.h. */
+
+#include <stdlib.h>
+
+#include "src/archive/legacy.h"
+#include "src/archive/runs.h"
+
+/* A running member writes each change within this time. */
+#define DELAY_S 5
+
+/* Return the earlier of two times. 0 stands for an unknown time. */
+static int64_t earlier_time(int64_t a, int64_t b)
+{
+    return a == 0 || (b != 0 && b < a) ? b : a;
+}
+
+/* --- clusters --- */
+
+bool run_begins_empty(const struct run *run)
+{
+    if (run->files.items[0].f.is_old) {
+        return run->first.revision <= REVISION_OF_NOTHING;
+    }
+    return point_equal(run->first, POINT_OF_NOTHING);
+}
+
+bool run_follows_gap(const struct run *run)
+{
+    if (run->files.items[0].f.is_old) {
+        return run->previous != NULL;
+    }
+    return !point_is_first(run->first);
+}
+
+bool run_same_cluster(const struct run *a, const struct run *b)
+{
+    return a->home == b->home && a->founding == b->founding;
+}
+
+/* Return the last founding of the cluster `id` up to `revision`, or 0. */
+static uint64_t founding_at(const struct runs *all, const char *id,
+                            uint64_t revision)
+{
+    uint64_t founding = 0;
+
+    for (const struct run *r = all->items; r < all->items + all->n; r++) {
+        if (point_is_first(r->first) && r->first.revision <= revision &&
+            strcmp(r->last->folder->head.cluster, id) == 0) {
+            founding = max_u64(founding, r->first.revision);
+        }
+    }
+    return founding;
+}
+
+/* Return the state of another cluster from which the cluster `id` was restored,
+ * or NULL. In release 0.6, only one of the members has recorded it. */
+static const struct head_parent *origin_of(const struct catalog *c,
+                                           const char *id)
+{
+    for (size_t i = 0; i < c->n_folders; i++) {
+        const struct file_head *head = &c->folders[i].head;
+
+        if (head->parent.cluster[0] != '\0' && strcmp(head->cluster, id) == 0 &&
+            strcmp(head->parent.cluster, id) != 0) {
+            return &head->parent;
+        }
+    }
+    return NULL;
+}
+
+static void identify(const struct runs *all, struct run *run)
+{
+    run->cluster = run->last->folder->head.cluster;
+    run->home = run->last->folder->home;
+    run->founding = founding_at(all, run->cluster, run->first.revision);
+    for (size_t i = 0; i < run->files.n; i++) {
+        const struct file_head *head =
+            &run->files.items[i].source->folder->head;
+
+        if (head->name != NULL) {
+            run->name = head->name;
+        }
+        if (run->origin == NULL && head->parent.cluster[0] != '\0') {
+            run->origin = &head->parent;
+        }
+    }
+    if (run->origin == NULL) {
+        run->origin = origin_of(all->catalog, run->cluster);
+    }
+}
+
+/* Return whether `run` is of the cluster that had the state `origin`. */
+static bool is_of_origin(const struct runs *all, const struct run *run,
+                         const struct head_parent *origin)
+{
+    uint64_t revision = origin->point.revision;
+
+    return strcmp(run->cluster, origin->cluster) == 0 &&
+           (revision == 0 ||
+            run->founding == founding_at(all, run->cluster, revision));
+}
+
+/* Wrong heads may form a circle, so the next two loops are bounded. */
+
+bool run_descends(const struct runs *all, const struct run *run,
+                  const struct run *ancestor)
+{
+    const struct head_parent *origin = run->origin;
+
+    for (size_t i = 0; origin != NULL && i <= all->n; i++) {
+        if (is_of_origin(all, ancestor, origin)) {
+            return true;
+        }
+        origin = origin_of(all->catalog, origin->cluster);
+    }
+    return false;
+}
+
+static const char *original_cluster(const struct runs *all,
+                                    const struct run *run)
+{
+    const struct head_parent *origin = run->origin;
+    const char *id = run->cluster;
+
+    for (size_t i = 0; origin != NULL && i <= all->n; i++) {
+        id = origin->cluster;
+        origin = origin_of(all->catalog, id);
+    }
+    return id;
+}
+
+bool run_same_family(const struct runs *all, const struct run *a,
+                     const struct run *b)
+{
+    if (a->home == b->home) {
+        return true;
+    }
+    const char *id = original_cluster(all, a);
+
+    return id[0] != '\0' && strcmp(id, original_cluster(all, b)) == 0;
+}
+
+/* --- times --- */
+
+void run_correct(const struct run *run, bool is_old, uint64_t revision,
+                 int64_t *second, int64_t *latest)
+{
+    if (run->times[is_old] != NULL) {
+        corrections_apply(run->times[is_old], revision, second, latest);
+    }
+}
+
+/* Return whether `a` is an earlier version of the list `b`. A list grows until
+ * it is full, and its last correction is open at first. */
+static bool is_older_list(const struct corrections *a,
+                          const struct corrections *b)
+{
+    if (a->n != b->n || a->n == 0) {
+        return a->n < b->n;
+    }
+    const struct time_correction *x = &a->items[a->n - 1];
+    const struct time_correction *y = &b->items[b->n - 1];
+
+    if (x->after != y->after) {
+        return x->after < y->after;
+    }
+    return x->revision == CORRECTION_OPEN;
+}
+
+/* Take the corrections of the folder that goes furthest, for each form. */
+static void choose_corrections(struct run *run)
+{
+    uint64_t ends[2] = {0, 0};
+
+    for (size_t i = 0; i < run->files.n; i++) {
+        const struct archive_file *f = &run->files.items[i].f;
+        const struct catalog_folder *in = run->files.items[i].source->folder;
+        const struct corrections **best = &run->times[f->is_old];
+        uint64_t *end = &ends[f->is_old];
+
+        if ((!in->has_head && !f->is_old) || f->to.revision < *end) {
+            continue;
+        }
+        if (*best == NULL || f->to.revision > *end ||
+            is_older_list(*best, &in->head.corrections)) {
+            *best = &in->head.corrections;
+            *end = f->to.revision;
+        }
+    }
+}
+
+/* A wrong clock may have been noticed only after a gap. */
+static void take_later_corrections(const struct runs *all, struct run *run)
+{
+    for (const struct run *r = all->items; r < all->items + all->n; r++) {
+        if (!run_same_cluster(r, run) ||
+            r->first.revision < run->tip.revision) {
+            continue;
+        }
+        for (size_t form = 0; form < ARRAY_LEN(r->times); form++) {
+            if (r->times[form] != NULL &&
+                (run->times[form] == NULL ||
+                 is_older_list(run->times[form], r->times[form]))) {
+                run->times[form] = r->times[form];
+            }
+        }
+    }
+}
+
+/* Replace the times in a name by those that are certain. */
+static void correct_name(const struct run *run, struct archive_file *f)
+{
+    int64_t latest = f->since;
+    int64_t earliest = f->until;
+
+    run_correct(run, f->is_old, f->from.revision, &f->since, &latest);
+    latest = earliest;
+    run_correct(run, f->is_old, f->to.revision, &earliest, &latest);
+    if (!f->is_base) {
+        f->until = earliest;
+    } else if (latest > f->until) {
+        f->until = latest;
+    }
+}
+
+/* Take the times from a file of changes that ends at the tip. */
+static void note_end(struct run *run, const struct run_file *file)
+{
+    const struct archive_file *f = &file->f;
+
+    if (f->until < run->until) {
+        return;
+    }
+    run->until = f->until;
+    run->last = file->source;
+    run->has_rest = file->source->ends.has_rest;
+    if (f->is_old) {
+        run->is_quiet = file->source->ends.is_quiet;
+    } else {
+        run->is_quiet |= point_equal(file->source->f.from, file->source->f.to);
+    }
+}
+
+static void find_times(const struct runs *all, struct run *run)
+{
+    for (size_t i = 0; i < run->files.n; i++) {
+        struct archive_file *f = &run->files.items[i].f;
+
+        run->began = earlier_time(run->began, f->until);
+        correct_name(run, f);
+        run->began = earlier_time(run->began, earlier_time(f->since, f->until));
+        if (f->is_base) {
+            run->first_base = earlier_time(run->first_base, f->until);
+            continue;
+        }
+        run->seen = f->until > run->seen ? f->until : run->seen;
+        if (legacy_same_point(f->to, run->tip)) {
+            note_end(run, &run->files.items[i]);
+        }
+    }
+    run->began = legacy_began(run);
+    run->has_rest |= catalog_unpacked_after(all->catalog, run->tip);
+}
+
+int64_t run_last_second(const struct run *run, int64_t now)
+{
+    int64_t last = earlier_time(run->until + RUN_SILENCE_S, now - DELAY_S);
+    bool may_go_on = run->is_quiet && !run->has_rest && run->next == NULL;
+
+    return may_go_on && run->until != 0 && last > run->until ? last
+                                                             : run->until;
+}
+
+/* --- the order of runs --- */
+
+/* Revisions order the runs of one cluster, unless the times contradict them. */
+static bool precedes_gap(const struct run *a, const struct run *b)
+{
+    if (a->tip.revision > b->first.revision ||
+        point_equal(a->first, b->first) || point_is_first(b->first)) {
+        return false;
+    }
+    /* If both have only steps of one revision, nothing but times is left. A
+     * base does not show that `b` is later, because its upload may be late. */
+    if (a->first.revision == b->tip.revision && !point_is_first(a->first)) {
+        int64_t reached = a->seen != 0 ? a->seen : a->first_base;
+
+        return reached != 0 && reached < b->began && b->seen != 0;
+    }
+    /* While clocks disagree, changes have the earliest possible time. Only the
+     * time of a base is never too early. */
+    return b->first_base == 0 || a->until <= b->first_base + RUN_OVERLAP_S;
+}
+
+bool run_precedes(const struct runs *all, const struct run *a,
+                  const struct run *b)
+{
+    if (run_same_cluster(a, b)) {
+        return precedes_gap(a, b);
+    }
+    if (a->seen > b->began + RUN_OVERLAP_S || run_descends(all, a, b)) {
+        return false;
+    }
+    return a->founded < b->founded || run_descends(all, b, a);
+}
+
+const struct run *runs_latest(const struct runs *all, const struct run_set *set)
+{
+    const struct run *latest = NULL;
+
+    for (size_t i = 0; i < set->n; i++) {
+        if (latest == NULL || run_precedes(all, latest, set->items[i])) {
+            latest = set->items[i];
+        }
+    }
+    for (size_t i = 0; i < set->n; i++) {
+        const struct run *run = set->items[i];
+
+        if (run != latest && !run_precedes(all, run, latest)) {
+            return NULL;
+        }
+    }
+    return latest;
+}
+
+static void link_previous(struct runs *all, struct run *run)
+{
+    struct run_set earlier = {0};
+
+    for (const struct run *r = all->items; r < all->items + all->n; r++) {
+        if (run_same_cluster(r, run)) {
+            run->founded = earlier_time(run->founded, r->began);
+            if (precedes_gap(r, run) && legacy_may_follow(r, run)) {
+                run_set_add(&earlier, r);
+            }
+        }
+    }
+    run->previous = runs_latest(all, &earlier);
+    if (run->previous != NULL) {
+        all->items[run->previous - all->items].next = run;
+    }
+    run_set_release(&earlier);
+}
+
+const struct run *run_history_end(const struct run *run)
+{
+    while (run->next != NULL) {
+        run = run->next;
+    }
+    return run;
+}
+
+/* --- parents --- */
+
+/* Return whether `parent` is of the cluster from which `run` was restored, and
+ * began before the restored point. */
+static bool may_be_parent(const struct runs *all, const struct run *parent,
+                          const struct run *run)
+{
+    const struct head_parent *origin = run->origin;
+    /* This rules out circles. */
+    bool is_older = parent->first.revision != run->first.revision
+                        ? parent->first.revision < run->first.revision
+                        : parent->first.sum == 0 && parent < run;
+
+    return origin != NULL && is_older && is_of_origin(all, parent, origin) &&
+           (origin->point.revision == 0 ||
+            parent->first.revision <= origin->point.revision) &&
+           legacy_has_folder(parent, origin->folder);
+}
+
+bool run_is_parent(const struct runs *all, const struct run *parent,
+                   const struct run *run)
+{
+    if (!may_be_parent(all, parent, run)) {
+        return false;
+    }
+    if (run->origin->point.sum == 0) {
+        return run->origin->point.revision <= parent->tip.revision;
+    }
+    return run_has_point(all, parent, run->origin->point);
+}
+
+const struct run *run_parent(const struct runs *all, const struct run *run)
+{
+    struct run_set may = {0};
+    const struct run *parent = NULL;
+
+    for (const struct run *r = all->items; r < all->items + all->n; r++) {
+        if (may_be_parent(all, r, run)) {
+            run_set_add(&may, r);
+        }
+    }
+    bool needs_proof = may.n > 1 && run->origin->point.sum != 0;
+
+    for (size_t i = 0; needs_proof && parent == NULL && i < may.n; i++) {
+        if (run_has_point(all, may.items[i], run->origin->point)) {
+            parent = may.items[i];
+        }
+    }
+    if (parent == NULL) {
+        parent = runs_latest(all, &may);
+    }
+    run_set_release(&may);
+    return parent;
+}
+
+bool run_begins_at_origin(const struct run *run, bool with_users)
+{
+    if (run->origin == NULL || run->origin->point.revision == 0) {
+        return false;
+    }
+    if (point_equal(run->first, run->origin->point)) { /* a folder like ID-2 */
+        return true;
+    }
+    return point_is_first(run->first) &&
+           (run->origin->point.sum != 0 || !with_users);
+}
+
+/* --- trials --- */
+
+/* Return whether the restore of the run's cluster has left out changes. */
+static bool leaves_out_changes(const struct runs *all, const struct run *run)
+{
+    const struct head_parent *origin = run->origin;
+
+    if (origin == NULL || origin->point.revision == 0 ||
+        strcmp(origin->cluster, run->cluster) == 0) {
+        return false;
+    }
+    for (const struct run *r = all->items; r < all->items + all->n; r++) {
+        if (r->next == NULL && r->tip.revision >= origin->point.revision &&
+            !legacy_same_point(r->tip, origin->point) &&
+            is_of_origin(all, r, origin)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Look for the write of a client in a file. */
+static enum run_trial trial_by_file(struct catalog *c,
+                                    const struct run_file *file)
+{
+    bool has_write = false;
+    struct file_lines lines;
+    struct line l;
+
+    file_lines_open(&lines, c->depot, &file->f);
+    while (!has_write && file_lines_next(&lines, &l)) {
+        bool changes_users = l.sum != 0 && file->f.from.sum != 0;
+
+        has_write = line_is_change(&l) ? !l.is_expired : changes_users;
+    }
+    catalog_note_doubt(c, lines.rc);
+    catalog_close_file(c, file->source, &lines);
+    if (has_write) {
+        return RUN_NO_TRIAL;
+    }
+    return lines.rc == ERR_EOF ? RUN_TRIAL : RUN_MAYBE_TRIAL;
+}
+
+/* Look for the write of a client in the history that ends with `run`. Begins
+ * with the newest file, which is the least likely to be locked. */
+static enum run_trial trial_by_history(struct catalog *c, const struct run *run)
+{
+    bool is_whole = point_is_first(run->first) || legacy_is_whole(run);
+
+    for (; run != NULL; run = run->previous) {
+        for (size_t i = run->files.n; i-- > 0;) {
+            const struct run_file *file = &run->files.items[i];
+            enum run_trial trial = point_equal(file->f.from, file->f.to)
+                                       ? RUN_TRIAL
+                                       : trial_by_file(c, file);
+
+            if (trial == RUN_NO_TRIAL || file->source->is_locked || c->rc < 0) {
+                return trial == RUN_NO_TRIAL ? trial : RUN_MAYBE_TRIAL;
+            }
+            is_whole &= trial == RUN_TRIAL;
+        }
+    }
+    return is_whole ? RUN_TRIAL : RUN_MAYBE_TRIAL;
+}
+
+/* --- all runs --- */
+
+static int compare_runs(const void *a, const void *b)
+{
+    const struct run *x = a;
+    const struct run *y = b;
+
+    if (x->began != y->began) {
+        return x->began < y->began ? -1 : 1;
+    }
+    if (x->until != y->until) {
+        return x->until < y->until ? -1 : 1;
+    }
+    return strcmp(x->last->f.name, y->last->f.name);
+}
+
+void runs_relate(struct runs *all)
+{
+    if (all->n == 0) {
+        return;
+    }
+    struct run *end = all->items + all->n;
+
+    for (struct run *run = all->items; run < end; run++) {
+        identify(all, run);
+        choose_corrections(run);
+    }
+    for (struct run *run = all->items; run < end; run++) {
+        take_later_corrections(all, run);
+        find_times(all, run);
+    }
+    qsort(all->items, all->n, sizeof(*all->items), compare_runs);
+    for (struct run *run = all->items; run < end; run++) {
+        link_previous(all, run);
+    }
+    for (struct run *run = all->items; run < end; run++) {
+        if (run->next == NULL && leaves_out_changes(all, run)) {
+            run->trial = trial_by_history(all->catalog, run);
+        }
+    }
+}

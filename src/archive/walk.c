@@ -1,0 +1,217 @@
+/* Goes back from the last run across gaps and restores, and then replays the
+ * runs forwards. */
+
+#include "src/archive/walk.h"
+
+/* --- finding the runs --- */
+
+static bool begins_before(const struct run *run, const struct archive_moment *m)
+{
+    return m->second != 0 ? run->began < m->second
+                          : run->first.revision <= m->revision;
+}
+
+/* Return whether a restore lies before `run` in a walk, and not a gap. */
+static bool follows_restore(const struct run *run)
+{
+    return run->origin != NULL &&
+           (run->previous == NULL || run_begins_at_origin(run, false));
+}
+
+static const struct run *run_before(const struct walk *w, const struct run *run)
+{
+    if (!follows_restore(run)) {
+        return run->previous;
+    }
+    const struct run *parent = run_parent(w->replay.all, run);
+
+    while (w->has_lost_changes && parent != NULL && parent->next != NULL &&
+           parent->home != run->home && parent->next->began <= run->began) {
+        parent = parent->next;
+    }
+    return parent;
+}
+
+void walk_init(struct walk *w)
+{
+    const struct run *run = w->replay.run;
+
+    w->at = w->replay.at;
+    w->stop = w->replay.stop;
+    while (run != NULL && !run_set_has(&w->todo, run)) {
+        run_set_add(&w->todo, run);
+        run = begins_before(run, &w->since) ? NULL : run_before(w, run);
+    }
+}
+
+void walk_release(struct walk *w)
+{
+    run_set_release(&w->todo);
+}
+
+static const struct run *next_run(const struct walk *w)
+{
+    return w->todo.n == 0 ? NULL : w->todo.items[w->todo.n - 1];
+}
+
+/* Make the next run the current one, and set where its replay ends. */
+static void enter_run(struct walk *w)
+{
+    struct replayer *r = &w->replay;
+
+    r->run = w->todo.items[--w->todo.n];
+    const struct run *next = next_run(w);
+
+    w->next_base = 0;
+    r->at = next == NULL ? w->at : (struct archive_moment){0};
+    r->stop = next == NULL ? w->stop : (struct point){0};
+    r->inherited = 0;
+    if (next == NULL || !follows_restore(next)) {
+        return;
+    }
+    r->inherited = next->origin->point.revision;
+    if (r->inherited != 0 && !w->has_lost_changes) {
+        r->at.revision = r->inherited;
+        r->stop = next->origin->point;
+    } else if (next->began != 0) {
+        r->at.second = next->began + 1;
+    }
+}
+
+/* --- beginning a leg --- */
+
+/* A walk cannot start over, so it avoids a base that may be after r->stop. */
+static bool may_load(const struct replayer *r, const struct run_file *file)
+{
+    bool may_be_after = r->stop.sum != 0 && !point_equal(file->f.to, r->stop) &&
+                        file->f.to.revision == r->stop.revision;
+
+    return replayer_may_load(r, file) && !may_be_after;
+}
+
+/* Return the oldest unused base from `revision` on, or NULL. */
+static const struct run_file *find_base(const struct walk *w, uint64_t revision)
+{
+    const struct run_files *files = &w->replay.run->files;
+
+    for (size_t i = max_size(w->next_base, run_files_find(files, revision));
+         i < files->n; i++) {
+        if (may_load(&w->replay, &files->items[i])) {
+            return &files->items[i];
+        }
+    }
+    return NULL;
+}
+
+/* Load the oldest readable base with a revision from `first` to `last`. */
+static bool load_oldest(struct walk *w, uint64_t first, uint64_t last)
+{
+    const struct run_file *base;
+
+    while ((base = find_base(w, first)) != NULL &&
+           base->f.to.revision <= last) {
+        w->next_base = (size_t)(base - w->replay.run->files.items) + 1;
+        if (replayer_load(&w->replay, base)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Load the newest readable base from before w->since. */
+static bool load_newest(struct walk *w)
+{
+    struct replayer *r = &w->replay;
+
+    for (size_t i = r->run->files.n; i-- > 0;) {
+        const struct run_file *file = &r->run->files.items[i];
+
+        if (may_load(r, file) && base_is_before(&file->f, &w->since) &&
+            replayer_load(r, file)) {
+            w->next_base = i + 1;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool begin_run(struct walk *w)
+{
+    struct replayer *r = &w->replay;
+    uint64_t first = r->run->first.revision;
+
+    if (w->has_kept_store) {
+        replayer_keep_store(r);
+        return true;
+    }
+    if (load_newest(w) ||
+        (!run_begins_empty(r->run) && load_oldest(w, first, first)) ||
+        replayer_load_first(r)) {
+        return true;
+    }
+    if (!w->allows_partial) {
+        return load_oldest(w, first, UINT64_MAX);
+    }
+    const struct run_file *base = find_base(w, first);
+
+    replayer_begin_partial(r);
+    w->limit = base == NULL ? UINT64_MAX : base->f.to.revision;
+    return true;
+}
+
+/* Go on with a later base of the current run, if a file was damaged or the
+ * store lacks keys. */
+static bool resume_run(struct walk *w)
+{
+    struct replayer *r = &w->replay;
+    bool was_partial = r->playback.is_partial;
+
+    if (r->store == NULL || (replayer_is_complete(r) && !was_partial) ||
+        !load_oldest(w, r->point.revision, UINT64_MAX)) {
+        return false;
+    }
+    w->has_kept_store = false;
+    w->boundary =
+        r->point.revision == w->left_at.revision ? WALK_BASE : WALK_GAP;
+    return true;
+}
+
+bool walk_keeps_store(const struct walk *w)
+{
+    const struct replayer *r = &w->replay;
+    const struct run *next = next_run(w);
+
+    return next != NULL && r->store != NULL && r->chain.run == r->run &&
+           !r->playback.is_partial && run_begins_at_origin(next, false) &&
+           legacy_same_point(r->point, next->origin->point);
+}
+
+bool walk_next_leg(struct walk *w)
+{
+    struct replayer *r = &w->replay;
+
+    w->left = r->store == NULL ? NULL : r->run;
+    w->left_at = r->point;
+    w->limit = UINT64_MAX;
+    if (resume_run(w)) {
+        return true;
+    }
+    while (w->todo.n > 0 && r->all->catalog->rc == 0) {
+        w->has_kept_store = walk_keeps_store(w);
+        enter_run(w);
+        if (w->left == NULL) {
+            w->boundary = WALK_START;
+        } else {
+            w->boundary = follows_restore(r->run) ? WALK_RESTORE : WALK_GAP;
+        }
+        if (begin_run(w)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool walk_line(struct walk *w)
+{
+    return replayer_line(&w->replay, w->limit);
+}

@@ -1,0 +1,92 @@
+"""Each state that the last release reads from an archive can still be read, at worst by
+a command that a refusal prints. That release writes the archive, with restarts, a
+rollback and a restore. Random files are then deleted."""
+
+import glob
+import os
+import random
+import re
+import shlex
+import shutil
+import subprocess
+import unittest
+
+import clock
+from clock import TimedCluster
+from cluster import BINARY, PATIENCE, SEED
+from released import Releases, since
+
+prepare = clock.prepare
+
+ROUNDS = 25
+
+
+def export(*argv):
+    """Return the exported keys or None, and the commands that a refusal prints."""
+    r = subprocess.run(argv, capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
+    assert r.returncode in (0, 1), r
+    commands = [shlex.split(line) for line in re.findall(r"^  (\S+ export .*)", r.stderr, re.M)]
+    return (r.stdout if r.returncode == 0 else None), commands
+
+
+class Oracle(Releases):
+    def serve(self, c, program):
+        """Run the node for some writes, each of which gets a file of its own."""
+        c[1].binary = program
+        c.start()
+        for _ in range(4):
+            answer = c[1].put("/k", b"%d" % len(self.revisions))
+            self.revisions.append(int(answer.headers["etag"].strip('"')))
+            c.hurry_until(lambda: c[1].status()["archive"].get("revision", 0) >= self.revisions[-1],
+                          "the archive")
+        self.assertEqual(c[1].stop(), 0)
+
+    def write_archive(self, c, program):
+        archive = c.flags["archive"] = os.path.join(c.dir, "archive")
+        self.revisions = []
+        self.serve(c, program)
+        self.serve(c, program)
+        image = shutil.copytree(c.data, c.data + "-image")
+        self.serve(c, program)
+        c.data = image
+        self.serve(c, program)
+        c.data += "-restored"
+        subprocess.run([program, "restore", archive, "--at", "4", "--id", "1", "--cluster", c[1].url,
+                        "--data-dir", c.data], check=True, capture_output=True)
+        self.serve(c, program)
+        return archive
+
+    def states(self, *args):
+        """Return the state that this release exports, or all that it offers."""
+        state, commands = export(BINARY, "export", *args)
+        states = [state] if state is not None else [export(*argv)[0] for argv in commands]
+        self.assertNotIn(None, states, commands)
+        return states
+
+    def compare(self, program, archive):
+        """Return the number of states that were compared."""
+        n = 0
+        for path in [archive, *glob.glob(archive + "/*/*")]:
+            for revision in sorted(set(self.revisions)):
+                at = ("--at", str(revision))
+                old, _ = export(program, "export", path, *at)
+                if old is not None:
+                    self.assertIn(old, self.states(archive, *at), (path, revision))
+                    n += 1
+        return n
+
+    def test_states_of_the_last_release(self):
+        rng = random.Random(SEED)
+        for program in since("0.6").values():
+            with TimedCluster(1, start=False, back_s=3600) as c:
+                archive = self.write_archive(c, program)
+                self.assertGreater(self.compare(program, archive), len(self.revisions))
+                for i in range(ROUNDS):
+                    copy = shutil.copytree(archive, "%s-%d" % (archive, i))
+                    for path in rng.sample(sorted(glob.glob(copy + "/*/*/*.gz")), rng.randint(1, 6)):
+                        os.remove(path)
+                    self.compare(program, copy)
+
+
+if __name__ == "__main__":
+    unittest.main()
