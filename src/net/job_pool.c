@@ -30,6 +30,8 @@ struct job_pool {
 static void run_next_job(struct job_pool *p)
 {
     struct list *oldest = list_pop_front(&p->waiting);
+
+    ASSERT(oldest != NULL);
     struct pool_job *j = container_of(oldest, struct pool_job, link);
 
     j->has_begun = true;
