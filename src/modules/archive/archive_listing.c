@@ -452,7 +452,8 @@ static void on_listed(void *arg)
 
     a->changes.is_busy = false;
     if (a->list_ms == UINT64_MAX) {
-        a->list_ms = a->now_ms + interval * (1 + a->listing.n / LIST_FILES);
+        a->list_ms =
+            a->now_ms + interval * (1 + a->changes.shelf.n_listed / LIST_FILES);
     }
     /* A member that lacks a key of the archive must not add files to it. */
     a->must_list |= a->changes.rc == ERR_ARCHIVE_KEY;
@@ -481,6 +482,16 @@ static void on_listed(void *arg)
     }
 }
 
+static uint64_t lowest_own_number(const struct archive *a)
+{
+    uint64_t lowest = a->n_named;
+
+    for (size_t i = 0; i < a->n_files; i++) {
+        lowest = min_u64(lowest, a->files[i].f.number);
+    }
+    return lowest;
+}
+
 void archive_maybe_list(struct archive *a)
 {
     a->must_list |= needs_place(a);
@@ -490,6 +501,7 @@ void archive_maybe_list(struct archive *a)
         a->is_placing = needs_place(a);
         a->list_ms = UINT64_MAX; /* others may request the next one meanwhile */
         a->announced = a->uploader_revision;
+        a->changes.shelf.first_checked = lowest_own_number(a);
         archive_begin_job(a, &a->changes, list_files, on_listed);
     }
 }

@@ -14,12 +14,17 @@
 #include "src/base/crc32c.h"
 #include "src/base/text.h"
 #include "src/node/storage/notes.h"
+#include "src/archive/outline.h"
 
 #define NOTE_PLACE  "archive-place"  /* checksum of the path DIR/CLUSTER */
 #define NOTE_PASSED "archive-passed" /* shelf_notes.passed */
 
 #define CHUNK_BYTES (256 * KiB)
 #define LAST_FILES  16 /* files that shelf_take_stock reads */
+
+/* A bucket with more files is searched for old ones only if it allows
+ * deletions, because the search keeps all names in memory. */
+#define MANY_FILES 16384
 
 /* Size of the text in one gzip member. Readers keep a member in memory. */
 #define MEMBER_BYTES MiB
@@ -58,22 +63,33 @@ static int read_old_place(struct shelf *s, struct errmsg *em)
     return 0;
 }
 
-/* Return the newest time in the names of all files, or 0. */
+static int note_newest(void *ctx, const char *name, int64_t size,
+                       struct errmsg *em)
+{
+    int64_t *newest = ctx;
+    struct archive_file f;
+
+    (void)size;
+    (void)em;
+    if (archive_file_parse(name, &f) && f.until > *newest) {
+        *newest = f.until;
+    }
+    return 0;
+}
+
+/* Set *out to the newest time in the names of all files, or 0. */
+static int scan_all(const struct shelf *s, int64_t *out, struct errmsg *em)
+{
+    *out = 0;
+    return depot_scan(s->depot,
+                      &(struct depot_scan){"", note_newest, .ctx = out}, em);
+}
+
 static int64_t newest_time(const struct shelf *s)
 {
-    struct depot_listing all;
-    struct archive_file f;
-    int64_t newest = 0;
+    int64_t newest;
 
-    if (depot_list(s->depot, "", &all, NULL) == 0) {
-        for (size_t i = 0; i < all.n; i++) {
-            if (archive_file_parse(all.items[i].name, &f) && f.until > newest) {
-                newest = f.until;
-            }
-        }
-        depot_listing_release(&all);
-    }
-    return newest;
+    return scan_all(s, &newest, NULL) == 0 ? newest : 0;
 }
 
 int shelf_read_notes(struct shelf *s, struct shelf_notes *out,
@@ -135,18 +151,21 @@ static int make_folder(struct shelf *s, struct errmsg *em)
  * and the directory need not exist yet. */
 static int check_keys_of_others(const struct shelf *s, struct errmsg *em)
 {
-    struct depot_listing all;
-    int rc = depot_list(s->depot, "", &all, em);
+    int64_t unused;
+    int rc = scan_all(s, &unused, em);
 
-    depot_listing_release(&all);
     return rc == -EACCES || rc == -ENOENT ? 0 : rc;
 }
 
 int shelf_list(struct shelf *s, struct depot_listing *out, struct errmsg *em)
 {
-    int rc = depot_list(s->depot, s->cluster, out, em);
+    struct outline_exempt own = {s->folder, s->first_checked};
+    int rc = depot_is_url(s->depot->location)
+                 ? outline_list(s->depot, s->cluster, own, out, em)
+                 : depot_list(s->depot, s->cluster, out, em);
 
-    if (rc == 0 || (rc == -ENOENT && !depot_is_url(s->depot->location))) {
+    s->n_listed = rc > 0 ? (size_t)rc : out->n;
+    if (rc >= 0 || (rc == -ENOENT && !depot_is_url(s->depot->location))) {
         rc = check_share(s, em);
     }
     if (rc == 0 && out->n == 0) {
@@ -379,6 +398,37 @@ int shelf_put_base(const struct shelf *s, struct own_file *file,
 
 /* --- deleting files --- */
 
+/* Find out whether deletions are allowed. `due` is a file that is to be deleted
+ * anyway. If it is NULL, delete a file that never exists. */
+static int try_deletion(const struct shelf *s, const struct own_file *due,
+                        struct errmsg *em)
+{
+    char *name = due != NULL ? archive_file_name(s->folder, &due->f)
+                             : vfs_join(s->folder, "deletion-test");
+    int rc = depot_delete(s->depot, name, em);
+
+    xfree(name);
+    return rc;
+}
+
+/* Search for old files. `due` is for try_deletion. */
+static int find_old(const struct shelf *s, const struct shelf_expiry *x,
+                    const struct own_file *due, struct depot_listing *out,
+                    struct errmsg *em)
+{
+    s->depot->list_max = depot_is_url(s->depot->location) ? MANY_FILES : 0;
+    int rc = archive_old_files(s->depot, x->folder, x->keep_s, x->now, out, em);
+
+    s->depot->list_max = 0;
+    if (rc != ERR_TOO_LARGE) {
+        return rc;
+    }
+    rc = try_deletion(s, due, em);
+    return rc < 0 ? rc
+                  : archive_old_files(s->depot, x->folder, x->keep_s, x->now,
+                                      out, em);
+}
+
 int shelf_delete(const struct shelf *s, const struct own_file *files, size_t n,
                  struct shelf_expiry *x, struct errmsg *em)
 {
@@ -392,8 +442,7 @@ int shelf_delete(const struct shelf *s, const struct own_file *files, size_t n,
                                  (uint64_t)x->passed, em);
 
     if (x->folder != NULL) {
-        rc =
-            archive_old_files(s->depot, x->folder, x->keep_s, x->now, &old, em);
+        rc = find_old(s, x, n > 0 ? files : NULL, &old, em);
     }
     for (size_t i = 0; rc == 0 && i < old.n; i++) {
         rc = depot_delete(s->depot, old.items[i].name, em);

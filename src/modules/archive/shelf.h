@@ -25,6 +25,8 @@ struct shelf {
      * its share is missing. */
     bool was_there;
     bool has_folder; /* `folder` was made, and no write has failed since */
+    uint64_t first_checked; /* lowest number of the files in archive.files */
+    size_t n_listed;        /* files that shelf_list has found the last time */
     size_t backlog_percent; /* how full the feed was, for shelf_compress */
 };
 
@@ -49,7 +51,8 @@ struct shelf_notes {
 MUST_CHECK int shelf_read_notes(struct shelf *s, struct shelf_notes *out,
                                 struct errmsg *em);
 
-/* List the files of the cluster. Fails if the share is missing. */
+/* List the files of the cluster. Fails if the share is missing. A bucket gives
+ * an outline (src/archive/outline.h). */
 MUST_CHECK int shelf_list(struct shelf *s, struct depot_listing *out,
                           struct errmsg *em);
 

@@ -358,6 +358,28 @@ TEST(test_a_bucket_that_forbids_deletion)
     expect_all();
 }
 
+TEST(test_a_full_bucket_that_forbids_deletion_is_not_searched)
+{
+    uint64_t leader = begin(0);
+    struct archive *a = &w.archives[leader];
+
+    pass(10, leader);
+    for (int i = 0; i < 20000; i++) {
+        char key[100];
+
+        (void)snprintf(key, sizeof(key), "prefix/%s/x/%05d", a->head.cluster,
+                       i);
+        mem_bucket_put(&w.buckets[0], key, text_bytes("x"));
+    }
+    w.buckets[0].forbids_deletion = true;
+    w.buckets[0].page_size = 1000;
+    w.buckets[0].n_lists = 0;
+    a->prune_ms = 0;
+    pass(1, 0);
+    assert_true(a->is_append_only);
+    assert_in_range(w.buckets[0].n_lists, 1, 19);
+}
+
 /* After an outage that is longer than --archive-for, a cluster that was
  * restored from this one takes it for dead, and deletes its files. */
 TEST(test_files_expire_just_as_the_bucket_returns)

@@ -1,0 +1,116 @@
+/* Merges entries at the end of the listing while its pages arrive. */
+
+#include "src/archive/outline.h"
+
+#include "src/archive/names.h"
+#include "src/base/alloc.h"
+
+#define PLAIN_FILES 4096 /* nothing is merged in a shorter listing */
+#define BLOCK_FILES 1000 /* maximum number of files for one entry */
+#define TAIL_FILES  16   /* files that stay at the end of a chain */
+
+struct outline {
+    struct outline_exempt exempt;
+    struct depot_listing *out;
+    size_t n_files;
+    bool is_in_chain; /* the last entry can be continued */
+    struct point end; /* the point after that entry */
+    size_t block;     /* first entry of the chain that may still be merged */
+};
+
+/* Replace the entries [lo, hi) of a chain with one. */
+static void merge(struct depot_listing *l, size_t lo, size_t hi)
+{
+    struct archive_file whole;
+    struct archive_file last;
+
+    (void)archive_file_parse(l->items[lo].name, &whole);
+    (void)archive_file_parse(l->items[hi - 1].name, &last);
+    whole.to = last.to;
+    whole.until = last.until;
+    char *folder =
+        xasprintf("%.*s", (int)archive_folder_len(whole.name), whole.name);
+    struct depot_entry merged = {archive_file_name(folder, &whole), 0};
+
+    for (size_t i = lo; i < hi; i++) {
+        merged.size += l->items[i].size;
+        xfree(l->items[i].name);
+    }
+    l->items[lo] = merged;
+    memmove(l->items + lo + 1, l->items + hi, (l->n - hi) * sizeof(*l->items));
+    l->n -= hi - lo - 1;
+    xfree(folder);
+}
+
+static void end_block(struct outline *o)
+{
+    if (o->out->n <= o->block + TAIL_FILES) {
+        return;
+    }
+    if (o->out->n > PLAIN_FILES) {
+        merge(o->out, o->block, o->out->n - TAIL_FILES);
+    }
+    o->block = o->out->n - TAIL_FILES;
+}
+
+static bool may_merge(const struct outline *o, const struct archive_file *f,
+                      int64_t size)
+{
+    bool is_exempt = o->exempt.folder != NULL &&
+                     f->number >= o->exempt.number &&
+                     archive_is_below(f->name, o->exempt.folder);
+    bool is_sound = size > 0 && size < INT64_MAX / BLOCK_FILES;
+
+    return !f->is_base && !f->is_old && is_sound && !is_exempt;
+}
+
+static bool continues_chain(const struct outline *o,
+                            const struct archive_file *f)
+{
+    if (!o->is_in_chain || !point_equal(f->from, o->end)) {
+        return false;
+    }
+    const char *previous = o->out->items[o->out->n - 1].name;
+    size_t len = archive_folder_len(previous);
+
+    return archive_folder_len(f->name) == len &&
+           memcmp(f->name, previous, len) == 0;
+}
+
+static int add_file(void *ctx, const char *name, int64_t size,
+                    struct errmsg *em)
+{
+    struct outline *o = ctx;
+    struct archive_file f;
+    bool is_link = archive_file_parse(name, &f) && may_merge(o, &f, size);
+
+    (void)em;
+    if (!is_link || !continues_chain(o, &f)) {
+        end_block(o);
+        o->block = o->out->n + 1; /* the first file of a chain stays */
+    } else if (o->out->n == o->block + BLOCK_FILES + TAIL_FILES) {
+        end_block(o);
+    }
+    depot_listing_add(o->out, name, size);
+    o->is_in_chain = is_link;
+    o->end = f.to;
+    o->n_files++;
+    return 0;
+}
+
+int outline_list(struct depot *d, const char *folder,
+                 struct outline_exempt exempt, struct depot_listing *out,
+                 struct errmsg *em)
+{
+    struct outline o = {.exempt = exempt, .out = out};
+
+    *out = (struct depot_listing){0};
+    int rc =
+        depot_scan(d, &(struct depot_scan){folder, add_file, .ctx = &o}, em);
+
+    if (rc < 0) {
+        depot_listing_release(out);
+    }
+    depot_listing_sort(out);
+    return rc < 0 ? rc : (int)min_size(o.n_files, INT32_MAX);
+}
