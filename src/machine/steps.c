@@ -222,7 +222,13 @@ static struct point first_point_of(const struct raftnode *rn, uint64_t revision)
 
 struct point machine_oldest_point(const struct raftnode *rn)
 {
-    return first_point_of(rn, oldest_revision(machine_of(rn)));
+    return machine_point_since(rn, 0);
+}
+
+struct point machine_point_since(const struct raftnode *rn, uint64_t revision)
+{
+    return first_point_of(rn,
+                          max_u64(revision, oldest_revision(machine_of(rn))));
 }
 
 /* Return the index of the step that follows the one that has led to `p`, or

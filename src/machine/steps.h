@@ -42,6 +42,9 @@ struct point machine_snapshot_point(const struct raft_snapshot *snap);
  * Its sum is 0 if there is none. Reads all these changes. */
 struct point machine_oldest_point(const struct raftnode *rn);
 
+/* Like machine_oldest_point, but return no point before `revision`. */
+struct point machine_point_since(const struct raftnode *rn, uint64_t revision);
+
 /* Return whether `p` is a point of this history, and this member has all
  * changes and steps after it. Reads the changes up to the next step. */
 bool machine_has_point(const struct raftnode *rn, struct point p);

@@ -266,6 +266,7 @@ void archivist_start(struct archivist *g, uint64_t id, uint64_t seed)
         .lg = &g->lg,
         .changes_worker = {&g->held[0], hold},
         .bases_worker = {&g->held[1], hold},
+        .list_worker = {&g->held[2], hold},
         .now_s = now_s,
     };
 
@@ -300,6 +301,9 @@ bool archivist_work(struct archivist *g)
     for (size_t i = 0; i < ARRAY_LEN(g->held) && !g->place->is_hung; i++) {
         struct sim_work job = g->held[i];
 
+        if (g->place->lists_slowly && &g->held[i] == g->a.o.list_worker.ctx) {
+            continue;
+        }
         g->held[i] = (struct sim_work){0};
         if (job.work != NULL) {
             enter(g);

@@ -30,7 +30,7 @@ struct archivist {
     struct archive a;
     struct access access;
     struct logger lg;
-    struct sim_work held[2]; /* jobs, which wait for archivist_work */
+    struct sim_work held[3]; /* jobs, which wait for archivist_work */
     bool is_up;
     uint64_t aim;        /* a revision that cannot be restored yet, or 0 */
     uint64_t waited_ms;  /* time since the store has had `aim` */

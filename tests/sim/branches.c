@@ -404,7 +404,7 @@ static void pass_second(struct branching *b, bool is_calm)
     }
     for (int k = 0; k < TICKS; k++) {
         b->w.now_ms += 1000 / TICKS;
-        if (p->is_failing || p->is_hung) {
+        if (p->is_failing || p->is_hung || p->lists_slowly) {
             b->w.troubled_ms = b->w.now_ms;
         }
         for (size_t i = 0; i < TENANTS; i++) {

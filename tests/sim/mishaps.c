@@ -73,7 +73,7 @@ static const char *fail_bucket(struct place *p)
 {
     struct mem_bucket *b = &p->bucket;
 
-    switch (pick(p, 6)) {
+    switch (pick(p, 8)) {
     case 0:
         b->forbids_deletion = true;
         return "the bucket forbids deletion";
@@ -89,6 +89,10 @@ static const char *fail_bucket(struct place *p)
         p->is_failing = true;
         b->is_missing = true;
         return "the bucket is missing";
+    case 3:
+    case 4:
+        p->lists_slowly = true;
+        return "listings of the bucket take minutes";
     default:
         p->is_failing = true;
         p->fault = (enum mem_fault)(1 + pick(p, MEM_N_FAULTS - 1));
@@ -223,7 +227,7 @@ void place_heal(struct place *p)
     p->fault = MEM_NO_FAULT;
     p->bucket.key_id = "KEY";
     p->bucket.is_missing = false;
-    p->is_failing = p->is_hung = false;
+    p->is_failing = p->is_hung = p->lists_slowly = false;
 }
 
 /* --- copies --- */

@@ -79,6 +79,7 @@ struct place {
     enum mem_fault fault;    /* fault of some requests to the bucket */
     uint32_t fault_percent;  /* share of these requests */
     bool is_failing;         /* calls or requests may fail */
+    bool lists_slowly;       /* no listing of the files in a bucket ends */
     bool is_hung;            /* no call returns */
     bool has_failed;         /* there was any fault */
     bool has_lost_files;     /* files were destroyed, or the share was away */

@@ -310,6 +310,21 @@ static void plan_expiry(struct archive *a)
     };
 }
 
+static void sweep(void *arg)
+{
+    struct archive *a = arg;
+
+    a->chores.rc = depot_sweep(a->chores.shelf.depot, a->head.cluster, NULL);
+}
+
+/* An error is ignored, because unfinished uploads only take space. */
+static void on_swept(void *arg)
+{
+    struct archive *a = arg;
+
+    a->chores.is_busy = a->must_sweep = false;
+}
+
 void archive_maybe_do_chore(struct archive *a)
 {
     bool is_well = !archive_has(a, ARCHIVE_CHANGES);
@@ -324,8 +339,12 @@ void archive_maybe_do_chore(struct archive *a)
     if (a->chores.is_busy) {
         return;
     }
+    if (a->must_sweep && is_well && !a->stands_by && !a->must_list) {
+        archive_begin_job(a, &a->chores, sweep, on_swept);
+        return;
+    }
     a->expiry = (struct shelf_expiry){0};
-    if (a->now_ms >= a->prune_ms &&
+    if (a->has_notes && a->now_ms >= a->prune_ms &&
         (a->n_files > 0 || a->n_failures > 0 || a->stands_by)) {
         plan_expiry(a);
     } else if (!tidies) {

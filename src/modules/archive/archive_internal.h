@@ -34,12 +34,12 @@ static inline bool archive_has(const struct archive *a,
 void archive_report(struct archive *a, enum archive_trouble which,
                     const struct errmsg *em);
 
-/* Begin the job a->changes or a->chores. Both functions receive `a`. */
+/* Begin one of the jobs of `a`. Both functions receive `a`. */
 void archive_begin_job(struct archive *a, struct archive_job *job,
                        void (*work)(void *arg), void (*done)(void *arg));
 
-/* Report the error of a->changes, and delay its next job. */
-void archive_fail(struct archive *a);
+/* Report the error of a job that holds up changes, and delay the next try. */
+void archive_fail(struct archive *a, const struct archive_job *job);
 
 /* Give job->file the next number, and job->head the current head. */
 void archive_name_file(struct archive *a, struct archive_job *job);
@@ -62,8 +62,12 @@ int64_t archive_bound_of_now(const struct archive *a);
 /* Start the feed where a new archive begins. */
 void archive_begin_anew(struct archive *a);
 
-/* Begin a listing if one is due. The job a->changes must be free. */
+/* Begin a listing if one is due, or let uploads go ahead of a slow one. */
 void archive_maybe_list(struct archive *a);
+
+/* Use a finished listing, unless a->changes is busy with a draft, which the
+ * listing might discard. */
+void archive_maybe_end_listing(struct archive *a);
 
 /* --- functions in archive_standby.c --- */
 

@@ -17,6 +17,9 @@
 #define STANDBY_LIST_MS 3600000
 #define LIST_FILES      1000
 
+/* Uploads go ahead of a listing that takes longer than this. */
+#define PATIENCE_MS 2000
+
 /* A new archive begins with the history of the store, up to this number of
  * changes. With more, the store could drop some before they are read. */
 #define OLD_CHANGES_MAX 16384
@@ -132,14 +135,40 @@ static const struct archive_file *find_end(const struct archive *a,
     return best;
 }
 
+/* Report the changes between the last of `files` and the revision `next`. */
+static void report_gap(struct archive *a, const struct archive_files *files,
+                       uint64_t next)
+{
+    /* A member that is new in a directory leaves no gap, because the other
+     * members have continued to write. */
+    bool has_written = a->is_bucket;
+    uint64_t reached = 0;
+
+    for (size_t i = 0; i < files->n; i++) {
+        if (!files->items[i].is_old) {
+            reached = max_u64(reached, files->items[i].to.revision);
+            has_written |= is_of_member(&files->items[i], a->o.id);
+        }
+    }
+    if (!has_written || reached == 0 || a->stands_by) {
+        return;
+    }
+    if (reached < next) {
+        a->gap = next;
+        count_lost(a, reached, a->gap, "the store no longer has them");
+    } else if (reached == next) {
+        /* Names do not show which of two steps is the later one. */
+        log_warn(a->o.lg,
+                 "archive: changes of users at revision %" PRIu64
+                 " may be missing, because the store no longer has them",
+                 reached);
+    }
+}
+
 /* Let the feed continue the archive. If that is impossible, there is a gap. */
 static void place_feed(struct archive *a, const struct archive_files *files)
 {
     const struct archive_file *end = find_end(a, files);
-    /* A member that is new in a directory leaves no gap: the others write on.
-     */
-    bool has_written = a->is_bucket;
-    uint64_t reached = 0;
 
     if (end != NULL && a->continued == NULL) {
         a->continued = folder_of(end->name);
@@ -151,24 +180,150 @@ static void place_feed(struct archive *a, const struct archive_files *files)
     if (a->feed.is_lost && (a->feed.whole == 0 || a->is_placed)) {
         archive_begin_anew(a);
     }
+    report_gap(a, files, a->feed.from.revision);
+}
+
+/* Return whether the feed must be started again. An active member first writes
+ * the lines that it has. */
+static bool needs_place(const struct archive *a)
+{
+    return !a->is_placed ||
+           (a->feed.is_lost && (a->stands_by || (a->feed.whole == 0 &&
+                                                 a->draft != DRAFT_COMPLETE)));
+}
+
+/* --- going ahead of a slow listing --- */
+
+/* Return the oldest point that at most OLD_CHANGES_MAX changes follow. */
+static struct point recent_point(const struct archive *a)
+{
+    const struct kvstore *s = archive_store(a);
+    uint64_t end = kvstore_end_place(s);
+    uint64_t n = end - kvstore_place_of(s, kvstore_oldest(s));
+    uint64_t since = n <= OLD_CHANGES_MAX
+                         ? 0
+                         : kvstore_revision_at(s, end - OLD_CHANGES_MAX);
+    struct point p = machine_point_since(a->o.node, since);
+
+    return p.sum != 0 ? p : machine_point(a->o.node);
+}
+
+/* Start the feed although the end of the archive is unknown. The recent history
+ * usually includes that end. In case it does not, a base is written. */
+static void place_ahead(struct archive *a)
+{
+    struct point recent = recent_point(a);
+    uint64_t written = archive_written(a).revision;
+    bool is_spent = a->feed.is_lost && a->feed.whole == 0;
+
+    log_info(
+        a->o.lg,
+        "archive: %s is still being listed, so uploads begin with a new base",
+        a->o.dir);
+    if (is_spent || recent.revision < written) {
+        archive_drop_draft(a);
+        feed_start(&a->feed, recent, 0);
+    }
+    if (!a->is_ahead) {
+        a->is_ahead = true;
+        a->ahead_after = a->n_named;
+        a->ahead_from = a->feed.from;
+    } else if (written <
+               recent.revision) { /* fill_in only sees the first gap */
+        count_lost(a, written, recent.revision, "the store no longer has them");
+    }
+    a->is_placed = a->needs_base = a->lacks_base = true;
+}
+
+/* Archive the changes that precede a->ahead_from, if the listing lacks them. */
+static void fill_in(struct archive *a, const struct archive_files *files)
+{
+    struct archive_files earlier = {
+        xcalloc(files->n + 1, sizeof(*files->items)), 0};
+
     for (size_t i = 0; i < files->n; i++) {
-        if (!files->items[i].is_old) {
-            reached = max_u64(reached, files->items[i].to.revision);
-            has_written |= is_of_member(&files->items[i], a->o.id);
+        const struct archive_file *f = &files->items[i];
+
+        if (!archive_is_below(f->name, a->folder) ||
+            f->number <= a->ahead_after) {
+            earlier.items[earlier.n++] = *f;
         }
     }
-    if (!has_written || reached == 0 || a->stands_by) {
-        return;
+    const struct archive_file *end = find_end(a, &earlier);
+
+    if (end == NULL) {
+        report_gap(a, &earlier, a->ahead_from.revision);
+    } else if (end->to.revision < a->ahead_from.revision) {
+        go_on_at(a, end->to, end->until);
     }
-    if (reached < a->feed.from.revision) {
-        a->gap = a->feed.from.revision;
-        count_lost(a, reached, a->gap, "the store no longer has them");
-    } else if (reached == a->feed.from.revision) {
-        /* Names do not show which of two steps is the later one. */
-        log_warn(a->o.lg,
-                 "archive: changes of users at revision %" PRIu64
-                 " may be missing, because the store no longer has them",
-                 reached);
+    archive_files_release(&earlier);
+    a->is_ahead = false;
+}
+
+/* Add the files that this process has written since the listing with the number
+ * `since` began. */
+static void add_own_files(const struct archive *a, uint64_t since,
+                          struct depot_listing *l)
+{
+    for (size_t i = 0; i < a->n_files; i++) {
+        if (a->files[i].n_listings >= since) {
+            char *name = archive_file_name(a->folder, &a->files[i].f);
+
+            depot_listing_add(l, name, a->files[i].f.size);
+            xfree(name);
+        }
+    }
+    depot_listing_sort(l);
+}
+
+/* Return whether the files of this process are enough for a restore. */
+static bool has_own_base(const struct archive *a)
+{
+    struct depot_listing l = {0};
+    struct archive_files files;
+
+    add_own_files(a, 0, &l);
+    archive_files_parse(&l, &files);
+    bool has = archive_files_have_base(&files, archive_written(a));
+
+    archive_files_release(&files);
+    depot_listing_release(&l);
+    return has;
+}
+
+static void check_keys(void *arg)
+{
+    struct archive *a = arg;
+
+    a->changes.rc = shelf_check_keys(&a->changes.shelf, &a->changes.em);
+}
+
+static void on_keys_checked(void *arg)
+{
+    struct archive *a = arg;
+
+    a->changes.is_busy = false;
+    if (a->changes.rc < 0) {
+        archive_fail(a, &a->changes);
+    } else if (!a->is_listed && !a->is_closed &&
+               machine_point(a->o.node).sum != 0) {
+        if (needs_place(a)) {
+            place_ahead(a);
+        }
+        a->must_list = false;
+        a->needs_file = true;
+    }
+    archive_maybe_end_listing(a);
+}
+
+/* Do without the running listing. Only the check of the keys cannot wait,
+ * because a plain file in an encrypted archive would reveal its content. */
+static void go_ahead(struct archive *a)
+{
+    if (a->must_list && !a->lacks_key && !a->changes.is_busy) {
+        archive_begin_job(a, &a->changes, check_keys, on_keys_checked);
+    } else if (a->lacks_base && !a->needs_base && has_own_base(a)) {
+        a->lacks_base = false;
     }
 }
 
@@ -287,7 +442,7 @@ static void check_twins(struct archive *a, const struct archive_files *files)
 
         if (is_of_twin(a, f) && f->until > a->twin_second) {
             a->twin_second = f->until;
-            a->copy_ms = a->is_placed ? a->now_ms : 0;
+            a->copy_ms = a->has_notes ? a->now_ms : 0;
         }
     }
 }
@@ -373,13 +528,20 @@ static void check_base(struct archive *a, const struct archive_files *files)
 
 /* --- the job that lists --- */
 
-/* Look at what the process before this one has left. In a directory, a crash
+/* Return the job that lists. A directory is not listed and written at once,
+ * because both jobs would have to notice when its share is replaced. */
+static struct archive_job *listing_job(struct archive *a)
+{
+    return a->is_bucket ? &a->lister : &a->changes;
+}
+
+/* Look at what the process before this one has left in a directory. A crash
  * may have damaged its last files. */
 static void take_stock(struct archive *a)
 {
     struct archive_file f;
 
-    for (size_t i = a->listing.n; !a->is_bucket && i-- > 0;) {
+    for (size_t i = a->listing.n; i-- > 0;) {
         if (archive_file_parse(a->listing.items[i].name, &f) &&
             is_of_twin(a, &f)) {
             char *folder = folder_of(f.name);
@@ -389,15 +551,12 @@ static void take_stock(struct archive *a)
             return;
         }
     }
-    if (a->is_bucket) {
-        shelf_take_stock(&a->changes.shelf, a->head.cluster, &a->listing, 0);
-    }
 }
 
 static void list_files(void *arg)
 {
     struct archive *a = arg;
-    struct archive_job *job = &a->changes;
+    struct archive_job *job = listing_job(a);
 
     job->rc =
         a->has_notes ? 0 : shelf_read_notes(&job->shelf, &a->notes, &job->em);
@@ -407,28 +566,25 @@ static void list_files(void *arg)
     if (job->rc == 0 && a->is_placing && !a->is_bucket) {
         job->rc = shelf_sync(&job->shelf, &a->listing, &job->em);
     }
-    if (job->rc == 0 && a->must_sweep) {
+    if (job->rc == 0 && !a->is_bucket && a->must_sweep) {
         take_stock(a);
     }
-}
-
-/* Return whether the feed must be started again. An active member first writes
- * the lines that it has. */
-static bool needs_place(const struct archive *a)
-{
-    return !a->is_placed ||
-           (a->feed.is_lost && (a->stands_by || (a->feed.whole == 0 &&
-                                                 a->draft != DRAFT_COMPLETE)));
 }
 
 static void use_listing(struct archive *a)
 {
     struct archive_files files;
 
+    if (a->is_bucket) {
+        add_own_files(a, a->n_listings, &a->listing);
+    }
     archive_files_parse(&a->listing, &files);
     check_own(a, &files);
     check_twins(a, &files);
     check_uploader(a, &files);
+    if (a->is_ahead) {
+        fill_in(a, &files);
+    }
     if (a->is_placing && needs_place(a)) {
         place_feed(a, &files);
         a->is_placed = a->needs_file = true;
@@ -443,43 +599,63 @@ static void use_listing(struct archive *a)
     archive_files_release(&files);
 }
 
-static void on_listed(void *arg)
+static void end_listing(struct archive *a)
 {
-    struct archive *a = arg;
+    struct archive_job *job = listing_job(a);
     uint64_t interval = a->stands_by   ? STANDBY_LIST_MS
                         : a->is_bucket ? BUCKET_LIST_MS
                                        : LIST_MS;
 
-    a->changes.is_busy = false;
+    job->is_busy = false;
     if (a->list_ms == UINT64_MAX) {
         a->list_ms =
-            a->now_ms + interval * (1 + a->changes.shelf.n_listed / LIST_FILES);
+            a->now_ms + interval * (1 + job->shelf.n_listed / LIST_FILES);
     }
     /* A member that lacks a key of the archive must not add files to it. */
-    a->must_list |= a->changes.rc == ERR_ARCHIVE_KEY;
-    if (a->changes.rc < 0 && (a->must_list || !a->is_bucket)) {
-        archive_fail(a);
+    a->lacks_key = job->rc == ERR_ARCHIVE_KEY;
+    a->must_list |= a->lacks_key;
+    if (job->rc < 0 && (a->must_list || !a->is_bucket)) {
+        archive_fail(a, job);
         a->needs_file = true; /* its success ends the alarm */
-    } else if (a->changes.rc < 0) {
-        archive_report(a, ARCHIVE_LISTING, &a->changes.em);
+    } else if (job->rc < 0) {
+        archive_report(a, ARCHIVE_LISTING, &job->em);
         a->list_ms = a->now_ms + LIST_MS;
     } else if (!a->is_closed && machine_point(a->o.node).sum != 0) {
         if (!a->has_notes) {
-            a->has_notes = true;
             a->passed = a->notes.passed;
         }
-        a->must_list = a->must_sweep = false;
+        a->must_list = false;
+        a->must_sweep &= a->is_bucket; /* there, sweeping is a chore */
         a->needs_file |= archive_has(a, ARCHIVE_CHANGES);
         archive_report(a, ARCHIVE_LISTING, NULL);
         if (a->stands_by) {
             archive_report(a, ARCHIVE_CHANGES, NULL);
         }
         use_listing(a);
+        a->has_notes = true;
     }
     depot_listing_release(&a->listing);
-    if (a->is_closed && a->changes.rc == 0) {
+    if (a->is_closed && job->rc == 0) {
         archive_close(a); /* writes the last lines */
     }
+}
+
+void archive_maybe_end_listing(struct archive *a)
+{
+    bool is_writing = a->is_bucket && a->changes.is_busy;
+
+    if (a->is_listed && !is_writing) {
+        a->is_listed = false;
+        end_listing(a);
+    }
+}
+
+static void on_listed(void *arg)
+{
+    struct archive *a = arg;
+
+    a->is_listed = true;
+    archive_maybe_end_listing(a);
 }
 
 static uint64_t lowest_own_number(const struct archive *a)
@@ -492,16 +668,32 @@ static uint64_t lowest_own_number(const struct archive *a)
     return lowest;
 }
 
+static void begin_listing(struct archive *a, struct archive_job *job)
+{
+    a->n_listings++;
+    a->is_placing = needs_place(a);
+    a->list_ms = UINT64_MAX; /* others may request the next one meanwhile */
+    a->announced = a->uploader_revision;
+    job->shelf.first_checked = lowest_own_number(a);
+    archive_begin_job(a, job, list_files, on_listed);
+}
+
 void archive_maybe_list(struct archive *a)
 {
-    a->must_list |= needs_place(a);
-    if (a->now_ms >= a->retry_ms && machine_point(a->o.node).sum != 0 &&
-        (a->must_list || (a->now_ms >= a->list_ms && !a->is_stopping))) {
-        a->n_listings++;
-        a->is_placing = needs_place(a);
-        a->list_ms = UINT64_MAX; /* others may request the next one meanwhile */
-        a->announced = a->uploader_revision;
-        a->changes.shelf.first_checked = lowest_own_number(a);
-        archive_begin_job(a, &a->changes, list_files, on_listed);
+    struct archive_job *job = listing_job(a);
+
+    archive_maybe_end_listing(a);
+    a->must_list |= !a->changes.is_busy && needs_place(a);
+    if (a->now_ms < a->retry_ms || machine_point(a->o.node).sum == 0) {
+        return;
+    }
+    bool is_due = a->must_list || (a->now_ms >= a->list_ms && !a->is_stopping);
+    bool is_slow =
+        a->lister.is_busy && a->now_ms >= a->lister.began_ms + PATIENCE_MS;
+
+    if (is_due && !job->is_busy) {
+        begin_listing(a, job);
+    } else if (is_slow && !a->stands_by) {
+        go_ahead(a);
     }
 }

@@ -63,6 +63,9 @@ static void take_over(struct archive *a, const char *why)
     a->took_over_at = kvstore_revision(archive_store(a));
     a->must_list = a->must_sweep = a->needs_file = true;
     a->retry_ms = 0;
+    /* A running listing may lack the last files of the previous uploader. */
+    a->base_listings = a->n_listings;
+    a->list_ms = 0;
 }
 
 /* Return whether the member `id` makes the uploads of this one needless. */
@@ -71,6 +74,7 @@ static bool yields_to(const struct archive *a, uint64_t id,
 {
     return (id == raftnode_leader(a->o.node) || id < a->o.id) &&
            u->revision >= a->took_over_at && !a->chores.is_busy &&
+           !a->is_ahead &&
            (a->draft == DRAFT_NONE ||
             (a->draft == DRAFT_COMPLETE &&
              u->revision >= a->changes.file.f.to.revision));
@@ -111,14 +115,16 @@ static void decide(struct archive *a)
     /* This member can fill a gap that the other one has left. */
     bool helps = u.revision != 0 && id == a->confirmed &&
                  (u.gap <= archive_written(a).revision || a->feed.is_lost);
+    bool is_being_confirmed = id != a->confirmed && a->lister.is_busy;
 
     if (u.revision != 0 && id != a->uploader) {
         a->uploader = id;
+        a->announced = 0; /* a running listing cannot confirm this member */
         a->list_ms = 0;
         a->heard_ms = a->now_ms;
     }
     a->uploader_revision = u.revision;
-    if (helps || (id != 0 && u.revision == 0)) {
+    if (helps || (id != 0 && (u.revision == 0 || is_being_confirmed))) {
         a->heard_ms = a->now_ms;
     }
     if (raftnode_is_leader(a->o.node)) {

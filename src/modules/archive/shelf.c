@@ -177,6 +177,45 @@ int shelf_list(struct shelf *s, struct depot_listing *out, struct errmsg *em)
     return rc;
 }
 
+static int add_folder(void *ctx, const char *name, int64_t size,
+                      struct errmsg *em)
+{
+    struct depot_listing *l = ctx;
+
+    (void)em;
+    if (text_ends_in(name, "/")) {
+        depot_listing_add(l, name, size);
+        l->items[l->n - 1].name[strlen(name) - 1] = '\0';
+    }
+    return 0;
+}
+
+/* Append the folders in `folder`. The depot refuses those with unknown keys. */
+static int list_folders(const struct shelf *s, const char *folder,
+                        struct depot_listing *out, struct errmsg *em)
+{
+    struct depot_scan scan = {folder, add_folder, out, .is_shallow = true};
+
+    return depot_scan(s->depot, &scan, em);
+}
+
+int shelf_check_keys(const struct shelf *s, struct errmsg *em)
+{
+    struct depot_listing clusters = {0};
+    struct depot_listing folders = {0};
+    int rc = list_folders(s, s->cluster, &folders, em);
+
+    if (rc == 0 && folders.n == 0) { /* see check_keys_of_others */
+        rc = list_folders(s, "", &clusters, em);
+    }
+    for (size_t i = 0; rc == 0 && i < clusters.n; i++) {
+        rc = list_folders(s, clusters.items[i].name, &folders, em);
+    }
+    depot_listing_release(&clusters);
+    depot_listing_release(&folders);
+    return rc;
+}
+
 int shelf_sync(const struct shelf *s, const struct depot_listing *l,
                struct errmsg *em)
 {

@@ -56,6 +56,11 @@ MUST_CHECK int shelf_read_notes(struct shelf *s, struct shelf_notes *out,
 MUST_CHECK int shelf_list(struct shelf *s, struct depot_listing *out,
                           struct errmsg *em);
 
+/* Return ERR_ARCHIVE_KEY where shelf_list does, but look only at the names of
+ * the folders in a bucket. That takes one request, unless the cluster is new.
+ */
+MUST_CHECK int shelf_check_keys(const struct shelf *s, struct errmsg *em);
+
 /* Make the listed files of a directory durable. Their writer may have been
  * killed before it synced their names. */
 MUST_CHECK int shelf_sync(const struct shelf *s, const struct depot_listing *l,

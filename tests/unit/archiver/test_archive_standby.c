@@ -24,6 +24,8 @@ static struct {
     struct archive archives[N + 1];
     bool is_up[N + 1];
     bool is_denied[N + 1];
+    bool lists_slowly;
+    struct sim_work listings[N + 1]; /* their results are held back */
     uint64_t now_ms;
     unsigned n_keys;
     struct age_keys *key_files[2]; /* the reader uses the second */
@@ -45,6 +47,27 @@ static enum mem_fault choose_fault(void *ctx, const struct s3_exchange *x)
     return *(bool *)ctx ? MEM_DENY : MEM_NO_FAULT;
 }
 
+static void run_listing(void *ctx, bool brief, void (*work)(void *arg),
+                        void (*done)(void *arg), void *arg)
+{
+    work(arg);
+    if (w.lists_slowly) {
+        *(struct sim_work *)ctx = (struct sim_work){work, done, arg};
+    } else {
+        done(arg);
+    }
+}
+
+static void end_slow_listings(void)
+{
+    w.lists_slowly = false;
+    for (uint64_t id = 1; id <= N; id++) {
+        if (w.is_up[id] && w.listings[id].done != NULL) {
+            w.listings[id].done(w.listings[id].arg);
+        }
+    }
+}
+
 /* Start the cluster. The member `apart` reaches another bucket. Returns the
  * leader. */
 static uint64_t begin(uint64_t apart)
@@ -64,16 +87,18 @@ static uint64_t begin(uint64_t apart)
         w.links[id].ctx = &w.is_denied[id];
         machine_of(n->node)->times.clock_ms = wall_ms;
         archive_init(&w.archives[id],
-                     &(struct archive_options){.fs = sim_vfs_base(n->disk),
-                                               .s3 = &w.links[id].system,
-                                               .dir = URL,
-                                               .id = id,
-                                               .data_fs = sim_vfs_base(n->disk),
-                                               .data_dir = "snap",
-                                               .seed = id,
-                                               .node = n->node,
-                                               .lg = &n->lg,
-                                               .now_s = now_s});
+                     &(struct archive_options){
+                         .fs = sim_vfs_base(n->disk),
+                         .s3 = &w.links[id].system,
+                         .dir = URL,
+                         .id = id,
+                         .data_fs = sim_vfs_base(n->disk),
+                         .data_dir = "snap",
+                         .seed = id,
+                         .node = n->node,
+                         .lg = &n->lg,
+                         .list_worker = {&w.listings[id], run_listing},
+                         .now_s = now_s});
         w.is_up[id] = true;
     }
     return sim_elect(w.c);
@@ -492,4 +517,123 @@ TEST(test_a_write_that_waits_for_its_commit_ends_the_quiet_time)
     pass(20, 0);
     assert_true(complete_until() > logged + 60);
     expect_all();
+}
+
+/* --- slow listings --- */
+
+TEST(test_uploads_continue_during_a_listing)
+{
+    uint64_t leader = begin(0);
+
+    pass(10, leader);
+    w.lists_slowly = true;
+    w.archives[leader].list_ms = 0;
+    pass(30, leader);
+    expect_all();
+    end_slow_listings();
+    pass(15, leader);
+    expect_all();
+    assert_int_equal(count_bases(), 1);
+}
+
+TEST(test_uploads_go_ahead_of_the_first_listing)
+{
+    uint64_t leader = begin(0);
+
+    pass(10, leader);
+    w.lists_slowly = true;
+    restart_with_keys(leader, NULL);
+    pass(5, leader);
+    expect_all();
+    end_slow_listings();
+    pass(15, leader);
+    expect_all();
+    assert_int_equal(count_bases(), 2);
+}
+
+TEST(test_a_new_leader_does_not_wait_for_its_listing)
+{
+    uint64_t old = begin(0);
+
+    pass(10, old);
+    w.lists_slowly = true;
+    lose(old);
+    pass(5, 0);
+    pass(30, sim_other(old));
+    pass(4, 0);
+    struct raftnode *rn = w.c->nodes[sim_other(old)].node;
+
+    assert_int_equal(w.archives[raftnode_leader(rn)].durable,
+                     kvstore_revision(machine_store(rn)));
+    assert_int_equal(count_uploaders(), 1);
+    end_slow_listings();
+    expect_all();
+    assert_int_equal(count_bases(), 1);
+}
+
+/* Restart the only uploader, after more changes than it repeats when it goes
+ * ahead. Returns its store. */
+static struct kvstore *restart_after_long_outage(uint64_t leader)
+{
+    pass(10, leader);
+    memset(w.is_denied, true, sizeof(w.is_denied));
+    for (int i = 0; i < 16500; i++) {
+        assert_int_equal(sim_put_now(w.c, leader, "/0", "v"), 0);
+    }
+    w.lists_slowly = true;
+    restart_with_keys(leader, NULL);
+    w.is_denied[leader] = false;
+    pass(20, 0);
+    assert_true(archive_is_ok(&w.archives[leader]));
+    return machine_of(w.c->nodes[leader].node)->store;
+}
+
+static bool bucket_has(uint64_t revision)
+{
+    struct archive_file f;
+
+    for (size_t i = 0; i < w.buckets[0].objects.n; i++) {
+        if (archive_file_parse(w.buckets[0].objects.items[i].key, &f) &&
+            f.from.revision < revision && revision <= f.to.revision) {
+            return true;
+        }
+    }
+    return false;
+}
+
+TEST(test_a_late_listing_fills_the_gap)
+{
+    (void)restart_after_long_outage(begin(0));
+    assert_false(bucket_has(50));
+    end_slow_listings();
+    pass(20, 0);
+    assert_true(bucket_has(50));
+    expect_all();
+}
+
+TEST(test_a_late_listing_reports_the_gap)
+{
+    uint64_t leader = begin(0);
+    struct kvstore *s = restart_after_long_outage(leader);
+
+    assert_int_equal(kvstore_compact(s, kvstore_revision(s)), 0);
+    pass(1, 0);
+    end_slow_listings();
+    assert_in_range(w.archives[leader].n_lost, 100, 130);
+}
+
+TEST(test_a_member_without_the_key_does_not_go_ahead)
+{
+    uint64_t leader = begin(0);
+
+    rng_seed(&w.rng, 1);
+    w.key_files[0] = test_keys_new(KEY_A, &w.rng);
+    restart_with_keys(leader, w.key_files[0]);
+    pass(5, leader);
+    w.lists_slowly = true;
+    restart_with_keys(leader, NULL);
+    w.buckets[0].n_puts = 0;
+    pass(30, leader);
+    assert_int_equal(w.buckets[0].n_puts, 0);
+    assert_contains(archive_problem(&w.archives[leader]), "--archive-key");
 }
