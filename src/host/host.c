@@ -217,7 +217,7 @@ void host_close_when_idle(struct host *h)
         (uv_handle_t *)&h->idle,
     };
 
-    if (h->net != NULL || host_is_working(h, false) ||
+    if (h->net != NULL || h->needs_workers || host_is_working(h, false) ||
         host_is_working(h, true)) {
         return;
     }

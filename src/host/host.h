@@ -97,6 +97,8 @@ struct host {
     struct raftnode *node;       /* NULL before host_open_node */
     bool is_stopped;             /* host_stop was called, or is_broken is set */
     bool is_broken;              /* a fatal error has ended the node */
+    /* While the program sets this, it may begin jobs even after host_close. */
+    bool needs_workers;
 
     /* --- private to src/host --- */
 

@@ -2,7 +2,9 @@
 
 import base64
 import os
+import signal
 import subprocess
+import threading
 import unittest
 
 from bucket import SECRET, Bucket
@@ -81,6 +83,35 @@ class Buckets(unittest.TestCase):
             self.assertNotEqual(node.wait_exit(), 0)
             self.assertIn("s3://BUCKET/PREFIX", node.log())
             self.assertNotIn(SECRET, node.log())
+
+    def start_archiving(self, cluster):
+        node = cluster[1].start(self.bucket.env, archive="s3://b/p")
+        cluster.wait_ready()
+        wait_for(lambda: node.status()["archive"]["ok"], "the archive")
+        return node
+
+    def test_stop_waits_for_a_slow_upload(self):
+        with Cluster(1, start=False) as c:
+            node = self.start_archiving(c)
+            may_go_on = threading.Event()
+            self.bucket.before = lambda request: may_go_on.wait()
+            self.assertEqual(node.put("/a", "last").status, 204)
+            node.signal(signal.SIGTERM)
+            node.wait_said("may still lack revisions 2 to 2")
+            may_go_on.set()
+            self.assertEqual(node.wait_exit(), 0)
+            self.assertNotIn("keep the data", node.log())
+            self.assertIn('"last"', self.command("export", "s3://b/p"))
+
+    def test_stop_names_the_missing_revisions(self):
+        with Cluster(1, start=False) as c:
+            node = self.start_archiving(c)
+            self.bucket.denied = {"PUT"}
+            for key in ("/a", "/b"):
+                self.assertEqual(node.put(key, "1").status, 204)
+            node.signal(signal.SIGTERM)
+            self.assertEqual(node.wait_exit(), 0)
+            self.assertIn("s3://b/p may lack revisions 2 to 3: keep the data", node.log())
 
     def test_undo_waits_for_the_first_file(self):
         """The command reads a bucket that gets the node's files only later."""

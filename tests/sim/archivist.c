@@ -13,6 +13,8 @@
 #define SILENT_MS        6000
 #define BUCKET_SILENT_MS 32000
 
+#define STOP_S 25 /* how long a process that stops waits for its archive */
+
 /* The clock of the machine whose archive is running. */
 static uint64_t wall_s;
 
@@ -336,9 +338,11 @@ void archivist_turn(struct archivist *g)
 void archivist_close(struct archivist *g)
 {
     enter(g);
-    archive_close(&g->a);
-    while (archivist_work(g)) {
+    for (int s = 0; s < STOP_S && archive_finish(&g->a, g->a.now_ms + 1000);
+         s++) {
+        (void)archivist_work(g);
     }
+    archive_close(&g->a);
 }
 
 void archivist_end(struct archivist *g, uint64_t n_calls)

@@ -50,7 +50,7 @@ static void on_base(void *arg)
 {
     struct archive *a = arg;
 
-    a->chores.is_busy = false;
+    a->chores.is_busy = a->is_writing_base = false;
     end_base(a);
     a->base_ms = a->now_ms + BASE_PAUSE_MS;
     if (a->chores.rc == 0) {
@@ -117,6 +117,7 @@ static void maybe_begin_base(struct archive *a)
                                     .to = p,
                                     .until = archive_bound_of_now(a)}};
         archive_name_file(a, &a->chores);
+        a->is_writing_base = true;
         archive_begin_job(a, &a->chores, write_base, on_base);
     } else if (a->lacks_base && a->feed.whole > 0 && !a->changes.is_busy) {
         a->needs_file = true; /* a restore may be impossible until then */

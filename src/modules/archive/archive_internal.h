@@ -74,6 +74,9 @@ void archive_maybe_end_listing(struct archive *a);
 /* Decide whether this member uploads to the bucket, and announce it. */
 void archive_share_work(struct archive *a);
 
+/* Take over from an uploader that may not outlast this member, which stops. */
+void archive_share_last_work(struct archive *a);
+
 /* --- functions in archive_parent.c --- */
 
 /* Put the parent into a->head. If the head had none, request a new file. */

@@ -635,9 +635,6 @@ static void end_listing(struct archive *a)
         a->has_notes = true;
     }
     depot_listing_release(&a->listing);
-    if (a->is_closed && job->rc == 0) {
-        archive_close(a); /* writes the last lines */
-    }
 }
 
 void archive_maybe_end_listing(struct archive *a)

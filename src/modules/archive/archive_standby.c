@@ -157,3 +157,14 @@ void archive_share_work(struct archive *a)
     }
     announce(a);
 }
+
+void archive_share_last_work(struct archive *a)
+{
+    struct hello_upload u = {0};
+    uint64_t wait_ms;
+    uint64_t id = find_uploader(a, &u, &wait_ms);
+
+    if (id == 0 || id != raftnode_leader(a->o.node)) {
+        take_over(a, "it stops, and no leader uploads its last changes");
+    }
+}

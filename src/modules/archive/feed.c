@@ -151,6 +151,19 @@ void feed_turn(struct feed *f)
     }
 }
 
+void feed_fill(struct feed *f)
+{
+    size_t len;
+
+    do {
+        len = f->lines.len;
+        feed_turn(f);
+        if (!f->is_lost && !is_full(f)) {
+            take_changes(&f->watcher);
+        }
+    } while (f->lines.len > len);
+}
+
 void feed_mark(struct feed *f, int64_t second)
 {
     feed_turn(f);

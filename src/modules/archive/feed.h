@@ -48,6 +48,9 @@ void feed_stop(struct feed *f);
 /* Take the steps after the last change. Call this in each turn. */
 void feed_turn(struct feed *f);
 
+/* Take as many lines as fit, without waiting for a turn of the watchers. */
+void feed_fill(struct feed *f);
+
 /* Append a LINE_MARK with this time, if the feed has the whole history of the
  * store. */
 void feed_mark(struct feed *f, int64_t second);

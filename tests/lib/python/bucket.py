@@ -105,6 +105,7 @@ class Handler(BaseHTTPRequestHandler):
         if len(body) < size or url.netloc and not self.may_pass_proxy():
             return
         self.server.requests.append((self.command if key else "LIST", key))
+        self.server.before(self)
         if self.server.refusal:
             self.refuse(*self.server.refusal)
         elif not self.is_signed(url, body):
@@ -138,6 +139,8 @@ class Bucket(ThreadingHTTPServer):
     """A running server, for a with statement. Every name of a bucket leads to `objects`.
     Start programs with the variables `env`."""
 
+    request_queue_size = 128  # a reader opens 32 connections at once
+
     def __init__(self, certs=None, host="127.0.0.1"):
         """`certs` is a directory of scripts/certificates, for tunnels of the proxy."""
         super().__init__((host, free_port()), Handler)
@@ -148,6 +151,7 @@ class Bucket(ThreadingHTTPServer):
         self.requests = []  # method or LIST, and key
         self.refusal = None  # status and code of all responses
         self.denied = set()  # methods that the policy forbids
+        self.before = lambda request: None  # may delay the execution of a request
         self.proxy_login = None  # required value of Proxy-Authorization
         self.proxied = []  # methods of the requests that were addressed to the proxy
         if certs:

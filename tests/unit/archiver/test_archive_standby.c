@@ -637,3 +637,62 @@ TEST(test_a_member_without_the_key_does_not_go_ahead)
     assert_int_equal(w.buckets[0].n_puts, 0);
     assert_contains(archive_problem(&w.archives[leader]), "--archive-key");
 }
+
+/* --- orderly stops --- */
+
+/* Continue a stop for up to `seconds`. Returns whether it has ended. */
+static bool finish(uint64_t id, unsigned seconds)
+{
+    for (uint64_t end = w.now_ms + seconds * 1000; w.now_ms < end;
+         w.now_ms += 100) {
+        if (!archive_finish(&w.archives[id], w.now_ms)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum mem_fault fail_all(void *ctx, const struct s3_exchange *x)
+{
+    return MEM_SERVER_ERROR;
+}
+
+/* Most of the changes do not fit into the feed, and wait in the store. */
+TEST(test_a_stop_outlasts_an_outage)
+{
+    uint64_t leader = begin(0);
+    struct archive *a = &w.archives[leader];
+    struct errmsg missing;
+
+    pass(10, leader);
+    pass(4, 0);
+    a->feed.lines_max = 100;
+    w.links[leader].fault = fail_all;
+    pass(7, leader);
+    archive_stop(a);
+    assert_false(finish(leader, 10));
+    assert_true(archive_name_missing(a, &missing));
+    assert_string_equal(missing.text, "revisions 12 to 18");
+    w.links[leader].fault = NULL;
+    assert_true(finish(leader, 5));
+    assert_false(archive_name_missing(a, &missing));
+    assert_true(bucket_has(18));
+}
+
+TEST(test_a_follower_uploads_at_its_stop_unless_the_leader_does)
+{
+    uint64_t leader = begin(0);
+    uint64_t first = leader % N + 1;
+    uint64_t second = first % N + 1;
+
+    pass(10, leader);
+    assert_int_equal(sim_put_now(w.c, leader, "/last", "v"), 0);
+    sim_run(w.c, 5);
+    assert_true(finish(first, 1));
+    assert_false(bucket_has(12));
+    lose(first);
+    w.is_denied[leader] = true;
+    pass(5, 0);
+    assert_true(finish(second, 1));
+    assert_true(bucket_has(12));
+}
