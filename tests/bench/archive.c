@@ -1,6 +1,6 @@
 /* Writes a large archive without a cluster, to measure how fast it is read:
  *
- *   archive DIR KEYS CHANGES
+ *   archive DIR KEYS CHANGES [PER-SECOND]
  *   time raftexample restore DIR ...
  *
  * The archive has a backup of KEYS keys, and then CHANGES random changes of
@@ -19,11 +19,11 @@
 #include "tests/lib/archive_base.h"
 
 #define BEGIN      INT64_C(1797948000) /* 2026-12-22T14:00:00Z */
-#define PER_SECOND 1000                /* changes */
+#define PER_SECOND 1000                /* changes, by default */
 #define ONE_IN     20                  /* changes per deletion or lease */
 #define TTL        3600
 #define VALUE_LEN  100
-#define PER_FILE   (3 * PER_SECOND) /* changes; no files are joined */
+#define FILE_S     3 /* seconds in a file; no files are joined */
 
 struct key {
     uint64_t created; /* 0 if the key does not exist */
@@ -34,6 +34,7 @@ struct archive {
     struct rng rng;
     struct key *keys;
     uint64_t n_keys;
+    uint64_t per_second;
     char name[40]; /* name of the last key */
     char value[VALUE_LEN + 1];
 };
@@ -111,7 +112,7 @@ static void put_changes(struct archive *a, struct vfs *fs, const char *dir,
 
     for (uint64_t i = 0; i < n; i++) {
         struct line l = {.revision = ++f.to.revision,
-                         .second = BEGIN + 1 + (int64_t)(i / PER_SECOND)};
+                         .second = BEGIN + 1 + (int64_t)(i / a->per_second)};
 
         if (text.len == 0) {
             file_head_print(&text, &(struct file_head){.member = 1});
@@ -119,7 +120,7 @@ static void put_changes(struct archive *a, struct vfs *fs, const char *dir,
         make_change(a, &l);
         line_print(&text, &l);
         f.to.sum += change_sum(l.revision, l.kind == LINE_DELETION, &l.pair);
-        if ((i + 1) % PER_FILE == 0 || i + 1 == n) {
+        if ((i + 1) % (FILE_S * a->per_second) == 0 || i + 1 == n) {
             f.number++;
             f.until = l.second;
             char *path = archive_file_name(dir, &f);
@@ -137,14 +138,16 @@ static void put_changes(struct archive *a, struct vfs *fs, const char *dir,
 int main(int argc, char **argv)
 {
     struct vfs *fs = vfs_posix();
-    struct archive a = {.n_keys = 0};
+    struct archive a = {.per_second = PER_SECOND};
     uint64_t n_changes = 0;
 
-    if (argc != 4 ||
+    if (argc < 4 || argc > 5 ||
         !text_get_u64(text_bytes(argv[2]), UINT32_MAX, &a.n_keys) ||
         !text_get_u64(text_bytes(argv[3]), UINT32_MAX, &n_changes) ||
-        a.n_keys == 0) {
-        (void)fprintf(stderr, "usage: archive DIR KEYS CHANGES\n");
+        (argc == 5 &&
+         !text_get_u64(text_bytes(argv[4]), UINT32_MAX, &a.per_second)) ||
+        a.n_keys == 0 || a.per_second == 0) {
+        (void)fprintf(stderr, "usage: archive DIR KEYS CHANGES [PER-SECOND]\n");
         return 2;
     }
     rng_seed(&a.rng, 1);

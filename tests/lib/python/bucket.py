@@ -93,6 +93,15 @@ class Handler(BaseHTTPRequestHandler):
         self.respond(200, json.dumps({"AccessKeyId": KEY, "SecretAccessKey": SECRET, "Token": "a+b=",
                                       "Expiration": "2100-01-01T00:00:00Z"}))
 
+    def list_page(self, prefix, after):
+        found = sorted((name, len(content)) for name, content in self.server.objects.copy().items()
+                       if name.startswith(prefix) and name > after)
+        page = found[:1000]
+        text = "".join("<Contents><Key>%s</Key><Size>%d</Size></Contents>" % (escape(name), size) for name, size in page)
+        if len(found) > len(page):
+            text += "<IsTruncated>true</IsTruncated><NextContinuationToken>%s</NextContinuationToken>" % escape(page[-1][0])
+        self.respond(200, "<ListBucketResult>%s</ListBucketResult>" % text)
+
     def serve(self):
         if self.path == "/v1/credentials":
             return self.serve_keys()
@@ -115,10 +124,7 @@ class Handler(BaseHTTPRequestHandler):
         elif self.headers["If-None-Match"] == "*" and key in objects:
             self.refuse(412, "PreconditionFailed")
         elif not key:
-            self.respond(200, "<ListBucketResult>%s</ListBucketResult>" % "".join(
-                "<Contents><Key>%s</Key><Size>%d</Size></Contents>" % (escape(name), len(content))
-                for name, content in sorted(objects.copy().items())
-                if name.startswith(query.get("prefix", ""))))
+            self.list_page(query.get("prefix", ""), query.get("continuation-token") or query.get("start-after", ""))
         elif self.command == "PUT":
             objects[key] = body
             self.respond(200)
