@@ -1,8 +1,10 @@
 /* If all nodes are empty, one of them begins a cluster. Each node can object in
  * its report: because of --if-empty wait, or because its archive may have the
- * data of these members. */
+ * data of these members. The first seat founds an empty cluster, and the one
+ * with the newest archive restores it (restorer.h). */
 
 #include "src/base/alloc.h"
+#include "src/seats/restorer.h"
 #include "src/seats/waiting_internal.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
@@ -20,21 +22,32 @@ static void object(struct waiting *w, const char *why, bool restores)
     w->self->restores = restores;
 }
 
+static void report_look(struct waiting *w)
+{
+    const struct old_cluster *o = &w->old;
+    bool is_found = o->result == OLD_CLUSTER_FOUND;
+    bool is_none = o->result == OLD_CLUSTER_NONE;
+
+    object(w, is_none ? NULL : o->why.text, is_found && o->may_restore);
+    if (!is_found) {
+        w->self->archived = (struct archived_state){.is_unknown = !is_none};
+    } else if (!o->needs_state) {
+        w->self->archived = (struct archived_state){.point = o->plan.last,
+                                                    .until = o->plan.until};
+    }
+}
+
 void founding_poll_archive(struct waiting *w)
 {
     const struct old_cluster *o = &w->old;
 
     if (w->is_looking && __atomic_load_n(&o->is_done, __ATOMIC_ACQUIRE)) {
-        bool is_unusable = o->result == OLD_CLUSTER_UNUSABLE;
+        uint64_t pause = o->has_replayed ? RESTORE_TIMEOUTS : FOUND_TIMEOUTS;
 
         w->is_looking = false;
-        w->archive_at =
-            w->all.now + waiting_timeouts(w, is_unusable ? RESTORE_TIMEOUTS
-                                                         : FOUND_TIMEOUTS);
+        w->archive_at = w->all.now + waiting_timeouts(w, pause);
         if (w->self->state == SEAT_EMPTY) {
-            object(w, o->result == OLD_CLUSTER_NONE ? NULL : o->why.text,
-                   o->result == OLD_CLUSTER_FOUND &&
-                       w->cfg.if_empty == IF_EMPTY_RESTORE);
+            report_look(w);
         }
     }
     if (!w->is_looking && w->self->state != SEAT_EMPTY) {
@@ -51,12 +64,14 @@ void founding_look_at_archive(struct waiting *w, bool needs_state)
         return;
     }
     archive_state_release(&w->old.state);
-    w->old = (struct old_cluster){.fs = d->archive_fs ? d->archive_fs : d->fs,
-                                  .archive = w->cfg.archive,
-                                  .keys = w->cfg.archive_keys,
-                                  .list = w->cfg.list,
-                                  .url = w->cfg.url,
-                                  .needs_state = needs_state};
+    w->old =
+        (struct old_cluster){.fs = d->archive_fs ? d->archive_fs : d->fs,
+                             .archive = w->cfg.archive,
+                             .keys = w->cfg.archive_keys,
+                             .list = w->cfg.list,
+                             .url = w->cfg.url,
+                             .may_restore = w->cfg.if_empty == IF_EMPTY_RESTORE,
+                             .needs_state = needs_state};
     w->is_looking = true;
     if (w->cfg.run_aside != NULL) {
         w->cfg.run_aside(old_cluster_find, &w->old);
@@ -72,6 +87,7 @@ void founding_begin(struct waiting *w)
         object(w, "--if-empty wait forbids a new cluster", false);
     } else if (w->cfg.archive != NULL) {
         object(w, "waiting for a response from its archive", false);
+        w->self->archived.is_unknown = true;
         founding_look_at_archive(w, false);
     }
 }
@@ -112,9 +128,95 @@ static void found(struct waiting *w, bool restores)
         w); /* frees the state before the node loads it again */
 }
 
+static void explain_objection(struct waiting *w, const struct contact *c)
+{
+    waiting_say(w, w->cfg.if_empty == IF_EMPTY_WAIT ? "permission" : "archive",
+                "all members are empty; %s: %s", c->name, c->r.refusal);
+}
+
+/* Wait for `founder`. If that is this node, begin after the second round. */
+static void await_founder(struct waiting *w, const struct survey *s,
+                          const struct contact *founder)
+{
+    bool restores = founder->r.restores;
+    bool finds_none = !restores && w->cfg.if_empty == IF_EMPTY_RESTORE;
+
+    waiting_say(
+        w, "founder", "all %zu members are empty: %s is %s a cluster%s%s",
+        w->cfg.list->n, founder->name, restores ? "restoring" : "founding",
+        finds_none ? ", because no data of these peer URLs is in " : "",
+        finds_none ? w->cfg.archive : "");
+    if (founder == w->all.self &&
+        s->known_at > w->doubted_at + waiting_timeouts(w, FOUND_TIMEOUTS)) {
+        found(w, restores);
+    }
+}
+
+static void explain_rival(struct waiting *w, const struct restorer *r)
+{
+    struct buf commands = {0};
+
+    old_cluster_put_command(&commands, r->newest->url, w->cfg.archive_keys);
+    (void)buf_append_str(&commands, ", or ");
+    old_cluster_put_command(&commands, r->rival->url, w->cfg.archive_keys);
+    waiting_say(w, "archive",
+                "all members are empty, and the archives of %s and %s have "
+                "different histories. Compare them with raftexample archive, "
+                "stop one of these nodes, and run there %s",
+                r->newest->name, r->rival->name, buf_cstr(&commands));
+    buf_release(&commands);
+}
+
+static void explain_unable(struct waiting *w, const struct contact *newest,
+                           const struct contact *founder)
+{
+    struct buf command = {0};
+
+    old_cluster_put_command(&command, founder->url, w->cfg.archive_keys);
+    waiting_say(w, "archive",
+                "all members are empty, and %s has the newest archive, but has "
+                "--copy or lacks --if-empty restore. Copy its archive to %s, "
+                "stop that node, and run there %s",
+                newest->name, founder->name, buf_cstr(&command));
+    buf_release(&command);
+}
+
+static void decide_restore(struct waiting *w, const struct survey *s,
+                           const struct restorer *r)
+{
+    if (r->unknown != NULL) {
+        explain_objection(w, r->unknown);
+    } else if (r->rival != NULL) {
+        explain_rival(w, r);
+    } else if (r->chosen == NULL) {
+        explain_unable(w, r->newest, s->founder);
+    } else {
+        /* The node that was chosen before may have begun meanwhile. */
+        if (w->restorer != r->chosen->seat) {
+            w->restorer = r->chosen->seat;
+            w->doubted_at = w->all.now;
+        }
+        await_founder(w, s, r->chosen);
+    }
+}
+
+/* Return whether the archives decide which node begins. Otherwise the first
+ * seat decides: it objects, there is nothing to restore, or it runs release
+ * 0.6, which restores without a comparison. */
+static bool goes_by_archives(const struct seat_report *first,
+                             const struct restorer *r)
+{
+    bool has_nothing = first->refusal == NULL || first->refusal[0] == '\0';
+
+    if (has_nothing) {
+        return r->chosen != NULL;
+    }
+    return first->restores && first->archived.point.revision != 0;
+}
+
 void founding_decide(struct waiting *w, const struct survey *s)
 {
-    bool restores = s->founder != NULL && s->founder->r.restores;
+    struct restorer r = restorer_find(&w->all);
 
     if (s->differs != NULL) {
         struct buf list = {0};
@@ -127,23 +229,11 @@ void founding_decide(struct waiting *w, const struct survey *s)
     } else if (s->founder == NULL) {
         waiting_say(w, "lists",
                     "all members have --copy, so none founds a cluster");
-    } else if (s->objector != NULL && !restores) {
-        waiting_say(w,
-                    w->cfg.if_empty == IF_EMPTY_WAIT ? "permission" : "archive",
-                    "all members are empty; %s: %s", s->objector->name,
-                    s->objector->r.refusal);
+    } else if (goes_by_archives(&s->founder->r, &r)) {
+        decide_restore(w, s, &r);
+    } else if (s->objector != NULL && !s->founder->r.restores) {
+        explain_objection(w, s->objector);
     } else {
-        bool finds_none = !restores && w->cfg.if_empty == IF_EMPTY_RESTORE;
-
-        waiting_say(
-            w, "founder", "all %zu members are empty: %s is %s a cluster%s%s",
-            w->cfg.list->n, s->founder->name,
-            restores ? "restoring" : "founding",
-            finds_none ? ", because no data of these peer URLs is in " : "",
-            finds_none ? w->cfg.archive : "");
-        if (s->founder == w->all.self &&
-            s->known_at > w->doubted_at + waiting_timeouts(w, FOUND_TIMEOUTS)) {
-            found(w, restores);
-        }
+        await_founder(w, s, s->founder);
     }
 }

@@ -6,16 +6,16 @@
 
 #include "src/seats/list.h"
 
-/* Look for our members in `dir`, which is the archive or a part of it. */
-static enum old_cluster_result look(struct old_cluster *o, const char *dir)
+/* Look for our members in the heads of the archive. */
+static enum old_cluster_result look(struct old_cluster *o)
 {
     struct catalog all;
     struct errmsg em;
-    int rc = catalog_open(o->fs, NULL, o->keys, dir, &all, &em);
+    int rc = catalog_open(o->fs, NULL, o->keys, o->archive, &all, &em);
     bool has = false;
 
     /* A node creates a missing directory, but not a missing bucket. */
-    if (rc == -ENOENT && !depot_is_url(dir)) {
+    if (rc == -ENOENT && !depot_is_url(o->archive)) {
         rc = 0;
     } else if (rc == 0 && all.unread != NULL) {
         rc = errmsg_text(&em, ERR_DAMAGED, "%s", all.unread);
@@ -39,11 +39,6 @@ static enum old_cluster_result look(struct old_cluster *o, const char *dir)
                           em.text);
         return OLD_CLUSTER_UNKNOWN;
     }
-    (void)errmsg_text(&o->why, 0,
-                      "the archive %s may have the data of these members: "
-                      "start them with --if-empty restore, or with another "
-                      "--archive for an empty cluster",
-                      o->archive);
     return has ? OLD_CLUSTER_FOUND : OLD_CLUSTER_NONE;
 }
 
@@ -52,51 +47,101 @@ static bool is_listed(const void *list, const char *urls)
     return seat_list_find(list, urls) != NULL;
 }
 
-static enum old_cluster_result read_state(struct old_cluster *o)
+static struct archive_query query_of(const struct old_cluster *o)
 {
-    const struct archive_query q = {.fs = o->fs,
-                                    .keys = o->keys,
-                                    .dir = o->archive,
-                                    .is_member = is_listed,
-                                    .members = o->list};
-    struct errmsg em;
-    int rc = archive_read(&q, &o->state, &em);
-    enum old_cluster_result ours = rc == 0 && !o->state.is_damaged
-                                       ? look(o, o->state.dir)
-                                       : OLD_CLUSTER_NONE;
+    return (struct archive_query){.fs = o->fs,
+                                  .keys = o->keys,
+                                  .dir = o->archive,
+                                  .is_member = is_listed,
+                                  .members = o->list};
+}
 
-    if (ours == OLD_CLUSTER_FOUND) {
-        return ours;
-    }
-    archive_state_release(&o->state);
+void old_cluster_put_command(struct buf *out, const char *url,
+                             const struct age_keys *keys)
+{
+    (void)buf_append_str(out,
+                         "raftexample restore ARCHIVE --id 1 --cluster 1=");
+    (void)buf_append_str(out, url);
+    age_keys_put_flag(out, keys);
+    (void)buf_append_str(out, " --data-dir DIR");
+}
+
+static enum old_cluster_result refuse_restore(struct old_cluster *o, int rc,
+                                              const char *why)
+{
     if (err_is_of_system(rc) || rc == ERR_CHANGED || rc == ERR_ARCHIVE_KEY) {
         (void)errmsg_text(&o->why, 0,
                           "the restore has failed, and will be tried again: %s",
-                          em.text);
-    } else if (ours == OLD_CLUSTER_NONE) {
-        struct buf key_flag = {0};
+                          why);
+    } else {
+        struct buf command = {0};
 
-        age_keys_put_flag(&key_flag, o->keys);
+        old_cluster_put_command(&command, o->url, o->keys);
         (void)errmsg_text(
             &o->why, 0,
             "the archive %s is not restored: %.200s. Choose a state with "
-            "raftexample archive, stop this node, and run %s%s%s --data-dir "
-            "DIR",
-            o->archive,
-            rc < 0 ? em.text
-                   : "its last changes are damaged, or of other members",
-            /* As an argument, this keeps its flags (flag_names.h). */
-            "raftexample restore ARCHIVE --id 1 --cluster 1=", o->url,
-            buf_cstr(&key_flag));
-        buf_release(&key_flag);
+            "raftexample archive, stop this node, and run %s",
+            o->archive, why, buf_cstr(&command));
+        buf_release(&command);
     }
     return OLD_CLUSTER_UNUSABLE;
+}
+
+static enum old_cluster_result read_state(struct old_cluster *o)
+{
+    const struct archive_query q = query_of(o);
+    struct errmsg em;
+    int rc = archive_read(&q, &o->state, &em);
+
+    o->has_replayed = true;
+    if (rc == 0 && o->state.is_damaged) {
+        rc = errmsg_text(&em, ERR_DAMAGED, "its last changes are damaged");
+    }
+    if (rc < 0) {
+        archive_state_release(&o->state);
+        return refuse_restore(o, rc, em.text);
+    }
+    return OLD_CLUSTER_FOUND;
+}
+
+/* Set o->plan to the state that a restore would bring. */
+static enum old_cluster_result plan_state(struct old_cluster *o)
+{
+    const struct archive_query q = query_of(o);
+    struct errmsg em;
+    int rc = archive_plan(&q, &o->plan, &em);
+
+    if (rc == 0) {
+        return OLD_CLUSTER_FOUND;
+    }
+    if (!o->may_restore) {
+        return OLD_CLUSTER_UNUSABLE;
+    }
+    if (rc != ERR_NOT_FOUND) {
+        return refuse_restore(o, rc, em.text);
+    }
+    /* If the newest run has no base yet, a restore takes the previous one. */
+    enum old_cluster_result result = read_state(o);
+
+    o->plan = (struct archive_plan){.last = {o->state.revision, o->state.sum},
+                                    .until = o->state.until};
+    archive_state_release(&o->state);
+    return result;
 }
 
 void old_cluster_find(void *old_cluster)
 {
     struct old_cluster *o = old_cluster;
 
-    o->result = o->needs_state ? read_state(o) : look(o, o->archive);
+    /* A failure below replaces this reason. */
+    (void)errmsg_text(&o->why, 0,
+                      "the archive %s may have the data of these members: "
+                      "start them with --if-empty restore, or with another "
+                      "--archive for an empty cluster",
+                      o->archive);
+    o->result = o->needs_state ? read_state(o) : look(o);
+    if (o->result == OLD_CLUSTER_FOUND && !o->needs_state) {
+        o->result = plan_state(o);
+    }
     __atomic_store_n(&o->is_done, true, __ATOMIC_RELEASE);
 }

@@ -22,13 +22,16 @@ struct old_cluster {
     const char *archive;         /* path or URL */
     const struct age_keys *keys; /* or NULL */
     const struct seat_list *list;
-    const char *url; /* this node's seat */
+    const char *url;  /* this node's seat */
+    bool may_restore; /* --if-empty restore */
     bool needs_state;
 
     /* The other fields may be read once this is true. Access is atomic. */
     bool is_done;
     enum old_cluster_result result;
+    bool has_replayed; /* the request was too costly to be repeated soon */
     struct errmsg why; /* for the operator, unless OLD_CLUSTER_NONE */
+    struct archive_plan plan; /* for OLD_CLUSTER_FOUND without needs_state */
     /* Has a store only with needs_state and OLD_CLUSTER_FOUND. The caller
      * releases it. */
     struct archive_state state;
@@ -36,5 +39,9 @@ struct old_cluster {
 
 /* Carry out the request in `old_cluster`, a struct old_cluster. Blocks. */
 void old_cluster_find(void *old_cluster);
+
+/* Append the command that restores the seat `url`. `keys` may be NULL. */
+void old_cluster_put_command(struct buf *out, const char *url,
+                             const struct age_keys *keys);
 
 #endif /* SRC_SEATS_OLD_CLUSTER_H */

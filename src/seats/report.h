@@ -9,6 +9,7 @@
 #define SRC_SEATS_REPORT_H
 
 #include "proto/cluster_identity.h"
+#include "src/kv/point.h"
 #include "src/seats/list.h"
 
 #define SEAT_REPORT_MAX (1 << 20) /* bytes of a body */
@@ -28,6 +29,14 @@ struct ancestor {
     /* Its last revision that the later cluster has received. UINT64_MAX if a
      * person has chosen to give up all others. */
     uint64_t revision;
+};
+
+/* The last state of these members in the archive of an empty node. Release 0.6
+ * reports none. */
+struct archived_state {
+    struct point point; /* its revision is 0 if there is no state */
+    int64_t until;      /* the state was current until then; 0 if unknown */
+    bool is_unknown;    /* the archive is unread, or its restore is refused */
 };
 
 /* All texts and lists are owned. A decoded report has no NULL texts. */
@@ -68,6 +77,7 @@ struct seat_report {
     char *refusal;
     bool restores; /* as the founder, it would restore its archive instead */
     bool is_held;  /* the leader's reason is that the old holder still runs */
+    struct archived_state archived;
 };
 
 /* Return whether `text` is free of control characters, as reports require. */

@@ -45,10 +45,11 @@ struct waiting {
     uint64_t reread_at;     /* tick of the next attempt after a read error */
     struct old_cluster old; /* the last look at the archive */
     struct archive_look look;
-    uint64_t started_at; /* tick at which the node has started */
-    uint64_t save_at;    /* earliest tick for the next write of `histories` */
-    int n_io_errors;     /* starts in a row that may have met a bad sector */
-    bool is_looking;     /* the result of `old` is still to come */
+    const struct seat *restorer; /* last seat that was to restore, or NULL */
+    uint64_t started_at;         /* tick at which the node has started */
+    uint64_t save_at; /* earliest tick for the next write of `histories` */
+    int n_io_errors;  /* starts in a row that may have met a bad sector */
+    bool is_looking;  /* the result of `old` is still to come */
     bool is_guest_logged;
     bool is_away;    /* the data is of an unlisted seat, and may have moved */
     bool is_stopped; /* the node is closed, because of another history */

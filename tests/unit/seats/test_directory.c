@@ -667,8 +667,8 @@ static enum old_cluster_result find_old(const char *archive, uint64_t id,
     sim_node_url(id, url);
     (void)snprintf(text, sizeof(text), "a=%s,b=%s", OWN_URL, url);
     assert_ok(seat_list_parse(text, &members, &em));
-    old = (struct old_cluster){archive_fs, archive, &members, OWN_URL,
-                               .needs_state = needs_state};
+    old = (struct old_cluster){archive_fs, archive, NULL,
+                               &members,   OWN_URL, .needs_state = needs_state};
     old_cluster_find(&old);
     seat_list_release(&members);
     return old.result;

@@ -243,3 +243,81 @@ TEST(test_failed_restore_is_shown_by_the_other_seats)
     set_empty(1)->refusal = failed;
     expect_waiting("archive", "db1: it is damaged");
 }
+
+/* --- an archive on each machine --- */
+
+static char has_archive[] = "there is an archive";
+
+static void set_archived(size_t i, uint64_t revision, int64_t until)
+{
+    struct seat_report *r = set_empty(i);
+
+    r->refusal = has_archive;
+    r->restores = true;
+    r->archived =
+        (struct archived_state){.point = {revision, 1}, .until = until};
+}
+
+/* Start as db1, with an archive that ends at about revision 16. */
+static void start_with_archive(void)
+{
+    struct archive_rig *rig = archive_rig_begin(1, 0);
+
+    archive_rig_pass(rig, 3, 5);
+    archive_rig_pass(rig, 5, 0);
+    dir.cfg.archive_fs = sim_vfs_base(rig->disk);
+    cfg.archive = "archive";
+    cfg.url = URL(1);
+    cfg.if_empty = IF_EMPTY_RESTORE;
+    start();
+}
+
+TEST(test_newest_archive_is_restored)
+{
+    start_with_archive();
+    set_archived(2, 100, RIG_BEGIN + 60);
+    set_archived(3, 101, RIG_BEGIN + 60);
+    expect_waiting("founder", "db3 is restoring");
+    set_archived(2, 101, RIG_BEGIN + 59);
+    expect_waiting("founder", "db2 is restoring");
+    others[3].archived.point.sum++; /* a later change of users */
+    expect_waiting("founder", "db3 is restoring");
+
+    set_archived(2, 3, RIG_BEGIN);
+    set_empty(3);
+    run(3 * TIMEOUT);
+    expect(WAITING_CLOSE, "founder", "db1 is restoring");
+    run(3 * TIMEOUT);
+    assert_int_equal(st->order, WAITING_OPEN);
+}
+
+TEST(test_first_seat_without_an_archive_leaves_the_restore_to_another)
+{
+    start_first();
+    set_archived(4, 100, RIG_BEGIN);
+    expect_waiting("founder", "db4 is restoring");
+}
+
+TEST(test_archive_that_may_be_newer_prevents_a_restore)
+{
+    char unread[] = "it cannot be read";
+
+    start_with_archive();
+    set_empty(2);
+    set_empty(3)->refusal = unread;
+    others[3].archived.is_unknown = true;
+    expect_waiting("archive", "db3: it cannot be read");
+    set_archived(3, 100, RIG_BEGIN + 60);
+    others[3].is_copy = true;
+    expect_waiting("archive", "--id 1 --cluster 1=" URL(1));
+    set_archived(3, 3, RIG_BEGIN + 3600);
+    expect_waiting("archive", "db1 and db3 have different histories");
+}
+
+TEST(test_first_seat_of_release_0_6_restores_alone)
+{
+    set_archived(1, 0, 0);
+    set_archived(3, 100, RIG_BEGIN);
+    start();
+    expect_waiting("founder", "db1 is restoring");
+}
