@@ -95,8 +95,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The archive of {{ $labels.instance }} is incomplete or behind"
-          description: "Clients are not affected. /status of this member has the reason under archive. Usually the disk of --archive is full or not mounted. The member continues the archive when the disk works again."
+          summary: "The archive of {{ $labels.instance }} is incomplete, behind, or ambiguous"
+          description: "Clients are not affected. /status of this member has the reason under archive. Usually the disk of --archive is full or not mounted. The member continues the archive when the disk works again. If the reason is that a restore would fail, follow its advice now, before you need the archive."
 
       # If this continues, the member deletes old versions that are not archived yet.
       - alert: RaftexampleArchiveBehind

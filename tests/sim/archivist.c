@@ -240,6 +240,16 @@ static void check_alarm(struct archivist *g, uint64_t passed_ms)
     }
 }
 
+static void check_rehearsal(const struct archivist *g)
+{
+    const char *alarm = g->a.problems[ARCHIVE_RESTORE].text;
+
+    if (alarm[0] != '\0' && !g->place->has_failed &&
+        !g->place->has_lost_files) {
+        checker_fail(g->place->checker, "I43", "a false alarm: %s", alarm);
+    }
+}
+
 /* --- the life of a process --- */
 
 static void hold(void *ctx, bool brief, void (*work)(void *arg),
@@ -269,6 +279,8 @@ void archivist_start(struct archivist *g, uint64_t id, uint64_t seed)
         .changes_worker = {&g->held[0], hold},
         .bases_worker = {&g->held[1], hold},
         .list_worker = {&g->held[2], hold},
+        .rehearsal_worker = {&g->held[3], hold},
+        .rehearses = g->rehearses,
         .now_s = now_s,
     };
 
@@ -327,6 +339,7 @@ void archivist_tick(struct archivist *g, uint64_t now_ms)
         check_durable(g);
     }
     check_alarm(g, passed_ms);
+    check_rehearsal(g);
 }
 
 void archivist_turn(struct archivist *g)

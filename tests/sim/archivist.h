@@ -17,9 +17,10 @@
 
 struct archivist {
     /* The owner sets these fields before the first start. */
-    struct place *place;      /* borrowed, like `n` */
-    struct sim_node *n;       /* machine of the member */
-    uint64_t keep_s;          /* --archive-for */
+    struct place *place; /* borrowed, like `n` */
+    struct sim_node *n;  /* machine of the member */
+    uint64_t keep_s;     /* --archive-for */
+    bool rehearses;      /* no other history in the place has its peer URLs */
     struct selection history; /* files of the member's history */
     /* Called before a new file is checked, and for a file that is deleted
      * because of its age. Both may be NULL. */
@@ -30,7 +31,7 @@ struct archivist {
     struct archive a;
     struct access access;
     struct logger lg;
-    struct sim_work held[3]; /* jobs, which wait for archivist_work */
+    struct sim_work held[4]; /* jobs, which wait for archivist_work */
     bool is_up;
     uint64_t aim;        /* a revision that cannot be restored yet, or 0 */
     uint64_t waited_ms;  /* time since the store has had `aim` */

@@ -4,6 +4,7 @@
  *   archive_listing.c  where to continue, and what has disappeared
  *   archive_standby.c  which member uploads to a bucket
  *   archive_parent.c   from which cluster this one was restored
+ *   archive_rehearsal.c  whether a restore would bring the last state
  *   archive_chores.c   bases, joins and deletions */
 
 #ifndef SRC_MODULES_ARCHIVE_ARCHIVE_INTERNAL_H
@@ -81,6 +82,11 @@ void archive_share_last_work(struct archive *a);
 
 /* Put the parent into a->head. If the head had none, request a new file. */
 void archive_update_parent(struct archive *a);
+
+/* --- functions in archive_rehearsal.c --- */
+
+/* Begin a rehearsal if one is due, or check the result of the last one. */
+void archive_rehearse(struct archive *a);
 
 /* --- functions in archive_chores.c --- */
 

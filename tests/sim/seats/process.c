@@ -243,6 +243,7 @@ static void open_archive(struct computer *c)
                                   .seed = rng_next(&c->world->rng),
                                   .node = c->node,
                                   .lg = &c->lg,
+                                  .rehearses = true,
                                   .now_s = wall_s,
                               });
 }
@@ -316,6 +317,17 @@ static uint64_t draw_tick_delay(struct world *w)
     return draw(w, 1, 2 * TICK);
 }
 
+/* No scene with an archive runs a cluster beside another history of its URLs.
+ */
+static void check_rehearsal(const struct computer *c)
+{
+    const char *alarm = c->archive.problems[ARCHIVE_RESTORE].text;
+
+    if (alarm[0] != '\0' && c->drive->cluster == c->world->confirming) {
+        fail(c->world, "archive", "a false alarm: %s", alarm);
+    }
+}
+
 static void on_tick(struct world *w, struct computer *c, void *data)
 {
     (void)data;
@@ -325,6 +337,7 @@ static void on_tick(struct world *w, struct computer *c, void *data)
         raftnode_tick(c->node);
         if (c->given.has_archive) {
             archive_tick(&c->archive, w->now / MS);
+            check_rehearsal(c);
         }
     }
     if (c->waiting != NULL) {

@@ -1,0 +1,244 @@
+/* The rehearsal plans the restore that --if-empty restore would make, and
+ * raises the alarm if that restore would be refused or would bring another
+ * state. It reads names and heads, and replays nothing. It has a worker of its
+ * own, so that no upload waits for it.
+ *
+ * Each member that writes rehearses: one for a bucket, and all for a directory,
+ * because each may have its own. A listing can miss files while others are
+ * joined or deleted, so the alarm needs two failures in a row. */
+
+#include "src/modules/archive/archive_internal.h"
+
+#include "src/base/log.h"
+#include "src/base/text.h"
+#include "src/depot/age_keys.h"
+#include "src/machine/steps.h"
+#include "src/node/members/members.h"
+#include "src/node/services.h"
+
+/* The archive must have had no other problem for this time. */
+#define CALM_MS 10000
+
+/* Pauses after a success and after a failure. A bucket charges for requests. */
+#define PAUSE_MS        60000
+#define AGAIN_MS        10000
+#define BUCKET_PAUSE_MS 900000
+#define BUCKET_AGAIN_MS 60000
+
+/* The pause is at least this multiple of the last rehearsal's duration, up to
+ * PAUSE_MAX_MS. */
+#define PAUSE_FACTOR 20
+#define PAUSE_MAX_MS 3600000
+
+#define FAILURES_FOR_ALARM 2
+
+/* A plan takes about FILE_BYTES for each file. Its limit is a multiple of the
+ * feed's, which follows the spare memory, but suffices for an ordinary archive.
+ */
+#define FEEDS_PER_PLAN 4
+#define FILE_BYTES     512
+#define FILES_MIN      10000
+
+#define TOO_LARGE_PAUSE_MS 86400000
+
+/* --- planning the restore, on the worker --- */
+
+static bool is_url_of_member(const void *members, const char *url)
+{
+    struct bytes rest = buf_bytes(members);
+    struct bytes one;
+
+    while (text_take_element(&rest, &one)) {
+        if (text_is(one, url)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void plan_restore(void *arg)
+{
+    struct archive *a = arg;
+    struct rehearsal *r = &a->rehearsal;
+    const struct archive_query q = {.fs = a->o.fs,
+                                    .keys = a->o.keys,
+                                    .dir = a->o.dir,
+                                    .is_member = is_url_of_member,
+                                    .members = &r->urls};
+
+    r->job.rc = archive_plan_in(r->job.shelf.depot, &q, &r->plan, &r->job.em);
+}
+
+static void on_planned(void *arg)
+{
+    struct archive *a = arg;
+
+    a->rehearsal.job.is_busy = false;
+    a->rehearsal.took_ms = a->now_ms - a->rehearsal.job.began_ms;
+    if (!a->is_stopping) {
+        a->rehearsal.awaited_index = raftnode_last_index(a->o.node);
+    }
+}
+
+static void begin_rehearsal(struct archive *a)
+{
+    const struct roster *roster = raftnode_roster(a->o.node);
+    struct rehearsal *r = &a->rehearsal;
+
+    buf_reset(&r->urls);
+    (void)buf_append_str(&r->urls, a->head.urls == NULL ? "" : a->head.urls);
+    for (size_t i = 0; i < roster_size(roster); i++) {
+        const char *url = addresses_dialed(a->o.node, roster_at(roster, i).id);
+
+        if (url != NULL) {
+            (void)buf_printf(&r->urls, ",%s", url);
+        }
+    }
+    r->durable = a->durable;
+    r->job.shelf.depot->list_max = (size_t)max_u64(
+        a->feed.lines_max * FEEDS_PER_PLAN / FILE_BYTES, FILES_MIN);
+    archive_begin_job(a, &r->job, plan_restore, on_planned);
+}
+
+/* --- comparing the plan with this cluster --- */
+
+/* Return whether this cluster certainly never had the point `p`. Only a leader
+ * can be sure, because a follower may be behind the other writers. */
+static bool is_foreign_point(const struct raftnode *node, struct point p)
+{
+    if (!raftnode_is_leader(node) || machine_has_point(node, p)) {
+        return false;
+    }
+    struct point oldest = machine_oldest_point(node);
+
+    return oldest.sum != 0 && p.revision > oldest.revision;
+}
+
+/* Return 0 if the plan leads to the last state of this cluster. */
+static int check_plan(const struct archive *a, struct errmsg *why)
+{
+    const struct rehearsal *r = &a->rehearsal;
+
+    if (r->job.rc < 0) {
+        return errmsg_text(why, r->job.rc, "be refused: %s", r->job.em.text);
+    }
+    if (strcmp(r->plan.cluster, a->head.cluster) != 0) {
+        return errmsg_text(why, ERR_CHANGED,
+                           "bring cluster %s, which has the same peer URLs",
+                           r->plan.cluster);
+    }
+    if (r->plan.last.revision < r->durable) {
+        return errmsg_text(why, ERR_CHANGED,
+                           "end at revision %" PRIu64 ", before %" PRIu64,
+                           r->plan.last.revision, r->durable);
+    }
+    if (is_foreign_point(a->o.node, r->plan.last)) {
+        return errmsg_text(why, ERR_CHANGED,
+                           "bring revision %" PRIu64 " of another history, "
+                           "because a machine was copied or set back",
+                           r->plan.last.revision);
+    }
+    return 0;
+}
+
+static void raise_alarm(struct archive *a, int rc, const struct errmsg *why)
+{
+    struct errmsg *alarm = &a->problems[ARCHIVE_RESTORE];
+    bool is_new = !archive_has(a, ARCHIVE_RESTORE);
+    bool is_of_histories = rc == ERR_NOT_FOUND || rc == ERR_CHANGED;
+    struct buf dir = {0};
+
+    text_put_shell_word(&dir, a->o.dir);
+    age_keys_put_flag(&dir, a->o.keys);
+    (void)errmsg_text(
+        alarm, 0, "a restore would %.240s. %s: raftexample archive %s",
+        why->text,
+        is_of_histories ? "Move the folders of other histories out of the "
+                          "archive, or use a new one. To list them"
+                        : "Let this node read the whole archive. To check it",
+        buf_cstr(&dir));
+    buf_release(&dir);
+    if (is_new) {
+        log_error(a->o.lg, "archive: %s", alarm->text);
+    }
+}
+
+static void clear_alarm(struct archive *a)
+{
+    a->rehearsal.n_failures = 0;
+    a->problems[ARCHIVE_RESTORE].text[0] = '\0';
+}
+
+static uint64_t pause_ms(const struct archive *a)
+{
+    const struct rehearsal *r = &a->rehearsal;
+    uint64_t usual = a->is_bucket ? BUCKET_PAUSE_MS : PAUSE_MS;
+    uint64_t again = a->is_bucket ? BUCKET_AGAIN_MS : AGAIN_MS;
+    uint64_t by_cost = r->took_ms * PAUSE_FACTOR;
+
+    return max_u64(r->n_failures > 0 ? again : usual,
+                   min_u64(by_cost, PAUSE_MAX_MS));
+}
+
+static void end_rehearsal(struct archive *a)
+{
+    struct rehearsal *r = &a->rehearsal;
+    struct errmsg why;
+    int rc = check_plan(a, &why);
+
+    if (rc == ERR_TOO_LARGE) {
+        log_warn(a->o.lg,
+                 "archive: the restore is not rehearsed, because %s: check it "
+                 "with raftexample archive --verify",
+                 r->job.em.text);
+        clear_alarm(a);
+        r->next_ms = a->now_ms + TOO_LARGE_PAUSE_MS;
+        return;
+    }
+    if (rc == 0) {
+        if (archive_has(a, ARCHIVE_RESTORE)) {
+            log_info(a->o.lg,
+                     "archive: a restore would bring the last state again");
+        }
+        clear_alarm(a);
+    } else if (++r->n_failures < FAILURES_FOR_ALARM) {
+        a->list_ms = 0; /* the writer may be able to replace a lost file */
+    } else {
+        raise_alarm(a, rc, &why);
+    }
+    r->next_ms = a->now_ms + pause_ms(a);
+}
+
+/* --- when to rehearse --- */
+
+/* Return whether this member has written all that a restore needs. */
+static bool is_writing_well(const struct archive *a)
+{
+    return a->is_placed && a->has_put && !a->stands_by && !a->lacks_base &&
+           !archive_has(a, ARCHIVE_CHANGES);
+}
+
+void archive_rehearse(struct archive *a)
+{
+    struct rehearsal *r = &a->rehearsal;
+
+    if (a->stands_by) {
+        clear_alarm(a); /* the member that uploads has its own */
+    }
+    if (!is_writing_well(a)) {
+        r->n_failures = 0;
+        r->awaited_index = 0;
+        r->next_ms = a->now_ms + CALM_MS;
+    } else if (r->awaited_index != 0) {
+        /* A new leader may have shortened the log. */
+        uint64_t index =
+            min_u64(r->awaited_index, raftnode_last_index(a->o.node));
+
+        if (raftnode_has_applied(a->o.node, index)) {
+            r->awaited_index = 0;
+            end_rehearsal(a);
+        }
+    } else if (!r->job.is_busy && a->now_ms >= r->next_ms) {
+        begin_rehearsal(a);
+    }
+}

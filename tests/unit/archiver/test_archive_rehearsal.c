@@ -1,0 +1,121 @@
+/* Goal: the alarm reports an archive whose restore would not bring the last
+ * state, and ends with its cause. Method: one node in virtual time. */
+
+#include "src/base/alloc.h"
+#include "tests/lib/archive_rig.h"
+
+static struct archive_rig *r;
+
+static void set_up(void **state)
+{
+    r = archive_rig_begin(1, 0);
+    archive_rig_pass(r, 8, 2);
+}
+
+static void tear_down(void **state)
+{
+    archive_rig_end();
+}
+
+FIXTURE(set_up, tear_down);
+
+/* Let enough time pass for two rehearsals. */
+static void rehearse(size_t writes)
+{
+    r->a.o.rehearses = true;
+    archive_rig_pass(r, 75, writes);
+}
+
+static void expect_alarm(const char *text)
+{
+    assert_false(archive_is_ok(&r->a));
+    assert_contains(archive_problem(&r->a), text);
+    assert_contains(archive_problem(&r->a), "raftexample archive archive");
+    assert_contains(r->c->nodes[1].last_error, text);
+}
+
+/* Set the machine back. Returns the folder with the writes that it has lost. */
+static char *set_back(void)
+{
+    struct sim_vfs *image = sim_vfs_clone(r->c->nodes[1].disk);
+
+    archive_rig_restart(r, false);
+    archive_rig_pass(r, 8, 2);
+    char *lost = vfs_join("archive", r->a.folder);
+
+    archive_rig_set_back(r, image);
+    return lost;
+}
+
+TEST(test_restarts_raise_no_alarm)
+{
+    for (size_t i = 0; i < 4; i++) {
+        archive_rig_restart(r, i >= 2);
+        rehearse(i % 2);
+        assert_string_equal(r->a.rehearsal.plan.cluster, r->a.head.cluster);
+        assert_int_equal(r->a.rehearsal.n_failures, 0);
+        assert_null(archive_problem(&r->a));
+    }
+}
+
+TEST(test_fork_raises_the_alarm_until_it_is_moved_away)
+{
+    char *lost = set_back();
+
+    rehearse(1);
+    expect_alarm("a restore would be refused");
+    sim_vfs_move(r->disk, lost, "aside");
+    xfree(lost);
+    rehearse(1);
+    assert_true(archive_is_ok(&r->a));
+}
+
+TEST(test_rollback_without_writes_raises_the_alarm)
+{
+    xfree(set_back());
+    rehearse(0);
+    expect_alarm("a restore would");
+}
+
+TEST(test_other_cluster_with_the_same_urls_raises_the_alarm)
+{
+    archive_rig_set_back(r, sim_vfs_new());
+    rehearse(1);
+    expect_alarm("a restore would be refused");
+}
+
+static void run_with_little_memory(void *ctx, bool brief,
+                                   void (*work)(void *arg),
+                                   void (*done)(void *arg), void *arg)
+{
+    struct depot *depot = r->a.rehearsal.job.shelf.depot;
+
+    assert_int_not_equal(depot->list_max, 0);
+    depot->list_max = 2;
+    work(arg);
+    done(arg);
+}
+
+TEST(test_too_many_files_cause_only_a_warning)
+{
+    r->a.o.rehearsal_worker.run = run_with_little_memory;
+    rehearse(1);
+    assert_true(archive_is_ok(&r->a));
+    assert_contains(r->c->nodes[1].last_error, "is not rehearsed");
+}
+
+static void never_run(void *ctx, bool brief, void (*work)(void *arg),
+                      void (*done)(void *arg), void *arg)
+{
+    ++*(int *)ctx;
+}
+
+TEST(test_hanging_rehearsal_delays_no_upload)
+{
+    int n_jobs = 0;
+
+    r->a.o.rehearsal_worker = (struct raftnode_worker){&n_jobs, never_run};
+    rehearse(1);
+    archive_rig_settle(r);
+    assert_int_equal(n_jobs, 1);
+}
