@@ -180,6 +180,44 @@ class LostDisks(unittest.TestCase):
             self.assertIn("needs only one restore", said)
             self.assertNotIn("raftexample-1", os.listdir(data_of(c[2])))
 
+    def test_newest_of_the_machines_archives_is_restored(self):
+        with Cluster(3, start=False) as c:
+            first, *others = sorted(c.nodes, key=lambda node: node.url)
+
+            def start_all():
+                for node in c.nodes:
+                    start([node], archive=data_of(node) + ".archive", if_empty="restore")
+                wait_ready(c.nodes)
+
+            def put_and_archive(key, nodes):
+                put(nodes[0], key)
+                for node in nodes:
+                    wait_for(lambda: key in run("export", data_of(node) + ".archive")[1], "the archive")
+            start_all()
+            put_and_archive("/early", c.nodes)
+            first.stop()
+            put_and_archive("/late", others)
+            wipe(others)
+            shutil.rmtree(data_of(first))
+            start_all()
+            check(c.nodes, "/late")
+
+    def test_parent_is_archived_by_a_member_that_was_not_restored(self):
+        with Cluster(2, start=False) as c:
+            archive = os.path.join(c.dir, "archive")
+            start(c.nodes, archive=archive)
+            wait_ready(c.nodes)
+            put(c[1], "/old")
+            wait_for(lambda: "/old" in run("export", archive)[1], "the archive")
+            wipe(c.nodes)
+            status, said = run("restore", archive, "--id", "1", "--cluster", c[1].url, "--data-dir", data_of(c[1]))
+            self.assertEqual(status, 0, said)
+            start([c[1]])
+            start([c[2]], archive=archive)
+            wait_ready(c.nodes)
+            put(c[1], "/new")
+            wait_for(lambda: "/new" in run("export", archive)[1], "the last state, without a question")
+
     def test_archive_is_restored_only_on_request(self):
         """The archive is in a bucket. While that refuses, the nodes found no cluster."""
         archive = "s3://b/prod"
