@@ -140,6 +140,7 @@ static bool takes_archive(const struct command_line *c)
 
 static bool is_archive(const struct command_line *c, const char *word)
 {
+    struct archive_file file;
     enum vfs_kind kind;
 
     if (!takes_archive(c)) {
@@ -149,7 +150,9 @@ static bool is_archive(const struct command_line *c, const char *word)
     if (c->credentials.url != NULL && word[0] != '.') {
         return archive_exists(vfs_posix(), word);
     }
-    return vfs_stat(vfs_posix(), word, &kind) == 0 && kind == VFS_DIR;
+    /* A refusal may name a single file, which selects its run. */
+    return vfs_stat(vfs_posix(), word, &kind) == 0 &&
+           (kind == VFS_DIR || archive_file_parse(word, &file));
 }
 
 /* Append the command that was typed, with two words in place of `word`. The

@@ -96,6 +96,12 @@ class HandledArchive(unittest.TestCase):
         self.c.start()
         self.assertEqual(self.c[1].get("/end").status, 404)
 
+    def test_a_file_of_changes_selects_its_run(self):
+        path = self.file_with(self.first)
+        os.remove(self.file_with(self.second))
+        self.assertEqual(json.loads(command("export", path))["revision"], self.first)
+        self.assertEqual(command("changes", path, "--since", 1).count("/end"), 1)
+
     def test_the_folder_above_is_named(self):
         new = ("--id", 1, "--cluster", self.c[1].url, "--data-dir", os.path.join(self.c.dir, "new"))
         for name, *flags in (["archive"], ["export"], ["changes"], ["restore", *new]):

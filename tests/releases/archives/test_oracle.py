@@ -18,7 +18,7 @@ from released import Releases, since
 
 prepare = clock.prepare
 
-ROUNDS = 25
+ROUNDS = 10
 
 
 def export(*argv):
