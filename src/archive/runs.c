@@ -102,6 +102,20 @@ size_t run_files_find(const struct run_files *sorted, uint64_t revision)
     return lo;
 }
 
+void run_files_read_ahead(const struct run_files *files, struct depot *d)
+{
+    const char **names = xcalloc(files->n + 1, sizeof(*names));
+    size_t n = 0;
+
+    for (size_t i = 0; i < files->n; i++) {
+        if (!files->items[i].f.is_base && !files->items[i].f.is_cut) {
+            names[n++] = files->items[i].f.name;
+        }
+    }
+    depot_read_ahead(d, names, n);
+    xfree(names);
+}
+
 void runs_add(struct runs *all, struct run run)
 {
     run_files_sort(&run.files);
@@ -379,6 +393,7 @@ static void link_loose_points(struct graph *g)
             run_files_add(&to_read, g->edges.items[i]);
         }
     }
+    run_files_read_ahead(&to_read, g->all->catalog->depot);
     for (size_t i = 0; i < to_read.n && g->all->catalog->rc == 0; i++) {
         link_by_reading(g, to_read.items[i]);
     }

@@ -118,6 +118,10 @@ void run_files_sort(struct run_files *files);
 /* Return the index of the first file that begins at `revision` or later. */
 size_t run_files_find(const struct run_files *sorted, uint64_t revision);
 
+/* Announce that the whole files of changes among `files` will be read, so that
+ * a bucket fetches several at once. */
+void run_files_read_ahead(const struct run_files *files, struct depot *d);
+
 void run_set_add(struct run_set *set, const struct run *run);
 void run_set_remove(struct run_set *set, const struct run *run);
 bool run_set_has(const struct run_set *set, const struct run *run);

@@ -77,22 +77,31 @@ static void compare_with_past(const struct runs *all, const struct run *run,
     replayer_release(&past);
 }
 
-static int verify_base(const struct runs *all, const struct run *run,
-                       struct catalog_file *base, struct errmsg *em)
+static void note_result(struct catalog_file *file, int rc,
+                        const struct errmsg *em)
+{
+    /* A member may have deleted the file since the listing. */
+    if (rc < 0 && rc != ERR_EOF && rc != -ENOENT) {
+        catalog_note_problem(file, em->text);
+    }
+}
+
+static void verify_base(const struct runs *all, const struct run *run,
+                        struct catalog_file *base)
 {
     struct kvstore *store = kvstore_new(0);
-    int rc = catalog_read_base(all->catalog, base, store, em);
+    struct errmsg em;
+    int rc = catalog_read_base(all->catalog, base, store, &em);
 
     if (rc == 0 && !base->f.is_old) {
         compare_with_past(all, run, base, store);
     }
     base->is_bad = rc < 0;
+    note_result(base, rc, &em);
     kvstore_free(store);
-    return rc;
 }
 
-static int verify_lines(struct catalog *c, struct catalog_file *file,
-                        struct errmsg *em)
+static void verify_lines(struct catalog *c, struct catalog_file *file)
 {
     struct file_lines lines;
     struct line l;
@@ -100,32 +109,27 @@ static int verify_lines(struct catalog *c, struct catalog_file *file,
     file_lines_open(&lines, c->depot, &file->f);
     while (file_lines_next(&lines, &l)) {
     }
+    note_result(file, lines.rc, &lines.why);
     catalog_close_file(c, file, &lines);
-    *em = lines.why;
-    return lines.rc == ERR_EOF ? 0 : lines.rc;
 }
 
 void run_verify(const struct runs *all, const struct run *run)
 {
     const struct run_file *files = run->files.items;
+    struct catalog *c = all->catalog;
 
-    /* No replay may begin with a base before it is verified. */
-    for (size_t i = 0; i < run->files.n; i++) {
-        files[i].source->is_bad = files[i].f.is_base;
-    }
-    for (size_t i = 0; i < run->files.n; i++) {
-        struct catalog_file *file = files[i].source;
-        struct errmsg em;
-
-        if (files[i].f.is_cut) { /* some run has the end of this file */
-            continue;
+    run_files_read_ahead(&run->files, c->depot);
+    for (size_t i = 0; i < run->files.n && c->rc == 0; i++) {
+        if (files[i]
+                .f.is_base) { /* no replay may use it before it is verified */
+            files[i].source->is_bad = true;
+        } else if (!files[i].f.is_cut) { /* some run has the end of each file */
+            verify_lines(c, files[i].source);
         }
-        int rc = file->f.is_base ? verify_base(all, run, file, &em)
-                                 : verify_lines(all->catalog, file, &em);
-
-        /* A member may have deleted the file since the listing. */
-        if (rc < 0 && rc != -ENOENT) {
-            catalog_note_problem(file, em.text);
+    }
+    for (size_t i = 0; i < run->files.n && c->rc == 0; i++) {
+        if (files[i].f.is_base) {
+            verify_base(all, run, files[i].source);
         }
     }
 }
