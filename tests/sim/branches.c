@@ -450,12 +450,30 @@ static void check_recent(struct branching *b, const struct tenant *t)
     archive_state_release(&got);
 }
 
+/* Set all clocks to the fastest one. A cluster whose clock is behind by more
+ * than its period seems to have ended, so its relatives would keep deleting its
+ * files. */
+static void align_clocks(struct branching *b)
+{
+    for (size_t i = 0; i < TENANTS; i++) {
+        for (size_t k = 0; b->tenants[i] != NULL && k < TENANTS; k++) {
+            const struct tenant *other = b->tenants[k];
+
+            if (other != NULL && other->ahead_s > b->tenants[i]->ahead_s) {
+                b->tenants[i]->ahead_s = other->ahead_s;
+                skip(b, 0);
+            }
+        }
+    }
+}
+
 static void finish(struct branching *b)
 {
     struct place *p = &b->w.place;
 
     place_heal(p);
     place_clean_up(p);
+    align_clocks(b);
     for (int i = 0; i < CALM_S; i++) {
         if (p->has_lost_files && i < 8 && i % 2 == 0) {
             skip(b, i == 0 || i == 6 ? PLACE_NOTICED_S : 60);
