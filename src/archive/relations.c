@@ -285,7 +285,7 @@ static bool precedes_gap(const struct run *a, const struct run *b)
     if (a->first.revision == b->tip.revision && !point_is_first(a->first)) {
         int64_t reached = a->seen != 0 ? a->seen : a->first_base;
 
-        return reached != 0 && reached < b->began && b->seen != 0;
+        return reached != 0 && reached < b->began && b->began <= b->seen;
     }
     /* While clocks disagree, changes have the earliest possible time. Only the
      * time of a base is never too early. */
