@@ -141,23 +141,41 @@ static int check_plan(const struct archive *a, struct errmsg *why)
     return 0;
 }
 
+/* Append the command that lists this archive. */
+static void put_list_command(const struct archive *a, struct buf *out)
+{
+    (void)buf_append_str(out, "raftexample archive");
+    text_put_shell_word(out, a->o.dir);
+    age_keys_put_flag(out, a->o.keys);
+}
+
+static void warn_of_size(const struct archive *a)
+{
+    struct buf command = {0};
+
+    put_list_command(a, &command);
+    log_warn(a->o.lg,
+             "archive: the restore is not rehearsed, because %s: check it "
+             "with %s --verify",
+             a->rehearsal.job.em.text, buf_cstr(&command));
+    buf_release(&command);
+}
+
 static void raise_alarm(struct archive *a, int rc, const struct errmsg *why)
 {
     struct errmsg *alarm = &a->problems[ARCHIVE_RESTORE];
     bool is_new = !archive_has(a, ARCHIVE_RESTORE);
     bool is_of_histories = rc == ERR_NOT_FOUND || rc == ERR_CHANGED;
-    struct buf dir = {0};
+    struct buf command = {0};
 
-    text_put_shell_word(&dir, a->o.dir);
-    age_keys_put_flag(&dir, a->o.keys);
-    (void)errmsg_text(
-        alarm, 0, "a restore would %.240s. %s: raftexample archive %s",
-        why->text,
-        is_of_histories ? "Move the folders of other histories out of the "
-                          "archive, or use a new one. To list them"
-                        : "Let this node read the whole archive. To check it",
-        buf_cstr(&dir));
-    buf_release(&dir);
+    put_list_command(a, &command);
+    (void)errmsg_text(alarm, 0, "a restore would %.240s. %s: %s", why->text,
+                      is_of_histories
+                          ? "Move the folders of other histories out of the "
+                            "archive, or use a new one. To list them"
+                          : "Let this node read the whole archive. To check it",
+                      buf_cstr(&command));
+    buf_release(&command);
     if (is_new) {
         log_error(a->o.lg, "archive: %s", alarm->text);
     }
@@ -187,10 +205,7 @@ static void end_rehearsal(struct archive *a)
     int rc = check_plan(a, &why);
 
     if (rc == ERR_TOO_LARGE) {
-        log_warn(a->o.lg,
-                 "archive: the restore is not rehearsed, because %s: check it "
-                 "with raftexample archive --verify",
-                 r->job.em.text);
+        warn_of_size(a);
         clear_alarm(a);
         r->next_ms = a->now_ms + TOO_LARGE_PAUSE_MS;
         return;

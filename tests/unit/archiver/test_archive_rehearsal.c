@@ -102,6 +102,8 @@ TEST(test_too_many_files_cause_only_a_warning)
     rehearse(1);
     assert_true(archive_is_ok(&r->a));
     assert_contains(r->c->nodes[1].last_error, "is not rehearsed");
+    assert_contains(r->c->nodes[1].last_error,
+                    "raftexample archive archive --verify");
 }
 
 static void never_run(void *ctx, bool brief, void (*work)(void *arg),
