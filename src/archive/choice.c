@@ -152,6 +152,21 @@ static bool may_be_of_members(const struct choice *c, const struct run *run)
     return !has_urls;
 }
 
+/* Cold storage hides the URLs of old clusters. Such a cluster no longer matters
+ * once another selected one has written a base after its end. */
+static bool still_matters(const struct choice *c, const struct run *run)
+{
+    for (size_t i = 0; run->last->folder->is_locked && i < c->selected.n; i++) {
+        const struct run *other = c->selected.items[i];
+
+        if (other->home != run->home && run->seen != 0 &&
+            other->last_base > run->seen) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool has_own_id(const struct choice *c, const struct run *run)
 {
     return run->cluster[0] == '\0' ||
@@ -293,6 +308,7 @@ void choice_init(struct choice *c, const struct runs *all,
     }
     if (q->is_member != NULL) {
         keep(c, &c->selected, may_be_of_members);
+        keep(c, &c->selected, still_matters);
     }
     if (q->own.cluster != NULL) {
         select_own(c);

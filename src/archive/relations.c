@@ -251,6 +251,7 @@ static void find_times(const struct runs *all, struct run *run)
         run->began = earlier_time(run->began, earlier_time(f->since, f->until));
         if (f->is_base) {
             run->first_base = earlier_time(run->first_base, f->until);
+            run->last_base = f->until;
             continue;
         }
         run->seen = f->until > run->seen ? f->until : run->seen;

@@ -77,6 +77,7 @@ struct run {
     int64_t founded;    /* earliest `began` in the cluster */
     int64_t began;      /* earliest time in its names */
     int64_t first_base; /* time of its earliest base */
+    int64_t last_base;  /* time of the base that goes furthest */
     int64_t seen;       /* latest time of a file of changes */
     int64_t until;      /* the state was that of `tip` until then */
     bool is_quiet; /* nothing has changed in the last seconds before `until` */

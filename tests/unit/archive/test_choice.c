@@ -3,7 +3,7 @@
 
 #include "src/archive/choice.h"
 
-#include "tests/unit/archive/machines.h"
+#include "tests/unit/archive/cold_storage.h"
 
 #define OTHER "c2c2c2c2c2c2c2c2c2c2c2c2c2c2c2c2"
 
@@ -66,6 +66,21 @@ TEST(test_a_drill_with_other_urls_does_not_count)
     put(p, 25, "later");
     finish(p, 40);
     expect_self_restore("later");
+}
+
+TEST(test_an_old_drill_in_cold_storage_does_not_count)
+{
+    struct process *p = found_at(SHOP, our_url, "prod");
+    struct process *drill = restore(BANK, p, 1000);
+
+    drill->head.urls = other_url;
+    put(drill, 20, "drill");
+    finish(drill, 30);
+    finish(p, 90);
+    freeze_until(50);
+    expect_self_restore(NULL);
+    write_base(p, 100);
+    expect_self_restore("prod");
 }
 
 TEST(test_the_restore_of_an_operator_is_never_taken_back)
