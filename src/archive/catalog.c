@@ -281,8 +281,8 @@ static bool is_parent_listed(const struct catalog *c, size_t i)
     return false;
 }
 
-/* Let folders and files point to each other, once their arrays no longer move.
- */
+/* Let folders and files point to each other, once their arrays no longer
+ * move. */
 static void link_folders(struct catalog *c)
 {
     struct catalog_file *file = c->files;

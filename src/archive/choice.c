@@ -61,8 +61,8 @@ static bool has_more_named(const struct run *a, const struct run *b)
     return false;
 }
 
-/* A path selects the runs of its files, except a fork that has left the path.
- */
+/* A path selects the runs of its files, except a fork that has left the
+ * path. */
 static bool is_on_path(const struct runs *all, const struct run *run)
 {
     if (!has_more_named(run, NULL)) {
@@ -76,8 +76,8 @@ static bool is_on_path(const struct runs *all, const struct run *run)
     return true;
 }
 
-/* Return the path of the run's cluster, or NULL if no path selects just that.
- */
+/* Return the path of the run's cluster, or NULL if no path selects just
+ * that. */
 static char *cluster_path(const struct runs *all, const struct run *run)
 {
     const struct catalog *c = all->catalog;
@@ -259,8 +259,8 @@ static bool is_before_restore(const struct run *run,
                            : at->revision < run->first.revision;
 }
 
-/* Add the runs of `from` that claim the moment, or else look at their parents.
- */
+/* Add the runs of `from` that claim the moment, or else look at their
+ * parents. */
 static void find_claims(struct choice *c, const struct run_set *from)
 {
     const struct runs *all = c->all;

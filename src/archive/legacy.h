@@ -20,8 +20,8 @@ void legacy_read_head(struct catalog *c, struct catalog_folder *f);
 void legacy_measure_files(struct catalog *c);
 
 /* Add runs for the old `files` of a cluster, or add these files to the runs
- * that continue them. The cluster's runs are those from the index `first` on.
- */
+ * that continue them. The cluster's runs are those from the index `first`
+ * on. */
 void legacy_add_runs(struct runs *all, size_t first, struct run_files *files);
 
 /* Return run->began, or the better time that an about.json has. */

@@ -266,8 +266,8 @@ static bool is_not_after(void *revision, const struct kv_pair *pair)
 }
 
 /* Return whether the replayed run may be a trial that hides another cluster.
- * Where files are missing, only a key that a client has written rules this out.
- */
+ * Where files are missing, only a key that a client has written rules this
+ * out. */
 static bool may_be_trial(const struct reading *r)
 {
     const struct run *run = r->replay.run;

@@ -43,8 +43,8 @@ static void offer_run(const struct reading *r, const struct run *run, char *dir)
 
 /* --- several runs --- */
 
-/* Return whether a restored cluster with writes has taken the place of `run`.
- */
+/* Return whether a restored cluster with writes has taken the place of
+ * `run`. */
 static bool is_replaced(const struct runs *all, const struct run *run)
 {
     for (const struct run *r = all->items; r < all->items + all->n; r++) {

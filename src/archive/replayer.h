@@ -95,8 +95,8 @@ bool replayer_load_first(struct replayer *r);
 /* Begin at the first point of the run with r->store, which has its state. */
 void replayer_keep_store(struct replayer *r);
 
-/* Begin at the first point of the run with a store that lacks the older keys.
- */
+/* Begin at the first point of the run with a store that lacks the older
+ * keys. */
 void replayer_begin_partial(struct replayer *r);
 
 /* Apply the next line, unless it is after the revision `limit`. Returns false
