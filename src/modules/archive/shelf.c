@@ -207,6 +207,7 @@ int shelf_check_keys(const struct shelf *s, struct errmsg *em)
 
     if (rc == 0 && folders.n == 0) { /* see check_keys_of_others */
         rc = list_folders(s, "", &clusters, em);
+        rc = rc == -EACCES ? 0 : rc;
     }
     for (size_t i = 0; rc == 0 && i < clusters.n; i++) {
         rc = list_folders(s, clusters.items[i].name, &folders, em);

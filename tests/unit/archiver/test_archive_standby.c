@@ -638,6 +638,23 @@ TEST(test_a_member_without_the_key_does_not_go_ahead)
     assert_contains(archive_problem(&w.archives[leader]), "--archive-key");
 }
 
+static enum mem_fault deny_root(void *ctx, const struct s3_exchange *x)
+{
+    return text_ends_in(x->target, "prefix=prefix%2F") ? MEM_DENY
+                                                       : MEM_NO_FAULT;
+}
+
+TEST(test_going_ahead_needs_no_right_to_list_other_clusters)
+{
+    uint64_t leader = begin(0);
+
+    w.links[leader].fault = deny_root;
+    w.lists_slowly = true;
+    pass(10, leader);
+    assert_true(w.archives[leader].has_put);
+    assert_true(archive_is_ok(&w.archives[leader]));
+}
+
 /* --- orderly stops --- */
 
 /* Continue a stop for up to `seconds`. Returns whether it has ended. */
