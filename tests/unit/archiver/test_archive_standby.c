@@ -713,3 +713,21 @@ TEST(test_a_follower_uploads_at_its_stop_unless_the_leader_does)
     assert_true(finish(second, 1));
     assert_true(bucket_has(12));
 }
+
+TEST(test_a_listing_that_a_stop_cancels_is_no_problem)
+{
+    uint64_t leader = begin(0);
+    struct archive *a = &w.archives[leader];
+
+    pass(10, leader);
+    w.lists_slowly = true;
+    a->list_ms = 0;
+    pass(1, 0);
+    assert_true(finish(leader, 1));
+    archive_close(a);
+    depot_listing_release(&a->listing);
+    w.listings[leader].work(a);
+    assert_int_equal(a->lister.rc, ERR_STOPPED);
+    end_slow_listings();
+    assert_null(archive_problem(a));
+}
