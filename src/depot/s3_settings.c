@@ -388,7 +388,8 @@ static int take_agent_keys(struct s3 *s, struct errmsg *em)
                            "the service account",
                            s->x.to.host, status);
     }
-    if (json_read_members(buf_bytes(&s->x.answer), on_agent_member, &a) < 0) {
+    if (s->x.answer.len == 0 ||
+        json_read_members(buf_bytes(&s->x.answer), on_agent_member, &a) < 0) {
         s3_keys_release(&a.keys);
         return errmsg_text(em, -EACCES, "the response is not a JSON object");
     }
