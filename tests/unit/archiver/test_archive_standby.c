@@ -566,6 +566,12 @@ TEST(test_a_new_leader_does_not_wait_for_its_listing)
     assert_int_equal(w.archives[raftnode_leader(rn)].durable,
                      kvstore_revision(machine_store(rn)));
     assert_int_equal(count_uploaders(), 1);
+    for (uint64_t id = 1; id <= N; id++) {
+        if (w.is_up[id] && w.archives[id].stands_by) {
+            assert_contains(archive_problem(&w.archives[id]),
+                            "is being listed");
+        }
+    }
     end_slow_listings();
     expect_all();
     assert_int_equal(count_bases(), 1);
