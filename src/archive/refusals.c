@@ -75,11 +75,28 @@ static bool is_offered(const struct reading *r, const struct run_set *runs,
     return !run_set_has(runs, run->next);
 }
 
+/* Return whether any state of the runs can be restored. */
+static bool have_states(const struct runs *all, const struct run_set *runs)
+{
+    struct archive_span span;
+
+    for (size_t i = 0; i < runs->n; i++) {
+        if (run_span(all, runs->items[i], &span)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int reading_refuse_choice(const struct reading *r, const struct run_set *runs,
                           struct errmsg *em)
 {
+    bool needs_state = r->q->cb == NULL;
     size_t n = 0;
 
+    if (needs_state && !have_states(r->all, runs)) {
+        return reading_refuse_moment(r, em);
+    }
     for (size_t i = 0; i < runs->n; i++) {
         const struct run *run = runs->items[i];
 

@@ -397,3 +397,25 @@ TEST(test_a_span_ends_with_its_last_revision)
     finish(p, 22);
     expect_spans("ar", "2-22");
 }
+
+TEST(test_forks_without_a_base_are_no_choice)
+{
+    struct process *p = start(SHOP, NULL);
+
+    put(p, 10, "1");
+    finish(p, 12);
+    delete_last(p);
+    struct process *copy = start(SHOP, p);
+
+    put(p, 20, "2");
+    finish(p, 30);
+    put(copy, 20, "other");
+    finish(copy, 30);
+    struct process *restored = restore(BANK, p, 1000);
+
+    put(restored, 50, "3");
+    finish(restored, 60);
+    write_base(restored, 60);
+    refuse("ar", 25, 1);
+    follow_choices();
+}
