@@ -26,8 +26,6 @@ from typing import Any, NoReturn
 
 DOCKERFILE = Path(__file__).resolve().parents[2] / "Dockerfile"
 MEDIA_TYPE = "application/vnd.oci.image."
-# Docker adds this variable to every image.
-DEFAULT_PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 HEALTH_OPTIONS = {"interval": "Interval", "timeout": "Timeout", "start-period": "StartPeriod"}
 NANOSECONDS = {"s": 10**9, "m": 60 * 10**9}
 
@@ -77,7 +75,7 @@ def healthcheck(arguments: str) -> Json:
 def execute_last_stage(build: Path) -> tuple[Tree, Json]:
     """Return the files and the settings of the image."""
     tree: Tree = {}
-    settings: Json = {"Env": [DEFAULT_PATH], "WorkingDir": "/"}
+    settings: Json = {"Env": [], "WorkingDir": "/"}
     stage = DOCKERFILE.read_text().partition("\nFROM scratch\n")[2]
     if not stage:
         unsupported("a last stage that is not FROM scratch")

@@ -26,6 +26,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 LLHTTP = Path("/usr/share/llhttp/llhttp.c")
 CERTIFICATES = "usr/share/ca-certificates/mozilla"
+ZONES = "usr/share/zoneinfo"
 
 # Packages of which only one part is used: its name, and a file of its source.
 SUBSETS = {
@@ -38,8 +39,10 @@ PROSE = {
     "libxcrypt": "LGPL-2.1-or-later",
     "gcc-*": "GPL-3.0-or-later WITH GCC-exception-3.1",
 }
+# SPDX has no name for the public domain, so the document defines one.
+PUBLIC_DOMAIN = "LicenseRef-public-domain"
 # The licences that a release may contain, with their names in Debian and in SPDX.
-SPDX_NAMES = {"Expat": "MIT", **{name: name for name in (
+SPDX_NAMES = {"Expat": "MIT", "public-domain": PUBLIC_DOMAIN, **{name: name for name in (
     "Apache-2.0", "BSD-2-Clause", "BSD-3-Clause", "ISC", "MIT", "MPL-2.0", "Zlib")}}
 
 README = """\
@@ -164,8 +167,16 @@ def certificates(build: Path) -> list[Path]:
     return files
 
 
+def zones(build: Path) -> Path:
+    folder = root_of(build) / ZONES
+    if not folder.is_dir():
+        raise Failure("the package tzdata is missing")
+    return folder
+
+
 def image_parts(build: Path) -> set[Part]:
-    return linked_parts(build) | {part_of_file(certificates(build)[0], root_of(build))}
+    data_files = (certificates(build)[0], zones(build) / "Etc/UTC")
+    return linked_parts(build) | {part_of_file(file, root_of(build)) for file in data_files}
 
 
 def packaged_parts(deb: Path) -> set[Part]:
@@ -199,6 +210,9 @@ def prepare_image(build: Path) -> None:
     write_licenses(image_parts(build), build / "licenses")
     (build / "ca-certificates.crt").write_text(
         "".join(file.read_text().rstrip("\n") + "\n" for file in certificates(build)))
+    # "localtime" is the zone of this machine. "posix" and "right" repeat all zones.
+    shutil.copytree(zones(build), build / "zoneinfo",
+                    ignore=shutil.ignore_patterns("localtime", "posix", "right"))
     (build / "data").mkdir(mode=0o700)
 
 
@@ -255,6 +269,8 @@ def spdx(version: str, files: list[Path]) -> dict[str, object]:
         "documentNamespace": f"https://spdx.org/spdxdocs/raftexample-{version}-{content}",
         "creationInfo": {"created": f"{created:%Y-%m-%dT%H:%M:%SZ}",
                          "creators": [f"Tool: raftexample-dist-{version}"]},
+        "hasExtractedLicensingInfos": [{"licenseId": PUBLIC_DOMAIN, "name": "Public domain",
+                                        "extractedText": "This work is in the public domain."}],
         "packages": list(packages.values()),
         "relationships": [{"spdxElementId": a, "relationshipType": kind, "relatedSpdxElement": b}
                           for a, kind, b in relationships],

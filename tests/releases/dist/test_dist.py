@@ -190,7 +190,7 @@ class Image(Case):
         for arch in PROCESSORS:
             config = self.config("oci-archive:%s" % image(arch))
             self.assertEqual((config["os"], config["architecture"]), ("linux", arch))
-            self.assertEqual(config["config"]["Env"][1:], ["RAFTEXAMPLE_DATA_DIR=/data", "RAFTEXAMPLE_HOST=0.0.0.0"])
+            self.assertEqual(config["config"]["Env"][:2], ["RAFTEXAMPLE_DATA_DIR=/data", "RAFTEXAMPLE_HOST=0.0.0.0"])
             self.assertEqual(config["config"]["ExposedPorts"], {"9021/tcp": {}, "9121/tcp": {}})
             self.assertEqual(config["config"]["Volumes"], {"/data": {}})
             self.assertEqual(config["config"]["Healthcheck"]["StartPeriod"], 600 * 10**9)
@@ -204,13 +204,30 @@ class Image(Case):
     def test_contents(self):
         for arch in PROCESSORS:
             root, _ = self.unpack(arch)
-            files = {name: data for name, data in contents(root).items() if not name.startswith("licenses/")}
+            files = {name: data for name, data in contents(root).items()
+                     if not name.startswith(("licenses/", "usr/share/zoneinfo/"))}
             self.assertGreater(files.pop("etc/ssl/certs/ca-certificates.crt").count(b"BEGIN CERT"), 100)
             self.assertEqual(set(files), {"raftexample", "raftexample-dump"})
             for name, data in files.items():
                 self.assertTrue(data == (OWN / arch / "bin" / name).read_bytes(), name)
             self.assertIn("ca-certificates", listed_parts(image(arch)))
             self.check_licenses(image(arch), root / "licenses")
+
+    def test_programs_are_in_path(self):
+        root, process = self.unpack(NATIVE)
+        for name in ("raftexample", "raftexample-dump"):
+            for typed in (name, "/" + name):
+                self.assertEqual(run("env", "-i", *process["env"], shutil.which("chroot"), root, typed, "--version"),
+                                 VERSION_LINE.replace("raftexample", name))
+
+    def test_time_zones(self):
+        for arch in PROCESSORS:
+            zones = self.unpack(arch)[0] / "usr/share/zoneinfo"
+            for zone, offset in (("Asia/Tokyo", "+0900"), ("US/Eastern", "-0500"), ("Asia/Calcutta", "+0530")):
+                self.assertEqual(run("env", "TZDIR=%s" % zones, "TZ=" + zone, "date", "-d", "2020-01-01", "+%z"),
+                                 offset + "\n")
+            self.assertFalse(os.path.lexists(zones / "localtime"))
+            self.assertIn("tzdata", listed_parts(image(arch)))
 
     def test_node(self):
         root, process = self.unpack(NATIVE)
