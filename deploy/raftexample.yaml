@@ -1,5 +1,5 @@
 ---
-# Source: raftexample/templates/raftexample.yaml
+# Source: raftexample/templates/poddisruptionbudget.yaml
 # Runs a cluster in Kubernetes: see docs/kubernetes.md. The plain manifest is made by
 #
 #   helm template raftexample deploy/chart >deploy/raftexample.yaml
@@ -9,50 +9,66 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: raftexample
+  labels:
+    app.kubernetes.io/instance: raftexample
+    app.kubernetes.io/name: raftexample
 spec:
   maxUnavailable: 1
   selector:
     matchLabels:
       app.kubernetes.io/name: raftexample
-      app.kubernetes.io/instance: raftexample
+      app.kubernetes.io/instance: "raftexample"
+
 ---
-# Source: raftexample/templates/raftexample.yaml
+# Source: raftexample/templates/services.yaml
 # Clients use this service, which leads to the pods that are ready.
 apiVersion: v1
 kind: Service
 metadata:
   name: raftexample
+  labels:
+    app.kubernetes.io/instance: raftexample
+    app.kubernetes.io/name: raftexample
 spec:
+  type: ClusterIP
+  ipFamilyPolicy: PreferDualStack
   selector:
     app.kubernetes.io/name: raftexample
-    app.kubernetes.io/instance: raftexample
+    app.kubernetes.io/instance: "raftexample"
   ports:
     - name: client
       port: 12380
 ---
-# Source: raftexample/templates/raftexample.yaml
+# Source: raftexample/templates/services.yaml
 # This service gives each pod a name. Members must find each other before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
   name: raftexample-members
+  labels:
+    app.kubernetes.io/instance: raftexample
+    app.kubernetes.io/name: raftexample
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: raftexample
-    app.kubernetes.io/instance: raftexample
+    app.kubernetes.io/instance: "raftexample"
   ports:
     - name: peer
       port: 12379
     - name: metrics
       port: 12381
+
 ---
-# Source: raftexample/templates/raftexample.yaml
+# Source: raftexample/templates/statefulset.yaml
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: raftexample
+  labels:
+    app.kubernetes.io/instance: raftexample
+    app.kubernetes.io/name: raftexample
 spec:
   replicas: 3
   serviceName: raftexample-members
@@ -61,34 +77,36 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: raftexample
-      app.kubernetes.io/instance: raftexample
+      app.kubernetes.io/instance: "raftexample"
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: raftexample
         app.kubernetes.io/instance: raftexample
+        app.kubernetes.io/name: raftexample
     spec:
       automountServiceAccountToken: false
       # Kubernetes would set variables such as RAFTEXAMPLE_PORT for the services.
       enableServiceLinks: false
+      # A node that stops may need 25 seconds to archive its last changes.
+      terminationGracePeriodSeconds: 40
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65534
-        runAsGroup: 65534
         fsGroup: 65534
         fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65534
+        runAsNonRoot: true
+        runAsUser: 65534
         seccompProfile:
           type: RuntimeDefault
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    app.kubernetes.io/name: raftexample
-                    app.kubernetes.io/instance: raftexample
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/instance: raftexample
+                  app.kubernetes.io/name: raftexample
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       containers:
         - name: raftexample
           image: "raftexample:0.6.0"
@@ -107,11 +125,13 @@ spec:
             - name: RAFTEXAMPLE_DATA_DIR
               value: "/data"
             - name: RAFTEXAMPLE_HOST
-              value: "0.0.0.0"
+              value: "::"
+            - name: RAFTEXAMPLE_HOSTS
+              value: "raftexample,raftexample.$(NAMESPACE),raftexample.$(NAMESPACE).svc,raftexample.$(NAMESPACE).svc.cluster.local,raftexample-members,raftexample-members.$(NAMESPACE),raftexample-members.$(NAMESPACE).svc,raftexample-members.$(NAMESPACE).svc.cluster.local,$(RAFTEXAMPLE_NAME).raftexample-members,$(RAFTEXAMPLE_NAME).raftexample-members.$(NAMESPACE),$(RAFTEXAMPLE_NAME).raftexample-members.$(NAMESPACE).svc,$(RAFTEXAMPLE_NAME).raftexample-members.$(NAMESPACE).svc.cluster.local"
             - name: RAFTEXAMPLE_LISTEN_METRICS
-              value: "0.0.0.0:12381"
+              value: "[::]:12381"
             - name: RAFTEXAMPLE_LISTEN_PEERS
-              value: "0.0.0.0"
+              value: "[::]:12379"
             - name: RAFTEXAMPLE_MEMBERS
               value: "raftexample-0=http://raftexample-0.raftexample-members.$(NAMESPACE).svc:12379,raftexample-1=http://raftexample-1.raftexample-members.$(NAMESPACE).svc:12379,raftexample-2=http://raftexample-2.raftexample-members.$(NAMESPACE).svc:12379"
             - name: RAFTEXAMPLE_PORT
@@ -155,9 +175,10 @@ spec:
               memory: 1Gi
           securityContext:
             allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
             capabilities:
-              drop: [ALL]
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           volumeMounts:
             - name: data
               mountPath: /data

@@ -2,13 +2,16 @@
 
 # The image of the release, or one that `docker build` has made, in your registry.
 image: raftexample:0.6.0
+imagePullPolicy: IfNotPresent
+# Example: [{name: my-registry}]
+imagePullSecrets: []
 
 # The number of pods.
 replicas: 3
 
-# How many of the pods are listed as members; by default all. To shrink the cluster,
+# How many of the pods are listed as members; 0 means all. To shrink the cluster,
 # lower this number first, and `replicas` when the other members have left.
-members: null
+members: 0
 
 storage:
   size: 8Gi
@@ -29,5 +32,79 @@ tls:
   # Require clients to have a certificate of ca.crt.
   clientCertificates: false
 
-# Further flags, as variables. Example: RAFTEXAMPLE_IF_EMPTY: wait
+tokens:
+  # A secret whose entry `tokens` is the file for --tokens.
+  secret: null
+
+archive:
+  # Where to keep every change. Example: s3://backups/config
+  url: null
+  # A secret with the bucket's variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY,
+  # AWS_REGION and AWS_ENDPOINT_URL. A service account with a role needs no keys.
+  secret: null
+  # A secret whose entry `archive.key` encrypts the archive and the backups.
+  keySecret: null
+
+# Further flags, as variables. Example:
+#   RAFTEXAMPLE_IF_EMPTY: wait
+#   RAFTEXAMPLE_TOKEN:
+#     valueFrom:
+#       secretKeyRef: {name: admin, key: token}
 env: {}
+
+# These lists are added to env, envFrom, volumeMounts and volumes of the pods.
+extraEnv: []
+envFrom: []
+extraVolumeMounts: []
+extraVolumes: []
+
+# Objects are named RELEASE, or RELEASE-nameOverride, or fullnameOverride. Do not change
+# the name after the installation, because pods with new names get new, empty volumes.
+nameOverride: ""
+fullnameOverride: ""
+
+# The end of the full names of services.
+clusterDomain: cluster.local
+
+# The service for clients.
+service:
+  type: ClusterIP
+  labels: {}
+  annotations: {}
+
+serviceAccount:
+  create: false
+  # An existing account, or the name of the one to create.
+  name: ""
+  annotations: {}
+
+# Creates a ServiceMonitor for the Prometheus operator.
+serviceMonitor:
+  enabled: false
+  # The labels by which your Prometheus selects monitors and rules.
+  labels: {}
+  interval: null
+  # Also create a PrometheusRule with our alerts.
+  rules: true
+
+# The common labels and annotations go on all objects, including the pods.
+commonLabels: {}
+commonAnnotations: {}
+podLabels: {}
+podAnnotations: {}
+
+nodeSelector: {}
+tolerations: []
+topologySpreadConstraints: []
+priorityClassName: ""
+# Unless you set podAntiAffinity, the pods prefer different machines.
+affinity: {}
+
+# The defaults meet the Pod Security Standard "restricted". runAsUser, runAsGroup and
+# fsGroup are 65534, except on OpenShift, which assigns them. A field that you set here
+# replaces its default, and null removes it.
+podSecurityContext: {}
+securityContext: {}
+
+# A node that stops may need 25 seconds to archive its last changes.
+terminationGracePeriodSeconds: 40

@@ -303,7 +303,7 @@ class StatefulSet(unittest.TestCase):
             install=lambda: run("helm", "install", NAME, CHART, "--set", "tls.secret=tls,tls.clientCertificates=true"),
             set_image=lambda image: upgrade("image=" + image),
             grow=lambda n: upgrade("replicas=%d" % n), list_fewer=list_fewer,
-            scale_down=lambda n: upgrade("replicas=%d,members=null" % n), tls=tls_context(certs))
+            scale_down=lambda n: upgrade("replicas=%d,members=0" % n), tls=tls_context(certs))
 
 
 if __name__ == "__main__":

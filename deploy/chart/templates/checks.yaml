@@ -1,0 +1,43 @@
+{{- /* Refuse values that contradict each other or the installed cluster. */}}
+{{- $name := include "raftexample.name" . }}
+{{- $replicas := int .Values.replicas }}
+{{- $members := include "raftexample.members" . | int }}
+
+{{- if lt $members 1 }}
+  {{- fail "replicas: at least 1 is needed. To stop all pods, use kubectl scale" }}
+{{- end }}
+{{- if gt (len $name) 52 }}
+  {{- fail "Kubernetes creates no pods for a name of more than 52 characters: set a shorter fullnameOverride" }}
+{{- end }}
+{{- if and .Values.tls.clientCertificates (not .Values.tls.secret) }}
+  {{- fail "tls.clientCertificates needs tls.secret" }}
+{{- end }}
+{{- if and (.Values.serviceAccount).annotations (not (.Values.serviceAccount).create) }}
+  {{- fail "serviceAccount.annotations needs serviceAccount.create" }}
+{{- end }}
+{{- if and (.Values.archive).url (.Values.env).RAFTEXAMPLE_ARCHIVE }}
+  {{- fail "archive.url and env.RAFTEXAMPLE_ARCHIVE are the same setting: keep only one" }}
+{{- end }}
+
+{{- /* Under helm template, lookup finds nothing. docs/kubernetes.md warns of that. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- $pods := int .spec.replicas }}
+  {{- $listed := 0 }}
+  {{- range .spec.template.spec.containers }}
+    {{- range .env }}
+      {{- if and (eq .name "RAFTEXAMPLE_MEMBERS") .value }}
+        {{- $listed = splitList "," .value | len }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+
+  {{- /* Pods that are deleted while they still vote would be missing from the majority. */}}
+  {{- if lt $replicas (min $pods $listed) }}
+    {{- fail (printf "replicas: shrink in two steps. First set members=%d and keep replicas=%d. Lower replicas when the other members have left" $replicas $pods) }}
+  {{- end }}
+
+  {{- /* With --reuse-values, `members` outlives a shrink, even if it was set to null. */}}
+  {{- if and (gt $replicas $pods) (gt $replicas $members) }}
+    {{- fail (printf "replicas: the new pods would not join, because members is %d. Use --set replicas=%d,members=0" $members $replicas) }}
+  {{- end }}
+{{- end }}
