@@ -48,13 +48,13 @@ static void hash_blob(struct backup *b, const Etcd__SnapshotResponse *m)
 {
     uint8_t hash[BACKUP_HASH];
 
-    if (m->remaining_bytes > 0) {
+    /* For a database, remaining_bytes is 0 one blob before the checksum. */
+    if (m->remaining_bytes > 0 || m->blob.len != sizeof(hash)) {
         backup_hash_add(b->hash, m->blob.data, m->blob.len);
     } else {
         backup_hash_end(b->hash, hash);
         b->hash = backup_hash_begin();
-        b->is_verified = m->blob.len == sizeof(hash) &&
-                         memcmp(hash, m->blob.data, sizeof(hash)) == 0;
+        b->is_verified = memcmp(hash, m->blob.data, sizeof(hash)) == 0;
     }
 }
 

@@ -225,6 +225,9 @@ class Backups(WithShim):
         path = saved(command("backup", self.url, self.dir, "--keep", 1))
         self.assertEqual(self.kept(), {*before, os.path.basename(path)})
         self.assertEqual(self.restored(path), self.n_written)
+        r = subprocess.run([BINARY, "backup", self.url, "-"], capture_output=True, check=True,
+                           timeout=60 * PATIENCE, env=dict(os.environ, TMPDIR=self.dir + "/nothing"))
+        self.assertEqual(self.restored("-", input=r.stdout), self.n_written)
 
     # --- pipes ---
 
