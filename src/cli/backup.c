@@ -2,7 +2,8 @@
  *
  * The response is a stream of lines {"result":{"blob":BASE64,...}}. The decoded
  * bytes go to a temporary file. It gets its final name after its checksum was
- * verified and its whole content was read (backup_target.h). */
+ * verified and its whole content was read (backup_target.h). A backup that is
+ * streamed has no such file, so its checksum is computed as the bytes pass. */
 
 #include "src/cli/commands.h"
 
@@ -13,12 +14,12 @@
 #include "src/backup/backup_file.h"
 #include "src/backup/progress_bar.h"
 #include "src/base/bounds.h"
+#include "src/base/endian.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/cli/backup_target.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/health.h"
-#include "src/os/vfs.h"
 
 /* Maximum time without data. The member first takes a snapshot, which can take
  * a minute. */
@@ -34,15 +35,15 @@
 struct backup {
     struct endpoint from; /* the member that sends the backup */
     struct backup_target to;
-    struct backup_hash *hash; /* checksum of data written to a pipe */
-    bool is_verified;         /* the checksum of piped data was right */
+    struct backup_hash *hash; /* checksum of the streamed data */
+    bool is_verified;         /* the checksum of streamed data was right */
     enum refusal refusal;     /* why the last request was refused */
     struct progress_bar shown;
 };
 
 /* --- receiving the stream of a backup --- */
 
-/* Verify a backup that goes directly to the pipe. The last blob is the checksum
+/* Verify a backup that is streamed. The last blob is the checksum
  * of the others. */
 static void hash_blob(struct backup *b, const Etcd__SnapshotResponse *m)
 {
@@ -58,16 +59,36 @@ static void hash_blob(struct backup *b, const Etcd__SnapshotResponse *m)
     }
 }
 
+/* Start to stream a backup whose first response has `header`, which is NULL for
+ * a database. The backup's own metadata comes last, too late for its name. */
+static void begin_streaming(struct backup *b,
+                            const Etcd__ResponseHeader *header)
+{
+    struct backup_origin sender = {0};
+
+    if (header != NULL) {
+        put_be(sender.cluster.id, header->cluster_id, 8);
+        sender.revision = (uint64_t)header->revision;
+    }
+    backup_target_begin_stream(&b->to, &sender);
+    backup_hash_end(b->hash, NULL);
+    b->hash = backup_hash_begin();
+    b->is_verified = false;
+}
+
 static int write_blob(struct backup *b, const Etcd__SnapshotResponse *m,
                       struct errmsg *em)
 {
+    if (backup_target_is_streamed(&b->to) && b->to.len == 0) {
+        begin_streaming(b, m->header);
+    }
     int rc = backup_target_write(&b->to,
                                  (struct bytes){m->blob.data, m->blob.len}, em);
 
     if (rc < 0) {
         return rc;
     }
-    if (b->to.file == NULL) {
+    if (backup_target_is_streamed(&b->to)) {
         hash_blob(b, m);
     }
     progress_bar_show(&b->shown, b->to.len, b->to.len + m->remaining_bytes);
@@ -153,40 +174,49 @@ static void print_cluster_name(const struct endpoint *from)
 
 /* --- the command "backup" --- */
 
-static int finish_backup(struct backup *b, struct errmsg *em)
+static int verify_stream(const struct backup *b, struct errmsg *em)
+{
+    if (b->is_verified) {
+        return 0;
+    }
+    if (b->to.bucket != NULL) {
+        return errmsg_text(em, ERR_DAMAGED,
+                           "the backup from %s was not stored, because its "
+                           "checksum is wrong: repeat this command",
+                           b->from.url);
+    }
+    return errmsg_text(em, ERR_DAMAGED,
+                       "the backup on stdout is damaged, because its checksum "
+                       "is wrong: discard it, and repeat this command");
+}
+
+static int verify_file(const struct backup *b, struct errmsg *em)
 {
     struct backup_file content;
+    int rc = backup_file_check(b->to.content, b->to.part, &content, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (content.is_unhashed) { /* members always send a checksum */
+        return errmsg_text(em, ERR_DAMAGED,
+                           "%s has sent an incomplete backup: repeat this "
+                           "command",
+                           b->from.url);
+    }
+    return backup_file_read(b->to.content, b->to.part, &content, em);
+}
+
+static int finish_backup(struct backup *b, struct errmsg *em)
+{
     int rc = backup_target_end(&b->to, em);
 
     if (rc < 0) {
         return rc;
     }
-    if (b->to.file == NULL) {
-        return b->is_verified
-                   ? 0
-                   : errmsg_text(em, ERR_DAMAGED,
-                                 "the backup on stdout is damaged, because "
-                                 "its checksum is wrong: discard it, and "
-                                 "repeat this command");
-    }
-    rc = backup_file_check(b->to.content, b->to.part, &content, em);
-    if (rc == 0 && content.is_unhashed) { /* members always send a checksum */
-        rc = errmsg_text(em, ERR_DAMAGED,
-                         "%s has sent an incomplete backup: repeat this "
-                         "command",
-                         b->from.url);
-    }
-    if (rc == 0) {
-        rc = backup_file_read(b->to.content, b->to.part, &content, em);
-    }
+    rc = backup_target_is_streamed(&b->to) ? verify_stream(b, em)
+                                           : verify_file(b, em);
     return rc < 0 ? rc : backup_target_finish(&b->to, em);
-}
-
-/* Return whether the backup can begin again with another member. This is
- * impossible after data was written to a pipe. */
-static bool can_begin(const struct backup *b)
-{
-    return b->to.file != NULL || b->to.len == 0;
 }
 
 /* Receive the backup. A member of a new cluster refuses this for a moment after
@@ -232,7 +262,8 @@ static int receive_any(struct backup *b, const struct command_line *c,
     int rc = -1;
 
     b->from = c->to;
-    for (size_t i = 0; rc < 0 && i < c->n_urls && can_begin(b); i++) {
+    for (size_t i = 0;
+         rc < 0 && i < c->n_urls && backup_target_can_reset(&b->to); i++) {
         if (i > 0) {
             (void)fprintf(stderr, "raftexample backup: %s\n", em->text);
         }
@@ -270,7 +301,7 @@ int backup_run(const struct command_line *c, struct errmsg *em)
     }
     if (b.to.is_named) { /* true even if deleting an old backup has failed */
         (void)printf("%s: %" PRId64 " bytes, %schecksum verified", b.to.path,
-                     vfs_size(b.to.file), c->keys == NULL ? "" : "encrypted, ");
+                     b.to.size, c->keys == NULL ? "" : "encrypted, ");
         print_cluster_name(&b.from);
         (void)printf("\n");
     }

@@ -54,18 +54,18 @@ static int parse_destination(struct backup_target *out, const char *name,
     return 0;
 }
 
-/* Create a temporary file for a backup that goes to a pipe or a bucket. */
-static int open_temporary(struct backup_target *t, struct errmsg *em)
+/* Try to create a temporary file for a backup that goes to a pipe or a bucket.
+ * This is better than streaming, because the content can be checked first, and
+ * the member does not have to wait for a slow destination. */
+static void maybe_open_temporary(struct backup_target *t)
 {
     const char *dir = getenv("TMPDIR");
-    int rc = part_file_open(dir != NULL ? dir : "/tmp", &t->part, &t->file, em);
+    int rc =
+        part_file_open(dir != NULL ? dir : "/tmp", &t->part, &t->file, NULL);
 
-    if (rc < 0) {
-        return errmsg_prefix(
-            em, rc, "set TMPDIR to a directory for a copy of the backup");
+    if (rc == 0) {
+        (void)vfs_unlink(vfs_posix(), t->part); /* the open file remains */
     }
-    (void)vfs_unlink(vfs_posix(), t->part); /* the open file remains */
-    return 0;
 }
 
 /* Prepare an object of a bucket, or a folder if the URL ends in "/". */
@@ -81,7 +81,7 @@ static int open_bucket(struct backup_target *t, const char *url,
     }
     if (name[0] == '\0') {
         t->dir = t->bucket->location;
-        return open_temporary(t, em);
+        return 0;
     }
     if (t->keep != 0) {
         return errmsg_text(em, ERR_USAGE,
@@ -98,7 +98,7 @@ static int open_bucket(struct backup_target *t, const char *url,
     /* With a key that may only write, the upload has to check the name. It does
      * not always do so, because some stores reject conditions. */
     t->may_exist = rc == -EACCES;
-    return rc == -ENOENT || t->may_exist ? open_temporary(t, em) : rc;
+    return rc == -ENOENT || t->may_exist ? 0 : rc;
 }
 
 int backup_target_init(struct backup_target *out, const char *name,
@@ -110,6 +110,7 @@ int backup_target_init(struct backup_target *out, const char *name,
 
     *out = (struct backup_target){.keep = keep, .keys = keys};
     if (depot_is_url(name)) {
+        maybe_open_temporary(out);
         return open_bucket(out, name, em);
     }
     rc = parse_destination(out, name, em);
@@ -117,7 +118,7 @@ int backup_target_init(struct backup_target *out, const char *name,
         return rc;
     }
     if (out->path == NULL && out->dir == NULL) {
-        (void)open_temporary(out, NULL); /* or write directly to the pipe */
+        maybe_open_temporary(out);
         return 0;
     }
     dir = out->dir != NULL ? xstrdup(out->dir) : vfs_parent(out->path);
@@ -126,9 +127,36 @@ int backup_target_init(struct backup_target *out, const char *name,
     return rc;
 }
 
-void backup_target_release(struct backup_target *t)
+static void begin_upload(struct backup_target *t)
+{
+    t->upload = depot_create(t->bucket, strrchr(t->path, '/') + 1);
+    t->upload->keeps_existing = t->may_exist;
+}
+
+static int finish_upload(struct backup_target *t, struct errmsg *em)
+{
+    t->size = (int64_t)t->upload->size;
+    int rc = depot_finish(t->upload, em);
+
+    t->upload = NULL;
+    t->is_named = rc == 0;
+    return rc;
+}
+
+/* Free the state of the encryption, and abort an unfinished upload. */
+static void abandon_writing(struct backup_target *t)
 {
     age_writer_free(t->age);
+    t->age = NULL;
+    if (t->upload != NULL) {
+        depot_abandon(t->upload);
+        t->upload = NULL;
+    }
+}
+
+void backup_target_release(struct backup_target *t)
+{
+    abandon_writing(t);
     if (t->content != t->file) {
         (void)vfs_close(t->content);
     }
@@ -144,6 +172,9 @@ void backup_target_release(struct backup_target *t)
 /* Set `em` to a message for the error `rc` of a write. Returns `rc`. */
 static int fail_write(const struct backup_target *t, int rc, struct errmsg *em)
 {
+    if (t->upload != NULL) {
+        return errmsg_text(em, rc, "%s", t->upload->why.text);
+    }
     if (t->file == NULL) {
         return errmsg_set(em, rc, "write the backup to the pipe");
     }
@@ -182,10 +213,32 @@ static struct vfs_file *stdout_file(void)
     return &file;
 }
 
+void backup_target_begin_stream(struct backup_target *t,
+                                const struct backup_origin *sender)
+{
+    if (t->bucket == NULL || t->upload != NULL) {
+        return;
+    }
+    if (t->dir != NULL) {
+        xfree(t->path);
+        t->path = backup_keep_name(t->dir, sender);
+    }
+    begin_upload(t);
+}
+
+/* Return the file to which the pieces of the backup are written. */
+static struct vfs_file *output_of(const struct backup_target *t)
+{
+    if (!backup_target_is_streamed(t)) {
+        return t->file;
+    }
+    return t->bucket != NULL ? &t->upload->file : stdout_file();
+}
+
 int backup_target_write(struct backup_target *t, struct bytes piece,
                         struct errmsg *em)
 {
-    struct vfs_file *file = t->file != NULL ? t->file : stdout_file();
+    struct vfs_file *file = output_of(t);
 
     if (t->keys != NULL && t->age == NULL) {
         t->age = age_writer_new(t->keys, file);
@@ -197,16 +250,20 @@ int backup_target_write(struct backup_target *t, struct bytes piece,
     return rc < 0 ? fail_write(t, rc, em) : 0;
 }
 
+bool backup_target_can_reset(const struct backup_target *t)
+{
+    if (t->upload != NULL) {
+        return t->upload->rc == 0;
+    }
+    return !backup_target_is_streamed(t) || t->len == 0;
+}
+
 int backup_target_reset(struct backup_target *t, struct errmsg *em)
 {
-    if (t->file == NULL) {
-        ASSERT(t->len == 0);
-        return 0;
-    }
-    int rc = vfs_truncate(t->file, 0);
+    ASSERT(backup_target_can_reset(t));
+    int rc = backup_target_is_streamed(t) ? 0 : vfs_truncate(t->file, 0);
 
-    age_writer_free(t->age);
-    t->age = NULL;
+    abandon_writing(t);
     t->len = 0;
     return rc < 0 ? fail_write(t, rc, em) : 0;
 }
@@ -253,23 +310,72 @@ static int take_name(struct backup_target *t, struct errmsg *em)
     }
     xfree(t->part);
     t->part = NULL;
+    t->size = vfs_size(t->file);
     t->is_named = true;
     return vfs_sync_result(vfs_sync_parent(fs, t->path, em));
 }
 
 static int upload(struct backup_target *t, struct errmsg *em)
 {
-    struct depot_upload *u = depot_create(t->bucket, strrchr(t->path, '/') + 1);
-    int rc = part_file_copy(t->file, &u->file);
+    begin_upload(t);
+    int rc = part_file_copy(t->file, &t->upload->file);
 
-    if (rc < 0 && u->rc == 0) {
-        depot_abandon(u);
+    if (rc < 0 && t->upload->rc == 0) {
         return errmsg_set(em, rc, "read %s", t->part);
     }
-    u->keeps_existing = t->may_exist;
-    rc = depot_finish(u, em);
-    t->is_named = rc == 0;
+    return finish_upload(t, em);
+}
+
+/* Get the origin of a backup, and check that it can be restored. One without a
+ * cluster id, such as a database, replaces no other, so it is not read. */
+static int check_replacement(struct vfs_file *content, const char *path,
+                             struct backup_origin *o, struct errmsg *em)
+{
+    struct backup_file found;
+    int rc = backup_file_origin(content, path, o, em);
+
+    if (rc < 0 || !cluster_identity_has_id(&o->cluster)) {
+        return rc;
+    }
+    rc = backup_file_check(content, path, &found, em);
+    return rc < 0 ? rc : backup_file_read(content, path, &found, em);
+}
+
+/* Apply check_replacement to the object that was uploaded. */
+static int read_back(struct backup_target *t, struct backup_origin *o,
+                     struct errmsg *em)
+{
+    struct vfs_file *object = NULL;
+    struct vfs_file *decrypted = NULL;
+    int rc = depot_read(t->bucket, strrchr(t->path, '/') + 1, &object, em);
+
+    if (rc == 0 && t->keys != NULL) {
+        rc = age_open(object, t->path, t->keys, &decrypted, em);
+    }
+    if (rc == 0) {
+        rc = check_replacement(t->keys != NULL ? decrypted : object, t->path, o,
+                               em);
+    }
+    (void)vfs_close(decrypted);
+    (void)vfs_close(object);
     return rc;
+}
+
+/* Complete the upload of a streamed backup. Only its checksum was verified so
+ * far, so read its content before it replaces older backups. */
+static int finish_streamed_upload(struct backup_target *t, struct errmsg *em)
+{
+    struct backup_origin o;
+    int rc = finish_upload(t, em);
+
+    if (rc < 0 || t->keep == 0) {
+        return rc;
+    }
+    rc = read_back(t, &o, em);
+    if (rc < 0) {
+        return errmsg_prefix(em, rc, "--keep has deleted no backup");
+    }
+    return backup_keep_last(t->dir, t->path, &o, t->keep, t->keys, em);
 }
 
 int backup_target_finish(struct backup_target *t, struct errmsg *em)
@@ -277,6 +383,9 @@ int backup_target_finish(struct backup_target *t, struct errmsg *em)
     struct backup_origin o;
     int rc;
 
+    if (backup_target_is_streamed(t)) {
+        return t->bucket != NULL ? finish_streamed_upload(t, em) : 0;
+    }
     if (t->path == NULL && t->dir == NULL) {
         rc = part_file_copy(t->file, stdout_file());
         return rc < 0 ? errmsg_set(em, rc, "write the backup to the pipe") : 0;

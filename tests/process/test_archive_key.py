@@ -11,6 +11,7 @@ import subprocess
 import unittest
 
 import clock
+from bucket import Bucket
 from clock import TimedCluster
 from cluster import BINARY, PATIENCE, wait_for
 from test_archive import bases_in, replace_data, wait_archived, wait_begun
@@ -104,6 +105,18 @@ class ArchiveKey(unittest.TestCase):
             said = command(*args, "--archive-key", secret, status=status)
             self.assertIn("the name of the file", said)
             self.assertNotIn(secret[-20:], said)
+
+    def test_bucket_without_a_temporary_directory(self):
+        with Bucket() as bucket:
+            env = {**bucket.env, "TMPDIR": self.c.dir + "/missing"}
+            for value in "first", "second":
+                self.c[1].put("/n", value)
+                output(BINARY, "backup", client_url(self.c[1]), "s3://b/p/", "--keep", "1", *self.flag, **env)
+            (name, stored), = bucket.objects.items()
+            self.assertIn(b"second", self.decrypt(stored))
+            self.assertEqual(self.c[1].stop(), 0)
+            output(BINARY, "restore", "s3://b/" + name, "--id", "1", "--cluster", self.c[1].url,
+                   "--data-dir", self.c.dir + "/restored", *self.flag, **env)
 
     def test_backups(self):
         url, folder = client_url(self.c[1]), self.c.dir + "/backups"

@@ -1,15 +1,45 @@
 """Keep backups and an archive in a bucket, directly and through a proxy."""
 
 import base64
+import hashlib
+import json
 import os
 import signal
 import subprocess
 import threading
 import unittest
+from http.server import BaseHTTPRequestHandler, HTTPServer
 
 from bucket import SECRET, Bucket
 from cluster import BINARY, NO_SYSTEM_CAS, Cluster, free_port, make_certificates, wait_for
 from test_commands import client_url, finish, start_command
+
+
+NO_TMP = {"TMPDIR": "/nonexistent"}
+
+
+class BrokenMember(BaseHTTPRequestHandler):
+    """A member that seems healthy, and sends server.lines as its backup."""
+
+    def log_message(self, *_):
+        pass
+
+    def respond(self, text):
+        self.send_response(200)
+        self.send_header("Content-Length", len(text))
+        self.end_headers()
+        self.wfile.write(text.encode())
+
+    def do_GET(self):
+        self.respond('{"health":"true"}')
+
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.respond("".join(json.dumps(line) + "\n" for line in self.server.lines))
+
+
+def blob(data, remaining):
+    return {"result": {"blob": base64.b64encode(data).decode(), "remaining_bytes": remaining}}
 
 
 class Buckets(unittest.TestCase):
@@ -67,6 +97,47 @@ class Buckets(unittest.TestCase):
             self.assertEqual(self.cluster[1].put("/k", str(i)).status, 204)
             names.append(self.backup("s3://b/p/", "--keep", "2").split(": ")[0][len("s3://b/"):])
         self.assertEqual(set(self.bucket.objects), {"p/other", *names[1:]})
+
+    def test_streamed_backup_needs_only_the_right_to_write(self):
+        self.backup("s3://b/copied")
+        self.bucket.denied = {"GET", "DELETE"}
+        said = self.backup("s3://b/f", **NO_TMP)
+        self.assertEqual(self.bucket.objects["f"], self.bucket.objects["copied"])
+        self.assertIn("%d bytes" % len(self.bucket.objects["f"]), said)
+        self.assertIn("already exists", self.backup("s3://b/f", status=1, **NO_TMP))
+        names = [self.backup("s3://b/p/", **env).split(": ")[0].split("-") for env in ({}, NO_TMP)]
+        self.assertEqual(*[(cluster, revision) for _, cluster, _, revision in names])
+
+    def broken_member(self, *lines):
+        server = self.enterContext(HTTPServer(("127.0.0.1", 0), BrokenMember))
+        server.lines = lines
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        self.addCleanup(server.shutdown)
+        return "http://127.0.0.1:%d" % server.server_port
+
+    def test_streamed_backup_is_stored_only_if_it_is_whole(self):
+        for end in [], [blob(bytes(32), 0)]:
+            url = self.broken_member(blob(bytes(512), 32), *end)
+            self.assertIn("was not stored", self.command("backup", url, "s3://b/f", status=1, **NO_TMP))
+            self.assertEqual(self.bucket.objects, {})
+
+    def test_streamed_backup_begins_again_at_the_next_member(self):
+        url = self.broken_member(blob(bytes(512), 32), {"error": {"message": "disk on fire"}})
+        said = self.command("backup", url + "," + client_url(self.cluster[1]), "s3://b/f", **NO_TMP)
+        self.assertIn("disk on fire", said)
+        self.backup("s3://b/copied")
+        self.assertEqual(self.bucket.objects["f"], self.bucket.objects["copied"])
+
+    def test_streamed_backup_that_cannot_be_restored_replaces_none(self):
+        self.assertEqual(self.cluster[1].put("/k", "swordfish").status, 204)
+        self.backup("s3://b/p/")
+        (name, good), = self.bucket.objects.items()
+        at = good.index(b"swordfish")
+        bad = good[:at - 16] + b"\xff" * 16 + good[at:-32]
+        url = self.broken_member(blob(bad, 32), blob(hashlib.sha256(bad).digest(), 0))
+        said = self.command("backup", url, "s3://b/p/", "--keep", "1", status=1, **NO_TMP)
+        self.assertIn("--keep has deleted no backup", said)
+        self.assertIn(name, self.bucket.objects)
 
     def test_node_names_a_refusal_and_shows_no_secret(self):
         self.bucket.refusal = (403, "InvalidAccessKeyId")
