@@ -13,6 +13,9 @@
 /* The address of a machine's own names in /etc/hosts of Debian and Ubuntu. */
 #define DEBIAN_OWN_ADDRESS "127.0.1.1"
 
+/* The host that selects all addresses, including those of IPv4. */
+#define ALL_ADDRESSES "::"
+
 enum way {
     BY_NAME,
     BY_HOST,
@@ -71,18 +74,6 @@ static bool is_local(const struct addrinfo *a)
     }
     freeifaddrs(all);
     return found;
-}
-
-/* Return the host that selects all addresses. "::" includes those of IPv4. */
-static const char *all_addresses(void)
-{
-    int fd = socket(AF_INET6, SOCK_STREAM, 0);
-
-    if (fd < 0) {
-        return "0.0.0.0";
-    }
-    (void)close(fd);
-    return "::";
 }
 
 /* Return whether `host` has an address of this machine. */
@@ -238,14 +229,12 @@ void self_choose_addresses(struct options *o, const struct logger *lg)
         !is_own_name_hidden(o->listen_addr.host)) {
         return;
     }
-    const char *all = all_addresses();
-
     log_info(lg,
              "listening on all addresses, because %s is a loopback address on "
              "this machine; set --listen-peers to choose one",
              o->listen_addr.host);
-    (void)snprintf(o->listen_addr.host, ADDR_HOST_MAX, "%s", all);
+    (void)snprintf(o->listen_addr.host, ADDR_HOST_MAX, ALL_ADDRESSES);
     if (o->given.host == NULL) {
-        (void)snprintf(o->client_addr.host, ADDR_HOST_MAX, "%s", all);
+        (void)snprintf(o->client_addr.host, ADDR_HOST_MAX, ALL_ADDRESSES);
     }
 }
