@@ -136,6 +136,8 @@ spec:
               value: "raftexample-0=http://raftexample-0.raftexample-members.$(NAMESPACE).svc:12379,raftexample-1=http://raftexample-1.raftexample-members.$(NAMESPACE).svc:12379,raftexample-2=http://raftexample-2.raftexample-members.$(NAMESPACE).svc:12379"
             - name: RAFTEXAMPLE_PORT
               value: "12380"
+            - name: RAFTEXAMPLE_RESTART_HINT
+              value: "kubectl -n $(NAMESPACE) delete pods -l app.kubernetes.io/name=raftexample,app.kubernetes.io/instance=raftexample"
             - name: RAFTEXAMPLE_URL
               value: "http://$(RAFTEXAMPLE_NAME).raftexample-members.$(NAMESPACE).svc:12380"
           ports:

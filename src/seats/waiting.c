@@ -40,6 +40,21 @@ static bool differ_in_words(const char *a, const char *b)
                             : strcmp(a, b)) != 0;
 }
 
+/* Log --restart-hint if all members are empty and their settings keep them from
+ * starting. A rolling update cannot bring new settings to such members, because
+ * it waits until the first one is ready. */
+static void maybe_log_restart_hint(const struct waiting *w)
+{
+    bool needs_settings = strcmp(w->st.word, "archive") == 0 ||
+                          strcmp(w->st.word, "permission") == 0;
+
+    if (needs_settings && w->cfg.restart_hint != NULL) {
+        log_warn(w->cfg.lg,
+                 "if you change a setting, restart all members together: %s",
+                 w->cfg.restart_hint);
+    }
+}
+
 void waiting_say(struct waiting *w, const char *word, const char *fmt, ...)
 {
     struct errmsg old = w->st.reason;
@@ -52,6 +67,7 @@ void waiting_say(struct waiting *w, const char *word, const char *fmt, ...)
     if (w->all.now >= w->log_at ||
         differ_in_words(old.text, w->st.reason.text)) {
         log_warn(w->cfg.lg, "%s", w->st.reason.text);
+        maybe_log_restart_hint(w);
         w->log_at = w->all.now + 60000 / w->cfg.tick_ms;
     }
 }

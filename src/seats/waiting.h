@@ -33,6 +33,7 @@ struct waiting_config {
     uint64_t cluster_name;        /* as persist_options.cluster_id */
     bool is_copy;
     enum if_empty if_empty;
+    const char *restart_hint; /* --restart-hint, or NULL */
     uint64_t election_ticks;
     uint64_t tick_ms;
     const char *archive;                 /* --archive, or NULL */

@@ -74,6 +74,7 @@ RAFTEXAMPLE_LISTEN_PEERS: "[::]:12379"
 RAFTEXAMPLE_LISTEN_METRICS: "[::]:12381"
 RAFTEXAMPLE_CLIENT_URL: {{ $scheme }}://$(RAFTEXAMPLE_NAME).{{ $domain }}:12380
 RAFTEXAMPLE_URL: {{ $scheme }}://$(RAFTEXAMPLE_NAME).{{ $domain }}:12380
+RAFTEXAMPLE_RESTART_HINT: {{ include "raftexample.restartCommand" (dict "namespace" "$(NAMESPACE)" "name" $name) }}
 {{- if .Values.tls.secret }}
 RAFTEXAMPLE_CERT: /tls/tls.crt
 RAFTEXAMPLE_KEY: /tls/tls.key
@@ -87,6 +88,11 @@ RAFTEXAMPLE_CLIENT_CA: /tls/ca.crt
 RAFTEXAMPLE_CLIENT_CERT: /tls/tls.crt
 RAFTEXAMPLE_CLIENT_KEY: /tls/tls.key
 {{- end }}
+{{- end }}
+
+{{- /* The variables for `tokens` and `archive`. An empty leftover in `env` must not turn
+them off, and checks.yaml refuses any other entry for them. */}}
+{{- define "raftexample.protections" }}
 {{- if (.Values.tokens).secret }}
 RAFTEXAMPLE_TOKENS: /tokens/tokens
 {{- end }}
@@ -102,6 +108,7 @@ RAFTEXAMPLE_ARCHIVE_KEY: /archive-key/archive.key
 it adds to the host names. `extraEnv` overrides both. */}}
 {{- define "raftexample.env" }}
 {{- $env := include "raftexample.override" (list (include "raftexample.settings" .) .Values.env) | fromYaml }}
+{{- $env = mergeOverwrite $env (include "raftexample.protections" . | fromYaml) }}
 {{- if not (kindIs "map" $env.RAFTEXAMPLE_HOSTS) }}
   {{- $hosts := list (include "raftexample.hosts" .) $env.RAFTEXAMPLE_HOSTS }}
   {{- $_ := set $env "RAFTEXAMPLE_HOSTS" (compact $hosts | join ",") }}

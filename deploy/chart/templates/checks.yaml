@@ -15,8 +15,10 @@
 {{- if and (.Values.serviceAccount).annotations (not (.Values.serviceAccount).create) }}
   {{- fail "serviceAccount.annotations needs serviceAccount.create" }}
 {{- end }}
-{{- if and (.Values.archive).url (.Values.env).RAFTEXAMPLE_ARCHIVE }}
-  {{- fail "archive.url and env.RAFTEXAMPLE_ARCHIVE are the same setting: keep only one" }}
+{{- range $variable, $_ := include "raftexample.protections" . | fromYaml }}
+  {{- if get ($.Values.env | default dict) $variable }}
+    {{- fail (printf "env.%s is also set by archive or tokens: remove it, or use --set env.%s=" $variable $variable) }}
+  {{- end }}
 {{- end }}
 
 {{- /* Under helm template, lookup finds nothing. docs/kubernetes.md warns of that. */}}

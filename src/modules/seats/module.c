@@ -53,6 +53,9 @@ static const struct flag flags[] = {
     {"if-empty", "found|restore|wait", FOR_MEMBERS,
      "what to do if all --members are empty (found)", "found, restore or wait",
      FLAG_OWN(set_if_empty, if_empty)},
+    {"restart-hint", "COMMAND", FOR_MEMBERS,
+     "how to restart all --members, shown in the log", "a command",
+     FLAG_TEXT(restart_hint)},
     {0},
 };
 
@@ -186,6 +189,7 @@ static int open_process(const struct options *o, const struct logger *lg,
         .cluster_name = crc32c(0, name, strlen(name)),
         .is_copy = o->copy,
         .if_empty = (enum if_empty)o->if_empty,
+        .restart_hint = o->restart_hint,
         .election_ticks = o->election_ticks,
         .tick_ms = o->tick_ms,
         .archive = o->archive,
