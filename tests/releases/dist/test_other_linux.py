@@ -1,0 +1,151 @@
+"""Run the static programs in a root with another release of glibc, whose configuration
+names modules. Each module ends the process that loads it."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from cluster import BINARY, Process
+from machines import Namespace
+
+SYSROOT = pathlib.Path(os.environ["OTHER_GLIBC"])
+LOADED = 77
+MODULE = "void _exit(int); __attribute__((constructor)) static void loaded(void) { _exit(%d); }" % LOADED
+
+# The services for hosts in nsswitch.conf.
+RHEL = "files dns myhostname"
+DESKTOP = "files mdns4_minimal [NOTFOUND=return] dns"
+ONLY_MODULES = "myhostname resolve"
+
+PROVIDER = """\
+providers = providers
+[providers]
+other = other
+default = built_in
+[other]
+module = /lib64/module.so
+activate = 1
+[built_in]
+activate = 1
+"""
+ENGINE = """\
+engines = engines
+[engines]
+other = other
+[other]
+dynamic_path = /lib64/module.so
+"""
+ONLY_CHACHA = """\
+ssl_conf = ssl
+[ssl]
+system_default = policy
+[policy]
+Ciphersuites = TLS_CHACHA20_POLY1305_SHA256
+"""
+
+# A DNS server for which every name has the address 127.0.0.1 [RFC 1035 4.1].
+DNS_SERVER = """
+import socket, struct
+server = socket.socket(type=socket.SOCK_DGRAM)
+server.bind(("127.0.0.1", 53))
+while True:
+    query, client = server.recvfrom(512)
+    is_ipv4 = query[-4:-2] == bytes([0, 1])
+    header = query[:2] + struct.pack(">5H", 0x8180, 1, is_ipv4, 0, 0)
+    answer = struct.pack(">3HIH4B", 0xC00C, 1, 1, 0, 4, 127, 0, 0, 1) if is_ipv4 else b""
+    server.sendto(header + query[12:] + answer, client)
+"""
+
+
+class OtherLinux(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(tempfile.mkdtemp())
+        self.addCleanup(shutil.rmtree, self.root)
+        self.network = Namespace()
+        self.addCleanup(self.network.close)
+
+        libraries = self.root / "lib64"
+        shutil.copytree(SYSROOT / "lib64", libraries, symlinks=True, ignore=shutil.ignore_patterns("*.a"))
+        (self.root / "lib").symlink_to("lib64")
+        subprocess.run(["cc", "-x", "c", "-shared", "-fPIC", "-o", libraries / "module.so", "-"],
+                       input=MODULE, text=True, check=True)
+        for name in ("myhostname", "mdns4_minimal", "resolve", "sss"):
+            (libraries / ("libnss_%s.so.2" % name)).symlink_to("module.so")
+        for program in (BINARY, BINARY + "-dump", SYSROOT / "usr/bin/getent"):
+            shutil.copy(program, self.root)
+
+        (self.root / "etc").mkdir()
+        (self.root / "etc/hosts").write_text("127.0.0.1 in-file.test\n")
+        (self.root / "etc/resolv.conf").write_text("nameserver 127.0.0.1\n")
+        self.set_services("files")
+
+    def set_services(self, for_hosts):
+        (self.root / "etc/nsswitch.conf").write_text(
+            "hosts: %s\npasswd: sss\ngroup: sss\nservices: sss\n" % for_hosts)
+
+    def inside(self, *words):
+        return ["env", "-i", "OPENSSL_CONF=/etc/openssl.cnf", shutil.which("chroot"), str(self.root), *words]
+
+    def command(self, *words):
+        return self.network.run(*self.inside(*words))
+
+    def start(self, name, *words):
+        process = Process(str(self.root / (name + ".log")))
+        self.addCleanup(lambda: process.is_running() and process.stop())
+        process.spawn(self.network.command("timeout", "--foreground", "-k", "10", "120", *words))
+        return process
+
+    def start_node(self, *flags):
+        return self.start("node", *self.inside("/raftexample", "--data-dir", "/data", "--port", "9121", *flags))
+
+    def await_health(self, node, scheme):
+        """Wait until the node is healthy, and return curl's description of the request."""
+        curl = ["curl", "-fkv", "--noproxy", "*", "-m", "20", scheme + "://127.0.0.1:9121/health"]
+        node.wait(lambda: self.network.run(*curl, check=False), "the node to be healthy")
+        return self.network.run(*curl)
+
+    def test_a_program_of_the_root_loads_the_modules(self):
+        self.set_services(RHEL)
+        getent = self.network.command(*self.inside("/getent", "hosts", "in-dns.test"))
+        self.assertEqual(subprocess.run(getent, timeout=60).returncode, LOADED)
+
+    def check_names(self, services):
+        """Start a node during an outage of DNS. Then end the outage, and use the node."""
+        self.set_services(services)
+        node = self.start_node("--name", "a", "--members", "a=http://in-dns.test:9021")
+        node.wait(lambda: "temporary failure" in (self.root / "node.log").read_text(), "a failed lookup")
+        self.start("dns", sys.executable, "-c", DNS_SERVER)
+        self.await_health(node, "http")
+        self.command("/raftexample", "put", "http://in-dns.test:9121", "/my-key", "hello")
+        self.assertEqual(self.command("/raftexample", "get", "http://in-file.test:9121", "/my-key").strip(), "hello")
+        self.assertEqual(node.stop(), 0)
+        self.assertIn("my-key", self.command("/raftexample-dump", "/data"))
+
+    def test_name_services_of_rhel(self):
+        self.check_names(RHEL)
+
+    def test_name_services_of_a_desktop(self):
+        self.check_names(DESKTOP)
+
+    def test_all_name_services_are_modules(self):
+        self.check_names(ONLY_MODULES)
+
+    def check_tls(self, configuration):
+        (self.root / "etc/openssl.cnf").write_text("openssl_conf = main\n[main]\n" + configuration)
+        node = self.start_node("--auto-tls")
+        request = self.await_health(node, "https")
+        self.assertEqual(node.stop(), 0)
+        return request
+
+    def test_provider_of_openssl(self):
+        self.check_tls(PROVIDER)
+
+    def test_engine_of_openssl(self):
+        self.check_tls(ENGINE)
+
+    def test_other_settings_of_openssl_apply(self):
+        self.assertIn("TLS_CHACHA20_POLY1305_SHA256", self.check_tls(ONLY_CHACHA))
