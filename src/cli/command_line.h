@@ -77,12 +77,28 @@ struct command_line {
  * it is empty; or an exit status above 0. */
 typedef int command_run(const struct command_line *c, struct errmsg *em);
 
+enum argument_kind {
+    ARGUMENT_TEXT,           /* checked by the command itself */
+    ARGUMENT_URL,            /* client URLs of members */
+    ARGUMENT_URL_OR_ARCHIVE, /* client URLs, or the location of an archive */
+    ARGUMENT_KEY,            /* a key, or a prefix of keys */
+    ARGUMENT_LOCATION,       /* a file, a directory, or an s3:// URL */
+    ARGUMENT_MEMBER,         /* the id or the name of a member */
+    ARGUMENT_NEW_ID,         /* the id of a member that has no name yet */
+};
+
+/* A word that cli_command.arguments may use. */
+struct cli_argument {
+    const char *name;
+    enum argument_kind kind;
+};
+
 /* A row of the table of commands. */
 struct cli_command {
     const char *heading; /* begins a section of --help; usually NULL */
     const char *name;    /* one word or two */
-    /* The words, optional ones in brackets, and then the required flags. If the
-     * second word begins with a slash, it is a key or a prefix. */
+    /* Names from cli_arguments, optional ones in brackets, and then the
+     * required flags. */
     const char *arguments;
     /* A second form, which applies if exactly its words are given; or NULL. */
     const char *short_arguments;

@@ -6,6 +6,7 @@
 #include "src/archive/query.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
+#include "src/cli/commands.h"
 #include "src/os/vfs.h"
 
 #define DIGITS  "0123456789"
@@ -13,7 +14,7 @@
 
 /* The words in cli_command.arguments. */
 struct form {
-    const char *names[COMMAND_WORDS_MAX]; /* each ends at a blank, or the end */
+    struct cli_argument arguments[COMMAND_WORDS_MAX];
     size_t n;
     size_t n_required;
     bool has_key; /* the second word is a key or a prefix */
@@ -25,27 +26,35 @@ enum first_word {
     FIRST_IS_OTHER, /* the URL was left out */
 };
 
-static struct form read_form(const char *arguments)
+static struct cli_argument find_argument(struct bytes name)
 {
-    struct form f = {0};
+    const struct cli_argument *a = cli_arguments;
 
-    for (const char *at = arguments; *at != '\0' && *at != '-';) {
-        ASSERT(f.n < COMMAND_WORDS_MAX);
-        f.has_key |= f.n == 1 && at[*at == '['] == '/';
-        f.n_required += *at != '[';
-        f.names[f.n++] = at;
-        at += strcspn(at, " ");
-        at += *at == ' ';
+    while (a->name != NULL && !text_is(name, a->name)) {
+        a++;
     }
-    return f;
+    ASSERT(a->name != NULL);
+    return *a;
 }
 
-/* Return whether a word of a form is a member's id, such as ID or OLD-ID. */
-static bool is_id(const char *name)
+static struct form read_form(const char *arguments)
 {
-    size_t len = strcspn(name, " ");
+    struct bytes rest = text_bytes(arguments);
+    struct form f = {0};
 
-    return len >= 2 && memcmp(name + len - 2, "ID", 2) == 0;
+    while (rest.len > 0 && !text_starts_with(rest, "--")) {
+        struct bytes name = text_cut(&rest, ' ');
+
+        if (text_starts_with(name, "[")) {
+            name = (struct bytes){name.data + 1, name.len - 2};
+        } else {
+            f.n_required++;
+        }
+        ASSERT(f.n < COMMAND_WORDS_MAX);
+        f.arguments[f.n++] = find_argument(name);
+    }
+    f.has_key = f.arguments[1].kind == ARGUMENT_KEY;
+    return f;
 }
 
 /* --- URLs --- */
@@ -133,9 +142,9 @@ static int take_urls(struct command_line *c, const char *list,
 
 /* --- the first word --- */
 
-static bool takes_archive(const struct command_line *c)
+static bool takes_archive(const struct form *f)
 {
-    return strstr(c->command->arguments, "|ARCHIVE") != NULL;
+    return f->arguments[0].kind == ARGUMENT_URL_OR_ARCHIVE;
 }
 
 static bool is_archive(const struct command_line *c, const char *word)
@@ -143,9 +152,6 @@ static bool is_archive(const struct command_line *c, const char *word)
     struct archive_file file;
     enum vfs_kind kind;
 
-    if (!takes_archive(c)) {
-        return false;
-    }
     /* With a default URL, /home/ may just as well be a prefix of keys. */
     if (c->credentials.url != NULL && word[0] != '.') {
         return archive_exists(vfs_posix(), word);
@@ -194,13 +200,13 @@ static int judge_first(const struct command_line *c, const struct form *f,
 {
     bool is_path;
 
-    if (strncmp(word, "s3://", 5) == 0 && takes_archive(c)) {
+    if (strncmp(word, "s3://", 5) == 0 && takes_archive(f)) {
         return FIRST_IS_PATH;
     }
     if (word[0] != '/' && strstr(word, "://") != NULL) {
         return FIRST_IS_URL;
     }
-    is_path = is_archive(c, word);
+    is_path = takes_archive(f) && is_archive(c, word);
     if (!is_path && !is_address(word)) {
         return FIRST_IS_OTHER;
     }
@@ -213,7 +219,7 @@ static int judge_first(const struct command_line *c, const struct form *f,
                : refuse_ambiguous(c, word, is_path, em);
 }
 
-static int refuse_missing_url(const struct command_line *c, const char *word,
+static int refuse_missing_url(const struct form *f, const char *word,
                               struct errmsg *em)
 {
     static const char advice[] = "begin with the client URL of a member, such "
@@ -221,7 +227,7 @@ static int refuse_missing_url(const struct command_line *c, const char *word,
 
     return word == NULL
                ? errmsg_text(em, ERR_USAGE, "URL is missing: %s", advice)
-           : takes_archive(c)
+           : takes_archive(f)
                ? errmsg_text(em, ERR_USAGE,
                              "\"%s\" is neither a URL nor a directory with an "
                              "archive: %s",
@@ -246,7 +252,7 @@ static int take_first(struct command_line *c, const struct form *f,
     if (first == FIRST_IS_OTHER && c->credentials.url == NULL) {
         return n == 0 && f->n_required == 0
                    ? 0
-                   : refuse_missing_url(c, n == 0 ? NULL : typed[0], em);
+                   : refuse_missing_url(f, n == 0 ? NULL : typed[0], em);
     }
     *n_used = first == FIRST_IS_URL;
     c->words[0] = first == FIRST_IS_URL ? typed[0] : c->credentials.url;
@@ -268,6 +274,32 @@ static int take_first(struct command_line *c, const struct form *f,
                                   typed[1]);
 }
 
+/* --- all words --- */
+
+/* Set c->words[i], and c->ids[i] if the word is the id of a member. */
+static int take_word(struct command_line *c, size_t i, enum argument_kind kind,
+                     const char *word, struct errmsg *em)
+{
+    bool is_number = word[strspn(word, "+-" DIGITS)] == '\0';
+
+    c->words[i] = word;
+    if (kind != ARGUMENT_MEMBER && kind != ARGUMENT_NEW_ID) {
+        return 0;
+    }
+    if (kind == ARGUMENT_MEMBER && !is_number) {
+        c->has_name = true;
+        return 0;
+    }
+    if (!text_get_u64(text_bytes(word), UINT64_MAX, &c->ids[i]) ||
+        c->ids[i] == 0) {
+        return errmsg_text(
+            em, ERR_USAGE,
+            "\"%s\" is not a member id: use a whole number greater than 0",
+            word);
+    }
+    return 0;
+}
+
 int words_assign(struct command_line *c, const char *const *typed, size_t n,
                  struct errmsg *em)
 {
@@ -285,28 +317,19 @@ int words_assign(struct command_line *c, const char *const *typed, size_t n,
 
         f = n_set + (n - i) == shorter.n ? shorter : f;
     }
-    for (; i < n; i++) {
+    for (; i < n; i++, n_set++) {
         if (n_set >= f.n) {
             return errmsg_text(em, ERR_USAGE, "%s: one argument too many",
                                typed[i]);
         }
-        if (is_id(f.names[n_set]) && strncmp(f.names[n_set], "NEW-", 4) != 0 &&
-            typed[i][strspn(typed[i], "+-" DIGITS)] != '\0') {
-            c->has_name = true;
-        } else if (is_id(f.names[n_set]) &&
-                   (!text_get_u64(text_bytes(typed[i]), UINT64_MAX,
-                                  &c->ids[n_set]) ||
-                    c->ids[n_set] == 0)) {
-            return errmsg_text(
-                em, ERR_USAGE,
-                "\"%s\" is not a member id: use a whole number greater than 0",
-                typed[i]);
+        rc = take_word(c, n_set, f.arguments[n_set].kind, typed[i], em);
+        if (rc < 0) {
+            return rc;
         }
-        c->words[n_set++] = typed[i];
     }
     if (n_set < f.n_required) {
-        return errmsg_text(em, ERR_USAGE, "%.*s is missing",
-                           (int)strcspn(f.names[n_set], " "), f.names[n_set]);
+        return errmsg_text(em, ERR_USAGE, "%s is missing",
+                           f.arguments[n_set].name);
     }
     c->prefix = f.has_key ? c->words[1] : NULL;
     return 0;
