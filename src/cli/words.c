@@ -198,9 +198,13 @@ static int refuse_ambiguous(const struct command_line *c, const char *word,
 static int judge_first(const struct command_line *c, const struct form *f,
                        const char *word, size_t n, struct errmsg *em)
 {
+    bool is_bucket = text_starts_with(text_bytes(word), "s3://");
     bool is_path;
 
-    if (strncmp(word, "s3://", 5) == 0 && takes_archive(f)) {
+    if (is_bucket && f->arguments[1].kind == ARGUMENT_LOCATION) {
+        return FIRST_IS_OTHER;
+    }
+    if (is_bucket && takes_archive(f)) {
         return FIRST_IS_PATH;
     }
     if (word[0] != '/' && strstr(word, "://") != NULL) {

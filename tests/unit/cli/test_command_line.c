@@ -143,6 +143,8 @@ TEST(test_meaning_of_the_words)
         {URL "export a:1 /b", "http://a:1 /b"},
         {URL "blame user:7", "http://db:1 user:7"},
         {URL "backup a:1 f", "http://a:1 f"},
+        {URL "backup s3://b/f", "http://db:1 s3://b/f"},
+        {URL "export s3://b/p", "path"},
         {URL "member add 4 http://p:1", "http://db:1 4 http://p:1"},
         {URL "health", "http://db:1"},
         {URL "health --port 1", "path"},
