@@ -21,8 +21,7 @@ const struct flag connection_flags[] = {
     WORD("key", "FILE", to.tls.key,
          "key of this certificate (RAFTEXAMPLE_CLIENT_KEY)"),
     WORD("token", "TOKEN", to.token, "access token (RAFTEXAMPLE_TOKEN)"),
-    WORD("env-file", "FILE", credentials.env_path,
-         "read the variables from this file"),
+    ENV_FILE,
     {0},
 };
 
@@ -165,11 +164,27 @@ static int read_arguments(struct parser *p)
 static bool may_have_url(const struct parser *p, options_getenv *env, void *ctx)
 {
     const struct command_line *c = p->c;
+    bool has_variables = c->credentials.env_path != NULL ||
+                         env(ctx, client_variables[CLIENT_URL]) != NULL;
 
-    return c->command->with_url != NULL &&
-           (!c->command->takes_member_flags || p->n_words > 0 ||
-            (p->member_flag == NULL &&
-             env(ctx, client_variables[CLIENT_URL]) != NULL));
+    return !c->command->takes_member_flags || p->n_words > 0 ||
+           (p->member_flag == NULL && has_variables);
+}
+
+/* Read --env-file, and the credentials of a command that may call a URL. */
+static int read_variables(const struct parser *p, options_getenv *env,
+                          void *ctx)
+{
+    struct credentials *found = &p->c->credentials;
+
+    if (p->c->command->with_url == NULL) {
+        return found->env_path == NULL
+                   ? 0
+                   : env_file_read(found->env_path, &found->env_file, p->em);
+    }
+    return may_have_url(p, env, ctx)
+               ? credentials_find(found, &p->c->to, env, ctx, p->em)
+               : 0;
 }
 
 /* Return whether the command reads or writes an archive or a backup. */
@@ -223,8 +238,8 @@ int command_line_parse(const struct cli_command *command, int argc,
     };
     out->member_argv[out->member_argc++] = argv[0];
     rc = read_arguments(&p);
-    if (rc == 0 && may_have_url(&p, env, env_ctx)) {
-        rc = credentials_find(&out->credentials, &out->to, env, env_ctx, em);
+    if (rc == 0) {
+        rc = read_variables(&p, env, env_ctx);
     }
     if (rc == 0) {
         rc = words_assign(out, p.words, p.n_words, em);

@@ -134,6 +134,9 @@ struct cli_command {
         name, "MOMENT", f, help,                                               \
         "a revision, or a time such as 14:02, \"2026-12-21 14:02\" or 10m",    \
         command_line_set_moment)
+#define ENV_FILE                                                               \
+    WORD("env-file", "FILE", credentials.env_path,                             \
+         "read variables from this file, including AWS_* and TZ")
 
 /* Store a text that is not empty; one that is a time or a revision; the seconds
  * of a TTL. */

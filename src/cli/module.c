@@ -118,7 +118,8 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
     int rc = command_line_parse(c, argc, argv, options_environment, NULL, &line,
                                 &em);
 
-    rc = rc < 0 ? ERR_USAGE : run_parsed(&line, &em);
+    rc = rc < 0 ? ERR_USAGE : env_file_export(&line.credentials.env_file, &em);
+    rc = rc < 0 ? rc : run_parsed(&line, &em);
     command_line_release(&line);
     if (rc < 0 && em.text[0] != '\0') {
         (void)fprintf(stderr, "raftexample %s: %s\n", c->name,

@@ -54,8 +54,11 @@ static int take_variables(struct credentials *c, struct endpoint *to,
             values[i] = NULL;
         }
     }
-    if (c->url == NULL) {
+    /* An empty URL in the file must not select the environment's cluster. */
+    if (c->url == NULL && !c->has_empty_url) {
         c->url = values[CLIENT_URL];
+        c->has_empty_url =
+            c->url == NULL && env(ctx, client_variables[CLIENT_URL]) != NULL;
     }
     if (to->tls.ca == NULL) {
         to->tls.ca = values[CLIENT_CACERT];

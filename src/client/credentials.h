@@ -14,6 +14,7 @@ struct credentials {
     struct env_file env_file; /* its content */
     struct login login;       /* user and password, if endpoint.login is set */
     const char *url;          /* RAFTEXAMPLE_URL, or NULL */
+    bool has_empty_url;       /* RAFTEXAMPLE_URL is set, but empty */
     struct tls *tls;          /* see endpoint.loaded */
 };
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <time.h>
 
 #include "src/base/bounds.h"
 #include "src/base/text.h"
@@ -12,6 +13,9 @@
 
 #define FILE_MAX (64 * KiB)
 #define PREFIX   "RAFTEXAMPLE_"
+#define BLANKS   " \t"
+#define NAME_CHARACTERS                                                        \
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
 
 const char *const client_variables[CLIENT_N_VARIABLES] = {
     [CLIENT_URL] = PREFIX "URL",
@@ -24,75 +28,155 @@ const char *const client_variables[CLIENT_N_VARIABLES] = {
     [CLIENT_ARCHIVE_KEY] = PREFIX "ARCHIVE_KEY",
 };
 
-/* --- lines --- */
+/* --- values --- */
 
 /* Remove blanks from both ends of a text. */
 static char *trim(char *text)
 {
     size_t len;
 
-    text += strspn(text, " \t");
+    text += strspn(text, BLANKS);
     len = strlen(text);
-    while (len > 0 && strchr(" \t", text[len - 1]) != NULL) {
+    while (len > 0 && strchr(BLANKS, text[len - 1]) != NULL) {
         text[--len] = '\0';
     }
     return text;
 }
 
-/* Remove the quotes around a value. Returns NULL if the value has further
- * quotes or backslashes, which other programs read in different ways. */
-static char *unquote(char *value)
+/* Remove a comment, which begins with a # after a blank, and trim the rest. */
+static char *cut_comment(char *text)
 {
-    size_t len = strlen(value);
-    bool is_quoted = len >= 2 && (*value == '\'' || *value == '"') &&
-                     value[len - 1] == *value;
-    const char *special = is_quoted && *value == '\'' ? "'" : "'\"\\";
-
-    if (is_quoted) {
-        value[len - 1] = '\0';
-        value++;
+    for (char *at = text; *at != '\0'; at++) {
+        if (strchr(BLANKS, *at) != NULL && at[1] == '#') {
+            *at = '\0';
+            break;
+        }
     }
-    return strpbrk(value, special) == NULL ? value : NULL;
+    return trim(text);
 }
 
-/* Read a line. Error messages do not contain it, because it can have a
- * password. */
+/* Return the text between the quote at text[0] and its partner. Returns NULL if
+ * there is no partner, or if more than a comment follows. */
+static char *unquote(char *text)
+{
+    char *end = strchr(text + 1, text[0]);
+
+    if (end == NULL || *cut_comment(end + 1) != '\0') {
+        return NULL;
+    }
+    *end = '\0';
+    return text + 1;
+}
+
+/* Return the value in the text after an equals sign, or NULL if shells and
+ * other programs read it in different ways. Passwords often contain a $, so
+ * `is_login` takes it literally: at worst, the login fails. */
+static char *read_value(char *text, bool is_login)
+{
+    char *first = text + strspn(text, BLANKS);
+    char *value;
+
+    if (*first == '\'') {
+        return unquote(first);
+    }
+    if (*first == '"') {
+        value = unquote(first);
+        return value != NULL && strpbrk(value, is_login ? "\\" : "\\$`") == NULL
+                   ? value
+                   : NULL;
+    }
+    value = cut_comment(text);
+
+    bool has_syntax = strpbrk(value, is_login ? "'\"\\" : "'\"\\$`;") != NULL;
+    bool has_second_variable =
+        strchr(value + strcspn(value, BLANKS), '=') != NULL;
+
+    return has_syntax || has_second_variable ? NULL : value;
+}
+
+/* --- lines --- */
+
+/* Return whether any word of a line may set a variable that commands use. Other
+ * lines, such as PATH=$PATH:/opt, need not be understood. */
+static bool affects_commands(const char *line)
+{
+    static const char *const prefixes[] = {
+        PREFIX,   "AWS_",       "SSL_CERT_",   "TZ",
+        "TMPDIR", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"};
+
+    while (*line != '\0') {
+        for (size_t i = 0; i < ARRAY_LEN(prefixes); i++) {
+            if (strncasecmp(line, prefixes[i], strlen(prefixes[i])) == 0) {
+                return true;
+            }
+        }
+        line += strcspn(line, BLANKS ";");
+        line += strspn(line, BLANKS ";");
+    }
+    return false;
+}
+
+/* Return the name in the text before an equals sign, or NULL if it has none. */
+static char *read_name(char *text)
+{
+    char *name = trim(text);
+    struct bytes first_word = {(uint8_t *)name, strcspn(name, BLANKS)};
+
+    if (text_is(first_word, "export")) {
+        name = trim(name + first_word.len);
+    }
+    return *name != '\0' && name[strspn(name, NAME_CHARACTERS)] == '\0' ? name
+                                                                        : NULL;
+}
+
+/* Return the index of `name` in client_variables, or CLIENT_N_VARIABLES. */
+static size_t find_variable(const char *name)
+{
+    size_t i = 0;
+
+    while (i < CLIENT_N_VARIABLES && strcmp(name, client_variables[i]) != 0) {
+        i++;
+    }
+    return i;
+}
+
+/* Read a line that is neither empty nor a comment. Error messages do not
+ * contain the line, because it can have a password. */
 static int read_line(struct env_file *f, char *line, const char *path,
                      size_t number, struct errmsg *em)
 {
-    char *name = trim(line);
-    char *value = strchr(name, '=');
-    size_t i = 0;
+    bool is_needed = affects_commands(line);
+    const char *name = read_name(strsep(&line, "="));
 
-    if (*name == '\0' || *name == '#' || *name == ';') {
-        return 0;
-    }
-    if (value == NULL) {
+    if (name == NULL || line == NULL) {
         return errmsg_text(em, ERR_INVALID,
                            "%s: line %zu is not of the form NAME=VALUE", path,
                            number);
     }
-    *value++ = '\0';
-    name = trim(name);
-    if (strncmp(name, PREFIX, strlen(PREFIX)) != 0) {
-        return 0;
-    }
-    while (i < CLIENT_N_VARIABLES && strcmp(name, client_variables[i]) != 0) {
-        i++;
-    }
-    if (i == CLIENT_N_VARIABLES) {
+    size_t i = find_variable(name);
+    bool is_login =
+        i == CLIENT_USER || i == CLIENT_PASSWORD || i == CLIENT_TOKEN;
+    const char *value = read_value(line, is_login);
+
+    if (i == CLIENT_N_VARIABLES &&
+        strncasecmp(name, PREFIX, strlen(PREFIX)) == 0) {
         return errmsg_text(em, ERR_INVALID,
                            "%s: line %zu: commands have no variable %s", path,
                            number, name);
     }
-    value = unquote(trim(value));
-    if (value == NULL) {
+    if (value == NULL && is_needed) {
         return errmsg_text(em, ERR_INVALID,
                            "%s: line %zu: write the value of %s in single "
-                           "quotes; it cannot contain single quotes itself",
+                           "quotes, with one variable on each line; nothing in "
+                           "a value is expanded",
                            path, number, name);
     }
-    f->values[i] = value;
+    if (i < CLIENT_N_VARIABLES) {
+        f->values[i] = value;
+    } else if (value != NULL) {
+        (void)buf_append(&f->others, name, strlen(name) + 1);
+        (void)buf_append(&f->others, value, strlen(value) + 1);
+    }
     return 0;
 }
 
@@ -122,8 +206,7 @@ static int check_mode(const char *path, struct errmsg *em)
                        path, path);
 }
 
-/* Read the lines of f->text, each of which ends with '\n'. */
-static int read_lines(struct env_file *f, const char *path, struct errmsg *em)
+int env_file_parse(struct env_file *f, const char *path, struct errmsg *em)
 {
     struct bytes rest = buf_bytes(&f->text);
     int rc = 0;
@@ -133,7 +216,10 @@ static int read_lines(struct env_file *f, const char *path, struct errmsg *em)
         size_t len = text_cut(&rest, '\n').len;
 
         line[len] = '\0';
-        rc = read_line(f, line, path, number, em);
+        line = trim(line);
+        if (*line != '\0' && *line != '#' && *line != ';') {
+            rc = read_line(f, line, path, number, em);
+        }
     }
     return rc;
 }
@@ -146,10 +232,27 @@ int env_file_read(const char *path, struct env_file *out, struct errmsg *em)
     if (rc == 0) {
         rc = text_file_read(path, FILE_MAX, &out->text, em);
     }
-    return rc < 0 ? rc : read_lines(out, path, em);
+    return rc < 0 ? rc : env_file_parse(out, path, em);
+}
+
+int env_file_export(const struct env_file *f, struct errmsg *em)
+{
+    struct bytes rest = buf_bytes(&f->others);
+
+    while (rest.len > 0) {
+        const char *name = (const char *)text_cut(&rest, '\0').data;
+        const char *value = (const char *)text_cut(&rest, '\0').data;
+
+        if (setenv(name, value, 1) < 0) {
+            return errmsg_set(em, -errno, "set %s", name);
+        }
+    }
+    tzset();
+    return 0;
 }
 
 void env_file_release(struct env_file *f)
 {
     buf_release(&f->text);
+    buf_release(&f->others);
 }

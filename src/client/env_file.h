@@ -3,10 +3,11 @@
  *
  *   # comment
  *   RAFTEXAMPLE_USER=root:secret
- *   RAFTEXAMPLE_CACERT='/etc/my ca.pem'
+ *   export RAFTEXAMPLE_CACERT='/etc/my ca.pem'
+ *   AWS_REGION="eu-west-1" # comment
  *
- * systemd's EnvironmentFile= and Docker's --env-file accept this form, too.
- * Variables of other programs are skipped. */
+ * Such files are written for shells, systemd and Docker. Nothing in a value is
+ * expanded, and the last line for a variable wins. */
 
 #ifndef SRC_CLIENT_ENV_FILE_H
 #define SRC_CLIENT_ENV_FILE_H
@@ -32,6 +33,7 @@ extern const char *const client_variables[CLIENT_N_VARIABLES];
 struct env_file {
     struct buf text;
     const char *values[CLIENT_N_VARIABLES]; /* point into `text`, or NULL */
+    struct buf others; /* all other names and values, each with a 0 byte */
 };
 
 /* Read the file at `path`. Refuses a line whose meaning is not certain. Because
@@ -39,6 +41,16 @@ struct env_file {
  * read-only like a mounted secret. Release *out even after an error. */
 MUST_CHECK int env_file_read(const char *path, struct env_file *out,
                              struct errmsg *em);
+
+/* Parse the lines in f->text, each of which ends with '\n'. `path` is only for
+ * error messages. */
+MUST_CHECK int env_file_parse(struct env_file *f, const char *path,
+                              struct errmsg *em);
+
+/* Copy f->others, such as TZ and AWS_REGION, to the environment of the process,
+ * which must not have other threads yet. Returns 0 or -errno. */
+MUST_CHECK int env_file_export(const struct env_file *f, struct errmsg *em);
+
 void env_file_release(struct env_file *f);
 
 #endif /* SRC_CLIENT_ENV_FILE_H */

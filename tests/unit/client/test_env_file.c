@@ -71,6 +71,28 @@ TEST(test_byte_order_mark_does_not_hide_the_first_variable)
     env_file_release(&f);
 }
 
+TEST(test_spellings_of_a_line)
+{
+    static const char *const cases[][2] = {
+        {"export RAFTEXAMPLE_USER=a", "a"},
+        {"\xef\xbb\xbf export\tRAFTEXAMPLE_USER=\"a\"\r\n", "a"},
+        {"RAFTEXAMPLE_USER=a # Ann's, b=c", "a"},
+        {"RAFTEXAMPLE_USER='a # b' # 'c'", "a # b"},
+        {"RAFTEXAMPLE_USER=\"a'b\"", "a'b"},
+        {"RAFTEXAMPLE_USER=#a$b; c", "#a$b; c"},
+        {"RAFTEXAMPLE_USER= # nobody", ""},
+        {"RAFTEXAMPLE_USER=b\nPATH=$PATH:/opt\nRAFTEXAMPLE_USER=a", "a"},
+    };
+    struct env_file f;
+
+    for_each_row (i, cases) {
+        assert_int_equal(read_once(cases[i][0], 0600, &f, NULL), 0);
+        assert_non_null(f.values[CLIENT_USER]);
+        assert_string_equal(f.values[CLIENT_USER], cases[i][1]);
+        env_file_release(&f);
+    }
+}
+
 /* These are the modes of secrets in containers. */
 TEST(test_read_only_files)
 {
@@ -95,6 +117,13 @@ TEST(test_refused_files)
         {"", 0460, "chmod 600"},
         {"", 0442, "chmod 600"},
         {"\nsecret\n", 0600, "line 2 is not of the form"},
+        {"set RAFTEXAMPLE_URL=secret", 0600, "line 1 is not of the form"},
+        {"$env:RAFTEXAMPLE_URL=secret", 0600, "line 1 is not of the form"},
+        {"raftexample_url=secret", 0600, "no variable raftexample_url"},
+        {"export A=1 RAFTEXAMPLE_URL=secret", 0600, "one variable on each"},
+        {"A=1;RAFTEXAMPLE_URL=secret", 0600, "one variable on each"},
+        {"AWS_PROFILE=\"$secret\"", 0600, "nothing in a value is expanded"},
+        {"TZ='secret", 0600, "in single quotes"},
         {"RAFTEXAMPLE_PASWORD=secret", 0600, "no variable RAFTEXAMPLE_PASWORD"},
         {"RAFTEXAMPLE_USER=a:secret\\", 0600, "in single quotes"},
         {"RAFTEXAMPLE_USER='a:'secret", 0600, "in single quotes"},
