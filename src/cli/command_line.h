@@ -11,9 +11,22 @@
 #define COMMAND_WORDS_MAX 4
 #define COMMAND_URLS_MAX  8
 
+/* The address of a node on this machine that was started without --port. */
+#define COMMAND_DEFAULT_URL "127.0.0.1:9121"
+
+#define COMMAND_URL_ADVICE                                                     \
+    "begin with the client URL of a member, such as localhost:12380, or set "  \
+    "RAFTEXAMPLE_URL"
+
 /* Error of a command that was typed wrongly, which ends with status 2. Only for
  * errmsg_text, because this code has no text of its own. */
 #define ERR_USAGE (-20000)
+
+enum url_source {
+    URL_TYPED,
+    URL_FROM_VARIABLE, /* in the environment, or in --env-file */
+    URL_DEFAULT,
+};
 
 /* A parsed command. Strings are borrowed from the arguments, the environment
  * and the file of --env-file, unless they are marked as owned. */
@@ -32,6 +45,7 @@ struct command_line {
     char *urls[COMMAND_URLS_MAX]; /* those in words[0], with schemes; owned */
     size_t n_urls;                /* 0 if words[0] is a path, or is missing */
     struct endpoint to;           /* the member to call, one of `urls` */
+    enum url_source url_source;
     struct credentials credentials;
     struct age_keys *keys; /* read from archive_key, or NULL; owned */
 

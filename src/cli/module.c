@@ -120,11 +120,14 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
 
     rc = rc < 0 ? ERR_USAGE : env_file_export(&line.credentials.env_file, &em);
     rc = rc < 0 ? rc : run_parsed(&line, &em);
-    command_line_release(&line);
     if (rc < 0 && em.text[0] != '\0') {
         (void)fprintf(stderr, "raftexample %s: %s\n", c->name,
                       rc == ERR_USAGE ? secrets_hide_logins(&em) : em.text);
     }
+    if (rc == -ECONNREFUSED && line.url_source == URL_DEFAULT) {
+        (void)fputs("no URL was given: " COMMAND_URL_ADVICE "\n", stderr);
+    }
+    command_line_release(&line);
     if (rc == ERR_USAGE) {
         help_put_command(help, c, false);
     }

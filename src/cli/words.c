@@ -152,7 +152,7 @@ static bool is_archive(const struct command_line *c, const char *word)
     struct archive_file file;
     enum vfs_kind kind;
 
-    /* With a default URL, /home/ may just as well be a prefix of keys. */
+    /* With RAFTEXAMPLE_URL, /home/ may just as well be a prefix of keys. */
     if (c->credentials.url != NULL && word[0] != '.') {
         return archive_exists(vfs_posix(), word);
     }
@@ -193,7 +193,7 @@ static int refuse_ambiguous(const struct command_line *c, const char *word,
     return ERR_USAGE;
 }
 
-/* Return an enum first_word, or ERR_USAGE. With a default URL, "user:7" or
+/* Return an enum first_word, or ERR_USAGE. With RAFTEXAMPLE_URL, "user:7" or
  * "/backup/" can be a key, too. The number of words often tells which. */
 static int judge_first(const struct command_line *c, const struct form *f,
                        const char *word, size_t n, struct errmsg *em)
@@ -223,21 +223,54 @@ static int judge_first(const struct command_line *c, const struct form *f,
                : refuse_ambiguous(c, word, is_path, em);
 }
 
-static int refuse_missing_url(const struct form *f, const char *word,
-                              struct errmsg *em)
+static int refuse_wrong_url(const struct form *f, const char *word,
+                            struct errmsg *em)
 {
-    static const char advice[] = "begin with the client URL of a member, such "
-                                 "as localhost:12380, or set RAFTEXAMPLE_URL";
+    return errmsg_text(em, ERR_USAGE, "\"%s\" is %s: " COMMAND_URL_ADVICE, word,
+                       takes_archive(f)
+                           ? "neither a URL nor a directory with an archive"
+                           : "not a URL");
+}
 
-    return word == NULL
-               ? errmsg_text(em, ERR_USAGE, "URL is missing: %s", advice)
-           : takes_archive(f)
-               ? errmsg_text(em, ERR_USAGE,
-                             "\"%s\" is neither a URL nor a directory with an "
-                             "archive: %s",
-                             word, advice)
-               : errmsg_text(em, ERR_USAGE, "\"%s\" is not a URL: %s", word,
-                             advice);
+/* Return whether the first word, which is no URL, was probably meant as a URL
+ * or an archive, as in `put db1 /a` and `export ./archvie`. */
+static bool stands_for_url(const struct form *f, const char *const *typed,
+                           size_t n)
+{
+    if (n == 0) {
+        return false;
+    }
+    if (n >= f->n) {
+        return !f->has_key || typed[0][0] != '/' || takes_archive(f);
+    }
+    bool precedes_key = f->has_key && n > 1 && typed[1][0] == '/';
+
+    return typed[0][0] != '/' && (precedes_key || takes_archive(f));
+}
+
+/* Set the URLs of a command that was typed without one. Returns the number of
+ * words set, which is 0 if the command needs no URL, or ERR_USAGE. */
+static int take_omitted_url(struct command_line *c, const struct form *f,
+                            const char *const *typed, size_t n,
+                            struct errmsg *em)
+{
+    if (c->credentials.url != NULL) {
+        c->url_source = URL_FROM_VARIABLE;
+        c->words[0] = c->credentials.url;
+    } else if (n == 0 && f->n_required == 0) {
+        return 0;
+    } else if (stands_for_url(f, typed, n)) {
+        return refuse_wrong_url(f, typed[0], em);
+    } else if (c->credentials.has_empty_url) {
+        return errmsg_text(em, ERR_USAGE,
+                           "RAFTEXAMPLE_URL is empty: " COMMAND_URL_ADVICE);
+    } else {
+        c->url_source = URL_DEFAULT;
+        c->words[0] = COMMAND_DEFAULT_URL;
+    }
+    return take_urls(c, c->words[0], em) < 0
+               ? errmsg_prefix(em, ERR_USAGE, "RAFTEXAMPLE_URL")
+               : 1;
 }
 
 /* Set the URLs, and the words that were not typed on their own: the default
@@ -253,18 +286,14 @@ static int take_first(struct command_line *c, const struct form *f,
     if (first < 0 || first == FIRST_IS_PATH) {
         return first < 0 ? first : 0;
     }
-    if (first == FIRST_IS_OTHER && c->credentials.url == NULL) {
-        return n == 0 && f->n_required == 0
-                   ? 0
-                   : refuse_missing_url(f, n == 0 ? NULL : typed[0], em);
+    if (first == FIRST_IS_OTHER) {
+        return take_omitted_url(c, f, typed, n, em);
     }
-    *n_used = first == FIRST_IS_URL;
-    c->words[0] = first == FIRST_IS_URL ? typed[0] : c->credentials.url;
-    c->to.has_path = first == FIRST_IS_URL && f->has_key;
+    *n_used = 1;
+    c->words[0] = typed[0];
+    c->to.has_path = f->has_key;
     if (take_urls(c, c->words[0], em) < 0) {
-        return first == FIRST_IS_URL
-                   ? ERR_USAGE
-                   : errmsg_prefix(em, ERR_USAGE, "RAFTEXAMPLE_URL");
+        return ERR_USAGE;
     }
     path = endpoint_path(c->to.url);
     if (!c->to.has_path || *path == '\0' || (path[1] == '\0' && n > 1)) {

@@ -99,18 +99,20 @@ class Examples(unittest.TestCase):
         self.c.start()
         self.assertEqual(self.c[1].put("/config/colour", "blue").status, 204)
         self.ports = {}
+        self.env = {}
 
     def start(self, name):
         line = help_of(name).splitlines()[0].removeprefix("example: raftexample ")
         if name not in ("etcd", "view"):
-            line = line.replace("localhost:12380", "%s,%s" % (DOWN, client_url(self.c[1])))
+            urls = "" if self.env else "%s,%s" % (DOWN, client_url(self.c[1]))
+            line = line.replace("localhost:12380", urls)
         line = re.sub(r"\b(12380|12390|\d2379)\b",
                       lambda m: str(self.ports.setdefault(m[0], free_port())), line)
         return subprocess.Popen("exec %s %s" % (shlex.quote(BINARY), line), shell=True,
                                 cwd=self.c.dir, stdin=subprocess.DEVNULL, text=True,
                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                                 env=dict(os.environ, ETCD_LISTEN_PEER_URLS="http://127.0.0.1:%d"
-                                         % free_port()))
+                                         % free_port(), **self.env))
 
     def serve(self, name, port):
         proc = self.start(name)
@@ -164,6 +166,10 @@ class Examples(unittest.TestCase):
         for name in names():
             with self.subTest(name):
                 getattr(self, "run_" + name.replace(" ", "_"), lambda: finish(self.start(name)))()
+
+    def test_examples_with_the_url_in_the_variable(self):
+        self.env = {"RAFTEXAMPLE_URL": "%s,%s" % (DOWN, client_url(self.c[1]))}
+        self.test_examples()
 
     def test_default_url(self):
         env = {"RAFTEXAMPLE_URL": "%s,localhost:%d" % (DOWN, self.c[2].port)}

@@ -161,12 +161,58 @@ TEST(test_meaning_of_the_words)
     }
 }
 
+/* Check that the example of `c` selects `url` and keeps its other words, if
+ * `variable` is set and `typed_url` replaces its first word. */
+static void check_example(const struct cli_command *c, const char *variable,
+                          const char *typed_url, const char *url)
+{
+    const char *rest = c->example + strcspn(c->example, " ");
+    const char *redirection = strstr(rest, " >");
+    int len =
+        redirection == NULL ? (int)strlen(rest) : (int)(redirection - rest);
+    struct typed full, t;
+    char line[200];
+
+    (void)snprintf(line, sizeof(line), "%s http://a:1%.*s", c->name, len, rest);
+    parse_good(line, &full);
+    (void)snprintf(line, sizeof(line), "%s%s%s%.*s", variable, c->name,
+                   typed_url, len, rest);
+    parse_good(line, &t);
+    assert_string_equal(t.c.n_urls > 0 ? t.c.to.url : t.c.words[0], url);
+    for (size_t i = 1; i < COMMAND_WORDS_MAX && full.c.words[i] != NULL; i++) {
+        assert_string_equal(t.c.words[i], full.c.words[i]);
+    }
+    command_line_release(&full.c);
+    command_line_release(&t.c);
+}
+
+TEST(test_every_command_with_and_without_the_variable)
+{
+    for (const struct cli_command *c = cli_commands; c->example != NULL; c++) {
+        if (c->with_url == NULL) {
+            check_example(c, "", " s3://b/p", "s3://b/p");
+            check_example(c, URL, " s3://b/p", "s3://b/p");
+            continue;
+        }
+        check_example(c, "", " a:1", "http://a:1");
+        check_example(c, URL, " a:1", "http://a:1");
+        check_example(c, URL, "", "http://db:1");
+        if (!c->takes_member_flags) {
+            check_example(c, "", "", "http://127.0.0.1:9121");
+        }
+    }
+}
+
 TEST(test_errors)
 {
     static const char *const cases[][2] = {
-        {"backup", "URL is missing"},
-        {"backup f", "\"f\" is not a URL"},
-        {"export /nowhere", "neither a URL nor a directory"},
+        {"backup", "FILE|DIR|- is missing"},
+        {"backup db1 f", "\"db1\" is not a URL"},
+        {"put db1 /a", "\"db1\" is not a URL"},
+        {"put /a two words", "words: one argument too many"},
+        {"RAFTEXAMPLE_URL= del /a", "RAFTEXAMPLE_URL is empty"},
+        {"export ./nowhere", "neither a URL nor a directory"},
+        {"export /nowhere /a", "neither a URL nor a directory"},
         {"backup a:1", "FILE|DIR|- is missing"},
         {"blame a:1", "/KEY is missing"},
         {"backup a:1 f x", "x: one argument too many"},
