@@ -125,7 +125,9 @@ struct cli_command {
     /* Only the first word decides which function runs. Either may be NULL. */
     command_run *with_url;
     command_run *without_url;
-    bool tries_all;          /* with_url chooses among the URLs by itself */
+    bool names_cluster; /* with_url deletes or restores, so stderr gets the URL
+                         */
+    bool tries_all;     /* with_url chooses among the URLs by itself */
     bool takes_member_flags; /* without_url accepts the flags of a server */
 };
 

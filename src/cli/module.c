@@ -89,6 +89,24 @@ static void choose_member(struct command_line *line)
     }
 }
 
+/* Print which cluster the command is about to change, and what selected it. */
+static void name_cluster(const struct command_line *line)
+{
+    const struct credentials *found = &line->credentials;
+    const char *url = line->to.url;
+
+    if (line->url_source == URL_FROM_VARIABLE) {
+        bool is_from_file = found->env_file.values[CLIENT_URL] != NULL;
+
+        (void)fprintf(stderr, "cluster: %s (from %s)\n", url,
+                      is_from_file ? found->env_path
+                                   : client_variables[CLIENT_URL]);
+    } else {
+        (void)fprintf(stderr, "cluster: %s%s\n", url,
+                      line->url_source == URL_DEFAULT ? " (the default)" : "");
+    }
+}
+
 static int run_parsed(struct command_line *line, struct errmsg *em)
 {
     const struct cli_command *c = line->command;
@@ -99,6 +117,9 @@ static int run_parsed(struct command_line *line, struct errmsg *em)
     }
     if (line->n_urls > 1 && !c->tries_all) {
         choose_member(line);
+    }
+    if (c->names_cluster) {
+        name_cluster(line);
     }
     if (line->has_name && (rc = member_find_id(&line->to, line->words[1],
                                                &line->ids[1], em)) < 0) {
