@@ -85,6 +85,23 @@ static size_t keep_member_flag(struct command_line *c, size_t i)
     return i;
 }
 
+/* Refuse an unknown flag. If it may be a key or a value, explain how to type
+ * that. `meant` is a similar flag, or NULL. */
+static int refuse_flag(const struct parser *p, const char *arg,
+                       const char *meant)
+{
+    struct errmsg why;
+    int rc = flag_report_unknown(arg, meant, &why);
+
+    if (!words_include_key(p->c->command)) {
+        return errmsg_text(p->em, rc, "%s", why.text);
+    }
+    return errmsg_text(p->em, rc,
+                       "%s (if it is a key or a value, write -- before it, and "
+                       "all flags before that)",
+                       why.text);
+}
+
 /* Read the flag at argv[*i], and advance *i to its last argument. */
 static int take_flag(struct parser *p, size_t *i)
 {
@@ -114,7 +131,7 @@ static int take_flag(struct parser *p, size_t *i)
         t.meant = options_similar_flag(t.typed);
     }
     return f != NULL ? flag_read(f, c->argv, (size_t)c->argc, i, c, p->em)
-                     : flag_report_unknown(arg, t.meant, p->em);
+                     : refuse_flag(p, arg, t.meant);
 }
 
 /* --- whole command lines --- */

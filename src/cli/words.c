@@ -57,6 +57,11 @@ static struct form read_form(const char *arguments)
     return f;
 }
 
+bool words_include_key(const struct cli_command *command)
+{
+    return read_form(command->arguments).has_key;
+}
+
 /* --- URLs --- */
 
 static bool has_scheme(const char *text)

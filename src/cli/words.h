@@ -11,6 +11,9 @@
 MUST_CHECK int words_assign(struct command_line *c, const char *const *typed,
                             size_t n, struct errmsg *em);
 
+/* Return whether a command takes a key or a prefix. */
+bool words_include_key(const struct cli_command *command);
+
 /* Return whether `word` may be taken for a URL, and not for a key, if it is the
  * only word of `get`. */
 bool words_may_be_url(const char *word);

@@ -230,6 +230,7 @@ TEST(test_errors)
         {"backup a:1 f --cacert", "--cacert: a value is missing"},
         {"backup a:1 f --key=", "--key: \"\" is not a value"},
         {"backup a:1 f --nonsense", "--nonsense: no such flag"},
+        {"put a:1 /java -Xmx2g", "write -- before it"},
         {"backup a:1 f --json", "--json: no such flag"},
         {"backup a:1 f --kep 1", "did you mean --keep?"},
         {"restore f --clutser x", "did you mean --cluster?"},
