@@ -22,6 +22,10 @@
  * errmsg_text, because this code has no text of its own. */
 #define ERR_USAGE (-20000)
 
+/* Like ERR_USAGE, for status 3: with --exit-code, a key is missing or a
+ * condition is false. */
+#define ERR_ANSWER_IS_NO (-20001)
+
 enum url_source {
     URL_TYPED,
     URL_FROM_VARIABLE, /* in the environment, or in --env-file */
@@ -69,6 +73,7 @@ struct command_line {
     uint64_t ttl_s;
     uint64_t if_revision;
     uint64_t timeout_ms;
+    bool exit_code;
     bool if_missing;
     bool is_prefix; /* --prefix */
     bool folders;

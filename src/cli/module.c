@@ -129,6 +129,18 @@ static int run_parsed(struct command_line *line, struct errmsg *em)
     return (line->n_urls > 0 ? c->with_url : c->without_url)(line, em);
 }
 
+static int exit_status(int rc)
+{
+    switch (rc) {
+    case ERR_USAGE:
+        return 2;
+    case ERR_ANSWER_IS_NO:
+        return 3;
+    default:
+        return rc < 0 ? 1 : rc;
+    }
+}
+
 /* Run a command, and return its exit status. *help gets what to print after a
  * usage error. */
 static int run_command(const struct cli_command *c, int argc, char *const *argv,
@@ -152,7 +164,7 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
     if (rc == ERR_USAGE) {
         help_put_command(help, c, false);
     }
-    return rc == ERR_USAGE ? 2 : rc < 0 ? 1 : rc;
+    return exit_status(rc);
 }
 
 /* --- finding a command --- */
