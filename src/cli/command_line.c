@@ -134,6 +134,22 @@ static int take_flag(struct parser *p, size_t *i)
                      : refuse_flag(p, arg, t.meant);
 }
 
+/* Fill c->typed_connection, before variables complete the flags. A token is a
+ * secret, so it gets a placeholder. */
+static void record_connection(struct command_line *c)
+{
+    for (const struct flag *f = connection_flags; f->name != NULL; f++) {
+        const char *value;
+
+        memcpy(&value, (const char *)c + f->field, sizeof(value));
+        if (value != NULL) {
+            (void)buf_printf(&c->typed_connection, " --%s", f->name);
+            text_put_shell_word(&c->typed_connection,
+                                value == c->to.token ? "TOKEN" : value);
+        }
+    }
+}
+
 /* --- whole command lines --- */
 
 /* Refuse an argument with typographic quotes or dashes. It would be taken for
@@ -256,6 +272,7 @@ int command_line_parse(const struct cli_command *command, int argc,
     out->member_argv[out->member_argc++] = argv[0];
     rc = read_arguments(&p);
     if (rc == 0) {
+        record_connection(out);
         rc = read_variables(&p, env, env_ctx);
     }
     if (rc == 0) {
@@ -280,6 +297,7 @@ void command_line_release(struct command_line *c)
         xfree(c->urls[i]);
     }
     xfree(c->member_argv);
+    buf_release(&c->typed_connection);
     age_keys_free(c->keys);
     credentials_release(&c->credentials);
 }

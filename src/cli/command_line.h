@@ -51,6 +51,8 @@ struct command_line {
     struct endpoint to;           /* the member to call, one of `urls` */
     enum url_source url_source;
     struct credentials credentials;
+    /* The connection_flags that were typed, for a command that we suggest. */
+    struct buf typed_connection;
     struct age_keys *keys; /* read from archive_key, or NULL; owned */
 
     /* With command->takes_member_flags: the flags for options_parse, after the
