@@ -70,7 +70,9 @@ class Formats(WithNode):
             r = load(text)
             self.assertEqual(r.stdout, "%d keys are set\n" % len(expected), r.stderr)
             self.assertEqual(stored(self.node), expected)
-            self.assertEqual(r.stderr.count("\n"), len(warnings), r.stderr)
+            cluster, *others = r.stderr.splitlines()
+            self.assertEqual(cluster, "cluster: " + self.url)
+            self.assertEqual(len(others), len(warnings), r.stderr)
             for warning in warnings:
                 self.assertIn(warning, r.stderr)
 
