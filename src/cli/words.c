@@ -253,6 +253,38 @@ static bool stands_for_url(const struct form *f, const char *const *typed,
     return typed[0][0] != '/' && (precedes_key || takes_archive(f));
 }
 
+/* Return whether `word`, which begins with a slash, may be the path of an
+ * archive that is mistyped or not mounted: it has the form /NAME, or it begins
+ * with a directory of this machine. */
+static bool may_be_missing_archive(const char *word)
+{
+    const char *slash = strchr(word + 1, '/');
+    enum vfs_kind kind;
+
+    if (slash == NULL) {
+        return true;
+    }
+    char *top = xasprintf("%.*s", (int)(slash - word), word);
+    bool exists = vfs_stat(vfs_posix(), top, &kind) == 0 && kind == VFS_DIR;
+
+    xfree(top);
+    return exists;
+}
+
+static int refuse_missing_archive(const struct command_line *c,
+                                  const char *word, struct errmsg *em)
+{
+    struct buf b = {0};
+
+    put_choice(&b, c, word, COMMAND_DEFAULT_URL, word);
+    (void)errmsg_text(em, ERR_USAGE,
+                      "\"%s\" is neither a URL nor a directory with an "
+                      "archive\nfor keys of the node on this machine:\n  %s",
+                      word, buf_cstr(&b));
+    buf_release(&b);
+    return ERR_USAGE;
+}
+
 /* Set the URLs of a command that was typed without one. Returns the number of
  * words set, which is 0 if the command needs no URL, or ERR_USAGE. */
 static int take_omitted_url(struct command_line *c, const struct form *f,
@@ -269,6 +301,8 @@ static int take_omitted_url(struct command_line *c, const struct form *f,
     } else if (c->credentials.has_empty_url) {
         return errmsg_text(em, ERR_USAGE,
                            "RAFTEXAMPLE_URL is empty: " COMMAND_URL_ADVICE);
+    } else if (n > 0 && takes_archive(f) && may_be_missing_archive(typed[0])) {
+        return refuse_missing_archive(c, typed[0], em);
     } else {
         c->url_source = URL_DEFAULT;
         c->words[0] = COMMAND_DEFAULT_URL;

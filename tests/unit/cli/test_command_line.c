@@ -211,6 +211,8 @@ TEST(test_errors)
         {"put db1 /a", "\"db1\" is not a URL"},
         {"put /a two words", "words: one argument too many"},
         {"RAFTEXAMPLE_URL= del /a", "RAFTEXAMPLE_URL is empty"},
+        {"export /nowhere", "neither a URL nor a directory"},
+        {"export /dev/nowhere/", "export 127.0.0.1:9121 /dev/nowhere/"},
         {"export ./nowhere", "neither a URL nor a directory"},
         {"export /nowhere /a", "neither a URL nor a directory"},
         {"backup a:1", "FILE|DIR|- is missing"},
