@@ -11,6 +11,8 @@
 
 #include <stdlib.h>
 
+#include "src/base/common.h"
+
 void *refuse_dlopen(const char *file, int mode) __asm__("__wrap_dlopen");
 
 void *refuse_dlopen(const char *file, int mode)
@@ -20,11 +22,18 @@ void *refuse_dlopen(const char *file, int mode)
     return NULL;
 }
 
+/* Read an openssl.cnf only if the user names it. The file of the host may take
+ * all algorithms from a module, as for FIPS, which would leave us with none. */
+__attribute__((constructor)) static void use_built_in_algorithms(void)
+{
+    int rc = setenv("OPENSSL_CONF", "/dev/null", false);
+
+    ASSERT(rc == 0);
+}
+
 #ifdef __GLIBC__ /* musl has no modules */
 
 #include <nss.h>
-
-#include "src/base/common.h"
 
 /* glibc has its own dlopen for name services, character sets and libidn. */
 void *libc_dlopen(const char *file,

@@ -39,6 +39,14 @@ other = other
 [other]
 dynamic_path = /lib64/module.so
 """
+ONLY_FIPS = """\
+providers = providers
+[providers]
+fips = fips
+[fips]
+module = /lib64/module.so
+activate = 1
+"""
 ONLY_CHACHA = """\
 ssl_conf = ssl
 [ssl]
@@ -82,13 +90,14 @@ class OtherLinux(unittest.TestCase):
         (self.root / "etc/hosts").write_text("127.0.0.1 in-file.test\n")
         (self.root / "etc/resolv.conf").write_text("nameserver 127.0.0.1\n")
         self.set_services("files")
+        self.variables = []
 
     def set_services(self, for_hosts):
         (self.root / "etc/nsswitch.conf").write_text(
             "hosts: %s\npasswd: sss\ngroup: sss\nservices: sss\n" % for_hosts)
 
     def inside(self, *words):
-        return ["env", "-i", "OPENSSL_CONF=/etc/openssl.cnf", shutil.which("chroot"), str(self.root), *words]
+        return ["env", "-i", *self.variables, shutil.which("chroot"), str(self.root), *words]
 
     def command(self, *words):
         return self.network.run(*self.inside(*words))
@@ -134,8 +143,12 @@ class OtherLinux(unittest.TestCase):
     def test_all_name_services_are_modules(self):
         self.check_names(ONLY_MODULES)
 
-    def check_tls(self, configuration):
-        (self.root / "etc/openssl.cnf").write_text("openssl_conf = main\n[main]\n" + configuration)
+    def check_tls(self, configuration, is_named=True):
+        file = self.root / "usr/lib/ssl/openssl.cnf"  # the default of Debian's OpenSSL
+        file.parent.mkdir(parents=True)
+        file.write_text("openssl_conf = main\n[main]\n" + configuration)
+        if is_named:
+            self.variables.append("OPENSSL_CONF=/usr/lib/ssl/openssl.cnf")
         node = self.start_node("--auto-tls")
         request = self.await_health(node, "https")
         self.assertEqual(node.stop(), 0)
@@ -146,6 +159,9 @@ class OtherLinux(unittest.TestCase):
 
     def test_engine_of_openssl(self):
         self.check_tls(ENGINE)
+
+    def test_host_takes_all_algorithms_from_a_module(self):
+        self.check_tls(ONLY_FIPS, is_named=False)
 
     def test_other_settings_of_openssl_apply(self):
         self.assertIn("TLS_CHACHA20_POLY1305_SHA256", self.check_tls(ONLY_CHACHA))
