@@ -1,5 +1,5 @@
 """Nodes with the variables that deploy/raftexample.yaml gives to a pod. The tests that need
-Helm or Kubernetes are in tests/foreign/kubernetes."""
+Helm or Kubernetes are in tests/foreign."""
 
 import pathlib
 import re
