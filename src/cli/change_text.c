@@ -25,11 +25,13 @@
 void change_text_put_time(struct buf *b, int64_t second)
 {
     time_t t = (time_t)second;
+    bool is_repeated = time_text_twin(second) != second;
     char text[40];
     struct tm tm;
 
     if (localtime_r(&t, &tm) != NULL &&
-        strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &tm) > 0) {
+        strftime(text, sizeof(text), is_repeated ? "%F %T%z" : "%F %T", &tm) >
+            0) {
         (void)buf_append_str(b, text);
     }
 }

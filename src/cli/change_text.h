@@ -35,7 +35,8 @@ void change_text_put_key(struct buf *b, const struct change_line *l);
 void change_text_put_kept(struct buf *b, const struct change_line *l);
 
 /* Append the time `second`, counted from 1970, as a local time such as
- * "2026-12-22 14:02:07". */
+ * "2026-12-22 14:02:07". In the hour that is repeated at the end of summer
+ * time, the offset follows, so that the time can be typed back. */
 void change_text_put_time(struct buf *b, int64_t second);
 
 /* Add a name in quotes to a list such as `"a", "b"`, which has room for `size`

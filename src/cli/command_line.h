@@ -134,6 +134,7 @@ struct cli_command {
     command_run *without_url;
     bool names_cluster; /* with_url deletes or restores, so stderr gets the URL
                          */
+    bool prints_times;  /* prints local times, except with --json */
     bool tries_all;     /* with_url chooses among the URLs by itself */
     bool takes_member_flags; /* without_url accepts the flags of a server */
 };

@@ -3,10 +3,12 @@
 #include "src/server/module.h"
 
 #include <errno.h>
+#include <time.h>
 #include <uv.h>
 
 #include "src/base/text.h"
 #include "src/cli/commands.h"
+#include "src/cli/local_time.h"
 #include "src/client/health.h"
 #include "src/server/environment.h"
 #include "src/server/secrets.h"
@@ -110,8 +112,9 @@ static void name_cluster(const struct command_line *line)
 static int run_parsed(struct command_line *line, struct errmsg *em)
 {
     const struct cli_command *c = line->command;
-    int rc = age_keys_read(line->archive_key, &line->keys, em);
+    int rc = local_time_check(line, (int64_t)time(NULL), em);
 
+    rc = rc < 0 ? rc : age_keys_read(line->archive_key, &line->keys, em);
     if (rc < 0) {
         return rc;
     }

@@ -10,6 +10,7 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/archive_moment.h"
+#include "src/cli/local_time.h"
 #include "src/cli/commands.h"
 #include "src/kv/users.h"
 #include "src/os/vfs.h"
@@ -115,8 +116,10 @@ static int restore_archive(const struct command_line *c,
 {
     struct archive_query q = archive_moment_query(c);
     struct archive_state state = {0};
-    int rc = archive_moment_read(c, &q, &state, em);
+    int rc;
 
+    local_time_announce("--at", c->at, q.at.second);
+    rc = archive_moment_read(c, &q, &state, em);
     if (rc == 0) {
         rc = write_member(&state, &q, c, o, em);
     }

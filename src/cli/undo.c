@@ -7,9 +7,8 @@
 #include <uv.h>
 
 #include "src/base/text.h"
-#include "src/cli/change_text.h"
 #include "src/cli/commands.h"
-#include "src/os/time_text.h"
+#include "src/cli/local_time.h"
 
 bool undo_is_partial(const struct undo *u)
 {
@@ -102,17 +101,10 @@ static void put_counts(struct buf *b, const struct history_printer *p,
  * user has typed it. */
 static void put_state(struct buf *b, const struct undo *u, uint64_t n)
 {
-    int64_t second;
+    bool is_time = u->period.start.second != 0;
 
-    (void)buf_printf(b, "as %s at ", n == 1 ? "it was" : "they were");
-    if (!time_text_zone(text_bytes(u->c->target)).is_local) {
-        (void)buf_append_str(b, u->period.since);
-    } else if (strchr(u->period.since, ':') != NULL &&
-               time_text_parse(text_bytes(u->period.since), 0, &second)) {
-        change_text_put_time(b, second);
-    } else {
-        (void)buf_printf(b, "revision %s", u->period.since);
-    }
+    (void)buf_printf(b, "as %s at %s%s", n == 1 ? "it was" : "they were",
+                     is_time ? "" : "revision ", u->period.since);
 }
 
 /* Append a text such as "the changes of anna in 3 keys". */
@@ -217,6 +209,8 @@ int undo_execute(struct undo *u, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
+    local_time_announce("--to", c->target, u->period.start.second);
+    local_time_announce("--until", c->until, u->period.filter.until.second);
     if (c->dry_run || c->yes) {
         return run_step(u, c->dry_run ? DRY_RUN : WRITE, em);
     }

@@ -10,6 +10,7 @@
 #include "src/base/text.h"
 #include "src/cli/change_line.h"
 #include "src/client/line_splitter.h"
+#include "src/os/time_text.h"
 #include "tests/lib/property.h"
 
 static void setup(void **state)
@@ -202,5 +203,28 @@ TEST(test_line_that_ends_the_text)
                      ERR_STOPPED);
     assert_string_equal(buf_cstr(&b), "<a<stop");
     line_splitter_release(&l);
+    buf_release(&b);
+}
+
+TEST(test_each_time_of_a_year_can_be_typed_back)
+{
+    static const char *const zones[] = {"CET-1CEST,M3.5.0,M10.5.0/3",
+                                        "NST3:30NDT,M3.2.0,M11.1.0",
+                                        "<+1030>-10:30<+11>-11,M10.1.0,M4.1.0"};
+    const int64_t now = 1798034550;
+    struct buf b = {0};
+
+    for_each_row (i, zones) {
+        (void)setenv("TZ", zones[i], 1);
+        tzset();
+        for (int64_t t = now - INT64_C(365) * 86400; t < now; t += 1200) {
+            int64_t parsed;
+
+            buf_reset(&b);
+            change_text_put_time(&b, t);
+            assert_true(time_text_parse(buf_bytes(&b), now, &parsed));
+            assert_int_equal(parsed, t);
+        }
+    }
     buf_release(&b);
 }
