@@ -254,12 +254,12 @@ int member_add(const struct command_line *c, struct errmsg *em)
     return add_and_print(c, c->ids[1], c->words[2], c->copy, "", em);
 }
 
-static void print_removed(uint64_t id)
+static void print_removed(const char *name)
 {
-    (void)printf("member %" PRIu64
-                 " is removed. Unless it has --members, its process exits, and "
-                 "then you can delete its directories\n",
-                 id);
+    (void)printf(
+        "member %s is removed. Unless it has --members, its process exits, and "
+        "then you can delete its directories\n",
+        name);
 }
 
 int member_remove(const struct command_line *c, struct errmsg *em)
@@ -267,7 +267,7 @@ int member_remove(const struct command_line *c, struct errmsg *em)
     int rc = cluster_remove(&c->to, c->ids[1], em);
 
     if (rc == 0) {
-        print_removed(c->ids[1]);
+        print_removed(c->words[1]);
     }
     return rc;
 }
@@ -299,7 +299,8 @@ static int get_role(const struct endpoint *to, uint64_t id, struct errmsg *em)
 }
 
 /* Wait while member `id` catches up. Returns the last result of get_role. */
-static int await_vote(const struct endpoint *to, uint64_t id, struct errmsg *em)
+static int await_vote(const struct endpoint *to, uint64_t id, const char *name,
+                      struct errmsg *em)
 {
     for (int n_polls = 1;; n_polls++) {
         int role = get_role(to, id, em);
@@ -309,9 +310,9 @@ static int await_vote(const struct endpoint *to, uint64_t id, struct errmsg *em)
             return role;
         }
         if (n_polls == PATIENCE) {
-            (void)printf("waiting for member %" PRIu64
-                         " to catch up: start it if it is not running\n",
-                         id);
+            (void)printf("waiting for member %s to catch up: start it if it is "
+                         "not running\n",
+                         name);
             (void)fflush(stdout);
         }
         uv_sleep(POLL_MS);
@@ -320,25 +321,25 @@ static int await_vote(const struct endpoint *to, uint64_t id, struct errmsg *em)
 
 int member_promote(const struct command_line *c, struct errmsg *em)
 {
+    const char *name = c->words[1];
     uint64_t id = c->ids[1];
     int rc = cluster_set_vote(&c->to, id, true, em);
 
     if (rc < 0) {
         return rc;
     }
-    rc = await_vote(&c->to, id, em);
+    rc = await_vote(&c->to, id, name, em);
     if (rc == ROLE_VOTER || rc == ERR_MALFORMED) {
-        (void)printf("member %" PRIu64 " votes%s\n", id,
+        (void)printf("member %s votes%s\n", name,
                      rc == ROLE_VOTER ? "" : " as soon as it has caught up");
         return 0;
     }
     if (rc < 0) {
-        return errmsg_prefix(
-            em, rc, "cannot tell whether member %" PRIu64 " votes", id);
+        return errmsg_prefix(em, rc, "cannot tell whether member %s votes",
+                             name);
     }
-    return errmsg_text(em, ERR_CHANGED,
-                       "member %" PRIu64 " was %s in the meantime", id,
-                       rc == ROLE_COPY ? "demoted" : "removed");
+    return errmsg_text(em, ERR_CHANGED, "member %s was %s in the meantime",
+                       name, rc == ROLE_COPY ? "demoted" : "removed");
 }
 
 int member_demote(const struct command_line *c, struct errmsg *em)
@@ -346,18 +347,17 @@ int member_demote(const struct command_line *c, struct errmsg *em)
     int rc = cluster_set_vote(&c->to, c->ids[1], false, em);
 
     if (rc == 0) {
-        (void)printf("member %" PRIu64 " is a copy now, without a vote\n",
-                     c->ids[1]);
+        (void)printf("member %s is a copy now, without a vote\n", c->words[1]);
     }
     return rc;
 }
 
 int move_leader(const struct command_line *c, struct errmsg *em)
 {
-    int rc = cluster_move_leader(&c->to, c->ids[1], em);
+    int rc = cluster_move_leader(&c->to, c->ids[1], c->words[1], em);
 
     if (rc == 0) {
-        (void)printf("member %" PRIu64 " leads\n", c->ids[1]);
+        (void)printf("member %s leads\n", c->words[1]);
     }
     return rc;
 }
@@ -390,8 +390,8 @@ static bool has_caught_up(const struct replacement *r, const char *url,
             why, 0,
             "does not report whether it has caught up (%s): make its client "
             "URL reachable. Or check on the web page that it has caught up, "
-            "and then remove member %" PRIu64 " yourself",
-            em.text, r->old_id);
+            "and then remove member %s yourself",
+            em.text, r->c->words[1]);
         return false;
     }
     /* The list of members shows a new voter before it votes. */
@@ -556,16 +556,15 @@ static int free_url(const struct replacement *r,
     }
     if (is_old_running(r, old)) {
         return errmsg_text(em, ERR_INVALID,
-                           "member %" PRIu64 " runs at %s: stop it, and repeat "
+                           "member %s runs at %s: stop it, and repeat "
                            "this command; or give the new member another URL",
-                           old->id, url);
+                           r->c->words[1], url);
     }
     rc = check_id_is_new(r, list, em);
     rc = rc < 0 ? rc : remove_old(r, em);
     if (rc == 0) {
-        (void)printf("member %" PRIu64 " is removed, as the new one gets its "
-                     "URL\n",
-                     old->id);
+        (void)printf("member %s is removed, as the new one gets its URL\n",
+                     r->c->words[1]);
     }
     return rc;
 }
@@ -602,11 +601,11 @@ static int choose_role(struct replacement *r,
     if (!get_copy(r, old, &r->is_copy)) {
         return errmsg_text(
             em, ERR_INVALID,
-            "%s does not report whether member %" PRIu64
-            " will get a vote: run raftexample member add %s %" PRIu64
+            "%s does not report whether member %s will get a vote: run "
+            "raftexample member add %s %" PRIu64
             " %s, with --copy for a member without a vote, and then "
             "raftexample member remove %s %" PRIu64,
-            url, old->id, url, r->new_id, r->c->words[3], url, old->id);
+            url, r->c->words[1], url, r->new_id, r->c->words[3], url, old->id);
     }
     r->promotes = is_copy && !r->is_copy;
     return 0;
@@ -673,7 +672,7 @@ static int replace_id(const struct command_line *c, struct errmsg *em)
         if (rc < 0) {
             return rc;
         }
-        print_removed(r.old_id);
+        print_removed(c->words[1]);
     } else {
         (void)printf("there is no member %" PRIu64 " to remove\n", r.old_id);
     }

@@ -358,7 +358,7 @@ class Members(unittest.TestCase):
             # its own id.
             for peer_url, says in ((peer, "already exists at %s" % c[3].url),
                                    ("127.0.0.1:1", "http://host:port"),
-                                   (client_url(c[1]), "is the client URL of member 1"),
+                                   (client_url(c[1]), "is the client URL of a member"),
                                    (peer.replace("http", "https"), "https://")):
                 said = command("member", "add", url, 3 if peer_url == peer else 5,
                                peer_url, status=1)

@@ -178,8 +178,7 @@ class EtcdPlace(unittest.TestCase):
         self.assertEqual(rows["NAME"], ["ROLE", "STATE", "PEER-URL", "CLIENT-URL", "ID"])
         self.assertEqual(rows["c"][2:4], [last.peer_url, url(last.port)])
         self.assertGreater(int(rows["c"][4]), 3)
-        wait_for(lambda: command("move-leader", "c").stdout == "member %s leads\n" % table()["c"][4],
-                 "c to lead")
+        wait_for(lambda: command("move-leader", "c").stdout == "member c leads\n", "c to lead")
         wait_for(lambda: 'no member has the name "d"' in command("member", "remove", "d").stderr,
                  "the refusal")
         self.assertIn("--in-place", self.run_etcd(*first.flags(members, *more, "--force-new-cluster"),
