@@ -235,30 +235,13 @@ static int receive_patiently(struct backup *b, struct errmsg *em)
     return rc;
 }
 
-/* Return the index of the first URL with a healthy member, or c->n_urls.
- * Members that are not healthy may lack the last writes. *why gets the reason
- * if the first URL is not chosen. */
-static size_t find_healthy(const struct command_line *c, struct errmsg *why)
-{
-    struct endpoint to = c->to;
-    struct errmsg em;
-
-    for (size_t i = 0; i < c->n_urls; i++) {
-        to.url = c->urls[i];
-        if (health_check(&to, false, i == 0 ? why : &em) == 0) {
-            return i;
-        }
-    }
-    return c->n_urls;
-}
-
 /* Receive the backup from the first healthy member or, if this fails, from any
  * other. */
 static int receive_any(struct backup *b, const struct command_line *c,
                        struct errmsg *em)
 {
     struct errmsg why = {{0}};
-    size_t first = find_healthy(c, &why);
+    size_t first = health_find(&c->to, c->urls, c->n_urls, false, &why);
     int rc = -1;
 
     b->from = c->to;

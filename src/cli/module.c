@@ -75,19 +75,17 @@ int command_create_member(const struct command_line *c,
  * first one that responds. */
 static void choose_member(struct command_line *line)
 {
-    struct endpoint to = line->to;
     struct errmsg why;
+    size_t n = line->n_urls;
+    size_t i = health_find(&line->to, line->urls, n, false, &why);
 
-    for (int alive = 0; alive < 2; alive++) {
-        for (size_t i = 0; i < line->n_urls; i++) {
-            to.url = line->urls[i];
-            if (health_check(&to, alive != 0, &why) == 0) {
-                line->to.url = line->to.chosen = to.url;
-                line->to.spare_urls = line->urls + i + 1;
-                line->to.n_spare_urls = line->n_urls - i - 1;
-                return;
-            }
-        }
+    if (i == n) {
+        i = health_find(&line->to, line->urls, n, true, &why);
+    }
+    if (i < n) {
+        line->to.url = line->to.chosen = line->urls[i];
+        line->to.spare_urls = line->urls + i + 1;
+        line->to.n_spare_urls = n - i - 1;
     }
 }
 

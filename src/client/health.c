@@ -7,6 +7,11 @@
 #include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
 
+/* Time limits if there are other members to ask. A limit starts again once
+ * after the request was sent, so a member that hangs costs twice this time. */
+#define BRIEF_MS   500
+#define PATIENT_MS 2500
+
 /* Copy the reason in a response of /health or /livez to *why. Returns false if
  * there is none. */
 static bool find_reason(struct buf *body, struct errmsg *why)
@@ -29,11 +34,13 @@ static bool is_tls_alert(int rc)
            rc == ERR_TLS_ALERT_UNKNOWN_CA;
 }
 
-int health_check(const struct endpoint *to, bool alive, struct errmsg *em)
+static int check_within(const struct endpoint *to, bool alive,
+                        uint64_t silence_ms, struct errmsg *em)
 {
     struct endpoint anonymous = *to; /* health checks need no login */
     struct http_call c = {.method = "GET",
-                          .target = alive ? "/livez" : "/health"};
+                          .target = alive ? "/livez" : "/health",
+                          .silence_ms = silence_ms};
     struct http_answer a;
     struct errmsg why;
     int status;
@@ -60,6 +67,46 @@ int health_check(const struct endpoint *to, bool alive, struct errmsg *em)
     }
     http_answer_release(&a);
     return rc;
+}
+
+int health_check(const struct endpoint *to, bool alive, struct errmsg *em)
+{
+    return check_within(to, alive, 0, em);
+}
+
+size_t health_find(const struct endpoint *to, char *const *urls, size_t n,
+                   bool alive, struct errmsg *why)
+{
+    static const uint64_t limits_ms[] = {BRIEF_MS, PATIENT_MS};
+    struct endpoint member = *to;
+    struct errmsg ignored;
+
+    for (size_t round = 0; round < ARRAY_LEN(limits_ms); round++) {
+        uint64_t limit_ms = n > 1 ? limits_ms[round] : 0;
+        bool has_skipped = false;
+
+        for (size_t i = 0; i < n; i++) {
+            member.url = urls[i];
+            int rc =
+                check_within(&member, alive, limit_ms, i == 0 ? why : &ignored);
+
+            if (rc == 0) {
+                return i;
+            }
+            has_skipped |= rc == ERR_TIMED_OUT && n > 1;
+        }
+        if (!has_skipped) {
+            break;
+        }
+    }
+    return n;
+}
+
+bool health_is_silent(const struct endpoint *to)
+{
+    struct errmsg ignored;
+
+    return check_within(to, true, BRIEF_MS, &ignored) == ERR_TIMED_OUT;
 }
 
 int health_print(const struct endpoint *to, bool alive, struct errmsg *em)

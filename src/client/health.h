@@ -12,6 +12,16 @@ struct endpoint;
 MUST_CHECK int health_check(const struct endpoint *to, bool alive,
                             struct errmsg *em);
 
+/* Return the index of the first of `n` URLs that passes health_check, or `n`.
+ * A member that hangs is skipped after about a second, and gets more time only
+ * if no other passes. *why gets the error of the first URL. */
+size_t health_find(const struct endpoint *to, char *const *urls, size_t n,
+                   bool alive, struct errmsg *why);
+
+/* Return whether the member neither responds nor refuses the connection within
+ * about a second. */
+bool health_is_silent(const struct endpoint *to);
+
 /* Check like health_check, and print a line if the member passes. */
 MUST_CHECK int health_print(const struct endpoint *to, bool alive,
                             struct errmsg *em);

@@ -1,6 +1,7 @@
 """Commands do not guess what was meant, and explain what they could not do."""
 
 import os
+import socket
 import subprocess
 import unittest
 
@@ -44,3 +45,11 @@ class Answers(unittest.TestCase):
                               env={**os.environ, "TZ": "JST-9"}, capture_output=True, text=True,
                               check=False, timeout=60 * PATIENCE)
         self.assertRegex(said.stderr, r"--to 22:34 means \d{4}-\d\d-\d\dT22:34:00\+09:00\n")
+
+    def test_a_member_that_hangs_gets_only_health_checks(self):
+        for words in ("put", "/k", "w"), ("status",), ("backup", self.c.dir + "/backup"):
+            with socket.create_server(("127.0.0.1", 0)) as frozen:
+                command(words[0], "127.0.0.1:%d,%s" % (frozen.getsockname()[1], self.url), *words[1:])
+                with frozen.accept()[0] as connection:
+                    self.assertRegex(connection.recv(100), b"^GET /(health|livez) ")
+        self.assertEqual(self.c[1].get("/k").body, b"w")
