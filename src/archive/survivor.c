@@ -37,9 +37,10 @@ void survivor_put_age(struct buf *b, int64_t s)
     }
 }
 
-uint64_t survivor_find_archived(struct vfs *fs, const char *archive,
-                                const struct age_keys *keys,
-                                const struct cluster_identity *cluster)
+void survivor_find_archived(struct vfs *fs, const char *archive,
+                            const struct age_keys *keys,
+                            const struct cluster_identity *cluster,
+                            struct archived_end *out)
 {
     char id[CLUSTER_ID_TEXT_SIZE];
     struct catalog all;
@@ -54,13 +55,21 @@ uint64_t survivor_find_archived(struct vfs *fs, const char *archive,
             revision = max_u64(revision, all.files[i].f.to.revision);
         }
     }
+    *out = (struct archived_end){.revision = revision};
+    if (rc < 0) {
+        out->why = em;
+    } else if (all.read_rc < 0) {
+        out->why = all.why;
+    } else if (revision == 0) {
+        (void)errmsg_text(&out->why, 0,
+                          "it has no readable files of this cluster");
+    }
     catalog_release(&all);
-    return revision;
 }
 
 void survivor_describe(struct last_write last, int64_t now, const char *archive,
-                       const struct age_keys *keys, uint64_t archived,
-                       struct buf *out)
+                       const struct age_keys *keys,
+                       const struct archived_end *archived, struct buf *out)
 {
     (void)buf_append_str(out, "last write of this survivor: ");
     last_write_print(last, out);
@@ -72,15 +81,16 @@ void survivor_describe(struct last_write last, int64_t now, const char *archive,
     if (archive == NULL) {
         return;
     }
-    if (archived == 0) {
-        (void)buf_append_str(
-            out, "\nthe archive could not be compared, and may have more");
-    } else if (archived <= last.revision) {
+    if (archived->revision > last.revision) {
+        (void)buf_printf(out, "\nthe archive has more, up to revision %" PRIu64,
+                         archived->revision);
+    } else if (archived->why.text[0] != '\0') {
+        (void)buf_printf(
+            out, "\nthe archive could not be compared, and may have more: %s",
+            archived->why.text);
+    } else {
         (void)buf_append_str(out, "\nthe archive has no newer changes");
         return;
-    } else {
-        (void)buf_printf(out, "\nthe archive has more, up to revision %" PRIu64,
-                         archived);
     }
     (void)buf_append_str(out,
                          ". To see how to restore it: raftexample archive");

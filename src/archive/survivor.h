@@ -5,6 +5,7 @@
 
 #include "proto/cluster_identity.h"
 #include "src/base/buf.h"
+#include "src/base/err.h"
 
 struct age_keys;
 struct vfs;
@@ -20,17 +21,23 @@ void last_write_print(struct last_write last, struct buf *out);
 /* Append a duration such as "45 seconds" or "3.5 hours". */
 void survivor_put_age(struct buf *b, int64_t s);
 
-/* Return the last revision of `cluster` in `archive`, a path or URL. Returns 0
- * if there is none, or if the archive cannot be read. Blocks. */
-uint64_t survivor_find_archived(struct vfs *fs, const char *archive,
-                                const struct age_keys *keys,
-                                const struct cluster_identity *cluster);
+struct archived_end {
+    uint64_t revision; /* 0 if unknown */
+    struct errmsg
+        why; /* why the archive may have more than `revision`, or "" */
+};
+
+/* Find the last revision of `cluster` in `archive`, a path or URL. Blocks. */
+void survivor_find_archived(struct vfs *fs, const char *archive,
+                            const struct age_keys *keys,
+                            const struct cluster_identity *cluster,
+                            struct archived_end *out);
 
 /* Append a line about the age of the survivor and, unless `archive` is NULL,
  * one about `archived`, the result of survivor_find_archived. The last line has
  * no line break. */
 void survivor_describe(struct last_write last, int64_t now, const char *archive,
-                       const struct age_keys *keys, uint64_t archived,
-                       struct buf *out);
+                       const struct age_keys *keys,
+                       const struct archived_end *archived, struct buf *out);
 
 #endif /* SRC_ARCHIVE_SURVIVOR_H */

@@ -74,14 +74,15 @@ static void report_left_out(uint64_t n)
 static void report_age(const struct offline_state *s, uint64_t revision,
                        const char *archive, const struct age_keys *keys)
 {
-    uint64_t archived =
-        archive == NULL
-            ? 0
-            : survivor_find_archived(vfs_posix(), archive, keys, &s->identity);
+    struct archived_end archived = {0};
     struct buf text = {0};
 
+    if (archive != NULL) {
+        survivor_find_archived(vfs_posix(), archive, keys, &s->identity,
+                               &archived);
+    }
     survivor_describe((struct last_write){revision, s->written_at}, time(NULL),
-                      archive, keys, archived, &text);
+                      archive, keys, &archived, &text);
     (void)puts(buf_cstr(&text));
     buf_release(&text);
 }

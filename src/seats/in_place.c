@@ -41,9 +41,9 @@ static void run_look(void *arg)
     struct archive_look *look = arg;
     const struct seat_dir_config *d = &look->cfg->dir->cfg;
 
-    look->revision = survivor_find_archived(
-        d->archive_fs ? d->archive_fs : d->fs, look->cfg->archive,
-        look->cfg->archive_keys, &look->cluster);
+    survivor_find_archived(d->archive_fs ? d->archive_fs : d->fs,
+                           look->cfg->archive, look->cfg->archive_keys,
+                           &look->cluster, &look->end);
     __atomic_store_n(&look->is_running, false, __ATOMIC_RELEASE);
 }
 
@@ -184,6 +184,8 @@ static void give_up_others(struct waiting *w)
 
 static void answer_done(struct waiting *w)
 {
+    static const struct archived_end unfinished = {
+        .why = {"reading it takes too long"}};
     struct seat_dir *d = w->cfg.dir;
     int64_t now = (int64_t)(d->cfg.now_us(d->cfg.ctx) / 1000000);
     struct buf text = {0};
@@ -199,7 +201,7 @@ static void answer_done(struct waiting *w)
     }
     (void)buf_append_str(&text, "\n");
     survivor_describe(d->recovered, now, w->cfg.archive, w->cfg.archive_keys,
-                      is_looking(w) ? 0 : w->look.revision, &text);
+                      is_looking(w) ? &unfinished : &w->look.end, &text);
     seat_dir_answer(d, true, buf_cstr(&text));
     buf_release(&text);
 }

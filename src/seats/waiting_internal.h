@@ -10,6 +10,7 @@
 #ifndef SRC_SEATS_WAITING_INTERNAL_H
 #define SRC_SEATS_WAITING_INTERNAL_H
 
+#include "src/archive/survivor.h"
 #include "src/seats/directory.h"
 #include "src/seats/old_cluster.h"
 #include "src/seats/survey.h"
@@ -19,8 +20,8 @@
 struct archive_look {
     const struct waiting_config *cfg;
     struct cluster_identity cluster;
-    bool is_running;   /* access is atomic */
-    uint64_t revision; /* result of survivor_find_archived */
+    bool is_running;         /* access is atomic */
+    struct archived_end end; /* result of survivor_find_archived */
 };
 
 struct waiting {

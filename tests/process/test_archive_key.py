@@ -15,7 +15,7 @@ from bucket import Bucket
 from clock import TimedCluster
 from cluster import BINARY, PATIENCE, wait_for
 from test_archive import bases_in, replace_data, wait_archived, wait_begun
-from test_commands import client_url, command, files_of
+from test_commands import ALONE, client_url, command, files_of
 from test_lost_disks import start, wait_ready
 
 prepare = clock.prepare
@@ -59,6 +59,16 @@ class ArchiveKey(unittest.TestCase):
         self.assertIn(b"swordfish", text)
         self.assertIn("swordfish", command("export", self.archive, *self.flag))
         replace_data(self.c, bases_in(self.archive)[0], *self.flag)
+
+    def test_recover_says_why_it_cannot_compare(self):
+        self.assertEqual(self.c[1].stop(), 0)
+        cases = (((self.archive,), "may have more: .*--archive-key"),
+                 ((self.archive, "--archive-key", self.other), "may have more: .*encrypted"),
+                 ((self.archive + "s",), "may have more: .*archives: "),
+                 ((self.archive, *self.flag), "has no newer changes"))
+        for i, (flags, reason) in enumerate(cases):
+            self.assertRegex(command("recover", self.c[1].wal_dir, *ALONE, "--data-dir",
+                                     "%s/new%d" % (self.c.dir, i), "--archive", *flags), reason)
 
     def test_a_plain_archive_that_was_encrypted_by_hand(self):
         self.assertEqual(self.c[1].stop(), 0)
