@@ -9,6 +9,7 @@
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
+#include "src/cli/size_text.h"
 #include "src/os/vfs.h"
 
 #define LOCAL ((struct time_zone){.is_local = true})
@@ -63,7 +64,7 @@ static void put_text(struct buf *b, const struct entry *e)
             e->last.revision, print_time(e->last.second, time),
             kvstore_len(e->last.store));
     }
-    (void)buf_printf(b, "  %.1f MB%s\n", (double)e->bytes / 1e6,
+    (void)buf_printf(b, "  %s%s\n", size_text_of(e->bytes).text,
                      e->is_sound ? ", and no file is damaged" : "");
     for (struct bytes rest = buf_bytes(&e->problems); rest.len > 0;) {
         struct bytes line = text_cut(&rest, '\n');

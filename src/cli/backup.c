@@ -18,6 +18,7 @@
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/cli/backup_target.h"
+#include "src/cli/size_text.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/health.h"
 
@@ -283,8 +284,9 @@ int backup_run(const struct command_line *c, struct errmsg *em)
         rc = finish_backup(&b, em);
     }
     if (b.to.is_named) { /* true even if deleting an old backup has failed */
-        (void)printf("%s: %" PRId64 " bytes, %schecksum verified", b.to.path,
-                     b.to.size, c->keys == NULL ? "" : "encrypted, ");
+        (void)printf("%s: %s, %schecksum verified", b.to.path,
+                     size_text_of((uint64_t)b.to.size).text,
+                     c->keys == NULL ? "" : "encrypted, ");
         print_cluster_name(&b.from);
         (void)printf("\n");
     }

@@ -7,6 +7,7 @@
 
 #include "src/base/text.h"
 #include "src/cli/key_text.h"
+#include "src/cli/size_text.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
 
@@ -30,7 +31,7 @@ static void put_prefixes(struct buf *b, struct bytes names, uint64_t total)
         uint64_t bytes = json_field_u64(item, "bytes");
 
         if (is_first) {
-            (void)buf_printf(b, "\nSHARE  BYTES         KEYS       PREFIX%s\n",
+            (void)buf_printf(b, "\nSHARE  SIZE          KEYS       PREFIX%s\n",
                              json_field_is_true(names, "prefixes_estimated")
                                  ? " (estimated from a sample)"
                                  : "");
@@ -41,10 +42,10 @@ static void put_prefixes(struct buf *b, struct bytes names, uint64_t total)
             json_field_string(item, "prefix_base64", &base64)) {
             (void)text_get_base64(&name, buf_bytes(&base64));
         }
-        (void)buf_printf(b, "%3.0f %%  %-12" PRIu64 "  %-9" PRIu64 "  ",
-                         100 * (double)bytes /
-                             (double)max_u64(total, bytes + 1),
-                         bytes, json_field_u64(item, "keys"));
+        (void)buf_printf(
+            b, "%3.0f %%  %-12s  %-9" PRIu64 "  ",
+            100 * (double)bytes / (double)max_u64(total, bytes + 1),
+            size_text_of(bytes).text, json_field_u64(item, "keys"));
         key_text_put(b, buf_bytes(&name));
         (void)buf_append_byte(b, '\n');
     }
@@ -67,11 +68,9 @@ static void put_clients(struct buf *b, const struct node_status *st,
                      json_field_u64(json, "connection_limit"));
     while (json_field_take_item(&clients, &item)) {
         json_field_shown(item, "address", address, sizeof(address));
-        (void)buf_printf(b,
-                         "  client %s: connections %" PRIu64 ", memory %" PRIu64
-                         " bytes\n",
+        (void)buf_printf(b, "  client %s: connections %" PRIu64 ", memory %s\n",
                          address, json_field_u64(item, "connections"),
-                         json_field_u64(item, "bytes"));
+                         size_text_of(json_field_u64(item, "bytes")).text);
     }
 }
 
@@ -84,12 +83,12 @@ static void put_tables(struct buf *b, const struct survey *s,
     size_t len = b->len;
 
     if (bytes > 0 || json_field_u64(own, "leases") > 0) {
-        (void)buf_printf(b,
-                         "\nStore: keys %" PRIu64 ", leases %" PRIu64
-                         ", bytes %" PRIu64 " of %" PRIu64 ".\n",
-                         json_field_u64(own, "keys"),
-                         json_field_u64(own, "leases"), bytes,
-                         json_field_u64(own, "data_limit"));
+        (void)buf_printf(
+            b,
+            "\nStore: keys %" PRIu64 ", leases %" PRIu64 ", size %s of %s.\n",
+            json_field_u64(own, "keys"), json_field_u64(own, "leases"),
+            size_text_of(bytes).text,
+            size_text_of(json_field_u64(own, "data_limit")).text);
         put_prefixes(b, names, bytes);
     }
     for (size_t i = 0; i < s->n_members; i++) {

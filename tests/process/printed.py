@@ -60,7 +60,7 @@ def fits(output, shown):
     """Return whether the output is as shown, except for what differs between runs: times,
     sizes of files, which member leads, and the width of columns."""
     def steady(text):
-        text = re.sub(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d|\d+(?= bytes)", "0", text)
+        text = re.sub(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d|[\d.]+ (bytes|[KMG]iB)", "0", text)
         return re.sub(r" +", " ", re.sub(r"\bleader\b", "voter", text)).strip()
     if shown is None:
         return True

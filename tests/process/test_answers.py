@@ -53,3 +53,7 @@ class Answers(unittest.TestCase):
                 with frozen.accept()[0] as connection:
                     self.assertRegex(connection.recv(100), b"^GET /(health|livez) ")
         self.assertEqual(self.c[1].get("/k").body, b"w")
+
+    def test_sizes_have_units_except_in_json(self):
+        self.assertRegex(command("status", self.url), r"size 195 bytes of \d+\.\d [MGT]iB\.")
+        self.assertIn('"data_bytes":195,', command("status", self.url, "--json"))

@@ -376,7 +376,7 @@ class Archive(unittest.TestCase):
         said = subprocess.run([BINARY, "archive", archive, "--verify"], capture_output=True,
                               text=True, check=False)
         self.assertEqual(said.returncode, 1)
-        self.assertIn(" MB\n  problem: ", said.stdout)
+        self.assertRegex(said.stdout, r"\d (bytes|KiB|MiB)\n  problem: ")
         self.assertIn("problem: " + base, said.stdout)
 
     def check_commands(self, archive, clients, begin, end):

@@ -119,7 +119,7 @@ class Backups(unittest.TestCase):
             before = dict(writer.acked)
             out = command("backup", client_url(old[2]), backup)
             writer.stop()
-            self.assertRegex(out, r": \d+ bytes, checksum verified, cluster shop\n$")
+            self.assertRegex(out, r": \d\.\d MiB, checksum verified, cluster shop\n$")
             self.assertEqual(os.listdir(old.dir).count("backup.part"), 0)
             # An existing file is never replaced.
             with open(backup, "rb") as f:

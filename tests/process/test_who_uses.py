@@ -110,7 +110,7 @@ class Names(unittest.TestCase):
                 self.assertEqual((status["prefixes"][0], status["prefixes_estimated"], status["leases"]),
                                  (events, False, 1))
                 self.assertRegex(run("status", url).decode(),
-                                 r"(?s)leases 1,.*\n 97 % +\d+ +8 +/registry/events/\n.*"
+                                 r"(?s)leases 1,.*\n 97 % +704\.8 KiB +8 +/registry/events/\n.*"
                                  r"Member 2: watches 2, connections 2 of \d+.\n"
                                  r"  client 127.0.0.1: connections 2,")
                 report = json.loads(run("status", url, "--json"))
@@ -129,7 +129,7 @@ class Names(unittest.TestCase):
             self.assertEqual(json.loads(run("ls", url, "--folders", "--json")),
                              {"folder": "/registry/", "keys": 9, "bytes": size + 20016})
             self.assertRegex(at_terminal("ls", url, "/registry/p")[1],
-                             rb"^/registry/pods/a\n\nBYTES.*\n20016 +1 +/registry/pods/\n$")
+                             rb"^/registry/pods/a\n\nSIZE.*\n19\.5 KiB +1 +/registry/pods/\n$")
 
     def test_rights(self):
         with Cluster(1, start=False) as c:
