@@ -63,8 +63,11 @@ void local_time_announce(const char *flag, const char *typed, int64_t second)
 {
     char time[TIME_TEXT_ZONE_SIZE];
 
-    if (second != 0) {
-        time_text_print_in(second, time_text_zone(text_bytes(typed)), time);
+    if (second == 0) {
+        return;
+    }
+    time_text_print_in(second, time_text_zone(text_bytes(typed)), time);
+    if (strcmp(typed, time) != 0) {
         (void)fprintf(stderr, "%s %s means %s\n", flag, typed, time);
     }
 }
