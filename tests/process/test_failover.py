@@ -128,6 +128,22 @@ class Failover(unittest.TestCase):
             c[1].kill()
             wait_for(lambda: c[2].put("/a", "1").status == 204, "a write")
 
+    def test_others_warn_of_a_crash_but_not_of_a_stop(self):
+        with Cluster(3, start=False) as c:
+            begin(c)
+            for stopped in c.nodes:
+                others = {node: len(node.log()) for node in c.nodes if node is not stopped}
+                self.assertEqual(stopped.stop(), 0)
+                for node in others:
+                    node.wait_said("peer %d: has stopped" % stopped.id)
+                    self.assertEqual(node.put("/a", "1").status, 204)
+                stopped.start()
+                c.wait_caught_up()
+                for node, start in others.items():
+                    self.assertNotRegex(node.log()[start:], "warn +peer ")
+            c[1].kill()
+            c[2].wait_said("warn  peer 1: ")
+
     def test_leader_that_is_about_to_move(self):
         """The others have the next URL of the leader, which it does not use yet."""
         with Cluster(3, start=False) as c:
