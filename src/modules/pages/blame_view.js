@@ -131,7 +131,6 @@ function drawVersions({versions, newest, oldest}) {
 /* Shows what version `i` has changed. */
 function selectVersion(i) {
     chosen.selected = chosen.compared.versions.all[i].revision;
-    closeQuestion();
     showMessage('');
     keepPlace();
     draw();
@@ -338,7 +337,7 @@ function withoutChange(before, after, present) {
  * is still as in `present`, so it does what the label of the button states. */
 async function undoShown() {
     const {key, compared: {before, after, present}} = chosen;
-    const write = (value) => change(key, () => writeIf(key, present, value), present, value === undefined ? 'Deleted.' : 'Restored.');
+    const write = (value) => change(key, () => writeIf(key, present, value), present, value === undefined ? 'Deleted.' : 'Restored only this key.');
 
     if (present?.value === after?.value) {
         await write(before?.value);
@@ -348,6 +347,7 @@ async function undoShown() {
     const value = texts.includes(null) ? null : withoutChange(...texts);
     if (value === null) {
         confirmFirst('The same lines have changed again since. Restore the whole value from before this change?',
+                     previewList([{key, then: before?.value, today: present?.value}]),
                      capital(effectText([{then: before, today: present}])), () => write(before?.value));
     } else {
         await write(fromText(value));

@@ -179,3 +179,17 @@ class NewMember(Page):
         self.browser.call("Security.setIgnoreCertificateErrors", ignore=True)
         url = "https://127.0.0.1:%d" % c[1].port
         self.check(url, url, "https", "--cacert", c.flags["peer_ca"], "--token", "secret")
+
+
+class Phone(Page):
+    n_nodes = 3
+
+    def test_keys_begin_on_the_first_screen(self):
+        self.node.put("/k", "v")
+        self.browser.resize(375, 600)
+        self.open()
+        self.wait_rows("/k")
+        wait_for(lambda: self.text("#members").count("safe to restart") == 3, "all members to be well")
+        self.assertLess(self.browser.run("document.querySelector('#tree li').getBoundingClientRect().bottom"), 600)
+        self.cluster[3].kill()
+        wait_for(lambda: self.browser.run("document.querySelector('#members .bad')?.offsetHeight"), "the dead member")

@@ -158,6 +158,17 @@ class Time(Page):
         self.click("#question button")
         self.wait_text("#message", "Changed 2 keys, created 1 key, deleted 2 keys.")
 
+    def test_question_is_a_dialog_with_the_values(self):
+        self.go_back()
+        self.wait_text("#changes", "/gone")
+        self.click("#undo")
+        self.wait_text("#question:modal", "one\u00a0\u2192 1")
+        self.wait_text("#question:modal", "3\u00a0\u2192 deleted")
+        self.browser.call("Input.dispatchKeyEvent", type="keyDown", key="Escape", windowsVirtualKeyCode=27)
+        self.wait_text("#message", "Nothing was changed.")
+        self.assertFalse(self.browser.run("document.querySelector('#question').open"))
+        self.assertEqual(self.node.get("/config/a").body, b"one")
+
     def test_folder_is_deleted(self):
         self.choose("/config/")
         self.wait_text("#about", "3 keys")

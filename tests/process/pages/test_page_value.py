@@ -123,7 +123,7 @@ class Value(Page):
 
         # An undo keeps the later change of another line.
         self.click("#save")
-        self.wait_text("#message", "Restored.")
+        self.wait_text("#message", "Restored only this key.")
         self.assertEqual(self.node.get("/k").body, b"timeout: 30\nreplicas: 5\nregion: eu\n")
         self.click("#message button")
         self.wait_text("#message", "Undone.")
