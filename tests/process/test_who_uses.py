@@ -124,8 +124,7 @@ class Names(unittest.TestCase):
                 self.assertNotIn(b"registry", http(pages, "GET", path).body)
 
             self.assertEqual(run("ls", url, "/registry/", "--folders").split()[3:],
-                             [b"%d" % size, b"8", b"/registry/events/",
-                              b"20016", b"1", b"/registry/pods/"])
+                             b"703.3 KiB 8 /registry/events/ 19.5 KiB 1 /registry/pods/".split())
             self.assertEqual(json.loads(run("ls", url, "--folders", "--json")),
                              {"folder": "/registry/", "keys": 9, "bytes": size + 20016})
             self.assertRegex(at_terminal("ls", url, "/registry/p")[1],
