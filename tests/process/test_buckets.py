@@ -103,7 +103,7 @@ class Buckets(unittest.TestCase):
         self.bucket.denied = {"GET", "DELETE"}
         said = self.backup("s3://b/f", **NO_TMP)
         self.assertEqual(self.bucket.objects["f"], self.bucket.objects["copied"])
-        self.assertIn("%d bytes" % len(self.bucket.objects["f"]), said)
+        self.assertIn("%.1f KiB" % (len(self.bucket.objects["f"]) / 1024), said)
         self.assertIn("already exists", self.backup("s3://b/f", status=1, **NO_TMP))
         names = [self.backup("s3://b/p/", **env).split(": ")[0].split("-") for env in ({}, NO_TMP)]
         self.assertEqual(*[(cluster, revision) for _, cluster, _, revision in names])
