@@ -10,9 +10,11 @@ TOKEN = "secret"
 
 
 class ApiServer(Process):
-    """An API server that stores its objects in `cluster`, for a with statement."""
+    """An API server that stores its objects in `cluster`, for a with statement. `flags`
+    override the usual ones."""
 
-    def __init__(self, cluster):
+    def __init__(self, cluster, *flags):
+        self.flags = flags
         self.port = free_port()
         self.dir = os.path.join(cluster.dir, "api-server")
         self.ca = os.path.join(self.dir, "apiserver.crt")  # created by the server
@@ -33,7 +35,7 @@ class ApiServer(Process):
                     "--service-cluster-ip-range=10.0.0.0/24", "--endpoint-reconciler-type=none",
                     "--service-account-issuer=https://test", "--service-account-key-file=" + key,
                     "--service-account-signing-key-file=" + key,
-                    "--disable-admission-plugins=ServiceAccount"])
+                    "--disable-admission-plugins=ServiceAccount", *self.flags])
         self.wait(self.is_ready, "the API server")
         return self
 
