@@ -1,0 +1,60 @@
+"""Stand in for CoreDNS: dnsmasq serves the names of services and of their pods."""
+
+import json
+import signal
+import threading
+
+from box import ADDRESS
+from cluster import Process
+
+BUCKET_HOST = "s3.example"
+
+
+class Names:
+    """A name server at ADDRESS that follows an API server, for a with statement."""
+
+    def __init__(self, box, server):
+        self.server = server
+        self.hosts = box.dir / "hosts"
+        self.dnsmasq = Process(str(box.dir / "dnsmasq.log"))
+        self.is_over = threading.Event()
+        self.thread = threading.Thread(target=self.follow)
+
+    def __enter__(self):
+        self.hosts.touch()
+        self.dnsmasq.spawn([
+            "setpriv", "--pdeathsig=KILL", "dnsmasq", "--no-daemon", "--conf-file=/dev/null",
+            "--no-resolv", "--no-hosts", "--local=/#/", "--local-ttl=5",
+            f"--addn-hosts={self.hosts}", f"--listen-address={ADDRESS}", "--bind-interfaces"])
+        self.dnsmasq.wait_said("started")
+        self.thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self.is_over.set()
+        self.thread.join()
+        self.dnsmasq.stop()
+
+    def items(self, path):
+        return json.loads(self.server.get(path).body)["items"]
+
+    def records(self):
+        """Yield pairs of an address and a name."""
+        yield ADDRESS, BUCKET_HOST
+        for service in self.items("/api/v1/services"):
+            for address in service["spec"]["clusterIPs"]:
+                if address != "None":
+                    yield address, "{name}.{namespace}.svc.cluster.local".format(**service["metadata"])
+        for part in self.items("/apis/discovery.k8s.io/v1/endpointslices"):
+            service = part["metadata"]["labels"]["kubernetes.io/service-name"]
+            domain = f"{service}.{part['metadata']['namespace']}.svc.cluster.local"
+            for endpoint in part["endpoints"] or []:
+                if "hostname" in endpoint and endpoint["conditions"]["ready"]:
+                    yield endpoint["addresses"][0], f"{endpoint['hostname']}.{domain}"
+
+    def follow(self):
+        while not self.is_over.wait(1):
+            text = "".join(f"{address} {name}\n" for address, name in sorted(self.records()))
+            if text != self.hosts.read_text():
+                self.hosts.write_text(text)
+                self.dnsmasq.signal(signal.SIGHUP)

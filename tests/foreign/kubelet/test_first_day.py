@@ -1,0 +1,106 @@
+"""Install and upgrade in the ways that are not blocks of docs/kubernetes.md."""
+
+import gzip
+import os
+import re
+import unittest
+
+import bucket
+import images
+from box import ADDRESS, Box
+from cluster import ROOT, wait_for
+from installation import Installation
+from names import BUCKET_HOST
+from node import Node
+from released import RELEASED
+from writer import MARK
+
+IMAGE = "registry.example/raftexample:1"
+OLD_IMAGE = "registry.example/raftexample:0.6"
+OLD_COMMIT = "6fde726e"  # of release 0.6
+
+
+def command_in(text, verb):
+    """Return the first command of kubectl with `verb` that a text prints."""
+    return re.search(rf"kubectl -n \S+ {verb} .*", text)[0]
+
+
+class FirstDay(unittest.TestCase):
+    def setUp(self):
+        self.box = Box(self)
+        self.node = Node(self.box)
+        self.terminal = self.box.terminal()
+        self.terminal.type(f"docker build -t {IMAGE} . && docker push {IMAGE}")
+
+    def set_bucket_secret(self, secret_key):
+        self.terminal.type(
+            "kubectl create secret generic bucket --dry-run=client -o yaml"
+            f" --from-literal=AWS_ENDPOINT_URL={self.bucket.url.replace(ADDRESS, BUCKET_HOST)}"
+            f" --from-literal=AWS_ACCESS_KEY_ID={bucket.KEY} --from-literal=AWS_SECRET_ACCESS_KEY={secret_key}"
+            " | kubectl apply -f -")
+
+    def wait_for_archived_writes(self):
+        wait_for(lambda: any(MARK.encode() in gzip.decompress(content)
+                             for content in self.bucket.objects.copy().values()), "writes in the archive")
+
+    def test_mistyped_bucket_key(self):
+        """Apart from correcting the secret, type only what the notes and the log print."""
+        self.bucket = self.enterContext(bucket.Bucket(host=ADDRESS))
+        self.set_bucket_secret(bucket.SECRET + "x")
+        notes = self.terminal.type(f"helm install raftexample deploy/chart --set image={IMAGE}"
+                                   " --set archive.url=s3://backups/config,archive.secret=bucket")
+        store = Installation(self.node)
+
+        def log_with_advice():
+            log = self.terminal.run(command_in(notes, "logs"))[1]
+            return log if "restart all members together" in log else None
+
+        log = wait_for(log_with_advice, "advice in the log", 120)
+        self.assertRegex(log, "s3://backups/config.*SignatureDoesNotMatch: correct the secret key")
+        self.assertNotIn(bucket.SECRET, log)
+        self.assertEqual(store.writer.n_confirmed, 0)
+        self.assertEqual(command_in(log, "delete"), command_in(notes, "delete"))
+
+        self.set_bucket_secret(bucket.SECRET)
+        self.terminal.type(command_in(log, "delete"))
+        self.terminal.type(command_in(notes, "rollout"))
+        store.check("a mistyped key was corrected")
+        self.wait_for_archived_writes()
+
+    def test_mistyped_name_of_a_secret(self):
+        """The pods cannot start, and helm upgrade alone does not replace them."""
+        self.bucket = self.enterContext(bucket.Bucket(host=ADDRESS))
+        self.set_bucket_secret(bucket.SECRET)
+        notes = self.terminal.type(f"helm install raftexample deploy/chart --set image={IMAGE}"
+                                   " --set archive.url=s3://backups/config,archive.secret=bukcet")
+        wait_for(lambda: 'secret "bukcet" not found' in self.terminal.run(command_in(notes, "describe"))[1],
+                 "the reason in the pod's events", 120)
+
+        self.terminal.type("helm upgrade raftexample deploy/chart --reuse-values --set archive.secret=bucket")
+        self.terminal.type(command_in(notes, "delete"))
+        self.terminal.type(command_in(notes, "rollout"))
+        Installation(self.node).check("a mistyped name was corrected")
+        self.wait_for_archived_writes()
+
+    def test_upgrade_of_release_0_6(self):
+        """The old image has the program of release 0.6, but linked dynamically."""
+        self.assertIn("0.6", RELEASED, "make check-kubelet builds release 0.6 from the history of the repository")
+        images.push_program(self.box, OLD_IMAGE, RELEASED["0.6"], "/raftexample")
+        os.mkdir(self.box.home / "old")
+        self.terminal.type(f"git -C '{ROOT}' archive {OLD_COMMIT} deploy/chart | tar -x -C old")
+        self.terminal.type(f"helm install raftexample old/deploy/chart --set image={OLD_IMAGE}")
+        store = Installation(self.node)
+        store.check("the chart and the program of 0.6")
+        volumes, cluster = store.volumes(), store.status(store.pods()[0])["cluster"]
+
+        for what, values in (("this chart, with the program of 0.6", ""), ("this image", "--set image=" + IMAGE)):
+            pods = store.pod_ids()
+            self.terminal.type("helm upgrade raftexample deploy/chart --reuse-values " + values)
+            store.check(what)
+            self.assertEqual(store.pod_ids() & pods, set())
+            self.assertEqual(store.volumes(), volumes)
+            self.assertEqual({store.status(pod)["cluster"] for pod in store.pods()}, {cluster})
+
+    def test_manifest_without_helm(self):
+        self.terminal.type(f"sed 's|image: .*|image: {IMAGE}|' deploy/raftexample.yaml | kubectl apply -f -")
+        Installation(self.node).check("kubectl apply")

@@ -1,0 +1,198 @@
+"""Type every block of docs/kubernetes.md, from top to bottom, while a client writes. After
+each section, all pods must vote, and must have every confirmed write.
+
+The commands are typed as printed, except for the bucket's URL and keys. The only command
+with a stand-in is `docker build` (bin/docker). podman executes `docker push`, and the kubelet
+pulls the image from that registry. The bucket is that of bucket.py. The volumes are
+directories (node.py), so Kubernetes accepts a larger claim, but no file system grows.
+"""
+
+import datetime
+import gzip
+import ipaddress
+import re
+import subprocess
+import unittest
+
+import bucket
+import printed
+from box import ADDRESS, Box
+from cluster import tls_context, wait_for
+from installation import CLIENT_PORT, Installation
+from manual import Manual
+from names import BUCKET_HOST
+from node import Node
+from writer import MARK, Writer
+
+PAGE = printed.page("docs/kubernetes.md")
+FROM_BACKUP = "From a backup, or to an earlier moment"
+GZIP_MAGIC = b"\x1f\x8b"
+
+
+def now():
+    return datetime.datetime.now(datetime.timezone.utc)
+
+
+class KubernetesPage(unittest.TestCase):
+    def setUp(self):
+        self.box = Box(self)
+        self.node = Node(self.box)
+        self.bucket = self.enterContext(bucket.Bucket(host=ADDRESS))
+        self.manual = Manual(self.box.terminal(), PAGE, {
+            "https://s3.example": self.bucket.url.replace(ADDRESS, BUCKET_HOST),
+            "my-key-id": bucket.KEY, "my-secret": bucket.SECRET})
+
+    def test_every_block(self):
+        self.install()
+        self.change_settings()
+        self.restart_all_pods()
+        self.scale()
+        self.back_up()
+        self.lose_a_volume()
+        self.lose_the_majority()
+        self.restore_from_the_archive()
+        self.restore_from_a_backup()
+        self.enlarge_volumes()
+        self.install_with_tls()
+        self.manual.check_all_typed()
+        self.check_bucket_is_encrypted()
+        print(f"    {self.manual.n_blocks} blocks")
+
+    def type_and_replace_pods(self, heading):
+        old = self.store.pod_ids()
+        self.manual.type(heading)
+        self.store.check(heading)
+        self.assertEqual(self.store.pod_ids() & old, set())
+
+    def install(self):
+        self.manual.type("On Kubernetes")
+        self.manual.type("On Kubernetes")
+        self.store = Installation(self.node)
+        self.writer = self.store.writer
+        self.assertIn("leader", self.manual.type("On Kubernetes"))
+        self.store.check("On Kubernetes")
+        self.assertEqual([ipaddress.ip_address(a).version for a in self.store.service_addresses], [4, 6])
+        for address in self.store.service_addresses:
+            self.assertEqual(self.writer.lost_writes((address, CLIENT_PORT)), [])
+        for url in ("http://raftexample:12380", "http://raftexample.default.svc.cluster.local:12380"):
+            key, value = self.writer.expected.copy().popitem()
+            self.assertIn(value, self.node.kubectl("exec", "raftexample-0", "--", "raftexample", "get", url, key))
+
+    def change_settings(self):
+        self.type_and_replace_pods("Change settings")
+
+    def restart_all_pods(self):
+        """test_first_day.py runs the same commands on pods that really wait."""
+        self.assertIn("leader", self.manual.type("No pod is ready"))
+        self.assertIn("Events:", self.manual.type("No pod is ready"))
+        self.type_and_replace_pods("No pod is ready")
+
+    def scale(self):
+        self.manual.type("Scale")
+        self.store.check("Scale to 5", size=5)
+        self.manual.type("Scale")
+        self.store.check("Scale to 3")
+        self.assertEqual(len(self.store.volumes()), 3)
+
+    def back_up(self):
+        with self.writer.paused():
+            self.in_backup = self.writer.expected.copy()
+            self.manual.type("Back up")
+        self.type_and_replace_pods("Back up")
+        self.manual.type("Back up")
+        self.check_bucket_is_encrypted()
+        self.type_and_replace_pods("Back up")
+
+    def decrypt(self, content):
+        """Return the content of a file of age, without its compression."""
+        plain = subprocess.run(["age", "--decrypt", "--identity", self.box.home / "archive.key"],
+                               input=content, stdout=subprocess.PIPE, check=True).stdout
+        return gzip.decompress(plain) if plain.startswith(GZIP_MAGIC) else plain
+
+    def check_bucket_is_encrypted(self):
+        """Check that age decrypts every object with the user's key, and that the writes
+        appear only then. A search alone would pass without a key, because of compression."""
+        objects = self.bucket.objects.copy()
+        folders_with_writes = set()
+        for name, content in objects.items():
+            self.assertTrue(content.startswith(b"age-encryption.org/"), name)
+            self.assertNotIn(MARK.encode(), name.encode() + content)
+            if MARK.encode() in self.decrypt(content):
+                folders_with_writes.add(name.split("/")[0])
+        self.assertEqual(folders_with_writes, {"config", "daily"})
+        print(f"    {len(objects)} objects in the bucket, all encrypted")
+
+    def lose_a_volume(self):
+        old = self.store.volumes()
+        self.manual.type("A volume is lost")
+        self.store.check("A volume is lost")
+        self.assertEqual(len(self.store.volumes() - old), 1)
+
+    def lose_the_majority(self):
+        """The page warns that the survivor may lack the last writes. So the writer pauses
+        from a moment when the survivor has them all until the other pods are gone."""
+        old = self.store.volumes()
+        with self.writer.paused():
+            survivor = self.store.pods()[0]["status"]["podIP"]
+            self.assertEqual(self.writer.lost_writes((survivor, CLIENT_PORT)), [])
+            self.manual.type("The majority is lost")
+        self.manual.type("The majority is lost")
+        self.store.check("The majority is lost")
+        self.assertEqual(len(self.store.volumes() - old), 2)
+
+    def restore_from_the_archive(self):
+        self.manual.type("From the archive")
+        self.node.erase_volumes()
+        self.manual.type("From the archive")
+        self.store.check("From the archive")
+
+    def restore_from_a_backup(self):
+        """Go back to a moment in the archive, as the text below the steps describes, and
+        then to the backup."""
+        remove, start, restore = (self.manual.take(FROM_BACKUP) for _ in range(3))
+        source = re.search(r"replace `-` with `(s3://\S+ --at) '[^']+'`", PAGE)[1]
+        moment, at_moment = self.mark_moment()
+        to_moment = [command.replace("restore - ", f"restore {source} '{moment}' ").replace("<cluster.backup", "")
+                     for command in restore]
+        self.go_back("To an earlier moment", remove, start + to_moment, at_moment)
+        self.go_back("From a backup", remove, start + restore, self.in_backup)
+
+    def mark_moment(self):
+        """Return a time, and the writes that were confirmed until then. No write is closer
+        to it than a second, and some follow."""
+        with self.writer.paused():
+            moment = now().replace(microsecond=0) + datetime.timedelta(seconds=2)
+            wait_for(lambda: now() > moment + datetime.timedelta(seconds=2), "the moment to pass")
+            expected = self.writer.expected.copy()
+        self.writer.wait_for_writes()
+        return f"{moment:%Y-%m-%d %H:%M:%S}", expected
+
+    def go_back(self, what, remove, restore, kept):
+        """Restore an earlier state. It must have the writes `kept`, and no later one."""
+        self.manual.type_all(remove)
+        self.node.erase_volumes()
+        with self.writer.paused():
+            undone = self.writer.expected.keys() - kept.keys()
+            self.writer.expected = kept.copy()
+        self.manual.type_all(restore)
+        self.store.check(what)
+        self.assertTrue(undone)
+        self.assertEqual(undone & self.writer.stored(self.writer.address).keys(), set())
+
+    def enlarge_volumes(self):
+        pods, volumes = self.store.pod_ids(), self.store.volumes()
+        self.manual.type("Larger volumes")
+        self.store.check("Larger volumes")
+        self.assertEqual((self.store.pod_ids(), self.store.volumes()), (pods, volumes))
+        for kind, path in (("pvc", ".spec"), ("statefulset", ".spec.volumeClaimTemplates[0].spec")):
+            sizes = self.node.kubectl("get", kind, "-o", "jsonpath={.items[*]%s.resources.requests.storage}" % path)
+            self.assertEqual(set(sizes.split()), {"16Gi"})
+
+    def install_with_tls(self):
+        self.manual.type("TLS")
+        certs = self.box.home / "certs"
+        shop = Installation(self.node, "shop", tls_context(certs))
+        shop.check("TLS")
+        stranger = Writer(shop.writer.address, shop.writer.host, tls_context(certs, has_cert=False))
+        self.assertEqual(stranger.call(stranger.address, "GET", f"/{MARK}/")[0], 0)
+        self.store.check("TLS, in the first installation")
