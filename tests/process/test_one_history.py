@@ -7,8 +7,18 @@ import shlex
 import shutil
 import unittest
 
-from cluster import Cluster
+from cluster import Closed, Cluster
 from test_lost_disks import check, data_of, put, run, start, wait_ready, wipe
+
+
+def status_of_put(node):
+    """A process that has just stopped its node opens the client port anew."""
+    def attempt():
+        try:
+            return node.put("/lock", "x").status
+        except (ConnectionError, Closed):
+            return None
+    return node.wait(attempt, "a response")
 
 
 class OneHistory(unittest.TestCase):
@@ -44,7 +54,7 @@ class OneHistory(unittest.TestCase):
             self.restore(node, c[1].url)
         start(c.nodes)
         commands = [self.wait_for_choice(node, node) for node in c.nodes]
-        self.assertEqual([node.put("/lock", "x").status for node in c.nodes], [503] * 3)
+        self.assertEqual([status_of_put(node) for node in c.nodes], [503] * 3)
         self.choose(commands[1])
         check(c.nodes, "/early")
 
@@ -64,6 +74,6 @@ class OneHistory(unittest.TestCase):
             shutil.move(data_of(node) + ".old", data_of(node))
         start(c.nodes[1:])
         commands = [self.wait_for_choice(node, c[1]) for node in c.nodes]
-        self.assertEqual(c[2].put("/lock", "x").status, 503)
+        self.assertEqual(status_of_put(c[2]), 503)
         self.choose(commands[0])
         check(c.nodes, "/late")
