@@ -67,6 +67,19 @@ TEST(test_few_segments_are_not_skipped)
     assert_int_equal(start_at(r, 40), ERR_DAMAGED);
 }
 
+TEST(test_few_large_segments_are_skipped)
+{
+    struct wal_rig *r = *state;
+    struct vfs_file *first;
+
+    write_long_log(r, 40);
+    assert_int_equal(vfs_open(r->o.fs, FIRST, VFS_WRITE, &first), 0);
+    assert_int_equal(vfs_truncate(first, WAL_SKIP_BYTES_MIN), 0);
+    assert_int_equal(vfs_close(first), 0);
+    sim_vfs_flip(r->v, FIRST, 200, 0xff);
+    assert_int_equal(start_at(r, 40), 260);
+}
+
 TEST(test_older_snapshot_gets_the_skipped_segments)
 {
     struct wal_rig *r = *state;
