@@ -267,6 +267,8 @@ TEST(test_question_ends_the_earlier_request)
     buf_reset(&answer);
     peer_raw_read_until(old, &answer, NULL);
     assert_memory_equal(answer.data, "HTTP/1.1 409", 12);
+    /* Otherwise the sender would log that this is no peer port. */
+    assert_contains(buf_cstr(&answer), node(1)->t->fields.answer);
     buf_release(&answer);
     close(old);
 }
