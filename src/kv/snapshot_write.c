@@ -1,0 +1,313 @@
+/* Writes a view as the content of a snapshot. snapshot_read.c reads it.
+ *
+ * Records are written by an encoder, which can pause after each of them. This
+ * lets a connection take the content at its own pace, without a file. */
+
+#include "src/base/alloc.h"
+#include "src/base/buf.h"
+#include "src/base/json.h"
+#include "src/kv/records.h"
+#include "src/kv/state.h"
+
+/* JSON is passed to the sink in pieces of about this size. */
+#define PIECE_BYTES ((size_t)65536)
+
+/* The item of a change is fetched from memory this many changes early. */
+#define CHANGES_AHEAD 16
+
+static int check_stopped(const struct kv_view *v, int rc)
+{
+    return kv_view_is_stopped(v) ? ERR_STOPPED : rc;
+}
+
+/* --- writing a view as JSON --- */
+
+/* Pass the bytes in `piece` to the sink, and then empty `piece`. */
+static int pass_piece(struct kv_view *v, struct buf *piece, kv_view_sink *sink,
+                      void *arg)
+{
+    int rc = sink(arg, buf_bytes(piece));
+
+    v->bytes += piece->len;
+    buf_reset(piece);
+    return check_stopped(v, rc);
+}
+
+static int write_json(struct kv_view *v, kv_view_sink *sink, void *arg)
+{
+    struct tree_cursor c;
+    const struct item *item;
+    struct buf piece = {0};
+    const char *before = "{";
+    int rc = 0;
+
+    v->bytes = 0;
+    tree_seek(&c, v->keys, (struct bytes){0});
+    while (rc == 0 && (item = tree_next(&c)) != NULL) {
+        (void)buf_append_str(&piece, before);
+        (void)json_put_as_go(&piece, item_key(item));
+        (void)buf_append_byte(&piece, ':');
+        (void)json_put_as_go(&piece, item_value(item));
+        before = ",";
+        if (piece.len >= PIECE_BYTES) {
+            rc = pass_piece(v, &piece, sink, arg);
+        }
+    }
+    if (rc == 0) {
+        (void)buf_append_str(&piece, *before == '{' ? "{}" : "}");
+        rc = pass_piece(v, &piece, sink, arg);
+    }
+    buf_release(&piece);
+    return rc;
+}
+
+/* --- writing a view as records --- */
+
+/* The parts of the content, in their order (records.h). */
+enum section {
+    SECTION_METADATA, /* and the users */
+    SECTION_LEASES,
+    SECTION_KEYS,
+    SECTION_DELETIONS,
+    SECTION_CHANGES,
+    SECTION_END,
+    SECTIONS,
+};
+
+struct kv_encoder {
+    const struct kv_view *view; /* borrowed */
+    struct record_writer w;
+    enum section section;              /* SECTIONS when all is written */
+    struct tree_cursor cursor;         /* next lease, key or deletion */
+    uint64_t change;                   /* number of the next change */
+    const struct history_block *block; /* block of the previous change */
+    uint64_t n_leases;                 /* written so far, like the next two */
+    uint64_t n_keys;
+    uint64_t n_deletions;
+};
+
+static void write_metadata(const struct kv_view *v, struct record_writer *w)
+{
+    struct buf *b = record_begin_item(w, 'M');
+    uint64_t version =
+        v->has_deletions ? RECORDS_WITH_DELETIONS : RECORDS_WITHOUT_DELETIONS;
+
+    version += v->max_data > 0 ? RECORDS_WITH_LIMIT : 0;
+    version += v->users != NULL ? RECORDS_WITH_USERS : 0;
+    version += v->alarms.n > 0 ? RECORDS_WITH_ALARMS : 0;
+    record_put_varint(b, version);
+    record_put_varint(b, v->revision);
+    record_put_varint(b, v->compacted);
+    if (v->has_deletions) {
+        record_put_varint(b, v->deletions_since);
+        record_put_varint(b, v->deletions_recent);
+    }
+    if (v->max_data > 0) {
+        record_put_varint(b, v->max_data);
+    }
+    if (v->alarms.n > 0) {
+        alarms_write(&v->alarms, b);
+    }
+}
+
+static void put_item_version(struct buf *b, const struct item *item)
+{
+    struct kv_numbers n = item_numbers(item);
+
+    record_put_bytes(b, item_value(item));
+    record_put_varint(b, n.mod);
+    record_put_varint(b, n.mod - n.created);
+    record_put_varint(b, n.version);
+    record_put_varint(b, (uint64_t)n.lease);
+}
+
+/* The next four functions write one item of their section. They return false if
+ * none is left. */
+
+static bool write_lease(struct kv_encoder *e)
+{
+    const struct item *item = tree_next(&e->cursor);
+
+    if (item == NULL) {
+        return false;
+    }
+    struct buf *b = record_begin_item(&e->w, 'L');
+
+    record_put_varint(b, (uint64_t)lease_id(item));
+    record_put_varint(b, lease_ttl(item));
+    record_put_varint(b, lease_is_private(item));
+    e->n_leases++;
+    return true;
+}
+
+static bool write_key(struct kv_encoder *e)
+{
+    const struct item *item = tree_next(&e->cursor);
+
+    if (item != NULL && item_exists(item)) {
+        struct buf *b = record_begin_item(&e->w, 'K');
+
+        record_put_bytes(b, item_key(item));
+        put_item_version(b, item);
+        e->n_keys++;
+    }
+    return item != NULL;
+}
+
+/* This section has the deletions before the compacted revision (deletions.h).
+ * The later ones are among the changes. */
+static bool write_deletion(struct kv_encoder *e)
+{
+    const struct kv_view *v = e->view;
+
+    if (!v->has_deletions || v->deletions_since >= v->compacted) {
+        return false;
+    }
+    const struct item *item = tree_next(&e->cursor);
+
+    if (item != NULL && !item_exists(item) &&
+        item->stamp >= v->deletions_since && item->stamp < v->compacted) {
+        struct buf *b = record_begin_item(&e->w, 'D');
+
+        record_put_varint(b, item->stamp);
+        record_put_bytes(b, item_key(item));
+        e->n_deletions++;
+    }
+    return item != NULL;
+}
+
+/* A change has the previous value of its key. The new value is in the next
+ * change of the key, or in its 'K' record. */
+static bool write_change(struct kv_encoder *e)
+{
+    const struct kv_view *v = e->view;
+    size_t at = e->change % HISTORY_BLOCK;
+
+    if (e->change >= v->end) {
+        return false;
+    }
+    if (e->change > v->first && at == 0) {
+        e->block = e->block->next;
+    }
+    if (at + CHANGES_AHEAD < HISTORY_BLOCK &&
+        e->change + CHANGES_AHEAD < v->end) {
+        __builtin_prefetch(e->block->items[at + CHANGES_AHEAD]);
+    }
+    const struct item *item = e->block->items[at];
+    const struct item *before = item_before(item);
+    bool has_before = before != NULL && item_exists(before);
+    struct buf *b = record_begin_item(&e->w, 'H');
+
+    record_put_varint(b, (item_exists(item) ? 0U : CHANGE_DELETION) |
+                             (has_before ? CHANGE_BEFORE : 0U));
+    record_put_varint(b, item->stamp);
+    record_put_bytes(b, item_key(item));
+    if (has_before) {
+        put_item_version(b, before);
+    }
+    e->change++;
+    return true;
+}
+
+static void write_end(struct kv_encoder *e)
+{
+    struct buf *b = record_begin_item(&e->w, 'E');
+
+    record_put_varint(b, e->n_leases);
+    record_put_varint(b, e->n_keys);
+    record_put_varint(b, e->view->end - e->view->first);
+    if (e->view->has_deletions) {
+        record_put_varint(b, e->n_deletions);
+    }
+    record_writer_finish(&e->w);
+}
+
+/* Continue the current section. Returns false when it is complete. */
+static bool continue_section(struct kv_encoder *e)
+{
+    switch (e->section) {
+    case SECTION_METADATA:
+        write_metadata(e->view, &e->w);
+        users_write(e->view->users, &e->w);
+        return false;
+    case SECTION_LEASES:
+        return write_lease(e);
+    case SECTION_KEYS:
+        return write_key(e);
+    case SECTION_DELETIONS:
+        return write_deletion(e);
+    case SECTION_CHANGES:
+        return write_change(e);
+    case SECTION_END:
+        write_end(e);
+        return false;
+    case SECTIONS:
+        break;
+    }
+    UNREACHABLE();
+}
+
+static void begin_next_section(struct kv_encoder *e)
+{
+    e->section++;
+    tree_seek(&e->cursor,
+              e->section == SECTION_LEASES ? e->view->leases : e->view->keys,
+              (struct bytes){0});
+}
+
+struct kv_encoder *kv_encoder_new(const struct kv_view *view,
+                                  kv_view_sink *sink, void *arg)
+{
+    struct kv_encoder *e = xcalloc(1, sizeof(*e));
+
+    ASSERT(view->revision != 0);
+    e->view = view;
+    e->change = view->first;
+    e->block = view->block;
+    record_writer_init(&e->w, sink, arg);
+    return e;
+}
+
+void kv_encoder_free(struct kv_encoder *e)
+{
+    if (e != NULL) {
+        record_writer_release(&e->w);
+        xfree(e);
+    }
+}
+
+int kv_encoder_continue(struct kv_encoder *e)
+{
+    size_t len = e->w.len;
+
+    while (e->section < SECTIONS && e->w.len == len &&
+           check_stopped(e->view, e->w.rc) == 0) {
+        if (!continue_section(e)) {
+            begin_next_section(e);
+        }
+    }
+    int rc = check_stopped(e->view, e->w.rc);
+
+    return rc < 0 ? rc : e->section < SECTIONS;
+}
+
+static int write_records(struct kv_view *v, kv_view_sink *sink, void *arg)
+{
+    struct kv_encoder *e = kv_encoder_new(v, sink, arg);
+    int rc;
+
+    do {
+        rc = kv_encoder_continue(e);
+    } while (rc > 0);
+    v->bytes = e->w.len;
+    kv_encoder_free(e);
+    return rc;
+}
+
+int kv_view_write(void *view, kv_view_sink *sink, void *arg)
+{
+    struct kv_view *v = view;
+
+    return v->revision == 0 ? write_json(v, sink, arg)
+                            : write_records(v, sink, arg);
+}
