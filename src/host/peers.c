@@ -77,7 +77,13 @@ static void on_report(void *ctx, uint64_t id, enum transport_event event)
 
 static struct raft_file *on_new_file(void *ctx, uint64_t len)
 {
-    return persist_new_file(((struct host *)ctx)->persist, len);
+    struct host *h = ctx;
+    struct raft_file *file = persist_new_file(h->persist, len);
+
+    if (h->node != NULL && !h->is_broken) {
+        raftnode_tap_snapshot(h->node, file, len);
+    }
+    return file;
 }
 
 static bool is_id_removed(void *ctx, uint64_t id)

@@ -63,13 +63,15 @@ static void describe_nothing(void *ctx, struct raft_snapshot *snap)
     (void)snap;
 }
 
-/* Return NULL, so that adopt() reads the content of the snapshot. */
+/* Without `fed`, return NULL, so that adopt() reads the content of the
+ * snapshot. */
 static struct machine_image *expect_nothing(void *ctx,
-                                            const struct raft_snapshot *snap)
+                                            const struct raft_snapshot *snap,
+                                            struct machine_image *fed)
 {
     (void)ctx;
     (void)snap;
-    return NULL;
+    return fed;
 }
 
 static int read_nothing(struct machine_image *image, struct errmsg *em)

@@ -269,10 +269,12 @@ uint64_t saved_sum(struct program *p)
 /* --- loading a state --- */
 
 static struct machine_image *expect_state(void *ctx,
-                                          const struct raft_snapshot *snap)
+                                          const struct raft_snapshot *snap,
+                                          struct machine_image *fed)
 {
     struct image *i = new_image(ctx);
 
+    ASSERT(fed == NULL);
     i->snap = snap;
     i->reader.snap = snap;
     return &i->base;
@@ -418,7 +420,7 @@ static int adopt_state(void *ctx, const struct raft_snapshot *snap,
     if (i == NULL) { /* at the start of the node */
         struct etcdraft_member_stream s;
 
-        image = expect_state(p, snap);
+        image = expect_state(p, snap, NULL);
         i = (struct image *)image;
         s = (struct etcdraft_member_stream){.from = &i->reader};
         rc = read_head(i, &s, em);

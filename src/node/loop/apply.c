@@ -10,7 +10,6 @@
 #include "src/base/bounds.h"
 #include "src/node/loop/requests.h"
 #include "src/node/loop/send.h"
-#include "src/node/loop/snapshot_receive.h"
 #include "src/node/members/hooks.h"
 #include "src/node/policy/founding.h"
 #include "src/node/state.h"
@@ -38,11 +37,10 @@ static void set_applied(struct raftnode *rn, uint64_t index, uint64_t term)
 }
 
 int apply_replace_state(struct raftnode *rn, const struct raft_snapshot *snap,
-                        struct errmsg *em)
+                        struct machine_image *image, struct errmsg *em)
 {
     struct raft_snapshot *head;
-    int rc = rn->machine.adopt(rn->machine.ctx, snap,
-                               snapshot_receive_take_image(rn, snap), em);
+    int rc = rn->machine.adopt(rn->machine.ctx, snap, image, em);
 
     if (rc < 0) {
         return rc;

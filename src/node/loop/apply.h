@@ -6,11 +6,15 @@
 #include "proto/raftpb.h"
 #include "src/base/err.h"
 
+struct machine_image;
 struct raftnode;
 
-/* Replace the data and the members by those in `snap`, and clear raft's log. */
+/* Replace the data and the members by those in `snap`, and clear raft's log.
+ * Takes over `image`, which is the content if that was read already, or NULL.
+ */
 MUST_CHECK int apply_replace_state(struct raftnode *rn,
                                    const struct raft_snapshot *snap,
+                                   struct machine_image *image,
                                    struct errmsg *em);
 
 /* Apply committed entries, and answer the requests that made them. Returns the

@@ -1,7 +1,8 @@
 /* Receives a snapshot from a leader.
  *
  * If nothing fails, a worker thread reads the content of the snapshot, while
- * this thread continues. Then raft gets the message, and the leader gets its
+ * this thread continues. Usually the content was already read while it arrived
+ * (snapshot_tap.h). Then raft gets the message, and the leader gets its
  * response. When the snapshot is on disk, its content replaces the state of
  * this node (apply.c).
  *
@@ -22,6 +23,7 @@
 
 #include "src/node/loop/snapshot_receive.h"
 
+#include "src/node/loop/snapshot_tap.h"
 #include "src/node/state.h"
 
 /* --- reading the content of a received snapshot --- */
@@ -41,6 +43,14 @@ static void on_content_read(void *arg)
     in->state = RECEIVE_READ;
 }
 
+/* Return whether the worker is free. A former leader may still be measuring its
+ * own snapshot. */
+static bool can_begin_reception(const struct raftnode *rn)
+{
+    return rn->receive.state == RECEIVE_NONE &&
+           rn->early.state != EARLY_MEASURING;
+}
+
 static void begin_reception(struct raftnode *rn, const struct raft_message *m)
 {
     struct snapshot_receive *in = &rn->receive;
@@ -49,7 +59,8 @@ static void begin_reception(struct raftnode *rn, const struct raft_message *m)
     comparison_on_snapshot(rn);
     raft_message_copy(&in->m, m);
     in->snap = raft_snapshot_ref(m->snapshot);
-    in->image = rn->machine.expect(rn->machine.ctx, in->snap);
+    in->image = rn->machine.expect(rn->machine.ctx, in->snap,
+                                   snapshot_tap_take_image(in->snap));
     in->read = rn->machine.read;
     in->state = RECEIVE_READING;
     raftnode_work(&rn->cfg.worker, false, read_content, on_content_read, in);
@@ -124,7 +135,7 @@ int snapshot_receive_take(struct raftnode *rn, const struct raft_message *m)
         cluster_identity_has_id(&rn->membership.identity)) {
         m->snapshot->identity = rn->membership.identity;
     }
-    if (in->state == RECEIVE_NONE) {
+    if (can_begin_reception(rn)) {
         begin_reception(rn, m);
         return in->state == RECEIVE_READ ? pass_to_raft(rn) : ERR_PENDING;
     }
@@ -150,7 +161,7 @@ void snapshot_receive_progress(struct raftnode *rn)
     if (in->state == RECEIVE_STEPPED && in->snap->refs == 1) {
         forget_received(rn); /* raft has dropped the snapshot */
     }
-    if (in->state == RECEIVE_NONE && in->next.type == RAFT_MSG_SNAP) {
+    if (in->next.type == RAFT_MSG_SNAP && can_begin_reception(rn)) {
         struct raft_message next = in->next;
 
         in->next = (struct raft_message){0};

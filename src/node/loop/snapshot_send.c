@@ -3,7 +3,7 @@
  * When raft requests a MsgSnap, this node sends the file of its newest
  * snapshot. If the members have changed since that snapshot, the message waits
  * for a newer one, because a new member ignores a snapshot that does not list
- * it.
+ * it. That one is sent while it is still being saved (early_snapshot.h).
  *
  * If a snapshot cannot be sent, raft is informed, and requests one again with
  * each heartbeat. The transport decides when the next attempt is due.
@@ -16,6 +16,7 @@
 
 #include "proto/hello.h"
 #include "src/base/alloc.h"
+#include "src/node/loop/early_snapshot.h"
 #include "src/node/policy/hung_disk.h"
 #include "src/node/state.h"
 
@@ -58,6 +59,15 @@ static bool is_current(const struct raftnode *rn, const struct raft_message *m)
     return now.soft.role == RAFT_LEADER && now.hard.term == m->term;
 }
 
+/* Send `m` with `snap`, and take over the caller's reference to it. */
+static void send_with(struct raftnode *rn, struct raft_message *m,
+                      struct raft_snapshot *snap)
+{
+    raft_snapshot_unref(m->snapshot);
+    m->snapshot = snap;
+    rn->peers.send(rn->peers.ctx, m, 1);
+}
+
 static int send_newest(struct raftnode *rn, struct raft_message *m)
 {
     const struct raft_snapshot *newest = rn->log.snapshot;
@@ -73,9 +83,7 @@ static int send_newest(struct raftnode *rn, struct raft_message *m)
                   newest->index, m->to, em.text);
         return rc;
     }
-    raft_snapshot_unref(m->snapshot);
-    m->snapshot = snap;
-    rn->peers.send(rn->peers.ctx, m, 1);
+    send_with(rn, m, snap);
     return 0;
 }
 
@@ -91,16 +99,47 @@ bool snapshot_send_is_too_large(const struct raftnode *rn,
            !rn->machine.has_room(rn->machine.ctx, m->to, &h);
 }
 
-static bool has_current_members(const struct raftnode *rn)
+static bool has_current_members(const struct raftnode *rn,
+                                const struct raft_snapshot *snap)
 {
-    return conf_state_equivalent(&rn->log.snapshot->conf_state,
-                                 &rn->conf_state);
+    return conf_state_equivalent(&snap->conf_state, &rn->conf_state);
+}
+
+bool snapshot_send_fits(const struct raftnode *rn,
+                        const struct raft_snapshot *snap)
+{
+    return has_current_members(rn, snap) &&
+           snap->index + 1 >= memory_storage_first_index(&rn->log);
 }
 
 static bool is_due(const struct raftnode *rn, uint64_t to)
 {
     return rn->peers.takes_snapshot == NULL ||
            rn->peers.takes_snapshot(rn->peers.ctx, to);
+}
+
+/* Send `m` with a snapshot that the member can use. Returns 0, ERR_PENDING if
+ * it must wait for the next snapshot, or another error. */
+static int send_or_wait(struct raftnode *rn, struct raft_message *m)
+{
+    const struct raft_snapshot *newest = rn->log.snapshot;
+    bool has_file =
+        newest->index >= m->snapshot->index && has_current_members(rn, newest);
+
+    if (snapshot_send_is_too_large(rn, m)) {
+        return ERR_TOO_LARGE;
+    }
+    if (!has_file && !early_snapshot_is_ready(rn)) {
+        return rn->now >= rn->take.retry_at ? ERR_PENDING : ERR_NO_SNAPSHOT;
+    }
+    if (!is_due(rn, m->to)) {
+        return ERR_REFUSED;
+    }
+    if (has_file) {
+        return send_newest(rn, m);
+    }
+    send_with(rn, m, early_snapshot_open(rn));
+    return 0;
 }
 
 void snapshot_send_held(struct raftnode *rn)
@@ -111,21 +150,13 @@ void snapshot_send_held(struct raftnode *rn)
     list_for_each_safe (it, &rn->held_snapshots) {
         struct held_snapshot *h = container_of(it, struct held_snapshot, link);
         uint64_t to = h->m.to;
-        bool failed = false;
+        int rc = is_current(rn, &h->m) ? send_or_wait(rn, &h->m) : 0;
 
-        if (is_current(rn, &h->m)) {
-            if (snapshot_send_is_too_large(rn, &h->m)) {
-                failed = true;
-            } else if (has_current_members(rn)) {
-                failed = !is_due(rn, to) || send_newest(rn, &h->m) < 0;
-            } else if (rn->now >= rn->take.retry_at) {
-                continue; /* wait for the next snapshot */
-            } else {
-                failed = true;
-            }
+        if (rc == ERR_PENDING) {
+            continue;
         }
         free_held(h);
-        if (failed) {
+        if (rc < 0) {
             rawnode_report_snapshot(rn->raw, to, SNAPSHOT_FAILURE);
         }
     }

@@ -8,7 +8,8 @@
  *
  *   TAKE_NONE    -> TAKE_SAVING   a snapshot is due, and its turn has come
  *   TAKE_SAVING  -> TAKE_SAVED    the file is durable
- *   TAKE_SAVING  -> TAKE_NONE     saving failed, and is tried again later
+ *   TAKE_SAVING  -> TAKE_NONE     saving failed, and is tried again later; or
+ *                                 a member needs a newer snapshot
  *   TAKE_SAVED   -> TAKE_MARKING  a write with the marker has begun
  *   TAKE_MARKING -> TAKE_PURGING  the marker is durable
  *   TAKE_PURGING -> TAKE_NONE     old files are deleted
@@ -36,6 +37,8 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/node/loop/early_snapshot.h"
+#include "src/node/loop/snapshot_send.h"
 #include "src/node/members/hooks.h"
 #include "src/node/policy/compaction.h"
 #include "src/node/policy/hung_disk.h"
@@ -116,6 +119,7 @@ static bool maybe_begin_take(struct raftnode *rn)
     take->state = TAKE_SAVING;
     take->is_done = false;
     take->is_lost = false;
+    take->is_abandoned = false;
     take->begun_at = rn->now;
     take->job_at_bytes = rn->applying.bytes;
     snapshot_due_pace(rn);
@@ -158,7 +162,12 @@ static void finish_saving(struct raftnode *rn)
         take->state = TAKE_SAVED;
         take->saved_at_bytes = take->begun_at_bytes;
         take->n_retries = 0;
+        take->has_abandoned = false;
         snapshot_due_begin_pause(rn);
+        return;
+    }
+    if (take->is_abandoned) {
+        end_take(rn);
         return;
     }
     rn->take.next_at = rn->applied + rn->cfg.snapshot_count;
@@ -266,11 +275,39 @@ static void finish_checking(struct raftnode *rn)
     end_take(rn);
 }
 
+/* Send the snapshot that is being saved to the member that waits, or stop
+ * saving if that member needs a newer one. Snapshots must also be completed, so
+ * this never stops two in a row, nor one that makes room. Returns whether it
+ * has done either. */
+static bool serve_waiting_member(struct raftnode *rn)
+{
+    struct snapshot_take *take = &rn->take;
+
+    if (snapshot_send_fits(rn, take->snap)) {
+        return rn->early.state == EARLY_NONE && early_snapshot_begin(rn);
+    }
+    if (take->has_abandoned || !list_is_empty(&rn->early.files) ||
+        snapshot_makes_room(rn)) {
+        return false;
+    }
+    log_debug(rn->lg, "snapshot at index %" PRIu64 " is too old for a member",
+              take->snap->index);
+    take->is_abandoned = true;
+    take->has_abandoned = true;
+    rn->machine.stop(take->image);
+    return true;
+}
+
 bool snapshot_take_progress(struct raftnode *rn)
 {
-    if (rn->take.state == TAKE_SAVING && rn->take.is_done) {
+    if (rn->take.state == TAKE_SAVING && rn->take.is_done &&
+        early_snapshot_end(rn, rn->take.rc == 0)) {
         finish_saving(rn);
         return true;
+    }
+    if (rn->take.state == TAKE_SAVING) {
+        return raftnode_needs_snapshot(rn) && early_snapshot_is_possible(rn) &&
+               serve_waiting_member(rn);
     }
     if (rn->take.state == TAKE_PURGING && rn->take.is_done) {
         end_take(rn);
@@ -300,6 +337,7 @@ void snapshot_take_stop(struct raftnode *rn)
 
 void snapshot_take_release(struct raftnode *rn)
 {
+    early_snapshot_release(rn);
     rn->machine.free_image(rn->take.image);
     rn->take.image = NULL;
     end_take(rn);

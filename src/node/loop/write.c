@@ -16,6 +16,7 @@
 #include "src/node/loop/apply.h"
 #include "src/node/loop/requests.h"
 #include "src/node/loop/send.h"
+#include "src/node/loop/snapshot_receive.h"
 #include "src/node/loop/snapshot_take.h"
 #include "src/node/members/hooks.h"
 #include "src/node/policy/commit_delay.h"
@@ -220,7 +221,8 @@ static int update_memory(struct raftnode *rn)
     int rc;
 
     if (w->snapshot != NULL) {
-        rc = apply_replace_state(rn, w->snapshot, &em);
+        rc = apply_replace_state(
+            rn, w->snapshot, snapshot_receive_take_image(rn, w->snapshot), &em);
         if (rc < 0) {
             raftnode_fail(rn, RAFTNODE_FAILED,
                           "snapshot at index %" PRIu64 ": %s",

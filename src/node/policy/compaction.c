@@ -22,6 +22,7 @@
 
 #include "proto/hello.h"
 #include "src/base/bounds.h"
+#include "src/node/loop/early_snapshot.h"
 #include "src/node/loop/snapshot_take.h"
 #include "src/node/state.h"
 
@@ -64,13 +65,14 @@ static int get_snapshot_to_send(struct raft_storage *s,
 {
     struct memory_storage *log = container_of(s, struct memory_storage, base);
     struct raftnode *rn = container_of(log, struct raftnode, log);
-
-    rn->compaction.lacks_snapshot =
+    bool is_too_old =
         log->snapshot->index < dropped_index(rn) || is_snapshot_stale(rn);
+
+    rn->compaction.lacks_snapshot = is_too_old && !early_snapshot_is_ready(rn);
     if (rn->compaction.lacks_snapshot) {
         return ERR_SNAPSHOT_TEMPORARILY_UNAVAILABLE;
     }
-    *out = raft_snapshot_ref(log->snapshot);
+    *out = raft_snapshot_ref(is_too_old ? rn->take.snap : log->snapshot);
     return 0;
 }
 

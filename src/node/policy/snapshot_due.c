@@ -3,6 +3,7 @@
 #include "src/node/policy/snapshot_due.h"
 
 #include "src/base/bounds.h"
+#include "src/node/loop/early_snapshot.h"
 #include "src/node/loop/snapshot_take.h"
 #include "src/node/policy/snapshot_turn.h"
 #include "src/node/state.h"
@@ -22,6 +23,40 @@
  * snapshots. */
 #define PAUSE_COUNT_MIN 1000
 
+/* A start needs about as long to replay an entry as to load this many bytes of
+ * a snapshot, in addition to the bytes of the entry. */
+#define REPLAY_ENTRY_BYTES 512
+
+/* A node is idle if it has applied no entry for this time. */
+#define IDLE_MS 3000
+
+/* --- the time of the next start --- */
+
+/* Return the size of a snapshot that takes as long to load as the log since the
+ * last snapshot takes to replay. */
+static uint64_t replay_bytes(const struct raftnode *rn)
+{
+    return unsaved_bytes(rn) +
+           (rn->applied - rn->newest.index) * REPLAY_ENTRY_BYTES;
+}
+
+static bool is_idle(const struct raftnode *rn)
+{
+    return rn->applied == rn->take.idle_index &&
+           (rn->now - rn->take.idle_since) * rn->cfg.tick_ms >= IDLE_MS;
+}
+
+/* Return whether a start would spend too long on the log: longer than on the
+ * snapshot, and more than about a second. An idle node disturbs nobody by
+ * saving, so a quarter of that is enough for it. */
+static bool is_replay_slow(const struct raftnode *rn)
+{
+    uint64_t most = max_u64(rn->newest.bytes, LARGE_SNAPSHOT_BYTES);
+
+    return replay_bytes(rn) > most / 4 &&
+           (replay_bytes(rn) > most || is_idle(rn));
+}
+
 /* --- reasons for a snapshot --- */
 
 bool raftnode_needs_snapshot(const struct raftnode *rn)
@@ -32,7 +67,10 @@ bool raftnode_needs_snapshot(const struct raftnode *rn)
 /* Return whether a member, a backup or the state machine needs a snapshot. */
 static bool is_requested(const struct raftnode *rn)
 {
-    return raftnode_needs_snapshot(rn) || rn->take.is_wanted ||
+    bool member_needs_file =
+        raftnode_needs_snapshot(rn) && rn->early.state != EARLY_MEASURING;
+
+    return member_needs_file || rn->take.is_wanted ||
            rn->take.backup_index > rn->newest.index;
 }
 
@@ -87,7 +125,7 @@ static bool has_log_grown(const struct raftnode *rn)
         return false;
     }
     return waits_for_turn || is_log_too_long(rn) ||
-           (has_enough_entries && is_pause_over(rn));
+           (has_enough_entries && (is_pause_over(rn) || is_replay_slow(rn)));
 }
 
 /* Return whether the newest snapshot is lost, or too old for a request. */
@@ -210,25 +248,33 @@ bool snapshot_due_delays_writes(const struct raftnode *rn)
 
 /* --- turns, pace and pauses --- */
 
+bool snapshot_makes_room(const struct raftnode *rn)
+{
+    const struct volume *v = rn->disk.volume;
+
+    return rn->report.is_short || v->plan.is_full ||
+           v->use.log > v->plan.log_max / 4 * 3;
+}
+
 /* Return whether a snapshot neither waits for a turn nor is paced. */
 static bool is_urgent(const struct raftnode *rn)
 {
-    const struct volume *v = rn->disk.volume;
     bool is_small = rn->newest.bytes < LARGE_SNAPSHOT_BYTES;
     bool is_awaited =
         is_requested(rn) || rn->take.is_lost || snapshot_take_is_superseded(rn);
-    bool makes_room = rn->report.is_short || v->plan.is_full ||
-                      v->use.log > v->plan.log_max / 4 * 3;
 
-    return is_small || is_awaited || makes_room;
+    return is_small || is_awaited || snapshot_makes_room(rn);
 }
 
 bool snapshot_due_take_turn(struct raftnode *rn)
 {
     uint64_t between = rn->disk.volume->plan.log_between;
     uint64_t most = min_u64(log_bytes_max(rn, 2 * rn->newest.bytes), between);
-    /* The next snapshot is due when the log is as large as this one. */
-    uint64_t next = min_u64(log_bytes_max(rn, rn->report.memory), between);
+    /* The next snapshot is due when the log takes as long to replay as this one
+     * takes to load. */
+    uint64_t weight = max_u64(replay_bytes(rn) / (unsaved_bytes(rn) + 1), 1);
+    uint64_t next =
+        min_u64(log_bytes_max(rn, rn->report.memory / weight), between);
 
     return snapshot_turn_begin(rn, is_urgent(rn) ? 0 : most + most / 2,
                                max_u64(next, unsaved_bytes(rn)));
@@ -236,7 +282,10 @@ bool snapshot_due_take_turn(struct raftnode *rn)
 
 void snapshot_due_pace(struct raftnode *rn)
 {
-    snapshot_turn_pace(rn, is_urgent(rn));
+    /* Haste would only slow down a member that gets the frozen state. */
+    bool has_time = is_idle(rn) && !early_snapshot_is_in_use(rn);
+
+    snapshot_turn_pace(rn, is_urgent(rn) || has_time);
 }
 
 void snapshot_due_begin_pause(struct raftnode *rn)
@@ -250,6 +299,10 @@ void snapshot_due_begin_pause(struct raftnode *rn)
 void snapshot_due_tick(struct raftnode *rn)
 {
     watch_trust(rn);
+    if (rn->applied != rn->take.idle_index) {
+        rn->take.idle_index = rn->applied;
+        rn->take.idle_since = rn->now;
+    }
     if (snapshot_due_delays_writes(rn)) {
         rn->take.delayed_ticks++;
     }

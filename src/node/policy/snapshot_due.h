@@ -18,6 +18,9 @@ bool snapshot_is_postponed(const struct raftnode *rn);
 /* Return whether the log may not grow until a postponed snapshot is taken. */
 bool snapshot_due_delays_writes(const struct raftnode *rn);
 
+/* Return whether memory or disk space is short until a snapshot is saved. */
+bool snapshot_makes_room(const struct raftnode *rn);
+
 /* Return whether the snapshot that is due may begin. A large one that is not
  * urgent waits for those of other members (snapshot_turn.h). */
 bool snapshot_due_take_turn(struct raftnode *rn);

@@ -68,6 +68,9 @@ struct persist_options {
     uint64_t lone_sync_ns;
     void (*sleep_ms)(unsigned ms); /* optional; paces the snapshot_worker */
     struct node_observer observer; /* optional; for measurements */
+    /* Optional. Fills raftnode_recovered.image while the snapshot is checked.
+     */
+    struct machine_loader loader;
 };
 
 /* Open the log and the snapshots. If there are none, create a log. The caller

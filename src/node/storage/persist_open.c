@@ -140,11 +140,44 @@ static int advise_on_log(const struct persist *st, int rc, struct errmsg *em)
     }
 }
 
-static int load_data(struct persist *st, struct raftnode_recovered *found,
-                     struct errmsg *em)
+struct loading {
+    struct snapshotter *snapshotter;
+    const struct machine_loader *loader;
+    struct raftnode_recovered *found;
+};
+
+static int read_image(void *arg, const struct raft_snapshot *snap)
 {
+    struct loading *l = arg;
+
+    l->found->image = l->loader->read(snap, l->loader->seed);
+    l->found->free_image = l->loader->free_image;
+    return l->found->image == NULL ? ERR_MALFORMED : 0;
+}
+
+/* Read the content and check the file in one pass. If anything is wrong, use
+ * separate steps, which tell a damaged file from content that this release
+ * cannot read. Implements wal_load_snapshot_cb. */
+static int load_snapshot(void *ctx, struct entry_id id,
+                         struct raft_snapshot **out, struct errmsg *em)
+{
+    struct loading *l = ctx;
+
+    raftnode_recovered_release(l->found); /* of an earlier attempt */
+    if (l->loader->read != NULL &&
+        snapshotter_load_reading(l->snapshotter, id, read_image, l, out)) {
+        return 0;
+    }
+    raftnode_recovered_release(l->found);
+    return snapshotter_load(l->snapshotter, id, out, em);
+}
+
+static int load_data(struct persist *st, const struct persist_options *o,
+                     struct raftnode_recovered *found, struct errmsg *em)
+{
+    struct loading loading = {&st->snapshotter, &o->loader, found};
     struct wal_contents c;
-    int rc = wal_start(st->wal, snapshotter_load, &st->snapshotter, &c, em);
+    int rc = wal_start(st->wal, load_snapshot, &loading, &c, em);
 
     if (rc < 0) {
         return advise_on_log(st, rc, em);
@@ -180,7 +213,7 @@ static int open_wal(struct persist *st, const struct persist_options *o,
             rc = check_complete(st, em);
             rc = rc < 0 ? rc : check_log_end(st, o->id, newest, em);
         }
-        return rc < 0 ? rc : load_data(st, found, em);
+        return rc < 0 ? rc : load_data(st, o, found, em);
     }
     if (persist_is_used(o->fs, o->snap_dir)) {
         (void)errmsg_text(em, ERR_DAMAGED,

@@ -5,6 +5,7 @@
 #include <limits.h>
 
 #include "src/base/bounds.h"
+#include "src/base/pace.h"
 #include "src/node/state.h"
 #include "tests/lib/sim_cluster.h"
 #include "tests/lib/test.h"
@@ -203,5 +204,68 @@ TEST(test_snapshot_for_a_backup_waits_for_no_turn)
     rn->take.backup_index = rn->applied;
     run_steps(leader, SAVE_STEPS + 2, 1, STEP_BYTES);
     assert_true(rn->newest.index >= rn->take.backup_index);
+    end_hanging(first);
+}
+
+/* --- the time of the next start --- */
+
+static unsigned n_begun(void)
+{
+    return savers[1].n_begun + savers[2].n_begun + savers[3].n_begun;
+}
+
+/* Write enough entries for a snapshot, which have `bytes` in all. */
+static void write_log(uint64_t leader, uint64_t bytes)
+{
+    run_steps(leader, 1, 1, 0);
+    run_steps(leader, 11, 100, bytes / 11);
+}
+
+TEST(test_entries_count_beside_their_bytes)
+{
+    uint64_t leader = begin_large();
+
+    write_log(leader, STATE_BYTES - MiB);
+    run_steps(leader, 100, 1, 0);
+    assert_int_equal(n_begun(), 0);
+    run_steps(leader, 100, 10, 0);
+    run_steps(leader, 3 * SAVE_STEPS + 60, 1, 0);
+    expect_turns(1, STATE_BYTES);
+}
+
+TEST(test_idle_members_save_a_shorter_log)
+{
+    uint64_t leader = begin_large();
+
+    write_log(leader, STATE_BYTES / 3);
+    run_steps(leader, 100, 1, 0);
+    assert_int_equal(n_begun(), 0);
+    run_steps(leader, 3 * SAVE_STEPS + 200, 0, 0);
+    expect_turns(1, STATE_BYTES);
+}
+
+TEST(test_idle_members_leave_a_short_log_alone)
+{
+    uint64_t leader = begin_large();
+
+    write_log(leader, STATE_BYTES / 5);
+    run_steps(leader, 200, 0, 0);
+    assert_int_equal(n_begun(), 0);
+}
+
+TEST(test_idle_member_saves_at_full_speed)
+{
+    uint64_t leader = begin_large();
+    uint64_t first = hang_first_saver(leader);
+    struct pacer pace = {0};
+
+    cluster->nodes[first].node->disk.pace = &pace;
+    run_steps(leader, 40, 1, 0);
+    assert_true(pace.due < STATE_BYTES);
+    run_steps(leader, 40, 0, 0);
+    assert_int_equal(pace.due, PACE_ALL);
+    run_steps(leader, 1, 1, 0);
+    assert_true(pace.due < STATE_BYTES);
+    cluster->nodes[first].node->disk.pace = NULL;
     end_hanging(first);
 }
