@@ -140,7 +140,7 @@ static bool write_lease(struct kv_encoder *e)
     return true;
 }
 
-static bool write_key(struct kv_encoder *e)
+static bool write_pair(struct kv_encoder *e)
 {
     const struct item *item = tree_next(&e->cursor);
 
@@ -233,7 +233,7 @@ static bool continue_section(struct kv_encoder *e)
     case SECTION_LEASES:
         return write_lease(e);
     case SECTION_KEYS:
-        return write_key(e);
+        return write_pair(e);
     case SECTION_DELETIONS:
         return write_deletion(e);
     case SECTION_CHANGES:

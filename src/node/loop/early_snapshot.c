@@ -11,7 +11,7 @@
 
 /* --- measuring the content --- */
 
-static int measure_piece(void *arg, struct bytes piece)
+static int count_piece(void *arg, struct bytes piece)
 {
     struct early_snapshot *early = arg;
 
@@ -24,7 +24,7 @@ static void measure_content(void *arg)
 {
     struct early_snapshot *early = arg;
     struct machine_cursor *c =
-        early->cursors->open(early->image, measure_piece, early);
+        early->cursors->open(early->image, count_piece, early);
 
     do {
         early->rc = early->cursors->advance(c);
@@ -149,8 +149,8 @@ static int encode_content(struct early_file *f, uint8_t *p, size_t len,
     return 0;
 }
 
-static int read_content(struct early_file *f, uint8_t *p, size_t len,
-                        uint64_t off, struct errmsg *em)
+static int read_early_content(struct early_file *f, uint8_t *p, size_t len,
+                              uint64_t off, struct errmsg *em)
 {
     unsigned unused = 0;
 
@@ -184,7 +184,7 @@ static int read_early_file(struct raft_file *base, uint8_t *p, size_t len,
             memcpy(p, f->front.data + off, n);
         } else if (off < back_at) {
             n = (size_t)min_u64(len, back_at - off);
-            rc = read_content(f, p, n, off - f->front.len, em);
+            rc = read_early_content(f, p, n, off - f->front.len, em);
         } else {
             memcpy(p, f->back.data + (off - back_at), n);
         }

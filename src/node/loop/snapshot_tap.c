@@ -22,7 +22,7 @@ static struct snapshot_tap *tap_of(struct raft_file_tap *base)
     return container_of(base, struct snapshot_tap, base);
 }
 
-static void take_piece(struct raft_file_tap *base, struct bytes piece)
+static void feed_piece(struct raft_file_tap *base, struct bytes piece)
 {
     struct snapshot_tap *t = tap_of(base);
 
@@ -64,7 +64,7 @@ void raftnode_tap_snapshot(struct raftnode *rn, struct raft_file *file,
     if (image != NULL) {
         struct snapshot_tap *t = xmalloc(sizeof(*t));
 
-        *t = (struct snapshot_tap){.base = {take_piece, close_tap},
+        *t = (struct snapshot_tap){.base = {feed_piece, close_tap},
                                    .image = image,
                                    .feed = rn->machine.feed,
                                    .free_image = rn->machine.free_image};
