@@ -5,6 +5,10 @@
 #include "src/host/fence.h"
 #include "src/net/http.h"
 
+/* Number of syncs on the loop that must fit between two heartbeats; see
+ * persist_options.lone_sync_ns. */
+#define LONE_SYNCS 2
+
 uint64_t host_random(void)
 {
     uint64_t n = 0;
@@ -112,6 +116,8 @@ int host_open_transport(struct host *h, struct transport_options *o,
 int host_open_data(struct host *h, struct persist_options *o,
                    struct raftnode_recovered *found, struct errmsg *em)
 {
+    ASSERT(h->heartbeat_ms >= h->tick_ms);
+    o->lone_sync_ns = h->heartbeat_ms * 1000000 / LONE_SYNCS;
     o->lg = h->lg;
     o->id = h->id;
     o->level = h->level;

@@ -83,6 +83,7 @@ struct host {
     /* Highest level that the node accepts (proto/cluster_identity.h). */
     uint64_t level;
     uint64_t tick_ms;
+    uint64_t heartbeat_ms; /* time between two heartbeats; at least one tick */
     /* URL of this node for other members, until its log has one. Optional. */
     const char *url;
     size_t n_worker_threads; /* shared by the workers of host_new_worker */
@@ -147,7 +148,8 @@ MUST_CHECK int host_open_transport(struct host *h, struct transport_options *o,
                                    struct errmsg *em);
 
 /* Open the data directory. The host sets the fields of `o` for the id, the log
- * lines, the clock and the workers. Errors are those of persist_open. */
+ * lines, the clock, the workers and lone_sync_ns. Errors are those of
+ * persist_open. */
 MUST_CHECK int host_open_data(struct host *h, struct persist_options *o,
                               struct raftnode_recovered *found,
                               struct errmsg *em);

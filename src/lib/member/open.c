@@ -7,7 +7,6 @@
 
 #define HEARTBEATS    10 /* in election_ms */
 #define REQUEST_TICKS 4  /* at least, in request_ms */
-#define LONE_SYNCS    2  /* that fit between two heartbeats; see lone_sync_ns */
 /* Smallest id that the transport uses for the groups of this library.
  * raftexample uses 0x1000. */
 #define FIRST_GROUP 0x2000
@@ -54,8 +53,6 @@ static struct persist_options directory_of(const struct etcdraft_member *m)
         .snap_dir = m->snap_dir,
         .id = m->o.id,
         .cluster_id = FIRST_GROUP + m->o.group,
-        .lone_sync_ns =
-            (uint64_t)m->o.election_ms * 1000000 / HEARTBEATS / LONE_SYNCS,
     };
 }
 
@@ -115,6 +112,7 @@ int member_open_parts(struct etcdraft_member *m, struct origin from,
     int rc = host_open_threads(&m->host, em);
 
     m->host.tick_ms = choose_tick_ms(&m->o);
+    m->host.heartbeat_ms = m->o.election_ms / HEARTBEATS;
     m->backup.worker = host_new_worker(&m->host, false);
     rc = rc < 0 ? rc : open_transport(m, em);
     if (rc == 0 && from.backup != NULL) {
