@@ -205,15 +205,13 @@ size_t http2_stream_queued(const struct http2_stream *st)
 
 static void submit_trailers(struct http2_stream *st)
 {
-    char digits[8] = "0"; /* RPC_OK */
-    int n = st->status == 0
-                ? 1
-                : snprintf(digits, sizeof(digits), "%d", st->status);
-    nghttp2_nv fields[2] = {
-        http2_nv(text_bytes("grpc-status"),
-                 (struct bytes){(const uint8_t *)digits, (size_t)n}),
-    };
+    nghttp2_nv fields[2] = {http2_literal_nv("grpc-status", "0")}; /* RPC_OK */
+    char digits[8];
 
+    if (st->status != 0) {
+        (void)snprintf(digits, sizeof(digits), "%d", st->status);
+        fields[0] = http2_nv(text_bytes("grpc-status"), text_bytes(digits));
+    }
     if (st->text != NULL) {
         fields[1] = http2_nv(text_bytes("grpc-message"), text_bytes(st->text));
     }
