@@ -150,7 +150,9 @@ def linked_parts(build: Path) -> set[Part]:
         # An archive counts only if a member of it was needed.
         members = re.findall(r"^(\S+\.a)\((\S+)\)", text, re.M)
         files |= {archive for archive, _ in members}
-        files |= set(re.findall(r"^LOAD (\S+\.o)$", text, re.M))
+        # Link-time optimisation compiles our own code into temporary objects.
+        files |= {file for file in re.findall(r"^LOAD (\S+\.o)$", text, re.M)
+                  if not file.endswith(".ltrans.o")}
         if any(member == "llhttp.o" for _, member in members):
             files.add(str(LLHTTP))
     # make names the files that it has built by relative paths.
