@@ -48,8 +48,8 @@ static void copy_file(const struct copy *c, const char *name)
     char *from = vfs_join(c->from_dir, name);
     char *to = vfs_join(c->to_dir, name);
     struct errmsg em = {{0}};
-    uint8_t *data;
-    size_t len;
+    uint8_t *data = NULL;
+    size_t len = 0;
     FILE *f;
 
     if (vfs_read_file(c->from, from, SIZE_MAX, &data, &len, &em) < 0) {
