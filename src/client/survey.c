@@ -223,7 +223,17 @@ int survey_take(const struct endpoint *to, uint64_t patience_ms,
     rc = cluster_call(&anonymous, &c, &first, em);
     latest = buf_bytes(&first.body);
     for (uint64_t ms = 0; rc == 0 || rc == ERR_NOT_FOUND; ms += POLL_MS) {
-        if (!survey_read(buf_bytes(&first.body), latest, out)) {
+        bool has_own = survey_read(buf_bytes(&first.body), latest, out);
+
+        /* A new node lists itself only after it has applied its first entries.
+         */
+        if (!has_own && json_field_u64(latest, "id") != 0) {
+            rc = errmsg_text(
+                em, ERR_PENDING,
+                "%s is starting, and does not list its members yet", to->url);
+            break;
+        }
+        if (!has_own) {
             rc = errmsg_text(em, ERR_MALFORMED,
                              "%s does not report the state of its "
                              "cluster: " CLUSTER_OTHER_URL

@@ -53,8 +53,9 @@ struct survey {
 #define SURVEY_MS 3500
 
 /* Ask the member at `to`, and wait up to `patience_ms` for the statuses of the
- * others. With 0, only the roles are reliable. Errors are those of
- * cluster_call. Release *out even after an error. */
+ * others. With 0, only the roles are reliable. Returns ERR_PENDING if the
+ * member is starting, or an error of cluster_call. Release *out even after an
+ * error. */
 MUST_CHECK int survey_take(const struct endpoint *to, uint64_t patience_ms,
                            struct survey *out, struct errmsg *em);
 

@@ -4,7 +4,9 @@ import os
 import pathlib
 import re
 import subprocess
+import threading
 import unittest
+from http.server import BaseHTTPRequestHandler, HTTPServer
 
 from cluster import ROOT, Cluster
 from test_key_commands import run, url_of
@@ -93,6 +95,29 @@ class Warnings(unittest.TestCase):
             for i in range(17):
                 c[1].put("/%d" % i, b"x" * (limit // 20))
             self.assertRegex(run("status", url).decode(), r"warning: member 1: the data uses \d+ % of its limit")
+
+
+class StartingNode(BaseHTTPRequestHandler):
+    """Responds as a new node does until it has applied the entries that add its members."""
+
+    def do_GET(self):
+        body = b'{"id":"1","members":[],"asking":false}\n'
+        self.send_response(200)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+class Start(unittest.TestCase):
+    def test_status_waits_for_a_node_without_members(self):
+        server = self.enterContext(HTTPServer(("127.0.0.1", 0), StartingNode))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.shutdown)
+        url = "http://127.0.0.1:%d" % server.server_port
+        self.assertIn("waiting: %s is starting" % url, run("status", url, "--wait", "--timeout", "2s", status=1))
 
 
 if __name__ == "__main__":
