@@ -6,14 +6,16 @@
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
 #include "src/base/json.h"
+#include "src/base/prefetch.h"
 #include "src/kv/records.h"
 #include "src/kv/state.h"
 
 /* JSON is passed to the sink in pieces of about this size. */
 #define PIECE_BYTES ((size_t)65536)
 
-/* The item of a change is fetched from memory this many changes early. */
-#define CHANGES_AHEAD 16
+/* Items lie all over the memory. Each is fetched into the cache this many items
+ * before it is written, so that the waits overlap. */
+#define ITEMS_AHEAD 16
 
 static int check_stopped(const struct kv_view *v, int rc)
 {
@@ -79,6 +81,7 @@ struct kv_encoder {
     struct record_writer w;
     enum section section;              /* SECTIONS when all is written */
     struct tree_cursor cursor;         /* next lease, key or deletion */
+    struct tree_cursor ahead;          /* ITEMS_AHEAD after `cursor` */
     uint64_t change;                   /* number of the next change */
     const struct history_block *block; /* block of the previous change */
     uint64_t n_leases;                 /* written so far, like the next two */
@@ -121,12 +124,23 @@ static void put_item_version(struct buf *b, const struct item *item)
     record_put_varint(b, (uint64_t)n.lease);
 }
 
+/* Return the next item of the section's tree, or NULL. */
+static const struct item *next_item_of_section(struct kv_encoder *e)
+{
+    const struct item *later = tree_next(&e->ahead);
+
+    if (later != NULL) {
+        prefetch_bytes(later, 3 * CACHE_LINE_BYTES);
+    }
+    return tree_next(&e->cursor);
+}
+
 /* The next four functions write one item of their section. They return false if
  * none is left. */
 
 static bool write_lease(struct kv_encoder *e)
 {
-    const struct item *item = tree_next(&e->cursor);
+    const struct item *item = next_item_of_section(e);
 
     if (item == NULL) {
         return false;
@@ -142,7 +156,7 @@ static bool write_lease(struct kv_encoder *e)
 
 static bool write_pair(struct kv_encoder *e)
 {
-    const struct item *item = tree_next(&e->cursor);
+    const struct item *item = next_item_of_section(e);
 
     if (item != NULL && item_exists(item)) {
         struct buf *b = record_begin_item(&e->w, 'K');
@@ -163,7 +177,7 @@ static bool write_deletion(struct kv_encoder *e)
     if (!v->has_deletions || v->deletions_since >= v->compacted) {
         return false;
     }
-    const struct item *item = tree_next(&e->cursor);
+    const struct item *item = next_item_of_section(e);
 
     if (item != NULL && !item_exists(item) &&
         item->stamp >= v->deletions_since && item->stamp < v->compacted) {
@@ -189,9 +203,8 @@ static bool write_change(struct kv_encoder *e)
     if (e->change > v->first && at == 0) {
         e->block = e->block->next;
     }
-    if (at + CHANGES_AHEAD < HISTORY_BLOCK &&
-        e->change + CHANGES_AHEAD < v->end) {
-        __builtin_prefetch(e->block->items[at + CHANGES_AHEAD]);
+    if (at + ITEMS_AHEAD < HISTORY_BLOCK && e->change + ITEMS_AHEAD < v->end) {
+        prefetch_bytes(e->block->items[at + ITEMS_AHEAD], CACHE_LINE_BYTES);
     }
     const struct item *item = e->block->items[at];
     const struct item *before = item_before(item);
@@ -253,6 +266,10 @@ static void begin_next_section(struct kv_encoder *e)
     tree_seek(&e->cursor,
               e->section == SECTION_LEASES ? e->view->leases : e->view->keys,
               (struct bytes){0});
+    e->ahead = e->cursor;
+    for (int i = 0; i < ITEMS_AHEAD; i++) {
+        (void)tree_next(&e->ahead);
+    }
 }
 
 struct kv_encoder *kv_encoder_new(const struct kv_view *view,
