@@ -225,8 +225,7 @@ int survey_take(const struct endpoint *to, uint64_t patience_ms,
     for (uint64_t ms = 0; rc == 0 || rc == ERR_NOT_FOUND; ms += POLL_MS) {
         bool has_own = survey_read(buf_bytes(&first.body), latest, out);
 
-        /* A new node lists itself only after it has applied its first entries.
-         */
+        /* A new node lists itself once it has applied its first entries. */
         if (!has_own && json_field_u64(latest, "id") != 0) {
             rc = errmsg_text(
                 em, ERR_PENDING,

@@ -10,8 +10,7 @@ struct machine_image;
 struct raftnode;
 
 /* Replace the data and the members by those in `snap`, and clear raft's log.
- * Takes over `image`, which is the content if that was read already, or NULL.
- */
+ * Takes over `image`: the content if that was read already, or else NULL. */
 MUST_CHECK int apply_replace_state(struct raftnode *rn,
                                    const struct raft_snapshot *snap,
                                    struct machine_image *image,
