@@ -79,22 +79,22 @@ until_killed()
 
 # --- update ---
 
-# update KEY COMMAND...: COMMAND reads the value and prints the new one. The last
-# line of the stored value is a random word that identifies the write.
+# update KEY COMMAND...: COMMAND reads the value and prints the new one. The stored
+# value gets a random last line, the mark, which identifies the write.
 update()
 {
     key=$1
     shift
     while ask "$key" && [ "$status" = 200 ]; do
-        since=$revision word=$(new_word)
-        new=$(printf '%s\n' "$body" | sed '$ { /^# [0-9a-f]\{16\}$/d; }' | "$@") || return 1
-        ask "$key" -X PUT -H "If-Match: \"$since\"" --data-raw "$new
-# $word" || break
+        since=$revision
+        new=$(printf '%s\n' "$body" | without_mark | "$@") || return 1
+        mark=$(new_mark "$new")
+        ask "$key" -X PUT -H "If-Match: \"$since\"" --data-raw "$new$newline$mark" || break
         case $status in
         204) return 0 ;;
         412)
             if [ -n "$lost" ]; then # the earlier attempt may have succeeded
-                was_written "$key" "$since" "$word" && return 0
+                was_written "$key" "$since" "$mark" && return 0
                 [ $? = 1 ] || break
             fi
             ;;
@@ -105,14 +105,40 @@ update()
     return 1
 }
 
-# was_written KEY REVISION WORD: return 0 if WORD was written after REVISION, 1 if not,
+# new_mark VALUE: print a random line that does not change the meaning of VALUE. This is
+# a comment, or else 64 spaces and tabs, because JSON has no comments.
+new_mark()
+{
+    if looks_like_json "$1"; then
+        od -An -N32 -tx8 /dev/urandom | tr -d ' \n' | tr 0-9a-f '        \t\t\t\t\t\t\t\t'
+    else
+        echo "# $(new_word)"
+    fi
+}
+
+looks_like_json()
+{
+    case $(printf %s "$1" | tr -d ' \t\r\n') in
+    '{'*'}' | '['*']' | '"'*'"' | true | false | null) return 0 ;;
+    '' | *[!0-9.eE+-]*) return 1 ;;
+    *) return 0 ;; # a number
+    esac
+}
+
+without_mark()
+{
+    sed -e '$ { /^# [0-9a-f]\{16\}$/d; }' -e '$ { /^[[:blank:]]\{64\}$/d; }'
+}
+
+# was_written KEY REVISION MARK: return 0 if MARK was written after REVISION, 1 if not,
 # and 2 if that is unknown. curl stops after 2 s, because a watch does not end.
 was_written()
 {
+    escaped=$(printf '%s\n' "$3" | tr '\t' T | sed 's/T/\\t/g') # as in the JSON of a watch
     for node in $nodes $nodes $nodes; do
         changes=$(curl_key "$node" "$1" -m 2 -H 'Accept: text/event-stream' -H "Last-Event-ID: $2")
         case $changes in
-        *"$3"*) return 0 ;;
+        *"$escaped"*) return 0 ;;
         *'event: reset'*) break ;;
         *'event: synced'*) return 1 ;;
         esac

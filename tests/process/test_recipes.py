@@ -189,7 +189,7 @@ class Recipes(unittest.TestCase):
     def test_counter(self):
         create_and_add = EXAMPLES["Update"][0]
         self.run_script(create_and_add)
-        self.assertTrue(self.value("/visits").startswith("1\n# "))
+        self.assertEqual(json.loads(self.value("/visits")), 1)
         relays = self.forget_answers()
         again = "\n".join([create_and_add] * 10)
         self.finish([self.start(again) for _ in range(3)])
@@ -220,6 +220,29 @@ class Recipes(unittest.TestCase):
         self.assertEqual(lines[0], "workers=8")
         self.assertEqual(sorted(lines[1:-1]),
                          sorted("%s=%d" % (n, i) for n in "abc" for i in range(4)))
+
+    def test_json_stays_json(self):
+        self.cluster[1].put("/list", '{"items": [0]}')
+        relays = self.forget_answers()
+        self.finish([self.start("\n".join(
+            "update /list sed 's/]/, %d]/'" % (first + i) for i in range(4)))
+            for first in (1, 5, 9)])
+        self.assertEqual(sorted(json.loads(self.value("/list"))["items"]), list(range(13)))
+        self.assertEqual(len(self.value("/list").splitlines()), 2)
+        self.assertGreater(sum(r.n_lost for r in relays), 0)
+
+    def test_every_kind_of_json(self):
+        self.cluster[1].put("/any", "x")
+        for value in ("[1, 2]", ' {\n  "a": 1\n}', '"text"', "-1.5e3", "true", "false", "null"):
+            self.run_script("new_value() { echo '%s'; }\nupdate /any new_value\nupdate /any cat" % value)
+            self.assertEqual(json.loads(self.value("/any")), json.loads(value))
+
+    def test_yaml_gets_a_comment(self):
+        """Parsers of YAML refuse a line of tabs."""
+        self.cluster[1].put("/yaml", "x")
+        for value in ("a: 1", "- a", "8080: web", '"a": 1'):
+            self.run_script("new_value() { echo '%s'; }\nupdate /yaml new_value" % value)
+            self.assertRegex(self.value("/yaml"), r"\A%s\n# [0-9a-f]{16}\Z" % value)
 
     def test_values_that_mean_something_to_curl(self):
         self.cluster[1].put("/odd", "x")
