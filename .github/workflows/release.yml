@@ -1,5 +1,5 @@
-# For a tag such as v0.6.0, build the files of the release, test them, and attach them to
-# the release page.
+# For a tag such as v0.7.0, run the gate, build the files of the release, and test them.
+# If all of that passes, attach the files to the release page.
 name: Release
 
 on:
@@ -10,6 +10,9 @@ permissions:
   contents: read
 
 jobs:
+  gate:
+    uses: ./.github/workflows/ci.yml
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
@@ -25,16 +28,16 @@ jobs:
           apt-get update
           apt-get install -y --no-install-recommends bzip2 ca-certificates git
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: scripts/tools check-dist
       - name: Run make dist twice, and test the files
         run: make check-dist
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: dist
           path: build/dist
@@ -42,7 +45,7 @@ jobs:
 
   # Only this job may write, and it runs no code of the repository.
   publish:
-    needs: build
+    needs: [gate, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
@@ -52,7 +55,7 @@ jobs:
       GH_REPO: ${{ github.repository }}
       TAG: ${{ github.ref_name }}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: dist
       - run: sha256sum --check --strict SHA256SUMS
