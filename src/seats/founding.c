@@ -143,7 +143,7 @@ static void await_founder(struct waiting *w, const struct survey *s,
 
     waiting_say(
         w, "founder", "all %zu members are empty: %s is %s a cluster%s%s",
-        w->cfg.list->n, founder->name, restores ? "restoring" : "founding",
+        w->cfg.list->n, founder->name, restores ? "restoring" : "creating",
         finds_none ? ", because no data of these peer URLs is in " : "",
         finds_none ? w->cfg.archive : "");
     if (founder == w->all.self &&
@@ -228,7 +228,7 @@ void founding_decide(struct waiting *w, const struct survey *s)
         buf_release(&list);
     } else if (s->founder == NULL) {
         waiting_say(w, "lists",
-                    "all members have --copy, so none founds a cluster");
+                    "all members have --copy, so none can create a cluster");
     } else if (goes_by_archives(&s->founder->r, &r)) {
         decide_restore(w, s, &r);
     } else if (s->objector != NULL && !s->founder->r.restores) {

@@ -305,7 +305,7 @@ static void stop_node(struct waiting *w, const struct contact *c)
 
     (void)errmsg_text(
         &w->problem, 0, "the cluster %s on %s",
-        w->self->is_founding ? "was founded again" : "was recovered", c->name);
+        w->self->is_founding ? "was created again" : "was recovered", c->name);
     if (is_replaced) {
         waiting_say(w, "leader", "%s", w->problem.text);
     } else {

@@ -131,11 +131,12 @@ static int check_request(struct waiting *w, const struct survey *s,
             s->best->name);
     }
     if (is_ahead(w, s->unseated)) {
-        return errmsg_text(why, ERR_INVALID,
-                           "%s has a newer log, in files that do not belong to "
-                           "its seat: attach each volume to its own machine, "
-                           "or run the command there with %s",
-                           s->unseated->name, "--choose");
+        return errmsg_text(
+            why, ERR_INVALID,
+            "%s has a newer log, in files that do not belong to "
+            "its peer URL: attach each volume to its own machine, "
+            "or run the command there with %s",
+            s->unseated->name, "--choose");
     }
     if (unknown != NULL && !forces(request)) {
         return errmsg_text(

@@ -206,15 +206,15 @@ static const char *free_seat(struct raftnode *rn, struct claim *c,
                              PAUSE_MS_MAX / raftnode_get_config(rn)->tick_ms);
 
     if (!is_silent(rn, m, SILENCE_TO_REPLACE)) {
-        return "the last holder of this seat has just responded";
+        return "the previous member at this URL has just responded";
     }
     /* The request may be an old one of the holder itself. */
     if (follower_responded_after(rn, m->id, c->idle_at)) {
         return NOT_REACHED;
     }
     if (c->n_unproven > 0 && raftnode_now(rn) - c->added_at < pause) {
-        return "the last holder of this seat never caught up, so the leader "
-               "waits longer each time, up to 10 minutes";
+        return "the previous member at this URL never caught up, so the "
+               "leader waits longer each time, up to 10 minutes";
     }
     if (!readiness_of(rn, m->id).may_restart) {
         return "too few other voters are ready";
@@ -230,7 +230,7 @@ static const char *free_seat(struct raftnode *rn, struct claim *c,
         c->n_replaced++;
         propose_change(rn, CONF_CHANGE_REMOVE_NODE, m->id, NULL);
     }
-    return "the leader is removing the last holder of this seat";
+    return "the leader is removing the previous member at this URL";
 }
 
 /* Return whether the asker has brought the files of `m` from a URL that is no
@@ -290,7 +290,7 @@ static const char *answer_claim(struct seat_leader *l, struct claim *c,
     } else if (members_may_change(l->rn)) {
         add_holder(l, c, asker);
     }
-    return "the leader is adding a member for this seat";
+    return "the leader is adding a member at this URL";
 }
 
 /* Return why an asker has to wait that has not answered at its URL. Another

@@ -134,7 +134,7 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
 
         w->replaced = w->replaced == 0 && holder ? holder->id : w->replaced;
         waiting_say(w, w->reply.is_held ? "holder" : "seat",
-                    "%s; asking %s for a seat%s%s%s", w->problem.text,
+                    "%s; asking %s for a member id%s%s%s", w->problem.text,
                     leader->name, w->reply.refusal ? ": " : "",
                     w->reply.refusal ? w->reply.refusal : "",
                     w->reply.is_held ? ". If two processes have it, stop one"

@@ -183,7 +183,7 @@ static void take_seat(struct waiting *w)
         return;
     }
     (void)errmsg_text(&em, 0, " in place of member %" PRI_MEMBER, w->replaced);
-    log_info(w->cfg.lg, "%s; it takes its seat as member %" PRI_MEMBER "%s",
+    log_info(w->cfg.lg, "%s; it joins as member %" PRI_MEMBER "%s",
              w->problem.text, r->granted,
              w->replaced != 0 && w->replaced != r->granted ? em.text : "");
     if (waiting_check(w,
@@ -320,7 +320,8 @@ static void tick_running(struct waiting *w, enum seat_recover request)
 
     if (is_guest && !w->is_guest_logged) {
         log_info(w->cfg.lg,
-                 "%s is a guest, and votes when the leader's --members has it",
+                 "%s is a guest: it has no vote until it is in the leader's "
+                 "--members",
                  w->all.self->name);
     }
     w->is_guest_logged = is_guest;

@@ -128,7 +128,7 @@ static const char *const endings[] = {
         ": correct --cluster, or add the others with raftexample member add",
     [SITUATION_URLS_UNKNOWN] =
         ": correct --cluster. If the members have moved, start each of them "
-        "with --moved. To found a new cluster, set another --data-dir",
+        "with --moved. To create a new cluster, set another --data-dir",
     [SITUATION_URL_DIFFERS] =
         ": correct --cluster. If the member has moved, start it with --moved",
     [SITUATION_JOINING_WITHOUT_LEADER] =
@@ -228,7 +228,7 @@ static const char *const etcd_endings[ARRAY_LEN(endings)] = {
         "add NAME --peer-urls=URL",
     [SITUATION_URLS_UNKNOWN] =
         ": correct --initial-cluster. If the members have moved, set their new "
-        "URLs with etcdctl member update. To found a new cluster, set another "
+        "URLs with etcdctl member update. To create a new cluster, set another "
         "--data-dir",
     [SITUATION_URL_DIFFERS] =
         ": correct --initial-cluster. If the member has moved, set its new URL "
@@ -370,7 +370,8 @@ static void complete_text(void *ctx, enum situation s, int rc,
             em, rc,
             "%s. To add this node to that cluster, stop it, move "
             "raftexample-%" PRIu64 " and raftexample-%" PRIu64
-            "-snap out of --data-dir, and start it with --join. To found a new "
+            "-snap out of --data-dir, and start it with --join. To create a "
+            "new "
             "cluster, correct the URL of that member in --cluster or, if that "
             "member is lost, restart all nodes that wait",
             fact, o->id, o->id);
@@ -388,7 +389,7 @@ static void complete_text(void *ctx, enum situation s, int rc,
         /* Recommend a new id. With the old id and an empty directory, the node
          * could vote twice in one term. */
         (void)errmsg_text(em, rc,
-                          "--join is missing: this node founded a new cluster "
+                          "--join is missing: this node created a new cluster "
                           "and voted in it, so its id must not be used again");
         break;
     case SITUATION_FOUNDERS_DIFFER:

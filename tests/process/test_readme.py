@@ -129,5 +129,5 @@ class SingleNode(Newcomer):
         self.press_ctrl_c()
         node = self.in_terminal(self.single)
         self.assertEqual(node.wait_exit(), 1, node.log())
-        self.assertIn("To found a new cluster, set another --data-dir", node.log())
+        self.assertIn("To create a new cluster, set another --data-dir", node.log())
         self.wait_healthy(self.in_terminal(self.single + " --data-dir single"), 9021)

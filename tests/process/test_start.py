@@ -146,7 +146,7 @@ class Log(unittest.TestCase):
             for node in c.nodes:
                 node.wait_said("ready to serve")
                 self.assertRegex(node.log(), r"\A"
-                                 r"\S+ info  node \d serves clients at .*: new, to found a cluster\n"
+                                 r"\S+ info  node \d serves clients at .*: new, to create a cluster\n"
                                  r"\S+ info  leader is 1 at term 2\n"
                                  r"\S+ info  ready to serve client requests\n\Z")
 

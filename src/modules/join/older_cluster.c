@@ -67,7 +67,7 @@ static int refuse_listed(const struct options *o, const struct raftnode_peer *m,
         " at %s has a member %" PRIu64
         ", but there is no data in %s: check --data-dir and --wal-dir. If "
         "this member is new, start it with --join. If it has lost its data, "
-        "run %s. To found a new cluster, correct the "
+        "run %s. To create a new cluster, correct the "
         "URL of member %" PRIu64 " in --cluster",
         m->id, m->url, o->id, o->data_dir, server_replace_command(o), m->id);
 }
@@ -81,13 +81,14 @@ static void log_waiting(const struct options *o, const struct logger *lg,
                      "The cluster is at"
                    : "start it with --join";
 
-    log_warn(lg,
-             "waiting, because member %" PRIu64
-             " at %s already has a cluster, and this node would found a second "
-             "one without its data. To add this node to that cluster, %s %s. "
-             "To found a new cluster, correct the URL of member %" PRIu64
-             " in --cluster or, if that member is lost, restart this node",
-             m->id, m->url, how_to_join, m->url, m->id);
+    log_warn(
+        lg,
+        "waiting, because member %" PRIu64
+        " at %s already has a cluster, and this node would create a second "
+        "one without its data. To add this node to that cluster, %s %s. "
+        "To create a new cluster, correct the URL of member %" PRIu64
+        " in --cluster or, if that member is lost, restart this node",
+        m->id, m->url, how_to_join, m->url, m->id);
 }
 
 /* Wait while the member `m` belongs to an older cluster. If `m` then stops

@@ -161,7 +161,8 @@ static bool may_be_guest(struct seating *g, struct http_exchange *x,
                                         (struct bytes){0}, (struct bytes){0});
 
     if (v == ACCESS_PENDING && g->login.cb == NULL) {
-        g->login = (struct access_login){.cb = on_login, .peer = "of a seat"};
+        g->login =
+            (struct access_login){.cb = on_login, .peer = "of a joining node"};
         gate->login(gate->access, &g->login, authorization);
     }
     return v == ACCESS_GRANTED;

@@ -47,13 +47,13 @@ static bool set_if_empty(const struct flag *f, const char *v, void *field)
 }
 
 static const struct flag flags[] = {
-    {"members", "[NAME=]URL,...", FOR_MEMBERS,
-     "peer URLs of members that find their own ids", "a list of URLs",
+    {"members", "[NAME=]URL,...", FOR_CLUSTER,
+     "peer URLs of all nodes, the same on each machine", "a list of URLs",
      FLAG_OWN(flag_set_lines, given.members)},
-    {"if-empty", "found|restore|wait", FOR_MEMBERS,
-     "what to do if all --members are empty (found)", "found, restore or wait",
+    {"if-empty", "found|restore|wait", FOR_CLUSTER,
+     "if no node has data (found: start empty)", "found, restore or wait",
      FLAG_OWN(set_if_empty, if_empty)},
-    {"restart-hint", "COMMAND", FOR_MEMBERS,
+    {"restart-hint", "COMMAND", FOR_CLUSTER,
      "how to restart all --members, shown in the log", "a command",
      FLAG_TEXT(restart_hint)},
     {0},
@@ -304,6 +304,10 @@ static void close_seat(void *own)
 
 const struct module seats_module = {
     .flags = flags,
+    .example =
+        "Run a cluster that repairs itself, with this line on each machine:\n"
+        "  raftexample --port 12380 --data-dir /var/lib/raftexample \\\n"
+        "      --members http://db1:12379,http://db2:12379,http://db3:12379\n",
     .settle = settle,
     .prepare = prepare,
     .open = open_seat,

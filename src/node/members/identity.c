@@ -191,10 +191,11 @@ void identity_apply(struct raftnode *rn, const struct raft_entry *e,
     if (rn->membership.identity.level == CLUSTER_LEVEL_IDENTITY &&
         before.level < CLUSTER_LEVEL_IDENTITY) {
         cluster_id_print(&rn->membership.identity, id);
-        log_change(rn,
-                   "level 2 is now in use: the identity of this cluster is "
-                   "%s; nodes of other clusters are refused",
-                   id);
+        log_change(
+            rn,
+            "feature level 2 is now in use: the identity of this cluster is "
+            "%s; nodes of other clusters are refused",
+            id);
     }
 }
 

@@ -161,8 +161,8 @@ void levels_log_waiting(struct raftnode *rn,
             PATIENCE * rn->cfg.election_ticks) {
         w->is_logged = true;
         (void)errmsg_text(&em, 0,
-                          "level %" PRIu64 "%s waits for member %" PRI_MEMBER
-                          ": it %s",
+                          "feature level %" PRIu64
+                          "%s waits for member %" PRI_MEMBER ": it %s",
                           level,
                           level == CLUSTER_LEVEL_IDENTITY
                               ? ", which keeps other clusters out,"

@@ -368,7 +368,8 @@ static void member_added(struct raftnode *rn, uint64_t id, const char *url,
            known == NULL ? "an unknown address" : known,
            votes ? ""
            : conf_change_marks(raft_entry_data(e)).is_guest
-               ? " as a guest, without a vote until a leader lists it"
+               ? " as a guest, without a vote until it is in the leader's "
+                 "--members"
            : stays ? " as a copy, without a vote until it is promoted"
                    : "; it votes once it is connected and has caught up");
     addresses_dial(rn, id);

@@ -90,11 +90,12 @@ static void set_reason(struct raftnode *rn, uint64_t id)
     struct errmsg *reason = &rn->founding.reason;
 
     if (has_older_cluster(rn, id)) {
-        (void)errmsg_text(reason, ERR_INVALID,
-                          "waiting, because member %" PRI_MEMBER
-                          " already has a cluster, and this node would found a "
-                          "second one without its data",
-                          id);
+        (void)errmsg_text(
+            reason, ERR_INVALID,
+            "waiting, because member %" PRI_MEMBER
+            " already has a cluster, and this node would create a "
+            "second one without its data",
+            id);
     } else if (raftnode_listed_url(rn, id) == NULL) {
         (void)errmsg_text(reason, ERR_INVALID,
                           "waiting for member %" PRI_MEMBER
@@ -123,7 +124,7 @@ static void log_reason(const struct raftnode *rn, uint64_t id)
         log_warn(rn->lg, "%s", em.text);
     } else if (!has_found_older_cluster(rn)) {
         log_info(rn->lg,
-                 "%s. Without a response, a new cluster is founded after "
+                 "%s. Without a response, a new cluster is created after "
                  "%" PRIu64 " s",
                  em.text, left_ms / 1000);
     }
@@ -216,13 +217,13 @@ void founding_fail(struct raftnode *rn)
     if (core_state(rn).hard.vote != RAFT_NONE) {
         raftnode_fail_with_advice(
             rn, SITUATION_SECOND_CLUSTER_VOTED,
-            "the cluster is already running, but this node founded a new one, "
+            "the cluster is already running, but this node created a new one, "
             "and has voted in it");
         return;
     }
     raftnode_fail_with_advice(
         rn, SITUATION_SECOND_CLUSTER,
-        "the cluster is already running, but this node founded a new one");
+        "the cluster is already running, but this node created a new one");
 }
 
 /* Return whether the founders without an older cluster are a majority. */
@@ -259,7 +260,7 @@ void raftnode_report_older_cluster(struct raftnode *rn, uint64_t told_by)
 void founding_fail_lists(struct raftnode *rn)
 {
     raftnode_fail_with_advice(rn, SITUATION_FOUNDERS_DIFFER,
-                              "this node and its leader founded the cluster "
+                              "this node and its leader created the cluster "
                               "with different lists of members");
 }
 
@@ -270,7 +271,7 @@ void founding_begin_level(struct raftnode *rn, const struct raft_entry *e)
 
     if (level != CLUSTER_LEVEL_COMMANDS) {
         raftnode_fail(rn, RAFTNODE_FAILED,
-                      "entry %" PRIu64 " begins level %" PRIu64
+                      "entry %" PRIu64 " begins feature level %" PRIu64
                       " of the cluster, which this release does not support: "
                       "start a newer release",
                       e->index, level);

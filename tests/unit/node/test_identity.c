@@ -385,5 +385,5 @@ TEST(test_founded_beside_a_running_cluster)
     assert_int_equal(raftnode_get_condition(node, &why), RAFTNODE_RUNNING);
     raftnode_report_older_cluster(node, 2); /* the other two are no majority */
     assert_int_equal(raftnode_get_condition(node, &why), RAFTNODE_FAILED);
-    assert_contains(why, "this node founded a new one");
+    assert_contains(why, "this node created a new one");
 }
