@@ -204,6 +204,22 @@ static void offer_unselected(const struct reading *r)
     }
 }
 
+/* Offer the nearest state of each history of the same family that the path does
+ * not select. */
+static void offer_other_histories(const struct reading *r)
+{
+    const struct run_set *selected = &r->choice.selected;
+
+    for (size_t i = 0; selected->n > 0 && i < r->all->n; i++) {
+        const struct run *run = &r->all->items[i];
+
+        if (run->next == NULL && !run_set_has(selected, run) &&
+            run_same_family(r->all, run, selected->items[0])) {
+            (void)offer_nearest(r, run);
+        }
+    }
+}
+
 static int refuse_moment(const struct reading *r, struct errmsg *em)
 {
     const struct run_set *selected = &r->choice.selected;
@@ -224,6 +240,9 @@ static int refuse_moment(const struct reading *r, struct errmsg *em)
     }
     if (r->q->is_member == NULL) {
         offer_unselected(r);
+        if (r->out->n_choices == 0) {
+            offer_other_histories(r);
+        }
     }
     runs_print_spans(r->all, selected, r->q->zone, &times);
     int rc = errmsg_text(em, ERR_NOT_FOUND,

@@ -99,3 +99,28 @@ TEST(test_a_choice_across_a_gap_selects_its_own_fork)
     follow_choices();
     expect(copy->dir, 18, "1");
 }
+
+/* The first run has lost its beginning, and two forks follow it after a gap. */
+TEST(test_a_folder_without_a_state_leads_to_other_runs)
+{
+    struct process *p = start(SHOP, NULL);
+
+    put(p, 5, "lost");
+    finish(p, 6);
+    delete_last(p);
+    put(p, 10, "without a base");
+    finish(p, 12);
+    put(p, 15, "lost, too");
+    struct process *later = start(SHOP, p);
+    struct process *copy = start(SHOP, p);
+
+    later->file.since = copy->file.since = BEGIN + 16;
+    write_base(later, 20);
+    put(later, 30, "original");
+    finish(later, 31);
+    write_base(copy, 20);
+    put(copy, 30, "copy");
+    finish(copy, 31);
+    refuse(p->dir, 11, 2);
+    follow_choices();
+}
