@@ -1,5 +1,5 @@
 /* The endpoint and the credentials of a bucket, from the variables and files of
- * the AWS CLI (docs/operations.md). No address is contacted unless a setting
+ * the AWS CLI (docs/buckets.md). No address is contacted unless a setting
  * names it, so there is no fallback to the metadata service of an instance. */
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* Points in the history of a cluster (docs/formats.md, "Archives").
+/* Points in the history of a cluster (docs/formats.md, "Points").
  *
  * A point has a running checksum of all that has happened before it. Two
  * machines that have the same point therefore have the same history up to it.

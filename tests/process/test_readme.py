@@ -14,8 +14,8 @@ import printed
 from clone import CloneTest
 from cluster import Closed, free_port, http, is_free, wait_for
 
-# Commands that install or compile. CI runs them before the tests.
-NOT_RUN = ("scripts/test", "go install ", "export PATH=")
+# Commands that fetch, install or compile. CI runs them before the tests.
+NOT_RUN = ("git clone ", "scripts/test", "go install ", "export PATH=")
 
 
 class Newcomer(CloneTest):

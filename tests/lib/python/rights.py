@@ -1,4 +1,4 @@
-"""A model of the rights of clients, as docs/operations.md, docs/http-api.md and
+"""A model of the rights of clients, as docs/rights.md, docs/http-api.md and
 docs/etcd-api.md describe them. It uses no code of the program.
 
 A name is the text of a key as bytes, without escapes except %2F and %3F, which are not
