@@ -21,7 +21,7 @@
 #include "src/base/alloc.h"
 #include "src/base/fatal.h"
 #include "src/host/fence.h"
-#include "src/lib/member/state.h"
+#include "src/lib/member/future.h"
 #include "src/net/http.h"
 #include "src/node/services.h"
 #include "src/os/vfs.h"
@@ -43,6 +43,11 @@ static struct etcdraft_member *member_of(struct host *h)
 static bool owns_loop(const struct etcdraft_member *m)
 {
     return m->host.loop == &m->own_loop;
+}
+
+unsigned member_count_forks(void)
+{
+    return n_forks;
 }
 
 bool member_is_inherited(const struct etcdraft_member *m)
@@ -217,6 +222,9 @@ static void refuse_requests(struct etcdraft_member *m)
         member_feed(m);
         member_report_finished(m);
     }
+    if (m->error != 0) {
+        member_end_waits(m);
+    }
 }
 
 /* If the member runs, a turn follows, which reads the inbox. */
@@ -302,6 +310,7 @@ static void on_line(void *ctx, enum log_level level, const char *line)
 static void fail_start(struct etcdraft_member *m)
 {
     m->error = ETCDRAFT_MEMBER_FAILED;
+    m->has_ended = true;
     log_error(&m->lg, "%s", m->why.text);
     etcdraft_member_wake(m); /* calls `ended`, if there is a loop */
 }
@@ -401,6 +410,7 @@ new_member(const struct etcdraft_member_options *o)
     ASSERT(rc == 0);
     uv_once(&once, watch_forks);
     m->n_forks = n_forks;
+    m->runner = future_thread_number();
     m->is_shut = true;
     m->o = *o;
     if (o->log != NULL) {

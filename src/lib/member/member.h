@@ -16,11 +16,12 @@
  * then apply it, in the same order. The group continues while a majority of its
  * members is running.
  *
- * Threads. Any thread may make requests, and call etcdraft_member_wake. All
- * other functions belong to the thread that runs the member, one at a time. The
- * functions of the program are called on that thread, unless their comment
- * names another one. A process may have several members, on one thread or on
- * several.
+ * Threads. Any thread may make requests, and call etcdraft_member_wake. A
+ * thread that does not run the member can wait for the result of a request with
+ * etcdraft_member_await. All other functions belong to the thread that runs the
+ * member, one at a time. The functions of the program are called on that
+ * thread, unless their comment names another one. A process may have several
+ * members, on one thread or on several.
  *
  * Processes. A member stays in the process that has opened it. In a child of
  * fork(), etcdraft_member_run fails, and requests and etcdraft_member_close do
@@ -51,6 +52,7 @@ extern "C" {
 #endif
 
 struct etcdraft_member;         /* opaque */
+struct etcdraft_member_future;  /* opaque */
 struct etcdraft_member_stream;  /* opaque */
 struct etcdraft_member_tls_ops; /* opaque */
 struct uv_loop_s;               /* uv_loop_t of libuv */
@@ -325,10 +327,11 @@ const char *etcdraft_member_why(struct etcdraft_member *m);
 void etcdraft_member_fail(struct etcdraft_member *m, const char *why);
 
 /* Let another member lead, complete the requests, and free the member. This
- * takes up to 3 s. Other threads must have ceased to use it. Do not call this
- * function in a function that the member calls. A member of `loop` can be
- * closed everywhere. The loop closes it later, and then calls `closed`. Does
- * nothing if `m` is NULL. */
+ * takes up to 3 s. Other threads must have ceased to use it, but they may still
+ * be in etcdraft_member_await, or call that later. Do not call this function in
+ * a function that the member calls. A member of `loop` can be closed
+ * everywhere. The loop closes it later, and then calls `closed`. Does nothing
+ * if `m` is NULL. */
 void etcdraft_member_close(struct etcdraft_member *m);
 
 /* --- requests ---
@@ -410,6 +413,51 @@ void etcdraft_member_promote(struct etcdraft_member *m, uint64_t id,
  * members are running. */
 void etcdraft_member_remove(struct etcdraft_member *m, uint64_t id,
                             etcdraft_member_done *done, void *ctx);
+
+/* --- waiting for a result --- */
+
+/* Pass this as `done` to any request, and the address of a pointer as `ctx`.
+ * The request stores a future there, which you must pass to
+ * etcdraft_member_await exactly once:
+ *
+ *   struct etcdraft_member_future *f;
+ *
+ *   etcdraft_member_write(m, command, len, ETCDRAFT_MEMBER_FUTURE, &f);
+ *   struct etcdraft_member_result *r = etcdraft_member_await(f, 30000);
+ *   ...
+ *   free(r);
+ *
+ * The value is no function that could be called. */
+#define ETCDRAFT_MEMBER_FUTURE ((etcdraft_member_done *)1)
+
+/* Wait for the result of a request for up to `ms` milliseconds, or without
+ * limit if `ms` is -1, and free `f`. Never returns NULL. The result is one
+ * block of memory, with its `why` and `data`, which the caller releases with
+ * free(). The member continues meanwhile, so lock the state if you read it
+ * after etcdraft_member_read.
+ *
+ * Repetitions. Until the wait ends, the library repeats the request whenever
+ * etcdraft_member_repeat would. It may return ETCDRAFT_MEMBER_NOT_DONE early,
+ * if the time that is left is too short for another attempt.
+ *
+ * Time limit. When the time is over, the result is ETCDRAFT_MEMBER_UNKNOWN if
+ * an attempt may have an effect, and otherwise ETCDRAFT_MEMBER_NOT_DONE. No
+ * further attempt begins. If the program writes the command again, that is a
+ * new write, even with the option `once`.
+ *
+ * Threads. Another thread must run the member. In a function that a member
+ * calls, such as `apply` or `done`, the wait is refused at once. The thread
+ * that has opened or last run the member is refused unless another thread runs
+ * the member within `request_ms`, or within `ms` if that is less. A refusal is
+ * like the end of the time, but with ETCDRAFT_MEMBER_REFUSED in the place of
+ * ETCDRAFT_MEMBER_NOT_DONE. A result that has already arrived is returned on
+ * any thread. In a child of fork(), the result is an error, without a wait.
+ *
+ * End of the member. If the member ends or is closed, each of its futures gets
+ * a result: ETCDRAFT_MEMBER_ENDED, or ETCDRAFT_MEMBER_UNKNOWN if the request
+ * may have an effect. A future stays valid after etcdraft_member_close. */
+struct etcdraft_member_result *
+etcdraft_member_await(struct etcdraft_member_future *f, int ms);
 
 /* --- the members of the group --- */
 

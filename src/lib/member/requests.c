@@ -6,7 +6,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/lib/member/state.h"
+#include "src/lib/member/future.h"
 #include "src/node/members/members.h"
 #include "src/node/services.h"
 #include "src/os/vfs.h"
@@ -94,6 +94,15 @@ static void free_call(struct call *c)
 {
     member_write_release(&c->w);
     xfree(c);
+}
+
+/* Free a call that is in no list and will have no attempt. Its `done` is not
+ * called, but a future gets a result, because a thread waits for it. */
+static void drop_call(struct call *c, const char *why)
+{
+    (void)__atomic_fetch_sub(&c->m->write_bytes, c->reserved, __ATOMIC_RELAXED);
+    future_detach(c, why);
+    free_call(c);
 }
 
 /* Also runs when an exception leaves `done`. */
@@ -189,6 +198,16 @@ void member_end_calls(struct etcdraft_member *m)
     m->backup.call = NULL;
 }
 
+void member_end_waits(struct etcdraft_member *m)
+{
+    list_for_each (it, &m->calls) {
+        future_detach(container_of(it, struct call, link), m->why.text);
+    }
+    list_for_each (it, &m->polled) {
+        future_detach(container_of(it, struct call, link), m->why.text);
+    }
+}
+
 void member_report_rest(struct etcdraft_member *m)
 {
     struct list *it;
@@ -199,7 +218,8 @@ void member_report_rest(struct etcdraft_member *m)
         member_report_finished(m);
     }
     while ((it = list_pop_front(&m->inbox)) != NULL) {
-        free_call(container_of(it, struct call, link));
+        drop_call(container_of(it, struct call, link),
+                  "the member is being closed");
     }
 }
 
@@ -217,6 +237,9 @@ struct call *member_new_call(struct etcdraft_member *m,
     if (data.len > 0) {
         memcpy(c->data, data.data, data.len);
     }
+    if (done == ETCDRAFT_MEMBER_FUTURE) {
+        future_attach(c);
+    }
     return c;
 }
 
@@ -228,7 +251,7 @@ void member_post(struct call *c)
                    !m->host.is_stopped && m->error == 0;
 
     if (member_is_inherited(m)) {
-        xfree(c);
+        drop_call(c, etcdraft_member_why(m));
         return;
     }
     if (is_seen) {
@@ -236,6 +259,12 @@ void member_post(struct call *c)
         m->has_work |= reporting->result.error == 0;
     }
     uv_mutex_lock(&m->lock);
+    /* The program may join the waiting thread before it closes the member. */
+    if (m->has_ended && c->future != NULL) {
+        uv_mutex_unlock(&m->lock);
+        drop_call(c, m->why.text);
+        return;
+    }
     list_push_back(&m->inbox, &c->link);
     if (!is_seen && !m->is_shut) {
         (void)uv_async_send(&m->mail);
@@ -249,7 +278,8 @@ static void begin_call(struct call *c)
     int rc = ERR_STOPPED;
 
     c->why = NULL;
-    if (member_has_node(m) && !m->host.is_stopped && m->error == 0) {
+    if (member_has_node(m) && !m->host.is_stopped && m->error == 0 &&
+        (c->future == NULL || future_begin_attempt(c->future))) {
         /* An earlier attempt may have succeeded meanwhile, which report() sees.
          */
         rc = c->w.has_answer ? ERR_PENDING : c->begin(c);
@@ -267,7 +297,9 @@ void member_feed(struct etcdraft_member *m)
 
     uv_mutex_lock(&m->lock);
     list_splice(&m->calls, &m->inbox);
+    m->has_ended = m->error != 0;
     uv_mutex_unlock(&m->lock);
+    __atomic_store_n(&m->runner, future_thread_number(), __ATOMIC_RELAXED);
     m->has_work = false;
     for (struct list *it = last->next, *next; it != &m->calls; it = next) {
         next = it->next;

@@ -4,6 +4,7 @@
  *   open.c       opens its directory, its port and its node
  *   options.c    checks the options
  *   requests.c   takes requests from any thread, and reports their results
+ *   future.c     lets a thread wait for a result
  *   group.c      changes and lists the members
  *   rescue.c     backup, restore and recovery
  *   roll_call.c  checks that no old member runs beside a new group
@@ -40,6 +41,7 @@ struct call {
     void (*poll)(struct call *c); /* see member_poll */
     etcdraft_member_done *done;
     void *ctx;
+    struct etcdraft_member_future *future; /* NULL unless a thread waits */
     int rc;
     const char *why; /* replaces the text of `rc`, or NULL */
     struct etcdraft_member_result result;
@@ -103,12 +105,16 @@ struct etcdraft_member {
     struct list calls;    /* passed to the node, or to a worker */
     struct list polled;   /* waiting for a condition (member_poll) */
     struct list finished; /* the result is not reported yet */
-    uv_mutex_t lock;      /* protects the inbox and is_shut */
+    uv_mutex_t lock;      /* protects the inbox, is_shut and has_ended */
     uv_async_t mail;      /* the inbox is not empty */
     bool is_shut;         /* `mail` does not exist */
+    bool has_ended;       /* `error` is set; copy for other threads */
     bool has_work;        /* the next turn has work, and must not wait */
 
     size_t write_bytes; /* memory of writes without a result; atomic access */
+    /* Number of the thread that has opened the member, or has last read its
+     * inbox (future_thread_number). Atomic access. */
+    uintptr_t runner;
 
     struct backup_job backup;
     uint64_t leader;    /* last argument of the program's `leader` */
@@ -137,6 +143,9 @@ struct etcdraft_member_tls_ops {
 };
 
 /* --- functions in member.c --- */
+
+/* Return the number of calls of fork() that have led to this process. */
+unsigned member_count_forks(void);
 
 /* Return whether this process is a child of the one that has opened `m`. */
 bool member_is_inherited(const struct etcdraft_member *m);
@@ -213,6 +222,10 @@ void member_report_finished(struct etcdraft_member *m);
 
 /* Finish all calls after a fatal error. Their outcome is unknown. */
 void member_end_calls(struct etcdraft_member *m);
+
+/* End the futures of a member that has ended. Some of its calls only finish
+ * when it is closed, but the program may first join the threads that wait. */
+void member_end_waits(struct etcdraft_member *m);
 
 /* Report the last results, before the member is freed. */
 void member_report_rest(struct etcdraft_member *m);
