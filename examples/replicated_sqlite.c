@@ -34,7 +34,6 @@
 
 #include <fcntl.h>
 #include <pthread.h>
-#include <semaphore.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -44,7 +43,6 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
-#include <time.h>
 #include <unistd.h>
 
 /* To try an upgrade, compile the earlier program with -DVERSION=1. */
@@ -52,7 +50,7 @@
 #define VERSION 2
 #endif
 
-#define REPEAT_SECONDS 30
+#define WAIT_MS 30000 /* for the result of a line, with all repetitions */
 
 static char *db_path;
 static sqlite3 *db;       /* only for the thread that runs the member */
@@ -61,7 +59,7 @@ static atomic_int lowest; /* lowest version in the group */
 static atomic_bool must_stop;
 
 /* Clients hold the lock while they make a request, so that none of them uses a
- * member that is being closed. */
+ * member that is being closed. They wait for the result without the lock. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct etcdraft_member *member;
 
@@ -324,40 +322,13 @@ static uint64_t checksum(void *ctx)
 
 /* --- clients --- */
 
-struct request {
-    sqlite3_str *out; /* the answer */
-    time_t deadline;  /* for repetitions */
-    sem_t is_done;
-};
-
-/* Runs on the thread of the member, which must not wait for a client. */
-static void done(void *ctx, const struct etcdraft_member_result *r)
-{
-    struct request *req = ctx;
-
-    if (time(NULL) < req->deadline && etcdraft_member_repeat(r)) {
-        return;
-    }
-    if (r->error != 0) {
-        sqlite3_str_appendf(req->out, "%s: %s\n",
-                            r->error == ETCDRAFT_MEMBER_NO_ANSWER ? "applied"
-                            : r->error == ETCDRAFT_MEMBER_UNKNOWN ? "unknown"
-                            : r->error == ETCDRAFT_MEMBER_REFUSED ? "error"
-                                                                  : "not done",
-                            r->why);
-    } else if (r->len > 0) {
-        sqlite3_str_append(req->out, r->data, (int)r->len);
-    }
-    sem_post(&req->is_done);
-}
-
 static bool is_query(const char *line)
 {
     return sqlite3_strnicmp(line, "SELECT", 6) == 0;
 }
 
 /* Make the request for a line. Returns NULL, or the answer if it is refused. */
-static const char *submit(const char *line, struct request *req)
+static const char *submit(const char *line, struct etcdraft_member_future **f)
 {
     char address[100];
     unsigned long long id;
@@ -366,13 +337,13 @@ static const char *submit(const char *line, struct request *req)
     if (member == NULL) {
         return "not done: the server is stopping\n";
     } else if (sscanf(line, ".add %llu %99s", &id, address) == 2) {
-        etcdraft_member_add(member, id, address, done, req);
+        etcdraft_member_add(member, id, address, ETCDRAFT_MEMBER_FUTURE, f);
     } else if (sscanf(line, ".remove %llu", &id) == 1) {
-        etcdraft_member_remove(member, id, done, req);
+        etcdraft_member_remove(member, id, ETCDRAFT_MEMBER_FUTURE, f);
     } else if (strncmp(line, ".backup ", 8) == 0) {
-        etcdraft_member_backup(member, line + 8, done, req);
+        etcdraft_member_backup(member, line + 8, ETCDRAFT_MEMBER_FUTURE, f);
     } else if (is_query(line)) {
-        etcdraft_member_read(member, done, req);
+        etcdraft_member_read(member, ETCDRAFT_MEMBER_FUTURE, f);
     } else if (is_next && lowest < 2) {
         return "not done: not all members are known to have version 2\n";
     } else if (!is_next && line[0] == '.') {
@@ -381,32 +352,24 @@ static const char *submit(const char *line, struct request *req)
         /* OR ROLLBACK would also undo the earlier commands of the batch. */
         return "error: the word ROLLBACK is not allowed\n";
     } else {
-        etcdraft_member_write(member, line, strlen(line) + 1, done, req);
+        etcdraft_member_write(member, line, strlen(line) + 1,
+                              ETCDRAFT_MEMBER_FUTURE, f);
     }
     return NULL;
 }
 
-static void answer(const char *line, sqlite3_str *out)
+static const char *outcome(int error)
 {
-    struct request req = {.out = out, .deadline = time(NULL) + REPEAT_SECONDS};
+    return error == ETCDRAFT_MEMBER_NO_ANSWER ? "applied"
+           : error == ETCDRAFT_MEMBER_UNKNOWN ? "unknown"
+           : error == ETCDRAFT_MEMBER_REFUSED ? "error"
+                                              : "not done";
+}
 
-    sem_init(&req.is_done, 0, 0);
-    pthread_mutex_lock(&lock);
-    const char *refusal = submit(line, &req);
-
-    pthread_mutex_unlock(&lock);
-    while (refusal == NULL && sem_wait(&req.is_done) != 0) {
-        /* A signal has interrupted the wait. */
-    }
-    sem_destroy(&req.is_done);
-    if (sqlite3_str_length(out) > 0) {
-        return;
-    }
-    if (refusal != NULL || !is_query(line)) {
-        sqlite3_str_appendall(out, refusal != NULL ? refusal : "ok\n");
-        return;
-    }
-    /* All earlier writes are committed here, so this thread can read them. */
+/* Run a SELECT on the client's thread. After etcdraft_member_read, all earlier
+ * writes are committed in the database. */
+static void query(const char *line, sqlite3_str *out)
+{
     sqlite3 *view = freeze(NULL);
 
     if (view == NULL) {
@@ -415,6 +378,32 @@ static void answer(const char *line, sqlite3_str *out)
         run_for_client(view, line, out);
         thaw(NULL, view);
     }
+}
+
+static void answer(const char *line, sqlite3_str *out)
+{
+    struct etcdraft_member_future *future = NULL;
+
+    pthread_mutex_lock(&lock);
+    const char *refusal = submit(line, &future);
+
+    pthread_mutex_unlock(&lock);
+    if (refusal != NULL) {
+        sqlite3_str_appendall(out, refusal);
+        return;
+    }
+    struct etcdraft_member_result *r = etcdraft_member_await(future, WAIT_MS);
+
+    if (r->error != 0) {
+        sqlite3_str_appendf(out, "%s: %s\n", outcome(r->error), r->why);
+    } else if (is_query(line)) {
+        query(line, out);
+    } else if (r->len > 0) {
+        sqlite3_str_append(out, r->data, (int)r->len);
+    } else {
+        sqlite3_str_appendall(out, "ok\n");
+    }
+    free(r);
 }
 
 static void *serve(void *client)
