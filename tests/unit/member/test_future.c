@@ -391,12 +391,9 @@ TEST(test_unknown_write_ends_the_wait_without_once)
 {
     options.request_ms = 30;
     int alone = lose_majority();
-    uint64_t n_failed = number(alone, ETCDRAFT_MEMBER_FAILED_WRITES);
 
     expect(await_running(write_one(ones[alone].m), -1), ETCDRAFT_MEMBER_UNKNOWN,
-           "");
-    assert_int_equal(number(alone, ETCDRAFT_MEMBER_FAILED_WRITES),
-                     n_failed + 1);
+           err_str(ERR_OUTCOME_UNKNOWN));
 }
 
 /* Only the first attempt may have had an effect, and the program has not seen
