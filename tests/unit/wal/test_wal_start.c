@@ -67,6 +67,27 @@ TEST(test_few_segments_are_not_skipped)
     assert_int_equal(start_at(r, 40), ERR_DAMAGED);
 }
 
+/* A start measures few segments to decide whether to skip them. */
+TEST(test_each_call_of_a_start_with_few_segments_fails)
+{
+    struct wal_rig *r = *state;
+    bool has_failed = true;
+    bool has_failed_to_measure = false;
+
+    write_long_log(r, 40);
+    for (uint64_t k = 1; has_failed; k++) {
+        sim_vfs_fail_once(r->v, k, -EMFILE);
+        int rc = start_at(r, 40);
+
+        has_failed = sim_vfs_has_failed(r->v);
+        sim_vfs_heal(r->v);
+        assert_true(rc == 260 || (has_failed && rc == -EMFILE));
+        has_failed_to_measure |=
+            rc < 0 && strstr(r->em.text, "size of a segment") != NULL;
+    }
+    assert_true(has_failed_to_measure);
+}
+
 TEST(test_few_large_segments_are_skipped)
 {
     struct wal_rig *r = *state;
