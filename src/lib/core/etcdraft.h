@@ -140,9 +140,9 @@ MUST_CHECK int raft_check_storage(const struct raft_storage_trial *t,
 /* The version of this header. If the major number changes, programs must be
  * compiled again. The name of the shared library contains the major number. */
 #define RAFT_VERSION_MAJOR 0
-#define RAFT_VERSION_MINOR 6
+#define RAFT_VERSION_MINOR 7
 #define RAFT_VERSION_PATCH 0
-#define RAFT_VERSION       "0.6.0"
+#define RAFT_VERSION       "0.7.0"
 
 /* Return the version of the library with which the program runs. */
 const char *raft_version(void);
