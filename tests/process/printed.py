@@ -30,9 +30,17 @@ def section(path, heading):
     return page(path).split("\n## %s\n" % heading)[1].split("\n## ")[0]
 
 
+def parts(path):
+    """Return the text below each heading of a page, up to the next heading of any level."""
+    _, *found = re.split(r"^#+ (.*)\n", page(path), flags=re.M)
+    assert len(set(found[::2])) == len(found[::2]), path + " has a heading twice"
+    return dict(zip(found[::2], found[1::2]))
+
+
 def blocks(text, kinds=TYPED):
-    """Return the texts of the blocks of these kinds, also of those in lists."""
-    return [textwrap.dedent(body) for _, kind, body in BLOCK.findall(text) if kind in kinds]
+    """Return the texts of the blocks of these kinds, or of all if `kinds` is None. Blocks in
+    lists count, too."""
+    return [textwrap.dedent(body) for _, kind, body in BLOCK.findall(text) if kinds is None or kind in kinds]
 
 
 def steps(block):

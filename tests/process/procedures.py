@@ -132,8 +132,9 @@ class Procedure(unittest.TestCase):
             self.type_for_each(update, (1, 2))
 
     def move(self, dead=None):
-        block, = self.read("Move the whole cluster")
+        block, connect = self.read("Move the whole cluster")
         if dead is not None:
             block = re.sub(r"(?m)^ssh 10\.0\.0\.%d .*\n" % dead, "", block)
         with self.hurried():
             self.type(block)
+            self.type(connect)

@@ -12,8 +12,9 @@ import shutil
 import subprocess
 import unittest
 
-from cluster import BINARY, ROOT, Cluster, KeepAlive, wait_for
+from cluster import BINARY, Cluster, KeepAlive, wait_for
 from etcd import BUILT, Release, Server, releases, run
+from guides import blocks
 
 prepare = releases
 
@@ -266,16 +267,14 @@ class Backups(unittest.TestCase):
             self.assertEqual(ctl(other[1], "get", "/a/k"), "/a/k\n1\n")
 
 
-def printed(heading):
-    """Return the blocks of commands below a heading of docs/from-etcd.md."""
-    with open(os.path.join(ROOT, "docs", "from-etcd.md"), encoding="utf-8") as f:
-        text = f.read().split("\n## %s\n" % heading)[1].split("\n#")[0]
-    return re.findall(r"^```bash\n(.*?)^```$", text, re.S | re.M)
+def without_tls(block):
+    return re.sub(r" +--(dest-)?(cacert|cert|key) \S+", "", block.replace("\\\n", ""))
 
 
 @unittest.skipUnless(releases(), "there is no etcd")
 class Manual(unittest.TestCase):
-    """Run the examples of docs/from-etcd.md with free ports and other directories."""
+    """Run the commands of docs/from-etcd.md that move data with the newest etcd, on free ports
+    and without TLS. test_from_etcd.py follows the whole page with Debian's etcd."""
 
     def start(self, commands, c, etcd):
         names = {"10.0.0.1:12380": "127.0.0.1:%d" % c[1].port,
@@ -304,7 +303,8 @@ class Manual(unittest.TestCase):
         self.assertEqual(p.returncode, 0, said)
 
     def test_by_snapshot(self):
-        there, *back = printed("With a snapshot")
+        there, _ = blocks("from-etcd.md", "With a snapshot")
+        save, _, restore, _ = blocks("from-etcd.md", "Back to etcd")
         with Cluster(1, start=False) as c:
             with Server(releases()[-1], c.dir) as old:
                 fill(old)
@@ -315,14 +315,14 @@ class Manual(unittest.TestCase):
             ctl(c[1], "put", "a", "later")
             new = Server(releases()[-1], c.dir)
             shutil.copytree(old.data, new.data)
-            self.run_all("".join(back), c, new)
+            self.run_all(without_tls(save) + restore, c, new)
             with new:
                 self.assertEqual(all_keys(new), {**all_keys(c[1]), "header": all_keys(new)[
                     "header"]})
                 self.assertEqual(revision(new), revision(c[1]))
 
     def test_by_mirror(self):
-        there, = printed("While it is in use")
+        there = without_tls(blocks("from-etcd.md", "While it is in use")[0])
         back = re.sub(r"(--endpoints=)(\S+) make-mirror (\S+)", r"\1\3 make-mirror \2", there)
         with Cluster(1) as c, Server(releases()[-1], c.dir) as etcd:
             for commands, old, new in ((there, etcd, c[1]), (back, c[1], etcd)):

@@ -1,0 +1,105 @@
+"""Follow the procedures of docs/backup.md and docs/encryption.md that tests/process leaves out
+(tests/process/guides.py)."""
+
+import json
+import pathlib
+import re
+
+from cluster import wait_for
+from guides import Guide, blocks, follows, needs
+
+PAGE = "encryption.md"
+
+
+class Archives(Guide):
+    def write_and_archive(self, value, archive="s3://backups/config"):
+        self.you.type("raftexample status --wait\nraftexample put /value " + value)
+        self.wait_archived(value, archive)
+
+    def keys_in_use(self):
+        """Return the digits of the keys with which a full backup is encrypted."""
+        return {m[1] for name in self.bucket.objects.copy() if (m := re.search(r"-age-(\w+)/.*base", name))}
+
+    @follows("backup.md", "Restore")
+    def test_cluster_restores_itself(self):
+        self.set_up_three_with_archive(*blocks("backup.md", "Restore"))
+        for computer in self.three:
+            computer.lose_disk()
+        self.type_on_all("systemctl start raftexample")
+        self.you.type("raftexample status --wait")
+        self.assert_has_greeting()
+
+    @needs("age")
+    @follows("encryption.md", "Turn it on")
+    def test_turn_encryption_on(self):
+        self.set_up_three_with_archive()
+        create, install, setting, verify, decrypt = blocks(PAGE, "Turn it on")
+        self.you.type(create)
+        self.type_for_each(install)
+        self.restart_one_at_a_time(setting)
+        self.you.type(verify)
+        self.you.type("raftexample put /config/password swordfish")
+        self.wait_archived("swordfish")
+
+        text = ""
+        for name, content in self.bucket.objects.copy().items():
+            if "-age-" in name:
+                pathlib.Path(self.you.root, "FILE").write_bytes(content)
+                text += self.you.type(decrypt, {"zcat": "zcat | tr -cd a-z"})
+        self.assertIn("swordfish", text)
+
+        self.you.type("raftexample backup cluster.backup")
+        for file in ("cluster.backup", self.make_daily_backup(setting)):
+            self.you.type("age -d -i archive.key %s | grep -a swordfish >/dev/null" % file)
+        self.assertIn("swordfish", self.you.type(blocks("troubleshooting.md", "Keys are wrong")[0]))
+        self.restore_all_machines()
+        self.you.type("$ raftexample get /config/password\nswordfish")
+
+    @needs("age")
+    @follows("encryption.md", "Replace the key", "A key is missing or wrong", "Turn it off")
+    def test_replace_the_key_and_turn_it_off(self):
+        self.set_up_three_with_archive()
+        create, install, setting, verify, _ = blocks(PAGE, "Turn it on")
+        self.you.type(create)
+        self.type_for_each(install)
+        self.restart_one_at_a_time(setting)
+        self.you.type(verify)
+        self.write_and_archive("first")
+        old, = wait_for(self.keys_in_use, "an encrypted full backup")
+
+        append, install, prefer, check, remove = blocks(PAGE, "Replace the key")
+        for step, value in ((append, "second"), (prefer, "third")):
+            self.you.type(step)
+            self.type_for_each(install)
+            self.write_and_archive(value)
+        new, = wait_for(lambda: self.keys_in_use() - {old}, "a full backup with the new key")
+        self.assertIn(old, self.you.type(check, status=1))
+        self.remove_the_old_key_too_early(install)
+
+        for name in self.bucket.objects.copy():
+            if "-age-" + new not in name:
+                del self.bucket.objects[name]  # as if it had expired
+        self.you.type(check)
+        self.you.type(remove)
+        self.type_for_each(install)
+        self.write_and_archive("fourth")
+
+        self.type_on_all(*blocks(PAGE, "Turn it off"))
+        self.restart_one_at_a_time()
+        self.you.type("unset RAFTEXAMPLE_ARCHIVE_KEY")
+        self.write_and_archive("fifth", "s3://backups/plain")
+
+    def remove_the_old_key_too_early(self, install):
+        def alarm():
+            status = self.you.type("curl -s --cacert certs/admin/ca.pem --cert certs/10.0.0.1/node.pem "
+                                   "--key certs/10.0.0.1/node.key https://10.0.0.1:12379/status")
+            return json.loads(status).get("archive", {})
+
+        self.you.type("cp archive.key both.key\ncp new.key archive.key")
+        self.you.type(install)
+        self.you.type("cp both.key archive.key")
+        wait_for(lambda: "lacks the key" in alarm().get("reason", ""), "the alarm")
+        self.you.type(*blocks(PAGE, "A key is missing or wrong"))
+        self.you.type("raftexample status --wait\nraftexample move-leader 10.0.0.1")
+        self.write_and_archive("again")
+        wait_for(lambda: alarm().get("ok"), "the end of the alarm")

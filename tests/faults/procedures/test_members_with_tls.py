@@ -1,0 +1,94 @@
+"""Follow docs/members.md on the machines of docs/run.md, with its certificates and variables
+(tests/process/guides.py). tests/process/procedures.py has a writer and a faster clock instead."""
+
+import json
+
+from cluster import wait_for
+from guides import Guide, blocks, follows
+
+PAGE = "members.md"
+
+
+class Members(Guide):
+    def new_machines(self, numbers, members):
+        computers = [self.prepare_new_machine(n) for n in numbers]
+        for computer in computers:
+            computer.add_settings(members)
+        return computers
+
+    def update(self, block, members, computers):
+        for computer in computers:
+            computer.add_settings(members)
+            self.type_for_each(block, [computer])
+
+    def expect(self, voters, others=()):
+        """Wait until these machines are the members, and check that each has the data."""
+        def roles():
+            members = map(json.loads, self.you.terminal.run("raftexample member list --json")[1].splitlines())
+            return {m["name"]: m["role"] in ("voter", "leader") for m in members}
+        expected = {computer.address: computer in voters for computer in (*voters, *others)}
+        wait_for(lambda: roles() == expected, "the members %s" % expected)
+        for computer in voters:
+            self.you.type("$ raftexample get %s:12380 /greeting\nhello" % computer.address)
+
+    @follows("members.md", "Grow", "Shrink", "Guests")
+    def test_grow_and_shrink(self):
+        self.set_up_three()
+        members, start, update, wait = blocks(PAGE, "Grow")
+        new = self.new_machines((4, 5), members)
+        self.you.type(start)
+        self.expect(self.three, new)
+        self.you.type(*blocks(PAGE, "Guests"))
+        self.expect(self.three + new[:1], new[1:])
+        self.update(update, members, self.three)
+        self.you.type(wait)
+        self.expect(self.three + new)
+
+        members, update, switch_off = blocks(PAGE, "Shrink")
+        self.update(update, members, self.three + new)
+        self.type_for_each(switch_off, new, "10.0.0.4")
+        self.expect(self.three)
+
+    @follows("members.md", "Replace a member")
+    def test_replace(self):
+        self.set_up_three()
+        members, replace, update = blocks(PAGE, "Replace a member")
+        self.three[2].switch_off()
+        new = self.new_machines([4], members)
+        self.you.type(replace)
+        self.update(update, members, self.three[:2])
+        self.expect(self.three[:2] + new)
+
+    @follows("members.md", "Move the whole cluster")
+    def test_move(self):
+        self.set_up_three()
+        members, move, connect = blocks(PAGE, "Move the whole cluster")
+        new = self.new_machines((4, 5, 6), members)
+        self.you.type(move)
+        self.you.type(connect)
+        self.expect(new)
+
+    @follows("members.md", "Remove a standby")
+    def test_remove_a_standby(self):
+        self.set_up_standby()
+        self.you.type(*blocks(PAGE, "Remove a standby"))
+        members, update, _ = blocks(PAGE, "Shrink")
+        self.update(update, members, self.three)
+        self.you.type("raftexample status --wait")
+        self.expect(self.three)
+
+    @follows("sites.md", "The main site returns")
+    def test_main_site_returns(self):
+        standby = self.set_up_standby()
+        self.switch_to(standby)
+        self.you.type("raftexample put /later 1")
+        self.type_on_all("systemctl start raftexample")
+        self.type_on_all(*blocks("sites.md", "The main site returns"))
+
+        # Their list already has all four. A lone voter is restarted without --may-restart.
+        self.type_on_all("systemctl start raftexample")
+        standby.add_settings(self.three[0].type("grep ^RAFTEXAMPLE_MEMBERS /etc/default/raftexample"))
+        standby.type("systemctl restart raftexample")
+        self.you.type(blocks(PAGE, "Grow")[-1])
+        self.expect(self.three + [standby])
+        self.you.type("$ raftexample get 10.0.0.1:12380 /later\n1")

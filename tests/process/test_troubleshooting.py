@@ -1,0 +1,164 @@
+"""Break a cluster, and repair it as docs/troubleshooting.md describes (guides.py).
+test_guides.py has the repairs that need an archive, and tests/faults/procedures the rest."""
+
+import os
+import re
+
+from cluster import wait_for
+from guides import Guide, blocks, follows, needs
+
+PAGE = "troubleshooting.md"
+
+
+class Troubleshooting(Guide):
+    @follows("troubleshooting.md", "A node is down", "A node does not start", "A disk is lost", "The majority is lost")
+    @follows("monitoring.md", "The log")
+    def test_stopped_nodes_and_lost_disks(self):
+        self.set_up_three()
+        self.repair_a_node(self.three[1], "A node is down")
+        self.repair_a_node(self.three[1], "A node does not start")
+        self.assertIn("node.key", self.three[1].type(*blocks("monitoring.md", "The log")))
+
+        empty, wait = blocks(PAGE, "A disk is lost")
+        self.three[2].lose_disk()
+        self.three[2].type(empty)
+        self.you.type(wait)
+
+        empty, recover, wait = blocks(PAGE, "The majority is lost")
+        survivor, lost = self.three[2], self.three[:2]
+        for computer in lost:
+            computer.lose_disk()
+        self.type_on_all(empty, lost)
+        survivor.node.wait_said("--in-place")
+        survivor.type(recover)
+        self.you.type(wait)
+        self.assert_has_greeting()
+
+    def repair_a_node(self, computer, heading):
+        read_log, start = blocks(PAGE, heading)
+        key = computer.own("/etc/raftexample/node.key")
+        computer.switch_off()
+        os.rename(key, key + ".away")
+        self.assertFalse(computer.node.start())
+        self.assertIn(key, computer.type(read_log).splitlines()[-1])
+        os.rename(key + ".away", key)
+        computer.type(start)
+        self.you.type("raftexample status --wait")
+
+    @follows("troubleshooting.md", "There are two histories")
+    def test_two_histories(self):
+        """First one machine is restored from a backup beside a working cluster, and then all."""
+        self.set_up_three()
+        status, empty, choose, wait = blocks(PAGE, "There are two histories")
+        self.you.type(blocks("backup.md", "Back up")[0])
+        self.you.type("raftexample put /later 1")
+
+        def restore_on(computers):
+            for computer in computers:
+                computer.lose_disk()
+                computer.type("raftexample restore %s/cluster.backup --id 1 --cluster 1=https://%s:12379 "
+                              "--data-dir /var/lib/raftexample" % (self.you.root, computer.address))
+            self.type_on_all("systemctl start raftexample", computers)
+            self.wait_until_succeeds("raftexample status 2>&1 | grep 'the files stay in place'")
+            self.assertIn("the files stay in place", self.you.type(status, status=1))
+
+        restore_on(self.three[2:])
+        self.three[2].type(empty)
+        self.you.type(wait)
+        self.you.type("$ raftexample get 10.0.0.3:12380 /later\n1")
+
+        restore_on(self.three)
+        for computer in self.three:
+            computer.node.wait_said("--choose")
+        self.three[1].type(choose)
+        self.you.type(wait)
+        self.assert_has_greeting()
+        self.you.type("raftexample get /later --exit-code", status=3)
+        self.three[0].type("ls /var/lib/raftexample/before-recover")
+
+    @needs("etcdctl")
+    @follows("troubleshooting.md", "The store is full")
+    def test_full_store(self):
+        self.set_up_three("RAFTEXAMPLE_MAX_DATA=1MiB\n")
+        list_folders, delete, end_lease, limit, restart = blocks(PAGE, "The store is full")
+        put = "head -c 200000 /dev/zero | raftexample put "
+
+        def fill():
+            refused = self.you.type("n=0; while %s /old/$((n += 1))-$RANDOM; do :; done 2>&1" % put)
+            self.assertIn("--max-data", refused)
+
+        fill()
+        self.assertIn("/old/", self.you.type(list_folders))
+        self.you.type(delete)
+        self.you.type(put + "/new")
+
+        self.you.type(end_lease.partition("ctl lease list")[0])
+        lease = self.you.type("ctl lease grant 3600").split()[1]
+        self.you.type("ctl put /leased 1 --lease " + lease)
+        self.assertIn(lease, self.you.type("ctl lease list"))
+        self.you.type(end_lease, {"LEASE-ID": lease})
+        self.you.type("raftexample get /leased --exit-code", status=3)
+
+        fill()
+        for computer in self.three:
+            computer.add_settings(limit)
+        self.type_for_each(restart)
+        self.you.type("raftexample status --wait")
+        self.you.type(put + "/newer")
+
+
+class FixedIds(Guide):
+    def wait_for_voters(self, *ids):
+        def voters():
+            members = self.you.terminal.run("raftexample member list http://10.77.0.1:12380")[1]
+            return re.findall(r"^(\d+) +(?:voter|leader) .* up$", members, re.M)
+        wait_for(lambda: voters() == [str(n) for n in ids], "the voters %s" % (ids,))
+
+    def set_up_fixed_ids(self):
+        self.export_variables([self.you, *self.computers.values()])
+        for n, computer in enumerate(self.three, 1):
+            computer.type(blocks("members.md", "Members with fixed ids")[0], {"--id 1": "--id %d" % n})
+        self.wait_for_voters(1, 2, 3)
+        self.you.type("raftexample put http://10.0.0.1:12380 /greeting hello")
+
+    def assert_has_greeting(self):
+        for computer in self.three:
+            self.you.type("$ curl http://%s:12380/greeting\nhello" % computer.address)
+
+    @follows("members.md", "Members with fixed ids")
+    @follows("troubleshooting.md", "The majority is lost, with fixed ids")
+    def test_add_remove_and_lose_the_majority(self):
+        fourth = self.add_machine(4)
+        self.set_up_fixed_ids()
+        _, join, remove = blocks("members.md", "Members with fixed ids")
+        fourth.type(join)
+        self.wait_for_voters(1, 2, 3, 4)
+        self.you.type(remove)
+        self.assertEqual(fourth.jobs[-1].wait_exit(), 0)
+
+        set_aside, copy, recover, wait = blocks(PAGE, "The majority is lost, with fixed ids")
+        self.assert_has_greeting()
+        for computer in self.three[1:]:
+            computer.lose_disk()
+        self.three[0].jobs[-1].stop()
+        self.three[0].type(set_aside)
+        self.you.type(copy)
+        for n, computer in enumerate(self.three, 1):
+            computer.type(recover, {"--id 1": "--id %d" % n})
+        self.you.type(wait)
+        self.assert_has_greeting()
+
+    @follows("troubleshooting.md", "A disk is lost, with fixed ids")
+    def test_lost_disk(self):
+        self.set_up_fixed_ids()
+        replace, start, wait = blocks(PAGE, "A disk is lost, with fixed ids")
+        self.three[2].lose_disk()
+        self.wait_until_succeeds("raftexample put http://10.0.0.1:12380 /a 1")
+        self.you.type(replace)
+        command = self.you.jobs[-1]
+        command.wait_said("--id 4 --cluster 4=http://10.77.0.3:12379")
+        self.three[2].type(start)
+        self.assertEqual(command.wait_exit(), 0, command.log())
+        self.you.type(wait)
+        self.wait_for_voters(1, 2, 4)
+        self.assert_has_greeting()
