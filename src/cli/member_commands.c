@@ -186,10 +186,8 @@ static void print_start(const struct command_line *c,
         (void)printf(" --peer-cert FILE --peer-key FILE --peer-ca FILE");
     }
     if (strncmp(c->to.url, "https:", 6) == 0) {
-        (void)printf(" --cert FILE --key FILE");
-    }
-    if (c->to.tls.cert != NULL) {
-        (void)printf(" --client-ca FILE");
+        (void)printf(" --cert FILE --key FILE%s",
+                     c->to.tls.cert != NULL ? " --client-ca FILE" : "");
     }
     if (c->to.token != NULL) {
         (void)printf(" --tokens FILE");

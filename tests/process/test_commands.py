@@ -16,7 +16,7 @@ import urllib.request
 
 import clock
 from clock import TimedCluster
-from cluster import BINARY, PATIENCE, Cluster, KeepAlive, Writer, free_port, wait_for
+from cluster import BINARY, PATIENCE, Cluster, KeepAlive, Writer, free_port, make_certificates, wait_for
 
 prepare = clock.prepare
 
@@ -374,6 +374,15 @@ class Members(unittest.TestCase):
             dead = next(n for n in c.nodes if not n.is_running())
             said = command("move-leader", client_url(c.wait_leader()), dead.id, status=1)
             self.assertIn("member %d did not become the leader" % dead.id, said)
+
+    def test_start_command_has_no_flags_of_tls_without_tls(self):
+        """The guides set a client certificate in the environment, also for other clusters."""
+        with Cluster(1) as c:
+            certs = os.path.join(c.dir, "certs")
+            make_certificates(certs)
+            said = command("member", "add", client_url(c[1]), 2, c.add_node(2).url, env={
+                "RAFTEXAMPLE_CLIENT_CERT": certs + "/node.pem", "RAFTEXAMPLE_CLIENT_KEY": certs + "/node.key"})
+            self.assertIn("--join --port PORT --data-dir DIR\n", said)
 
     def test_replace_the_leader_under_writes(self):
         with Cluster(3) as c:
