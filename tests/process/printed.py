@@ -81,6 +81,7 @@ class Terminal:
     `prefix` are the words before "bash", such as those that enter a namespace."""
 
     END = b"\0end "
+    SILENCE_S = 120  # a command that prints nothing for this long has failed
 
     def __init__(self, test, cwd, env=None, prefix=()):
         self.test = test
@@ -101,7 +102,7 @@ class Terminal:
         self.shell.stdin.flush()
         out = b""
         while self.END not in out or not out.endswith(b"\n"):
-            is_ready = select.select([self.shell.stdout], [], [], 120 * PATIENCE)[0]
+            is_ready = select.select([self.shell.stdout], [], [], self.SILENCE_S * PATIENCE)[0]
             more = os.read(self.shell.stdout.fileno(), 65536) if is_ready else b""
             self.test.assertTrue(more, "%s did not end: %r" % (command, out))
             out += more

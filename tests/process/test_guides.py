@@ -25,12 +25,6 @@ READ_BY = {"tutorial.md": "tests/process/test_readme.py",
 NOT_FOLLOWED = {
     # tests/foreign/kubelet/test_containers.py types this block.
     ("install.md", "Containers"): 1,
-    # These install packages and build the program. Stages of .ci/stages run similar commands.
-    ("install.md", "From source"): 1,
-    ("install.md", "llhttp"): 1,
-    ("install.md", "Debian packages"): 1,
-    ("install.md", "Release files"): 2,
-    ("install.md", "One static file"): 1,
     # This needs macOS.
     ("install.md", "macOS"): 1,
     # These need `docker build`, and kubeadm with a registry.

@@ -150,7 +150,7 @@ class KubernetesPage(unittest.TestCase):
         """Go back to a moment in the archive, as the text below the steps describes, and
         then to the backup."""
         remove, start, restore = (self.manual.take(FROM_BACKUP) for _ in range(3))
-        source = re.search(r"replace `-` with `(s3://\S+ --at) '[^']+'`", PAGE)[1]
+        source = re.search(r"replace\s+`-`\s+with\s+`(s3://\S+ --at) '[^']+'`", PAGE)[1]
         moment, at_moment = self.mark_moment()
         to_moment = [command.replace("restore - ", f"restore {source} '{moment}' ").replace("<cluster.backup", "")
                      for command in restore]
