@@ -20,7 +20,7 @@ static void expect_founding(void)
     struct raftnode_config node = {0};
 
     run(3 * TIMEOUT);
-    expect(WAITING_CLOSE, "founder", "db2 is founding");
+    expect(WAITING_CLOSE, "founder", "db2 is creating");
     run(2 * TIMEOUT);
     assert_int_equal(st->order, WAITING_OPEN);
     waiting_configure(w, &node);
@@ -46,7 +46,7 @@ TEST(test_later_seat_founds_only_after_copies)
     set_empty(1);
     set_empty(3);
     start();
-    expect_waiting("founder", "db1 is founding");
+    expect_waiting("founder", "db1 is creating");
     others[1].is_copy = true;
     run(TIMEOUT);
     assert_int_equal(st->order, WAITING_OPEN);
