@@ -117,7 +117,7 @@ static bool is_call(const struct http2_head *h)
     struct bytes v = http2_field(h, "content-type");
     size_t len = sizeof(type) - 1;
 
-    return text_starts_with(v, type) &&
+    return v.len >= len && memcmp(v.data, type, len) == 0 &&
            (v.len == len || v.data[len] == '+' || v.data[len] == ';');
 }
 
