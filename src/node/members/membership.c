@@ -363,15 +363,15 @@ static void member_added(struct raftnode *rn, uint64_t id, const char *url,
     }
     known = roster_url(&rn->roster, id);
     /* The founders have term 1, and the operator has listed them. */
-    LOG_IF(rn->lg, e->term == 1 ? LOG_DEBUG : log_level_of_change(rn),
-           "member %" PRI_MEMBER " added at %s%s", id,
-           known == NULL ? "an unknown address" : known,
-           votes ? ""
-           : conf_change_marks(raft_entry_data(e)).is_guest
-               ? " as a guest, without a vote until it is in the leader's "
-                 "--members"
-           : stays ? " as a copy, without a vote until it is promoted"
-                   : "; it votes once it is connected and has caught up");
+    LOG_IF(
+        rn->lg, e->term == 1 ? LOG_DEBUG : log_level_of_change(rn),
+        "member %" PRI_MEMBER " added at %s%s", id,
+        known == NULL ? "an unknown address" : known,
+        votes ? ""
+        : conf_change_marks(raft_entry_data(e)).is_guest
+            ? " as a guest, without a vote until the leader's settings list it"
+        : stays ? " as a copy, without a vote until it is promoted"
+                : "; it votes once it is connected and has caught up");
     addresses_dial(rn, id);
 }
 
