@@ -62,6 +62,7 @@ static bool is_replaced(const struct runs *all, const struct run *run)
 static bool is_offered(const struct reading *r, const struct run_set *runs,
                        const struct run *run)
 {
+    ASSERT(run != NULL);
     if (!moment_is_last(&r->q->at)) {
         for (const struct run *it = run; it != NULL; it = it->previous) {
             if (choice_is_claimed(&r->choice, it)) {

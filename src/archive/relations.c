@@ -307,10 +307,13 @@ bool run_precedes(const struct runs *all, const struct run *a,
 
 const struct run *runs_latest(const struct runs *all, const struct run_set *set)
 {
-    const struct run *latest = NULL;
+    if (set->n == 0) {
+        return NULL;
+    }
+    const struct run *latest = set->items[0];
 
-    for (size_t i = 0; i < set->n; i++) {
-        if (latest == NULL || run_precedes(all, latest, set->items[i])) {
+    for (size_t i = 1; i < set->n; i++) {
+        if (run_precedes(all, latest, set->items[i])) {
             latest = set->items[i];
         }
     }

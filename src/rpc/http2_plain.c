@@ -204,7 +204,7 @@ static void page_append(struct buf *b, struct bytes text)
  * It writes the request line, Host and Transfer-Encoding instead. */
 static bool page_leaves_out(struct bytes name)
 {
-    return name.data[0] == ':' || text_alike(name, "host") ||
+    return text_starts_with(name, ":") || text_alike(name, "host") ||
            text_alike(name, "content-length");
 }
 

@@ -371,9 +371,8 @@ static void complete_text(void *ctx, enum situation s, int rc,
             "%s. To add this node to that cluster, stop it, move "
             "raftexample-%" PRIu64 " and raftexample-%" PRIu64
             "-snap out of --data-dir, and start it with --join. To create a "
-            "new "
-            "cluster, correct the URL of that member in --cluster or, if that "
-            "member is lost, restart all nodes that wait",
+            "new cluster, correct the URL of that member in --cluster or, if "
+            "that member is lost, restart all nodes that wait",
             fact, o->id, o->id);
         break;
     case SITUATION_SECOND_CLUSTER:
