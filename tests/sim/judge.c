@@ -405,6 +405,21 @@ static bool had_keys(const struct reading *r, struct judge_state anchor,
     return find_answer(&other, anchor).record != NULL;
 }
 
+/* Return whether `f` shows the history `of` up to this second. The file of a
+ * fork may end with a state that both have, but it says nothing about the time
+ * after `of` has left that state. */
+static bool shows_until(const struct place_file *f, const struct record *of,
+                        int64_t second)
+{
+    size_t next = f->state + 1;
+
+    if (f->f.until < second || !is_of_record(of, f)) {
+        return false;
+    }
+    return f->record == of || next == of->n_states ||
+           of->states[next].second >= second;
+}
+
 /* Return whether the files of the history `of` reach this second. */
 static bool is_archived(const struct place *p, const struct record *of,
                         int64_t second)
@@ -413,8 +428,7 @@ static bool is_archived(const struct place *p, const struct record *of,
 
     for (const struct place_file *f = p->v.files; f < p->v.files + p->v.n;
          f++) {
-        is |= f->fate == FATE_PRESENT && f->f.until >= second &&
-              record_has(of, f->record, f->state);
+        is |= f->fate == FATE_PRESENT && shows_until(f, of, second);
     }
     return is;
 }
