@@ -10,6 +10,10 @@
 #include "src/base/buf.h"
 #include "src/raft/rawnode.h"
 
+/* A write may take at most 1/RESERVE_SHARE of what is left of the reserve. A
+ * flood of writes of one size thus leaves room for smaller ones. */
+#define RESERVE_SHARE 16
+
 static struct bytes request_key(const void *item)
 {
     const struct request *req = item;
@@ -36,14 +40,19 @@ void proposals_release(struct proposals *p)
     *p = (struct proposals){0};
 }
 
+/* Return whether a write may wait although the queue is full. */
+static bool fits_reserve(const struct proposals *p, size_t len)
+{
+    return len <= QUEUE_SMALL_BYTES &&
+           len <= (QUEUE_RESERVE_BYTES - p->reserve_used) / RESERVE_SHARE;
+}
+
 int proposals_add(struct proposals *p, struct request *req)
 {
     size_t len = req->entry == NULL ? 0 : req->entry->len;
-    size_t most =
-        p->bytes_max + (len <= QUEUE_SMALL_BYTES ? QUEUE_RESERVE_BYTES : 0);
+    bool is_full = p->bytes > 0 && p->bytes + len > p->bytes_max;
 
-    if (p->n >= PENDING_PROPOSALS_MAX ||
-        (p->bytes > 0 && p->bytes + len > most)) {
+    if (p->n >= PENDING_PROPOSALS_MAX || (is_full && !fits_reserve(p, len))) {
         return ERR_OVERLOADED;
     }
     req->stage = REQUEST_WAITING;
@@ -51,20 +60,34 @@ int proposals_add(struct proposals *p, struct request *req)
                    &req->link);
     p->n++;
     p->bytes += len;
+    req->uses_reserve = is_full;
+    p->reserve_used += is_full ? len : 0;
     return 0;
+}
+
+/* Stop counting the entry of a waiting write. */
+static void uncount_waiting(struct proposals *p, const struct request *req)
+{
+    size_t len = req->entry->len;
+
+    ASSERT(p->bytes >= len);
+    p->bytes -= len;
+    p->reserve_used -= req->uses_reserve ? len : 0;
 }
 
 static void forget_entry(struct proposals *p, struct request *req)
 {
-    if (req->entry != NULL) {
-        size_t *bytes =
-            req->stage == REQUEST_PROPOSED ? &p->kept_bytes : &p->bytes;
-
-        ASSERT(*bytes >= req->entry->len);
-        *bytes -= req->entry->len;
-        raft_entry_unref(req->entry);
-        req->entry = NULL;
+    if (req->entry == NULL) {
+        return;
     }
+    if (req->stage == REQUEST_PROPOSED) {
+        ASSERT(p->kept_bytes >= req->entry->len);
+        p->kept_bytes -= req->entry->len;
+    } else {
+        uncount_waiting(p, req);
+    }
+    raft_entry_unref(req->entry);
+    req->entry = NULL;
 }
 
 /* Keep the entry of a request, in case it must be proposed again. Does nothing
@@ -121,13 +144,12 @@ static size_t fill_batch(struct proposals *p)
             p->batch =
                 xrealloc_array(p->batch, p->batch_cap, sizeof(*p->batch));
         }
+        uncount_waiting(p, req);
         req->proposed_len = req->entry->len;
         size += req->entry->len;
         p->batch[n++] = req->entry;
         req->entry = NULL;
     }
-    ASSERT(p->bytes >= size);
-    p->bytes -= size;
     p->room -= min_u64(p->room, size);
     return n;
 }

@@ -40,6 +40,9 @@ struct proposals {
     size_t bytes; /* payload bytes of the waiting writes */
     /* Limit of `bytes`, by default PENDING_PROPOSAL_BYTES_MAX. */
     size_t bytes_max;
+    /* The part of `bytes` that small writes have added beyond the limit. It is
+     * counted apart, because the limit may fall below what already waits. */
+    size_t reserve_used;
     uint64_t sent_bytes; /* payload bytes of the requests in `sent` */
     /* Payload bytes kept to repeat lost proposals, at most bytes_max / 4. */
     size_t kept_bytes;

@@ -172,6 +172,62 @@ TEST(test_small_write_passes_a_full_queue)
     assert_false(sim_put(c, 1, "/small", "v")->done);
 }
 
+/* Write values of `size` bytes to node 1 until it refuses one. Returns how many
+ * it has accepted. */
+static size_t fill_queue(struct sim_cluster *c, size_t size)
+{
+    static char value[2 * QUEUE_SMALL_BYTES];
+    size_t n = 0;
+
+    memset(value, 'v', size);
+    value[size] = '\0';
+    while (sim_put(c, 1, "/key", value)->rc != ERR_OVERLOADED) {
+        n++;
+    }
+    return n;
+}
+
+TEST(test_small_writes_leave_room_for_smaller_ones)
+{
+    struct sim_cluster *c = CLUSTER(.n = 3);
+    struct proposals *p = &node_of(c, 1)->proposals;
+
+    p->bytes_max = 1;
+    assert_in_range(fill_queue(c, 3000), 50, 100);
+    assert_in_range(fill_queue(c, 1000), 10, 100);
+    assert_in_range(fill_queue(c, 1), 10, 1000);
+    assert_in_range(p->bytes, 0, QUEUE_RESERVE_BYTES + QUEUE_SMALL_BYTES);
+}
+
+/* The limit falls when the state machine grows. */
+TEST(test_small_write_passes_a_queue_whose_limit_has_fallen)
+{
+    struct sim_cluster *c = CLUSTER(.n = 3);
+
+    node_of(c, 1)->proposals.bytes_max = 2 * QUEUE_RESERVE_BYTES;
+    (void)fill_queue(c, QUEUE_SMALL_BYTES);
+    node_of(c, 1)->proposals.bytes_max = 1;
+    assert_false(sim_put(c, 1, "/small", "v")->done);
+}
+
+TEST(test_reserve_returns_when_its_writes_are_proposed_or_expire)
+{
+    struct sim_cluster *c = CLUSTER(.n = 3);
+    struct proposals *p = &node_of(c, 1)->proposals;
+
+    p->bytes_max = 1;
+    (void)fill_queue(c, 3000);
+    while (p->n > 0) {
+        raftnode_finish(node_of(c, 1),
+                        container_of(p->writes.next, struct request, link),
+                        ERR_TIMED_OUT);
+    }
+    assert_in_range(fill_queue(c, 3000), 50, 100);
+    (void)led_by_1(c);
+    p->bytes_max = 1;
+    assert_in_range(fill_queue(c, 3000), 50, 100);
+}
+
 static uint64_t last_index(struct sim_cluster *c)
 {
     return rawnode_last_entry_id(node_of(c, 1)->raw).index;
