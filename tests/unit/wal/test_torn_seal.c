@@ -19,7 +19,7 @@ static size_t last_seal_data(struct bytes log)
     for (size_t at = 0;
          record_decode((struct bytes){log.data + at, log.len - at}, &rec) ==
          RECORD_OK;
-         at += rec.size) {
+         at += (size_t)rec.size) {
         found = record_is_seal(&rec) ? (size_t)(rec.pb.data.data - log.data)
                                      : found;
     }
