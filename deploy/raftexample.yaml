@@ -137,7 +137,7 @@ spec:
             - name: RAFTEXAMPLE_PORT
               value: "12380"
             - name: RAFTEXAMPLE_RESTART_HINT
-              value: "kubectl -n $(NAMESPACE) delete pods -l app.kubernetes.io/name=raftexample,app.kubernetes.io/instance=raftexample"
+              value: "kubectl -n $(NAMESPACE) delete pods -l app.kubernetes.io/name=raftexample,app.kubernetes.io/instance=raftexample --wait=false"
             - name: RAFTEXAMPLE_URL
               value: "http://$(RAFTEXAMPLE_NAME).raftexample-members.$(NAMESPACE).svc:12380"
           ports:

@@ -28,9 +28,11 @@ app.kubernetes.io/name: raftexample
 app.kubernetes.io/instance: {{ include "raftexample.name" . | quote }}
 {{- end }}
 
-{{- /* The command that restarts all pods together, which a rolling update cannot do. */}}
+{{- /* The command that restarts all pods together, which a rolling update cannot do. It must
+not wait: kubectl can miss that a pod was replaced by one of the same name, and then never ends
+(kubernetes/kubernetes#135562). */}}
 {{- define "raftexample.restartCommand" -}}
-kubectl -n {{ .namespace }} delete pods -l app.kubernetes.io/name=raftexample,app.kubernetes.io/instance={{ .name }}
+kubectl -n {{ .namespace }} delete pods -l app.kubernetes.io/name=raftexample,app.kubernetes.io/instance={{ .name }} --wait=false
 {{- end }}
 
 {{- /* Print the labels and annotations of an object. Takes a list of the root context and

@@ -64,6 +64,12 @@ class KubernetesPage(unittest.TestCase):
         self.store.check(heading)
         self.assertEqual(self.store.pod_ids() & old, set())
 
+    def type_and_await_deletion(self, heading, n_pods):
+        """Type a block that deletes pods, but does not wait until they are gone."""
+        old = self.store.pod_ids()
+        self.manual.type(heading)
+        wait_for(lambda: len(old - self.store.pod_ids()) == n_pods, f"{n_pods} pods to be gone", 120)
+
     def install(self):
         self.manual.type("On Kubernetes")
         self.manual.type("On Kubernetes")
@@ -85,7 +91,8 @@ class KubernetesPage(unittest.TestCase):
         """test_first_day.py runs the same commands on pods that really wait."""
         self.assertIn("leader", self.manual.type("No pod is ready"))
         self.assertIn("Events:", self.manual.type("No pod is ready"))
-        self.type_and_replace_pods("No pod is ready")
+        self.type_and_await_deletion("No pod is ready", n_pods=3)
+        self.store.check("No pod is ready")
 
     def scale(self):
         self.manual.type("Scale")
@@ -135,7 +142,7 @@ class KubernetesPage(unittest.TestCase):
         with self.writer.paused():
             survivor = self.store.pods()[0]["status"]["podIP"]
             self.assertEqual(self.writer.lost_writes((survivor, CLIENT_PORT)), [])
-            self.manual.type("The majority is lost")
+            self.type_and_await_deletion("The majority is lost", n_pods=2)
         self.manual.type("The majority is lost")
         self.store.check("The majority is lost")
         self.assertEqual(len(self.store.volumes() - old), 2)
