@@ -129,10 +129,13 @@ class Failover(unittest.TestCase):
             wait_for(lambda: c[2].put("/a", "1").status == 204, "a write")
 
     def test_others_warn_of_a_crash_but_not_of_a_stop(self):
-        with Cluster(3, start=False) as c:
+        with Cluster(3, {"log_level": "debug"}, start=False) as c:
             begin(c)
             for stopped in c.nodes:
                 others = {node: len(node.log()) for node in c.nodes if node is not stopped}
+                for node in others:  # only the end of an open stream tells a stop from a crash
+                    node.wait_said("peer %d: reading its message stream" % stopped.id)
+                    node.wait_said("peer %d: reading its msgapp stream" % stopped.id)
                 self.assertEqual(stopped.stop(), 0)
                 for node in others:
                     node.wait_said("peer %d: has stopped" % stopped.id)

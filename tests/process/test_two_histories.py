@@ -2,9 +2,10 @@
 Emptying the directories of one history keeps the other one."""
 
 import shutil
+import time
 import unittest
 
-from cluster import Cluster
+from cluster import Cluster, wait_for
 from test_lost_disks import check, data_of, put, recover, run, start, wait_ready
 
 
@@ -37,7 +38,10 @@ def fork(c):
         node.kill()
     shutil.copytree(data_of(c[2]), data_of(c[2]) + ".image")
     early_term = write_history([c[1], c[2]], "/early", n_writes=20)
+    early_second = int(time.time())
     swap_with_image(c[2])
+    # Nodes compare the last writes by their seconds. In a tie, the 20 writes would count as newer.
+    wait_for(lambda: int(time.time()) > early_second, "the next second")
     while write_history([c[2], c[3]], "/late") <= early_term:
         pass
 
@@ -46,6 +50,7 @@ class TwoHistories(unittest.TestCase):
     def stop_minority(self, c):
         fork(c)
         start([c[2], c[3]])
+        wait_ready([c[2], c[3]])
         check([c[2], c[3]], "/late")
         self.start_and_dispute(c[1])
 
@@ -72,7 +77,7 @@ class TwoHistories(unittest.TestCase):
                 shutil.rmtree(data_of(node))
         start(c.nodes)
         if len(kept) == 1:
-            kept[0].wait_said("--in-place")
+            kept[0].wait_said("2 of 3 voters have no data")
             status, said = recover(kept[0])
             self.assertEqual(status, 0, said)
         wait_ready(c.nodes)
