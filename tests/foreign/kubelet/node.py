@@ -58,6 +58,8 @@ evictionHard: {{memory.available: 10Mi}}
 imageGCHighThresholdPercent: 100
 """
 
+# The scheduler chooses the volumes, as is usual for local ones. If the controller binds them, the
+# scheduler can miss that, and tries the pod again only after 5 minutes (kubernetes/kubernetes#73216).
 STORAGE_CLASS = """\
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
@@ -65,6 +67,7 @@ metadata:
   name: local
   annotations: {storageclass.kubernetes.io/is-default-class: "true"}
 provisioner: kubernetes.io/no-provisioner
+volumeBindingMode: WaitForFirstConsumer
 allowVolumeExpansion: true
 """
 
