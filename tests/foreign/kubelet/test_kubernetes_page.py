@@ -65,7 +65,7 @@ class KubernetesPage(unittest.TestCase):
         self.assertEqual(self.store.pod_ids() & old, set())
 
     def type_and_await_deletion(self, heading, n_pods):
-        """Type a block that deletes pods, but does not wait until they are gone."""
+        """Type a block that deletes pods with --wait=false, and wait until they are gone."""
         old = self.store.pod_ids()
         self.manual.type(heading)
         wait_for(lambda: len(old - self.store.pod_ids()) == n_pods, f"{n_pods} pods to be gone", 120)
