@@ -10,14 +10,18 @@
  *
  *   -ENOENT      the file, its folder or the bucket does not exist
  *   -EACCES      the rights or the credentials do not allow it
- *   -EREMOTE     the file is in cold storage
+ *   -EREMOTE     the file is there, but the store cannot deliver it until
+ *                somebody acts: it is in cold storage, or the store cannot use
+ *                the key with which it has encrypted the file (KMS, SSE-C)
  *   ERR_STOPPED  depot_cancel was called
  *
  *   depot.c        what both kinds have in common
  *   directory.c    a directory of a struct vfs
  *   s3.c           a bucket: uploads in parts, listings and deletions
  *   s3_download.c  reads files in parts, and several files at once
- *   s3_request.c   signs and repeats a request, and explains refusals
+ *   s3_request.c   signs and repeats a request
+ *   s3_refusal.c   explains why a request was refused
+ *   s3_text.c      percent escapes, header fields and XML
  *   s3_settings.c  the endpoint and the credentials
  *   s3_http.c      the real struct s3_system (s3.h)
  *   age*.c         the encryption of files, for archives and backups */

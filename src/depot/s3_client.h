@@ -101,6 +101,13 @@ MUST_CHECK int s3_transmit(struct s3 *s, struct s3_exchange x,
 MUST_CHECK int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
                        struct errmsg *em);
 
+/* Describe the refusal in s->x, and return its error code (s3_refusal.c). Two
+ * codes are only for s3_call: -EAGAIN means that another try may succeed, and
+ * ERR_REFUSED that the keys are unknown or have expired. */
+int s3_explain_refusal(const struct s3 *s, struct errmsg *em);
+
+/* --- escapes, header fields and XML (s3_text.c) --- */
+
 /* Append `before`, and then `text` with percent escapes, except for the
  * characters in `kept`. */
 void s3_escape(struct buf *out, const char *before, const char *text,
@@ -108,6 +115,10 @@ void s3_escape(struct buf *out, const char *before, const char *text,
 
 /* Return the value of the first line "name: value", or empty bytes. */
 struct bytes s3_field(struct bytes lines, const char *name);
+
+/* Remove everything up to the end of `text` from *v. Returns false, and changes
+ * nothing, if *v does not contain it. */
+bool s3_skip_past(struct bytes *v, const char *text);
 
 /* Remove everything up to the end of the first element `tag` from *xml, and
  * return its content. Returns {NULL, 0} if there is none. */

@@ -1,11 +1,10 @@
-/* One request to a bucket: its signature [AWS Signature Version 4], its
- * repetitions, and the explanation of a refusal.
+/* One request to a bucket: its signature [AWS Signature Version 4] and its
+ * repetitions.
  *
  * A body is protected by its SHA-256 in the signature, and by Content-MD5,
  * which buckets with object lock require. The newer x-amz-checksum fields are
  * not sent, because many stores reject them. Redirects are not followed. */
 
-#include <ctype.h>
 #include <errno.h>
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
@@ -22,203 +21,8 @@
  * ERR_REFUSED means that the keys are unknown or have expired. */
 
 #define SKEW_MAX_S 120 /* stores accept signatures within 5 to 15 minutes */
-#define QUOTE_MAX  140
-#define WORD_MAX   36 /* a longer word of a server may be a token */
 
-/* --- URLs, header fields and XML --- */
-
-void s3_escape(struct buf *out, const char *before, const char *text,
-               const char *kept)
-{
-    (void)buf_append_str(out, before);
-    for (const uint8_t *c = (const uint8_t *)text; *c != '\0'; c++) {
-        if ((*c < 128 && isalnum(*c)) || strchr("-._~", *c) != NULL ||
-            strchr(kept, *c) != NULL) {
-            (void)buf_append_byte(out, *c);
-        } else {
-            (void)buf_printf(out, "%%%02X", *c);
-        }
-    }
-}
-
-struct bytes s3_field(struct bytes lines, const char *name)
-{
-    while (lines.len > 0) {
-        struct bytes line = text_cut(&lines, '\n');
-
-        if (text_alike(text_cut(&line, ':'), name)) {
-            return text_trim(line);
-        }
-    }
-    return text_bytes("");
-}
-
-/* Remove everything up to the end of `text` from *v, if *v contains it. */
-static bool skip_past(struct bytes *v, const char *text)
-{
-    size_t len = strlen(text);
-    const uint8_t *at = v->len == 0 ? NULL : memmem(v->data, v->len, text, len);
-
-    if (at != NULL) {
-        *v = (struct bytes){at + len, v->len - (size_t)(at - v->data) - len};
-    }
-    return at != NULL;
-}
-
-struct bytes s3_xml_next(struct bytes *xml, const char *tag)
-{
-    char text[64];
-
-    (void)snprintf(text, sizeof(text), "<%s>", tag);
-    const uint8_t *begin = skip_past(xml, text) ? xml->data : NULL;
-
-    (void)snprintf(text, sizeof(text), "</%s>", tag);
-    return begin != NULL && skip_past(xml, text)
-               ? (struct bytes){begin,
-                                (size_t)(xml->data - begin) - strlen(text)}
-               : (struct bytes){0};
-}
-
-char *s3_xml_text(struct bytes xml, const char *tag)
-{
-    static const char *const names[] = {"amp", "lt", "gt", "quot", "apos"};
-    struct buf out = {0};
-
-    for (struct bytes rest = s3_xml_next(&xml, tag); rest.len > 0;) {
-        struct bytes plain = text_cut(&rest, '&');
-        struct bytes entity = text_cut(&rest, ';');
-        uint64_t c = 0;
-
-        (void)buf_append(&out, plain.data, plain.len);
-        for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-            c = text_is(entity, names[i]) ? (uint64_t) "&<>\"'"[i] : c;
-        }
-        if (!(skip_past(&entity, "#x") && text_get_hex(entity, &c)) &&
-            skip_past(&entity, "#")) {
-            (void)text_get_u64(entity, UINT32_MAX, &c);
-        }
-        if (c > 0 && c <= 0x10ffff) {
-            text_put_utf8(&out, (uint32_t)c);
-        }
-    }
-    (void)buf_append_byte(&out, '\0');
-    return (char *)buf_detach(&out, &(size_t){0});
-}
-
-/* --- explaining a refusal --- */
-
-/* Append `before` and the element `tag` of a response as printable text. Leave
- * out what may be a secret, because some servers quote the request. */
-static void put_quoted(const struct s3 *s, const char *before, const char *tag,
-                       struct buf *out)
-{
-    char *text = s3_xml_text(buf_bytes(&s->x.answer), tag);
-    const char *secrets[] = {s->keys.secret, s->keys.token};
-
-    for (size_t i = 0; i < ARRAY_LEN(secrets); i++) {
-        char *at = secrets[i] == NULL || secrets[i][0] == '\0'
-                       ? NULL
-                       : strstr(text, secrets[i]);
-
-        *(at != NULL ? at : text + strlen(text)) = '\0';
-    }
-    size_t end = out->len + QUOTE_MAX;
-
-    for (struct bytes rest = text_bytes(text); rest.len > 0 && out->len < end;
-         before = " ") {
-        struct bytes word = text_cut(&rest, ' ');
-
-        (void)buf_append_str(out, before);
-        text_put_shown(out, word.len > WORD_MAX ? text_bytes("...") : word);
-    }
-    xfree(text);
-}
-
-static int error_of_status(int status)
-{
-    bool is_late_error = status < 300;
-    bool is_server_error = status >= 500 && status != 501;
-
-    if (status == 401 || status == 403 || status == 405) {
-        return -EACCES;
-    }
-    return is_late_error || is_server_error || status == 408 || status == 429
-               ? -EAGAIN
-               : -EIO;
-}
-
-/* Return the advice for a response without a known code, or NULL. */
-static const char *advise_on_status(int status, const char *code)
-{
-    if (status == 413) {
-        return "the upload is too large for a proxy in front of the store: "
-               "raise its limit above 8 MiB (client_max_body_size in nginx)";
-    }
-    if (code[0] == '\0' && status != 416 && status < 500) {
-        return "check AWS_ENDPOINT_URL and the proxy: this is not S3";
-    }
-    return NULL;
-}
-
-static int explain_refusal(const struct s3 *s, struct errmsg *em)
-{
-    static const struct {
-        const char *code; /* a part of the code in the response */
-        int rc;
-        const char *advice;
-    } known[] = {
-        {"NoSuchKey", -ENOENT, NULL},
-        {"NoSuchBucket", -ENOENT, "create the bucket, or correct its name"},
-        {"NoSuchUpload", -EIO, "the store has discarded the upload"},
-        {"InvalidObjectState", -EREMOTE,
-         "the file is in cold storage: bring it back with `aws s3api "
-         "restore-object`, and try again when that has finished"},
-        {"PreconditionFailed", -EEXIST,
-         "the file already exists: choose another name"},
-        {"Skewed", -EACCES, "correct the clock of this machine"},
-        {"Identity", -EACCES, "the role must trust the issuer of the token"},
-        {"Token", ERR_REFUSED, "renew the credentials"},
-        {"AccessKey", ERR_REFUSED, "correct the id of the access key"},
-        {"Signature", -EACCES, "correct the secret key or AWS_REGION"},
-        {"AccessDenied", -EACCES, "allow this request in the policy"},
-        {"SlowDown", -EAGAIN, "the store limits the rate of requests"},
-        {"RequestTimeout", -EAGAIN, NULL},
-        {"BadDigest", -EAGAIN, NULL},
-    };
-    struct bytes xml = buf_bytes(&s->x.answer);
-    char *code = s3_xml_text(xml, "Code");
-    struct bytes region =
-        s3_field(buf_bytes(&s->x.head), "x-amz-bucket-region");
-    int status = s->x.status;
-    int rc = error_of_status(status);
-    const char *advice = advise_on_status(status, code);
-    struct buf text = {0};
-
-    for (size_t i = ARRAY_LEN(known); i-- > 0;) {
-        if (strstr(code, known[i].code) != NULL) {
-            rc = known[i].rc;
-            advice = known[i].advice;
-        }
-    }
-    (void)buf_printf(&text, "%s responds %d", s->x.to.host, status);
-    put_quoted(s, " ", "Code", &text);
-    if (advice == NULL || strcmp(code, "AccessDenied") == 0) {
-        put_quoted(s, ", ", "Message", &text); /* it may name the policy */
-    }
-    region = region.len > 0 ? region : s3_xml_next(&xml, "Region");
-    if (region.len > 0 && region.len <= WORD_MAX &&
-        !text_is(region, s->region) && status < 403) {
-        (void)buf_append_str(&text,
-                             ": the region is wrong: set AWS_REGION to ");
-        text_put_shown(&text, region);
-    } else if (advice != NULL) {
-        (void)buf_printf(&text, ": %s", advice);
-    }
-    errmsg_text(em, rc, "%s", buf_cstr(&text));
-    buf_release(&text);
-    xfree(code);
-    return rc;
-}
+/* --- sending a request once --- */
 
 /* Return whether the response in `x` is a success. S3 sends some errors after
  * the status 200. Other servers accept a PUT without storing anything, or
@@ -237,7 +41,7 @@ static bool is_success(const struct s3_exchange *x, const char *end)
         return s3_field(head, "etag").len > 0 ||
                s3_field(head, "content-range").len > 0;
     }
-    return end == NULL || skip_past(&answer, end);
+    return end == NULL || s3_skip_past(&answer, end);
 }
 
 int s3_transmit(struct s3 *s, struct s3_exchange x, struct errmsg *em)
@@ -267,7 +71,7 @@ int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
     if (rc < 0) {
         return rc;
     }
-    return is_success(&s->x, end) ? 0 : explain_refusal(s, em);
+    return is_success(&s->x, end) ? 0 : s3_explain_refusal(s, em);
 }
 
 /* --- signing and repeating a request --- */

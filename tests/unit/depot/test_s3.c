@@ -439,6 +439,65 @@ TEST(test_limit_of_a_proxy_and_cold_storage_are_named)
     assert_int_equal(way.slept_ms, 0);
 }
 
+TEST(test_unusable_key_of_one_file_is_a_lasting_error)
+{
+    static const struct {
+        int status;
+        const char *answer;
+        int rc;
+        const char *cause;
+    } cases[] = {
+        {400, "<Code>KMS.DisabledException</Code>", -EREMOTE, "KMS key"},
+        {400, "<Code>KMS.KMSInvalidStateException</Code>", -EREMOTE, "KMS key"},
+        {400, "<Code>KMS.NotFoundException</Code>", -EREMOTE, "KMS key"},
+        {400, "<Code>KMS.AccessDeniedException</Code>", -EREMOTE, "KMS key"},
+        {500, "<Code>KMS.DisabledException</Code>", -EREMOTE, "KMS key"},
+        {403,
+         "<Code>AccessDenied</Code><Message>User: a is not authorized to "
+         "perform: kms:Decrypt</Message>",
+         -EACCES, "KMS key"},
+        {400,
+         "<Code>InvalidRequest</Code><Message>The object was stored using a "
+         "form of Server Side Encryption.</Message>",
+         -EREMOTE, "SSE-C"},
+        {403,
+         "<Code>InvalidObjectState</Code><StorageClass>INTELLIGENT_TIERING"
+         "</StorageClass><AccessTier>ARCHIVE_ACCESS</AccessTier>",
+         -EREMOTE, "cold storage"},
+    };
+
+    way.system.exchange = respond_alike;
+    assert_int_equal(reopen("s3://b/p"), 0);
+    for_each_row (i, cases) {
+        fixed_status = cases[i].status;
+        fixed_answer = cases[i].answer;
+        assert_int_equal(get("f", text_bytes("")), cases[i].rc);
+        expect_message(cases[i].cause);
+    }
+    assert_int_equal(way.slept_ms, 0);
+}
+
+/* A reader skips files with lasting errors, so these must not look like one. */
+TEST(test_passing_failure_of_kms_is_repeated)
+{
+    static const char *const answers[] = {
+        "<Code>KMS.ThrottlingException</Code>",
+        "<Code>KMS.KMSInternalException</Code>",
+        "<Code>KMS.DependencyTimeoutException</Code>",
+        "<Code>KMS.KeyUnavailableException</Code>",
+    };
+
+    way.system.exchange = respond_alike;
+    assert_int_equal(reopen("s3://b/p"), 0);
+    fixed_status = 400;
+    for_each_row (i, answers) {
+        fixed_answer = answers[i];
+        way.slept_ms = 0;
+        assert_int_equal(get("f", text_bytes("")), -EIO);
+        assert_true(way.slept_ms > 0);
+    }
+}
+
 TEST(test_message_of_server_shows_no_secret)
 {
     static const char *const secrets[] = {

@@ -1,0 +1,85 @@
+/* The text formats of S3: percent escapes, header fields and XML.
+ *
+ * The XML of S3 is flat and has no attributes on the elements that we need, so
+ * we search for tags instead of parsing the document. */
+
+#include <ctype.h>
+
+#include "src/depot/s3_client.h"
+
+void s3_escape(struct buf *out, const char *before, const char *text,
+               const char *kept)
+{
+    (void)buf_append_str(out, before);
+    for (const uint8_t *c = (const uint8_t *)text; *c != '\0'; c++) {
+        if ((*c < 128 && isalnum(*c)) || strchr("-._~", *c) != NULL ||
+            strchr(kept, *c) != NULL) {
+            (void)buf_append_byte(out, *c);
+        } else {
+            (void)buf_printf(out, "%%%02X", *c);
+        }
+    }
+}
+
+struct bytes s3_field(struct bytes lines, const char *name)
+{
+    while (lines.len > 0) {
+        struct bytes line = text_cut(&lines, '\n');
+
+        if (text_alike(text_cut(&line, ':'), name)) {
+            return text_trim(line);
+        }
+    }
+    return text_bytes("");
+}
+
+bool s3_skip_past(struct bytes *v, const char *text)
+{
+    size_t len = strlen(text);
+    const uint8_t *at = v->len == 0 ? NULL : memmem(v->data, v->len, text, len);
+
+    if (at != NULL) {
+        *v = (struct bytes){at + len, v->len - (size_t)(at - v->data) - len};
+    }
+    return at != NULL;
+}
+
+struct bytes s3_xml_next(struct bytes *xml, const char *tag)
+{
+    char text[64];
+
+    (void)snprintf(text, sizeof(text), "<%s>", tag);
+    const uint8_t *begin = s3_skip_past(xml, text) ? xml->data : NULL;
+
+    (void)snprintf(text, sizeof(text), "</%s>", tag);
+    return begin != NULL && s3_skip_past(xml, text)
+               ? (struct bytes){begin,
+                                (size_t)(xml->data - begin) - strlen(text)}
+               : (struct bytes){0};
+}
+
+char *s3_xml_text(struct bytes xml, const char *tag)
+{
+    static const char *const names[] = {"amp", "lt", "gt", "quot", "apos"};
+    struct buf out = {0};
+
+    for (struct bytes rest = s3_xml_next(&xml, tag); rest.len > 0;) {
+        struct bytes plain = text_cut(&rest, '&');
+        struct bytes entity = text_cut(&rest, ';');
+        uint64_t c = 0;
+
+        (void)buf_append(&out, plain.data, plain.len);
+        for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+            c = text_is(entity, names[i]) ? (uint64_t) "&<>\"'"[i] : c;
+        }
+        if (!(s3_skip_past(&entity, "#x") && text_get_hex(entity, &c)) &&
+            s3_skip_past(&entity, "#")) {
+            (void)text_get_u64(entity, UINT32_MAX, &c);
+        }
+        if (c > 0 && c <= 0x10ffff) {
+            text_put_utf8(&out, (uint32_t)c);
+        }
+    }
+    (void)buf_append_byte(&out, '\0');
+    return (char *)buf_detach(&out, &(size_t){0});
+}
