@@ -48,8 +48,9 @@ class Leases(Releases):
                     self.assertGreater(self.left(node, RENEWED), TTL * 0.9)
                     self.assertAlmostEqual(self.left(node, FORGOTTEN), TTL / 2, delta=300)
 
-    def test_renewal_without_an_entry(self):
-        """The earlier release ignores the times in a snapshot, and so logs no renewal."""
+    def test_renewal_after_a_downgrade(self):
+        """Release 0.6 ignores the times in a snapshot, and so logs no renewal. Later releases
+        read these times. With both, the next leader must not lose the renewal."""
         for release, old in since("0.6").items():
             with self.subTest(release), cluster_of(old, {"level": 3, "snapshot_count": 20}) as c:
                 self.use_up_half(c)
@@ -58,7 +59,10 @@ class Leases(Releases):
                 c[2].wait_snapshots()
                 self.go_on_as(c, c[2], old)
                 self.hand_over(c, c[2])
-                self.assertGreater(self.left(c[2], FORGOTTEN), TTL * 0.9)
+                if release == "0.6":
+                    self.assertGreater(self.left(c[2], FORGOTTEN), TTL * 0.9)
+                else:
+                    self.assertAlmostEqual(self.left(c[2], FORGOTTEN), TTL / 2, delta=300)
                 c[2].call("lease/keepalive", ID=RENEWED)
                 self.hand_over(c, c[1])
                 self.assertGreater(self.left(c[1], RENEWED), TTL * 0.9)
