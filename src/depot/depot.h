@@ -15,16 +15,18 @@
  *                the key with which it has encrypted the file (KMS, SSE-C)
  *   ERR_STOPPED  depot_cancel was called
  *
- *   depot.c        what both kinds have in common
- *   directory.c    a directory of a struct vfs
- *   s3.c           a bucket: uploads in parts, listings and deletions
- *   s3_download.c  reads files in parts, and several files at once
- *   s3_request.c   signs and repeats a request
- *   s3_refusal.c   explains why a request was refused
- *   s3_text.c      percent escapes, header fields and XML
- *   s3_settings.c  the endpoint and the credentials
- *   s3_http.c      the real struct s3_system (s3.h)
- *   age*.c         the encryption of files, for archives and backups */
+ *   depot.c         what both kinds have in common
+ *   directory.c     a directory of a struct vfs
+ *   s3.c            a bucket: listings and deletions
+ *   s3_upload.c     writes files, in parts if they are large
+ *   s3_download.c   reads files in parts, and several files at once
+ *   s3_request.c    sends and repeats a request
+ *   s3_signature.c  the header of a request, and its signature
+ *   s3_refusal.c    explains why a request was refused
+ *   s3_text.c       percent escapes, header fields and XML
+ *   s3_settings.c   the endpoint and the credentials
+ *   s3_http.c       the real struct s3_system (s3.h)
+ *   age*.c          the encryption of files, for archives and backups */
 
 #ifndef SRC_DEPOT_DEPOT_H
 #define SRC_DEPOT_DEPOT_H
@@ -81,7 +83,9 @@ struct depot_upload {
     int rc;            /* first error */
     struct errmsg why; /* message of `rc` */
     /* If the caller sets this, depot_finish returns -EEXIST instead of
-     * replacing a file. Only buckets that obey If-None-Match do so. */
+     * replacing a file. Only buckets that obey If-None-Match do so. If a
+     * response is lost and the file in the way may be our own, the error is
+     * -EIO instead. */
     bool keeps_existing;
 };
 

@@ -1,7 +1,5 @@
-/* A depot in a bucket of S3.
- *
- * A file of up to one part is written with a single PUT. A larger one is a
- * multipart upload, which is aborted after an error. */
+/* A depot in a bucket of S3. This file opens it, and lists and deletes its
+ * files. s3_upload.c writes them, and s3_download.c reads them. */
 
 #include <errno.h>
 
@@ -10,107 +8,6 @@
 #include "src/depot/s3_client.h"
 
 #define PART_BYTES (8 * MiB) /* 10,000 parts allow files of 78 GiB */
-
-/* Append the query for the upload in `xml`. */
-static void put_upload_query(struct buf *out, struct bytes xml)
-{
-    char *id = s3_xml_text(xml, "UploadId");
-
-    s3_escape(out, "uploadId=", id, "");
-    xfree(id);
-}
-
-/* --- writing a file --- */
-
-struct s3_upload {
-    struct depot_upload upload;
-    char *name;
-    struct buf query; /* "uploadId=ID"; empty before the first part */
-    struct buf part;  /* bytes that are not sent yet */
-    struct buf sent;  /* body of the request that completes the upload */
-    unsigned n_parts;
-};
-
-static struct depot_upload *create_upload(struct depot *d, const char *name)
-{
-    struct s3_upload *u = xcalloc(1, sizeof(*u));
-
-    u->name = xstrdup(name);
-    buf_init(&u->part, s3_of(d)->system.part_bytes);
-    (void)buf_append_str(&u->sent, "<CompleteMultipartUpload>");
-    return &u->upload;
-}
-
-static int send_part(struct s3_upload *u)
-{
-    struct s3 *s = s3_of(u->upload.depot);
-    struct s3_request r = {"POST", u->name, "uploads=", .end = "</UploadId>"};
-    int rc = u->n_parts > 0 ? 0 : s3_call(s, r, &u->upload.why);
-
-    if (rc < 0) {
-        return rc;
-    }
-    if (++u->n_parts == 1) {
-        put_upload_query(&u->query, buf_bytes(&s->x.answer));
-    }
-    char *query =
-        xasprintf("partNumber=%u&%s", u->n_parts, buf_cstr(&u->query));
-
-    r = (struct s3_request){"PUT", u->name, query, .body = buf_bytes(&u->part)};
-    rc = s3_call(s, r, &u->upload.why);
-    struct bytes tag = s3_field(buf_bytes(&s->x.head), "etag");
-
-    (void)buf_printf(
-        &u->sent, "<Part><PartNumber>%u</PartNumber><ETag>%.*s</ETag></Part>",
-        u->n_parts, (int)tag.len, tag.data);
-    buf_reset(&u->part);
-    xfree(query);
-    return rc;
-}
-
-static int append_upload(struct depot_upload *upload, struct bytes piece)
-{
-    struct s3_upload *u = container_of(upload, struct s3_upload, upload);
-    int rc = 0;
-
-    for (size_t at = 0, n; rc == 0 && at < piece.len; at += n) {
-        n = min_size(piece.len - at, buf_limit(&u->part) - u->part.len);
-        rc = n == 0 ? send_part(u) : buf_append(&u->part, piece.data + at, n);
-    }
-    return rc;
-}
-
-static int commit_upload(struct depot_upload *upload)
-{
-    struct s3_upload *u = container_of(upload, struct s3_upload, upload);
-    struct s3_request r = {"PUT", u->name, .body = buf_bytes(&u->part)};
-    int rc = 0;
-
-    if (u->n_parts > 0) {
-        rc = send_part(u);
-        (void)buf_append_str(&u->sent, "</CompleteMultipartUpload>");
-        r = (struct s3_request){"POST", u->name, buf_cstr(&u->query),
-                                .end = "</CompleteMultipartUploadResult>",
-                                .body = buf_bytes(&u->sent)};
-    }
-    r.keeps_existing = upload->keeps_existing;
-    return rc < 0 ? rc : s3_call(s3_of(upload->depot), r, &upload->why);
-}
-
-static void release_upload(struct depot_upload *upload)
-{
-    struct s3_upload *u = container_of(upload, struct s3_upload, upload);
-    struct s3_request r = {"DELETE", u->name, .query = buf_cstr(&u->query)};
-
-    if (upload->rc < 0 && u->n_parts > 0) { /* or depot_sweep does it later */
-        upload->rc = s3_call(s3_of(upload->depot), r, NULL);
-    }
-    buf_release(&u->part);
-    buf_release(&u->sent);
-    buf_release(&u->query);
-    xfree(u->name);
-    xfree(u);
-}
 
 /* --- listing and deleting files --- */
 
@@ -123,6 +20,7 @@ struct pages {
     /* In a shallow scan, the last folder from which the server has sent files
      * in spite of the delimiter, without its "/". Otherwise NULL. */
     char *entered;
+    bool has_escapes; /* the keys of the current page have percent escapes */
 };
 
 static int refuse_page(const struct pages *p, struct errmsg *em)
@@ -160,7 +58,7 @@ static int visit_entered(struct pages *p, char *key, size_t len,
 
 static int visit_object(struct pages *p, struct bytes item, struct errmsg *em)
 {
-    char *key = s3_xml_text(item, "Key");
+    char *key = s3_xml_key(item, "Key", p->has_escapes);
     const char *slash = strchr(key + strnlen(key, strlen(p->prefix)), '/');
     uint64_t size;
     int rc;
@@ -186,6 +84,7 @@ static int visit_page(struct pages *p, struct errmsg *em)
     struct bytes item;
     int rc = 0;
 
+    p->has_escapes = s3_has_escaped_keys(xml);
     xfree(p->entered);
     p->entered = NULL;
     while (rc == 0 && (item = s3_xml_next(&rest, "Contents")).data != NULL) {
@@ -194,7 +93,7 @@ static int visit_page(struct pages *p, struct errmsg *em)
     rest = p->scan->is_shallow ? xml : text_bytes("");
     while (rc == 0 &&
            (item = s3_xml_next(&rest, "CommonPrefixes")).data != NULL) {
-        char *folder = s3_xml_text(item, "Prefix");
+        char *folder = s3_xml_key(item, "Prefix", p->has_escapes);
 
         rc = visit_key(p, folder, 0, em);
         xfree(folder);
@@ -215,7 +114,7 @@ static int request_page(const struct pages *p, struct errmsg *em)
     if (p->scan->is_shallow) {
         (void)buf_append_str(&query, "delimiter=%2F&");
     }
-    s3_escape(&query, "list-type=2&prefix=", p->prefix, "");
+    s3_escape(&query, "encoding-type=url&list-type=2&prefix=", p->prefix, "");
     if (p->entered != NULL) { /* skip the rest of that folder */
         s3_escape(&query, "&start-after=", p->entered, "");
         (void)buf_append_byte(&query, '/' + 1);
@@ -264,45 +163,6 @@ static int delete_object(struct depot *d, const char *name, struct errmsg *em)
     return rc == -ENOENT ? 0 : rc;
 }
 
-/* Abort the first 1,000 unfinished uploads. */
-static int abort_uploads(struct depot *d, const char *folder, struct errmsg *em)
-{
-    struct s3 *s = s3_of(d);
-    char *prefix = xasprintf("%s%s%s", s->prefix, folder, *folder ? "/" : "");
-    struct buf query = {0};
-    struct bytes xml;
-    struct bytes item;
-
-    s3_escape(&query, "prefix=", prefix, "");
-    (void)buf_append_str(&query, "&uploads=");
-    int rc =
-        s3_call(s, (struct s3_request){"GET", .query = buf_cstr(&query)}, em);
-    uint8_t *listing = buf_detach(&s->x.answer, &xml.len);
-
-    xml.data = listing;
-    while (rc == 0 && (item = s3_xml_next(&xml, "Upload")).data != NULL) {
-        char *key = s3_xml_text(item, "Key");
-
-        buf_reset(&query);
-        put_upload_query(&query, item);
-        /* Without an id, the request would delete the object. No file of this
-         * program has a line break in its name. */
-        if (text_starts_with(text_bytes(key), prefix) &&
-            strpbrk(key, "\r\n") == NULL &&
-            !text_ends_in(buf_cstr(&query), "=")) {
-            rc = s3_call(s,
-                         (struct s3_request){"DELETE", key + strlen(s->prefix),
-                                             .query = buf_cstr(&query)},
-                         em);
-        }
-        xfree(key);
-    }
-    buf_release(&query);
-    xfree(listing);
-    xfree(prefix);
-    return rc;
-}
-
 static void close_bucket(struct depot *d)
 {
     struct s3 *s = s3_of(d);
@@ -324,15 +184,15 @@ int s3_open(const char *url, struct vfs *fs, const struct s3_system *system,
             struct depot **out, struct errmsg *em)
 {
     static const struct depot_ops ops = {
-        .create = create_upload,
-        .append = append_upload,
-        .commit = commit_upload,
-        .release = release_upload,
+        .create = s3_upload_create,
+        .append = s3_upload_append,
+        .commit = s3_upload_commit,
+        .release = s3_upload_release,
         .read = s3_read,
         .read_ahead = s3_read_ahead,
         .scan = scan_objects,
         .remove = delete_object,
-        .sweep = abort_uploads,
+        .sweep = s3_sweep,
         .close = close_bucket,
     };
     struct s3 *s = xcalloc(1, sizeof(*s));

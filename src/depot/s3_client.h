@@ -44,6 +44,9 @@ struct s3 {
     /* The last request has failed in a way that may be due to its connection,
      * which can lead to a broken server behind a load balancer. */
     bool needs_new_connection;
+    /* The last s3_call ended with a refusal, but an earlier try of it had no
+     * clear response. That try may have succeeded, and caused the refusal. */
+    bool may_have_succeeded;
     struct s3_ahead ahead;
 };
 
@@ -51,6 +54,14 @@ static inline struct s3 *s3_of(struct depot *d)
 {
     return container_of(d, struct s3, depot);
 }
+
+/* The functions of struct depot_ops that write a file (s3_upload.c). */
+struct depot_upload *s3_upload_create(struct depot *d, const char *name);
+MUST_CHECK int s3_upload_append(struct depot_upload *upload,
+                                struct bytes piece);
+MUST_CHECK int s3_upload_commit(struct depot_upload *upload);
+void s3_upload_release(struct depot_upload *upload);
+MUST_CHECK int s3_sweep(struct depot *d, const char *folder, struct errmsg *em);
 
 /* The functions `read` and `read_ahead` of struct depot_ops (s3_download.c). */
 MUST_CHECK int s3_read(struct depot *d, const char *name, struct vfs_file **out,
@@ -78,8 +89,14 @@ struct s3_request {
     const char *range; /* value of the field Range, or NULL */
     const char *end;   /* text that a complete response contains, or NULL */
     struct bytes body;
-    bool keeps_existing; /* as in struct depot_upload */
+    const char *content_md5; /* value of the field Content-MD5, or NULL */
+    bool keeps_existing;     /* as in struct depot_upload */
 };
+
+/* Fill in the request of `x`, signed with s->keys (s3_signature.c). Its texts
+ * are kept in `target` and `header`, which must be empty and outlive it. */
+void s3_compose(const struct s3 *s, const struct s3_request *r,
+                struct buf *target, struct buf *header, struct s3_exchange *x);
 
 /* Send a request, and repeat it after errors that may pass. Returns 0 for a
  * status 2xx, otherwise -errno or ERR_STOPPED. The response is in s->x. */
@@ -106,12 +123,18 @@ MUST_CHECK int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
  * ERR_REFUSED that the keys are unknown or have expired. */
 int s3_explain_refusal(const struct s3 *s, struct errmsg *em);
 
+/* Return whether the last response is an error with exactly this code. */
+bool s3_is_refusal(const struct s3 *s, const char *code);
+
 /* --- escapes, header fields and XML (s3_text.c) --- */
 
 /* Append `before`, and then `text` with percent escapes, except for the
  * characters in `kept`. */
 void s3_escape(struct buf *out, const char *before, const char *text,
                const char *kept);
+
+/* Print `v` in lower case. `out` must have room for 2 * v.len + 1 bytes. */
+void s3_print_hex(struct bytes v, char *out);
 
 /* Return the value of the first line "name: value", or empty bytes. */
 struct bytes s3_field(struct bytes lines, const char *name);
@@ -127,5 +150,12 @@ struct bytes s3_xml_next(struct bytes *xml, const char *tag);
 /* Return the decoded text of the first element `tag`, or "" if there is none.
  * Owned by the caller. */
 char *s3_xml_text(struct bytes xml, const char *tag);
+
+/* XML cannot carry every character, so our listings ask for keys with percent
+ * escapes. Not all stores obey. Return whether this page says that it does. */
+bool s3_has_escaped_keys(struct bytes page);
+
+/* Like s3_xml_text, for a key in a listing. */
+char *s3_xml_key(struct bytes item, const char *tag, bool has_escapes);
 
 #endif /* SRC_DEPOT_S3_CLIENT_H */

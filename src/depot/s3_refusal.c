@@ -23,6 +23,7 @@ struct refusal {
     const char *message;
 };
 
+#define CONFLICT_ADVICE "another request has used this name at the same time"
 #define SSE_C_ADVICE                                                           \
     "the store wants the key with which another program has encrypted the "    \
     "file (SSE-C): make a plain copy with `aws s3 cp --sse-c-copy-source`"
@@ -36,7 +37,12 @@ static const struct refusal known[] = {
     {"Timeout", .rc = -EAGAIN},
     {"Internal", .rc = -EAGAIN},
     {"KeyUnavailable", .rc = -EAGAIN},
-    {"BadDigest", .rc = -EAGAIN},
+    {"BadDigest", .rc = -EAGAIN}, /* the body was damaged on its way */
+    {"SHA256Mismatch", .rc = -EAGAIN},
+    {"IncompleteBody", .rc = -EAGAIN},
+    {"IDPCommunication", .rc = -EAGAIN}, /* STS cannot reach the issuer */
+    {"OperationAborted", -EAGAIN, .advice = CONFLICT_ADVICE},
+    {"ConditionalRequestConflict", -EAGAIN, .advice = CONFLICT_ADVICE},
 
     /* The file is there, but the store cannot deliver it. */
     {"KMS", -EREMOTE,
@@ -185,4 +191,11 @@ int s3_explain_refusal(const struct s3 *s, struct errmsg *em)
     buf_release(&text);
     xfree(code);
     return rc;
+}
+
+bool s3_is_refusal(const struct s3 *s, const char *code)
+{
+    struct bytes xml = buf_bytes(&s->x.answer);
+
+    return s->x.status != 0 && text_is(s3_xml_next(&xml, "Code"), code);
 }

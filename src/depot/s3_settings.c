@@ -13,9 +13,11 @@
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyz0123456789-"
 #define TOKEN_FILE "AWS_WEB_IDENTITY_TOKEN_FILE"
-#define FORM_TYPE  "Content-Type: application/x-www-form-urlencoded\r\n"
 #define RENEW_S    1800 /* half of the default duration of a session */
 #define RETRY_S    60
+
+#define FORM_TYPE                                                              \
+    "Content-Type: application/x-www-form-urlencoded; charset=utf-8\r\n"
 
 #define AGENT_URI        "AWS_CONTAINER_CREDENTIALS_FULL_URI"
 #define AGENT_TOKEN      "AWS_CONTAINER_AUTHORIZATION_TOKEN"
@@ -320,14 +322,13 @@ static int assume_role(struct s3 *s, struct errmsg *em)
     }
     char *target = xasprintf("%s/", s->sts.path);
 
-    s3_escape(
-        &body,
-        "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&WebIdentityToken=",
-        either(token, ""), "");
-    s3_escape(&body, "&RoleSessionName=", either(session, "raftexample"), "");
+    (void)buf_append_str(&body,
+                         "Action=AssumeRoleWithWebIdentity&Version=2011-06-15");
     if (variable(s, "AWS_ROLE_ARN") != NULL) { /* MinIO needs no role */
         s3_escape(&body, "&RoleArn=", variable(s, "AWS_ROLE_ARN"), "");
     }
+    s3_escape(&body, "&RoleSessionName=", either(session, "raftexample"), "");
+    s3_escape(&body, "&WebIdentityToken=", either(token, ""), "");
     struct s3_exchange x = {s->sts.addr, "POST", target, FORM_TYPE,
                             .body = buf_bytes(&body)};
 

@@ -71,6 +71,11 @@ static void use(struct depot *d)
     check(depot_get(d, "a/f", &content, &em), &em);
     check(depot_get(d, "a/g", &content, &em), &em);
     check(depot_scan(d, &folders, &em), &em);
+    struct depot_upload *u = depot_create(d, "a/f");
+
+    u->keeps_existing = true;
+    u->rc = vfs_pwrite(&u->file, "1", 1, 0);
+    check(depot_finish(u, &em), &em);
     depot_listing_release(&l);
     buf_release(&content);
 }

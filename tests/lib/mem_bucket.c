@@ -8,6 +8,10 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/os/time_text.h"
+#include "tests/lib/mem_signature.h"
+
+#define KEY_BYTES_MAX 1024
+#define PARTS_MAX     10000
 
 /* --- objects --- */
 
@@ -15,6 +19,7 @@ void mem_bucket_init(struct mem_bucket *b)
 {
     *b = (struct mem_bucket){.now_s = 1800000000,
                              .page_size = 1000,
+                             .part_bytes_min = 5,
                              .region = "us-east-1",
                              .key_id = "KEY"};
 }
@@ -49,6 +54,7 @@ void mem_bucket_release(struct mem_bucket *b)
 {
     release_all(&b->objects);
     release_all(&b->uploads);
+    release_all(&b->parts);
 }
 
 /* Return the index of the first object that is not before `key`. */
@@ -77,6 +83,33 @@ struct mem_object *mem_bucket_find(struct mem_bucket *b, const char *key)
                : NULL;
 }
 
+/* Set the ETag of `o` to the MD5 of `hashed`. An object from a multipart upload
+ * also shows the number of its parts there. */
+static void set_etag(struct mem_bucket *b, struct mem_object *o,
+                     struct bytes hashed, uint64_t n_parts)
+{
+    struct buf md5 = {0};
+    struct buf text = {0};
+    char digits[20];
+
+    mem_put_md5(&md5, b->uses_kms ? text_digits(++b->last_id, digits) : hashed);
+    mem_put_hex(&text, buf_bytes(&md5));
+    if (n_parts > 0) {
+        (void)buf_printf(&text, "-%" PRIu64, n_parts);
+    }
+    (void)snprintf(o->etag, sizeof(o->etag), "\"%s\"", buf_cstr(&text));
+    buf_release(&md5);
+    buf_release(&text);
+}
+
+static void set_content(struct mem_bucket *b, struct mem_object *o,
+                        struct bytes content)
+{
+    buf_reset(&o->content);
+    (void)buf_append(&o->content, content.data, content.len);
+    set_etag(b, o, content, 0);
+}
+
 void mem_bucket_put(struct mem_bucket *b, const char *key, struct bytes content)
 {
     struct mem_object *o = mem_bucket_find(b, key);
@@ -84,8 +117,8 @@ void mem_bucket_put(struct mem_bucket *b, const char *key, struct bytes content)
     b->n_changed += o != NULL && !bytes_equal(buf_bytes(&o->content), content);
     o = o != NULL ? o : insert_at(&b->objects, lower_bound(b, key), key);
     o->written_s = b->now_s;
-    buf_reset(&o->content);
-    (void)buf_append(&o->content, content.data, content.len);
+    o->lock = MEM_UNLOCKED;
+    set_content(b, o, content);
 }
 
 void mem_bucket_remove(struct mem_bucket *b, const char *key)
@@ -99,25 +132,6 @@ void mem_bucket_remove(struct mem_bucket *b, const char *key)
 
 /* --- requests --- */
 
-/* Return `v` without percent escapes, owned by the caller. */
-static char *unescape(struct bytes v)
-{
-    char *out = xcalloc(v.len + 1, 1);
-    uint64_t c;
-
-    for (size_t i = 0, n = 0; i < v.len; i++) {
-        c = v.data[i];
-        if (c == '%') {
-            bool is_valid = text_get_hex((struct bytes){v.data + i + 1, 2}, &c);
-
-            ASSERT(is_valid);
-            i += 2;
-        }
-        out[n++] = (char)c;
-    }
-    return out;
-}
-
 /* Return a parameter of a query, or NULL. Owned by the caller. */
 static char *parameter(struct bytes query, const char *name)
 {
@@ -125,7 +139,7 @@ static char *parameter(struct bytes query, const char *name)
         struct bytes value = text_cut(&query, '&');
 
         if (text_is(text_cut(&value, '='), name)) {
-            return unescape(value);
+            return mem_unescape(value);
         }
     }
     return NULL;
@@ -141,20 +155,11 @@ static uint64_t number(struct bytes query, const char *name)
     return n;
 }
 
-/* Return the rest of the line of the request's head after `begin`. */
-static struct bytes after(const struct s3_exchange *x, const char *begin)
-{
-    const char *at = strstr(x->fields, begin);
-    struct bytes rest = text_bytes(at == NULL ? "" : at + strlen(begin));
-
-    return text_cut(&rest, '\r');
-}
-
 static void put_element(struct buf *out, const char *tag, const char *text)
 {
     (void)buf_printf(out, "<%s>", tag);
     for (; *text != '\0'; text++) {
-        (void)(strchr("&<>\"", *text) != NULL
+        (void)(strchr("&<>\"", *text) != NULL || (uint8_t)*text < ' '
                    ? buf_printf(out, "&#%d;", *text)
                    : buf_append_byte(out, (uint8_t)*text));
     }
@@ -171,14 +176,15 @@ static bool refuse(struct s3_exchange *x, int status, const char *code)
 
 static bool refuse_signer(struct mem_bucket *b, struct s3_exchange *x)
 {
-    struct bytes scope = after(x, "Credential=");
-    struct bytes date = after(x, "x-amz-date:");
+    struct bytes scope = mem_request_field(x, "authorization");
+    struct bytes date = mem_request_field(x, "x-amz-date");
     struct tm tm = {0};
 
+    (void)text_cut(&scope, '=');
     if (!text_is(text_cut(&scope, '/'), b->key_id)) {
         return refuse(x, 403, "InvalidAccessKeyId");
     }
-    if (!text_is(after(x, "x-amz-security-token:"),
+    if (!text_is(mem_request_field(x, "x-amz-security-token"),
                  b->token == NULL ? "" : b->token)) {
         return refuse(x, 400, "ExpiredToken");
     }
@@ -191,11 +197,38 @@ static bool refuse_signer(struct mem_bucket *b, struct s3_exchange *x)
     if (llabs(timegm(&tm) - b->now_s) > 900) {
         return refuse(x, 403, "RequestTimeTooSkewed");
     }
-    if (after(x, "x-amz-checksum").len + after(x, "x-amz-trailer").len > 0) {
+    struct mem_refusal r = mem_signature_check(x, "SECRET");
+
+    return r.code != NULL && refuse(x, r.status, r.code);
+}
+
+/* Refuse what is wrong whichever objects the bucket has. */
+static bool refuse_form(struct s3_exchange *x, const char *key)
+{
+    struct bytes condition = mem_request_field(x, "if-none-match");
+
+    if (strlen(key) > KEY_BYTES_MAX) {
+        return refuse(x, 400, "KeyTooLongError");
+    }
+    if (!text_is_utf8(text_bytes(key))) {
+        return refuse(x, 400, "InvalidURI");
+    }
+    if (strcmp(x->method, "PUT") == 0 &&
+        mem_request_field(x, "content-md5").len == 0) {
+        return refuse(x, 400, "InvalidRequest"); /* because of object lock */
+    }
+    if (condition.len > 0 && !text_is(condition, "*")) {
         return refuse(x, 501, "NotImplemented");
     }
-    return b->is_missing && refuse(x, 404, "NoSuchBucket");
+    /* Amazon accepts these, but many other stores do not. */
+    if (strstr(x->fields, "x-amz-checksum") != NULL ||
+        strstr(x->fields, "x-amz-trailer") != NULL) {
+        return refuse(x, 501, "NotImplemented");
+    }
+    return false;
 }
+
+/* --- logins --- */
 
 static void log_in(struct mem_bucket *b, struct s3_exchange *x)
 {
@@ -222,7 +255,7 @@ static void serve_keys(struct mem_bucket *b, struct s3_exchange *x)
 
     ASSERT(x->avoids_proxy);
     b->n_logins++;
-    if (!text_is(after(x, "Authorization: "), b->web_token)) {
+    if (!text_is(mem_request_field(x, "authorization"), b->web_token)) {
         x->status = 400;
         return;
     }
@@ -233,6 +266,26 @@ static void serve_keys(struct mem_bucket *b, struct s3_exchange *x)
                      b->key_id, b->token, expiry);
 }
 
+/* --- listings --- */
+
+/* Append a key to a listing. If the request asks for percent escapes, Amazon
+ * sends a space as "+". */
+static void list_key(struct s3_exchange *x, const char *tag, const char *key)
+{
+    struct buf escaped = {0};
+
+    if (strstr(x->target, "encoding-type=url") == NULL) {
+        put_element(&x->answer, tag, key);
+        return;
+    }
+    mem_put_escaped(&escaped, key, "/ ");
+    for (size_t i = 0; i < escaped.len; i++) {
+        escaped.data[i] = escaped.data[i] == ' ' ? '+' : escaped.data[i];
+    }
+    put_element(&x->answer, tag, buf_cstr(&escaped));
+    buf_release(&escaped);
+}
+
 /* List the folder that is the first `len` bytes of `key`. Returns the index of
  * the first object after that folder. */
 static size_t list_folder(const struct mem_bucket *b, struct s3_exchange *x,
@@ -241,7 +294,7 @@ static size_t list_folder(const struct mem_bucket *b, struct s3_exchange *x,
     char *folder = xasprintf("%.*s/", (int)len, key);
 
     (void)buf_append_str(&x->answer, "<CommonPrefixes>");
-    put_element(&x->answer, "Prefix", folder);
+    list_key(x, "Prefix", folder);
     (void)buf_append_str(&x->answer, "</CommonPrefixes>");
     folder[len]++;
     size_t next = lower_bound(b, folder);
@@ -250,26 +303,46 @@ static size_t list_folder(const struct mem_bucket *b, struct s3_exchange *x,
     return next;
 }
 
+/* Return the index of the first object of a page. A token is that object's key.
+ */
+static size_t find_page(struct mem_bucket *b, struct bytes query,
+                        const char *prefix)
+{
+    char *token = parameter(query, "continuation-token");
+    char *after = parameter(query, "start-after");
+    size_t i = 0;
+
+    if (token != NULL) {
+        i = lower_bound(b, token);
+    } else if (after != NULL) {
+        i = lower_bound(b, after) + (mem_bucket_find(b, after) != NULL);
+    }
+    xfree(token);
+    xfree(after);
+    return max_size(i, lower_bound(b, prefix));
+}
+
 static void list_page(struct mem_bucket *b, struct s3_exchange *x,
                       struct bytes query)
 {
     char *prefix = parameter(query, "prefix");
-    char *from = parameter(query, "continuation-token");
     bool is_shallow =
         strstr(x->target, "delimiter=%2F") != NULL && !b->ignores_delimiter;
-
-    from = from != NULL ? from : parameter(query, "start-after");
-    size_t i = lower_bound(b, from != NULL ? from : prefix);
+    uint64_t max_keys = number(query, "max-keys");
+    size_t i = find_page(b, query, prefix);
 
     b->n_lists++;
     (void)buf_append_str(&x->answer, "<ListBucketResult>");
+    if (strstr(x->target, "encoding-type=url") != NULL) {
+        put_element(&x->answer, "EncodingType", "url");
+    }
     for (size_t n = 0; i < b->objects.n; n++) {
         const struct mem_object *o = &b->objects.items[i];
 
         if (!text_starts_with(text_bytes(o->key), prefix)) {
             break;
         }
-        if (n == b->page_size) {
+        if (n == b->page_size || (max_keys > 0 && n == max_keys)) {
             put_element(&x->answer, "IsTruncated", "true");
             put_element(&x->answer, "NextContinuationToken", o->key);
             break;
@@ -282,16 +355,16 @@ static void list_page(struct mem_bucket *b, struct s3_exchange *x,
         }
         i++;
         (void)buf_append_str(&x->answer, "<Contents>");
-        put_element(&x->answer, "Key", o->key);
+        list_key(x, "Key", o->key);
+        put_element(&x->answer, "ETag", o->etag);
         (void)buf_printf(&x->answer, "<Size>%zu</Size></Contents>",
                          o->content.len);
     }
     (void)buf_append_str(&x->answer, "</ListBucketResult>");
     xfree(prefix);
-    xfree(from);
 }
 
-/* List all uploads, whatever the prefix is. */
+/* Unlike Amazon, we ignore the prefix, to see that the client checks it. */
 static void list_uploads(struct mem_bucket *b, struct s3_exchange *x)
 {
     b->n_lists++;
@@ -304,20 +377,54 @@ static void list_uploads(struct mem_bucket *b, struct s3_exchange *x)
     }
 }
 
+/* --- reading --- */
+
+/* Refuse to deliver `o`, which is NULL if the object is missing. */
+static bool refuse_reading(const struct mem_bucket *b, struct s3_exchange *x,
+                           const struct mem_object *o)
+{
+    /* Without the right to list, a client must not learn which keys exist. */
+    if (o == NULL ? b->forbids_listing : b->forbids_reading) {
+        return refuse(x, 403, "AccessDenied");
+    }
+    if (o == NULL) {
+        return refuse(x, 404, "NoSuchKey");
+    }
+    switch (o->lock) {
+    case MEM_UNLOCKED:
+        return false;
+    case MEM_COLD:
+        return refuse(x, 403, "InvalidObjectState");
+    case MEM_KMS_DISABLED:
+        return refuse(x, 400, "KMS.DisabledException");
+    case MEM_CUSTOMER_KEY:
+        x->status = 400;
+        (void)buf_append_str(&x->answer,
+                             "<Error><Code>InvalidRequest</Code><Message>The "
+                             "object was stored using a form of Server Side "
+                             "Encryption.</Message></Error>");
+        return true;
+    }
+    UNREACHABLE();
+}
+
 static void get_range(struct mem_bucket *b, struct s3_exchange *x,
                       const char *key)
 {
     struct mem_object *o = mem_bucket_find(b, key);
-    struct bytes range = after(x, "Range: bytes=");
+    struct bytes range = mem_request_field(x, "range");
     uint64_t first = 0;
     uint64_t last = 0;
 
     b->n_gets++;
+    if (refuse_reading(b, x, o)) {
+        return;
+    }
+    (void)text_cut(&range, '=');
     (void)text_get_u64(text_cut(&range, '-'), UINT64_MAX, &first);
     (void)text_get_u64(range, UINT64_MAX, &last);
-    if (o == NULL || first >= o->content.len) {
-        refuse(x, o == NULL ? 404 : 416,
-               o == NULL ? "NoSuchKey" : "InvalidRange");
+    if (first >= o->content.len) {
+        refuse(x, 416, "InvalidRange");
         return;
     }
     last = min_u64(last, o->content.len - 1);
@@ -329,30 +436,183 @@ static void get_range(struct mem_bucket *b, struct s3_exchange *x,
                      (size_t)(last - first + 1));
 }
 
-static void continue_upload(struct mem_bucket *b, struct s3_exchange *x,
-                            struct bytes query)
-{
-    struct mem_object *u = NULL;
+/* --- writing --- */
 
-    for (size_t i = 0; i < b->uploads.n; i++) {
-        u = b->uploads.items[i].id == number(query, "uploadId")
-                ? &b->uploads.items[i]
-                : u;
+static bool refuse_overwriting(struct mem_bucket *b, struct s3_exchange *x,
+                               const char *key)
+{
+    return mem_request_field(x, "if-none-match").len > 0 &&
+           mem_bucket_find(b, key) != NULL &&
+           refuse(x, 412, "PreconditionFailed");
+}
+
+static void put_object(struct mem_bucket *b, struct s3_exchange *x,
+                       const char *key)
+{
+    if (!refuse_overwriting(b, x, key)) {
+        mem_bucket_put(b, key, x->body);
+        (void)buf_printf(&x->head, "ETag: %s\n", mem_bucket_find(b, key)->etag);
     }
-    if (u == NULL) {
+}
+
+static struct mem_object *find_part(struct mem_objects *all, uint64_t id,
+                                    uint64_t part_number)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        if (all->items[i].id == id &&
+            all->items[i].part_number == part_number) {
+            return &all->items[i];
+        }
+    }
+    return NULL;
+}
+
+static void put_part(struct mem_bucket *b, struct s3_exchange *x, uint64_t id,
+                     uint64_t part_number)
+{
+    struct mem_object *part = find_part(&b->parts, id, part_number);
+
+    if (part_number < 1 || part_number > PARTS_MAX) {
+        refuse(x, 400, "InvalidArgument");
+        return;
+    }
+    if (part == NULL) {
+        part = insert_at(&b->parts, b->parts.n, "");
+        part->id = id;
+        part->part_number = part_number;
+    }
+    set_content(b, part, x->body);
+    (void)buf_printf(&x->head, "ETag: %s\n", part->etag);
+}
+
+static void end_upload(struct mem_bucket *b, struct mem_object *upload)
+{
+    for (size_t i = b->parts.n; i-- > 0;) {
+        if (b->parts.items[i].id == upload->id) {
+            remove_at(&b->parts, &b->parts.items[i]);
+        }
+    }
+    remove_at(&b->uploads, upload);
+}
+
+/* Remove everything up to the next `tag`, such as "<ETag>", from *xml. Returns
+ * the text that follows the tag, or empty bytes. */
+static struct bytes take_element(struct bytes *xml, const char *tag)
+{
+    while (xml->len > 0 && !text_starts_with(*xml, tag + 1)) {
+        (void)text_cut(xml, '<');
+    }
+    (void)text_cut(xml, '>');
+    return text_cut(xml, '<');
+}
+
+/* Collect the content and the digests of the parts that `xml` lists. Returns
+ * the code of a refusal, or NULL. */
+static const char *join_parts(struct mem_bucket *b, uint64_t id,
+                              struct bytes xml, struct buf *content,
+                              struct buf *digests)
+{
+    const struct mem_object *previous = NULL;
+    uint64_t n;
+
+    while (text_get_u64(take_element(&xml, "<PartNumber>"), UINT64_MAX, &n)) {
+        const struct mem_object *part = find_part(&b->parts, id, n);
+
+        if (part == NULL ||
+            !text_is(take_element(&xml, "<ETag>"), part->etag)) {
+            return "InvalidPart";
+        }
+        if (previous != NULL && previous->part_number >= n) {
+            return "InvalidPartOrder";
+        }
+        if (previous != NULL && previous->content.len < b->part_bytes_min) {
+            return "EntityTooSmall";
+        }
+        (void)buf_append(content, part->content.data, part->content.len);
+        mem_put_md5(digests, buf_bytes(&part->content));
+        previous = part;
+    }
+    return previous == NULL ? "MalformedXML" : NULL;
+}
+
+static void complete_upload(struct mem_bucket *b, struct s3_exchange *x,
+                            struct mem_object *upload)
+{
+    struct buf content;
+    struct buf digests = {0};
+
+    buf_init(&content, BUF_UNLIMITED);
+    const char *code = join_parts(b, upload->id, x->body, &content, &digests);
+
+    if (code != NULL) {
+        refuse(x, 400, code);
+    } else if (!refuse_overwriting(b, x, upload->key)) {
+        mem_bucket_put(b, upload->key, buf_bytes(&content));
+        set_etag(b, mem_bucket_find(b, upload->key), buf_bytes(&digests),
+                 digests.len / 16);
+        end_upload(b, upload);
+        /* Amazon sends spaces for as long as it joins the parts. */
+        (void)buf_append_str(&x->answer, "  ");
+        put_element(&x->answer, "CompleteMultipartUploadResult", "");
+    }
+    buf_release(&content);
+    buf_release(&digests);
+}
+
+static void continue_upload(struct mem_bucket *b, struct s3_exchange *x,
+                            const char *key, struct bytes query)
+{
+    uint64_t id = number(query, "uploadId");
+    struct mem_object *upload = find_part(&b->uploads, id, 0);
+
+    if (upload == NULL || strcmp(upload->key, key) != 0) {
         refuse(x, 404, "NoSuchUpload");
     } else if (strcmp(x->method, "PUT") == 0) {
-        if (number(query, "partNumber") > u->n_parts) { /* not a repetition */
-            u->n_parts++;
-            (void)buf_append(&u->content, x->body.data, x->body.len);
-        }
-        ASSERT(number(query, "partNumber") == u->n_parts);
+        put_part(b, x, id, number(query, "partNumber"));
+    } else if (strcmp(x->method, "POST") == 0) {
+        complete_upload(b, x, upload);
     } else {
-        if (strcmp(x->method, "POST") == 0) {
-            mem_bucket_put(b, u->key, buf_bytes(&u->content));
-            put_element(&x->answer, "CompleteMultipartUploadResult", "");
-        }
-        remove_at(&b->uploads, u);
+        end_upload(b, upload);
+        x->status = 204;
+    }
+}
+
+/* --- choosing the operation --- */
+
+static void execute_on_bucket(struct mem_bucket *b, struct s3_exchange *x,
+                              struct bytes query)
+{
+    if (b->forbids_listing) {
+        refuse(x, 403, "AccessDenied");
+    } else if (number(query, "list-type") == 2) {
+        list_page(b, x, query);
+    } else {
+        list_uploads(b, x);
+    }
+}
+
+static void execute_on_object(struct mem_bucket *b, struct s3_exchange *x,
+                              const char *key, struct bytes query)
+{
+    if (strcmp(x->method, "PUT") == 0) {
+        b->n_puts++;
+        b->bytes_put += x->body.len;
+    }
+    if (text_is(query, "uploads=")) {
+        insert_at(&b->uploads, b->uploads.n, key)->id = ++b->last_id;
+        (void)buf_printf(&x->answer, "<UploadId>%" PRIu64 "</UploadId>",
+                         b->last_id);
+    } else if (query.len > 0) {
+        continue_upload(b, x, key, query);
+    } else if (strcmp(x->method, "PUT") == 0) {
+        put_object(b, x, key);
+    } else if (strcmp(x->method, "GET") == 0) {
+        get_range(b, x, key);
+    } else if (b->n_deletes++, b->forbids_deletion) {
+        refuse(x, 403, "AccessDenied");
+    } else {
+        mem_bucket_remove(b, key);
+        x->status = 204;
     }
 }
 
@@ -373,35 +633,14 @@ static void execute(struct mem_bucket *b, struct s3_exchange *x)
         return;
     }
     (void)text_cut(&path, '/'); /* the name of the bucket */
-    char *key = unescape(path);
+    char *key = mem_unescape(path);
 
-    if (strcmp(x->method, "PUT") == 0) {
-        b->n_puts++;
-        b->bytes_put += x->body.len;
-        (void)buf_append_str(&x->head, "ETag: \"1\"\n");
-    }
-    if (text_is(after(x, "If-None-Match: "), "*") &&
-        mem_bucket_find(b, key) != NULL) {
-        refuse(x, 412, "PreconditionFailed");
-    } else if (path.len == 0 && number(query, "list-type") == 2) {
-        list_page(b, x, query);
+    if (b->is_missing) {
+        refuse(x, 404, "NoSuchBucket");
     } else if (path.len == 0) {
-        list_uploads(b, x);
-    } else if (text_is(query, "uploads=")) {
-        insert_at(&b->uploads, b->uploads.n, key)->id = ++b->last_id;
-        (void)buf_printf(&x->answer, "<UploadId>%" PRIu64 "</UploadId>",
-                         b->last_id);
-    } else if (query.len > 0) {
-        continue_upload(b, x, query);
-    } else if (strcmp(x->method, "PUT") == 0) {
-        mem_bucket_put(b, key, x->body);
-    } else if (strcmp(x->method, "GET") == 0) {
-        get_range(b, x, key);
-    } else if (b->n_deletes++, b->forbids_deletion) {
-        refuse(x, 403, "AccessDenied");
-    } else {
-        mem_bucket_remove(b, key);
-        x->status = 204;
+        execute_on_bucket(b, x, query);
+    } else if (!refuse_form(x, key)) {
+        execute_on_object(b, x, key, query);
     }
     xfree(key);
 }
@@ -436,10 +675,23 @@ static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
     } else if (fault == MEM_EXPIRED) {
         refuse(x, 400, "ExpiredToken");
     } else if (fault == MEM_LATE_ERROR &&
-               (x->method[0] == 'P' || strstr(x->fields, "Range:") != NULL)) {
+               (x->method[0] == 'P' || mem_request_field(x, "range").len > 0)) {
         refuse(x, 200, "InternalError");
+    } else if (fault == MEM_CONFLICT && x->method[0] == 'P') {
+        bool is_conditional = mem_request_field(x, "if-none-match").len > 0;
+
+        refuse(x, 409,
+               is_conditional ? "ConditionalRequestConflict"
+                              : "OperationAborted");
+    } else if (fault == MEM_KMS_THROTTLED) {
+        refuse(x, 400, "KMS.ThrottlingException");
     } else if (fault != MEM_LOSE_REQUEST) {
         execute(l->bucket, x);
+    }
+    if (fault == MEM_GATEWAY_TIMEOUT) {
+        buf_reset(&x->head);
+        buf_reset(&x->answer);
+        x->status = 504;
     }
     if (fault == MEM_SILENCE) {
         return errmsg_set(em, ERR_TIMED_OUT, "%s", x->to.host);

@@ -1,6 +1,7 @@
 /* Goal: a bucket keeps the promises of a depot, and each refusal is explained.
  * Method: a bucket in memory with faults, or fixed responses. Nothing connects.
- * tests/foreign/buckets lets real servers check the signatures. */
+ * tests/foreign/buckets compares the requests with botocore's, and sends them
+ * to real servers. */
 
 #include "src/depot/depot.h"
 
@@ -122,6 +123,18 @@ TEST(test_listing_of_more_than_a_thousand_objects)
     assert_int_equal(count_files(""), ERR_TOO_LARGE);
 }
 
+TEST(test_listing_returns_any_name_as_it_is)
+{
+    static const char name[] = "a +%41/ +%41&amp;\001\r\nü";
+    struct depot_listing l;
+
+    assert_int_equal(put(name), 0);
+    assert_int_equal(depot_list(depot, "a +%41", &l, &em), 0);
+    assert_int_equal(l.n, 1);
+    assert_string_equal(l.items[0].name, name);
+    depot_listing_release(&l);
+}
+
 static int print_name(void *ctx, const char *name, int64_t size,
                       struct errmsg *why)
 {
@@ -220,6 +233,22 @@ TEST(test_existing_file_is_kept_without_reading_it)
     assert_int_equal(put_if_missing("f", CONTENT), -EEXIST);
     assert_int_equal(bucket.n_gets + bucket.uploads.n, 0);
     assert_int_equal(get("f", text_bytes("first")), 0);
+}
+
+TEST(test_locked_file_is_listed_and_can_be_deleted)
+{
+    static const enum mem_lock locks[] = {MEM_COLD, MEM_KMS_DISABLED,
+                                          MEM_CUSTOMER_KEY};
+
+    for_each_row (i, locks) {
+        assert_int_equal(put("f"), 0);
+        mem_bucket_find(&bucket, "p/f")->lock = locks[i];
+        depot_read_ahead(depot, (const char *[]){"f"}, 1);
+        assert_int_equal(get("f", text_bytes("")), -EREMOTE);
+        assert_int_equal(count_files(""), 1);
+        assert_int_equal(depot_delete(depot, "f", &em), 0);
+    }
+    assert_int_equal(way.slept_ms, 0);
 }
 
 TEST(test_file_that_disappears_while_it_is_read)
@@ -378,6 +407,34 @@ TEST(test_refusals_name_their_cause)
     assert_int_equal(way.slept_ms, 0);
 }
 
+static int add_unsigned_field(void *ctx, struct s3_exchange *x,
+                              struct errmsg *why)
+{
+    struct mem_link plain;
+    char *fields = xasprintf("%sRange: bytes=0-1\r\n", x->fields);
+
+    mem_link_init(&plain, &bucket);
+    x->fields = fields;
+    int rc = plain.system.exchange(&plain, x, why);
+
+    x->fields = "";
+    xfree(fields);
+    return rc;
+}
+
+/* The other tests only prove our signatures if the bucket checks them. */
+TEST(test_bucket_checks_signatures)
+{
+    way.variables = VARIABLES("AWS_SECRET_ACCESS_KEY=WRONG");
+    assert_int_equal(put("f"), -EACCES);
+    expect_message("SignatureDoesNotMatch");
+    way.variables = NULL;
+    way.system.exchange = add_unsigned_field;
+    assert_int_equal(reopen("s3://b/p"), 0);
+    assert_int_equal(put("f"), -EACCES);
+    expect_message("AccessDenied");
+}
+
 TEST(test_wrong_clock_costs_one_request)
 {
     way.skew_s = -86400;
@@ -395,6 +452,30 @@ static int respond_alike(void *ctx, struct s3_exchange *x, struct errmsg *why)
 {
     x->status = fixed_status;
     return buf_append_str(&x->answer, fixed_answer);
+}
+
+TEST(test_listing_without_escapes_is_not_decoded)
+{
+    struct depot_listing l;
+
+    way.system.exchange = respond_alike;
+    assert_int_equal(reopen("s3://b/p"), 0);
+    fixed_status = 200;
+    fixed_answer = "<ListBucketResult><Contents><Key>p/+%41&#x1;</Key><Size>1</"
+                   "Size></Contents></ListBucketResult>";
+    assert_int_equal(depot_list(depot, "", &l, &em), 0);
+    assert_string_equal(l.items[0].name, "+%41\001");
+    depot_listing_release(&l);
+}
+
+TEST(test_upload_without_an_id_sends_no_part)
+{
+    way.system.exchange = respond_alike;
+    assert_int_equal(reopen("s3://b/p"), 0);
+    fixed_status = 200;
+    fixed_answer = "<UploadId></UploadId>";
+    assert_int_equal(depot_put(depot, "f", text_bytes(CONTENT), &em), -EIO);
+    expect_message("no UploadId");
 }
 
 TEST(test_odd_responses_are_never_a_success)
@@ -688,7 +769,7 @@ TEST(test_shared_file_is_read_again_after_its_keys_were_replaced)
         text_bytes(
             "[default]\naws_access_key_id=OTHER\n[ x ]\r\n# "
             "aws_access_key_id=OLD\r\naws_access_key_id = "
-            "KEY\r\naws_secret_access_key=S\r\n[y]\naws_session_token=T"));
+            "KEY\r\naws_secret_access_key=SECRET\r\n[y]\naws_session_token=T"));
     bucket.region = "far";
     assert_int_equal(reopen("s3://b"), 0);
     assert_int_equal(put("f"), 0);
@@ -696,7 +777,7 @@ TEST(test_shared_file_is_read_again_after_its_keys_were_replaced)
     sim_vfs_remove(disk, "home/.aws/credentials");
     sim_vfs_put(disk, "home/.aws/credentials",
                 text_bytes("[x]\naws_access_key_id=KEY\naws_secret_access_key="
-                           "S\naws_session_token=T=="));
+                           "SECRET\naws_session_token=T=="));
     assert_int_equal(put("f"), 0);
 }
 
@@ -766,7 +847,7 @@ TEST(test_pod_identity_comes_after_the_profile)
                               "AWS_CONTAINER_AUTHORIZATION_TOKEN=POD");
     sim_vfs_put(disk, "config",
                 text_bytes("[default]\naws_access_key_id=KEY\n"
-                           "aws_secret_access_key=S"));
+                           "aws_secret_access_key=SECRET"));
     assert_int_equal(put("f"), 0);
     assert_int_equal(bucket.n_logins, 0);
     sim_vfs_remove(disk, "config");

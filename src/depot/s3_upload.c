@@ -1,0 +1,392 @@
+/* Writes the files of a bucket.
+ *
+ * A file of up to one part is written with a single PUT. A larger one is a
+ * multipart upload: we create it, send the parts, and complete it. After an
+ * error we abort it.
+ *
+ * Each body is protected by its SHA-256 in the signature, and by Content-MD5,
+ * which buckets with object lock require. We do not send the newer
+ * x-amz-checksum fields, because many stores reject them.
+ *
+ * Any response can be lost, and s3_call then repeats the request:
+ *
+ *   create    We get a second upload. The first stays empty, until depot_sweep
+ *             or a lifecycle rule aborts it.
+ *   part      The part replaces itself. So does a plain PUT.
+ *   abort     The store no longer knows the upload, which is what we wanted.
+ *   complete  The store may no longer know the upload, or a conditional request
+ *             may find our own file in its way. The same goes for a conditional
+ *             PUT. We then look at the file to see whose it is (settle_doubt).
+ */
+
+#include <errno.h>
+#include <openssl/evp.h>
+
+#include "src/base/alloc.h"
+#include "src/depot/s3_client.h"
+
+#define MD5_BYTES 16
+#define ETAG_SIZE 64
+
+#define COMPLETION_BEGIN                                                       \
+    "<CompleteMultipartUpload "                                                \
+    "xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
+
+struct s3_upload {
+    struct depot_upload upload;
+    struct s3 *s;
+    char *name;
+    char *id;              /* of the multipart upload, or NULL */
+    struct buf part;       /* bytes that are not sent yet */
+    struct buf completion; /* body of the request that completes the upload */
+    struct buf digests;    /* the MD5 of each body that we have sent */
+    unsigned n_parts;      /* 0 for a single PUT */
+};
+
+static struct s3_upload *upload_of(struct depot_upload *upload)
+{
+    return container_of(upload, struct s3_upload, upload);
+}
+
+/* Append the MD5 of `v`. Returns false if OpenSSL is set up to refuse MD5. */
+static bool put_md5(struct buf *out, struct bytes v)
+{
+    uint8_t md5[MD5_BYTES];
+
+    return EVP_Digest(v.data, v.len, md5, NULL, EVP_md5(), NULL) &&
+           buf_append(out, md5, sizeof(md5)) == 0;
+}
+
+/* --- whose file is it? --- */
+
+enum owner {
+    OWNER_UNKNOWN,
+    OWNER_US,
+    OWNER_OTHER
+};
+
+/* Print the ETag that S3 gives to our file unless it encrypts it with KMS. That
+ * is the MD5 of the content. For a multipart upload, it is the MD5 of the
+ * digests of the parts, followed by their number. */
+static void print_etag(const struct s3_upload *u, char out[ETAG_SIZE])
+{
+    struct buf md5 = {0};
+
+    if (u->n_parts == 0) {
+        s3_print_hex(buf_bytes(&u->digests), out);
+        return;
+    }
+    (void)put_md5(&md5, buf_bytes(&u->digests));
+    s3_print_hex(buf_bytes(&md5), out);
+    (void)snprintf(out + strlen(out), ETAG_SIZE - strlen(out), "-%u",
+                   u->n_parts);
+    buf_release(&md5);
+}
+
+/* Check whether the bucket lists our file with the ETag of our content. This
+ * saves a download, and needs no right to read. Another ETag proves nothing,
+ * because a store may compute it differently. */
+static bool is_listed(struct s3_upload *u)
+{
+    struct s3 *s = u->s;
+    struct buf query = {0};
+    char expected[ETAG_SIZE];
+
+    /* Our key comes first among those that begin with it. */
+    s3_escape(&query,
+              "encoding-type=url&list-type=2&max-keys=1&prefix=", s->prefix,
+              "");
+    s3_escape(&query, "", u->name, "");
+    struct s3_request r = {"GET", .query = buf_cstr(&query),
+                           .end = "</ListBucketResult>"};
+    int rc = s3_call(s, r, NULL);
+
+    buf_release(&query);
+    if (rc < 0) {
+        return false;
+    }
+    struct bytes xml = buf_bytes(&s->x.answer);
+    bool has_escapes = s3_has_escaped_keys(xml);
+    struct bytes item = s3_xml_next(&xml, "Contents");
+    char *our_key = xasprintf("%s%s", s->prefix, u->name);
+    char *key = s3_xml_key(item, "Key", has_escapes);
+    char *etag = s3_xml_text(item, "ETag");
+
+    print_etag(u, expected);
+    bool is_ours = strcmp(key, our_key) == 0 && strstr(etag, expected) != NULL;
+
+    xfree(our_key);
+    xfree(key);
+    xfree(etag);
+    return is_ours;
+}
+
+/* Compare `file`, which has the size of ours, with the bodies that we sent. */
+static enum owner compare_content(struct s3_upload *u, struct vfs_file *file)
+{
+    size_t part_bytes = u->s->system.part_bytes;
+    uint8_t *part = xmalloc(part_bytes);
+    struct buf digests = {0};
+    enum owner owner = OWNER_UNKNOWN;
+
+    for (uint64_t at = 0; digests.len < u->digests.len; at += part_bytes) {
+        int64_t n = vfs_pread(file, part, part_bytes, at);
+
+        if (n < 0 || !put_md5(&digests, (struct bytes){part, (size_t)n})) {
+            break;
+        }
+    }
+    if (digests.len == u->digests.len) {
+        owner = bytes_equal(buf_bytes(&digests), buf_bytes(&u->digests))
+                    ? OWNER_US
+                    : OWNER_OTHER;
+    }
+    buf_release(&digests);
+    xfree(part);
+    return owner;
+}
+
+/* Find out whether the file with our name has our content. */
+static enum owner find_owner(struct s3_upload *u)
+{
+    struct vfs_file *file;
+
+    if (u->digests.len == 0) {
+        return OWNER_UNKNOWN; /* we have no MD5 to compare with */
+    }
+    if (is_listed(u)) {
+        return OWNER_US;
+    }
+    /* A missing file proves nothing. The store may still be joining the parts,
+     * which can take minutes. */
+    if (s3_read(&u->s->depot, u->name, &file, NULL) < 0) {
+        return OWNER_UNKNOWN;
+    }
+    enum owner owner = vfs_size(file) == (int64_t)u->upload.size
+                           ? compare_content(u, file)
+                           : OWNER_OTHER;
+
+    (void)vfs_close(file);
+    return owner;
+}
+
+/* The last request of the upload was refused with `rc`, but an earlier try of
+ * it may have stored the file. Return 0 if it has. If we cannot tell, we say
+ * so, because "already exists" or "discarded" could be untrue. */
+static int settle_doubt(struct s3_upload *u, int rc)
+{
+    bool is_misleading = rc == -EEXIST || s3_is_refusal(u->s, "NoSuchUpload");
+    struct errmsg *why = &u->upload.why;
+    enum owner owner = find_owner(u);
+
+    if (owner == OWNER_US) {
+        return 0;
+    }
+    if (depot_check(&u->s->depot, why) < 0) {
+        return ERR_STOPPED;
+    }
+    if (owner == OWNER_OTHER && rc == -EEXIST) {
+        return rc;
+    }
+    if (!is_misleading) {
+        return errmsg_prefix(why, rc,
+                             "an earlier try may have stored the file");
+    }
+    return errmsg_text(
+        why, -EIO,
+        "write %s/%s: a response was lost, so this upload may have succeeded, "
+        "but %s: check the file, or upload it again",
+        u->s->depot.location, u->name,
+        owner == OWNER_OTHER ? "the file has other content at the moment"
+                             : "the file cannot be read back to confirm that");
+}
+
+/* --- uploading --- */
+
+struct depot_upload *s3_upload_create(struct depot *d, const char *name)
+{
+    struct s3_upload *u = xcalloc(1, sizeof(*u));
+
+    u->s = s3_of(d);
+    u->name = xstrdup(name);
+    buf_init(&u->part, u->s->system.part_bytes);
+    (void)buf_append_str(&u->completion, COMPLETION_BEGIN);
+    return &u->upload;
+}
+
+/* Send the request `r` with u->part as its body. */
+static int put_body(struct s3_upload *u, struct s3_request r)
+{
+    struct buf base64 = {0};
+
+    r.body = buf_bytes(&u->part);
+    if (put_md5(&u->digests, r.body)) {
+        const uint8_t *md5 = u->digests.data + u->digests.len - MD5_BYTES;
+
+        text_put_base64(&base64, (struct bytes){md5, MD5_BYTES});
+        r.content_md5 = buf_cstr(&base64);
+    }
+    int rc = s3_call(u->s, r, &u->upload.why);
+
+    buf_release(&base64);
+    return rc;
+}
+
+static int begin_parts(struct s3_upload *u)
+{
+    struct s3_request r = {"POST", u->name, "uploads=", .end = "</UploadId>"};
+    int rc = s3_call(u->s, r, &u->upload.why);
+
+    if (rc < 0) {
+        return rc;
+    }
+    u->id = s3_xml_text(buf_bytes(&u->s->x.answer), "UploadId");
+    if (u->id[0] == '\0') {
+        /* A store could take a part without an id for the whole file. */
+        return errmsg_text(&u->upload.why, -EIO,
+                           "POST %s/%s: the response has no UploadId",
+                           u->s->depot.location, u->name);
+    }
+    return 0;
+}
+
+static int send_part(struct s3_upload *u)
+{
+    struct buf query = {0};
+    int rc = u->id == NULL ? begin_parts(u) : 0;
+
+    if (rc < 0) {
+        return rc;
+    }
+    (void)buf_printf(&query, "partNumber=%u", ++u->n_parts);
+    s3_escape(&query, "&uploadId=", u->id, "");
+    rc = put_body(
+        u, (struct s3_request){"PUT", u->name, .query = buf_cstr(&query)});
+    struct bytes etag = s3_field(buf_bytes(&u->s->x.head), "etag");
+
+    (void)buf_printf(
+        &u->completion,
+        "<Part><PartNumber>%u</PartNumber><ETag>%.*s</ETag></Part>", u->n_parts,
+        (int)etag.len, etag.data);
+    buf_reset(&u->part);
+    buf_release(&query);
+    return rc;
+}
+
+int s3_upload_append(struct depot_upload *upload, struct bytes piece)
+{
+    struct s3_upload *u = upload_of(upload);
+    int rc = 0;
+
+    for (size_t at = 0, n; rc == 0 && at < piece.len; at += n) {
+        n = min_size(piece.len - at, buf_limit(&u->part) - u->part.len);
+        rc = n == 0 ? send_part(u) : buf_append(&u->part, piece.data + at, n);
+    }
+    return rc;
+}
+
+static int complete_parts(struct s3_upload *u)
+{
+    struct buf query = {0};
+
+    s3_escape(&query, "uploadId=", u->id, "");
+    (void)buf_append_str(&u->completion, "</CompleteMultipartUpload>");
+    struct s3_request r = {"POST",
+                           u->name,
+                           buf_cstr(&query),
+                           .end = "</CompleteMultipartUploadResult>",
+                           .body = buf_bytes(&u->completion),
+                           .keeps_existing = u->upload.keeps_existing};
+    int rc = s3_call(u->s, r, &u->upload.why);
+
+    buf_release(&query);
+    return rc;
+}
+
+int s3_upload_commit(struct depot_upload *upload)
+{
+    struct s3_upload *u = upload_of(upload);
+    int rc;
+
+    if (u->id == NULL) {
+        rc = put_body(
+            u, (struct s3_request){"PUT", u->name,
+                                   .keeps_existing = upload->keeps_existing});
+    } else {
+        rc = send_part(u);
+        if (rc < 0) {
+            return rc;
+        }
+        rc = complete_parts(u);
+    }
+    return u->s->may_have_succeeded ? settle_doubt(u, rc) : rc;
+}
+
+/* --- aborting uploads --- */
+
+static int abort_upload(struct s3 *s, const char *name, const char *id,
+                        struct errmsg *em)
+{
+    struct buf query = {0};
+
+    if (id[0] == '\0') {
+        return 0; /* without an id, the request could delete the file itself */
+    }
+    s3_escape(&query, "uploadId=", id, "");
+    int rc = s3_call(
+        s, (struct s3_request){"DELETE", name, .query = buf_cstr(&query)}, em);
+
+    buf_release(&query);
+    return s3_is_refusal(s, "NoSuchUpload") ? 0 : rc;
+}
+
+void s3_upload_release(struct depot_upload *upload)
+{
+    struct s3_upload *u = upload_of(upload);
+
+    if (upload->rc < 0 && u->id != NULL) {
+        /* If this fails too, depot_sweep aborts the upload later. */
+        (void)abort_upload(u->s, u->name, u->id, NULL);
+    }
+    buf_release(&u->part);
+    buf_release(&u->completion);
+    buf_release(&u->digests);
+    xfree(u->id);
+    xfree(u->name);
+    xfree(u);
+}
+
+/* A listing has at most 1,000 uploads. The next sweep gets the rest. */
+int s3_sweep(struct depot *d, const char *folder, struct errmsg *em)
+{
+    struct s3 *s = s3_of(d);
+    char *prefix = xasprintf("%s%s%s", s->prefix, folder, *folder ? "/" : "");
+    struct buf query = {0};
+    struct bytes xml;
+    struct bytes item;
+
+    s3_escape(&query, "prefix=", prefix, "");
+    (void)buf_append_str(&query, "&uploads=");
+    int rc =
+        s3_call(s, (struct s3_request){"GET", .query = buf_cstr(&query)}, em);
+    uint8_t *listing = buf_detach(&s->x.answer, &xml.len);
+
+    xml.data = listing;
+    while (rc == 0 && (item = s3_xml_next(&xml, "Upload")).data != NULL) {
+        char *key = s3_xml_text(item, "Key");
+        char *id = s3_xml_text(item, "UploadId");
+
+        /* Leave the uploads of others alone, even if the store lists them. None
+         * of our files has a line break in its name. */
+        if (text_starts_with(text_bytes(key), prefix) &&
+            strpbrk(key, "\r\n") == NULL) {
+            rc = abort_upload(s, key + strlen(s->prefix), id, em);
+        }
+        xfree(key);
+        xfree(id);
+    }
+    buf_release(&query);
+    xfree(listing);
+    xfree(prefix);
+    return rc;
+}

@@ -1,0 +1,35 @@
+/* The checks with which Amazon authenticates a request to S3, for the bucket in
+ * memory. They follow Amazon's description of Signature Version 4, and share no
+ * code with the client. */
+
+#ifndef TESTS_LIB_MEM_SIGNATURE_H
+#define TESTS_LIB_MEM_SIGNATURE_H
+
+#include "src/depot/s3.h"
+
+struct mem_refusal {
+    int status;
+    const char *code; /* NULL if the request is accepted */
+};
+
+/* Return the value of a header field of the request, or empty bytes. */
+struct bytes mem_request_field(const struct s3_exchange *x, const char *name);
+
+/* Check that the request signs all that it must, that its signature was made
+ * with `secret`, and that its body matches the digests in its header. */
+struct mem_refusal mem_signature_check(const struct s3_exchange *x,
+                                       const char *secret);
+
+/* Append the MD5 of `v` as 16 bytes. */
+void mem_put_md5(struct buf *out, struct bytes v);
+
+/* Append `v` in hexadecimal digits. */
+void mem_put_hex(struct buf *out, struct bytes v);
+
+/* Return `v` without percent escapes, owned by the caller. */
+char *mem_unescape(struct bytes v);
+
+/* Append `text` with percent escapes, except for the characters in `kept`. */
+void mem_put_escaped(struct buf *out, const char *text, const char *kept);
+
+#endif /* TESTS_LIB_MEM_SIGNATURE_H */
