@@ -1,24 +1,18 @@
 """A bucket of S3 in memory, served on a loopback port, for tests with real processes.
 
-It has PUT, GET, DELETE and listings, but no uploads in parts, so files must be smaller than
-8 MiB. It checks signatures. It can also act as STS, as the agent of EKS Pod Identity, and as the
-HTTP proxy in front of itself.
+s3_rules.py has the behaviour of S3. This file has the server, which can also act as STS, as the
+agent of EKS Pod Identity, and as the HTTP proxy in front of itself.
 """
 
-import hashlib
-import hmac
 import json
 import os
-import re
 import ssl
 import threading
 import urllib.parse
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from xml.sax.saxutils import escape
 
 from cluster import free_port
-
-KEY, SECRET = "AKIDTEST", "not-for-any-log"
+from s3_rules import KEY, SECRET, Refusal, Request, require
 
 
 def settings(endpoint):
@@ -37,32 +31,15 @@ class Handler(BaseHTTPRequestHandler):
     def log_message(self, *_):
         pass
 
-    def respond(self, status, body=""):
+    def respond(self, status, body="", fields=None):
         body = body.encode() if isinstance(body, str) else body
         self.send_response(status)
-        self.send_header("Content-Length", str(len(body)))
-        self.send_header("ETag", '"1"')
+        if status != 204:
+            self.send_header("Content-Length", str(len(body)))
+        for name, value in (fields or {}).items():
+            self.send_header(name, value)
         self.end_headers()
         self.wfile.write(body)
-
-    def refuse(self, status, code):
-        self.respond(status, "<Error><Code>%s</Code></Error>" % code)
-
-    def is_signed(self, url, body):
-        scope, names, signature = re.fullmatch(
-            r"AWS4-HMAC-SHA256 Credential=%s/(\S+), SignedHeaders=(\S+), Signature=(\w+)" % KEY,
-            self.headers["Authorization"]).groups()
-        request = "\n".join([
-            self.command, url.path,
-            "&".join(sorted(url.query.split("&"), key=lambda pair: pair.split("=")[0])),
-            *("%s:%s" % (name, self.headers[name]) for name in names.split(";")), "",
-            names, hashlib.sha256(body).hexdigest()])
-        text = "\n".join(["AWS4-HMAC-SHA256", self.headers["x-amz-date"], scope,
-                          hashlib.sha256(request.encode()).hexdigest()])
-        key = ("AWS4" + SECRET).encode()
-        for step in [*scope.split("/"), text]:
-            key = hmac.digest(key, step.encode(), "sha256")
-        return key.hex() == signature
 
     def may_pass_proxy(self):
         self.server.proxied.append(self.command)
@@ -78,13 +55,15 @@ class Handler(BaseHTTPRequestHandler):
                 Handler(tunnel, self.client_address, self.server)
         self.close_connection = True
 
-    def do_POST(self):
-        """Exchange the web identity token "WEB" for the keys."""
-        form = urllib.parse.parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())
-        if form["WebIdentityToken"] != ["WEB"] or form["Action"] != ["AssumeRoleWithWebIdentity"]:
-            return self.refuse(400, "InvalidIdentityToken")
-        self.respond(200, "<Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>%s"
-                     "</SecretAccessKey><SessionToken>a+b=</SessionToken></Credentials>" % (KEY, SECRET))
+    def assume_role(self):
+        """Exchange a web identity token that begins with "WEB" for the keys."""
+        form = dict(urllib.parse.parse_qsl(self.body.decode()))
+        require(self.headers.get_content_type() == "application/x-www-form-urlencoded", 400, "MissingAction")
+        require((form.get("Action"), form.get("Version")) == ("AssumeRoleWithWebIdentity", "2011-06-15"), 400, "InvalidAction")
+        require(form.get("RoleArn") and form.get("RoleSessionName"), 400, "ValidationError")
+        require(form.get("WebIdentityToken", "").startswith("WEB"), 400, "InvalidIdentityToken")
+        return 200, ("<Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>%s</SecretAccessKey>"
+                     "<SessionToken>a+b=</SessionToken></Credentials>" % (KEY, SECRET))
 
     def serve_keys(self):
         """Exchange the token "POD" for the keys."""
@@ -93,52 +72,34 @@ class Handler(BaseHTTPRequestHandler):
         self.respond(200, json.dumps({"AccessKeyId": KEY, "SecretAccessKey": SECRET, "Token": "a+b=",
                                       "Expiration": "2100-01-01T00:00:00Z"}))
 
-    def list_page(self, prefix, after):
-        found = sorted((name, len(content)) for name, content in self.server.objects.copy().items()
-                       if name.startswith(prefix) and name > after)
-        page = found[:1000]
-        text = "".join("<Contents><Key>%s</Key><Size>%d</Size></Contents>" % (escape(name), size) for name, size in page)
-        if len(found) > len(page):
-            text += "<IsTruncated>true</IsTruncated><NextContinuationToken>%s</NextContinuationToken>" % escape(page[-1][0])
-        self.respond(200, "<ListBucketResult>%s</ListBucketResult>" % text)
+    def execute(self, request):
+        if self.command == "POST" and self.path == "/":
+            return self.assume_role()
+        self.server.requests.append((self.command if request.key else "LIST", request.key))
+        self.server.before(self)
+        if self.server.refusal:
+            raise Refusal(*self.server.refusal)
+        return request.execute()
 
     def serve(self):
         if self.path == "/v1/credentials":
             return self.serve_keys()
-        url = urllib.parse.urlsplit(self.path)
-        query = dict(urllib.parse.parse_qsl(url.query))
-        key = urllib.parse.unquote(url.path[1:].partition("/")[2])
         size = int(self.headers.get("Content-Length", 0))
-        body = self.rfile.read(size)
-        objects = self.server.objects
-        if len(body) < size or url.netloc and not self.may_pass_proxy():
+        self.body = self.rfile.read(size)
+        request = Request(self.server, self.command, self.path, self.headers, self.body)
+        self.operation = request.operation
+        if len(self.body) < size or request.url.netloc and not self.may_pass_proxy():
             return
-        self.server.requests.append((self.command if key else "LIST", key))
-        self.server.before(self)
-        if self.server.refusal:
-            self.refuse(*self.server.refusal)
-        elif not self.is_signed(url, body):
-            self.refuse(403, "SignatureDoesNotMatch")
-        elif self.command in self.server.denied:
-            self.refuse(403, "AccessDenied")
-        elif self.headers["If-None-Match"] == "*" and key in objects:
-            self.refuse(412, "PreconditionFailed")
-        elif not key:
-            self.list_page(query.get("prefix", ""), query.get("continuation-token") or query.get("start-after", ""))
-        elif self.command == "PUT":
-            objects[key] = body
-            self.respond(200)
-        elif self.command == "DELETE":
-            objects.pop(key, None)
-            self.respond(200)
-        elif key in self.server.frozen:
-            self.refuse(403, "InvalidObjectState")
-        elif (content := objects.get(key)) is not None:
-            self.respond(200, content)
+        try:
+            response = self.execute(request)
+        except Refusal as refusal:
+            response = refusal.status, refusal.body
+        if self.server.loses_response(request):
+            self.close_connection = True
         else:
-            self.refuse(404, "NoSuchKey")
+            self.respond(*response)
 
-    do_GET = do_PUT = do_DELETE = serve
+    do_GET = do_PUT = do_POST = do_DELETE = serve
 
 
 class Bucket(ThreadingHTTPServer):
@@ -154,10 +115,19 @@ class Bucket(ThreadingHTTPServer):
         self.env = settings(self.url)
         self.objects = {}  # content by key
         self.frozen = set()  # keys that a lifecycle rule has moved to cold storage
+        self.locked = {}  # by key, a refusal such as s3_rules.KMS_DISABLED
+        self.uploads = {}  # the parts of unfinished uploads, by key and id
+        self.etags = {}  # content and ETag by key
+        self.lock = threading.Lock()
         self.requests = []  # method or LIST, and key
         self.refusal = None  # status and code of all responses
-        self.denied = set()  # methods that the policy forbids
-        self.before = lambda request: None  # may delay the execution of a request
+        self.denied = set()  # methods, or operations such as "GetObject", that the policy forbids
+        self.uses_kms = False  # ETags are then no MD5, and differ with each upload
+        self.page_size = 1000
+        self.ignores_delimiter = False  # as some stores do
+        self.accepts_unsigned_fields = False  # releases up to 0.7 need this
+        self.before = lambda handler: None  # may delay a request, or raise a Refusal
+        self.loses_response = lambda request: False  # called after the execution
         self.proxy_login = None  # required value of Proxy-Authorization
         self.proxied = []  # methods of the requests that were addressed to the proxy
         if certs:
