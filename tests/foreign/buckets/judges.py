@@ -1,15 +1,21 @@
 """Servers of S3 that others wrote, on loopback ports, and a record of writes to compare
 restored states with."""
 
+import contextlib
+import http.client
 import json
 import os
 import random
 import shutil
 import subprocess
 import tempfile
+import textwrap
 import threading
 import time
 import unittest
+import urllib.parse
+import uuid
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from bucket import KEY, SECRET, settings
 from cluster import (BINARY, Closed, Cluster, KeepAlive, Process, free_port, make_certificates,
@@ -39,8 +45,8 @@ class Server(Process):
         self.dir = tempfile.mkdtemp(prefix="raftexample-test-")
         super().__init__(self.dir + "/server.log")
         os.mkdir(self.dir + "/data")
-        self.start(free_port())
         try:
+            self.start(free_port())
             self.wait(lambda: self.rclone("mkdir", "s3:judge").returncode == 0 == self.rclone(
                 "copy", __file__, "s3:judge/ready").returncode, "the bucket", 120)
         except BaseException:
@@ -64,7 +70,8 @@ class Server(Process):
                                       "--no-mimetype", "s3:judge/" + prefix).stdout)
 
     def close(self):
-        self.kill()
+        if self.proc:
+            self.kill()
         shutil.rmtree(self.dir)
 
 
@@ -96,6 +103,125 @@ class Seaweed(Server):
                     "-s3", "-s3.config=keys.json", "-s3.port=%d" % port, "-s3.port.iceberg=0",
                     "-s3.localSocket=s3.sock", *("-%s=%d" % (name, free_port()) for name in ports)],
                    self.dir, {**self.env, "AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": ""})
+
+
+class Ceph(Server):
+    """Ceph's gateway, on a monitor and one storage daemon that keeps its data in memory."""
+
+    program = "radosgw"
+
+    CONFIG = """
+        [global]
+        fsid = {fsid}
+        mon host = [v2:127.0.0.1:{mon_port}]
+        public addr = 127.0.0.1
+        cluster addr = 127.0.0.1
+        ms bind msgr1 = false
+        auth cluster required = none
+        auth service required = none
+        auth client required = none
+        ms mon client mode = crc
+        run dir = {dir}
+        crash dir = {dir}
+        admin socket = ""
+        log file = ""
+        mon cluster log file = ""
+        mon data = {dir}/mon
+        mon data avail crit = 0
+        osd data = {dir}/data
+        osd objectstore = memstore
+        memstore device bytes = 4294967296
+        osd crush chooseleaf type = 0
+        osd pool default size = 1
+        osd pool default pg num = 1
+        osd pool default pg autoscale mode = off
+        rgw data = {dir}
+        rgw frontends = beast endpoint=127.0.0.1:{port}
+        rgw thread pool size = 16
+        [mon]
+        public addr = v2:127.0.0.1:{mon_port}
+    """
+
+    def __init__(self):
+        need("ceph-mon", "ceph-osd")
+        self.daemons = []
+        super().__init__()
+
+    def start(self, port):
+        self.env = settings("http://127.0.0.1:%d" % port)
+        fsid, mon_port = str(uuid.uuid4()), free_port()
+        with open(self.dir + "/ceph.conf", "w") as f:
+            f.write(textwrap.dedent(self.CONFIG).format(fsid=fsid, dir=self.dir, mon_port=mon_port, port=port))
+        self.run("monmaptool", "--create", "--fsid", fsid, "--addv", "a", "[v2:127.0.0.1:%d]" % mon_port, "monmap")
+        self.run("ceph-mon", "--id", "a", "--mkfs", "--monmap", "monmap")
+        self.start_daemon("ceph-mon", "--id", "a")
+        osd = str(uuid.uuid4())
+        self.run("ceph", "osd", "new", osd)
+        self.run("ceph-osd", "--id", "0", "--mkfs", "--osd-uuid", osd)
+        self.start_daemon("ceph-osd", "--id", "0")
+        self.run("radosgw-admin", "user", "create", "--uid", "test", "--display-name", "test",
+                 "--access-key", KEY, "--secret", SECRET)
+        self.spawn(self.with_config("radosgw", "-d"), self.dir)
+
+    def with_config(self, program, *args):
+        return [program, "--conf", self.dir + "/ceph.conf", *args]
+
+    def run(self, *args):
+        r = subprocess.run(self.with_config(*args), cwd=self.dir, capture_output=True, text=True, timeout=120)
+        assert r.returncode == 0, r.stderr
+
+    def start_daemon(self, program, *args):
+        self.daemons.append(Process("%s/%s.log" % (self.dir, program)).spawn(
+            self.with_config(program, "-d", *args), self.dir))
+
+    def close(self):
+        for daemon in self.daemons:
+            daemon.kill()
+        super().close()
+
+
+class Relay(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+
+    def log_message(self, *_):
+        pass
+
+    def relay(self):
+        url = urllib.parse.urlsplit(self.path)
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        with contextlib.closing(http.client.HTTPConnection(self.server.store)) as store:
+            store.request(self.command, url._replace(scheme="", netloc="").geturl(), body, self.headers)
+            response = store.getresponse()
+            content = response.read()
+        if self.command != "GET" and (self.command, self.path) not in self.server.lost:
+            self.server.lost.add((self.command, self.path))
+            self.close_connection = True
+            return
+        self.send_response(response.status)
+        for name in ("ETag", "Content-Range"):
+            if name in response.headers:
+                self.send_header(name, response.headers[name])
+        self.send_header("Content-Length", len(content))
+        self.end_headers()
+        self.wfile.write(content)
+
+    do_GET = do_PUT = do_POST = do_DELETE = relay
+
+
+class LossyProxy(ThreadingHTTPServer):
+    """An HTTP proxy in front of `server`, for a with statement. It passes each request on, but
+    loses the first response to each one that changes something."""
+
+    def __init__(self, server):
+        super().__init__(("127.0.0.1", free_port()), Relay)
+        self.url = "http://%s:%d" % self.server_address
+        self.store = urllib.parse.urlsplit(server.env["AWS_ENDPOINT_URL"]).netloc
+        self.lost = set()  # methods and URLs
+        threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
 
 
 class Recorder(threading.Thread):

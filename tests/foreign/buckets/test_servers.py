@@ -1,5 +1,5 @@
-"""Keep backups and archives on rclone and SeaweedFS, which check the signatures. Restored
-states are compared with a record that the clients keep. SECS is the duration of the load."""
+"""Keep backups and archives on rclone, SeaweedFS and Ceph, which check the signatures.
+Restored states are compared with a record that the clients keep. SECS is the duration of the load."""
 
 import os
 import random
@@ -87,6 +87,13 @@ class WithServer:
             self.command("restore", url, "--id", "1", "--cluster", new[1].url, "--data-dir", new.data)
             new.start()
             self.assertTrue(all(new[1].get(key).body == value for key, value in values.items()))
+
+    def test_listing_of_a_folder_with_odd_characters(self):
+        with Cluster(1) as c:
+            for i in range(2):
+                self.assertEqual(c[1].put("/k", str(i)).status, 204)
+                self.command("backup", "127.0.0.1:%d" % c[1].port, "s3://judge/odd +%41&ä/", "--keep", "1")
+        self.assertEqual(len(self.server.files("odd +%41&ä")), 1)
 
     def test_listing_of_several_pages(self):
         """The old backup is deleted only if the listing reaches it behind 1,100 objects."""
@@ -184,8 +191,27 @@ class OnRclone(WithServer, unittest.TestCase):
         check_moments(self, "s3://judge/mount", recorders, self.server.env, began, ended)
 
 
-class OnSeaweed(WithServer, unittest.TestCase):
+class WithPlainServer(WithServer):
+    """The server has no TLS, so a proxy can see the requests."""
+
+    def test_lost_responses(self):
+        values = {"/%d" % i: random.randbytes(1000000) for i in range(10)}
+        with Cluster(1) as old, Cluster(1, start=False) as new, judges.LossyProxy(self.server) as proxy:
+            for key, value in values.items():
+                self.assertEqual(old[1].put(key, value).status, 204)
+            self.command("backup", "127.0.0.1:%d" % old[1].port, "s3://judge/lost", http_proxy=proxy.url)
+            self.assertEqual(sorted(method for method, _ in proxy.lost)[-4:], ["POST", "POST", "PUT", "PUT"])
+            self.command("restore", "s3://judge/lost", "--id", "1", "--cluster", new[1].url, "--data-dir", new.data)
+            new.start()
+            self.assertTrue(all(new[1].get(key).body == value for key, value in values.items()))
+
+
+class OnSeaweed(WithPlainServer, unittest.TestCase):
     kind = judges.Seaweed
+
+
+class OnCeph(WithPlainServer, unittest.TestCase):
+    kind = judges.Ceph
 
 
 class WithKey(WithServer):
