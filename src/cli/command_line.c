@@ -11,6 +11,7 @@
 #include "src/base/text.h"
 #include "src/cli/words.h"
 #include "src/os/time_text.h"
+#include "src/server/module.h"
 #include "src/server/typo.h"
 
 const struct flag connection_flags[] = {
@@ -204,16 +205,63 @@ static bool may_have_url(const struct parser *p, options_getenv *env, void *ctx)
            (p->member_flag == NULL && has_variables);
 }
 
+static bool has_archive_key_flag(const struct cli_command *command)
+{
+    struct typo t = {.typed = text_bytes("archive-key")};
+
+    return find_flag(command->flags, &t) != NULL;
+}
+
+/* Return whether a flag of a server was typed. */
+static bool has_member_flag(const struct command_line *c, const char *flag)
+{
+    for (int i = 1; i < c->member_argc; i++) {
+        struct bytes name;
+        const char *value;
+
+        if (options_split(c->member_argv[i], &name, &value) &&
+            text_is(name, flag)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Decide what --env-file may be. Commands that can read an archive without a
+ * cluster accept a node's settings, because these lead to the archive.
+ *
+ * The package's single node needs no settings at all, so its file may not look
+ * like a node's. But if we are to create a member, and nothing else tells us
+ * which one, then the file must be the node's. */
+static enum env_file_kind kind_of_env_file(const struct command_line *c,
+                                           options_getenv *env, void *ctx)
+{
+    if (c->command->without_url == NULL || !has_archive_key_flag(c->command)) {
+        return ENV_FILE_OF_CLIENT;
+    }
+    bool has_members = has_member_flag(c, "id") ||
+                       has_member_flag(c, "cluster") ||
+                       has_member_flag(c, "members") ||
+                       env(ctx, "RAFTEXAMPLE_CLUSTER") != NULL;
+    bool creates_member = c->command->takes_member_flags && !c->in_place &&
+                          c->etcd_snapshot == NULL;
+
+    return creates_member && !has_members ? ENV_FILE_OF_NODE
+                                          : ENV_FILE_OF_EITHER;
+}
+
 /* Read --env-file, and the credentials of a command that may call a URL. */
 static int read_variables(const struct parser *p, options_getenv *env,
                           void *ctx)
 {
     struct credentials *found = &p->c->credentials;
 
+    found->env_kind = kind_of_env_file(p->c, env, ctx);
     if (p->c->command->with_url == NULL) {
         return found->env_path == NULL
                    ? 0
-                   : env_file_read(found->env_path, &found->env_file, p->em);
+                   : env_file_read(found->env_path, found->env_kind,
+                                   &found->env_file, p->em);
     }
     return may_have_url(p, env, ctx)
                ? credentials_find(found, &p->c->to, env, ctx, p->em)
@@ -223,12 +271,10 @@ static int read_variables(const struct parser *p, options_getenv *env,
 /* Return whether the command reads or writes an archive or a backup. */
 static bool uses_archive_key(const struct command_line *c)
 {
-    struct typo t = {.typed = text_bytes("archive-key")};
     bool has_files = c->n_urls == 0 || c->from != NULL ||
                      strcmp(c->command->name, "backup") == 0;
 
-    return has_files && !c->in_place &&
-           find_flag(c->command->flags, &t) != NULL;
+    return has_files && !c->in_place && has_archive_key_flag(c->command);
 }
 
 /* Complete --archive-key from --env-file or the environment. Refuse the flag
@@ -304,11 +350,12 @@ void command_line_release(struct command_line *c)
 
 /* --- flags of the member that a command creates --- */
 
-/* Records which variables options_parse reads, which are those of the flags
- * that are not given. */
+/* options_parse reads the variable of each flag that was not typed. We watch
+ * it do so, to learn which flags have no value at all. */
 struct variables {
     options_getenv *env;
     void *ctx;
+    bool is_of_service; /* --env-file has a node's settings */
     bool lacks_id;
     bool lacks_cluster;
 };
@@ -318,29 +365,68 @@ static const char *read_variable(void *ctx, const char *name)
     struct variables *a = ctx;
     const char *value = a->env(a->ctx, name);
 
-    a->lacks_id |= value == NULL && strcmp(name, "RAFTEXAMPLE_ID") == 0;
-    a->lacks_cluster |=
-        value == NULL && strcmp(name, "RAFTEXAMPLE_CLUSTER") == 0;
-    return value;
+    if (value != NULL) {
+        return value;
+    }
+    a->lacks_id |= strcmp(name, "RAFTEXAMPLE_ID") == 0;
+    a->lacks_cluster |= strcmp(name, "RAFTEXAMPLE_CLUSTER") == 0;
+    if (a->is_of_service && strcmp(name, ENV_FILE_DATA_DIR) == 0) {
+        return ENV_FILE_SERVICE_DIR;
+    }
+    return NULL;
+}
+
+/* Find this machine in --members, as a starting node does. `o` then describes a
+ * cluster of one, which the other nodes will join. */
+static int find_self(struct options *o, struct errmsg *em)
+{
+    int rc = 0;
+
+    for (size_t i = 0; modules[i] != NULL && rc == 0; i++) {
+        if (modules[i]->settle != NULL) {
+            rc = modules[i]->settle(o, em);
+        }
+    }
+    return rc < 0 ? ERR_USAGE : 0;
+}
+
+static int refuse_without_ids(const struct variables *vars, struct errmsg *em)
+{
+    if (vars->lacks_id && vars->lacks_cluster) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--id and --cluster are missing: name the node's "
+                           "settings with --env-file FILE, or add its flags, "
+                           "either --members or --id and --cluster");
+    }
+    if (vars->lacks_cluster) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--cluster is missing: it lists all members of the "
+                           "new cluster");
+    }
+    return errmsg_text(em, ERR_USAGE,
+                       "--id is missing: it selects the member to create");
 }
 
 int command_line_member(const struct command_line *c, options_getenv *env,
                         void *env_ctx, struct options *out, struct errmsg *em)
 {
-    struct variables vars = {.env = env, .ctx = env_ctx};
+    struct variables vars = {
+        .env = env,
+        .ctx = env_ctx,
+        .is_of_service = c->credentials.env_file.is_of_node,
+    };
     enum options_result result = options_parse(c->member_argc, c->member_argv,
                                                read_variable, &vars, out, em);
 
-    if (vars.lacks_cluster) {
-        return errmsg_text(em, ERR_USAGE,
-                           "%s missing: --id selects the member to create, and "
-                           "--cluster lists all members of the new cluster",
-                           vars.lacks_id ? "--id and --cluster are"
-                                         : "--cluster is");
+    if (out->given.members != NULL && !out->given.has_ids) {
+        return result == OPTIONS_RUN ? find_self(out, em) : ERR_USAGE;
     }
-    if (vars.lacks_id) {
-        return errmsg_text(em, ERR_USAGE,
-                           "--id is missing: it selects the member to create");
+    /* If a node's settings lack --id or --cluster, it runs with the default. */
+    bool has_defaults = vars.is_of_service && !has_member_flag(c, "id") &&
+                        !has_member_flag(c, "cluster");
+
+    if (!has_defaults && (vars.lacks_id || vars.lacks_cluster)) {
+        return refuse_without_ids(&vars, em);
     }
     return result == OPTIONS_RUN ? 0 : ERR_USAGE;
 }

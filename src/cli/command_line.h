@@ -70,6 +70,7 @@ struct command_line {
     const char *host;
     const char *port;
     const char *may_restart;
+    const char *etcd_snapshot;
     const char *archive_key; /* also from its variable */
     uint64_t keep;
     uint64_t ttl_s;
@@ -101,7 +102,7 @@ typedef int command_run(const struct command_line *c, struct errmsg *em);
 enum argument_kind {
     ARGUMENT_TEXT,           /* checked by the command itself */
     ARGUMENT_URL,            /* client URLs of members */
-    ARGUMENT_URL_OR_ARCHIVE, /* client URLs, or the location of an archive */
+    ARGUMENT_URL_OR_ARCHIVE, /* client URLs, an archive or a backup */
     ARGUMENT_KEY,            /* a key, or a prefix of keys */
     ARGUMENT_LOCATION,       /* a file, a directory, or an s3:// URL */
     ARGUMENT_MEMBER,         /* the id or the name of a member */
@@ -161,6 +162,9 @@ struct cli_command {
 #define ENV_FILE                                                               \
     WORD("env-file", "FILE", credentials.env_path,                             \
          "read variables from this file, including AWS_* and TZ")
+#define SETTINGS_FILE                                                          \
+    WORD("env-file", "FILE", credentials.env_path,                             \
+         "read the node's settings, or other variables, from this file")
 
 /* Store a text that is not empty; one that is a time or a revision; the seconds
  * of a TTL. */
@@ -179,9 +183,11 @@ MUST_CHECK int command_line_parse(const struct cli_command *command, int argc,
                                   struct errmsg *em);
 void command_line_release(struct command_line *c);
 
-/* Parse the flags of the member that a command creates. Requires --id and
- * --cluster, because their defaults would create a cluster of one member.
- * Returns 0 or ERR_USAGE. Release *out even after an error. */
+/* Parse the flags of the member that a command creates. `env` must have the
+ * variables of --env-file. The defaults of --id and --cluster would create a
+ * cluster of one by accident, so we require both, unless there is --members or
+ * --env-file has a node's settings. Returns 0 or ERR_USAGE. Release *out even
+ * after an error. */
 MUST_CHECK int command_line_member(const struct command_line *c,
                                    options_getenv *env, void *env_ctx,
                                    struct options *out, struct errmsg *em);

@@ -9,6 +9,7 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/local_time.h"
+#include "src/cli/service_dirs.h"
 #include "src/client/health.h"
 #include "src/server/environment.h"
 #include "src/server/secrets.h"
@@ -61,11 +62,16 @@ int command_create_member(const struct command_line *c,
                                         struct errmsg *em),
                           struct errmsg *em)
 {
+    const struct credentials *found = &c->credentials;
     struct options o;
     int rc;
 
     environment_check(environ, &command_logger);
     rc = command_line_member(c, options_environment, NULL, &o, em);
+    if (rc == 0 && found->env_file.is_of_node) {
+        rc = service_dirs_prepare(&found->env_file, found->env_path, &o,
+                                  &command_logger, em);
+    }
     rc = rc < 0 ? rc : create(c, &o, em);
     options_release(&o);
     return rc;
@@ -130,6 +136,16 @@ static int run_parsed(struct command_line *line, struct errmsg *em)
     return (line->n_urls > 0 ? c->with_url : c->without_url)(line, em);
 }
 
+static void print_warnings(const struct buf *lines)
+{
+    for (struct bytes rest = buf_bytes(lines); rest.len > 0;) {
+        struct bytes line = text_cut(&rest, '\n');
+
+        log_warn(&command_logger, "%.*s", (int)line.len,
+                 (const char *)line.data);
+    }
+}
+
 static int exit_status(int rc)
 {
     switch (rc) {
@@ -152,6 +168,7 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
     int rc = command_line_parse(c, argc, argv, options_environment, NULL, &line,
                                 &em);
 
+    print_warnings(&line.credentials.env_file.warnings);
     rc = rc < 0 ? ERR_USAGE : env_file_export(&line.credentials.env_file, &em);
     rc = rc < 0 ? rc : run_parsed(&line, &em);
     if (rc < 0 && em.text[0] != '\0') {

@@ -91,7 +91,7 @@ int credentials_find(struct credentials *c, struct endpoint *to,
 
     to->loaded = &c->tls;
     if (c->env_path != NULL) {
-        rc = env_file_read(c->env_path, &c->env_file, em);
+        rc = env_file_read(c->env_path, c->env_kind, &c->env_file, em);
         rc = rc < 0 ? rc
                     : take_variables(c, to, read_env_file, &c->env_file, em);
     }

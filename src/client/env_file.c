@@ -1,4 +1,5 @@
-/* Checks the file's mode, reads it whole, and cuts it into values in place. */
+/* We read the whole file first, because only its content may show of which kind
+ * it is, and a pipe cannot be read again. */
 
 #include "src/client/env_file.h"
 
@@ -9,6 +10,8 @@
 
 #include "src/base/bounds.h"
 #include "src/base/text.h"
+#include "src/client/systemd_env.h"
+#include "src/server/flag.h"
 #include "src/server/text_file.h"
 
 #define FILE_MAX (64 * KiB)
@@ -28,7 +31,7 @@ const char *const client_variables[CLIENT_N_VARIABLES] = {
     [CLIENT_ARCHIVE_KEY] = PREFIX "ARCHIVE_KEY",
 };
 
-/* --- values --- */
+/* --- values in a client's file --- */
 
 /* Remove blanks from both ends of a text. */
 static char *trim(char *text)
@@ -94,7 +97,7 @@ static char *read_value(char *text, bool is_login)
     return has_syntax || has_second_variable ? NULL : value;
 }
 
-/* --- lines --- */
+/* --- lines of a client's file --- */
 
 /* Return whether any word of a line may set a variable that commands use. Other
  * lines, such as PATH=$PATH:/opt, need not be understood. */
@@ -180,23 +183,16 @@ static int read_line(struct env_file *f, char *line, const char *path,
     return 0;
 }
 
-/* --- the file --- */
+/* --- a client's file --- */
 
-static int check_mode(const char *path, struct errmsg *em)
+static int check_mode(const char *path, mode_t mode, struct errmsg *em)
 {
     struct statvfs fs;
-    struct stat st;
 
-    if (stat(path, &st) < 0) {
-        return errmsg_set(em, -errno, "open %s", path);
-    }
-    if (!S_ISREG(st.st_mode) && !S_ISFIFO(st.st_mode)) {
-        return errmsg_text(em, ERR_INVALID, "%s is not a regular file", path);
-    }
     /* Kubernetes and Docker provide secrets that everybody in the container can
      * read, on a read-only file system or with mode 444. */
-    if ((st.st_mode & (S_IRWXG | S_IRWXO)) == 0 ||
-        (st.st_mode & (S_IWUSR | S_IWGRP | S_IWOTH)) == 0 ||
+    if ((mode & (S_IRWXG | S_IRWXO)) == 0 ||
+        (mode & (S_IWUSR | S_IWGRP | S_IWOTH)) == 0 ||
         (statvfs(path, &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0)) {
         return 0;
     }
@@ -224,24 +220,158 @@ int env_file_parse(struct env_file *f, const char *path, struct errmsg *em)
     return rc;
 }
 
-int env_file_read(const char *path, struct env_file *out, struct errmsg *em)
+/* --- a node's settings --- */
+
+/* Take a name or a value from the front of a list such as env_file.others. */
+static const char *take_text(struct bytes *list)
 {
-    int rc = check_mode(path, em);
+    return (const char *)text_cut(list, '\0').data;
+}
+
+static bool is_only_of_nodes(const char *name)
+{
+    char variable[OPTIONS_VARIABLE_MAX];
+
+    for (size_t i = 0; flag_at(i) != NULL; i++) {
+        options_variable(text_bytes(flag_at(i)->name), variable);
+        if (strcmp(name, variable) == 0) {
+            return find_variable(name) == CLIENT_N_VARIABLES;
+        }
+    }
+    return false;
+}
+
+static bool has_variable_of_node(struct bytes pairs)
+{
+    bool found = false;
+
+    while (pairs.len > 0 && !found) {
+        found = is_only_of_nodes(take_text(&pairs));
+        (void)take_text(&pairs);
+    }
+    return found;
+}
+
+static bool is_relative_path(const char *name, const char *value)
+{
+    bool is_path = strcmp(name, ENV_FILE_DATA_DIR) == 0 ||
+                   strcmp(name, ENV_FILE_WAL_DIR) == 0 ||
+                   find_variable(name) == CLIENT_ARCHIVE_KEY;
+
+    return is_path && value[0] != '\0' && value[0] != '/';
+}
+
+/* The service resolves a relative path in its own working directory, but a
+ * command runs wherever the operator is. So we make such paths absolute. */
+static void take_settings(struct env_file *f, const struct systemd_env *e)
+{
+    for (struct bytes rest = buf_bytes(&e->pairs); rest.len > 0;) {
+        const char *name = take_text(&rest);
+        const char *value = take_text(&rest);
+
+        (void)buf_append(&f->others, name, strlen(name) + 1);
+        if (is_relative_path(name, value)) {
+            (void)buf_append_str(&f->others, ENV_FILE_SERVICE_DIR "/");
+        }
+        (void)buf_append(&f->others, value, strlen(value) + 1);
+    }
+    for (size_t i = 0; i < CLIENT_N_VARIABLES; i++) {
+        f->values[i] = env_file_get(f, client_variables[i]);
+    }
+    (void)buf_append(&f->warnings, e->warnings.data, e->warnings.len);
+}
+
+/* Read f->text as a node's settings if it is of that kind, and set
+ * f->is_of_node accordingly. */
+static int maybe_read_settings(struct env_file *f, const char *path,
+                               enum env_file_kind kind, struct errmsg *em)
+{
+    struct systemd_env e;
+    int rc = systemd_env_parse(path, buf_bytes(&f->text), &e, em);
+
+    f->is_of_node =
+        kind == ENV_FILE_OF_NODE || has_variable_of_node(buf_bytes(&e.pairs));
+    if (f->is_of_node) {
+        take_settings(f, &e);
+    }
+    systemd_env_release(&e);
+    return f->is_of_node ? rc : 0;
+}
+
+/* The operator's shell may have AWS_ variables of its own, which the service
+ * never sees. Remove those that would override or spoil one of the settings. */
+static void unset_rivals(const struct env_file *f)
+{
+    static const struct {
+        const char *setting;
+        const char *rival;
+    } rivals[] = {
+        {"AWS_ACCESS_KEY_ID", "AWS_SESSION_TOKEN"},
+        {"AWS_ACCESS_KEY_ID", "AWS_PROFILE"},
+        {"AWS_ACCESS_KEY_ID", "AWS_DEFAULT_PROFILE"},
+        {"AWS_PROFILE", "AWS_ACCESS_KEY_ID"},
+        {"AWS_SHARED_CREDENTIALS_FILE", "AWS_ACCESS_KEY_ID"},
+        {"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"},
+        {"AWS_DEFAULT_REGION", "AWS_REGION"},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rivals); i++) {
+        if (env_file_get(f, rivals[i].setting) != NULL) {
+            (void)unsetenv(rivals[i].rival);
+        }
+    }
+}
+
+/* --- both kinds --- */
+
+int env_file_read(const char *path, enum env_file_kind kind,
+                  struct env_file *out, struct errmsg *em)
+{
+    struct stat st;
 
     *out = (struct env_file){0};
-    if (rc == 0) {
-        rc = text_file_read(path, FILE_MAX, &out->text, em);
+    if (stat(path, &st) < 0) {
+        return errmsg_set(em, -errno, "open %s", path);
     }
+    if (!S_ISREG(st.st_mode) && !S_ISFIFO(st.st_mode)) {
+        return errmsg_text(em, ERR_INVALID, "%s is not a regular file", path);
+    }
+    int rc = text_file_read_raw(path, FILE_MAX, &out->text, em);
+
+    if (rc == 0 && kind != ENV_FILE_OF_CLIENT) {
+        rc = maybe_read_settings(out, path, kind, em);
+    }
+    if (rc < 0 || out->is_of_node) {
+        return rc;
+    }
+    rc = check_mode(path, st.st_mode, em);
+    rc = rc < 0 ? rc : text_file_decode(path, &out->text, em);
     return rc < 0 ? rc : env_file_parse(out, path, em);
+}
+
+const char *env_file_get(const struct env_file *f, const char *name)
+{
+    const char *found = NULL;
+
+    for (struct bytes rest = buf_bytes(&f->others); rest.len > 0;) {
+        bool is_match = strcmp(take_text(&rest), name) == 0;
+        const char *value = take_text(&rest);
+
+        found = is_match ? value : found;
+    }
+    return found;
 }
 
 int env_file_export(const struct env_file *f, struct errmsg *em)
 {
     struct bytes rest = buf_bytes(&f->others);
 
+    if (f->is_of_node) {
+        unset_rivals(f);
+    }
     while (rest.len > 0) {
-        const char *name = (const char *)text_cut(&rest, '\0').data;
-        const char *value = (const char *)text_cut(&rest, '\0').data;
+        const char *name = take_text(&rest);
+        const char *value = take_text(&rest);
 
         if (setenv(name, value, 1) < 0) {
             return errmsg_set(em, -errno, "set %s", name);
@@ -255,4 +385,5 @@ void env_file_release(struct env_file *f)
 {
     buf_release(&f->text);
     buf_release(&f->others);
+    buf_release(&f->warnings);
 }

@@ -24,6 +24,8 @@ UNITS = {"raftexample": ROOT + "/debian/raftexample.service",
 
 # Commands that run until they are interrupted, or until somebody acts on another computer.
 KEEPS_RUNNING = re.compile(r"raftexample (--id|view|member replace \S+ \d+ \d+) |etcdctl \S+ make-mirror ")
+# The program knows the real directory of the package's service, but not the one that replaces it here.
+RESTORES_SERVICE = re.compile(r"raftexample restore .*--env-file /etc/default/raftexample\b")
 ASKS = re.compile(r"raftexample (undo|del) ")
 
 
@@ -157,6 +159,8 @@ class Computer:
         program = command.split()[0]
         if program in ("ssh", "scp", "systemctl", "journalctl"):
             return getattr(self, program)(*shlex.split(command)[1:]) or ""
+        if RESTORES_SERVICE.match(command):
+            command += " --data-dir /var/lib/raftexample"
         command = self.own(command)
         if KEEPS_RUNNING.match(command):
             self.start_job(command)

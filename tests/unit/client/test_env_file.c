@@ -32,7 +32,7 @@ static int read_once(const char *text, mode_t mode, struct env_file *out,
                      struct errmsg *em)
 {
     struct test_file f = make(text, mode);
-    int rc = env_file_read(f.path, out, em);
+    int rc = env_file_read(f.path, ENV_FILE_OF_CLIENT, out, em);
 
     assert_int_equal(unlink(f.path), 0);
     return rc;
@@ -139,9 +139,11 @@ TEST(test_refused_files)
         assert_null(strstr(em.text, "secret"));
         env_file_release(&f);
     }
-    assert_int_equal(env_file_read("/", &f, &em), ERR_INVALID);
+    assert_int_equal(env_file_read("/", ENV_FILE_OF_CLIENT, &f, &em),
+                     ERR_INVALID);
     env_file_release(&f);
-    assert_int_equal(env_file_read("/nonexistent", &f, &em), -ENOENT);
+    assert_int_equal(env_file_read("/nonexistent", ENV_FILE_OF_CLIENT, &f, &em),
+                     -ENOENT);
     env_file_release(&f);
 }
 

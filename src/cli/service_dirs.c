@@ -1,0 +1,128 @@
+/* When root creates a member, its files get the owner of the directory that
+ * holds them (new_cluster_write). So we only have to give that directory to the
+ * right user. */
+
+#include "src/cli/service_dirs.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "src/base/alloc.h"
+#include "src/os/vfs.h"
+#include "src/server/empty_start.h"
+
+/* The user in the unit of the Debian package. */
+#define SERVICE_USER "raftexample"
+
+/* --- the owner --- */
+
+static bool is_empty(const char *dir)
+{
+    struct vfs_names names;
+    bool has_files = vfs_list_sorted(vfs_posix(), dir, &names) < 0;
+
+    for (size_t i = 0; i < names.n; i++) {
+        has_files |= strcmp(names.names[i], "lost+found") != 0;
+    }
+    vfs_names_release(&names);
+    return !has_files;
+}
+
+/* A directory that root has just created or mounted belongs to root, so the
+ * service could not write to it. We hand it over only while it is empty,
+ * because a directory with other files may have other uses. */
+static int give_to_service(const char *dir, const struct logger *lg,
+                           struct errmsg *em)
+{
+    const struct passwd *user = getpwnam(SERVICE_USER);
+    struct stat st;
+
+    if (geteuid() != 0 || user == NULL || stat(dir, &st) < 0 ||
+        st.st_uid != 0) {
+        return 0;
+    }
+    if (!is_empty(dir)) {
+        log_warn(lg,
+                 "%s belongs to root, but the service runs as " SERVICE_USER
+                 ": before you start it, run chown -R " SERVICE_USER ": %s",
+                 dir, dir);
+        return 0;
+    }
+    if (chown(dir, user->pw_uid, user->pw_gid) < 0) {
+        return errmsg_set(em, -errno, "give %s to the user " SERVICE_USER, dir);
+    }
+    return 0;
+}
+
+/* Create `dir` and its missing parents. Each gets the owner of its parent or,
+ * if that is root, the user of the service. */
+static int make_dir(const char *dir, const struct logger *lg, struct errmsg *em)
+{
+    char *parent = vfs_parent(dir);
+    int rc = vfs_exists(vfs_posix(), parent) ? 0 : make_dir(parent, lg, em);
+
+    xfree(parent);
+    rc = rc < 0 ? rc : vfs_make_dirs(vfs_posix(), dir, em);
+    if (rc < 0) {
+        return rc;
+    }
+    rc = vfs_posix_give_to_owner(dir);
+    if (rc < 0) {
+        return errmsg_set(em, rc, "change the owner of %s", dir);
+    }
+    return give_to_service(dir, lg, em);
+}
+
+static int prepare_dir(const char *dir, const struct logger *lg,
+                       struct errmsg *em)
+{
+    int rc = empty_start_check_volume(dir, "/etc/fstab", em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    return vfs_exists(vfs_posix(), dir) ? give_to_service(dir, lg, em)
+                                        : make_dir(dir, lg, em);
+}
+
+/* --- the place --- */
+
+/* A flag or a variable of the shell can select another directory than the
+ * settings do. That is right for a trial, but the service won't find it. */
+static void compare(const char *used, const char *of_service,
+                    const char *variable, const char *path,
+                    const struct logger *lg)
+{
+    if (strcmp(used, of_service) != 0) {
+        log_warn(lg,
+                 "a service with the settings in %s uses %s, not %s: to start "
+                 "it from the new member, set %s there",
+                 path, of_service, used, variable);
+    }
+}
+
+int service_dirs_prepare(const struct env_file *f, const char *path,
+                         const struct options *o, const struct logger *lg,
+                         struct errmsg *em)
+{
+    const char *data = env_file_get(f, ENV_FILE_DATA_DIR);
+    const char *wal = env_file_get(f, ENV_FILE_WAL_DIR);
+
+    if (data == NULL && strcmp(o->data_dir, ENV_FILE_SERVICE_DIR) == 0) {
+        (void)printf("%s does not set " ENV_FILE_DATA_DIR ", so the directory "
+                     "is that of the package's service, %s\n",
+                     path, o->data_dir);
+    }
+    data = data != NULL ? data : ENV_FILE_SERVICE_DIR;
+    compare(o->data_dir, data, ENV_FILE_DATA_DIR, path, lg);
+    int rc = prepare_dir(o->data_dir, lg, em);
+
+    if (rc < 0 || o->given.wal_dir == NULL) {
+        return rc;
+    }
+    compare(o->given.wal_dir, wal != NULL ? wal : data, ENV_FILE_WAL_DIR, path,
+            lg);
+    return prepare_dir(o->given.wal_dir, lg, em);
+}

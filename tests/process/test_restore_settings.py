@@ -1,0 +1,95 @@
+"""`restore SOURCE --env-file SETTINGS` creates the member that the service will start from."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import unittest
+
+import machines
+from bucket import Bucket
+from cluster import BINARY, PATIENCE, ROOT, Cluster
+from test_key_commands import url_of
+from test_scripts import run
+
+NO_MOUNTS = "needs root" if os.geteuid() != 0 else machines.missing(("unshare", "mount"))
+
+
+class Settings(unittest.TestCase):
+    def setUp(self):
+        self.c = self.enterContext(Cluster(1))
+        self.url = url_of(self.c[1])
+        self.backup = self.c.dir + "/backup"
+        self.data = self.c.dir + "/new data"
+        run("put", self.url, "/a", "kept")
+        run("backup", self.url, self.backup)
+
+    def settings(self, text):
+        """Write the package's file with more lines, and with the package's mode."""
+        path = pathlib.Path(self.c.dir, "settings")
+        path.write_bytes(pathlib.Path(ROOT, "debian/settings").read_bytes() + text.encode())
+        path.chmod(0o640)
+        return str(path)
+
+    def assert_member(self, url, directory, name="raftexample-1-snap"):
+        files = pathlib.Path(directory, name).iterdir()
+        content = b"".join(file.read_bytes() for file in files)
+        self.assertIn(b"kept", content)
+        self.assertIn(url.encode(), content)
+
+    def test_credentials_members_and_directories(self):
+        bucket = self.enterContext(Bucket())
+        run("backup", self.url, "s3://b/f", **bucket.env)
+        path = self.settings(
+            "".join('%s="%s"\r\n' % pair for pair in bucket.env.items() if pair[1]) +
+            "RAFTEXAMPLE_MEMBERS=a=https://127.0.0.1:1,\\\n  b=https://127.0.0.1:2\n"
+            "RAFTEXAMPLE_NAME = b\nexport RAFTEXAMPLE_NAME=a\n"
+            "RAFTEXAMPLE_DATA_DIR='%s'\nRAFTEXAMPLE_WAL_DIR=%s/log\n" % (self.data, self.c.dir))
+        said = run("restore", "s3://b/f", "--env-file", path, AWS_ENDPOINT_URL_S3="http://127.0.0.1:1",
+                   AWS_SECRET_ACCESS_KEY="of the shell", RAFTEXAMPLE_DATA_DIR=self.c.dir + "/other")
+        self.assertRegex(said.stderr, r"\A.*line \d+ is ignored, as it is by systemd.*\n\Z")
+        self.assert_member("https://127.0.0.1:2", self.data)
+        self.assertTrue(os.listdir(self.c.dir + "/log/raftexample-1"))
+
+    def test_machine_finds_itself(self):
+        members = ("--members", "http://192.0.2.1:1,http://127.0.0.1:2", "--data-dir", self.data)
+        self.assertIn("no member is c", run("restore", self.backup, *members, "--name", "c", status=2).stderr)
+        run("restore", self.backup, *members)
+        self.assert_member("http://127.0.0.1:2", self.data)
+
+    def test_fixed_ids(self):
+        path = self.settings("RAFTEXAMPLE_ID=2\nRAFTEXAMPLE_CLUSTER=http://a:1,http://b:1\n")
+        said = run("restore", self.backup, "--env-file", path, "--data-dir", self.data)
+        self.assertIn("uses /var/lib/raftexample, not " + self.data, said.stderr)
+        self.assertIn("for the other members", said.stdout)
+        self.assert_member("http://a:1", self.data, "raftexample-2-snap")
+
+    def test_commands_that_write_keys_refuse_settings(self):
+        path = self.settings("RAFTEXAMPLE_PORT=1\n")
+        os.chmod(path, 0o600)
+        self.assertIn("no variable RAFTEXAMPLE_PORT", run("del", self.url, "/a", "--env-file", path, status=2).stderr)
+
+    def restore_as_package(self, settings, before="true"):
+        """Restore on a machine that has the package's user. Return the directory that was /var/lib."""
+        lib, users = self.c.dir + "/lib", self.c.dir + "/passwd"
+        shutil.rmtree(lib, ignore_errors=True)
+        os.mkdir(lib)
+        pathlib.Path(users).write_text("root:x:0:0::/:\nraftexample:x:321:654::/:\n")
+        script = 'mount --bind "$1" /var/lib && mount --bind "$2" /etc/passwd && %s && shift 2 && exec "$@"' % before
+        subprocess.run(["unshare", "--mount", "sh", "-c", script, "sh", lib, users, BINARY, "restore", self.backup,
+                        "--env-file", self.settings(settings)], check=True, capture_output=True, timeout=60 * PATIENCE)
+        owners = {(path.stat().st_uid, path.stat().st_gid) for path in pathlib.Path(lib).rglob("*")}
+        self.assertEqual(owners, {(321, 654)})
+        return lib
+
+    @unittest.skipIf(NO_MOUNTS, NO_MOUNTS)
+    def test_service_owns_the_directories_that_it_uses(self):
+        unit = pathlib.Path(ROOT, "debian/raftexample.service").read_text()
+        for line in ("Environment=RAFTEXAMPLE_DATA_DIR=/var/lib/raftexample", "User=raftexample",
+                     "WorkingDirectory=/var/lib/raftexample"):
+            self.assertIn(line, unit.splitlines())
+        for before in ("true", "mkdir /var/lib/raftexample"):
+            self.assert_member("http://127.0.0.1:9021", self.restore_as_package("", before) + "/raftexample")
+        lib = self.restore_as_package("RAFTEXAMPLE_DATA_DIR=data\nRAFTEXAMPLE_WAL_DIR=/var/lib/disk/log\n")
+        self.assert_member("http://127.0.0.1:9021", lib + "/raftexample/data")
+        self.assertTrue(os.listdir(lib + "/disk/log/raftexample-1"))
