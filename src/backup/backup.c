@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "src/base/alloc.h"
+#include "src/base/text.h"
 
 #define TITLE "raftexample snapshot, version 1\n"
 
@@ -44,6 +45,34 @@ bool backup_read_head(const uint8_t block[BACKUP_BLOCK], uint64_t *len)
     }
     *len = v;
     return *at == '\n';
+}
+
+void backup_put_time(int64_t second, uint8_t block[BACKUP_BLOCK])
+{
+    size_t len = strlen((const char *)block);
+
+    if (second > 0) {
+        (void)snprintf((char *)block + len, BACKUP_BLOCK - len,
+                       "time %" PRId64 "\n", second);
+    }
+}
+
+int64_t backup_read_time(const uint8_t block[BACKUP_BLOCK])
+{
+    static const char name[] = "\ntime ";
+    uint64_t second;
+
+    ASSERT(block[BACKUP_BLOCK - 1] == '\0');
+    const char *at = strstr((const char *)block, name);
+
+    if (at == NULL) {
+        return 0;
+    }
+    struct bytes rest = text_bytes(at + strlen(name));
+
+    return text_get_u64(text_cut(&rest, '\n'), BACKUP_SECOND_MAX, &second)
+               ? (int64_t)second
+               : 0;
 }
 
 struct backup_hash {

@@ -50,6 +50,7 @@ static int find_content(const uint8_t head[BACKUP_BLOCK], uint64_t size,
     *out = (struct backup_file){0};
     if (backup_read_head(head, &out->len)) {
         out->off = BACKUP_BLOCK;
+        out->second = backup_read_time(head);
         is_complete = out->len <= size && backup_size(out->len) == size;
     } else if (etcd_database_begins(head)) {
         out->is_database = true;
@@ -82,8 +83,15 @@ static int check_head_and_length(struct vfs_file *file, const char *path,
     int64_t size = vfs_size(file);
     int64_t n = size < 0 ? size : vfs_pread(file, head, sizeof(head), 0);
 
-    return n < 0 ? errmsg_set(em, (int)n, "read %s", path)
-                 : find_content(head, (uint64_t)size, path, out, em);
+    if (n < 0) {
+        return errmsg_set(em, (int)n, "read %s", path);
+    }
+    int rc = find_content(head, (uint64_t)size, path, out, em);
+
+    if (rc == 0 && out->is_database) {
+        out->second = etcd_database_time(file);
+    }
+    return rc;
 }
 
 int backup_file_check(struct vfs_file *file, const char *path,
@@ -107,6 +115,14 @@ int backup_file_check(struct vfs_file *file, const char *path,
                ? 0
                : errmsg_text(em, ERR_DAMAGED,
                              "%s is damaged: its checksum is wrong", path);
+}
+
+int backup_file_append_hash(struct vfs_file *file, uint64_t size)
+{
+    uint8_t hash[BACKUP_HASH];
+    int rc = compute_hash(file, size, hash);
+
+    return rc < 0 ? rc : vfs_pwrite(file, hash, sizeof(hash), size);
 }
 
 /* --- reading the snapshot or database in a backup file --- */

@@ -17,12 +17,17 @@ struct backup_file {
     bool is_unhashed; /* the database has no checksum */
     uint64_t off;     /* offset of the snapshot or database */
     uint64_t len;
+    int64_t second; /* when the backup was made, since 1970; 0 if unknown */
 };
 
 /* Check the length and the checksum. Returns ERR_DAMAGED, or an error from
  * reading. The messages contain `path`. */
 MUST_CHECK int backup_file_check(struct vfs_file *file, const char *path,
                                  struct backup_file *out, struct errmsg *em);
+
+/* Append the checksum to a database of `size` bytes. Returns an error of the
+ * file. */
+MUST_CHECK int backup_file_append_hash(struct vfs_file *file, uint64_t size);
 
 /* Read the whole content of a file that backup_file_check has accepted, without
  * keeping it in memory. Returns an error if it cannot be restored. */

@@ -52,6 +52,8 @@
 #define PAGE_SIZE_MIN 512
 #define PAGE_SIZE_MAX 65536
 
+#define PAGE_SIZE_WRITTEN 4096 /* in our own files */
+
 #define PAGE_HEAD    16
 #define ELEMENT_SIZE 16
 #define BUCKET_SIZE  16

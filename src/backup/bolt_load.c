@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "proto/pb_wire.h"
+#include "src/backup/backup.h"
 #include "src/backup/bolt_format.h"
 #include "src/backup/bolt_reader.h"
 #include "src/backup/etcd_database.h"
@@ -12,6 +13,7 @@
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
+#include "src/os/vfs.h"
 
 /* Maximum revision in a database. It leaves room for later revisions. */
 #define REVISION_MAX (INT64_MAX / 4)
@@ -280,6 +282,28 @@ static int load_all(struct loading *l)
 bool etcd_database_begins(const uint8_t head[20])
 {
     return get_le(head + PAGE_HEAD, 4) == META_MAGIC;
+}
+
+static int64_t time_in_page(struct vfs_file *file, uint64_t page)
+{
+    uint8_t note[sizeof(TIME_NOTE) - 1 + 8];
+    int64_t n = vfs_pread(file, note, sizeof(note),
+                          page * PAGE_SIZE_WRITTEN + TIME_NOTE_AT);
+
+    if (n != (int64_t)sizeof(note) ||
+        memcmp(note, TIME_NOTE, strlen(TIME_NOTE)) != 0) {
+        return 0;
+    }
+    uint64_t second = get_be(note + strlen(TIME_NOTE), 8);
+
+    return second <= BACKUP_SECOND_MAX ? (int64_t)second : 0;
+}
+
+int64_t etcd_database_time(struct vfs_file *file)
+{
+    int64_t second = time_in_page(file, 0);
+
+    return time_in_page(file, 1) == second ? second : 0;
 }
 
 int etcd_database_load(struct raft_file *file, uint64_t size,

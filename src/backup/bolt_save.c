@@ -1,12 +1,14 @@
 /* Writes a view of the store as etcd's database, bucket by bucket (fill). */
 
 #include "proto/pb_append.h"
+#include "src/backup/bolt_format.h"
 #include "src/backup/bolt_writer.h"
 #include "src/backup/etcd_database.h"
 #include "src/backup/revision_key.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
+#include "src/os/vfs.h"
 
 struct saving {
     struct bolt_writer w;
@@ -163,9 +165,10 @@ static int put_metadata(struct saving *s, uint64_t compacted,
     return rc < 0 ? rc : put_number(s, "term", db->term);
 }
 
-static int put_auth(struct saving *s, const struct users *users)
+static int put_auth(struct saving *s, const struct users *users,
+                    const struct etcd_database *db)
 {
-    uint8_t is_on = users->are_on;
+    uint8_t is_on = users->are_on || db->needs_auth;
     int rc = put_entry(s, "authEnabled", &is_on, 1);
 
     return rc < 0 ? rc : put_number(s, "authRevision", users->revision);
@@ -188,7 +191,7 @@ static int fill(struct saving *s, const char *bucket,
         return put_metadata(s, kv_view_compacted(view), db);
     }
     if (users != NULL && strcmp(bucket, "auth") == 0) {
-        return put_auth(s, users);
+        return put_auth(s, users, db);
     }
     if (users != NULL && strcmp(bucket, "authRoles") == 0) {
         return put_names(s, &users->roles, false);
@@ -197,6 +200,18 @@ static int fill(struct saving *s, const char *bucket,
         return put_names(s, &users->users, true);
     }
     return 0;
+}
+
+static int put_time(struct vfs_file *file, int64_t second)
+{
+    uint8_t note[sizeof(TIME_NOTE) - 1 + 8] = TIME_NOTE;
+
+    put_be(note + strlen(TIME_NOTE), (uint64_t)second, 8);
+    int rc = vfs_pwrite(file, note, sizeof(note), TIME_NOTE_AT);
+
+    return rc < 0 ? rc
+                  : vfs_pwrite(file, note, sizeof(note),
+                               PAGE_SIZE_WRITTEN + TIME_NOTE_AT);
 }
 
 int etcd_database_save(const struct kv_view *view,
@@ -216,6 +231,9 @@ int etcd_database_save(const struct kv_view *view,
         rc = rc < 0 ? rc : bolt_writer_end_bucket(&s.w, buckets[i]);
     }
     rc = rc < 0 ? rc : bolt_writer_finish(&s.w, size);
+    if (rc == 0 && db->second > 0) {
+        rc = put_time(file, db->second);
+    }
     buf_release(&s.value);
     bolt_writer_release(&s.w);
     return rc;

@@ -14,7 +14,7 @@
 #include "src/os/vfs.h"
 
 /* The page size of etcd on most machines. etcd reads other sizes, too. */
-#define PAGE_SIZE ((size_t)4096)
+#define PAGE_SIZE ((size_t)PAGE_SIZE_WRITTEN)
 
 #define CHILDREN_MAX ((PAGE_SIZE - PAGE_HEAD) / (ELEMENT_SIZE + BOLT_KEY_MAX))
 

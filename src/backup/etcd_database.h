@@ -31,6 +31,11 @@
  * Numbers are big-endian. Fields that only 3.6 and later have are left out, so
  * that each release accepts the file.
  *
+ * etcd records no time. We put ours in the unused rest of both metadata pages,
+ * at offset TIME_NOTE_AT: the text TIME_NOTE, and then the seconds since 1970
+ * (8 bytes). In a bucket, the time would live on in etcd, and make etcd's later
+ * snapshots look old. Here, etcd's first transaction erases it from one page.
+ *
  * Counterpart: etcd server/storage/schema, server/storage/mvcc. */
 
 #ifndef SRC_BACKUP_ETCD_DATABASE_H
@@ -48,17 +53,26 @@ struct vfs_file;
  * bbolt. */
 bool etcd_database_begins(const uint8_t head[20]);
 
+#define TIME_NOTE    "raftexample time"
+#define TIME_NOTE_AT 128
+
+/* Return the time that etcd_database_save has recorded in a file. Returns 0 if
+ * there is none, or if the file cannot be read. */
+int64_t etcd_database_time(struct vfs_file *file);
+
 /* Information about a database file that struct kvstore does not have. */
 struct etcd_database {
     bool skips_users; /* option for loading: leave out users and roles */
     uint64_t index;   /* index of the last log entry in the database */
     uint64_t term;    /* term of that entry; 0 if unknown */
-    bool needs_auth;  /* users are enabled */
+    int64_t second;   /* for saving: time of the state, or 0 if unknown */
+    /* Users are enabled. For saving, it is enough if the store says so. */
+    bool needs_auth;
     size_t n_users;
     size_t n_roles;
 };
 
-/* Write the state in `view` to an empty file, with db->index and db->term. The
+/* Write the state in `view` to an empty file, with the facts in `db`. The
  * store must have revisions (kvstore_has_revisions). *size receives the length
  * of the file. May run on another thread. Returns an error of the file, or
  * ERR_STOPPED. */

@@ -1,31 +1,31 @@
 /* `raftexample changes ARCHIVE` and `raftexample export ARCHIVE`: print an
- * archive in the format that these commands use for a node. */
+ * archive in the format that these commands use for a node. An export also
+ * works with a backup. */
 
 #include <errno.h>
 
 #include "httpapi/pair_json.h"
-#include "src/cli/archive_moment.h"
 #include "src/cli/changes.h"
 #include "src/cli/commands.h"
 #include "src/cli/key_prefix.h"
+#include "src/cli/source.h"
 #include "src/kv/kvstore.h"
 
 /* Flush the output, and print to stderr which revision was read. */
-static int finish(const struct command_line *c, const struct archive_state *s,
-                  struct errmsg *em)
+static int finish(const struct source *s, struct errmsg *em)
 {
     int rc = fflush(stdout) != 0 ? errmsg_set(em, -errno, "stdout") : 0;
     struct buf b = {0};
 
-    archive_moment_describe(c, s, &b);
-    (void)fprintf(stderr, "raftexample %s: %s\n", c->command->name,
+    source_describe(s, &b);
+    (void)fprintf(stderr, "raftexample %s: %s\n", s->c->command->name,
                   buf_cstr(&b));
     buf_release(&b);
     return rc;
 }
 
 struct printing {
-    struct archive_state state;
+    struct source source;
     struct key_prefix prefix;
     struct history_printer lines; /* only for changes */
     struct buf line;              /* only for export */
@@ -39,8 +39,9 @@ static void each_key(struct printing *p, kv_pair_cb *cb)
 {
     struct bytes after = {0};
 
-    (void)kvstore_list(p->state.store, key_prefix_common(&p->prefix), &after,
-                       kvstore_revision(p->state.store), SIZE_MAX, cb, p);
+    (void)kvstore_list(p->source.state.store, key_prefix_common(&p->prefix),
+                       &after, kvstore_revision(p->source.state.store),
+                       SIZE_MAX, cb, p);
 }
 
 /* --- changes --- */
@@ -49,8 +50,10 @@ static void print_change(void *arg, const struct kv_change *c, int64_t second,
                          struct bytes by)
 {
     struct printing *p = arg;
-    const struct revision_origin origin = {
-        .second = second, .author = by, .ends_lease = p->state.is_expired};
+    const struct revision_origin origin = {.second = second,
+                                           .author = by,
+                                           .ends_lease =
+                                               p->source.state.is_expired};
 
     if (p->rc == 0 && key_prefix_covers(&p->prefix, c->pair.key)) {
         p->rc = history_print_change(&p->lines, c, origin, CHANGE_MADE, p->em);
@@ -68,7 +71,6 @@ static bool note_key(void *arg, const struct kv_pair *pair)
 int changes_of_archive(const struct command_line *c, struct errmsg *em)
 {
     struct printing p = {.em = em};
-    struct archive_query q = archive_moment_query(c);
     struct history_period period;
     int rc;
 
@@ -77,6 +79,15 @@ int changes_of_archive(const struct command_line *c, struct errmsg *em)
             em, ERR_USAGE,
             "--follow needs the URL of a running cluster, not an archive");
     }
+    source_open(&p.source, c);
+    if (p.source.is_backup) {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s is not an archive, and a backup has no changes: "
+                           "to see its keys, run raftexample export",
+                           c->words[0]);
+    }
+    struct archive_query q = p.source.query;
+
     rc = history_period(c, &period, em);
     rc = rc < 0 ? rc : archive_moment_check(q, period.filter.until, em);
     if (rc < 0) {
@@ -88,15 +99,15 @@ int changes_of_archive(const struct command_line *c, struct errmsg *em)
     key_prefix_init(&p.prefix, history_prefix(c));
     history_printer_init(&p.lines, c->json, UINT64_MAX);
     p.lines.filter = &period.filter;
-    rc = archive_moment_read(c, &q, &p.state, em);
+    rc = archive_moment_read(c, &q, &p.source.state, em);
     rc = rc < 0 ? rc : p.rc;
     if (rc == 0 && p.lines.n == 0) {
         each_key(&p, note_key);
         history_explain_empty(&period.filter, history_prefix(c),
-                              p.has_keys || p.state.is_partial);
+                              p.has_keys || p.source.state.is_partial);
     }
-    rc = rc < 0 ? rc : finish(c, &p.state, em);
-    archive_state_release(&p.state);
+    rc = rc < 0 ? rc : finish(&p.source, em);
+    source_close(&p.source);
     history_printer_release(&p.lines);
     key_prefix_release(&p.prefix);
     return terminal_allow_closed_pipe(rc);
@@ -123,17 +134,18 @@ static bool print_pair(void *arg, const struct kv_pair *pair)
 
 int export_of_archive(const struct command_line *c, struct errmsg *em)
 {
-    struct archive_query q = archive_moment_query(c);
     struct printing p = {.em = em};
-    int rc = archive_moment_read(c, &q, &p.state, em);
+
+    source_open(&p.source, c);
+    int rc = source_read(&p.source, em);
 
     key_prefix_init(&p.prefix, history_prefix(c));
     if (rc == 0) {
         each_key(&p, print_pair);
         history_explain_empty(NULL, history_prefix(c), p.has_keys);
-        rc = p.rc < 0 ? p.rc : finish(c, &p.state, em);
+        rc = p.rc < 0 ? p.rc : finish(&p.source, em);
     }
-    archive_state_release(&p.state);
+    source_close(&p.source);
     buf_release(&p.line);
     key_prefix_release(&p.prefix);
     return terminal_allow_closed_pipe(rc);

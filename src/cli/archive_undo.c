@@ -355,9 +355,11 @@ static int undo_key(struct archive_undo *u, struct changed_key *k,
     return rc;
 }
 
-static int each_key(struct archive_undo *u, struct history_printer *p,
+/* Implements undo_keys_cb. */
+static int each_key(struct undo *undo, struct history_printer *p,
                     struct import_batch *b, struct errmsg *em)
 {
+    struct archive_undo *u = container_of(undo, struct archive_undo, undo);
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < u->n; i++) {
@@ -371,23 +373,13 @@ static int request(struct undo *undo, bool is_dry, struct history_printer *p,
                    struct errmsg *em)
 {
     struct archive_undo *u = container_of(undo, struct archive_undo, undo);
-    struct import_batch b;
     int rc = u->state.store != NULL ? 0 : read_archive(u, em);
 
     if (rc < 0 || is_dry) {
         undo->revision = u->state.revision;
-        return rc < 0 ? rc : each_key(u, p, NULL, em);
+        return rc < 0 ? rc : each_key(undo, p, NULL, em);
     }
-    import_batch_init(&b, &undo->c->to, NULL, NULL);
-    rc = each_key(u, p, &b, em);
-    rc = rc < 0 ? rc : import_batch_send(&b, em);
-    rc = rc < 0 ? rc : import_batch_check(&b, em);
-    undo->revision = b.revision;
-    if (rc < 0 && (b.n_set > 0 || rc == ERR_STOPPED)) {
-        (void)errmsg_prefix(em, rc, "%" PRIu64 " keys were restored", b.n_set);
-    }
-    import_batch_release(&b);
-    return rc;
+    return undo_write(undo, each_key, p, em);
 }
 
 /* --- the command "undo" for archives --- */

@@ -1,42 +1,55 @@
 /* raftexample restore: create a member of a new cluster from a backup, or with
- * the state of an archive at a moment. */
+ * the state of an archive at a moment. With --etcd-snapshot, write that state
+ * to a file for etcd instead. */
 
-#include <errno.h>
 #include <inttypes.h>
 
-#include "src/archive/survivor.h"
+#include "src/backup/etcd_snapshot.h"
 #include "src/backup/new_cluster.h"
 #include "src/backup/restore.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/cli/archive_moment.h"
-#include "src/cli/local_time.h"
 #include "src/cli/commands.h"
+#include "src/cli/local_time.h"
+#include "src/cli/source.h"
 #include "src/kv/users.h"
 #include "src/os/vfs.h"
 
-/* --- creating a member from an archive --- */
+/* --- reading the state --- */
 
-/* Describe the restored state, its age, and the changes that it lacks. */
-static void describe(const struct archive_state *s,
-                     const struct archive_query *q,
-                     const struct command_line *typed, struct buf *out)
+/* Load the state, without its users if the command asks for that. */
+static int read_state(struct source *s, struct errmsg *em)
 {
+    const char *from = s->query.dir;
+    enum vfs_kind kind;
+
+    local_time_announce("--at", s->c->at, s->query.at.second);
+    int rc = source_read(s, em);
+
+    if (rc == 0 && s->c->without_users) {
+        (void)kvstore_load_users(s->state.store, (struct bytes){0});
+    }
+    if (rc < 0 && vfs_stat(vfs_posix(), from, &kind) == 0 && kind == VFS_DIR &&
+        !archive_exists(vfs_posix(), from)) {
+        const struct errmsg why = *em;
+
+        return errmsg_text(em, rc,
+                           "%s. If the directory has backups, name one. If "
+                           "it has the data of a stopped member, run "
+                           "raftexample recover",
+                           why.text);
+    }
+    return rc;
+}
+
+/* Append which changes in the archive the state lacks. */
+static void put_later(const struct source *source, struct buf *out)
+{
+    const struct archive_state *s = &source->state;
+    const struct archive_query *q = &source->query;
     const struct archive_later *later = &s->later;
-    int64_t second = q->at.second != 0 ? q->at.second
-                     : s->until != 0   ? s->until
-                                       : s->second;
     char time[TIME_TEXT_ZONE_SIZE];
 
-    archive_moment_describe(typed, s, out);
-    if (second == 0) {
-        (void)buf_append_str(out, "\nthe age of this state is unknown");
-    } else {
-        (void)buf_printf(out, "\nthis is the state as of %s, ",
-                         time_text_print_in(second, q->zone, time));
-        survivor_put_age(out, q->now - second);
-        (void)buf_append_str(out, " ago");
-    }
     if (later->n_revisions == 0) {
         (void)buf_append_str(out, s->is_damaged
                                       ? "\nall later changes are left out"
@@ -53,10 +66,34 @@ static void describe(const struct archive_state *s,
     if (!s->is_damaged) {
         (void)buf_append_str(out, ". To list them: raftexample changes");
         text_put_shell_word(out, later->dir);
+        if (source->c->credentials.env_path != NULL) {
+            (void)buf_append_str(out, " --env-file");
+            text_put_shell_word(out, source->c->credentials.env_path);
+        }
         age_keys_put_flag(out, q->keys);
         (void)buf_printf(out, " --since %" PRIu64, s->revision);
     }
 }
+
+/* Describe the restored state, its age, and the changes that it lacks. */
+static void describe(const struct source *s, struct buf *out)
+{
+    if (s->is_backup) {
+        (void)buf_printf(out, "as of entry %" PRIu64 " of the old log",
+                         s->backup.origin.index);
+    } else {
+        source_describe(s, out);
+    }
+    (void)buf_append_byte(out, '\n');
+    source_put_age(s, out);
+    if (s->is_backup) {
+        (void)buf_append_str(out, "\nall later changes are left out");
+    } else {
+        put_later(s, out);
+    }
+}
+
+/* --- creating a member --- */
 
 /* Print the commands that create the other members from the same state. --at
  * needs the time, too, because changes of users have no revision. */
@@ -78,31 +115,39 @@ static void propose(const struct archive_state *s,
                               "with");
 }
 
-static int write_member(const struct archive_state *s,
-                        const struct archive_query *q,
-                        const struct command_line *typed,
-                        const struct options *o, struct errmsg *em)
+/* Return the log position after which the new cluster begins. All members must
+ * have the same one. An archive records none, so we derive it from the state.
+ */
+static struct entry_id position_of(const struct source *s)
 {
-    /* All members must begin with the same log position. */
+    if (s->is_backup) {
+        return (struct entry_id){.term = s->backup.origin.term,
+                                 .index = s->backup.origin.index};
+    }
+    return (struct entry_id){.term = 1, .index = max_u64(s->state.revision, 1)};
+}
+
+static int write_member(const struct source *s, const struct options *o,
+                        struct errmsg *em)
+{
     struct new_cluster c = {
-        .store = s->store,
-        .index = max_u64(s->revision, 1),
-        .term = 1,
+        .store = s->state.store,
+        .index = position_of(s).index,
+        .term = position_of(s).term,
+        .parent.sum = s->c->without_users ? 0 : s->state.sum,
     };
     struct buf moment = {0};
     struct buf next = {0};
-    int rc;
 
-    if (typed->without_users) {
-        (void)kvstore_load_users(s->store, (struct bytes){0});
-    }
-    describe(s, q, typed, &moment);
+    memcpy(c.parent.cluster, s->state.cluster, sizeof(c.parent.cluster));
+    describe(s, &moment);
     c.moment = buf_cstr(&moment);
-    memcpy(c.parent.cluster, s->cluster, sizeof(c.parent.cluster));
-    c.parent.sum = typed->without_users ? 0 : s->sum;
-    propose(s, &q->at, typed, o, &next);
-    c.next = buf_cstr(&next);
-    rc = new_cluster_write(&c, o, &command_logger, em);
+    if (!s->is_backup) {
+        propose(&s->state, &s->query.at, s->c, o, &next);
+        c.next = buf_cstr(&next);
+    }
+    int rc = new_cluster_write(&c, o, &command_logger, em);
+
     if (rc == 0) {
         new_cluster_report(&c, o);
     }
@@ -111,91 +156,94 @@ static int write_member(const struct archive_state *s,
     return rc;
 }
 
-static int restore_archive(const struct command_line *c,
-                           const struct options *o, struct errmsg *em)
+static int restore_member(const struct command_line *c, const struct options *o,
+                          struct errmsg *em)
 {
-    struct archive_query q = archive_moment_query(c);
-    struct archive_state state = {0};
-    int rc;
-
-    local_time_announce("--at", c->at, q.at.second);
-    rc = archive_moment_read(c, &q, &state, em);
-    if (rc == 0) {
-        rc = write_member(&state, &q, c, o, em);
-    }
-    archive_state_release(&state);
-    return rc;
-}
-
-/* --- the command "restore" --- */
-
-/* Return 1 if `url` is that of a single file in a bucket, 0 if it is not, or an
- * error. */
-static int find_object(const char *url, struct errmsg *em)
-{
-    struct depot *d = NULL;
-    struct vfs_file *file = NULL;
-    const char *name;
-    int rc = depot_open_parent(url, &d, &name, em);
-
-    if (rc == 0 && name[0] != '\0') {
-        rc = depot_read(d, name, &file, em);
-        rc = rc < 0 ? rc : vfs_size(file) > 0;
-    }
-    (void)vfs_close(file);
-    depot_close(d);
-    return rc == -ENOENT ? 0 : rc;
-}
-
-static int restore(const struct command_line *c, const struct options *o,
-                   struct errmsg *em)
-{
-    const struct restore r = {.from = c->words[0],
-                              .keys = c->keys,
-                              .o = o,
-                              .skips_users = c->without_users};
-    enum vfs_kind kind;
-    struct archive_file f; /* a file of changes selects its history */
-    bool is_dir = vfs_stat(vfs_posix(), r.from, &kind) == 0 && kind == VFS_DIR;
-    struct errmsg unread;
-    int object = depot_is_url(r.from) ? find_object(r.from, &unread) : 0;
-    /* A policy may deny the prefix itself, and allow the files below it. */
-    bool is_archive =
-        is_dir || (depot_is_url(r.from) && object <= 0) ||
-        (archive_file_parse(r.from, &f) && (!f.is_base || c->at != NULL));
-
-    if (!is_archive && c->at == NULL) {
-        return restore_backup(&r, &command_logger, em);
-    }
-    if (!is_archive) {
-        return errmsg_text(em, ERR_INVALID,
-                           "%s is not the directory of an archive, which --at "
-                           "needs: a backup has only one state",
-                           r.from);
-    }
+    struct source s;
     int rc = new_cluster_check(o, em);
 
     if (rc < 0) {
         return rc;
     }
-    rc = restore_archive(c, o, em);
-    if (rc == ERR_NOT_FOUND && object < 0 &&
-        !archive_exists(vfs_posix(), r.from)) {
-        return errmsg_text(em, object, "%s", unread.text);
+    source_open(&s, c);
+    s.scratch_dir = o->data_dir;
+    rc = read_state(&s, em);
+    if (rc == 0 && s.backup.needs_auth) {
+        rc = restore_enable_users(s.state.store, o, em);
+        rc = rc < 0 ? errmsg_prefix(em, rc, "%s", s.query.dir) : 0;
     }
-    if (rc < 0 && is_dir && !archive_exists(vfs_posix(), r.from)) {
-        const struct errmsg why = *em;
+    rc = rc < 0 ? rc : write_member(&s, o, em);
+    source_close(&s);
+    return rc;
+}
 
-        return errmsg_text(em, rc,
-                           "%s. If the directory has backups, name one. If "
-                           "it has the data of a stopped member, run "
-                           "raftexample recover",
-                           why.text);
+/* --- writing a snapshot for etcd --- */
+
+static int write_snapshot(const struct source *s, struct errmsg *em)
+{
+    const char *path = s->c->etcd_snapshot;
+    const struct etcd_database db = {
+        .index = position_of(s).index,
+        .term = position_of(s).term,
+        .second = source_time(s),
+        .needs_auth = s->backup.needs_auth,
+    };
+    struct buf b = {0};
+    int rc = etcd_snapshot_write(s->state.store, &db, path, em);
+
+    if (rc < 0) {
+        return rc;
     }
+    (void)buf_printf(&b, "%s%s has %zu keys in etcd's format, ", path,
+                     s->c->keys == NULL ? "" : " is not encrypted, and",
+                     kvstore_len(s->state.store));
+    describe(s, &b);
+    (void)buf_append_str(&b, "\nnext: on each of etcd's machines, with its own "
+                             "flags: etcdutl snapshot restore");
+    text_put_shell_word(&b, path);
+    (void)puts(buf_cstr(&b));
+    buf_release(&b);
+    return 0;
+}
+
+static int check_snapshot_flags(const struct command_line *c, struct errmsg *em)
+{
+    const char *path = c->etcd_snapshot;
+
+    if (c->member_argc > 1) {
+        return errmsg_text(
+            em, ERR_USAGE, "--etcd-snapshot creates no member: leave out %.*s",
+            (int)strcspn(c->member_argv[1], "="), c->member_argv[1]);
+    }
+    if (strcmp(path, "-") == 0 || depot_is_url(path)) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--etcd-snapshot: name a new file on this machine");
+    }
+    return etcd_snapshot_check(path, em);
+}
+
+static int restore_snapshot(const struct command_line *c, struct errmsg *em)
+{
+    struct source s;
+    int rc = check_snapshot_flags(c, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    char *dir = vfs_parent(c->etcd_snapshot);
+
+    source_open(&s, c);
+    s.scratch_dir = dir;
+    rc = read_state(&s, em);
+    rc = rc < 0 ? rc : write_snapshot(&s, em);
+    source_close(&s);
+    xfree(dir);
     return rc;
 }
 
 int restore_run(const struct command_line *c, struct errmsg *em)
 {
-    return command_create_member(c, restore, em);
+    return c->etcd_snapshot != NULL
+               ? restore_snapshot(c, em)
+               : command_create_member(c, restore_member, em);
 }

@@ -9,6 +9,7 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/local_time.h"
+#include "src/cli/source.h"
 
 bool undo_is_partial(const struct undo *u)
 {
@@ -77,6 +78,24 @@ static int request_undo(struct undo *u, bool is_dry, struct history_printer *p,
                : rc;
 }
 
+int undo_write(struct undo *u, undo_keys_cb *each_key,
+               struct history_printer *p, struct errmsg *em)
+{
+    struct import_batch b;
+
+    import_batch_init(&b, &u->c->to, NULL, NULL);
+    int rc = each_key(u, p, &b, em);
+
+    rc = rc < 0 ? rc : import_batch_send(&b, em);
+    rc = rc < 0 ? rc : import_batch_check(&b, em);
+    u->revision = b.revision;
+    if (rc < 0 && (b.n_set > 0 || rc == ERR_STOPPED)) {
+        (void)errmsg_prefix(em, rc, "%" PRIu64 " keys were restored", b.n_set);
+    }
+    import_batch_release(&b);
+    return rc;
+}
+
 /* --- what an undo prints --- */
 
 static const char *keys_word(uint64_t n)
@@ -103,8 +122,13 @@ static void put_state(struct buf *b, const struct undo *u, uint64_t n)
 {
     bool is_time = u->period.start.second != 0;
 
-    (void)buf_printf(b, "as %s at %s%s", n == 1 ? "it was" : "they were",
-                     is_time ? "" : "revision ", u->period.since);
+    (void)buf_append_str(b, n == 1 ? "as it was" : "as they were");
+    if (u->is_from_backup) {
+        (void)buf_append_str(b, " in the backup");
+    } else {
+        (void)buf_printf(b, " at %s%s", is_time ? "" : "revision ",
+                         u->period.since);
+    }
 }
 
 /* Append a text such as "the changes of anna in 3 keys". */
@@ -195,7 +219,7 @@ static int run_step(struct undo *u, enum step step, struct errmsg *em)
     return rc;
 }
 
-int undo_execute(struct undo *u, struct errmsg *em)
+static int read_period(struct undo *u, struct errmsg *em)
 {
     const struct command_line *c = u->c;
     int rc;
@@ -211,6 +235,17 @@ int undo_execute(struct undo *u, struct errmsg *em)
     }
     local_time_announce("--to", c->target, u->period.start.second);
     local_time_announce("--until", c->until, u->period.filter.until.second);
+    return 0;
+}
+
+int undo_execute(struct undo *u, struct errmsg *em)
+{
+    const struct command_line *c = u->c;
+    int rc = u->is_from_backup ? 0 : read_period(u, em);
+
+    if (rc < 0) {
+        return rc;
+    }
     if (c->dry_run || c->yes) {
         return run_step(u, c->dry_run ? DRY_RUN : WRITE, em);
     }
@@ -227,6 +262,15 @@ int undo_execute(struct undo *u, struct errmsg *em)
 int undo_run(const struct command_line *c, struct errmsg *em)
 {
     struct undo u = {.c = c, .request = request_undo};
+    struct source s;
 
-    return c->from == NULL ? undo_execute(&u, em) : undo_from_archive(c, em);
+    if (c->from == NULL) {
+        return undo_execute(&u, em);
+    }
+    source_open(&s, c);
+    int rc = s.is_backup ? undo_from_backup(&s, em)
+                         : source_explain(&s, undo_from_archive(c, em), em);
+
+    source_close(&s);
+    return rc;
 }

@@ -1,5 +1,5 @@
 /* `raftexample view ARCHIVE`: look at the state of an archive, and at its
- * history, before a restore.
+ * history, before a restore. A backup works, too, but has only one state.
  *
  * The node starts with the requested state. The whole history is loaded later,
  * into a second store, because a store can only be extended at its end. The
@@ -10,8 +10,8 @@
 #include "src/archive/timeline.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
-#include "src/cli/archive_moment.h"
 #include "src/cli/commands.h"
+#include "src/cli/source.h"
 #include "src/kv/point.h"
 #include "src/kv/users.h"
 #include "src/os/memory.h"
@@ -24,11 +24,9 @@
 
 struct view {
     struct server_fixed node;
-    const struct command_line *c;
-    struct archive_query q;
-    struct archive_state state; /* the requested state */
-    uint64_t sum;               /* checksum of the requested state */
-    struct timeline timeline;   /* the whole history */
+    struct source source;     /* has the requested state */
+    uint64_t sum;             /* checksum of the requested state */
+    struct timeline timeline; /* the whole history */
 };
 
 /* --- loading the history of an archive --- */
@@ -53,7 +51,7 @@ static uint64_t sum_of(const struct kvstore *s, uint64_t revision)
 static bool has_state(const struct view *v)
 {
     const struct kvstore *s = v->timeline.store;
-    uint64_t revision = v->state.revision;
+    uint64_t revision = v->source.state.revision;
 
     return s != NULL && kvstore_revision(s) >= revision &&
            kvstore_compacted(s) <= revision && sum_of(s, revision) == v->sum;
@@ -63,12 +61,13 @@ static bool has_state(const struct view *v)
 static void set_data(const struct view *v, struct kvstore *store,
                      struct fixed_data *out)
 {
-    int64_t at = v->q.at.second;
+    int64_t at = v->source.is_backup ? source_time(&v->source)
+                                     : v->source.query.at.second;
 
     (void)kvstore_load_users(store, (struct bytes){0});
     out->store = store;
-    out->shown = (struct shown_moment){v->state.revision,
-                                       at != 0 ? at : v->state.second + 1};
+    out->shown = (struct shown_moment){
+        v->source.state.revision, at != 0 ? at : v->source.state.second + 1};
     out->second = out->shown.second;
 }
 
@@ -77,13 +76,13 @@ static bool read_timeline(struct server_fixed *node, struct fixed_data *out)
 {
     struct view *v = container_of(node, struct view, node);
     struct timeline_query q = {
-        .fs = v->q.fs,
-        .keys = v->q.keys,
-        .dir = v->q.dir,
-        .history = v->state.dir,
-        .now = v->q.now,
-        .revision = v->state.revision,
-        .sum = v->state.sum,
+        .fs = v->source.query.fs,
+        .keys = v->source.query.keys,
+        .dir = v->source.query.dir,
+        .history = v->source.state.dir,
+        .now = v->source.query.now,
+        .revision = v->source.state.revision,
+        .sum = v->source.state.sum,
         .bytes_max = memory_available("") / 2,
     };
 
@@ -119,17 +118,21 @@ static void on_open(struct server_fixed *node, const char *url)
     struct buf b = {0};
 
     (void)buf_printf(&b, "%s/ shows ", url);
-    if (v->q.at.second != 0) {
+    if (v->source.query.at.second != 0) {
         (void)buf_printf(&b, "%s, ",
-                         time_text_print_in(v->q.at.second, v->q.zone, at));
+                         time_text_print_in(v->source.query.at.second,
+                                            v->source.query.zone, at));
     } else {
-        (void)snprintf(at, sizeof(at), "%" PRIu64, v->state.revision);
+        (void)snprintf(at, sizeof(at), "%" PRIu64, v->source.state.revision);
     }
-    archive_moment_describe(v->c, &v->state, &b);
+    source_describe(&v->source, &b);
     (void)buf_append_str(&b, ". To restore this state: raftexample restore");
-    text_put_shell_word(&b, v->state.dir);
-    age_keys_put_flag(&b, v->q.keys);
-    (void)buf_printf(&b, " --at %s --id N --cluster ID=URL,...", at);
+    text_put_shell_word(&b, v->source.state.dir);
+    age_keys_put_flag(&b, v->source.query.keys);
+    if (!v->source.is_backup) {
+        (void)buf_printf(&b, " --at %s", at);
+    }
+    (void)buf_append_str(&b, " --id N --cluster ID=URL,...");
     (void)puts(buf_cstr(&b));
     (void)fflush(stdout);
     buf_release(&b);
@@ -138,13 +141,16 @@ static void on_open(struct server_fixed *node, const char *url)
 /* Read the requested state, and also the history if the archive is small. */
 static int read_data(struct view *v, struct errmsg *em)
 {
-    int rc = archive_moment_read(v->c, &v->q, &v->state, em);
+    int rc = source_read(&v->source, em);
 
     if (rc < 0) {
         return rc;
     }
-    v->sum = sum_of(v->state.store, v->state.revision);
-    if (v->state.bytes > SMALL_BYTES) {
+    v->sum = sum_of(v->source.state.store, v->source.state.revision);
+    if (v->source.is_backup) {
+        kvstore_reset_settings(
+            v->source.state.store); /* an alarm could block reads */
+    } else if (v->source.state.bytes > SMALL_BYTES) {
         v->node.read_more = read_timeline;
         v->node.on_more = print_notes;
     } else {
@@ -156,8 +162,8 @@ static int read_data(struct view *v, struct errmsg *em)
         }
     }
     revision_times_init(&v->node.data.origins);
-    set_data(v, v->state.store, &v->node.data);
-    v->state.store = NULL;
+    set_data(v, v->source.state.store, &v->node.data);
+    v->source.state.store = NULL;
     return 0;
 }
 
@@ -169,18 +175,17 @@ int view_run(const struct command_line *c, struct errmsg *em)
     struct options o;
     int rc = ERR_USAGE;
 
-    v.c = c;
-    v.q = archive_moment_query(c);
-    v.q.keys = age_keys_copy(c->keys);
     if (server_fixed_options(c->host == NULL ? "127.0.0.1" : c->host,
                              c->port == NULL ? "12390" : c->port, &o,
                              em) == 0) {
         server_begin_start();
+        source_open(&v.source, c);
+        v.source.query.keys = age_keys_copy(c->keys);
         v.node.on_open = on_open;
         rc = read_data(&v, em);
     }
     if (rc == 0) {
-        o.cluster_name = v.state.name;
+        o.cluster_name = v.source.state.name;
         rc = server_fixed_run(&v.node, &o, &command_logger);
     }
     options_release(&o);

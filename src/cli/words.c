@@ -4,6 +4,7 @@
 #include "src/cli/words.h"
 
 #include "src/archive/query.h"
+#include "src/backup/backup_state.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
@@ -166,6 +167,23 @@ static bool is_archive(const struct command_line *c, const char *word)
            (kind == VFS_DIR || archive_file_parse(word, &file));
 }
 
+/* Return whether `word` names a backup on this machine. If it could also be a
+ * key or an address, we only believe that of a file that looks like a backup.
+ * Otherwise any file or pipe will do, and we report later what is wrong. */
+static bool is_backup(const struct command_line *c, const char *word)
+{
+    bool may_be_key = c->credentials.url != NULL && word[0] != '.' &&
+                      !text_starts_with(text_bytes(word), "/dev/fd/") &&
+                      strcmp(word, "/dev/stdin") != 0;
+    enum vfs_kind kind;
+
+    if (may_be_key || is_address(word)) {
+        return backup_state_recognizes(word);
+    }
+    return strcmp(word, "-") == 0 ||
+           (vfs_stat(vfs_posix(), word, &kind) == 0 && kind != VFS_DIR);
+}
+
 /* Append the command that was typed, with two words in place of `word`. The
  * second may be NULL. */
 static void put_choice(struct buf *b, const struct command_line *c,
@@ -216,6 +234,9 @@ static int judge_first(const struct command_line *c, const struct form *f,
         return FIRST_IS_URL;
     }
     is_path = takes_archive(f) && is_archive(c, word);
+    if (!is_path && takes_archive(f) && is_backup(c, word)) {
+        return FIRST_IS_PATH;
+    }
     if (!is_path && !is_address(word)) {
         return FIRST_IS_OTHER;
     }
@@ -231,10 +252,11 @@ static int judge_first(const struct command_line *c, const struct form *f,
 static int refuse_wrong_url(const struct form *f, const char *word,
                             struct errmsg *em)
 {
-    return errmsg_text(em, ERR_USAGE, "\"%s\" is %s: " COMMAND_URL_ADVICE, word,
-                       takes_archive(f)
-                           ? "neither a URL nor a directory with an archive"
-                           : "not a URL");
+    return errmsg_text(
+        em, ERR_USAGE, "\"%s\" is %s: " COMMAND_URL_ADVICE, word,
+        takes_archive(f)
+            ? "neither a URL nor a directory with an archive, nor a backup"
+            : "not a URL");
 }
 
 /* Return whether the first word, which is no URL, was probably meant as a URL
@@ -277,10 +299,11 @@ static int refuse_missing_archive(const struct command_line *c,
     struct buf b = {0};
 
     put_choice(&b, c, word, COMMAND_DEFAULT_URL, word);
-    (void)errmsg_text(em, ERR_USAGE,
-                      "\"%s\" is neither a URL nor a directory with an "
-                      "archive\nfor keys of the node on this machine:\n  %s",
-                      word, buf_cstr(&b));
+    (void)errmsg_text(
+        em, ERR_USAGE,
+        "\"%s\" is neither a URL nor a directory with an "
+        "archive, nor a backup\nfor keys of the node on this machine:\n  %s",
+        word, buf_cstr(&b));
     buf_release(&b);
     return ERR_USAGE;
 }

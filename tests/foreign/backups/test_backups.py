@@ -10,6 +10,7 @@ import os
 import re
 import shutil
 import subprocess
+import tempfile
 import unittest
 
 from cluster import BINARY, Cluster, KeepAlive, wait_for
@@ -145,6 +146,47 @@ class Backups(unittest.TestCase):
             self.check_on_etcd(release, node)
             ctl(node, "compaction", revision(node) - 10)
             self.check_on_etcd(release, node)
+
+    @each_release
+    def test_restored_for_etcd(self, release):
+        """restore --etcd-snapshot converts an archive, a backup, and a snapshot of etcd itself."""
+        with Cluster(1, start=False) as c:
+            archive, backup = c.dir + "/archive", c.dir + "/backup"
+            c.flags.update(archive=archive)
+            c.start()
+            node = c[1]
+            fill(node)
+            lease = new_lease(node)
+            with_lease(node, lease)
+            ctl(node, "user", "add", "root:secret")
+            ctl(node, "user", "grant-role", "root", "root")
+            before, granted = all_keys(node), leases(node)
+            ctl(node, "auth", "enable")
+            ctl(node, "--user=root:secret", "put", "later", "1")
+            subprocess.run([BINARY, "backup", "127.0.0.1:%d" % node.port, backup], check=True, capture_output=True,
+                           env={**os.environ, "RAFTEXAMPLE_USER": "root:secret"})
+            wait_for(lambda: subprocess.run([BINARY, "export", archive, "later"], capture_output=True,
+                                            check=False).stdout, "the last write in the archive")
+            node.stop()
+
+            def start_etcd(source, *flags):
+                path = tempfile.mkdtemp(dir=c.dir) + "/etcd.db"
+                run(BINARY, "restore", source, "--etcd-snapshot", path, *flags)
+                return release.restore(path, c.dir)
+
+            with start_etcd(archive, "--at", str(before["header"]["revision"]), "--without-users") as server:
+                self.assertEqual(all_keys(server)["kvs"], before["kvs"])
+                self.assertEqual(revision(server), before["header"]["revision"])
+                # An archive records only the leases that have keys.
+                self.assertEqual(leases(server), {lease: granted[lease]})
+            for source in (archive, backup, c.dir + "/of-etcd"):
+                with start_etcd(source) as server:
+                    self.assertIn("user name is empty", ctl(server, "get", "later", status=1))
+                    self.assertEqual(ctl(server, "--user=root:secret", "get", "later"), "later\n1\n")
+                    self.assertIn("%x" % lease, ctl(server, "--user=root:secret", "lease", "list"))
+                    ctl(server, "--user=root:secret", "snapshot", "save", c.dir + "/of-etcd")
+            # Our time must not live on in etcd.
+            self.assertIn("age of this state is unknown", run(BINARY, "archive", c.dir + "/of-etcd"))
 
     @each_release
     def test_many_keys(self, release):
@@ -315,7 +357,7 @@ class Manual(unittest.TestCase):
             ctl(c[1], "put", "a", "later")
             new = Server(releases()[-1], c.dir)
             shutil.copytree(old.data, new.data)
-            self.run_all(without_tls(save) + restore, c, new)
+            self.run_all("export RAFTEXAMPLE_URL=10.0.0.1:12380\n" + save + restore, c, new)
             with new:
                 self.assertEqual(all_keys(new), {**all_keys(c[1]), "header": all_keys(new)[
                     "header"]})

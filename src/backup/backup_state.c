@@ -1,0 +1,301 @@
+/* We peel off one layer after the other: the pipe or the bucket, age, and gzip.
+ * Each layer gives us a file that we can read at any offset. For age, that is a
+ * view that decrypts on demand, so the content stays off the disk. The others
+ * need a temporary copy. */
+
+#include "src/backup/backup_state.h"
+
+#include <errno.h>
+#include <uv.h>
+
+#include "src/backup/backup.h"
+#include "src/backup/etcd_database.h"
+#include "src/backup/gzip.h"
+#include "src/backup/packer.h"
+#include "src/backup/part_file.h"
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/depot/age.h"
+#include "src/depot/depot.h"
+#include "src/kv/kvstore.h"
+#include "src/kv/users.h"
+#include "src/os/vfs.h"
+
+#define COPY_BYTES (64 * KiB)
+
+/* The open files. Those that the backup does not need are NULL. */
+struct layers {
+    struct vfs_file *stored;
+    struct vfs_file *decrypted;
+    struct vfs_file *unpacked;
+    struct vfs_file *top; /* the last one of these that is open */
+};
+
+/* --- files, pipes and buckets --- */
+
+/* Create a file without a name in `scratch_dir`, or in its nearest parent that
+ * exists. */
+static int open_scratch(const char *scratch_dir, struct vfs_file **out,
+                        struct errmsg *em)
+{
+    char *dir = xstrdup(scratch_dir);
+    char *part;
+
+    while (!vfs_exists(vfs_posix(), dir)) {
+        char *parent = vfs_parent(dir);
+
+        xfree(dir);
+        dir = parent;
+    }
+    int rc = part_file_open(dir, &part, out, em);
+
+    if (rc == 0) {
+        (void)vfs_unlink(vfs_posix(), part);
+    }
+    xfree(part);
+    xfree(dir);
+    return rc;
+}
+
+static int copy(FILE *in, struct vfs_file *file, struct errmsg *em)
+{
+    uint8_t *bytes = xmalloc(COPY_BYTES);
+    uint64_t at = 0;
+    size_t n;
+    int rc = 0;
+
+    while (rc == 0 && (n = fread(bytes, 1, COPY_BYTES, in)) > 0) {
+        rc = vfs_pwrite(file, bytes, n, at);
+        at += n;
+    }
+    if (rc == 0 && ferror(in)) {
+        rc = -errno;
+    }
+    xfree(bytes);
+    return rc < 0 ? errmsg_set(em, rc, "copy the backup") : 0;
+}
+
+/* Copy a pipe to a temporary file, because a backup is read twice. */
+static int open_pipe(const char *path, const char *scratch_dir,
+                     struct vfs_file **out, struct errmsg *em)
+{
+    bool is_file = strcmp(path, "-") != 0;
+    FILE *in = is_file ? fopen(path, "rb") : stdin;
+    int rc;
+
+    if (in == NULL) {
+        return errmsg_set(em, -errno, "open %s", path);
+    }
+    rc = open_scratch(scratch_dir, out, em);
+    if (rc == 0) {
+        rc = copy(in, *out, em);
+        if (rc < 0) {
+            (void)vfs_close(*out);
+        }
+    }
+    if (is_file) {
+        (void)fclose(in);
+    }
+    return rc;
+}
+
+/* Copy an object to a temporary file, so that it is downloaded only once. */
+static int download(const struct backup_query *q, struct vfs_file **out,
+                    struct errmsg *em)
+{
+    struct vfs_file *object = NULL;
+    struct depot *d = NULL;
+    const char *name;
+    int rc = depot_open_parent(q->from, &d, &name, em);
+
+    rc = rc < 0 ? rc : depot_read(d, name, &object, em);
+    rc = rc < 0 ? rc : open_scratch(q->scratch_dir, out, em);
+    if (rc == 0 && (rc = part_file_copy(object, *out)) < 0) {
+        (void)vfs_close(*out);
+        errmsg_prefix(em, depot_read_failed(d, name, rc, em),
+                      "copy the backup to %s", q->scratch_dir);
+    }
+    (void)vfs_close(object);
+    depot_close(d);
+    return rc;
+}
+
+static int open_backup(const struct backup_query *q, struct vfs_file **out,
+                       struct errmsg *em)
+{
+    const char *path = q->from;
+    enum vfs_kind kind = VFS_FILE;
+    int rc;
+
+    if (strcmp(path, "-") == 0) {
+        return uv_guess_handle(0) == UV_TTY
+                   ? errmsg_text(em, ERR_INVALID,
+                                 "stdin is a terminal: read the backup from a "
+                                 "pipe or a file")
+                   : open_pipe(path, q->scratch_dir, out, em);
+    }
+    if (depot_is_url(path)) {
+        return download(q, out, em);
+    }
+    rc = vfs_stat(vfs_posix(), path, &kind);
+    if (rc == 0 && kind == VFS_OTHER) {
+        return open_pipe(path, q->scratch_dir, out, em);
+    }
+    rc = vfs_open(vfs_posix(), path, VFS_READ, out);
+    return rc < 0 ? errmsg_set(em, rc, "open %s", path) : 0;
+}
+
+/* --- age and gzip --- */
+
+/* Copy the content of all gzip streams in `from`. Like gunzip, ignore other
+ * bytes after a stream: the check of the backup finds what is missing. */
+static int copy_unpacked(struct vfs_file *from, struct vfs_file *to)
+{
+    uint8_t *bytes = xmalloc(COPY_BYTES);
+    struct gzip_reader gzip;
+    int64_t n = 1;
+    bool is_between = false;
+    int rc = 0;
+
+    gzip_reader_init(&gzip, from);
+    for (uint64_t at = 0; rc == 0; at += n > 0 ? (uint64_t)n : 0) {
+        is_between = n == 0;
+        n = gzip_read(&gzip, bytes, COPY_BYTES);
+        rc = n <= 0 ? (int)n : vfs_pwrite(to, bytes, (size_t)n, at);
+    }
+    gzip_reader_release(&gzip);
+    xfree(bytes);
+    return rc == ERR_EOF || (rc == ERR_DAMAGED && is_between) ? 0 : rc;
+}
+
+static int maybe_unpack(const struct backup_query *q, struct layers *l,
+                        struct errmsg *em)
+{
+    char head[sizeof(GZIP_MAGIC)] = "";
+
+    if (vfs_pread(l->top, head, sizeof(head) - 1, 0) < 0 ||
+        strcmp(head, GZIP_MAGIC) != 0) {
+        return 0;
+    }
+    int rc = open_scratch(q->scratch_dir, &l->unpacked, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    rc = copy_unpacked(l->top, l->unpacked);
+    l->top = l->unpacked;
+    return rc < 0 ? errmsg_set(em, rc, "unpack %s", q->from) : 0;
+}
+
+static int maybe_decrypt(const struct backup_query *q, struct layers *l,
+                         struct errmsg *em)
+{
+    int rc = age_probe(l->top);
+
+    if (rc <= 0) {
+        return rc < 0 ? errmsg_set(em, rc, "read %s", q->from) : 0;
+    }
+    rc = age_open(l->top, q->from, q->keys, &l->decrypted, em);
+    if (rc < 0) {
+        return rc;
+    }
+    l->top = l->decrypted;
+
+    /* Only the last chunk proves that the file was not cut off, and we would
+     * not otherwise read it for a database that has no checksum. */
+    uint64_t size = (uint64_t)vfs_size(l->top);
+    uint8_t last;
+    int64_t n = size == 0 ? 0 : vfs_pread(l->top, &last, 1, size - 1);
+
+    return n < 0 ? errmsg_set(em, (int)n, "decrypt %s", q->from) : 0;
+}
+
+/* --- loading --- */
+
+static int load_database(struct vfs_file *file, const struct backup_query *q,
+                         struct backup_state *s, struct errmsg *em)
+{
+    struct raft_file *content = backup_file_content(file, s->file.len);
+    struct etcd_database db = {.skips_users = q->skips_users};
+    int rc = etcd_database_load(content, s->file.len, s->store, &db, em);
+
+    content->ops->close(content);
+    /* The term is 0 in a database of etcd 3.4. */
+    s->origin.index = max_u64(db.index, 1);
+    s->origin.term = max_u64(db.term, 1);
+    s->needs_auth = db.needs_auth && !q->skips_users;
+    s->n_users = db.n_users;
+    s->n_roles = db.n_roles;
+    return rc;
+}
+
+static int load(struct vfs_file *file, const struct backup_query *q,
+                struct backup_state *s, struct errmsg *em)
+{
+    int rc = backup_file_check(file, q->from, &s->file, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    s->store = kvstore_new(0);
+    rc = s->file.is_database
+             ? load_database(file, q, s, em)
+             : backup_file_load(file, &s->file, s->store, &s->origin, em);
+    if (rc < 0) {
+        return errmsg_prefix(em, rc, "%s", q->from);
+    }
+    if (q->skips_users) {
+        (void)kvstore_load_users(s->store, (struct bytes){0});
+    }
+    return 0;
+}
+
+int backup_state_read(const struct backup_query *q, struct backup_state *out,
+                      struct errmsg *em)
+{
+    struct layers l = {0};
+
+    *out = (struct backup_state){0};
+    int rc = open_backup(q, &l.stored, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    l.top = l.stored;
+    rc = maybe_decrypt(q, &l, em);
+    rc = rc < 0 ? rc : maybe_unpack(q, &l, em);
+    rc = rc < 0 ? rc : load(l.top, q, out, em);
+    out->is_encrypted = l.decrypted != NULL;
+    (void)vfs_close(l.unpacked);
+    (void)vfs_close(l.decrypted);
+    (void)vfs_close(l.stored);
+    return rc;
+}
+
+void backup_state_release(struct backup_state *s)
+{
+    kvstore_free(s->store);
+    s->store = NULL;
+}
+
+bool backup_state_recognizes(const char *path)
+{
+    uint8_t head[BACKUP_BLOCK] = {0};
+    struct vfs_file *file;
+    enum vfs_kind kind;
+    uint64_t len;
+
+    if (vfs_stat(vfs_posix(), path, &kind) < 0 || kind != VFS_FILE ||
+        vfs_open(vfs_posix(), path, VFS_READ, &file) < 0) {
+        return false;
+    }
+    /* Files in /proc have the size 0, and reading one of them can block. */
+    bool is_known =
+        vfs_size(file) > 0 && vfs_pread(file, head, sizeof(head), 0) > 0 &&
+        (backup_read_head(head, &len) || etcd_database_begins(head) ||
+         packer_of((struct bytes){head, sizeof(head)}) != NULL ||
+         age_probe(file) == 1);
+
+    (void)vfs_close(file);
+    return is_known;
+}
