@@ -3,6 +3,7 @@
  *   archive.c          problems, jobs, and writing changes
  *   archive_listing.c  where to continue, and what has disappeared
  *   archive_standby.c  which member uploads to a bucket
+ *   archive_settings.c whether the members use the same key
  *   archive_parent.c   from which cluster this one was restored
  *   archive_rehearsal.c  whether a restore would bring the last state
  *   archive_chores.c   bases, joins and deletions */
@@ -26,6 +27,13 @@ static inline bool archive_has(const struct archive *a,
                                enum archive_trouble which)
 {
     return a->problems[which].text[0] != '\0';
+}
+
+/* Return whether we must not write, because our files would be plain while
+ * another member encrypts the same archive. */
+static inline bool archive_is_barred(const struct archive *a)
+{
+    return a->encrypter != 0;
 }
 
 /* --- functions in archive.c --- */
@@ -77,6 +85,18 @@ void archive_share_work(struct archive *a);
 
 /* Take over from an uploader that may not outlast this member, which stops. */
 void archive_share_last_work(struct archive *a);
+
+/* --- functions in archive_settings.c --- */
+
+/* Return the checksum by which hellos name our archive. It is never 0. */
+uint64_t archive_place_sum(const struct archive *a, bool is_encrypted);
+
+/* Put our settings into the hello. */
+void archive_announce_settings(const struct archive *a);
+
+/* Compare our settings with the hellos of the other members, and update
+ * ARCHIVE_SETTINGS and archive_is_barred. */
+void archive_compare_settings(struct archive *a);
 
 /* --- functions in archive_parent.c --- */
 

@@ -3,6 +3,10 @@
  * state. It reads names and heads, and replays nothing. It has a worker of its
  * own, so that no upload waits for it.
  *
+ * A restore runs in a new process, and reads the keys from their file. So we
+ * rehearse with what that file contains now, and not with the keys that the
+ * node has read at its start.
+ *
  * Each member that writes rehearses: one for a bucket, and all for a directory,
  * because each may have its own. A listing can miss files while others are
  * joined or deleted, so the alarm needs two failures in a row. */
@@ -19,10 +23,11 @@
 /* The archive must have had no other problem for this time. */
 #define CALM_MS 10000
 
-/* Pauses after a success and after a failure. A bucket charges for requests. */
+/* Pauses after a success and after a failure. A bucket charges for requests, so
+ * we look less often, but still raise the alarm within ten minutes. */
 #define PAUSE_MS        60000
 #define AGAIN_MS        10000
-#define BUCKET_PAUSE_MS 900000
+#define BUCKET_PAUSE_MS 300000
 #define BUCKET_AGAIN_MS 60000
 
 /* The pause is at least this multiple of the last rehearsal's duration, up to
@@ -40,6 +45,73 @@
 #define FILES_MIN      10000
 
 #define TOO_LARGE_PAUSE_MS 86400000
+
+/* --- the key file --- */
+
+static bool has_key(const struct age_keys *keys, const struct age_key *key)
+{
+    for (size_t i = 0; i < keys->n; i++) {
+        if (memcmp(keys->items[i].recipient, key->recipient, AGE_KEY_BYTES) ==
+            0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Our key may now exist only in the memory of this process. The operator must
+ * hear of that at once, so we do not wait for the next rehearsal. */
+void archive_key_file_failed(struct archive *a, const struct errmsg *why)
+{
+    struct errmsg *alarm = &a->problems[ARCHIVE_KEY_FILE];
+    bool is_new = !archive_has(a, ARCHIVE_KEY_FILE);
+
+    (void)errmsg_text(alarm, 0,
+                      "a restore would be refused: %.300s. Put the key back. "
+                      "If it is lost, make a backup now, and then restart the "
+                      "members with a new key",
+                      why->text);
+    if (is_new) {
+        log_error(a->o.lg, "archive: %s", alarm->text);
+    }
+}
+
+void archive_key_file_has(struct archive *a, struct age_keys *keys)
+{
+    struct rehearsal *r = &a->rehearsal;
+
+    ASSERT(a->o.keys != NULL);
+    if (!has_key(keys, &a->o.keys->items[0])) {
+        struct errmsg why;
+
+        (void)errmsg_text(&why, 0,
+                          "--archive-key %s no longer has the key with which "
+                          "this member encrypts",
+                          keys->path);
+        archive_key_file_failed(a, &why);
+        age_keys_free(keys);
+        return;
+    }
+    if (archive_has(a, ARCHIVE_KEY_FILE)) {
+        log_info(a->o.lg, "archive: %s has the key of this member again",
+                 keys->path);
+        a->problems[ARCHIVE_KEY_FILE].text[0] = '\0';
+    }
+    age_keys_free(r->next_keys);
+    r->next_keys = keys;
+}
+
+/* The depot of the job points to r->keys, so we copy the new keys into it. */
+static void use_next_keys(struct rehearsal *r)
+{
+    ASSERT(!r->job.is_busy);
+    if (r->next_keys != NULL) {
+        memcpy(r->keys->items, r->next_keys->items, sizeof(r->keys->items));
+        r->keys->n = r->next_keys->n;
+        age_keys_free(r->next_keys);
+        r->next_keys = NULL;
+    }
+}
 
 /* --- planning the restore, on the worker --- */
 
@@ -61,7 +133,7 @@ static void plan_restore(void *arg)
     struct archive *a = arg;
     struct rehearsal *r = &a->rehearsal;
     const struct archive_query q = {.fs = a->o.fs,
-                                    .keys = a->o.keys,
+                                    .keys = r->keys,
                                     .dir = a->o.dir,
                                     .is_member = is_url_of_member,
                                     .members = &r->urls};
@@ -85,6 +157,7 @@ static void begin_rehearsal(struct archive *a)
     const struct roster *roster = raftnode_roster(a->o.node);
     struct rehearsal *r = &a->rehearsal;
 
+    use_next_keys(r);
     buf_reset(&r->urls);
     (void)buf_append_str(&r->urls, a->head.urls == NULL ? "" : a->head.urls);
     for (size_t i = 0; i < roster_size(roster); i++) {
@@ -230,7 +303,7 @@ static void end_rehearsal(struct archive *a)
 static bool is_writing_well(const struct archive *a)
 {
     return a->is_placed && a->has_put && !a->stands_by && !a->lacks_base &&
-           !archive_has(a, ARCHIVE_CHANGES);
+           !archive_is_barred(a) && !archive_has(a, ARCHIVE_CHANGES);
 }
 
 void archive_rehearse(struct archive *a)

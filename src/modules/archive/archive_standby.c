@@ -3,7 +3,6 @@
 
 #include "src/modules/archive/archive_internal.h"
 
-#include "src/base/crc32c.h"
 #include "src/base/log.h"
 #include "src/node/members/members.h"
 #include "src/node/services.h"
@@ -21,10 +20,7 @@
  * not stand by while the uploads are plain. */
 static uint64_t bucket_sum(const struct archive *a)
 {
-    const char *url = a->changes.shelf.depot->location;
-    uint32_t start = a->o.keys == NULL ? 0 : 1;
-
-    return (uint64_t)crc32c(start, url, strlen(url)) + 1;
+    return archive_place_sum(a, a->o.keys != NULL);
 }
 
 /* Find the member that uploads: the leader, or else the one with the lowest id.
@@ -97,9 +93,9 @@ static void announce(const struct archive *a)
 {
     struct hello_upload own = {0};
 
-    if (!a->stands_by && !archive_has(a, ARCHIVE_CHANGES) &&
-        !archive_has(a, ARCHIVE_BASES) && a->durable <= HELLO_NUMBER_MAX &&
-        a->gap <= HELLO_NUMBER_MAX) {
+    if (!a->stands_by && !archive_is_barred(a) &&
+        !archive_has(a, ARCHIVE_CHANGES) && !archive_has(a, ARCHIVE_BASES) &&
+        a->durable <= HELLO_NUMBER_MAX && a->gap <= HELLO_NUMBER_MAX) {
         own = (struct hello_upload){
             bucket_sum(a), a->lacks_base || !a->has_put ? 0 : a->durable,
             a->gap};
@@ -152,7 +148,7 @@ static void decide(struct archive *a)
 
 void archive_share_work(struct archive *a)
 {
-    if (!a->changes.is_busy && !a->is_stopping) {
+    if (!a->changes.is_busy && !a->is_stopping && !archive_is_barred(a)) {
         decide(a);
     }
     announce(a);

@@ -230,6 +230,7 @@ static int prepare(struct options *o, const struct logger *lg,
     if (g.waiting == NULL) {
         self_choose_addresses(o, lg);
         rc = open_process(o, lg, em);
+        o->archive_keys = archive_keys;
     }
     rc = rc < 0 ? rc : open_ports(&lobby.s, em);
     if (rc < 0) {

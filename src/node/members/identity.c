@@ -331,6 +331,7 @@ void members_hello(const struct raftnode *rn, struct hello *out)
                         memory_storage_last_index(&rn->log)),
         .peers = own->peers,
         .upload = own->upload,
+        .archive = own->archive,
         .id = rn->id,
     };
     for (size_t i = 0;
@@ -343,6 +344,12 @@ void members_hello(const struct raftnode *rn, struct hello *out)
 void members_announce_upload(struct raftnode *rn, const struct hello_upload *u)
 {
     rn->members->upload = *u;
+}
+
+void members_announce_archive(struct raftnode *rn,
+                              const struct hello_archive *a)
+{
+    rn->members->archive = *a;
 }
 
 /* --- choosing the id of the cluster, on the leader --- */

@@ -41,9 +41,13 @@ bool members_awaits(const struct raftnode *rn, uint64_t id);
  * the URLs for clients. */
 void members_hello(const struct raftnode *rn, struct hello *out);
 
-/* Let all later hellos of this node contain `u`. */
+/* Modules tell the other members about themselves in the hello. Each of these
+ * functions sets one part of it, for all later hellos of this node. */
+struct hello_archive;
 struct hello_upload;
 void members_announce_upload(struct raftnode *rn, const struct hello_upload *u);
+void members_announce_archive(struct raftnode *rn,
+                              const struct hello_archive *a);
 
 /* Return the highest level (proto/cluster_identity.h) that this node accepts
  * for its cluster. */

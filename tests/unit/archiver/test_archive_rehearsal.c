@@ -2,9 +2,12 @@
  * state, and ends with its cause. Method: one node in virtual time. */
 
 #include "src/base/alloc.h"
+#include "src/machine/machine.h"
 #include "tests/lib/archive_rig.h"
+#include "tests/lib/test_keys.h"
 
 static struct archive_rig *r;
+static struct age_keys *keys[2]; /* with which the node is started */
 
 static void set_up(void **state)
 {
@@ -15,6 +18,10 @@ static void set_up(void **state)
 static void tear_down(void **state)
 {
     archive_rig_end();
+    for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
+        age_keys_free(keys[i]);
+        keys[i] = NULL;
+    }
 }
 
 FIXTURE(set_up, tear_down);
@@ -120,4 +127,63 @@ TEST(test_hanging_rehearsal_delays_no_upload)
     rehearse(1);
     archive_rig_settle(r);
     assert_int_equal(n_jobs, 1);
+}
+
+/* --- the key file --- */
+
+static void restart_with_keys(size_t i, const char *text)
+{
+    r->keys = keys[i] = test_keys_new(text, &r->rng);
+    archive_rig_restart(r, false);
+}
+
+static void change_key_file(const char *text)
+{
+    archive_key_file_has(&r->a, test_keys_new(text, &r->rng));
+}
+
+TEST(test_replaced_key_raises_the_alarm_until_it_is_back)
+{
+    restart_with_keys(0, KEY_A);
+    rehearse(1);
+    change_key_file(KEY_B);
+    assert_contains(archive_problem(&r->a), "no longer has the key");
+    rehearse(1);
+    assert_contains(archive_problem(&r->a), "no longer has the key");
+
+    change_key_file(KEY_B "\n" KEY_A);
+    assert_true(archive_is_ok(&r->a));
+    rehearse(1);
+    assert_true(archive_is_ok(&r->a));
+}
+
+TEST(test_unreadable_key_file_raises_the_alarm_but_uploads_continue)
+{
+    restart_with_keys(0, KEY_A);
+    archive_key_file_failed(&r->a, &(struct errmsg){"the file is gone"});
+    rehearse(1);
+    assert_contains(archive_problem(&r->a), "be refused: the file is gone");
+    archive_rig_pass(r, 5, 0);
+    assert_int_equal(r->a.durable,
+                     kvstore_revision(machine_store(r->a.o.node)));
+}
+
+TEST(test_rehearsal_reads_with_the_keys_of_the_file)
+{
+    restart_with_keys(0, KEY_A);
+    rehearse(1);
+    restart_with_keys(1, KEY_B "\n" KEY_A);
+    change_key_file(KEY_B);
+    rehearse(1);
+    assert_int_equal(r->a.rehearsal.keys->n, 1);
+
+    /* Whatever the rehearsal reports must be true of a restore. */
+    struct archive_query q = {.fs = sim_vfs_base(r->disk),
+                              .keys = r->a.rehearsal.keys,
+                              .dir = "archive"};
+    struct archive_state got;
+    struct errmsg em;
+
+    assert_int_equal(archive_read(&q, &got, &em) == 0, archive_is_ok(&r->a));
+    archive_state_release(&got);
 }

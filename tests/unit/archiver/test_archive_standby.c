@@ -8,6 +8,7 @@
 #include "src/base/text.h"
 #include "src/machine/machine.h"
 #include "src/machine/state.h"
+#include "src/node/members/members.h"
 #include "tests/lib/mem_bucket.h"
 #include "tests/lib/sim_corruption.h"
 #include "tests/lib/test.h"
@@ -242,14 +243,17 @@ TEST(test_a_key_is_introduced_and_replaced_member_by_member)
     w.key_files[1] = test_keys_new(KEY_B "\n" KEY_A, &w.rng);
     pass(10, leader);
 
-    /* One follower with a key is enough to end the plain uploads. */
+    /* One follower with a key is enough to end the plain uploads at once. */
     restart_with_keys(first, w.key_files[0]);
-    pass(320, leader);
-    assert_false(w.archives[first].stands_by);
-    assert_false(archive_is_ok(&w.archives[leader]));
+    pass(1, 0);
     uint64_t last_plain = w.archives[leader].durable;
 
+    assert_contains(archive_problem(&w.archives[leader]), "no longer writes");
     pass(20, leader);
+    assert_false(w.archives[first].stands_by);
+    assert_true(archive_is_ok(&w.archives[first]));
+    pass(320, leader);
+    assert_false(archive_is_ok(&w.archives[leader]));
     assert_int_equal(w.archives[leader].durable, last_plain);
 
     for (size_t i = 0; i < ARRAY_LEN(w.key_files); i++) {
@@ -262,6 +266,122 @@ TEST(test_a_key_is_introduced_and_replaced_member_by_member)
         assert_int_equal(count_bases(), 2 + i);
     }
 }
+
+/* --- members with other settings --- */
+
+TEST(test_plain_uploads_do_not_resume_while_the_member_with_the_key_is_down)
+{
+    uint64_t leader = begin(0);
+    uint64_t keyed = leader % N + 1;
+
+    rng_seed(&w.rng, 1);
+    w.key_files[0] = test_keys_new(KEY_A, &w.rng);
+    pass(10, leader);
+    restart_with_keys(keyed, w.key_files[0]);
+    pass(1, 0);
+    lose(keyed);
+    w.buckets[0].n_puts = 0;
+    pass(60, leader);
+    assert_false(archive_finish(&w.archives[leader], w.now_ms));
+    assert_int_equal(w.buckets[0].n_puts, 0);
+    assert_contains(archive_problem(&w.archives[leader]), "--archive-key");
+}
+
+TEST(test_uploads_resume_if_the_key_is_taken_back_before_it_was_used)
+{
+    uint64_t leader = begin(0);
+    uint64_t keyed = leader % N + 1;
+
+    rng_seed(&w.rng, 1);
+    w.key_files[0] = test_keys_new(KEY_A, &w.rng);
+    pass(10, leader);
+    restart_with_keys(keyed, w.key_files[0]);
+    pass(3, leader);
+    restart_with_keys(keyed, NULL);
+    pass(20, leader);
+    expect_all();
+}
+
+TEST(test_a_member_that_lacks_the_key_of_another_raises_the_alarm)
+{
+    uint64_t leader = begin(0);
+    uint64_t odd = leader % N + 1;
+
+    rng_seed(&w.rng, 1);
+    w.key_files[0] = test_keys_new(KEY_A, &w.rng);
+    w.key_files[1] = test_keys_new(KEY_B "\n" KEY_A, &w.rng);
+    for (uint64_t id = 1; id <= N; id++) {
+        restart_with_keys(id, w.key_files[0]);
+    }
+    pass(20, leader);
+    restart_with_keys(odd, w.key_files[1]);
+    pass(1, 0);
+    assert_contains(archive_problem(&w.archives[leader]),
+                    "with a key that this member lacks");
+    pass(20, leader);
+    assert_true(archive_is_ok(&w.archives[odd]));
+
+    restart_with_keys(odd, w.key_files[0]);
+    pass(20, leader);
+    expect_all();
+}
+
+/* Let a member announce no settings, like the releases up to 0.7. */
+static void hide_settings(uint64_t id)
+{
+    members_announce_archive(w.c->nodes[id].node, &(struct hello_archive){0});
+}
+
+TEST(test_plain_uploads_of_an_earlier_release_raise_the_alarm)
+{
+    uint64_t leader = begin(0);
+    uint64_t keyed = leader % N + 1;
+
+    rng_seed(&w.rng, 1);
+    w.key_files[0] = test_keys_new(KEY_A, &w.rng);
+    pass(10, leader);
+    restart_with_keys(keyed, w.key_files[0]);
+    hide_settings(keyed); /* or the leader would stop */
+    hide_settings(leader);
+    pass(1, 0);
+    assert_contains(archive_problem(&w.archives[keyed]),
+                    "uploads unencrypted files");
+}
+
+TEST(test_encrypted_uploads_of_an_earlier_release_end_the_plain_ones)
+{
+    uint64_t leader = begin(0);
+    uint64_t keyed = leader % N + 1;
+
+    rng_seed(&w.rng, 1);
+    w.key_files[0] = test_keys_new(KEY_A, &w.rng);
+    pass(10, leader);
+    restart_with_keys(keyed, w.key_files[0]);
+    hide_settings(keyed);
+    pass(20, leader);
+    assert_contains(archive_problem(&w.archives[leader]), "no longer writes");
+}
+
+TEST(test_an_encrypted_archive_in_another_place_causes_only_a_warning)
+{
+    uint64_t leader = begin(0);
+    uint64_t keyed = leader % N + 1;
+    struct buf lines = {0};
+
+    rng_seed(&w.rng, 1);
+    w.key_files[0] = test_keys_new(KEY_A, &w.rng);
+    w.archives[keyed].o.dir = "s3://bucket/elsewhere";
+    restart_with_keys(keyed, w.key_files[0]);
+    pass(30, leader);
+    expect_all();
+    archive_put_warnings(&w.archives[keyed], &lines);
+    assert_int_equal(lines.len, 0);
+    archive_put_warnings(&w.archives[leader], &lines);
+    assert_contains(buf_cstr(&lines), "is not encrypted, but that of member");
+    buf_release(&lines);
+}
+
+/* --- members that fail --- */
 
 /* The stores forget their history before the next leader takes over. */
 TEST(test_the_uploader_is_lost)

@@ -1,0 +1,170 @@
+/* Compares our archive settings with those of the other members.
+ *
+ * An operator changes the settings on one machine at a time, and may forget
+ * one. The files of the archive would show that only minutes later, and by then
+ * a member without the key has uploaded many values in plain text. So each
+ * member announces in its hello where it archives, and with which key.
+ *
+ *   the other member         we                 what we do
+ *   encrypts, same place     have no key        stop writing, raise the alarm
+ *   encrypts, same place     lack its key       raise the alarm
+ *   is plain, same place     encrypt            raise the alarm, if it uploads
+ *   encrypts, another place  have no key        warn
+ *
+ * Only a member without any key stops. If two members lacked each other's key
+ * and both stopped, the cluster would have no archive at all. Different places
+ * are no mistake by themselves, because each site may have its own archive. */
+
+#include "src/modules/archive/archive_internal.h"
+
+#include "src/base/crc32c.h"
+#include "src/base/log.h"
+#include "src/node/members/members.h"
+#include "src/node/services.h"
+
+uint64_t archive_place_sum(const struct archive *a, bool is_encrypted)
+{
+    const char *place = a->changes.shelf.depot->location;
+
+    return (uint64_t)crc32c(is_encrypted, place, strlen(place)) + 1;
+}
+
+void archive_announce_settings(const struct archive *a)
+{
+    struct hello_archive own = {.place = archive_place_sum(a, false)};
+
+    if (a->o.keys != NULL) {
+        own.key = (uint64_t)a->o.keys->items[0].id + 1;
+    }
+    members_announce_archive(a->o.node, &own);
+}
+
+/* --- what a hello says about its member --- */
+
+/* Release 0.7 announces no settings. But while it uploads to a bucket, the sum
+ * of that bucket shows whether it encrypts. */
+static bool encrypts_here(const struct archive *a, const struct hello *h)
+{
+    if (h->archive.place == 0) {
+        return h->upload.bucket == archive_place_sum(a, true);
+    }
+    return h->archive.place == archive_place_sum(a, false) &&
+           h->archive.key != 0;
+}
+
+static bool uploads_plain_here(const struct archive *a, const struct hello *h)
+{
+    return h->upload.bucket == archive_place_sum(a, false);
+}
+
+/* Return whether the member encrypts with a key that is not among ours. */
+static bool has_unknown_key(const struct archive *a, const struct hello *h)
+{
+    for (size_t i = 0; i < a->o.keys->n; i++) {
+        if (h->archive.key == (uint64_t)a->o.keys->items[i].id + 1) {
+            return false;
+        }
+    }
+    return h->archive.key != 0;
+}
+
+/* --- a member without a key --- */
+
+/* Update a->encrypter. A member that is not connected keeps its last settings,
+ * or we would upload plain files whenever it restarts. */
+static void find_encrypter(struct archive *a)
+{
+    const struct roster *roster = raftnode_roster(a->o.node);
+
+    if (!roster_has(roster, a->encrypter)) {
+        a->encrypter = 0;
+    }
+    a->encrypter_elsewhere = 0;
+    for (size_t i = 0; i < roster_size(roster); i++) {
+        uint64_t id = roster_at(roster, i).id;
+        struct hello h;
+
+        if (id == a->o.id || !raftnode_peer_hello(a->o.node, id, &h)) {
+            continue;
+        }
+        if (encrypts_here(a, &h)) {
+            a->encrypter = id;
+        } else if (id == a->encrypter) {
+            a->encrypter = 0;
+        } else if (h.archive.key != 0) {
+            a->encrypter_elsewhere = id;
+        }
+    }
+}
+
+static int compare_without_key(struct archive *a, struct errmsg *em)
+{
+    find_encrypter(a);
+    if (a->encrypter == 0) {
+        return 0;
+    }
+    return errmsg_text(em, ERR_ARCHIVE_KEY,
+                       "member %" PRI_MEMBER
+                       " encrypts %s, so this member no longer writes to it: "
+                       "restart this member with the same --archive-key",
+                       a->encrypter, a->o.dir);
+}
+
+void archive_put_warnings(const struct archive *a, struct buf *lines)
+{
+    if (a->encrypter_elsewhere != 0 && a->encrypter == 0) {
+        (void)buf_printf(lines,
+                         "the archive of this member is not encrypted, but "
+                         "that of member %" PRI_MEMBER
+                         " is: restart this member with --archive-key\n",
+                         a->encrypter_elsewhere);
+    }
+}
+
+/* --- a member with a key --- */
+
+static int compare_with_key(const struct archive *a, struct errmsg *em)
+{
+    const struct roster *roster = raftnode_roster(a->o.node);
+
+    for (size_t i = 0; i < roster_size(roster); i++) {
+        uint64_t id = roster_at(roster, i).id;
+        struct hello h;
+
+        if (id == a->o.id || !raftnode_peer_hello(a->o.node, id, &h)) {
+            continue;
+        }
+        /* A member that announces its settings stops by itself. */
+        if (h.archive.place == 0 && uploads_plain_here(a, &h)) {
+            return errmsg_text(em, ERR_ARCHIVE_KEY,
+                               "member %" PRI_MEMBER
+                               " uploads unencrypted files to %s: upgrade it, "
+                               "and give it the same --archive-key",
+                               id, a->o.dir);
+        }
+        if (encrypts_here(a, &h) && has_unknown_key(a, &h)) {
+            return errmsg_text(em, ERR_ARCHIVE_KEY,
+                               "member %" PRI_MEMBER
+                               " encrypts %s with a key that this member "
+                               "lacks: add that key to --archive-key %s, and "
+                               "restart this member",
+                               id, a->o.dir, a->o.keys->path);
+        }
+    }
+    return 0;
+}
+
+void archive_compare_settings(struct archive *a)
+{
+    struct errmsg em;
+    int rc = a->o.keys == NULL ? compare_without_key(a, &em)
+                               : compare_with_key(a, &em);
+    bool was_wrong = archive_has(a, ARCHIVE_SETTINGS);
+
+    if (rc < 0 && !was_wrong) {
+        log_error(a->o.lg, "archive: %s", em.text);
+    } else if (rc == 0 && was_wrong) {
+        log_info(a->o.lg, "archive: the settings of the members agree again");
+    }
+    a->problems[ARCHIVE_SETTINGS] = rc < 0 ? em : (struct errmsg){{0}};
+}
