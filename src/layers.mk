@@ -47,6 +47,7 @@ USES_changes   := $(ESSENTIAL)
 USES_pages     := $(ESSENTIAL) src/modules/etcdapi/version.h
 USES_etcdflags := $(ESSENTIAL) backup client src/modules/etcdapi/version.h
 USES_archiver  := $(ESSENTIAL) archive backup depot
+USES_protection := $(ESSENTIAL)
 USES_seating   := $(ESSENTIAL) browser client pages rpc seats tls src/depot/age_keys.h
 USES_compress  := $(ESSENTIAL)
 USES_join      := $(ESSENTIAL) client
@@ -65,5 +66,5 @@ DIR_library  := src/lib/core
 DIR_member   := src/lib/member
 
 # What `make MODULES=` leaves out. The server calls its modules in this order.
-OPTIONAL := tls auth browser etcdapi changes seating pages etcdflags archiver join compress \
-            cli rpc backup archive depot seats client dump library member
+OPTIONAL := tls auth browser etcdapi changes seating pages etcdflags archiver protection \
+            join compress cli rpc backup archive depot seats client dump library member

@@ -116,6 +116,16 @@ groups:
           summary: "The archive of {{ $labels.instance }} lacks changes of the last hour"
           description: "The archive was behind for longer than the member keeps old versions. Times in this gap can be restored only from the archives of other members. Raise --history-bytes, or use a faster disk."
 
+      # The metric is 0 until the cluster has had its first backup.
+      - alert: RaftexampleBackupOld
+        expr: raftexample_newest_copy_age_seconds{job="raftexample"} > 2 * 86400
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: the newest backup or archived state is {{ $value | humanizeDuration }} old"
+          description: "If all machines fail now, you lose all later writes. Run raftexample backup, and find out why the regular backups have stopped. With the Debian package, run: systemctl status raftexample-backup.timer raftexample-backup"
+
       - alert: RaftexampleClocksDiffer
         expr: max by (job, instance) (abs(raftexample_clock_difference_seconds{job="raftexample"})) > 1
         for: 1m

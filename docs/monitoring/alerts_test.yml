@@ -232,6 +232,22 @@ tests:
       - expr: ALERTS
         eval_time: 90m
 
+  - name: the daily backups stop, and a cluster that has never had one
+    interval: 1m
+    input_series:
+      - series: raftexample_newest_copy_age_seconds{job="raftexample", instance="a"}
+        values: 172200+60x60
+      - series: raftexample_newest_copy_age_seconds{job="raftexample", instance="b"}
+        values: 0x60
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 9m
+      - expr: ALERTS
+        eval_time: 30m
+        exp_samples:
+          - labels: ALERTS{alertname="RaftexampleBackupOld", alertstate="firing", severity="warning", job="raftexample", instance="a"}
+            value: 1
+
   - name: a member that ends again and again
     interval: 1m
     input_series:

@@ -272,6 +272,22 @@ static int receive_any(struct backup *b, const struct command_line *c,
     return rc;
 }
 
+/* Tell the cluster that it has a new backup, so that it can warn if no further
+ * one follows. The backup is good even if this fails, as it does with etcd and
+ * with releases up to 0.7. */
+static void report_stored(const struct endpoint *from)
+{
+    const struct http_call c = {.method = "POST",
+                                .target = "/v3/maintenance/backup-stored",
+                                .body = "{}"};
+    struct http_answer answer;
+    struct errmsg ignored;
+    int rc = cluster_call(from, &c, &answer, &ignored);
+
+    (void)rc;
+    http_answer_release(&answer);
+}
+
 int backup_run(const struct command_line *c, struct errmsg *em)
 {
     struct backup b = {.hash = backup_hash_begin()};
@@ -282,6 +298,9 @@ int backup_run(const struct command_line *c, struct errmsg *em)
     }
     if (rc == 0) {
         rc = finish_backup(&b, em);
+    }
+    if (rc == 0 || b.to.is_named) {
+        report_stored(&b.from);
     }
     if (b.to.is_named) { /* true even if deleting an old backup has failed */
         (void)printf("%s: %s, %schecksum verified", b.to.path,

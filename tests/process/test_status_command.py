@@ -29,7 +29,7 @@ class Status(unittest.TestCase):
             for node, line in zip(c.nodes, lines[3:]):
                 self.assertRegex(line, r"^%d +%s +up +0 +\S+ +yes +%s$" % (
                     node.id, "leader" if node is leader else "voter", node.url))
-            self.assertEqual(len(lines), 6)
+            self.assertEqual(lines[6:], ["", "Protection: no archive, and no backup."])
             self.assertIn(b"\x1b[32mup", at_terminal("status", url_of(leader))[1])
             self.assertNotIn(b"\x1b", at_terminal("status", url_of(leader), env={"NO_COLOR": "1"})[1])
 

@@ -41,6 +41,7 @@ COUNTERPARTS = {
     "Archive": ARCHIVE,
     "ArchiveBehind": ARCHIVE,
     "ArchiveGap": ARCHIVE,
+    "BackupOld": reported("modules/protection/module.c", "the newest backup or archived state is"),
     "ClocksDiffer": derived("the clock of member", "the clock differs"),
     "ManyLeaderChanges": warning("leader changes are frequent"),
     "MemberDown": derived("not all members are up", "does not answer"),

@@ -332,6 +332,7 @@ void members_hello(const struct raftnode *rn, struct hello *out)
         .peers = own->peers,
         .upload = own->upload,
         .archive = own->archive,
+        .protection = own->protection,
         .id = rn->id,
     };
     for (size_t i = 0;
@@ -350,6 +351,12 @@ void members_announce_archive(struct raftnode *rn,
                               const struct hello_archive *a)
 {
     rn->members->archive = *a;
+}
+
+void members_announce_protection(struct raftnode *rn,
+                                 const struct hello_protection *p)
+{
+    rn->members->protection = *p;
 }
 
 /* --- choosing the id of the cluster, on the leader --- */

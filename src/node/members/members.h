@@ -44,10 +44,13 @@ void members_hello(const struct raftnode *rn, struct hello *out);
 /* Modules tell the other members about themselves in the hello. Each of these
  * functions sets one part of it, for all later hellos of this node. */
 struct hello_archive;
+struct hello_protection;
 struct hello_upload;
 void members_announce_upload(struct raftnode *rn, const struct hello_upload *u);
 void members_announce_archive(struct raftnode *rn,
                               const struct hello_archive *a);
+void members_announce_protection(struct raftnode *rn,
+                                 const struct hello_protection *p);
 
 /* Return the highest level (proto/cluster_identity.h) that this node accepts
  * for its cluster. */

@@ -81,6 +81,7 @@ struct members {
     bool was_set_back;        /* old_image.c has logged its warning */
     struct hello_upload upload;
     struct hello_archive archive;
+    struct hello_protection protection;
     struct joining joining;
     struct learners learners;
     bool was_cut_off; /* result of raftnode_is_cut_off at the last tick */

@@ -1,0 +1,106 @@
+/* Shows how old the last backup is, and warns if the data has not been copied
+ * for two days. The modules etcdapi and archive report their copies in
+ * server.protection, and protection.h shares these times among the members. */
+
+#include <inttypes.h>
+
+#include "src/base/alloc.h"
+#include "src/modules/protection/protection.h"
+#include "src/os/vfs.h"
+#include "src/server/metric_text.h"
+#include "src/server/module.h"
+#include "src/server/server.h"
+
+struct own {
+    struct server *s;
+    struct protection protection;
+};
+
+static int open_protection(struct server *s, void **out, struct errmsg *em)
+{
+    (void)em;
+    if (s->o->fixed == NULL) { /* `raftexample view` has no data of its own */
+        struct own *own = xcalloc(1, sizeof(*own));
+
+        own->s = s;
+        *out = own;
+    }
+    return 0;
+}
+
+static void start(void *arg)
+{
+    struct own *own = arg;
+    struct server *s = own->s;
+
+    protection_init(&own->protection,
+                    &(struct protection_options){
+                        .node = s->host.node,
+                        .fs = vfs_posix(),
+                        .dir = s->o->snap_dir,
+                        .worker = host_new_worker(&s->host, false),
+                    });
+}
+
+/* Return the protection, with the copies that this process has made. We do not
+ * leave that to the tick, because a script may ask for the status right after
+ * its backup. */
+static struct protection *current(struct own *own)
+{
+    protection_adopt(&own->protection, own->s->protection, server_wall_s());
+    return &own->protection;
+}
+
+static void tick(void *own)
+{
+    protection_tick(current(own), server_wall_s());
+}
+
+static void put_metrics(void *arg, struct buf *body)
+{
+    const struct protection *p = current(arg);
+
+    metric_put(body, "raftexample_last_backup_timestamp_seconds", "gauge",
+               "When the last backup of the cluster was made, or 0.",
+               p->known.backup);
+    metric_put(body, "raftexample_newest_copy_age_seconds", "gauge",
+               "Age of the last backup or of the end of the archive, whichever "
+               "is newer. 0 if the cluster has never had a backup.",
+               protection_age_s(p, server_wall_s()));
+}
+
+static void put_status(void *arg, struct buf *body)
+{
+    const struct protection *p = current(arg);
+
+    (void)buf_printf(body,
+                     ",\"protection\":{\"now\":%" PRIu64
+                     ",\"last_backup\":%" PRIu64 ",\"archived_until\":%" PRIu64
+                     "}",
+                     server_wall_s(), p->known.backup, p->known.archive);
+}
+
+static void put_warnings(void *arg, struct buf *lines)
+{
+    uint64_t age_s = protection_age_s(current(arg), server_wall_s());
+
+    if (age_s > PROTECTION_AGE_MAX_S) {
+        (void)buf_printf(lines,
+                         "the newest backup or archived state is %" PRIu64
+                         " days old: run raftexample backup, and check the job "
+                         "that should do so, for example with systemctl status "
+                         "raftexample-backup.timer raftexample-backup\n",
+                         age_s / 86400);
+    }
+}
+
+const struct module protection_module = {
+    .open = open_protection,
+    .start = start,
+    .metrics = put_metrics,
+    .status = put_status,
+    .warnings = put_warnings,
+    .tick = tick,
+    .stop = tick, /* stores a backup of the last moment */
+    .free = xfree,
+};

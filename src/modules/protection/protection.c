@@ -1,0 +1,134 @@
+/* Merges the times of all members, and stores them. See protection.h. */
+
+#include "src/modules/protection/protection.h"
+
+#include "src/node/members/members.h"
+#include "src/node/services.h"
+#include "src/node/storage/notes.h"
+
+#define NOTE_BACKUP  "last-backup"
+#define NOTE_ARCHIVE "last-archived"
+
+/* The time of an archive advances every second, but we compare it with a limit
+ * of days. It is enough to store it at this interval. A failed write is tried
+ * again after the same time. */
+#define SAVE_PAUSE_S 3600
+
+/* A member with a wrong clock may report a time that is far in the future. If
+ * that counted as new, we would never warn again. So we go by the distance from
+ * the present, in either direction. */
+static uint64_t distance_s(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : b - a;
+}
+
+/* Return the time that is closer to `now_s`. A time of 0 is none. */
+static uint64_t closer(uint64_t a, uint64_t b, uint64_t now_s)
+{
+    if (a == 0 || b == 0) {
+        return max_u64(a, b);
+    }
+    return distance_s(b, now_s) < distance_s(a, now_s) ? b : a;
+}
+
+void protection_adopt(struct protection *p, struct hello_protection other,
+                      uint64_t now_s)
+{
+    p->known.backup = closer(p->known.backup, other.backup, now_s);
+    p->known.archive = closer(p->known.archive, other.archive, now_s);
+}
+
+uint64_t protection_age_s(const struct protection *p, uint64_t now_s)
+{
+    if (p->known.backup == 0) {
+        return 0;
+    }
+    return distance_s(closer(p->known.backup, p->known.archive, now_s), now_s);
+}
+
+/* --- the notes --- */
+
+/* A note that cannot be read is no reason to stop a node. We then learn the
+ * time from the other members, or from the next backup. */
+static uint64_t read_time(const struct protection *p, const char *name)
+{
+    struct errmsg em;
+    uint64_t second = 0;
+
+    if (note_read(p->o.fs, p->o.dir, name, &second, &em) < 0) {
+        log_warn(raftnode_logger(p->o.node),
+                 "%s: the age of the last backup may be unknown", em.text);
+        return 0;
+    }
+    return second <= UINT32_MAX ? second : 0; /* or the note is damaged */
+}
+
+static void write_notes(void *arg)
+{
+    struct protection *p = arg;
+
+    p->rc =
+        note_write(p->o.fs, p->o.dir, NOTE_BACKUP, p->saving.backup, &p->em);
+    if (p->rc == 0) {
+        p->rc = note_write(p->o.fs, p->o.dir, NOTE_ARCHIVE, p->saving.archive,
+                           &p->em);
+    }
+}
+
+static void on_notes_written(void *arg)
+{
+    struct protection *p = arg;
+
+    p->is_saving = false;
+    if (p->rc == 0) {
+        p->saved = p->saving;
+    } else {
+        log_warn(raftnode_logger(p->o.node),
+                 "%s: a restart would forget the time of the last backup",
+                 p->em.text);
+    }
+}
+
+static bool is_save_due(const struct protection *p, uint64_t now_s)
+{
+    if (p->is_saving || p->known.backup == 0) {
+        return false;
+    }
+    if (p->known.backup != p->saving.backup) {
+        return true;
+    }
+    bool is_saved = p->known.backup == p->saved.backup &&
+                    p->known.archive == p->saved.archive;
+
+    return !is_saved && distance_s(now_s, p->saved_s) >= SAVE_PAUSE_S;
+}
+
+/* --- start and ticks --- */
+
+void protection_init(struct protection *p, const struct protection_options *o)
+{
+    *p = (struct protection){.o = *o};
+    p->known.backup = read_time(p, NOTE_BACKUP);
+    p->known.archive = read_time(p, NOTE_ARCHIVE);
+    p->saving = p->saved = p->known;
+}
+
+void protection_tick(struct protection *p, uint64_t now_s)
+{
+    const struct roster *roster = raftnode_roster(p->o.node);
+
+    for (size_t i = 0; i < roster_size(roster); i++) {
+        struct hello h;
+
+        if (raftnode_peer_hello(p->o.node, roster_at(roster, i).id, &h)) {
+            protection_adopt(p, h.protection, now_s);
+        }
+    }
+    members_announce_protection(p->o.node, &p->known);
+    if (is_save_due(p, now_s)) {
+        p->is_saving = true;
+        p->saving = p->known;
+        p->saved_s = now_s;
+        raftnode_work(&p->o.worker, false, write_notes, on_notes_written, p);
+    }
+}
