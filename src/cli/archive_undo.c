@@ -173,25 +173,52 @@ static void forget(struct archive_undo *u)
     archive_state_release(&u->state);
 }
 
-/* Return the current point of the member at `to`. Its sum is 0 if the member
- * has no --archive, or runs an earlier release. */
-static struct point ask_point(const struct endpoint *to)
+/* Read the field "point" of a JSON object. The sum is 0 if it is not there. */
+static struct point point_in(struct bytes object)
+{
+    struct bytes v = json_field(object, "point");
+    struct point p = {.revision = json_field_u64(v, "revision")};
+    char sum[20];
+
+    json_field_shown(v, "sum", sum, sizeof(sum));
+    if (!text_get_hex(text_bytes(sum), &p.sum)) {
+        p.sum = 0;
+    }
+    return p;
+}
+
+/* Releases up to 0.7 have the point only in their status. */
+static struct point ask_point_of_status(const struct endpoint *to)
 {
     struct point p = {0};
     struct survey s;
     struct errmsg em;
-    char sum[20];
 
     if (survey_take(to, 0, &s, &em) == 0) {
-        struct bytes v =
-            json_field(json_field(buf_bytes(&s.own->json), "archive"), "point");
-
-        json_field_shown(v, "sum", sum, sizeof(sum));
-        p.revision = json_field_u64(v, "revision");
-        p.sum = text_get_hex(text_bytes(sum), &p.sum) ? p.sum : 0;
+        p = point_in(json_field(buf_bytes(&s.own->json), "archive"));
     }
     survey_release(&s);
     return p;
+}
+
+/* Return the current point of the member at `to`. Its sum is 0 if the member
+ * keeps none, or if we may not read all keys. */
+static struct point ask_point(const struct endpoint *to)
+{
+    static const struct http_call call = {
+        .method = "GET",
+        .target = "/",
+        .fields = "Accept: application/vnd.raftexample.use+json\r\n",
+    };
+    struct point p = {0};
+    struct http_answer answer;
+    struct errmsg em;
+
+    if (cluster_call(to, &call, &answer, &em) == 0) {
+        p = point_in(buf_bytes(&answer.body));
+    }
+    http_answer_release(&answer);
+    return p.sum != 0 ? p : ask_point_of_status(to);
 }
 
 /* Refuse an undo for which `q` has not found all changes. The state before a

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "src/archive/public_text.h"
 #include "src/seats/list.h"
 
 /* Look for our members in the heads of the archive. */
@@ -143,5 +144,6 @@ void old_cluster_find(void *old_cluster)
     if (o->result == OLD_CLUSTER_FOUND && !o->needs_state) {
         o->result = plan_state(o);
     }
+    archive_hide_sums(o->why.text); /* /readyz shows it to everybody */
     __atomic_store_n(&o->is_done, true, __ATOMIC_RELEASE);
 }

@@ -1,0 +1,48 @@
+/* Finds the names by their form, because messages quote them in many ways. */
+
+#include "src/archive/public_text.h"
+
+#include "src/base/common.h"
+
+/* Skip a decimal number and the dash after it. Returns NULL if `at` is NULL or
+ * has something else. */
+static char *skip_number(char *at)
+{
+    size_t len = at == NULL ? 0 : strspn(at, "0123456789");
+
+    return len > 0 && at[len] == '-' ? at + len + 1 : NULL;
+}
+
+/* Hide the sum in the "REVISION-SUM" at `at`. Returns where the next field of
+ * the name begins, or NULL if there is none. */
+static char *hide_point(char *at)
+{
+    char *sum = skip_number(at);
+    size_t len = sum == NULL ? 0 : strspn(sum, "0123456789abcdef");
+
+    if (len == 0) {
+        return NULL;
+    }
+    sum[0] = '*';
+    memmove(sum + 1, sum + len, strlen(sum + len) + 1);
+    return sum[1] == '-' ? sum + 2 : NULL;
+}
+
+/* Hide the sums in all names that consist of `start`, a number, and then
+ * `n_points` points. */
+static void hide_in_names(char *text, const char *start, unsigned n_points)
+{
+    for (char *name = text; (name = strstr(name, start)) != NULL; name++) {
+        char *field = skip_number(name + strlen(start));
+
+        for (unsigned i = 0; i < n_points; i++) {
+            field = hide_point(field);
+        }
+    }
+}
+
+void archive_hide_sums(char *text)
+{
+    hide_in_names(text, "changes-", 2);
+    hide_in_names(text, "base-", 1);
+}

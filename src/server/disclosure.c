@@ -1,0 +1,44 @@
+/* Asks the gate of the client port for the rights. See disclosure.h. */
+
+#include "src/server/disclosure.h"
+
+#include <inttypes.h>
+
+#include "src/base/buf.h"
+#include "src/machine/steps.h"
+
+const struct access_client *disclosure_anybody(const struct server *s)
+{
+    static const struct access_client anybody = {.peer = "?"};
+
+    return s->o->client_tls.ca == NULL ? &anybody : NULL;
+}
+
+bool disclosure_allows(const struct server *s,
+                       const struct access_client *client,
+                       enum access_right right)
+{
+    static const struct bytes all = {(const uint8_t *)"", 1};
+
+    if (client == NULL) {
+        return false;
+    }
+    return http_gate_limits(&s->gate) == ACCESS_FREE ||
+           s->gate.check(s->gate.access, client, right, all, all) ==
+               ACCESS_GRANTED;
+}
+
+void disclosure_put_point(const struct server *s,
+                          const struct access_client *client, struct buf *b)
+{
+    struct point now = machine_point(s->host.node);
+
+    if (now.sum == 0) {
+        return;
+    }
+    (void)buf_printf(b, ",\"point\":{\"revision\":%" PRIu64, now.revision);
+    if (disclosure_allows(s, client, ACCESS_READ)) {
+        (void)buf_printf(b, ",\"sum\":\"%016" PRIx64 "\"", now.sum);
+    }
+    (void)buf_append_byte(b, '}');
+}
