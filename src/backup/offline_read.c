@@ -6,32 +6,84 @@
 #include "src/machine/machine.h"
 #include "src/machine/times.h"
 #include "src/node/members/members.h"
-#include "src/node/members/offline.h"
 #include "src/node/services.h"
+#include "src/node/storage/owner.h"
+
+static struct machine new_machine(void)
+{
+    return machine_new(&(struct machine_config){.history_ms = UINT64_MAX,
+                                                .history_bytes = UINT64_MAX});
+}
+
+/* Move the state from `n` to *out, and release `n`. */
+static void take_state(struct offline_node *n, struct offline_state *out)
+{
+    uint64_t revision = kvstore_revision(machine_store(n->rn));
+
+    out->index = raftnode_applied(n->rn).index;
+    out->term = n->term;
+    out->last_term = raftnode_applied(n->rn).term;
+    out->written_at = machine_origin_of(n->rn, revision).second;
+    out->n_uncommitted = n->n_uncommitted;
+    out->loss = n->loss;
+    out->store = machine_take_store(n->rn);
+    out->roster = offline_take_roster(n);
+    out->identity = *members_identity(n->rn);
+    offline_release(n);
+    kvstore_tidy(out->store, SIZE_MAX);
+}
 
 int offline_read(struct vfs *fs, const struct logger *lg, const char *wal_dir,
                  const char *snap_dir, bool is_whole, struct offline_state *out,
                  struct errmsg *em)
 {
-    struct machine machine = machine_new(&(struct machine_config){
-        .history_ms = UINT64_MAX, .history_bytes = UINT64_MAX});
+    struct offline_node n;
+    int rc = offline_replay(fs, lg, wal_dir, snap_dir, is_whole, new_machine(),
+                            &n, em);
+
+    *out = (struct offline_state){0};
+    if (rc == 0) {
+        take_state(&n, out);
+    }
+    return rc;
+}
+
+static bool was_alone(struct vfs *fs, const char *wal_dir,
+                      const struct offline_node *n)
+{
+    const struct roster *members = raftnode_roster(n->rn);
+
+    return roster_size(members) == 1 &&
+           roster_at(members, 0).id == owner_read(fs, wal_dir).id;
+}
+
+int offline_read_intact(struct vfs *fs, const char *wal_dir,
+                        const char *snap_dir, bool is_whole,
+                        struct offline_state *out, struct errmsg *em)
+{
     struct offline_node n;
     int rc =
-        offline_replay(fs, lg, wal_dir, snap_dir, is_whole, machine, &n, em);
+        offline_salvage(fs, wal_dir, snap_dir, is_whole, new_machine(), &n, em);
 
-    *out = (struct offline_state){.term = n.term,
-                                  .n_uncommitted = n.n_uncommitted};
-    if (rc < 0) {
-        return rc;
+    *out = (struct offline_state){0};
+    /* We know the members only after we have applied the log, so we have to
+     * start over to add the last entries. */
+    if (rc == 0 && !is_whole && n.n_uncommitted > 0 &&
+        was_alone(fs, wal_dir, &n)) {
+        offline_release(&n);
+        rc =
+            offline_salvage(fs, wal_dir, snap_dir, true, new_machine(), &n, em);
+        n.n_uncommitted = 0;
     }
-    out->index = raftnode_applied(n.rn).index;
-    out->last_term = raftnode_applied(n.rn).term;
-    out->written_at =
-        machine_origin_of(n.rn, kvstore_revision(machine_store(n.rn))).second;
-    out->store = machine_take_store(n.rn);
-    out->roster = offline_take_roster(&n);
-    out->identity = *members_identity(n.rn);
-    offline_release(&n);
-    kvstore_tidy(out->store, SIZE_MAX);
-    return 0;
+    if (rc == 0) {
+        take_state(&n, out);
+    }
+    return rc;
+}
+
+void offline_state_release(struct offline_state *s)
+{
+    kvstore_free(s->store);
+    roster_release(&s->roster);
+    *s = (struct offline_state){0};
 }

@@ -13,6 +13,7 @@
 #include "src/node/storage/notes.h"
 #include "src/os/vfs.h"
 #include "wal/inspect.h"
+#include "wal/salvage.h"
 
 #define NO_MEMBER (RAFT_LOCAL_APPLY_THREAD - 1)
 
@@ -90,6 +91,68 @@ static int read_disk(struct vfs *fs, const struct logger *lg,
     snapshotter_release(&snapshots);
     recovery_release(&rec);
     return rc;
+}
+
+/* --- reading a damaged disk --- */
+
+/* Load the newest snapshot that is intact, or leave *out NULL. It needs no
+ * marker in the log, because only committed states are ever saved. */
+static int load_intact(struct snapshotter *s, struct raft_snapshot **out,
+                       struct errmsg *em)
+{
+    struct vfs_names names;
+    int rc = vfs_list_sorted(s->fs, s->dir, &names);
+
+    if (rc < 0) {
+        return rc == -ENOENT ? 0 : errmsg_set(em, rc, "list %s", s->dir);
+    }
+    /* The names begin with term and index, so the newest one comes last. */
+    for (size_t i = names.n; i > 0 && rc == 0 && *out == NULL; i--) {
+        struct entry_id id;
+
+        if (snapshot_name_parse(names.names[i - 1], &id)) {
+            rc = snapshotter_load(s, id, out, em);
+        }
+        if (rc == ERR_DAMAGED || rc == ERR_NO_SNAPSHOT || rc == -EIO) {
+            rc = 0;
+        }
+    }
+    vfs_names_release(&names);
+    return rc;
+}
+
+/* Read the intact part of the files. *loss is what lies beyond its last
+ * committed entry. */
+static int salvage_disk(struct snapshotter *s, const char *wal_dir,
+                        struct raftnode_recovered *found,
+                        struct offline_loss *loss, struct errmsg *em)
+{
+    struct entry_id start = {0};
+    struct entry_id newest;
+    struct salvage log;
+    int rc = snapshotter_newest(s, &newest, em);
+
+    if (rc == 0) {
+        rc = load_intact(s, &found->snapshot, em);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    if (found->snapshot != NULL) {
+        start = raft_snapshot_id(found->snapshot);
+    }
+    rc = salvage_read(s->fs, wal_dir, start, &log, em);
+    if (rc < 0) {
+        return rc;
+    }
+    found->hard_state =
+        (struct hard_state){.term = log.term, .commit = log.commit};
+    found->entries = log.entries;
+    /* Even a damaged snapshot shows by its name how far the node had come. */
+    *loss = (struct offline_loss){
+        .n_entries = max_u64(log.last_index, newest.index) - log.commit,
+        .is_exact = log.is_end_known && newest.index <= log.last_index};
+    return 0;
 }
 
 /* --- applying the log of a stopped node --- */
@@ -195,17 +258,25 @@ static int apply_log(struct raftnode_recovered *found, const struct logger *lg,
     return rc;
 }
 
+static int check_not_running(struct vfs *fs, const char *wal_dir,
+                             struct errmsg *em)
+{
+    return recovery_is_in_use(fs, wal_dir)
+               ? errmsg_text(em, ERR_LOCKED,
+                             "a node is running on %s: stop it first", wal_dir)
+               : 0;
+}
+
 int offline_replay(struct vfs *fs, const struct logger *lg, const char *wal_dir,
                    const char *snap_dir, bool is_whole, struct machine machine,
                    struct offline_node *out, struct errmsg *em)
 {
     struct raftnode_recovered found = {0};
-    int rc =
-        recovery_is_in_use(fs, wal_dir)
-            ? errmsg_text(em, ERR_LOCKED,
-                          "a node is running on %s: stop it first", wal_dir)
-            : read_disk(fs, lg, wal_dir, snap_dir, &found, em);
+    int rc = check_not_running(fs, wal_dir, em);
 
+    if (rc == 0) {
+        rc = read_disk(fs, lg, wal_dir, snap_dir, &found, em);
+    }
     *out = (struct offline_node){0};
     if (rc == ERR_DAMAGED && em != NULL) {
         (void)errmsg_text(em, rc, "%s: " USE_ANOTHER, em->text);
@@ -221,6 +292,38 @@ int offline_replay(struct vfs *fs, const struct logger *lg, const char *wal_dir,
         machine.free(machine.ctx);
     }
     raftnode_recovered_release(&found);
+    return rc;
+}
+
+int offline_salvage(struct vfs *fs, const char *wal_dir, const char *snap_dir,
+                    bool is_whole, struct machine machine,
+                    struct offline_node *out, struct errmsg *em)
+{
+    struct raftnode_recovered found = {0};
+    struct snapshotter snapshots;
+    int rc = check_not_running(fs, wal_dir, em);
+
+    *out = (struct offline_node){0};
+    snapshotter_init(&snapshots, fs, snap_dir, NULL);
+    snapshots.only_reads = true;
+    if (rc == 0) {
+        rc = salvage_disk(&snapshots, wal_dir, &found, &out->loss, em);
+    }
+    if (rc == 0 && found.hard_state.commit == 0) {
+        rc = errmsg_text(em, ERR_DAMAGED,
+                         "nothing can be saved, because neither a snapshot in "
+                         "%s nor the beginning of the log is intact",
+                         snap_dir);
+    }
+    if (rc == 0) {
+        out->n_uncommitted = settle_end(&found, is_whole);
+        out->loss.n_entries -= is_whole ? out->n_uncommitted : 0;
+        rc = apply_log(&found, NULL, machine, out, em);
+    } else {
+        machine.free(machine.ctx);
+    }
+    raftnode_recovered_release(&found);
+    snapshotter_release(&snapshots);
     return rc;
 }
 

@@ -15,10 +15,19 @@
 
 #include "src/node/storage/persist.h"
 
+/* What a salvage could not save. */
+struct offline_loss {
+    /* Number of log entries after the saved state. If the end of the log is
+     * damaged, too, there may have been more, and is_exact is false. */
+    uint64_t n_entries;
+    bool is_exact;
+};
+
 struct offline_node {
     struct raftnode *rn; /* has applied the log; see offline_release */
     uint64_t term;
     uint64_t n_uncommitted; /* number of entries after the last committed one */
+    struct offline_loss loss; /* only set by offline_salvage */
 };
 
 /* Read the state into `machine`, which this function takes over. With
@@ -35,6 +44,14 @@ MUST_CHECK int offline_replay(struct vfs *fs, const struct logger *lg,
                               const char *wal_dir, const char *snap_dir,
                               bool is_whole, struct machine machine,
                               struct offline_node *out, struct errmsg *em);
+
+/* Like offline_replay, but for damaged files. The state consists of the newest
+ * snapshot that can be read, and of the entries that continue it without a hole
+ * (wal/salvage.h). Returns ERR_DAMAGED if there is neither. */
+MUST_CHECK int offline_salvage(struct vfs *fs, const char *wal_dir,
+                               const char *snap_dir, bool is_whole,
+                               struct machine machine, struct offline_node *out,
+                               struct errmsg *em);
 void offline_release(struct offline_node *n);
 
 /* Move the members out of the node. The caller must call roster_release. */

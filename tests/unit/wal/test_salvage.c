@@ -1,0 +1,236 @@
+/* Check how much salvage_read saves after each kind of damage, and what it
+ * reports as lost. The logs are on a disk in memory. test_wal_sweep.c checks
+ * for damage in every place that the result is true. */
+
+#include "wal/salvage.h"
+
+#include <errno.h>
+
+#include "src/base/alloc.h"
+#include "tests/lib/test.h"
+#include "tests/lib/wal_rig.h"
+#include "wal/record.h"
+
+#define ONE_FILE   65536
+#define MANY_FILES 2048
+
+#define NO_SNAPSHOT ((struct entry_id){0})
+
+/* Return the offset of record number `n` of a type in the first file. Both are
+ * counted from 1. */
+static uint64_t find_record(const struct wal_rig *r, uint64_t type, size_t n)
+{
+    char *path = rig_segment(r, 0);
+    size_t len;
+    uint8_t *data = sim_vfs_get(r->v, path, &len);
+    size_t off = 0;
+
+    for (;;) {
+        struct record rec;
+
+        assert_int_equal(
+            record_decode((struct bytes){data + off, len - off}, &rec),
+            RECORD_OK);
+        if (rec.pb.type == type && --n == 0) {
+            break;
+        }
+        off += (size_t)rec.size;
+    }
+    xfree(data);
+    xfree(path);
+    return off;
+}
+
+static void zero(struct wal_rig *r, uint64_t off, uint64_t len)
+{
+    char *path = rig_segment(r, 0);
+
+    sim_vfs_zero(r->v, path, off, len);
+    xfree(path);
+}
+
+static void remove_file(struct wal_rig *r, size_t n)
+{
+    char *path = rig_segment(r, n);
+
+    sim_vfs_remove(r->v, path);
+    xfree(path);
+}
+
+/* Write the entries 1 to 40, with a snapshot at 20, and commit them all. */
+static void write_log(struct wal_rig *r, uint64_t segment_bytes)
+{
+    rig_must_create(r, segment_bytes);
+    rig_fill(r, 1, 22);
+    assert_int_equal(rig_snapshot(r, 20), 0);
+    rig_fill(r, 23, 39);
+    rig_must_save(r, 1, 40, 1, 40);
+    assert_int_equal(rig_close(r), 0);
+}
+
+struct result {
+    uint64_t commit;
+    uint64_t n_uncommitted;
+    uint64_t last_index;
+    bool is_end_known;
+};
+
+/* Salvage the log, compare the result, and release the rig. */
+static void expect(struct wal_rig *r, struct entry_id start, struct result want)
+{
+    struct salvage s;
+
+    assert_int_equal(salvage_read(sim_vfs_base(r->v), "wal", start, &s, NULL),
+                     0);
+    assert_int_equal(s.commit, want.commit);
+    assert_int_equal(start.index + s.entries.len - s.commit,
+                     want.n_uncommitted);
+    assert_int_equal(s.last_index, want.last_index);
+    assert_int_equal(s.is_end_known, want.is_end_known);
+    salvage_release(&s);
+    rig_release(r);
+}
+
+static const struct entry_id snapshot = {.term = 1, .index = 20};
+static const struct result everything = {40, 0, 40, true};
+
+TEST(test_log_ends_before_a_damaged_entry)
+{
+    struct wal_rig r;
+
+    write_log(&r, ONE_FILE);
+    zero(&r, find_record(&r, WALPB_ENTRY, 30) + 50, 8);
+    expect(&r, snapshot, (struct result){29, 0, 40, true});
+}
+
+TEST(test_damage_beside_the_entries_costs_nothing)
+{
+    static const uint64_t types[] = {WALPB_CRC, WALPB_METADATA, WALPB_SNAPSHOT,
+                                     WALPB_STATE};
+
+    for_each_row (i, types) {
+        struct wal_rig r;
+
+        write_log(&r, ONE_FILE);
+        zero(&r, find_record(&r, types[i], 1), RECORD_LENGTH_BYTES);
+        expect(&r, NO_SNAPSHOT, everything);
+    }
+}
+
+TEST(test_damage_before_the_snapshot_costs_nothing)
+{
+    struct wal_rig r;
+
+    write_log(&r, ONE_FILE);
+    zero(&r, 0, 4096);
+    expect(&r, snapshot, everything);
+
+    write_log(&r, MANY_FILES);
+    remove_file(&r, 1);
+    expect(&r, snapshot, everything);
+}
+
+TEST(test_nothing_without_the_first_entry_or_a_snapshot)
+{
+    struct wal_rig r;
+
+    write_log(&r, ONE_FILE);
+    zero(&r, 0, 4096);
+    expect(&r, NO_SNAPSHOT, (struct result){0, 0, 40, true});
+}
+
+TEST(test_damaged_end_leaves_the_loss_open)
+{
+    struct wal_rig r;
+
+    write_log(&r, ONE_FILE);
+    zero(&r, find_record(&r, WALPB_ENTRY, 30) + 50, 8192);
+    expect(&r, snapshot, (struct result){28, 1, 29, false});
+}
+
+TEST(test_missing_newest_file_leaves_the_loss_open)
+{
+    struct salvage s;
+    struct wal_rig r;
+
+    write_log(&r, MANY_FILES);
+    remove_file(&r, rig_segments(&r) - 1);
+    assert_int_equal(salvage_read(sim_vfs_base(r.v), "wal", snapshot, &s, NULL),
+                     0);
+    assert_false(s.is_end_known);
+    assert_int_equal(s.last_index, snapshot.index + s.entries.len);
+    salvage_release(&s);
+    rig_release(&r);
+}
+
+/* The entries 3 to 5 are intact, and a later commit index covers them. But the
+ * damage hides that they were replaced. */
+TEST(test_replaced_entries_stay_out)
+{
+    struct wal_rig r;
+
+    rig_must_create(&r, ONE_FILE);
+    rig_must_save(&r, 1, 1, 5, 2);
+    rig_must_save(&r, 2, 3, 3, 2);
+    rig_must_save(&r, 2, 6, 1, 6);
+    assert_int_equal(rig_close(&r), 0);
+    for (size_t n = 8; n >= 6; n--) {
+        zero(&r, find_record(&r, WALPB_ENTRY, n) + 30, 8);
+    }
+    expect(&r, NO_SNAPSHOT, (struct result){2, 0, 6, true});
+}
+
+/* The value of entry 3 is a log, which has an entry 3 of the same term. Damage
+ * to the head of the real entry makes us search for frames in its value. */
+TEST(test_records_inside_a_value_stay_out)
+{
+    struct wal_rig inner;
+
+    rig_must_create(&inner, MANY_FILES);
+    rig_must_save(&inner, 1, 1, 4, 4);
+    char *path = rig_segment(&inner, 0);
+    size_t len;
+    uint8_t *log = sim_vfs_get(inner.v, path, &len);
+
+    /* The head of a command comes before the value. */
+    for (size_t shift = 8; shift < 8 + RECORD_ALIGN; shift++) {
+        uint8_t value[1024] = {0};
+        struct raft_entry *e;
+        struct wal_rig r;
+
+        memcpy(value + shift, log, sizeof(value) - shift);
+        e = raft_entry_new(RAFT_ENTRY_NORMAL,
+                           (struct bytes){value, sizeof(value)});
+        e->term = 1;
+        e->index = 3;
+        rig_must_create(&r, ONE_FILE);
+        rig_must_save(&r, 1, 1, 2, 2);
+        assert_int_equal(rig_save_entry(&r, e, 2), 0);
+        rig_must_save(&r, 1, 4, 2, 5);
+        assert_int_equal(rig_close(&r), 0);
+        zero(&r, find_record(&r, WALPB_ENTRY, 3), RECORD_LENGTH_BYTES);
+        expect(&r, NO_SNAPSHOT, (struct result){2, 0, 5, true});
+    }
+    xfree(log);
+    xfree(path);
+    rig_release(&inner);
+}
+
+TEST(test_bad_sectors_are_damage_but_other_errors_are_not)
+{
+    struct errmsg em;
+    struct salvage s;
+    struct wal_rig r;
+
+    write_log(&r, MANY_FILES);
+    sim_vfs_fail(r.v, (struct sim_fault){.ops = SIM_CALL_OPEN, .rc = -EACCES});
+    assert_int_equal(salvage_read(sim_vfs_base(r.v), "wal", snapshot, &s, &em),
+                     -EACCES);
+    assert_contains(em.text, ".wal");
+
+    char *path = rig_segment(&r, 0);
+
+    sim_vfs_make_unreadable(r.v, path);
+    xfree(path);
+    expect(&r, snapshot, everything);
+}

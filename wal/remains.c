@@ -1,0 +1,259 @@
+/* Reading the records that remain of a damaged log.
+ *
+ * Counterpart: none. etcd reads nothing behind damage. */
+
+#include "wal/remains.h"
+
+#include <errno.h>
+
+#include "src/base/alloc.h"
+#include "src/base/crc32c.h"
+#include "wal/record.h"
+
+/* If a file cannot be read as a whole, we read it in pieces of this size. */
+#define PAGE_BYTES 4096
+
+/* What we put in place of a page that cannot be read. Zeros would look like the
+ * unused end of a segment. */
+#define UNREADABLE 0xff
+
+/* If we skip at most this many bytes, the next frame cannot be inside a value,
+ * because the heads of a record, an entry and a command come before any value.
+ * A seal fits in this distance, and so does a usual hard state. */
+#define SKIPPED_BYTES_MAX 32
+
+struct reader {
+    void *ctx;
+    remains_cb *cb;
+
+    uint32_t good_crc;  /* crc of the last record that we have verified */
+    uint32_t frame_crc; /* crc field of the last frame, even if it is wrong */
+
+    /* These three describe what has happened since the last verified record. */
+    bool has_damage;
+    bool has_new_file;
+    uint64_t skipped_bytes; /* bytes that are not part of any frame */
+
+    /* The stretch and the gap for the next record that we pass on. */
+    struct remains_stretch stretch;
+    bool has_gap;
+
+    /* Index of the last entry that we passed on, or 0 after a gap. */
+    uint64_t last_index;
+};
+
+/* --- decoding a verified record --- */
+
+/* No crc covers the type of a record. If damage changes the type, an entry can
+ * look like a hard state, or the other way round, because both begin with three
+ * numbers:
+ *
+ *   entry        type   term   index    data
+ *   hard state   term   vote   commit
+ *
+ * The next two functions refuse every record that might be the other kind. */
+
+static bool decode_state(struct bytes data, struct hard_state *out)
+{
+    return hard_state_decode(data, out) == 0 && out->term > 0 &&
+           hard_state_size(out) == data.len;
+}
+
+static bool decode_entry(const struct reader *r, struct bytes data,
+                         struct raft_entry **out)
+{
+    if (raft_entry_decode(data, out) < 0) {
+        return false;
+    }
+    const struct raft_entry *e = *out;
+
+    if (e->index == 0 || e->term == 0) {
+        return false;
+    }
+    /* A hard state would be an empty change of members. Such entries do exist.
+     * But only an entry, and no commit index, can be beyond the log's end. */
+    return e->type == RAFT_ENTRY_NORMAL || e->len > 0 ||
+           (r->last_index > 0 && e->index == r->last_index + 1);
+}
+
+static bool decode_marker(struct bytes data, struct entry_id *out)
+{
+    struct walpb_snapshot snap;
+
+    if (walpb_snapshot_decode(data, &snap) < 0) {
+        return false;
+    }
+    *out = (struct entry_id){.term = snap.term, .index = snap.index};
+    return true;
+}
+
+static void note_gap(struct reader *r)
+{
+    r->has_gap = true;
+    r->last_index = 0;
+}
+
+static void pass_on(struct reader *r, const struct walpb_record *pb)
+{
+    struct remains_record rec = {.stretch = r->stretch,
+                                 .follows_gap = r->has_gap,
+                                 .type = (enum walpb_record_type)pb->type};
+    bool is_valid = false;
+
+    switch (rec.type) {
+    case WALPB_METADATA:
+    case WALPB_CRC:
+        return;
+    case WALPB_ENTRY:
+        is_valid = decode_entry(r, pb->data, &rec.entry);
+        break;
+    case WALPB_STATE:
+        is_valid = decode_state(pb->data, &rec.hs);
+        break;
+    case WALPB_SNAPSHOT:
+        is_valid = decode_marker(pb->data, &rec.marker);
+        break;
+    }
+    if (is_valid) {
+        r->cb(r->ctx, &rec);
+        r->has_gap = false;
+        r->last_index = rec.entry != NULL ? rec.entry->index : r->last_index;
+    } else {
+        note_gap(r);
+    }
+    raft_entry_unref(rec.entry);
+}
+
+/* --- finding and verifying frames --- */
+
+static bool continues(uint32_t crc, const struct walpb_record *pb)
+{
+    if (pb->type != WALPB_CRC) {
+        crc = crc32c(crc, pb->data.data, pb->data.len);
+    }
+    return pb->crc == crc;
+}
+
+/* Verify the frame at `place`, and pass it on if it is right. If it continues
+ * the last verified record, any damage between the two has cost us nothing. It
+ * has only hit records without content, such as a seal. */
+static void take_frame(struct reader *r, const struct walpb_record *pb,
+                       struct remains_stretch place)
+{
+    bool is_seamless = continues(r->good_crc, pb);
+    bool is_right = is_seamless || continues(r->frame_crc, pb);
+
+    r->frame_crc = pb->crc;
+    if (!is_right) {
+        r->has_damage = true;
+        return;
+    }
+    if (!is_seamless) {
+        note_gap(r);
+        if (r->has_new_file || r->skipped_bytes > SKIPPED_BYTES_MAX) {
+            r->stretch = place;
+        }
+    }
+    r->good_crc = pb->crc;
+    r->has_damage = false;
+    r->has_new_file = false;
+    r->skipped_bytes = 0;
+    pass_on(r, pb);
+}
+
+static void read_frames(struct reader *r, uint64_t seq, struct bytes file)
+{
+    size_t used = file.len;
+
+    while (used > 0 && file.data[used - 1] == 0) {
+        used--;
+    }
+    for (size_t off = 0; off < used;) {
+        struct bytes rest = {file.data + off, file.len - off};
+        struct record rec;
+
+        if (record_decode(rest, &rec) == RECORD_OK) {
+            take_frame(r, &rec.pb, (struct remains_stretch){seq, off});
+            off += (size_t)rec.size;
+        } else {
+            r->has_damage = true;
+            r->skipped_bytes += RECORD_ALIGN;
+            off += RECORD_ALIGN;
+        }
+    }
+}
+
+/* --- reading files --- */
+
+/* Read the first `len` bytes of a file, apart from its bad sectors. */
+static int read_good_pages(struct vfs_file *file, uint8_t *data, size_t len)
+{
+    if (vfs_pread(file, data, len, 0) == (int64_t)len) {
+        return 0;
+    }
+    for (size_t off = 0; off < len; off += PAGE_BYTES) {
+        size_t want = min_size(PAGE_BYTES, len - off);
+        int64_t n = vfs_pread(file, data + off, want, off);
+
+        if (n < 0 && n != -EIO) {
+            return (int)n;
+        }
+        if (n != (int64_t)want) {
+            memset(data + off, UNREADABLE, want);
+        }
+    }
+    return 0;
+}
+
+static int read_file(struct reader *r, uint64_t seq, struct vfs_file *file)
+{
+    int64_t size = vfs_size(file);
+
+    if (size <= 0) {
+        return (int)size;
+    }
+    uint8_t *data = xmalloc((size_t)size);
+    int rc = read_good_pages(file, data, (size_t)size);
+
+    if (rc == 0) {
+        read_frames(r, seq, (struct bytes){data, (size_t)size});
+    }
+    xfree(data);
+    return rc;
+}
+
+static int search_segment(struct reader *r, struct vfs *fs, const char *dir,
+                          struct segment_name name, struct errmsg *em)
+{
+    char *path = segment_path(dir, name);
+    struct vfs_file *file;
+    int rc = vfs_open(fs, path, VFS_READ, &file);
+
+    if (rc == 0) {
+        rc = read_file(r, name.seq, file);
+        (void)vfs_close(file);
+    }
+    /* A file that the disk cannot even open is like an empty one. */
+    rc = rc < 0 && rc != -EIO ? errmsg_set(em, rc, "read %s", path) : 0;
+    xfree(path);
+    return rc;
+}
+
+int remains_read(struct vfs *fs, const char *dir,
+                 const struct segment_list *segments, bool *ends_in_gap,
+                 void *ctx, remains_cb *cb, struct errmsg *em)
+{
+    struct reader r = {.ctx = ctx, .cb = cb};
+
+    for (size_t i = 0; i < segments->len; i++) {
+        /* The oldest file has nothing to continue. */
+        r.has_new_file = i > 0;
+        int rc = search_segment(&r, fs, dir, segments->items[i], em);
+
+        if (rc < 0) {
+            return rc;
+        }
+    }
+    *ends_in_gap = r.has_gap || r.has_damage || r.has_new_file;
+    return 0;
+}
