@@ -8,6 +8,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/crc32c.h"
+#include "tests/lib/salvage_sweep.h"
 #include "tests/lib/snap_memory.h"
 #include "tests/sim/sweep/sweep.h"
 
@@ -104,11 +105,16 @@ static void each_sample(const struct sweep_job *j, dir_cb *use,
 static void run_log(const struct sweep_job *j, struct wal_sweep *s,
                     const char *name, sweep_report_cb *report, void *ctx)
 {
+    char *salvaged = xasprintf("%s, salvaged", name);
+
     s->job = j->job;
     s->n_jobs = j->n_jobs;
     wal_sweep_run(s);
     report(ctx, name, &s->counts);
+    salvage_sweep_run(s);
+    report(ctx, salvaged, &s->counts);
     wal_sweep_release(s);
+    xfree(salvaged);
 }
 
 static void sample_log(const struct sweep_job *j, const char *path,

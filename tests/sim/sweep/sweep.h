@@ -19,7 +19,8 @@ struct sweep_job {
 typedef void sweep_report_cb(void *ctx, const char *name,
                              const struct sweep_counts *counts);
 
-/* Damage the files of a log, and snapshot files. */
+/* Damage the files of a log, and snapshot files. Each damaged log is started,
+ * and also salvaged (tests/lib/salvage_sweep.h). */
 void sweep_logs(const struct sweep_job *j, sweep_report_cb *report, void *ctx);
 void sweep_snapshots(const struct sweep_job *j, sweep_report_cb *report,
                      void *ctx);
