@@ -233,8 +233,10 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
         waiting_say(
             w, "disk",
             "%s has unusable files, and no member has data: repair them, "
-            "restore a backup, try raftexample recover DIR, or delete them for "
-            "an empty cluster, and restart it%s%s",
+            "restore a backup or an archive, try raftexample recover DIR to "
+            "see "
+            "what can be saved, or delete them for an empty cluster, and "
+            "restart it%s%s",
             s->used->name, gap, own);
     }
 }

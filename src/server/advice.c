@@ -5,7 +5,9 @@
 
 #include <errno.h>
 
+#include "src/base/buf.h"
 #include "src/base/flag_names.h"
+#include "src/base/text.h"
 #include "src/node/peer_list.h"
 #include "src/node/storage/notes.h"
 #include "src/os/vfs.h"
@@ -101,9 +103,6 @@ static const char *const endings[] = {
     [SITUATION_LOG_LOST] =
         ": check --wal-dir. If the log is lost, run raftexample member replace "
         "or, if this is the only member, raftexample recover DATA-DIR",
-    [SITUATION_LOG_DAMAGED] =
-        ": run raftexample member replace. If this is the only member, restore "
-        "a backup, or try raftexample recover DATA-DIR",
     [SITUATION_LOG_CUT_OFF] =
         ": put back what is missing. If it is lost, run raftexample member "
         "replace or, if this is the only member, raftexample recover DATA-DIR",
@@ -208,9 +207,6 @@ static const char *const etcd_endings[ARRAY_LEN(endings)] = {
     [SITUATION_LOG_LOST] = ": check --wal-dir. If the log is lost, run etcdctl "
                            "member remove and member add or, if this is the "
                            "only member, raftexample recover DATA-DIR",
-    [SITUATION_LOG_DAMAGED] =
-        ": run etcdctl member remove and member add. If this is the only "
-        "member, restore a backup, or try raftexample recover DATA-DIR",
     [SITUATION_LOG_CUT_OFF] =
         ": put back what is missing. If it is lost, run etcdctl member remove "
         "and member add or, if this is the only member, raftexample recover "
@@ -305,6 +301,30 @@ static void explain_single_node(const struct options *o, int rc,
     }
 }
 
+/* Add advice for a node whose log is damaged. We cannot read whether it has
+ * other members, so we name both ways, and first the one that loses nothing. */
+static void explain_damaged_log(const struct options *o, int rc,
+                                struct errmsg *em)
+{
+    struct buf command = {0};
+
+    (void)errmsg_text(
+        em, rc,
+        "%s: run %s. If this is the only member, restore a backup "
+        "or an archive, or see what can be saved: %s",
+        em->text, server_replace_command(o),
+        o->given.wal_dir != NULL ? "move the log into --data-dir, and " : "");
+    (void)buf_append_str(&command, "try raftexample recover");
+    text_put_shell_word(&command, o->data_dir);
+    /* A path that is cut off could name another directory. */
+    bool fits = strlen(em->text) + command.len < sizeof(em->text);
+
+    (void)errmsg_text(em, rc, "%s%s", em->text,
+                      fits ? buf_cstr(&command)
+                           : "try raftexample recover DATA-DIR");
+    buf_release(&command);
+}
+
 /* Return whether the operator must act even in a cluster with --members, where
  * nobody has to edit lists or replace members. */
 static bool needs_operator_with_members(enum situation s)
@@ -356,6 +376,9 @@ static void complete_text(void *ctx, enum situation s, int rc,
         break;
     case SITUATION_SNAPSHOT_ERROR:
         explain_error(o, rc, false, em);
+        break;
+    case SITUATION_LOG_DAMAGED:
+        explain_damaged_log(o, rc, em);
         break;
     case SITUATION_HALF_RESTORED:
         (void)errmsg_text(

@@ -80,6 +80,25 @@ TEST(test_advice_completes_or_replaces_the_text)
     }
 }
 
+TEST(test_damaged_log_leads_to_the_others_and_then_to_recover)
+{
+    char long_path[400] = {0};
+    struct options o = {.data_dir = "/my data"};
+    struct advisor a = server_advisor(&o);
+    struct errmsg em = {"FACT"};
+
+    (void)advise(&a, SITUATION_LOG_DAMAGED, ERR_DAMAGED, &em);
+    assert_string_equal(
+        em.text, "FACT: run raftexample member replace. If this is the only "
+                 "member, restore a backup or an archive, or see what can be "
+                 "saved: try raftexample recover '/my data'");
+
+    o.data_dir = memset(long_path, 'x', sizeof(long_path) - 1);
+    em = (struct errmsg){"FACT"};
+    (void)advise(&a, SITUATION_LOG_DAMAGED, ERR_DAMAGED, &em);
+    assert_contains(em.text, "raftexample recover DATA-DIR");
+}
+
 TEST(test_node_that_heals_does_not_ask_to_be_replaced)
 {
     static const enum situation damage[] = {
