@@ -87,6 +87,9 @@ void archive_moment_suggest(const struct command_line *c, const char *dir,
 
         if (is_flag && text_is(name, flag)) {
             i += value == NULL;
+        } else if (is_flag && text_is(name, "archive-key")) {
+            i += value == NULL;
+            age_keys_put_flag(b, c->keys);
         } else if (is_flag && text_is(name, "id") && id != 0) {
             i += value == NULL;
             (void)buf_printf(b, " --id %" PRIu64, id);

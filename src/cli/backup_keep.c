@@ -1,5 +1,9 @@
 /* Deletes a file only if both its name and its content show that it is a backup
- * of this cluster. The order comes from the content, too. */
+ * of this cluster. The order comes from the content, too.
+ *
+ * With a public key, we cannot read the older encrypted backups. For those, we
+ * rely on the cluster and the revision in the name, which we chose ourselves.
+ */
 
 #include "src/cli/backup_keep.h"
 
@@ -69,15 +73,46 @@ struct kept {
     struct backup_origin o;
 };
 
-/* Compare two backups for qsort, which then puts the latest one first. */
+/* Compare the states of two backups. The later one sorts first. */
 static int compare_origins(const void *a, const void *b)
 {
     const struct backup_origin *x = &((const struct kept *)a)->o;
     const struct backup_origin *y = &((const struct kept *)b)->o;
 
-    return x->revision != y->revision ? (x->revision < y->revision ? 1 : -1)
-           : x->index != y->index     ? (x->index < y->index ? 1 : -1)
-                                      : 0;
+    if (x->revision != y->revision) {
+        return x->revision < y->revision ? 1 : -1;
+    }
+    if (x->index != y->index) {
+        return x->index < y->index ? 1 : -1;
+    }
+    return 0;
+}
+
+/* Like compare_origins, but let the time in the name decide between equals. */
+static int compare_backups(const void *a, const void *b)
+{
+    int order = compare_origins(a, b);
+
+    return order != 0 ? order
+                      : strcmp(((const struct kept *)b)->name,
+                               ((const struct kept *)a)->name);
+}
+
+/* Return whether a name that has_name has accepted is of `cluster`, and take
+ * the revision from it. */
+static bool is_named_after(const char *name,
+                           const struct cluster_identity *cluster,
+                           struct backup_origin *o)
+{
+    const char *id_in_name = name + strlen(NAME_BEGIN);
+    struct bytes last_part = text_bytes(strrchr(name, '-') + 1);
+    char id[CLUSTER_ID_TEXT_SIZE];
+
+    cluster_id_print(cluster, id);
+    *o = (struct backup_origin){.cluster = *cluster};
+    return cluster_identity_has_id(cluster) &&
+           strncmp(id_in_name, id, ID_LEN) == 0 &&
+           text_get_u64(text_cut(&last_part, '.'), UINT64_MAX, &o->revision);
 }
 
 /* Read the origin of a backup that may be encrypted. */
@@ -111,6 +146,9 @@ static bool is_backup_of(struct depot *d, const char *name,
     int rc = read_origin(file, name, keys, o, &em);
 
     (void)vfs_close(file);
+    if (rc == ERR_ARCHIVE_KEY && keys != NULL && keys->n_public > 0) {
+        return is_named_after(name, cluster, o);
+    }
     if (rc == ERR_ARCHIVE_KEY) {
         (void)fprintf(stderr, "raftexample backup: --keep skips a file: %s\n",
                       em.text);
@@ -160,7 +198,7 @@ int backup_keep_last(const char *dir, const char *path,
             n_others++;
         }
     }
-    qsort(others, n_others, sizeof(*others), compare_origins);
+    qsort(others, n_others, sizeof(*others), compare_backups);
     for (size_t i = 0; i < n_others; i++) {
         /* Delete this backup if at least `n` backups are newer. The new backup
          * `o` is not in the array. */

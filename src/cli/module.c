@@ -113,12 +113,35 @@ static void name_cluster(const struct command_line *line)
     }
 }
 
+static bool is_stdin(const char *path)
+{
+    return path != NULL &&
+           (strcmp(path, "-") == 0 || strcmp(path, "/dev/stdin") == 0);
+}
+
+/* Read --archive-key. This is the only time that a command reads the file,
+ * because it may be a pipe. */
+static int read_keys(struct command_line *line, struct errmsg *em)
+{
+    const char *path = line->archive_key;
+
+    if (line->command->with_url == backup_run) {
+        return age_keys_read_for_writing(path, &line->keys, em);
+    }
+    if (is_stdin(path) && (is_stdin(line->words[0]) || is_stdin(line->from))) {
+        return errmsg_text(em, ERR_USAGE,
+                           "the key and the backup cannot both come from "
+                           "stdin: write --archive-key <(COMMAND)");
+    }
+    return age_keys_read(path, &line->keys, em);
+}
+
 static int run_parsed(struct command_line *line, struct errmsg *em)
 {
     const struct cli_command *c = line->command;
     int rc = local_time_check(line, (int64_t)time(NULL), em);
 
-    rc = rc < 0 ? rc : age_keys_read(line->archive_key, &line->keys, em);
+    rc = rc < 0 ? rc : read_keys(line, em);
     if (rc < 0) {
         return rc;
     }

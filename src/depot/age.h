@@ -15,8 +15,8 @@ struct vfs_file;
 
 /* --- writing --- */
 
-/* Begin to write `file` from offset 0, for the first of `keys`. The file is
- * borrowed, and is written sequentially. */
+/* Begin to write `file` from offset 0, for the first of `keys` and for their
+ * public keys. The file is borrowed, and is written sequentially. */
 struct age_writer *age_writer_new(const struct age_keys *keys,
                                   struct vfs_file *file);
 

@@ -19,23 +19,20 @@ struct stanza {
     uint8_t body[AGE_FILE_KEY_BYTES + AGE_TAG_BYTES];
 };
 
-/* Derive the key that encrypts the body of a stanza for `key`. Returns false if
- * the share is invalid. */
-static bool derive_wrap_key(const struct age_key *key, const struct stanza *s,
+/* Derive the key that encrypts the body of a stanza for `recipient`. `shared`
+ * is the secret on which the ephemeral key and that of the recipient agree. */
+static void derive_wrap_key(const uint8_t shared[AGE_KEY_BYTES],
+                            const struct stanza *s,
+                            const uint8_t recipient[AGE_KEY_BYTES],
                             uint8_t out[AGE_KEY_BYTES])
 {
-    uint8_t shared[AGE_KEY_BYTES];
     uint8_t salt[2 * AGE_KEY_BYTES];
 
-    if (!age_agree(key, s->share, shared)) {
-        return false;
-    }
     memcpy(salt, s->share, AGE_KEY_BYTES);
-    memcpy(salt + AGE_KEY_BYTES, key->recipient, AGE_KEY_BYTES);
-    age_hkdf((struct bytes){shared, sizeof(shared)},
+    memcpy(salt + AGE_KEY_BYTES, recipient, AGE_KEY_BYTES);
+    age_hkdf((struct bytes){shared, AGE_KEY_BYTES},
              (struct bytes){salt, sizeof(salt)}, "age-encryption.org/v1/X25519",
              out);
-    return true;
 }
 
 static void compute_mac(const uint8_t file_key[AGE_FILE_KEY_BYTES],
@@ -56,35 +53,52 @@ static void put_unpadded(struct buf *out, const uint8_t *data, size_t len)
     out->len -= (3 - len % 3) % 3;
 }
 
-void age_header_put(struct buf *out, const struct age_keys *keys,
-                    const uint8_t file_key[AGE_FILE_KEY_BYTES])
+static void put_stanza(struct buf *out, const struct age_keys *keys,
+                       const uint8_t recipient[AGE_KEY_BYTES],
+                       const uint8_t file_key[AGE_FILE_KEY_BYTES])
 {
-    size_t start = out->len;
+    uint8_t shared[AGE_KEY_BYTES];
     uint8_t wrap_key[AGE_KEY_BYTES];
-    uint8_t mac[AGE_KEY_BYTES];
     struct age_key ephemeral;
     struct stanza s;
 
     keys->fill_random(keys->ctx, ephemeral.secret, AGE_KEY_BYTES);
     age_complete_key(&ephemeral);
     memcpy(s.share, ephemeral.recipient, AGE_KEY_BYTES);
-    bool is_valid = derive_wrap_key(&keys->items[0], &s, wrap_key);
+    bool is_valid = age_agree(&ephemeral, recipient, shared);
 
     ASSERT(is_valid);
+    derive_wrap_key(shared, &s, recipient, wrap_key);
     memcpy(s.body, file_key, AGE_FILE_KEY_BYTES);
     age_encrypt(wrap_key, zero_nonce, s.body, AGE_FILE_KEY_BYTES);
 
-    (void)buf_append_str(out, AGE_VERSION_LINE "-> X25519 ");
+    (void)buf_append_str(out, "-> X25519 ");
     put_unpadded(out, s.share, sizeof(s.share));
     (void)buf_append_byte(out, '\n');
     put_unpadded(out, s.body, sizeof(s.body));
-    (void)buf_append_str(out, "\n---");
+    (void)buf_append_byte(out, '\n');
+}
+
+void age_header_put(struct buf *out, const struct age_keys *keys,
+                    const uint8_t file_key[AGE_FILE_KEY_BYTES])
+{
+    size_t start = out->len;
+    uint8_t mac[AGE_KEY_BYTES];
+
+    (void)buf_append_str(out, AGE_VERSION_LINE);
+    for (size_t i = 0; i < keys->n_public; i++) {
+        put_stanza(out, keys, keys->public_keys[i], file_key);
+    }
+    put_stanza(out, keys, keys->items[0].recipient, file_key);
+    (void)buf_append_str(out, "---");
     compute_mac(file_key, (struct bytes){out->data + start, out->len - start},
                 mac);
     (void)buf_append_byte(out, ' ');
     put_unpadded(out, mac, sizeof(mac));
     (void)buf_append_byte(out, '\n');
-    ASSERT(out->len - start == AGE_HEADER_BYTES);
+    if (keys->n_public == 0) {
+        ASSERT(out->len - start == AGE_HEADER_BYTES);
+    }
 }
 
 /* --- reading a header --- */
@@ -179,12 +193,14 @@ static int unwrap(const struct stanza *s, const struct age_keys *keys,
                   uint8_t file_key[AGE_FILE_KEY_BYTES])
 {
     for (size_t i = 0; i < keys->n; i++) {
+        uint8_t shared[AGE_KEY_BYTES];
         uint8_t wrap_key[AGE_KEY_BYTES];
         struct stanza copy = *s;
 
-        if (!derive_wrap_key(&keys->items[i], s, wrap_key)) {
+        if (!age_agree(&keys->items[i], s->share, shared)) {
             return ERR_DAMAGED;
         }
+        derive_wrap_key(shared, s, keys->items[i].recipient, wrap_key);
         if (age_decrypt(wrap_key, zero_nonce, copy.body, AGE_FILE_KEY_BYTES)) {
             memcpy(file_key, copy.body, AGE_FILE_KEY_BYTES);
             return 0;

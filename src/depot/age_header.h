@@ -17,7 +17,8 @@
 #define AGE_FILE_KEY_BYTES 16
 #define AGE_HEADER_BYTES   168 /* with one recipient */
 
-/* Append a header that gives `file_key` to the first of `keys`. */
+/* Append a header that gives `file_key` to the first of `keys`, and to each of
+ * their public keys. */
 void age_header_put(struct buf *out, const struct age_keys *keys,
                     const uint8_t file_key[AGE_FILE_KEY_BYTES]);
 

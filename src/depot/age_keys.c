@@ -1,10 +1,11 @@
-/* Decodes identities from Bech32 [BIP 173], and recognises what people mistake
+/* Decodes keys from Bech32 [BIP 173], and recognises what people mistake
  * for one. Messages give the number of a line, and never its text. */
 
 #include "src/depot/age_keys.h"
 
 #include <errno.h>
 #include <openssl/crypto.h>
+#include <sys/stat.h>
 #include <uv.h>
 
 #include "src/base/alloc.h"
@@ -16,11 +17,12 @@
 #define FILE_MAX ((size_t)65536)
 #define UTF8_BOM "\xef\xbb\xbf"
 
-/* An identity is the prefix, "1", and digits of five bits each. */
-#define PREFIX       "age-secret-key-"
-#define DIGITS       "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
-#define KEY_DIGITS   52
-#define CHECK_DIGITS 6
+/* A key is its prefix, "1", and digits of five bits each. */
+#define PREFIX        "age-secret-key-"
+#define PUBLIC_PREFIX "age"
+#define DIGITS        "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
+#define KEY_DIGITS    52
+#define CHECK_DIGITS  6
 
 /* --- one line --- */
 
@@ -44,31 +46,32 @@ static uint32_t add_to_checksum(uint32_t sum, uint32_t digit)
     return next;
 }
 
-static uint32_t checksum_of_prefix(void)
+static uint32_t checksum_of_prefix(const char *prefix)
 {
     uint32_t sum = 1;
 
-    for (const char *c = PREFIX; *c != '\0'; c++) {
+    for (const char *c = prefix; *c != '\0'; c++) {
         sum = add_to_checksum(sum, (uint32_t)*c >> 5);
     }
     sum = add_to_checksum(sum, 0);
-    for (const char *c = PREFIX; *c != '\0'; c++) {
+    for (const char *c = prefix; *c != '\0'; c++) {
         sum = add_to_checksum(sum, (uint32_t)*c & 31);
     }
     return sum;
 }
 
-static bool decode_identity(struct bytes line, uint8_t out[AGE_KEY_BYTES])
+static bool decode_key(struct bytes line, const char *prefix,
+                       uint8_t out[AGE_KEY_BYTES])
 {
     const struct bytes digits = text_bytes(DIGITS);
-    const size_t first = strlen(PREFIX "1");
-    uint32_t sum = checksum_of_prefix();
+    const size_t first = strlen(prefix) + 1;
+    uint32_t sum = checksum_of_prefix(prefix);
     uint32_t bits = 0;
     unsigned n_bits = 0;
     size_t len = 0;
 
     if (line.len != first + KEY_DIGITS + CHECK_DIGITS ||
-        !begins_like(line, PREFIX "1")) {
+        !begins_like(line, prefix) || line.data[first - 1] != '1') {
         return false;
     }
     for (size_t i = first; i < line.len; i++) {
@@ -107,8 +110,9 @@ static const char *explain_line(struct bytes line)
         {PREFIX "pq-",
          "has a post-quantum key, which is not supported" USE_KEYGEN},
         {"age-plugin-", "needs a plugin, which is not supported" USE_KEYGEN},
-        {"age1", "has a public key: use the file with the secret key, because "
-                 "files are also read back"},
+        {PUBLIC_PREFIX "1",
+         "has a public key, which can only encrypt, and is only enough for "
+         "raftexample backup: use the file with the secret key"},
         {"age-encryption.org/", IS_LOCKED},
         {"-----BEGIN AGE", IS_LOCKED},
         {"-----BEGIN", "has a key for SSH or TLS" USE_KEYGEN},
@@ -160,7 +164,51 @@ static uint32_t id_of(const struct age_key *key)
     return (uint32_t)get_be(mac, sizeof(uint32_t));
 }
 
-static int add_keys(struct age_keys *keys, struct bytes text, struct errmsg *em)
+static int add_secret_key(struct age_keys *keys, struct bytes line,
+                          size_t number, struct errmsg *em)
+{
+    struct age_key *key = &keys->items[keys->n];
+
+    if (!decode_key(line, PREFIX, key->secret)) {
+        return errmsg_text(em, ERR_INVALID, "line %zu %s", number,
+                           explain_line(line));
+    }
+    age_complete_key(key);
+    key->id = id_of(key);
+    keys->n++;
+    return 0;
+}
+
+static int add_public_key(struct age_keys *keys, struct bytes line,
+                          size_t number, struct errmsg *em)
+{
+    uint8_t *key = keys->public_keys[keys->n_public];
+    struct age_key any = {.secret = {1}};
+    uint8_t shared[AGE_KEY_BYTES];
+
+    /* Other kinds of keys are longer, such as age1yubikey1... and age1pq1... */
+    if (line.len > strlen(PUBLIC_PREFIX "1") + KEY_DIGITS + CHECK_DIGITS) {
+        return errmsg_text(em, ERR_INVALID,
+                           "line %zu is not a single X25519 key: plugins and "
+                           "post-quantum keys are not supported",
+                           number);
+    }
+    /* A few points of the curve give the same shared secret with every key.
+     * age-keygen never prints one, and age_agree refuses them. */
+    age_complete_key(&any);
+    if (!decode_key(line, PUBLIC_PREFIX, key) ||
+        !age_agree(&any, key, shared)) {
+        return errmsg_text(em, ERR_INVALID,
+                           "line %zu has a mistyped or incomplete public key: "
+                           "copy it again",
+                           number);
+    }
+    keys->n_public++;
+    return 0;
+}
+
+static int add_keys(struct age_keys *keys, struct bytes text,
+                    bool accepts_public, struct errmsg *em)
 {
     if (!age_crypto_is_available()) {
         return errmsg_text(em, ERR_INVALID,
@@ -173,23 +221,28 @@ static int add_keys(struct age_keys *keys, struct bytes text, struct errmsg *em)
         if (is_comment(line)) {
             continue;
         }
-        if (keys->n == AGE_KEYS_MAX) {
+        if (keys->n + keys->n_public == AGE_KEYS_MAX) {
             return errmsg_text(em, ERR_INVALID,
                                "the file has more than %d keys", AGE_KEYS_MAX);
         }
-        struct age_key *key = &keys->items[keys->n];
+        int rc = accepts_public && begins_like(line, PUBLIC_PREFIX "1")
+                     ? add_public_key(keys, line, number, em)
+                     : add_secret_key(keys, line, number, em);
 
-        if (!decode_identity(line, key->secret)) {
-            return errmsg_text(em, ERR_INVALID, "line %zu %s", number,
-                               explain_line(line));
+        if (rc < 0) {
+            return rc;
         }
-        age_complete_key(key);
-        key->id = id_of(key);
-        keys->n++;
     }
-    return keys->n > 0 ? 0
-                       : errmsg_text(em, ERR_INVALID,
-                                     "the file has no secret key" USE_KEYGEN);
+    if (keys->n > 0 && keys->n_public > 0) {
+        return errmsg_text(em, ERR_INVALID,
+                           "the file has both secret and public keys: keep "
+                           "only one kind");
+    }
+    if (keys->n + keys->n_public == 0) {
+        return errmsg_text(em, ERR_INVALID,
+                           "the file has no secret key" USE_KEYGEN);
+    }
+    return 0;
 }
 
 /* A clone of a running machine would repeat the numbers of a generator in this
@@ -202,15 +255,26 @@ static void fill_from_kernel(void *ctx, uint8_t *out, size_t len)
     ASSERT(rc == 0);
 }
 
-int age_keys_parse(const char *path, struct bytes text, struct age_keys **out,
-                   struct errmsg *em)
+static void add_temporary_key(struct age_keys *keys)
+{
+    struct age_key *key = &keys->items[keys->n++];
+
+    fill_from_kernel(NULL, key->secret, AGE_KEY_BYTES);
+    age_complete_key(key);
+}
+
+static int parse(const char *path, struct bytes text, bool accepts_public,
+                 struct age_keys **out, struct errmsg *em)
 {
     struct age_keys *keys = xcalloc(1, sizeof(*keys));
-    int rc = add_keys(keys, text, em);
+    int rc = add_keys(keys, text, accepts_public, em);
 
     if (rc < 0) {
         age_keys_free(keys);
         return errmsg_prefix(em, rc, "--archive-key %s", path);
+    }
+    if (keys->n_public > 0) {
+        add_temporary_key(keys);
     }
     keys->path = xstrdup(path);
     keys->fill_random = fill_from_kernel;
@@ -218,7 +282,32 @@ int age_keys_parse(const char *path, struct bytes text, struct age_keys **out,
     return 0;
 }
 
-int age_keys_read(const char *path, struct age_keys **out, struct errmsg *em)
+int age_keys_parse(const char *path, struct bytes text, struct age_keys **out,
+                   struct errmsg *em)
+{
+    return parse(path, text, false, out, em);
+}
+
+int age_keys_parse_for_writing(const char *path, struct bytes text,
+                               struct age_keys **out, struct errmsg *em)
+{
+    return parse(path, text, true, out, em);
+}
+
+/* A shell may put a regular file behind a descriptor, but the descriptor's path
+ * still means nothing to the next command. */
+static bool is_pipe(const char *path, FILE *file)
+{
+    struct bytes name = text_bytes(path);
+    struct stat st;
+
+    return text_is(name, "/dev/stdin") || text_starts_with(name, "/dev/fd/") ||
+           text_starts_with(name, "/proc/self/fd/") ||
+           fstat(fileno(file), &st) < 0 || !S_ISREG(st.st_mode);
+}
+
+static int read_file(const char *path, bool accepts_public,
+                     struct age_keys **out, struct errmsg *em)
 {
     *out = NULL;
     if (path == NULL) {
@@ -230,6 +319,12 @@ int age_keys_read(const char *path, struct age_keys **out, struct errmsg *em)
     }
     FILE *file = fopen(path, "re");
 
+    if (file == NULL && text_starts_with(text_bytes(path), PUBLIC_PREFIX "1")) {
+        return errmsg_set(em, -errno,
+                          "--archive-key needs the name of a file, not the "
+                          "public key itself: open %s",
+                          path);
+    }
     if (file == NULL) {
         return errmsg_set(em, -errno, "--archive-key %s", path);
     }
@@ -243,12 +338,26 @@ int age_keys_read(const char *path, struct age_keys **out, struct errmsg *em)
         rc = errmsg_text(em, ERR_INVALID,
                          "--archive-key %s is too large for a key file", path);
     } else {
-        rc = age_keys_parse(path, (struct bytes){text, len}, out, em);
+        rc = parse(path, (struct bytes){text, len}, accepts_public, out, em);
+    }
+    if (*out != NULL) {
+        (*out)->is_from_pipe = is_pipe(path, file);
     }
     (void)fclose(file);
     OPENSSL_cleanse(text, len);
     xfree(text);
     return rc;
+}
+
+int age_keys_read(const char *path, struct age_keys **out, struct errmsg *em)
+{
+    return read_file(path, false, out, em);
+}
+
+int age_keys_read_for_writing(const char *path, struct age_keys **out,
+                              struct errmsg *em)
+{
+    return read_file(path, true, out, em);
 }
 
 struct age_keys *age_keys_copy(const struct age_keys *keys)
@@ -278,7 +387,8 @@ void age_keys_put_flag(struct buf *command, const struct age_keys *keys)
 {
     if (keys != NULL) {
         (void)buf_append_str(command, " --archive-key");
-        text_put_shell_word(command, keys->path);
+        text_put_shell_word(command,
+                            keys->is_from_pipe ? "KEY-FILE" : keys->path);
     }
 }
 

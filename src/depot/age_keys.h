@@ -1,6 +1,11 @@
 /* The keys of --archive-key: X25519 identities, in a file as age-keygen writes
  * it. The first key encrypts, and all of them decrypt. Keys never change after
- * they were read, so threads may share them. No message contains a secret. */
+ * they were read, so threads may share them. No message contains a secret.
+ *
+ * A backup can also be written with only public keys, so that the machine which
+ * makes it cannot read it later. We still want to read the new file back before
+ * we trust it. So we add a key of our own, which exists only in the memory of
+ * this process, and encrypt for all of them. */
 
 #ifndef SRC_DEPOT_AGE_KEYS_H
 #define SRC_DEPOT_AGE_KEYS_H
@@ -25,6 +30,10 @@ struct age_keys {
     char *path; /* of the key file, for messages; owned */
     struct age_key items[AGE_KEYS_MAX];
     size_t n; /* at least 1 */
+    /* If the file has public keys, `items` has only the key that we made up. */
+    uint8_t public_keys[AGE_KEYS_MAX][AGE_KEY_BYTES];
+    size_t n_public;
+    bool is_from_pipe; /* nobody can read `path` again */
     /* Fills `out` with random bytes. Only tests replace it. */
     void (*fill_random)(void *ctx, uint8_t *out, size_t len);
     void *ctx;
@@ -36,15 +45,24 @@ struct age_keys {
 MUST_CHECK int age_keys_read(const char *path, struct age_keys **out,
                              struct errmsg *em);
 
-/* Like age_keys_read, for the content of the file. */
+/* Like age_keys_read, but also accept a file that has only public keys. */
+MUST_CHECK int age_keys_read_for_writing(const char *path,
+                                         struct age_keys **out,
+                                         struct errmsg *em);
+
+/* Like the two above, for the content of the file. */
 MUST_CHECK int age_keys_parse(const char *path, struct bytes text,
                               struct age_keys **out, struct errmsg *em);
+MUST_CHECK int age_keys_parse_for_writing(const char *path, struct bytes text,
+                                          struct age_keys **out,
+                                          struct errmsg *em);
 
 /* Both accept NULL. The caller owns the copy. */
 struct age_keys *age_keys_copy(const struct age_keys *keys);
 void age_keys_free(struct age_keys *keys);
 
-/* Append " --archive-key FILE" to a command, unless `keys` is NULL. */
+/* Append " --archive-key FILE" to a command, unless `keys` is NULL. If the keys
+ * came from a pipe, the user has to fill in the placeholder KEY-FILE. */
 void age_keys_put_flag(struct buf *command, const struct age_keys *keys);
 
 /* Report that `keys`, which may be NULL, cannot decrypt the file or folder at

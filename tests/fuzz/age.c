@@ -36,7 +36,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     if (keys == NULL) {
         keys = test_keys_new(KEY_A, &rng);
     }
-    if (age_keys_parse("key", input, &parsed, NULL) == 0) {
+    if (age_keys_parse_for_writing("key", input, &parsed, NULL) == 0) {
         ASSERT(parsed->n > 0);
         age_keys_free(parsed);
     }

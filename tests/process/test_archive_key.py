@@ -152,6 +152,53 @@ class ArchiveKey(unittest.TestCase):
             kept.write_bytes(data)
             self.assertIn("has 4 keys", replace_data(self.c, kept, *self.flag))
 
+    def public_keys(self, *secret):
+        path = pathlib.Path(self.c.dir, "public")
+        path.write_bytes(b"# who can restore\r\n" + b"".join(output("age-keygen", "-y", key) for key in secret))
+        return ("--archive-key", str(path))
+
+    def test_backup_with_public_keys(self):
+        url, public = client_url(self.c[1]), self.public_keys(self.key, self.other)
+        file = self.c.dir + "/backup"
+        self.assertIn("encrypted, checksum verified", command("backup", url, file, *public))
+        for key in self.key, self.other:
+            self.assertIn(b"swordfish", output("age", "-d", "-i", key, file))
+            self.assertIn("swordfish", command("export", file, "/p", "--archive-key", key))
+        for args in ("export", file), ("archive", self.archive), ("restore", file, "--etcd-snapshot", file + ".db"):
+            self.assertIn("has a public key", command(*args, *public, status=1))
+        self.c[1].stop()
+        self.c[1].start(archive_key=public[1], wait=False)
+        self.c[1].wait_said("has a public key")
+
+    def test_keep_with_a_public_key(self):
+        url, public = client_url(self.c[1]), self.public_keys(self.key)
+        with Bucket() as bucket:
+            for i, temporary in enumerate([self.c.dir, self.c.dir + "/missing"] * 2):
+                self.c[1].put("/n", "value%d" % i)
+                output(BINARY, "backup", url, "s3://b/", "--keep", "2", *public, **bucket.env, TMPDIR=temporary)
+                if i == 0:
+                    (name, stored), = bucket.objects.items()
+                    others = {"raftexample-00000000-20200101T000000Z-1.backup": stored,
+                              name[:21] + "20200101T000000Z-1.backup": b"not a backup", "mine": stored}
+                    bucket.objects.update(others)
+            self.assertLessEqual(others.keys(), bucket.objects.keys())
+            kept = [self.decrypt(data) for name, data in bucket.objects.items() if name not in others]
+            self.assertEqual(sorted(b"value3" in data for data in kept), [False, True])
+            self.assertTrue(all(b"value2" in data for data in kept))
+
+    def test_key_from_a_pipe(self):
+        file, key = self.c.dir + "/backup", pathlib.Path(self.key).read_bytes()
+        piped = ("--archive-key", "/dev/stdin")
+        output(BINARY, "backup", client_url(self.c[1]), file, *piped, data=output("age-keygen", "-y", self.key))
+        for source in file, self.archive:
+            self.assertIn(b"swordfish", output(BINARY, "export", source, *piped, data=key))
+        members = ("--id", "1", "--cluster", "http://a:1,http://b:1", "--data-dir", self.c.dir + "/new")
+        for args in ("archive", self.archive), ("restore", self.archive, "--at", "2", *members):
+            said = output(BINARY, *args, *piped, data=key)
+            self.assertIn(b"--archive-key KEY-FILE", said)
+            self.assertNotIn(b"/dev/stdin", said)
+        self.assertIn("cannot both come from stdin", command("restore", "-", *piped, *members, status=2))
+
     def test_an_empty_node_waits_for_the_right_key(self):
         node = self.c[1]
         self.assertEqual(node.stop(), 0)
