@@ -62,16 +62,12 @@ int command_create_member(const struct command_line *c,
                                         struct errmsg *em),
                           struct errmsg *em)
 {
-    const struct credentials *found = &c->credentials;
     struct options o;
     int rc;
 
     environment_check(environ, &command_logger);
     rc = command_line_member(c, options_environment, NULL, &o, em);
-    if (rc == 0 && found->env_file.is_of_node) {
-        rc = service_dirs_prepare(&found->env_file, found->env_path, &o,
-                                  &command_logger, em);
-    }
+    rc = rc < 0 ? rc : service_dirs_check(c, &o, em);
     rc = rc < 0 ? rc : create(c, &o, em);
     options_release(&o);
     return rc;

@@ -11,6 +11,7 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/local_time.h"
+#include "src/cli/service_dirs.h"
 #include "src/cli/source.h"
 #include "src/kv/users.h"
 #include "src/os/vfs.h"
@@ -172,6 +173,7 @@ static int restore_member(const struct command_line *c, const struct options *o,
         rc = restore_enable_users(s.state.store, o, em);
         rc = rc < 0 ? errmsg_prefix(em, rc, "%s", s.query.dir) : 0;
     }
+    rc = rc < 0 ? rc : service_dirs_make(c, o, em);
     rc = rc < 0 ? rc : write_member(&s, o, em);
     source_close(&s);
     return rc;

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "src/base/alloc.h"
+#include "src/cli/commands.h"
 #include "src/os/vfs.h"
 #include "src/server/empty_start.h"
 
@@ -33,8 +34,7 @@ static bool is_empty(const char *dir)
 /* A directory that root has just created or mounted belongs to root, so the
  * service could not write to it. We hand it over only while it is empty,
  * because a directory with other files may have other uses. */
-static int give_to_service(const char *dir, const struct logger *lg,
-                           struct errmsg *em)
+static int give_to_service(const char *dir, struct errmsg *em)
 {
     const struct passwd *user = getpwnam(SERVICE_USER);
     struct stat st;
@@ -44,7 +44,7 @@ static int give_to_service(const char *dir, const struct logger *lg,
         return 0;
     }
     if (!is_empty(dir)) {
-        log_warn(lg,
+        log_warn(&command_logger,
                  "%s belongs to root, but the service runs as " SERVICE_USER
                  ": before you start it, run chown -R " SERVICE_USER ": %s",
                  dir, dir);
@@ -58,10 +58,10 @@ static int give_to_service(const char *dir, const struct logger *lg,
 
 /* Create `dir` and its missing parents. Each gets the owner of its parent or,
  * if that is root, the user of the service. */
-static int make_dir(const char *dir, const struct logger *lg, struct errmsg *em)
+static int make_dir(const char *dir, struct errmsg *em)
 {
     char *parent = vfs_parent(dir);
-    int rc = vfs_exists(vfs_posix(), parent) ? 0 : make_dir(parent, lg, em);
+    int rc = vfs_exists(vfs_posix(), parent) ? 0 : make_dir(parent, em);
 
     xfree(parent);
     rc = rc < 0 ? rc : vfs_make_dirs(vfs_posix(), dir, em);
@@ -72,19 +72,27 @@ static int make_dir(const char *dir, const struct logger *lg, struct errmsg *em)
     if (rc < 0) {
         return errmsg_set(em, rc, "change the owner of %s", dir);
     }
-    return give_to_service(dir, lg, em);
+    return give_to_service(dir, em);
 }
 
-static int prepare_dir(const char *dir, const struct logger *lg,
-                       struct errmsg *em)
+static int provide_dir(const char *dir, struct errmsg *em)
 {
-    int rc = empty_start_check_volume(dir, "/etc/fstab", em);
+    return vfs_exists(vfs_posix(), dir) ? give_to_service(dir, em)
+                                        : make_dir(dir, em);
+}
 
-    if (rc < 0) {
+int service_dirs_make(const struct command_line *c, const struct options *o,
+                      struct errmsg *em)
+{
+    if (!c->credentials.env_file.is_of_node) {
+        return 0;
+    }
+    int rc = provide_dir(o->data_dir, em);
+
+    if (rc < 0 || o->given.wal_dir == NULL) {
         return rc;
     }
-    return vfs_exists(vfs_posix(), dir) ? give_to_service(dir, lg, em)
-                                        : make_dir(dir, lg, em);
+    return provide_dir(o->given.wal_dir, em);
 }
 
 /* --- the place --- */
@@ -92,37 +100,39 @@ static int prepare_dir(const char *dir, const struct logger *lg,
 /* A flag or a variable of the shell can select another directory than the
  * settings do. That is right for a trial, but the service won't find it. */
 static void compare(const char *used, const char *of_service,
-                    const char *variable, const char *path,
-                    const struct logger *lg)
+                    const char *variable, const char *path)
 {
     if (strcmp(used, of_service) != 0) {
-        log_warn(lg,
+        log_warn(&command_logger,
                  "a service with the settings in %s uses %s, not %s: to start "
                  "it from the new member, set %s there",
                  path, of_service, used, variable);
     }
 }
 
-int service_dirs_prepare(const struct env_file *f, const char *path,
-                         const struct options *o, const struct logger *lg,
-                         struct errmsg *em)
+int service_dirs_check(const struct command_line *c, const struct options *o,
+                       struct errmsg *em)
 {
+    const struct env_file *f = &c->credentials.env_file;
+    const char *path = c->credentials.env_path;
     const char *data = env_file_get(f, ENV_FILE_DATA_DIR);
     const char *wal = env_file_get(f, ENV_FILE_WAL_DIR);
 
+    if (!f->is_of_node) {
+        return 0;
+    }
     if (data == NULL && strcmp(o->data_dir, ENV_FILE_SERVICE_DIR) == 0) {
         (void)printf("%s does not set " ENV_FILE_DATA_DIR ", so the directory "
                      "is that of the package's service, %s\n",
                      path, o->data_dir);
     }
     data = data != NULL ? data : ENV_FILE_SERVICE_DIR;
-    compare(o->data_dir, data, ENV_FILE_DATA_DIR, path, lg);
-    int rc = prepare_dir(o->data_dir, lg, em);
+    compare(o->data_dir, data, ENV_FILE_DATA_DIR, path);
+    int rc = empty_start_check_volume(o->data_dir, "/etc/fstab", em);
 
     if (rc < 0 || o->given.wal_dir == NULL) {
         return rc;
     }
-    compare(o->given.wal_dir, wal != NULL ? wal : data, ENV_FILE_WAL_DIR, path,
-            lg);
-    return prepare_dir(o->given.wal_dir, lg, em);
+    compare(o->given.wal_dir, wal != NULL ? wal : data, ENV_FILE_WAL_DIR, path);
+    return empty_start_check_volume(o->given.wal_dir, "/etc/fstab", em);
 }

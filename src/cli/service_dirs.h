@@ -7,14 +7,20 @@
 #ifndef SRC_CLI_SERVICE_DIRS_H
 #define SRC_CLI_SERVICE_DIRS_H
 
-#include "src/client/env_file.h"
-#include "src/server/options.h"
+#include "src/cli/command_line.h"
 
-/* Warn if the directories in `o` are not those of the settings `f`, which were
- * read from `path`. Then create the ones that are missing. Fails if one of them
- * is on a volume that is not mounted. */
-MUST_CHECK int service_dirs_prepare(const struct env_file *f, const char *path,
-                                    const struct options *o,
-                                    const struct logger *lg, struct errmsg *em);
+/* `o` has the flags of the member that the command `c` creates. Both functions
+ * do nothing unless --env-file has a node's settings. */
+
+/* Warn if the directories in `o` are not those of the settings. Fails if one of
+ * them is on a volume that is not mounted. */
+MUST_CHECK int service_dirs_check(const struct command_line *c,
+                                  const struct options *o, struct errmsg *em);
+
+/* Create the directories that are missing, and give them to the service's user.
+ * Call this once the state is loaded, so that a failure leaves nothing behind.
+ */
+MUST_CHECK int service_dirs_make(const struct command_line *c,
+                                 const struct options *o, struct errmsg *em);
 
 #endif /* SRC_CLI_SERVICE_DIRS_H */

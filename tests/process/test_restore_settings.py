@@ -64,6 +64,11 @@ class Settings(unittest.TestCase):
         self.assertIn("for the other members", said.stdout)
         self.assert_member("http://a:1", self.data, "raftexample-2-snap")
 
+    def test_failure_leaves_no_directory(self):
+        path = self.settings("RAFTEXAMPLE_DATA_DIR=%s\n" % self.data)
+        self.assertIn("No such file", run("restore", self.backup + "2", "--env-file", path, status=1).stderr)
+        self.assertFalse(os.path.exists(self.data))
+
     def test_commands_that_write_keys_refuse_settings(self):
         path = self.settings("RAFTEXAMPLE_PORT=1\n")
         os.chmod(path, 0o600)
