@@ -149,7 +149,7 @@ static void format_txn(struct out *o, const struct txn *t)
 
 /* --- other commands in a dump --- */
 
-static void format_revoke(struct out *o, const struct command_revoke *c)
+static void format_leases(struct out *o, const struct command_revoke *c)
 {
     char id[17];
 
@@ -171,6 +171,38 @@ static void format_revoke(struct out *o, const struct command_revoke *c)
         out_words(o, " ms left");
     }
     out_close(o, "}");
+}
+
+/* Append the leases of a COMMAND_REVOKE. If it is about something else, also
+ * append its purpose. */
+static void format_revoke(struct out *o, const struct command *c)
+{
+    const char *purpose = NULL;
+
+    switch (command_revoke_purpose(c)) {
+    case REVOKE_LEASES:
+    case REVOKE_LEASE_TIMES:
+        break;
+    case REVOKE_DENIAL:
+        purpose = "permission_denied";
+        break;
+    case REVOKE_PROMISE:
+        purpose = "promise";
+        break;
+    case REVOKE_SEED:
+        purpose = "seed";
+        break;
+    case REVOKE_PARENT:
+        purpose = "parent";
+        break;
+    case REVOKE_CLOCK_STEP:
+        purpose = "clock_step";
+        break;
+    }
+    if (purpose != NULL) {
+        out_string(o, "purpose", " as ", purpose);
+    }
+    format_leases(o, &c->revoke);
 }
 
 /* Append a change of users or roles, without its secrets. */
@@ -212,7 +244,7 @@ static void format_command_content(struct out *o, const struct command *c)
         out_number(o, "ttl", ", ttl ", c->grant.ttl);
         break;
     case COMMAND_REVOKE:
-        format_revoke(o, &c->revoke);
+        format_revoke(o, c);
         break;
     case COMMAND_COMPACTION:
         out_number(o, "revision", " to revision ", c->compact_to);
