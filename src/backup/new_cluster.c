@@ -8,7 +8,11 @@
  * Clients of the old cluster may have seen later revisions than the state has.
  * The new cluster therefore continues at a much higher revision. Another
  * cluster from the same state would continue there, too, so the first leader
- * chooses a unique revision (src/machine/restored_revision.c). */
+ * chooses a unique revision (src/machine/restored_revision.c).
+ *
+ * A cluster of one member gets a random id, so that two attempts at a restore
+ * are two clusters. Several members have to agree on the id without talking to
+ * each other, so they derive it from the state. */
 
 #include "src/backup/new_cluster.h"
 
@@ -154,12 +158,30 @@ struct cluster_identity new_cluster_identity(const char *origin)
     return identity_from(hash);
 }
 
+static bool has_random_id(const struct new_cluster *c, const struct options *o)
+{
+    return c->origin == NULL && o->n_cluster == 1;
+}
+
+static struct cluster_identity random_identity(const struct new_cluster *c)
+{
+    char origin[48];
+
+    (void)snprintf(origin, sizeof(origin), "%" PRIu64 " %" PRIu64, c->chance,
+                   c->now_us);
+    return new_cluster_identity(origin);
+}
+
 static void set_identity(struct content *content, const struct new_cluster *c,
                          const struct options *o, struct raft_snapshot *snap)
 {
-    snap->identity = c->origin != NULL
-                         ? new_cluster_identity(c->origin)
-                         : identity_from(hash_state(content, o, snap));
+    if (has_random_id(c, o)) {
+        snap->identity = random_identity(c);
+    } else if (c->origin != NULL) {
+        snap->identity = new_cluster_identity(c->origin);
+    } else {
+        snap->identity = identity_from(hash_state(content, o, snap));
+    }
     if (c->id_end != 0) {
         put_be(snap->identity.id + 8, c->id_end, 8);
     }
@@ -228,6 +250,21 @@ static int write_state(const struct new_cluster *c, const struct options *o,
     kv_view_free(content.view);
     raft_snapshot_unref(snap);
     return rc;
+}
+
+/* A snapshot of etcd does not name its cluster. If it is restored twice, and
+ * the attempts get random ids, an archive would take them for unrelated
+ * clusters. So we make up a parent that both attempts have in common. Its id
+ * does not depend on the keys, because it must not confirm a guess of them. */
+static void make_up_parent(struct new_cluster *c, const struct options *o)
+{
+    char *origin =
+        xasprintf("%" PRIu64 " %" PRIu64 " %" PRIu64 " %s", c->index, c->term,
+                  kvstore_revision(c->store), o->cluster[0].url);
+    struct cluster_identity parent = new_cluster_identity(origin);
+
+    new_cluster_set_parent(c, &parent);
+    xfree(origin);
 }
 
 /* Write the id of the old cluster to archive.json
@@ -416,8 +453,13 @@ int new_cluster_write(const struct new_cluster *c, const struct options *o,
     rc = rc < 0 ? rc : new_cluster_check(o, em);
     rc = rc < 0 ? rc : make_data_dir(o->data_dir, lg, em);
     if (rc == 0) {
+        struct new_cluster made = *c;
+
+        if (has_random_id(c, o) && c->parent.cluster[0] == '\0') {
+            make_up_parent(&made, o);
+        }
         end_alarms(c->store, RAFT_NONE, lg);
-        rc = new_cluster_replace(c, o, lg, em);
+        rc = new_cluster_replace(&made, o, lg, em);
         /* Do this after a failure, too, because files may be left. */
         give_to_owner(o->wal_dir, lg);
         give_to_owner(o->snap_dir, lg);

@@ -25,9 +25,9 @@ struct new_cluster {
     struct kvstore *store; /* borrowed, but modified */
     uint64_t index;        /* index of the new snapshot */
     uint64_t term;
-    /* Text from which the cluster's identity is derived. If this is NULL, the
-     * identity is derived from the state, which must then be the same for all
-     * members. */
+    /* Text from which the cluster's identity is derived. If this is NULL, a
+     * cluster of one member gets a random identity. A larger one derives it
+     * from the state, which must then be the same for all members. */
     const char *origin;
     /* Description of the state for the operator. If it is NULL, `index` is
      * printed. */

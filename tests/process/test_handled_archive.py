@@ -53,6 +53,17 @@ class HandledArchive(unittest.TestCase):
         self.assertIn("left out: 2 later revisions", said)
         self.assertNotIn("To list them", said)
 
+    def test_each_attempt_at_a_restore_is_a_cluster_of_its_own(self):
+        lost, = glob.glob(self.archive + "/*")
+        for attempt in 1, 2:
+            replace_data(self.c, lost)
+            self.c.start()
+            self.c.pass_time(5)
+            last = wait_archived(self.c[1])
+            self.assertEqual(self.c[1].stop(), 0)
+            self.assertEqual(len(glob.glob(self.archive + "/*")), 1 + attempt)
+        self.assertIn("revision %d" % last, replace_data(self.c, self.archive))
+
     def test_a_damaged_file(self):
         os.truncate(self.file_with(self.second), 9)
         span, = json.loads(command("archive", self.archive, "--json"))["spans"]

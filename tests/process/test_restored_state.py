@@ -33,7 +33,10 @@ def begin_archive(c, name):
 
 
 def restored_snapshot(c, archive):
-    replace_data(c, archive)
+    """Restore one of two members. A cluster of one would get a random id."""
+    shutil.rmtree(c.data)
+    command("restore", archive, "--id", 1, "--cluster", c[1].url + ",http://127.0.0.1:1", "--data-dir", c.data,
+            env=c.clock_env())
     path, = glob.glob(c[1].snap_dir + "/*.snap2")
     return pathlib.Path(path).read_bytes()
 
