@@ -14,6 +14,8 @@
 /* Give up on the head of a folder after this number of locked files. */
 #define LOCKED_HEADS_MAX 2
 
+#define PIECE_BYTES ((size_t)65536)
+
 char *catalog_path(const struct catalog *c, const char *name)
 {
     const char *top = c->depot->location;
@@ -28,32 +30,82 @@ char *catalog_path(const struct catalog *c, const char *name)
 
 /* --- reading files --- */
 
-bool catalog_is_lock(int rc)
+/* Read a whole file, and return the error that this meets, or 0. */
+static int read_through(struct depot *d, const char *name)
 {
-    return rc == -EREMOTE || rc == -EACCES || rc == -EPERM;
+    struct vfs_file *file;
+    struct errmsg em;
+    int rc = depot_read(d, name, &file, &em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    uint8_t *piece = xmalloc(PIECE_BYTES);
+    uint64_t at = 0;
+    int64_t n;
+
+    while ((n = vfs_pread(file, piece, PIECE_BYTES, at)) > 0) {
+        at += (uint64_t)n;
+    }
+    xfree(piece);
+    (void)vfs_close(file);
+    return (int)n;
 }
 
-/* Return whether other files may still be read after this error. */
-static bool is_of_one_file(const struct depot *d, int rc)
+static int end_scan(void *ctx, const char *name, int64_t size,
+                    struct errmsg *em)
 {
-    return catalog_is_lock(rc) ||
-           (!depot_is_url(d->location) && (rc == -EIO || rc == -EISDIR));
+    (void)ctx;
+    (void)name;
+    (void)size;
+    (void)em;
+    return ERR_EOF;
 }
 
-void catalog_note_error(struct catalog *c, int rc, const struct errmsg *why)
+/* Return whether the depot still lists the folder of the file `name`. */
+static bool is_reachable(struct depot *d, const char *name)
+{
+    char *folder = xasprintf("%.*s", (int)archive_folder_len(name), name);
+    struct depot_scan scan = {.folder = folder, .visit = end_scan};
+    struct errmsg em;
+    bool is = depot_scan(d, &scan, &em) == ERR_EOF;
+
+    xfree(folder);
+    return is;
+}
+
+/* Return whether the error `rc` means that a file is locked. Some codes say so.
+ * The others can also come from a hiccup, or from an outage of the whole depot,
+ * so we check that the depot works and that the file fails again. */
+static bool is_lock(struct depot *d, const char *name, int rc)
+{
+    if (rc == -EREMOTE || rc == -EACCES || rc == -EPERM ||
+        rc == ERR_ARCHIVE_KEY) {
+        return true;
+    }
+    return is_reachable(d, name) && read_through(d, name) == rc;
+}
+
+bool catalog_note_error(struct catalog *c, const char *name, int rc,
+                        const struct errmsg *why)
 {
     c->has_missed |= rc == -ENOENT;
-    if (c->rc == 0 && file_lines_is_unread(rc)) {
-        c->rc = is_of_one_file(c->depot, rc) ? 0 : rc;
-        c->n_skipped++;
-        c->read_rc = rc;
-        c->why = *why;
+    if (c->rc < 0 || !file_lines_is_unread(rc)) {
+        return false;
     }
+    bool is_locked = is_lock(c->depot, name, rc);
+    bool is_of_disk = rc == -EIO && !depot_is_url(c->depot->location);
+
+    c->rc = is_locked || is_of_disk ? 0 : rc;
+    c->n_skipped++;
+    c->read_rc = rc;
+    c->why = *why;
+    return is_locked;
 }
 
-void catalog_note_doubt(struct catalog *c, int rc)
+void catalog_note_doubt(struct catalog *c, int rc, bool is_locked)
 {
-    c->is_unsure |= file_lines_is_unread(rc) && !catalog_is_lock(rc);
+    c->is_unsure |= file_lines_is_unread(rc) && !is_locked;
 }
 
 int catalog_error(const struct catalog *c, struct errmsg *em)
@@ -82,9 +134,8 @@ void catalog_close_file(struct catalog *c, struct catalog_file *file,
         catalog_note_problem(file, l->why.text);
         c->n_damaged++;
     }
-    file->is_locked |= catalog_is_lock(l->rc);
-    catalog_note_error(c, l->rc, &l->why);
     file_lines_close(l);
+    file->is_locked |= catalog_note_error(c, file->f.name, l->rc, &l->why);
 }
 
 int catalog_read_base(struct catalog *c, const struct catalog_file *base,
@@ -107,7 +158,7 @@ int catalog_read_base(struct catalog *c, const struct catalog_file *base,
         rc = errmsg_text(em, ERR_DAMAGED, "%s has the revision %" PRIu64, path,
                          kvstore_revision(store));
     }
-    catalog_note_error(c, rc, em);
+    (void)catalog_note_error(c, base->f.name, rc, em);
     xfree(path);
     return rc;
 }
@@ -137,10 +188,12 @@ static void read_new_head(struct catalog *c, struct catalog_folder *f,
             return;
         }
         n_locked += file->is_locked;
-        error = file_lines_is_unread(l.rc) ? l.rc : error;
+        if (file_lines_is_unread(l.rc) && !file->is_locked) {
+            error = l.rc;
+        }
     }
     f->is_locked = n_locked > 0;
-    catalog_note_doubt(c, error);
+    catalog_note_doubt(c, error, false);
 }
 
 /* Return whether two folders are in the same place, and of the same cluster. */
@@ -192,7 +245,8 @@ static void add_folder(struct catalog *c, size_t first, size_t end, bool is_old,
     for (size_t i = first; i < end; i++) {
         struct catalog_file file = {0};
 
-        if (archive_file_parse(entries[i].name, &file.f) &&
+        if (entries[i].size != ERR_ARCHIVE_KEY &&
+            archive_file_parse(entries[i].name, &file.f) &&
             file.f.is_old == is_old) {
             file.f.size = entries[i].size;
             file.is_named = archive_is_below(file.f.name, named);
@@ -204,6 +258,7 @@ static void add_folder(struct catalog *c, size_t first, size_t end, bool is_old,
         const char *name = entries[first].name;
 
         folder.name = xasprintf("%.*s", (int)archive_folder_len(name), name);
+        folder.is_plain = encryption_is_bypassed(c->depot, name);
         c->folders = xgrow(c->folders, &c->folders_cap, c->n_folders + 1,
                            sizeof(*c->folders));
         c->folders[c->n_folders++] = folder;
@@ -251,7 +306,7 @@ static int add_listing(struct catalog *c, const char *top, const char *named,
     for (size_t i = first; i < to->n; i++) {
         const char *name = to->items[i].name;
 
-        if (to->items[i].size < 0) {
+        if (to->items[i].size < 0 && to->items[i].size != ERR_ARCHIVE_KEY) {
             note_forbidden(c, &to->items[i], named);
         }
         if (i + 1 < to->n && are_in_one_folder(name, to->items[i + 1].name)) {
@@ -295,13 +350,35 @@ static void link_folders(struct catalog *c)
     }
 }
 
+/* Tell a user who has given a key that it does not protect all files. */
+static void note_plain(struct catalog *c)
+{
+    const char *example = NULL;
+    size_t n = 0;
+
+    for (size_t i = 0; i < c->n_folders; i++) {
+        if (c->folders[i].is_plain) {
+            example = c->folders[i].name;
+            n += c->folders[i].n_files;
+        }
+    }
+    if (example != NULL) {
+        (void)buf_printf(&c->notes,
+                         "%zu of %zu files are not encrypted by a member, so "
+                         "the key does not protect them, for example those in "
+                         "%s/%s\n",
+                         n, c->n_files, c->depot->location, example);
+    }
+}
+
 /* `named` is a name in the depot, or "". */
 static int list_clusters(struct catalog *c, const char *named,
-                         struct errmsg *em)
+                         enum catalog_scope scope, struct errmsg *em)
 {
     char *cluster = xasprintf("%.*s", (int)strcspn(named, "/"), named);
+    struct archive_file file;
 
-    if (!archive_is_cluster(text_bytes(cluster))) {
+    if (scope == CATALOG_ALL || !archive_is_cluster(text_bytes(cluster))) {
         cluster[0] = '\0';
     }
     int rc = add_listing(c, cluster, named, em);
@@ -316,6 +393,11 @@ static int list_clusters(struct catalog *c, const char *named,
     xfree(cluster);
     link_folders(c);
     catalog_find_strays(c, named);
+    catalog_find_hidden(c);
+    note_plain(c);
+    c->is_whole = named[0] == '\0';
+    c->is_path_specific =
+        archive_count_folders(named) > 0 || archive_file_parse(named, &file);
     return rc == 0 && c->rc < 0 ? catalog_error(c, em) : rc;
 }
 
@@ -369,20 +451,18 @@ int catalog_open(struct vfs *fs, const struct s3_system *s3,
     int rc = archive_depot_open(top, fs, s3, keys, &out->depot, em);
 
     out->owns_depot = rc == 0;
-    rc = rc < 0 ? rc : list_clusters(out, path + at, em);
-    rc = rc < 0 ? rc
-                : encryption_check_plain(out->depot, &out->listing, path + at,
-                                         &out->notes, em);
+    rc = rc < 0 ? rc : list_clusters(out, path + at, CATALOG_LINEAGE, em);
     xfree(top);
     xfree(path);
     return rc;
 }
 
-int catalog_open_in(struct depot *d, const char *named, struct catalog *out,
+int catalog_open_in(struct depot *d, const char *named,
+                    enum catalog_scope scope, struct catalog *out,
                     struct errmsg *em)
 {
     *out = (struct catalog){.depot = d};
-    return list_clusters(out, named, em);
+    return list_clusters(out, named, scope, em);
 }
 
 void catalog_release(struct catalog *c)
@@ -397,6 +477,7 @@ void catalog_release(struct catalog *c)
     depot_close(c->owns_depot ? c->depot : NULL);
     depot_listing_release(&c->listing);
     archive_files_release(&c->unpacked);
+    archive_files_release(&c->hidden);
     xfree(c->unread);
     xfree(c->folders);
     xfree(c->files);

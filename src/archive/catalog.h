@@ -15,6 +15,7 @@ struct catalog_folder {
     bool is_named;  /* the opened path has a file of this folder */
     bool is_locked; /* has no head, because its files are locked */
     bool has_twins; /* two copies of one process have written it */
+    bool is_plain;  /* it is not encrypted, although we have a key */
     size_t home;    /* index of the first folder of the same cluster */
     struct catalog_file *files; /* a part of catalog.files */
     size_t n_files;
@@ -27,7 +28,7 @@ struct catalog_file {
     bool is_named; /* the opened path has this file */
 
     /* What reading has shown so far. */
-    bool is_locked; /* see catalog_is_lock */
+    bool is_locked; /* see catalog_note_error */
     bool
         is_unproven; /* only a locked file could show to which run it belongs */
     bool is_bad;     /* a base that must not be used */
@@ -47,6 +48,11 @@ struct catalog {
     struct catalog_file *files; /* in the order of their folders */
     size_t n_files;
     struct archive_files unpacked; /* named files that have lost their ".gz" */
+    struct archive_files hidden;   /* see hidden.c */
+    bool is_whole; /* the opened path is that of a whole archive */
+    /* The opened path is that of a single folder or file, and not that of a
+     * cluster or of a whole archive. */
+    bool is_path_specific;
     char *unread;     /* first cluster that cannot be listed, or NULL; owned */
     struct buf notes; /* texts about problems, each with a newline */
 
@@ -68,26 +74,32 @@ MUST_CHECK int catalog_open(struct vfs *fs, const struct s3_system *s3,
                             const struct age_keys *keys, const char *dir,
                             struct catalog *out, struct errmsg *em);
 
+enum catalog_scope {
+    CATALOG_LINEAGE, /* the named cluster, and those from which it descends */
+    CATALOG_ALL,     /* all clusters in the archive */
+};
+
 /* Like catalog_open, for `named`, which is "", CLUSTER or CLUSTER/FOLDER in a
  * depot that the caller keeps open. */
 MUST_CHECK int catalog_open_in(struct depot *d, const char *named,
-                               struct catalog *out, struct errmsg *em);
+                               enum catalog_scope scope, struct catalog *out,
+                               struct errmsg *em);
 void catalog_release(struct catalog *c);
 
 /* Return the path or URL of a name in the depot, owned by the caller. */
 char *catalog_path(const struct catalog *c, const char *name);
 
-/* Return whether an error of reading means that the file is *locked*: it is in
- * cold storage, or forbidden to this process. */
-bool catalog_is_lock(int rc);
+/* Record the result of reading the file `name`. Returns whether the file is
+ * *locked*, which means that it cannot be read for good, although other files
+ * can. For example, it is in cold storage, forbidden to this process, or on a
+ * bad sector. A locked file only stops a query that needs it. */
+bool catalog_note_error(struct catalog *c, const char *name, int rc,
+                        const struct errmsg *why);
 
-/* Record the result of reading a file. */
-void catalog_note_error(struct catalog *c, int rc, const struct errmsg *why);
-
-/* Record the result of a read that should have shown how runs are related. An
- * error that may pass sets c->is_unsure. A locked file does not, because old
- * files stay in cold storage for good. */
-void catalog_note_doubt(struct catalog *c, int rc);
+/* Record the result of a read that should have shown how runs are related. If
+ * it has failed and the file is not locked, the next attempt may find other
+ * runs, so this sets c->is_unsure. */
+void catalog_note_doubt(struct catalog *c, int rc, bool is_locked);
 
 /* Return c->read_rc, and copy its message to `em`. */
 int catalog_error(const struct catalog *c, struct errmsg *em);
@@ -111,5 +123,20 @@ void catalog_find_strays(struct catalog *c, const char *named);
 
 /* Return whether an unpacked file may have changes after the point `end`. */
 bool catalog_unpacked_after(const struct catalog *c, struct point end);
+
+/* --- hidden.c --- */
+
+/* Fill c->hidden, and add a note if a key is missing. */
+void catalog_find_hidden(struct catalog *c);
+
+/* Return whether the cluster `id` has hidden files. */
+bool catalog_hides_part_of(const struct catalog *c, const char *id);
+
+/* Explain why `f`, one of c->hidden, cannot be read. Returns that error. */
+int catalog_refuse_hidden(const struct catalog *c, const struct archive_file *f,
+                          struct errmsg *em);
+
+/* Return ERR_ARCHIVE_KEY if we lack the key of any folder. */
+MUST_CHECK int catalog_check_keys(const struct catalog *c, struct errmsg *em);
 
 #endif /* SRC_ARCHIVE_CATALOG_H */

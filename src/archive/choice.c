@@ -97,14 +97,16 @@ static char *cluster_path(const struct runs *all, const struct run *run)
 
 char *run_path(const struct runs *all, const struct run *run)
 {
-    const struct catalog_folder *folder = run->last->folder;
+    const struct catalog_file *plain = run_plain_end(all, run);
+    const struct catalog_file *last = plain != NULL ? plain : run->last;
+    const struct catalog_folder *folder = last->folder;
     size_t n_runs = 0;
     size_t n_files = 0;
 
     for (size_t i = 0; i < all->n; i++) {
         n_runs += all->items[i].home == run->home;
     }
-    char *path = n_runs == 1 ? cluster_path(all, run) : NULL;
+    char *path = n_runs == 1 && plain == NULL ? cluster_path(all, run) : NULL;
 
     if (path != NULL) {
         return path;
@@ -114,9 +116,14 @@ char *run_path(const struct runs *all, const struct run *run)
 
         n_files += file->source->folder == folder && !file->f.is_cut;
     }
-    return catalog_path(all->catalog, n_files == folder->n_files
-                                          ? folder->name
-                                          : run->last->f.name);
+    /* Outside of a cluster's folder, a folder looks like a whole archive. */
+    bool is_in_cluster = archive_is_cluster((struct bytes){
+        (const uint8_t *)folder->name, archive_folder_len(folder->name)});
+    bool is_folder_enough =
+        n_files == folder->n_files && (plain == NULL || is_in_cluster);
+
+    return catalog_path(all->catalog,
+                        is_folder_enough ? folder->name : last->f.name);
 }
 
 char *run_history_path(const struct runs *all, const struct run *run)
@@ -126,7 +133,9 @@ char *run_history_path(const struct runs *all, const struct run *run)
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
         n_histories += r->home == run->home && r->next == NULL;
     }
-    char *path = n_histories == 1 ? cluster_path(all, run) : NULL;
+    bool is_cluster_enough =
+        n_histories == 1 && run_plain_end(all, run) == NULL;
+    char *path = is_cluster_enough ? cluster_path(all, run) : NULL;
 
     return path != NULL ? path : run_path(all, run);
 }
@@ -202,6 +211,21 @@ static void select_own(struct choice *c)
     keep(c, &c->selected, may_get_own_point);
 }
 
+/* Return whether `run` may be an ancestor of a selected run, although no head
+ * says so, because we cannot read the heads of a cluster between the two. */
+static bool may_be_ancestor(const struct choice *c, const struct run *run)
+{
+    for (size_t i = 0; i < c->selected.n; i++) {
+        const struct run *later = c->selected.items[i];
+
+        if (run_has_unknown_ancestors(c->all, later) &&
+            run_precedes(c->all, run, later)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The parents in locked heads are unknown, so their runs do not count here.
  * They must still precede the run that is read. */
 static bool has_strangers(const struct choice *c)
@@ -211,7 +235,7 @@ static bool has_strangers(const struct choice *c)
     for (size_t i = 0; i < c->selected.n; i++) {
         const struct run *run = c->selected.items[i];
 
-        if (run->last->folder->is_locked) {
+        if (run->last->folder->is_locked || may_be_ancestor(c, run)) {
             continue;
         }
         if (known != NULL && !run_same_family(c->all, known, run)) {

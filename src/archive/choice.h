@@ -28,7 +28,8 @@ bool choice_is_claimed(const struct choice *c, const struct run *run);
  * `run`. */
 int64_t choice_now(const struct choice *c, const struct run *run);
 
-/* Return the shortest path that selects only `run`. The caller owns it. */
+/* Return the shortest path that selects only `run`. The caller owns it. For a
+ * run with a plain end (plain.c), this path names that end on purpose. */
 char *run_path(const struct runs *all, const struct run *run);
 
 /* Return the path of the run's cluster if that has only one history, and

@@ -51,6 +51,27 @@ char *encryption_other_name(struct depot *d, const char *name)
     return other;
 }
 
+bool encryption_is_bypassed(struct depot *d, const char *name)
+{
+    char *path = xasprintf("%s/%s", d->location, name);
+    bool is = keys_of(d) != NULL && !keyed_is_encrypted(path);
+
+    xfree(path);
+    return is;
+}
+
+int encryption_refuse_folder(struct depot *d, const char *name,
+                             struct errmsg *em)
+{
+    char *path = xasprintf("%s/%s", d->location, name);
+
+    path[archive_folder_len(path)] = '\0';
+    int rc = age_keys_refuse(keys_of(d), path, em);
+
+    xfree(path);
+    return rc;
+}
+
 /* --- writing a file --- */
 
 struct upload {
@@ -330,8 +351,8 @@ static int make_ordinary(struct depot *d, struct depot_entry *e,
         e->size = e->size > 0 ? ordinary_size(e->size) : e->size;
     } else if (keyed_is_encrypted(path) &&
                (text_ends_in(path, "/") || parse_own(e->name, &f))) {
-        path[archive_folder_len(path)] = '\0';
-        rc = age_keys_refuse(keys_of(d), path, em);
+        e->size = ERR_ARCHIVE_KEY;
+        rc = keys_of(d) == NULL ? encryption_refuse_folder(d, e->name, em) : 0;
     }
     xfree(path);
     return rc;
@@ -421,114 +442,5 @@ int archive_depot_open(const char *location, struct vfs *fs,
         .ops = &ops, .location = xstrdup(inner->location), .inner = inner};
     e->keys = keys;
     *out = &e->depot;
-    return 0;
-}
-
-/* --- plain files among encrypted ones --- */
-
-/* The files of one kind, plain or encrypted, in a part of a listing. */
-struct extent {
-    size_t n;
-    struct archive_file furthest; /* has the highest revision */
-    int64_t until;                /* latest time of all files */
-};
-
-struct extents {
-    struct extent plain;
-    struct extent encrypted;
-};
-
-static void extend(struct extent *x, const struct archive_file *f)
-{
-    if (x->n++ == 0 || f->to.revision > x->furthest.to.revision) {
-        x->furthest = *f;
-    }
-    x->until = f->until > x->until ? f->until : x->until;
-}
-
-static struct extents measure(const struct depot *d,
-                              const struct depot_entry *entries, size_t n)
-{
-    struct extents x = {0};
-
-    for (size_t i = 0; i < n; i++) {
-        char *path = vfs_join(d->location, entries[i].name);
-        struct archive_file f;
-
-        if (parse_own(entries[i].name, &f)) {
-            extend(keyed_is_encrypted(path) ? &x.encrypted : &x.plain, &f);
-        }
-        xfree(path);
-    }
-    return x;
-}
-
-/* Return how many entries, from `first` on, are in the same top folder. */
-static size_t count_cluster(const struct depot_listing *l, size_t first)
-{
-    const char *name = l->items[first].name;
-    size_t len = strcspn(name, "/") + 1;
-    size_t end = first + 1;
-
-    while (end < l->n && strncmp(l->items[end].name, name, len) == 0) {
-        end++;
-    }
-    return end - first;
-}
-
-/* Return a plain file that goes beyond the encrypted ones of its cluster, or
- * NULL. A cluster that has none is compared with the time `encrypted_until`. */
-static const char *find_newer_plain(const struct depot *d,
-                                    const struct depot_listing *l,
-                                    int64_t encrypted_until)
-{
-    for (size_t first = 0; first < l->n;) {
-        size_t n = count_cluster(l, first);
-        struct extents x = measure(d, l->items + first, n);
-        bool is_newer = x.encrypted.n > 0 ? x.plain.furthest.to.revision >
-                                                x.encrypted.furthest.to.revision
-                                          : x.plain.until > encrypted_until;
-
-        if (is_newer) {
-            return x.plain.furthest.name;
-        }
-        first += n;
-    }
-    return NULL;
-}
-
-int encryption_check_plain(struct depot *d, const struct depot_listing *l,
-                           const char *named, struct buf *notes,
-                           struct errmsg *em)
-{
-    if (keys_of(d) == NULL) {
-        return 0;
-    }
-    struct extents all = measure(d, l->items, l->n);
-
-    if (all.plain.n == 0) {
-        return 0;
-    }
-    bool is_chosen = archive_count_folders(named) > 0;
-    const char *newer = is_chosen || all.encrypted.n == 0
-                            ? NULL
-                            : find_newer_plain(d, l, all.encrypted.until);
-
-    if (newer != NULL) {
-        return errmsg_text(
-            em, ERR_ARCHIVE_KEY,
-            "%s/%.*s is not encrypted, and is newer than the encrypted files. "
-            "If a member without --archive-key wrote it, name this folder in "
-            "place of the archive. Otherwise move it away",
-            d->location, (int)archive_folder_len(newer), newer);
-    }
-    const char *example = all.plain.furthest.name;
-
-    (void)buf_printf(
-        notes,
-        "%zu of %zu files are not encrypted by a member, so the key does not "
-        "protect them, for example those in %s/%.*s\n",
-        all.plain.n, all.plain.n + all.encrypted.n, d->location,
-        (int)archive_folder_len(example), example);
     return 0;
 }

@@ -3,10 +3,14 @@
  *
  * It has these errors besides those of depot.h:
  *
- *   ERR_ARCHIVE_KEY  from a listing: the key of a folder is missing, so that no
- *                    caller takes a part of the archive for the whole;
+ *   ERR_ARCHIVE_KEY  from a listing: the archive is encrypted, and we have no
+ *                    key at all;
  *                    from depot_read: the file was renamed or replaced
- *   ERR_DAMAGED      from depot_read and vfs_pread */
+ *   ERR_DAMAGED      from depot_read and vfs_pread
+ *
+ * If we have keys, but not the key of some folder, a listing succeeds, because
+ * that folder may be too old to matter. Its files then have ERR_ARCHIVE_KEY in
+ * place of a size, and the checksums in their names are still masked. */
 
 #ifndef SRC_ARCHIVE_ENCRYPTION_H
 #define SRC_ARCHIVE_ENCRYPTION_H
@@ -25,13 +29,12 @@ MUST_CHECK int archive_depot_open(const char *location, struct vfs *fs,
  * caller owns the result. */
 char *encryption_other_name(struct depot *d, const char *name);
 
-/* If the depot has keys, add a note about the plain files in a listing, because
- * anybody with access may have written them. Returns ERR_ARCHIVE_KEY if one is
- * newer than the encrypted files, unless the user has `named` a single folder.
- */
-MUST_CHECK int encryption_check_plain(struct depot *d,
-                                      const struct depot_listing *l,
-                                      const char *named, struct buf *notes,
-                                      struct errmsg *em);
+/* Return whether we have a key, but the file `name` is in a plain folder. */
+bool encryption_is_bypassed(struct depot *d, const char *name);
+
+/* Report that we lack the key of the folder that has the file `name`. Returns
+ * ERR_ARCHIVE_KEY. */
+int encryption_refuse_folder(struct depot *d, const char *name,
+                             struct errmsg *em);
 
 #endif /* SRC_ARCHIVE_ENCRYPTION_H */

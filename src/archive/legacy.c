@@ -18,7 +18,7 @@ bool legacy_same_point(struct point a, struct point b)
 
 /* --- folders and files --- */
 
-static int get_old_file(struct catalog *c, const struct catalog_folder *f,
+static int get_old_file(struct catalog *c, struct catalog_folder *f,
                         const char *name, struct buf *out)
 {
     char *whole = f->name[0] == '\0' ? xstrdup(name) : vfs_join(f->name, name);
@@ -28,8 +28,10 @@ static int get_old_file(struct catalog *c, const struct catalog_folder *f,
     int rc = depot_get(c->depot, whole, out, &em);
 
     if (rc != -ENOENT) {
-        catalog_note_error(c, rc, &em);
-        catalog_note_doubt(c, rc);
+        bool is_locked = catalog_note_error(c, whole, rc, &em);
+
+        catalog_note_doubt(c, rc, is_locked);
+        f->is_locked |= is_locked && !f->has_head;
     }
     xfree(whole);
     return rc;
@@ -44,7 +46,6 @@ void legacy_read_head(struct catalog *c, struct catalog_folder *f)
     int rc = get_old_file(c, f, "about.json", &text);
 
     f->has_head = rc == 0 && file_head_parse(buf_bytes(&text), &f->head);
-    f->is_locked = catalog_is_lock(rc);
     if (!f->has_head && !f->is_locked &&
         rc != -ENOENT) { /* release 0.4 wrote none */
         char *path = catalog_path(c, f->name);
@@ -74,8 +75,8 @@ void legacy_measure_files(struct catalog *c)
             struct errmsg why;
             int rc = file_lines_measure(c->depot, &file->f, &file->ends, &why);
 
-            catalog_note_error(c, rc, &why);
-            catalog_note_doubt(c, rc);
+            catalog_note_doubt(c, rc,
+                               catalog_note_error(c, file->f.name, rc, &why));
         }
     }
 }
@@ -155,8 +156,8 @@ static uint64_t sum_between(struct catalog *c, const struct run_file *file,
                               &line.pair);
         }
     }
-    catalog_note_doubt(c, l.rc);
     catalog_close_file(c, file->source, &l);
+    catalog_note_doubt(c, l.rc, file->source->is_locked);
     return sum;
 }
 

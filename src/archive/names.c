@@ -121,6 +121,15 @@ static bool parse_old_name(struct bytes in, struct archive_file *f)
     return f->is_base ? get_time(in, TIME_OLD, &f->until) : in.len == 0;
 }
 
+int64_t archive_folder_second(const char *folder)
+{
+    struct bytes in = text_bytes(folder + archive_folder_len(folder));
+    int64_t second;
+
+    (void)text_cut(&in, '-'); /* the id of the member */
+    return get_time(text_cut(&in, '-'), TIME_NEW, &second) ? second : 0;
+}
+
 size_t archive_folder_len(const char *name)
 {
     const char *slash = strrchr(name, '/');

@@ -54,6 +54,10 @@ char *archive_file_name(const char *folder, const struct archive_file *f);
  * of a base or of a file of changes. */
 bool archive_file_parse(const char *name, struct archive_file *out);
 
+/* Return the time at which the folder CLUSTER/FOLDER was created, or 0 if its
+ * name does not show that. */
+int64_t archive_folder_second(const char *folder);
+
 /* Return the length of the folders in `name`, without the last "/". */
 size_t archive_folder_len(const char *name);
 size_t archive_count_folders(const char *name);

@@ -2,6 +2,7 @@
 
 #include "src/archive/outline.h"
 
+#include "src/archive/encryption.h"
 #include "src/archive/names.h"
 #include "src/base/alloc.h"
 
@@ -77,6 +78,28 @@ static bool continues_chain(const struct outline *o,
            memcmp(f->name, previous, len) == 0;
 }
 
+/* We cannot follow the chains of a folder whose key we lack, and only its
+ * newest file is of interest. If the last entry is in the same folder as
+ * `name`, let it stand for the newer one of the two, and return true. */
+static bool absorb_keyless(struct depot_listing *l, const char *name)
+{
+    struct depot_entry *last = l->n == 0 ? NULL : &l->items[l->n - 1];
+    struct archive_file kept;
+    struct archive_file f;
+
+    if (last == NULL ||
+        strncmp(last->name, name, archive_folder_len(name) + 1) != 0 ||
+        !archive_file_parse(last->name, &kept) ||
+        !archive_file_parse(name, &f)) {
+        return false;
+    }
+    if (f.until >= kept.until) {
+        xfree(last->name);
+        last->name = xstrdup(name);
+    }
+    return true;
+}
+
 static int add_file(void *ctx, const char *name, int64_t size,
                     struct errmsg *em)
 {
@@ -85,6 +108,10 @@ static int add_file(void *ctx, const char *name, int64_t size,
     bool is_link = archive_file_parse(name, &f) && may_merge(o, &f, size);
 
     (void)em;
+    o->n_files++;
+    if (size == ERR_ARCHIVE_KEY && absorb_keyless(o->out, name)) {
+        return 0;
+    }
     if (!is_link || !continues_chain(o, &f)) {
         end_block(o);
         o->block = o->out->n + 1; /* the first file of a chain stays */
@@ -94,7 +121,6 @@ static int add_file(void *ctx, const char *name, int64_t size,
     depot_listing_add(o->out, name, size);
     o->is_in_chain = is_link;
     o->end = f.to;
-    o->n_files++;
     return 0;
 }
 

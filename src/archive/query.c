@@ -215,6 +215,15 @@ static enum replay_result replay_run(struct reading *r, const struct run *run)
 static int conclude(struct reading *r, enum replay_result result,
                     struct errmsg *em)
 {
+    const struct replayer *p = &r->replay;
+
+    if (result == REPLAY_DONE && r->q->cb == NULL) {
+        int rc = reading_check_run(r, p->run, p->point.revision, p->until, em);
+
+        if (rc < 0) {
+            return rc;
+        }
+    }
     switch (result) {
     case REPLAY_DONE:
         take_state(r);
@@ -334,9 +343,14 @@ static int read_changes(struct reading *r, struct errmsg *em)
     if (run == NULL) {
         return refuse_claims(r, em);
     }
-    prepare_replay(r, run);
-    int rc = reading_list_changes(r, em);
+    /* We cannot take changes back, so this check precedes the replay. */
+    int rc = reading_check_run(r, run, run->tip.revision, run->until, em);
 
+    if (rc < 0) {
+        return rc;
+    }
+    prepare_replay(r, run);
+    rc = reading_list_changes(r, em);
     return rc < 0 ? rc : conclude(r, replayer_result(&r->replay), em);
 }
 
@@ -367,10 +381,11 @@ static int check_selection(const struct reading *r, struct errmsg *em)
         bool is_of_others =
             r->all->n > 0 && (q->own.cluster != NULL || q->is_member != NULL);
 
-        return errmsg_text(em, ERR_NOT_FOUND, "%s %s", q->dir,
-                           is_of_others
-                               ? "does not have the history of this cluster"
-                               : "has no archive");
+        (void)errmsg_text(em, 0, "%s %s", q->dir,
+                          is_of_others
+                              ? "does not have the history of this cluster"
+                              : "has no archive");
+        return reading_blame_hidden(r, em);
     }
     if (c->has_strangers) {
         return reading_refuse_choice(r, &c->selected, em);
@@ -484,8 +499,11 @@ int archive_read_history(const struct archive_query *q, const struct runs *all,
                          const struct run_set *history,
                          struct archive_state *out, struct errmsg *em)
 {
-    struct reading r = {
-        .q = q, .all = all, .choice = {.all = all, .q = q}, .out = out};
+    struct reading r = {.q = q,
+                        .all = all,
+                        .choice = {.all = all, .q = q},
+                        .out = out,
+                        .is_listing = true};
 
     *out = (struct archive_state){0};
     for (size_t i = 0; i < history->n; i++) {
@@ -537,6 +555,11 @@ static int plan_latest(struct reading *r, struct archive_plan *out,
     if (run == NULL) {
         return refuse_claims(r, em);
     }
+    int rc = reading_check_run(r, run, run->tip.revision, run->until, em);
+
+    if (rc < 0) {
+        return rc;
+    }
     if (run->last->is_locked) {
         return catalog_error(r->all->catalog, em);
     }
@@ -586,11 +609,8 @@ int archive_plan_in(struct depot *d, const struct archive_query *q,
                     struct archive_plan *out, struct errmsg *em)
 {
     struct catalog catalog;
-    int rc = catalog_open_in(d, "", &catalog, em);
+    int rc = catalog_open_in(d, "", CATALOG_ALL, &catalog, em);
 
-    rc = rc < 0 ? rc
-                : encryption_check_plain(d, &catalog.listing, "",
-                                         &catalog.notes, em);
     rc = rc < 0 ? rc : plan(&catalog, q, out, em);
     catalog_release(&catalog);
     return rc;

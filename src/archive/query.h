@@ -114,6 +114,9 @@ struct archive_state {
     /* After ERR_NOT_FOUND: requests that the user can make instead. */
     struct archive_choice *choices;
     size_t n_choices;
+    /* The cause is a run that ends with a plain file. The first choice names
+     * that run. */
+    bool is_plain;
     bool is_uncertain; /* the cause is a change with an uncertain time */
 };
 
@@ -124,8 +127,9 @@ bool archive_exists(struct vfs *fs, const char *dir);
 /* Restore the data of the time or revision q->at. *out must be released in any
  * case.
  *
- *   ERR_NOT_FOUND  there is no archive, it lacks this time or revision, or
- *                  several runs match the request; `em` has the reason
+ *   ERR_NOT_FOUND  there is no archive, it lacks this time or revision, several
+ *                  runs match the request, or the run may be forged (plain.c);
+ *                  `em` has the reason
  *   ERR_CHANGED    files have disappeared that the last state or q->cb needs
  *   ERR_DAMAGED, or an error of the depot */
 MUST_CHECK int archive_read(const struct archive_query *q,

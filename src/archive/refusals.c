@@ -129,6 +129,38 @@ int reading_refuse_unread(const struct reading *r, struct errmsg *em)
                        r->all->catalog->unread);
 }
 
+int reading_refuse_plain(const struct reading *r, const struct run *run,
+                         const struct catalog_file *plain, struct errmsg *em)
+{
+    const struct run_set *claims = &r->choice.claims;
+    char *folder = catalog_path(r->all->catalog, plain->folder->name);
+
+    if (r->q->is_member == NULL) {
+        offer_run(r, run, run_path(r->all, run));
+    } else { /* the node prints this command, but cannot spare a replay */
+        add_choice(r, run_path(r->all, run), r->q->at,
+                   xstrdup("the plain history"));
+    }
+    r->out->is_plain = true;
+    for (size_t i = 0; r->q->is_member == NULL && i < claims->n; i++) {
+        const struct run *other = claims->items[i];
+
+        if (other != run && run_plain_end(r->all, other) == NULL &&
+            !run_set_has(claims, other->next)) {
+            offer_run(r, other, run_path(r->all, other));
+        }
+    }
+    int rc =
+        errmsg_text(em, ERR_NOT_FOUND,
+                    "%s is not encrypted, so it may be forged. If a member "
+                    "without --archive-key wrote it, name this folder in "
+                    "place of the archive. Otherwise move it away",
+                    folder);
+
+    xfree(folder);
+    return rc;
+}
+
 /* --- a missing moment --- */
 
 /* Offer a revision of a run. `what` describes that state. */
@@ -246,12 +278,10 @@ static int refuse_moment(const struct reading *r, struct errmsg *em)
         }
     }
     runs_print_spans(r->all, selected, r->q->zone, &times);
-    int rc = errmsg_text(em, ERR_NOT_FOUND,
-                         "%s does not have this moment; it has %s", r->q->dir,
-                         times.len > 0 ? buf_cstr(&times) : has);
-
+    (void)errmsg_text(em, 0, "%s does not have this moment; it has %s",
+                      r->q->dir, times.len > 0 ? buf_cstr(&times) : has);
     buf_release(&times);
-    return rc;
+    return reading_blame_hidden(r, em);
 }
 
 int reading_refuse_moment(const struct reading *r, struct errmsg *em)
@@ -270,6 +300,18 @@ int reading_refuse_moment(const struct reading *r, struct errmsg *em)
     choice_release(&again.choice);
     runs_release(&all);
     return rc;
+}
+
+int reading_refuse_hidden(const struct reading *r, const struct run *run,
+                          uint64_t revision, const struct archive_file *newer,
+                          struct errmsg *em)
+{
+    if (r->q->cb == NULL) {
+        offer_state(r, run, "the last state that can be read", revision);
+    }
+    int rc = catalog_refuse_hidden(r->all->catalog, newer, em);
+
+    return errmsg_prefix(em, rc, "the newest files may be unreadable");
 }
 
 int reading_refuse_lost(const struct reading *r, const struct run *run,

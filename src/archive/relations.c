@@ -140,6 +140,26 @@ bool run_same_family(const struct runs *all, const struct run *a,
     return id[0] != '\0' && strcmp(id, original_cluster(all, b)) == 0;
 }
 
+bool run_has_unknown_ancestors(const struct runs *all, const struct run *run)
+{
+    const struct catalog *c = all->catalog;
+    const char *oldest = original_cluster(all, run);
+    bool is_unreadable = catalog_hides_part_of(c, oldest);
+
+    for (size_t i = 0; i < c->n_folders; i++) {
+        const struct catalog_folder *folder = &c->folders[i];
+
+        if (strcmp(folder->head.cluster, oldest) != 0) {
+            continue;
+        }
+        if (folder->has_head) {
+            return false;
+        }
+        is_unreadable |= folder->is_locked;
+    }
+    return is_unreadable && run->origin != NULL;
+}
+
 /* --- times --- */
 
 void run_correct(const struct run *run, bool is_old, uint64_t revision,
@@ -456,8 +476,8 @@ static enum run_trial trial_by_file(struct catalog *c,
 
         has_write = line_is_change(&l) ? !l.is_expired : changes_users;
     }
-    catalog_note_doubt(c, lines.rc);
     catalog_close_file(c, file->source, &lines);
+    catalog_note_doubt(c, lines.rc, file->source->is_locked);
     if (has_write) {
         return RUN_NO_TRIAL;
     }
@@ -484,6 +504,11 @@ static enum run_trial trial_by_history(struct catalog *c, const struct run *run)
         }
     }
     return is_whole ? RUN_TRIAL : RUN_MAYBE_TRIAL;
+}
+
+bool run_is_unwritten(const struct runs *all, const struct run *run)
+{
+    return trial_by_history(all->catalog, run) == RUN_TRIAL;
 }
 
 /* --- all runs --- */

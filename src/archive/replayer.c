@@ -88,7 +88,8 @@ bool replayer_may_load(const struct replayer *r, const struct run_file *file)
 {
     const struct archive_file *f = &file->f;
 
-    if (!f->is_base || file->source->is_bad || r->all->catalog->rc < 0) {
+    if (!f->is_base || file->source->is_bad || r->all->catalog->rc < 0 ||
+        run_has_safer_base(r->run, file)) {
         return false;
     }
     return (f->to.revision <= r->inherited || base_is_before(f, &r->at)) &&

@@ -231,8 +231,8 @@ static bool file_has_point(struct catalog *c, const struct run_file *file,
     while (!point_equal(lines.at, p) && lines.at.revision <= p.revision &&
            file_lines_next(&lines, &line)) {
     }
-    catalog_note_doubt(c, lines.rc);
     catalog_close_file(c, file->source, &lines);
+    catalog_note_doubt(c, lines.rc, file->source->is_locked);
     return point_equal(lines.at, p);
 }
 
@@ -357,8 +357,8 @@ static void link_by_reading(struct graph *g, struct run_file file)
             link_point(g, file, lines.at);
         }
     }
-    catalog_note_doubt(c, lines.rc);
     catalog_close_file(c, file.source, &lines);
+    catalog_note_doubt(c, lines.rc, file.source->is_locked);
 }
 
 /* Assume that a locked file has the remaining loose ends among its revisions.

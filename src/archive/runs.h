@@ -19,6 +19,7 @@
  *   runs.c       finds the runs
  *   relations.c  their times, their order and their parents
  *   legacy.c     the runs of releases 0.4 and 0.5, which wrote no checksums
+ *   plain.c      runs that the key does not protect
  *   verify.c     finds damaged files */
 
 #ifndef SRC_ARCHIVE_RUNS_H
@@ -160,6 +161,10 @@ bool run_descends(const struct runs *all, const struct run *run,
 bool run_same_family(const struct runs *all, const struct run *a,
                      const struct run *b);
 
+/* Return whether the run descends from a cluster of which we can read no head.
+ * That cluster may itself have been restored from any earlier one. */
+bool run_has_unknown_ancestors(const struct runs *all, const struct run *run);
+
 /* Return whether `a` had ended when `b` began. */
 bool run_precedes(const struct runs *all, const struct run *a,
                   const struct run *b);
@@ -182,6 +187,22 @@ const struct run *run_parent(const struct runs *all, const struct run *run);
 /* Return whether the run begins with the state of run->origin. Without a
  * checksum, this is only known of the keys, and not of the users. */
 bool run_begins_at_origin(const struct run *run, bool with_users);
+
+/* Return whether the files prove that no client has written to the history that
+ * ends with `run`. Reads files until it finds a write. */
+bool run_is_unwritten(const struct runs *all, const struct run *run);
+
+/* --- plain.c --- */
+
+/* If we have a key, but the run ends with a plain file, return that file.
+ * Otherwise return NULL. */
+const struct catalog_file *run_plain_end(const struct runs *all,
+                                         const struct run *run);
+
+/* Return whether `base` is plain, although the run has an earlier base that is
+ * encrypted. We then use the encrypted one. Some checksums are no secret, such
+ * as the first one of a restored cluster, so a forged base could fit. */
+bool run_has_safer_base(const struct run *run, const struct run_file *base);
 
 /* --- verify.c --- */
 

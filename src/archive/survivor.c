@@ -37,6 +37,20 @@ void survivor_put_age(struct buf *b, int64_t s)
     }
 }
 
+/* Return a hidden file of the cluster that goes beyond `revision`, or NULL. */
+static const struct archive_file *
+find_hidden_after(const struct catalog *c, const char *id, uint64_t revision)
+{
+    for (size_t i = 0; i < c->hidden.n; i++) {
+        const struct archive_file *f = &c->hidden.items[i];
+
+        if (archive_is_below(f->name, id) && f->to.revision > revision) {
+            return f;
+        }
+    }
+    return NULL;
+}
+
 void survivor_find_archived(struct vfs *fs, const char *archive,
                             const struct age_keys *keys,
                             const struct cluster_identity *cluster,
@@ -55,11 +69,15 @@ void survivor_find_archived(struct vfs *fs, const char *archive,
             revision = max_u64(revision, all.files[i].f.to.revision);
         }
     }
+    const struct archive_file *hidden = find_hidden_after(&all, id, revision);
+
     *out = (struct archived_end){.revision = revision};
     if (rc < 0) {
         out->why = em;
     } else if (all.read_rc < 0) {
         out->why = all.why;
+    } else if (hidden != NULL) {
+        (void)catalog_refuse_hidden(&all, hidden, &out->why);
     } else if (revision == 0) {
         (void)errmsg_text(&out->why, 0,
                           "it has no readable files of this cluster");

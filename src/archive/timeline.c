@@ -281,7 +281,8 @@ static const struct run *find_last(const struct loading *l,
         if (run_begins_at_origin(child, false) && child->trial != RUN_TRIAL &&
             child->origin->point.revision >= l->q->revision &&
             run_precedes(l->all, run, child) &&
-            run_parent(l->all, child) == run) {
+            run_parent(l->all, child) == run &&
+            run_plain_end(l->all, child) == NULL) {
             return find_last(l, child);
         }
     }

@@ -193,6 +193,10 @@ static void examine(struct entry *e, bool is_verified)
     if (!is_verified || e->last.is_damaged) {
         (void)buf_append(&e->problems, e->last.notes.data, e->last.notes.len);
     }
+    if (run_plain_end(e->all, e->end) != NULL) {
+        (void)buf_append_str(&e->problems, "the last file is not encrypted, so "
+                                           "this history may be forged\n");
+    }
     for (size_t i = 0; i < e->runs.n; i++) {
         run_print_problems(e->runs.items[i], &e->problems);
     }
@@ -254,21 +258,31 @@ static bool print_histories(const struct command_line *c,
     return is_sound;
 }
 
+/* Print what we can read. We still fail if a folder needs another key, because
+ * that is how operators learn whether they may discard an old key. */
+static int list_catalog(const struct command_line *c, struct catalog *catalog,
+                        struct errmsg *em)
+{
+    bool is_sound = print_histories(c, catalog);
+
+    if (catalog->rc < 0) {
+        return catalog_error(catalog, em);
+    }
+    int rc = catalog_check_keys(catalog, em);
+
+    if (rc == 0 && catalog->n_files == 0) {
+        return errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", c->words[0]);
+    }
+    return rc < 0 ? rc : c->verify && !is_sound;
+}
+
 int archive_run(const struct command_line *c, struct errmsg *em)
 {
     struct catalog catalog;
     int rc =
         catalog_open(vfs_posix(), NULL, c->keys, c->words[0], &catalog, em);
 
-    if (rc == 0 && catalog.n_files == 0) {
-        rc = errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", c->words[0]);
-    }
-    if (rc == 0) {
-        bool is_sound = print_histories(c, &catalog);
-
-        rc = catalog.rc < 0 ? catalog_error(&catalog, em)
-                            : c->verify && !is_sound;
-    }
+    rc = rc < 0 ? rc : list_catalog(c, &catalog, em);
     (void)fprintf(stderr, "%s", buf_cstr(&catalog.notes));
     catalog_release(&catalog);
     return rc;

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "src/archive/public_text.h"
+#include "src/base/text.h"
 #include "src/seats/list.h"
 
 /* Look for our members in the heads of the archive. */
@@ -26,6 +27,9 @@ static enum old_cluster_result look(struct old_cluster *o)
 
         has |= f->is_named && (f->head.urls == NULL ||
                                seat_list_find(o->list, f->head.urls) != NULL);
+    }
+    if (rc == 0 && !has) {
+        rc = catalog_check_keys(&all, &em);
     }
     if (rc == 0 && !has && all.unpacked.n > 0) {
         rc = errmsg_text(&em, ERR_DAMAGED,
@@ -57,14 +61,21 @@ static struct archive_query query_of(const struct old_cluster *o)
                                   .members = o->list};
 }
 
-void old_cluster_put_command(struct buf *out, const char *url,
-                             const struct age_keys *keys)
+static void put_command(struct buf *out, const char *archive, const char *url,
+                        const struct age_keys *keys)
 {
-    (void)buf_append_str(out,
-                         "raftexample restore ARCHIVE --id 1 --cluster 1=");
+    (void)buf_append_str(out, "raftexample restore");
+    text_put_shell_word(out, archive);
+    (void)buf_append_str(out, " --id 1 --cluster 1=");
     (void)buf_append_str(out, url);
     age_keys_put_flag(out, keys);
     (void)buf_append_str(out, " --data-dir DIR");
+}
+
+void old_cluster_put_command(struct buf *out, const char *url,
+                             const struct age_keys *keys)
+{
+    put_command(out, "ARCHIVE", url, keys);
 }
 
 static enum old_cluster_result refuse_restore(struct old_cluster *o, int rc,
@@ -88,6 +99,24 @@ static enum old_cluster_result refuse_restore(struct old_cluster *o, int rc,
     return OLD_CLUSTER_UNUSABLE;
 }
 
+/* The last run is plain, although we have a key. Only a person can know whether
+ * it is genuine. `path` names it. */
+static enum old_cluster_result refuse_plain(struct old_cluster *o,
+                                            const char *path)
+{
+    struct buf command = {0};
+
+    put_command(&command, path, o->url, o->keys);
+    (void)errmsg_text(
+        &o->why, 0,
+        "the last files of the archive are not encrypted, so they "
+        "may be forged. Unless a member wrote them, move them "
+        "away. To restore them, stop this node, and run %s",
+        buf_cstr(&command));
+    buf_release(&command);
+    return OLD_CLUSTER_UNUSABLE;
+}
+
 static enum old_cluster_result read_state(struct old_cluster *o)
 {
     const struct archive_query q = query_of(o);
@@ -99,8 +128,12 @@ static enum old_cluster_result read_state(struct old_cluster *o)
         rc = errmsg_text(&em, ERR_DAMAGED, "its last changes are damaged");
     }
     if (rc < 0) {
+        enum old_cluster_result result =
+            o->state.is_plain ? refuse_plain(o, o->state.choices[0].dir)
+                              : refuse_restore(o, rc, em.text);
+
         archive_state_release(&o->state);
-        return refuse_restore(o, rc, em.text);
+        return result;
     }
     return OLD_CLUSTER_FOUND;
 }

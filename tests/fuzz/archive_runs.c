@@ -126,7 +126,7 @@ static void query(const struct archive_query *q)
 /* Check that nothing has expired before the time of the first file. */
 static void expire(struct vfs *fs)
 {
-    struct depot_listing old;
+    struct old_files old;
     struct errmsg em;
     struct depot *d;
     int rc = depot_open("ar", fs, NULL, &d, &em);
@@ -134,8 +134,8 @@ static void expire(struct vfs *fs)
     ASSERT(rc == 0);
     rc = archive_old_files(d, "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/0", 1, SECOND,
                            &old, &em);
-    ASSERT(rc < 0 || old.n == 0);
-    depot_listing_release(&old);
+    ASSERT(rc < 0 || old.own.n + old.leftovers.n == 0);
+    old_files_release(&old);
     depot_close(d);
 }
 

@@ -79,14 +79,37 @@ class ArchiveKey(unittest.TestCase):
         self.assertEqual(self.c[1].stop(), 0)
         for path in map(pathlib.Path, files_of(plain)):
             path.write_bytes(self.encrypt(path.read_bytes()))
-        self.assertIn("swordfish", command("export", plain, *self.flag))
+        said = command("export", plain, *self.flag, status=1)
+        self.assertIn("may be forged", said)
+        printed = re.search(r"^  \S*raftexample (export .*)", said, re.M)[1]
+        self.assertIn("swordfish", command(*shlex.split(printed)))
         self.assertIn("FILE is missing", command("export", plain, status=1))
         path.rename("%s.age" % path)
         self.assertIn("remove .age", command("export", plain, *self.flag, status=1))
 
         os.rename("%s.age" % path, path)
         start(self.c.nodes, archive=plain, if_empty="restore", archive_key=self.key)
-        self.c[1].wait_said("are not encrypted by a member")
+        self.c[1].wait_said("run raftexample restore %s/" % plain)
+        self.assertEqual(self.c[1].page("/readyz").status, 503)
+
+    def test_a_lost_old_key(self):
+        both = pathlib.Path(self.c.dir, "both")
+        both.write_text(pathlib.Path(self.other).read_text() + pathlib.Path(self.key).read_text())
+        both.chmod(0o600)
+        self.assertEqual(self.c[1].stop(), 0)
+        self.c.flags["archive_key"] = str(both)
+        self.c.start()
+        self.c.hurry_until(lambda: len(bases_in(self.archive)) == 2, "a base with the new key")
+        self.c.pass_time(2)
+        wait_archived(self.c[1])
+        self.assertEqual(self.c[1].stop(), 0)
+
+        new = ("--archive-key", self.other)
+        self.assertIn("lacks the key", command("archive", self.archive, *new, status=1))
+        self.assertIn("may be unreadable", command("export", self.archive, *self.flag, status=1))
+        start(self.c.nodes, archive=self.archive, if_empty="restore", archive_key=self.other)
+        wait_ready(self.c.nodes)
+        self.assertEqual(self.c[1].get("/password").body, b"swordfish")
 
     def test_a_renamed_folder_is_refused(self):
         self.assertEqual(self.c[1].stop(), 0)

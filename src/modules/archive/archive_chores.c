@@ -279,6 +279,12 @@ static void on_deleted(void *arg)
                                          "while deleting is forbidden"
                                        : "old files are deleted later");
     }
+    if (a->expiry.leftovers_rc < 0 && !a->is_stopping && !a->is_append_only) {
+        log_warn(a->o.lg,
+                 "archive: %s: the files of this abandoned restore stay until "
+                 "you delete them",
+                 a->expiry.leftovers_em.text);
+    }
     if (rc == -EACCES || a->n_parts + a->expiry.n_deleted > 0) {
         a->is_append_only = rc == -EACCES;
     }

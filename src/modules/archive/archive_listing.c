@@ -69,6 +69,108 @@ static void count_lost(struct archive *a, uint64_t after, uint64_t last,
              after, last, why);
 }
 
+/* --- files that are not of our history --- */
+
+/* Return the revision at which our cluster was founded, as far as the store and
+ * the files show, or else 0. `last` is the revision of the store. */
+static uint64_t own_founding(const struct archive *a,
+                             const struct archive_files *files, uint64_t last)
+{
+    struct point oldest = machine_oldest_point(a->o.node);
+    uint64_t founding = point_is_first(oldest) ? oldest.revision : 0;
+
+    for (size_t i = 0; i < files->n; i++) {
+        struct point from = files->items[i].from;
+
+        if (point_is_first(from) && from.revision <= last) {
+            founding = max_u64(founding, from.revision);
+        }
+    }
+    return founding;
+}
+
+/* Return the first revision after `last` at which a cluster was founded, or
+ * UINT64_MAX. */
+static uint64_t next_founding(const struct archive_files *files, uint64_t last)
+{
+    uint64_t founding = UINT64_MAX;
+
+    for (size_t i = 0; i < files->n; i++) {
+        struct point from = files->items[i].from;
+
+        if (point_is_first(from) && from.revision > last) {
+            founding = min_u64(founding, from.revision);
+        }
+    }
+    return founding;
+}
+
+/* If several members restore the same state twice, both attempts get the same
+ * id, and so share a folder. They only differ in the revision at which they
+ * were founded. Remove the files of other attempts, or we would take the
+ * distance to them for a gap, and their bases for ours.
+ *
+ * The first files of an attempt may have expired. So we also remove old files
+ * that begin beyond our revision. Recent ones may be from members that are
+ * ahead of us. */
+static void drop_other_attempts(const struct archive *a,
+                                struct archive_files *files)
+{
+    uint64_t last = kvstore_revision(archive_store(a));
+    uint64_t lo = own_founding(a, files, last);
+    uint64_t hi = next_founding(files, last);
+    size_t n = 0;
+
+    for (size_t i = 0; i < files->n; i++) {
+        const struct archive_file *f = &files->items[i];
+        bool is_abandoned = f->from.revision > last && f->until != 0 &&
+                            f->until + BASE_HOUR_S < a->list_second;
+
+        if (f->to.revision >= lo && f->from.revision < hi && !is_abandoned) {
+            files->items[n++] = *f;
+        }
+    }
+    files->n = n;
+}
+
+/* Return whether the process that wrote `f` may still be running. */
+static bool is_fresh(const struct archive *a, const struct archive_file *f)
+{
+    return f->until + 2 * RUN_SILENCE_S > a->list_second;
+}
+
+/* Fail if our cluster is being archived with a key that we lack, because we
+ * cannot continue those files. A key that is no longer in use does not hold us
+ * up: it may be lost, and then a new base is all the more urgent. We know that
+ * it is out of use if its files have ceased, or if files that we can read have
+ * followed them before this process began. */
+static int check_keys_in_use(const struct archive *a, struct archive_job *job)
+{
+    int64_t began = archive_folder_second(a->folder);
+    int64_t readable = 0;
+    struct archive_files files;
+    int rc = 0;
+
+    archive_files_parse(&a->listing, &files);
+    for (size_t i = 0; i < files.n; i++) {
+        const struct archive_file *f = &files.items[i];
+
+        if (f->size > 0 && f->until > readable) {
+            readable = f->until;
+        }
+    }
+    for (size_t i = 0; rc == 0 && i < files.n; i++) {
+        const struct archive_file *f = &files.items[i];
+        bool is_replaced = f->until < readable && f->until < began;
+
+        if (f->size == ERR_ARCHIVE_KEY && is_fresh(a, f) && !is_replaced) {
+            rc = encryption_refuse_folder(job->shelf.depot, f->name, &job->em);
+        }
+    }
+    archive_files_release(&files);
+    return rc;
+}
+
 /* --- where the feed continues --- */
 
 /* Return the point from which the history of the store can be archived. */
@@ -466,22 +568,33 @@ static void check_uploader(struct archive *a, const struct archive_files *files)
 
 /* --- when a base is needed --- */
 
-/* Return whether this member has a key with which no base is encrypted yet. The
- * plain files, or those of the previous key, are needed until there is one. */
+/* Return whether plain files, or files with another key than ours, wait for a
+ * base with our key. They cannot expire until one follows them. While members
+ * are restarted one by one, such files keep coming, so we write one base at
+ * once and another when they have ceased. */
 static bool has_new_key(const struct archive *a,
                         const struct archive_files *files)
 {
     const struct age_keys *keys = a->o.keys;
+    const struct archive_file *base = NULL;
+    const struct archive_file *other = NULL;
 
-    for (size_t i = 0; keys != NULL && i < files->n; i++) {
+    if (keys == NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < files->n; i++) {
         const struct archive_file *f = &files->items[i];
 
-        if (f->is_base && f->size > 0 &&
-            keyed_find_key(keys, f->name) == &keys->items[0]) {
-            return false;
+        if (keyed_find_key(keys, f->name) != &keys->items[0]) {
+            other = other == NULL || f->until > other->until ? f : other;
+        } else if (f->is_base && f->size > 0) {
+            base = base == NULL || f->until > base->until ? f : base;
         }
     }
-    return keys != NULL;
+    if (base == NULL) {
+        return true;
+    }
+    return other != NULL && other->until > base->until && !is_fresh(a, other);
 }
 
 static void check_base(struct archive *a, const struct archive_files *files)
@@ -518,10 +631,13 @@ static void check_base(struct archive *a, const struct archive_files *files)
             bytes += (uint64_t)f->size;
         }
     }
-    /* A bucket gets a base even without changes, because its lifecycle rules
+    /* If files expire, we write a base even without changes. Our own expiry
+     * only deletes what precedes a base, and the lifecycle rules of a bucket
      * may delete the last one. */
+    bool may_expire = a->o.keep_s != 0 || a->is_bucket;
+
     age = llabs(archive_bound_of_now(a) - base->until);
-    a->needs_base |= (age >= BASE_DAY_S && (bytes > 0 || a->is_bucket)) ||
+    a->needs_base |= (age >= BASE_DAY_S && (bytes > 0 || may_expire)) ||
                      (age >= BASE_HOUR_S &&
                       bytes >= max_u64(BASE_MIN, (uint64_t)base->size));
 }
@@ -581,6 +697,7 @@ static void use_listing(struct archive *a)
     archive_files_parse(&a->listing, &files);
     check_own(a, &files);
     check_twins(a, &files);
+    drop_other_attempts(a, &files);
     check_uploader(a, &files);
     if (a->is_ahead) {
         fill_in(a, &files);
@@ -611,7 +728,10 @@ static void end_listing(struct archive *a)
         a->list_ms =
             a->now_ms + interval * (1 + job->shelf.n_listed / LIST_FILES);
     }
-    /* A member that lacks a key of the archive must not add files to it. */
+    if (job->rc == 0) {
+        job->rc = check_keys_in_use(a, job);
+    }
+    /* A member that lacks the key of the archive must not add files to it. */
     a->lacks_key = job->rc == ERR_ARCHIVE_KEY;
     a->must_list |= a->lacks_key;
     if (job->rc < 0 && (a->must_list || !a->is_bucket)) {
@@ -671,6 +791,7 @@ static void begin_listing(struct archive *a, struct archive_job *job)
     a->is_placing = needs_place(a);
     a->list_ms = UINT64_MAX; /* others may request the next one meanwhile */
     a->announced = a->uploader_revision;
+    a->list_second = archive_bound_of_now(a);
     job->shelf.first_checked = lowest_own_number(a);
     archive_begin_job(a, job, list_files, on_listed);
 }

@@ -146,9 +146,9 @@ static int make_folder(struct shelf *s, struct errmsg *em)
     return rc;
 }
 
-/* Fail if this member lacks a key of another cluster in the archive, from which
- * its own may have been restored. A member needs no right to list the others,
- * and the directory need not exist yet. */
+/* Fail if this member has no key, although another cluster in the archive is
+ * encrypted. Our cluster may have been restored from that one. A member needs
+ * no right to list the others, and the directory need not exist yet. */
 static int check_keys_of_others(const struct shelf *s, struct errmsg *em)
 {
     int64_t unused;
@@ -190,7 +190,8 @@ static int add_folder(void *ctx, const char *name, int64_t size,
     return 0;
 }
 
-/* Append the folders in `folder`. The depot refuses those with unknown keys. */
+/* Append the folders in `folder`. If we have no key, the depot refuses
+ * encrypted ones. */
 static int list_folders(const struct shelf *s, const char *folder,
                         struct depot_listing *out, struct errmsg *em)
 {
@@ -251,7 +252,7 @@ void shelf_take_stock(const struct shelf *s, const char *folder,
         struct line line;
 
         if (archive_file_parse(l->items[i].name, &f) && !f.is_base &&
-            !f.is_old) {
+            !f.is_old && l->items[i].size != ERR_ARCHIVE_KEY) {
             file_lines_open(&lines, s->depot, &f);
             while (file_lines_next(&lines, &line)) {
             }
@@ -453,7 +454,7 @@ static int try_deletion(const struct shelf *s, const struct own_file *due,
 
 /* Search for old files. `due` is for try_deletion. */
 static int find_old(const struct shelf *s, const struct shelf_expiry *x,
-                    const struct own_file *due, struct depot_listing *out,
+                    const struct own_file *due, struct old_files *out,
                     struct errmsg *em)
 {
     s->depot->list_max = depot_is_url(s->depot->location) ? MANY_FILES : 0;
@@ -469,10 +470,22 @@ static int find_old(const struct shelf *s, const struct shelf_expiry *x,
                                       out, em);
 }
 
+static int delete_listed(const struct shelf *s, const struct depot_listing *l,
+                         struct shelf_expiry *x, struct errmsg *em)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < l->n; i++) {
+        rc = depot_delete(s->depot, l->items[i].name, em);
+        x->n_deleted += rc == 0;
+    }
+    return rc;
+}
+
 int shelf_delete(const struct shelf *s, const struct own_file *files, size_t n,
                  struct shelf_expiry *x, struct errmsg *em)
 {
-    struct depot_listing old = {0};
+    struct old_files old = {0};
     int rc = 0;
     /* An error of the note prevents no deletion, because the disk may be full.
      */
@@ -484,16 +497,16 @@ int shelf_delete(const struct shelf *s, const struct own_file *files, size_t n,
     if (x->folder != NULL) {
         rc = find_old(s, x, n > 0 ? files : NULL, &old, em);
     }
-    for (size_t i = 0; rc == 0 && i < old.n; i++) {
-        rc = depot_delete(s->depot, old.items[i].name, em);
-        x->n_deleted += rc == 0;
-    }
+    rc = rc < 0 ? rc : delete_listed(s, &old.own, x, em);
     for (size_t i = 0; rc == 0 && i < n; i++) {
         char *name = archive_file_name(s->folder, &files[i].f);
 
         rc = depot_delete(s->depot, name, em);
         xfree(name);
     }
-    depot_listing_release(&old);
+    if (rc == 0) {
+        x->leftovers_rc = delete_listed(s, &old.leftovers, x, &x->leftovers_em);
+    }
+    old_files_release(&old);
     return rc < 0 ? rc : noted;
 }

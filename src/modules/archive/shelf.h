@@ -99,7 +99,13 @@ struct shelf_expiry {
     const char *folder; /* NULL: only store `passed` */
     uint64_t keep_s;
     int64_t now;
-    size_t n_deleted; /* result */
+
+    /* Results. Another user may have run an abandoned restore, so we may be
+     * unable to delete its files. That error is kept apart, because it says
+     * nothing about our own files. */
+    size_t n_deleted;
+    int leftovers_rc;
+    struct errmsg leftovers_em;
 };
 
 /* Delete `n` files of this process, and the old files that `x` describes. */

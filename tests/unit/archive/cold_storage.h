@@ -8,6 +8,8 @@
 #include "tests/unit/archive/machines.h"
 
 static int64_t cold_until; /* files up to this second are in cold storage */
+static int64_t cold_after; /* unless they are up to this one */
+static int cold_error;     /* the result of reading them */
 static size_t n_read;      /* files that readers have tried to read */
 
 /* A file of the disk, as a reader sees it. */
@@ -25,7 +27,7 @@ static inline int64_t read_watched(struct vfs_file *f, void *data, size_t len,
 
     n_read += !w->was_read;
     w->was_read = true;
-    return w->is_cold ? -EREMOTE : vfs_pread(w->file, data, len, offset);
+    return w->is_cold ? cold_error : vfs_pread(w->file, data, len, offset);
 }
 
 static inline int64_t size_of_watched(struct vfs_file *f)
@@ -57,7 +59,8 @@ static inline int open_watched(struct vfs *fs, const char *path, int flags,
 
         *w = (struct watched_file){.base = {&ops},
                                    .file = *out,
-                                   .is_cold = f.until <= BEGIN + cold_until};
+                                   .is_cold = f.until > BEGIN + cold_after &&
+                                              f.until <= BEGIN + cold_until};
         *out = &w->base;
     }
     return rc;
@@ -76,8 +79,19 @@ static inline void freeze_until(int64_t second)
         ops.open = open_watched;
         fs->ops = &ops;
     }
+    cold_after = -BEGIN - 1;
     cold_until = second;
+    cold_error = -EREMOTE;
     n_read = 0;
+}
+
+/* Let every read of the files after the second `after`, and up to `until`, fail
+ * with `error`. */
+static inline void spoil(int64_t after, int64_t until, int error)
+{
+    freeze_until(until);
+    cold_after = after;
+    cold_error = error;
 }
 
 #endif /* TESTS_UNIT_ARCHIVE_COLD_STORAGE_H */

@@ -60,6 +60,50 @@ TEST(test_cold_ancestors_are_not_needed)
     expect("ar", LAST, "3");
 }
 
+static const int lasting_errors[] = {-EACCES, -EIO, -EBADMSG, -ESTALE};
+
+TEST(test_old_files_with_any_lasting_error_are_not_needed)
+{
+    write_two_members();
+    for (size_t i = 0; i < ARRAY_LEN(lasting_errors); i++) {
+        for (int64_t second = 0; second < 100; second += 5) {
+            spoil(0, second, lasting_errors[i]);
+            expect("ar", LAST, "4");
+        }
+    }
+}
+
+TEST(test_new_files_with_a_lasting_error_give_no_older_state)
+{
+    struct process *p = restore(BANK, found(), 1000);
+
+    write_base(p, 15);
+    put(p, 20, "2");
+    finish(p, 22);
+    for (size_t i = 0; i < ARRAY_LEN(lasting_errors); i++) {
+        for (int64_t second = 0; second < 22; second++) {
+            spoil(second, 100, lasting_errors[i]);
+            assert_int_equal(
+                read_query((struct archive_query){.dir = "ar"}, LAST),
+                lasting_errors[i]);
+        }
+    }
+}
+
+TEST(test_an_unreadable_parent_does_not_estrange_the_grandparent)
+{
+    struct process *p = restore(BANK, found(), 1000);
+
+    put(p, 20, "2");
+    finish(p, 22);
+    p = restore("c2c2c2c2c2c2c2c2c2c2c2c2c2c2c2c2", p, 2000);
+    write_base(p, 100);
+    put(p, 110, "3");
+    finish(p, 120);
+    spoil(15, 50, -EACCES);
+    expect("ar", LAST, "3");
+}
+
 TEST(test_a_cold_file_hides_no_newer_fork)
 {
     struct process *p = found();

@@ -180,8 +180,9 @@ TEST(test_a_start_continues_the_last_file)
     expect_all(r);
 }
 
-/* Return the disk of a member that was restored from the cluster SHOP. */
-static struct sim_vfs *restored_disk(void)
+/* Return the disk of a member that was restored from the cluster SHOP. Its
+ * first revision follows from `second`. */
+static struct sim_vfs *restored_disk(int64_t second)
 {
     struct sim_backup b = {.store = kvstore_new(0), .index = 1, .term = 1};
     struct sim_node n;
@@ -190,7 +191,7 @@ static struct sim_vfs *restored_disk(void)
     kvstore_begin_revisions(b.store);
     kvstore_go_on_at(b.store, 1000000001);
     sim_node_init(&n, 1, &(struct sim_node_hooks){0});
-    sim_restore(&n, &b, 1, RIG_BEGIN * UINT64_C(1000000));
+    sim_restore(&n, &b, 1, (uint64_t)second * 1000000);
     disk = sim_vfs_clone(n.disk);
     sim_vfs_put(
         disk, "snap/archive.json",
@@ -206,7 +207,7 @@ TEST(test_a_restored_cluster_begins)
 {
     struct archive_rig *r = archive_rig_begin(17, 0);
 
-    archive_rig_set_back(r, restored_disk());
+    archive_rig_set_back(r, restored_disk(RIG_BEGIN));
     for (int i = 0; i < 15; i++) { /* before the archive has begun */
         change(r, "/a", "1");
     }
@@ -215,6 +216,38 @@ TEST(test_a_restored_cluster_begins)
     assert_true(point_is_first(r->a.files[0].f.from));
     assert_string_equal(r->a.head.parent.cluster, SHOP);
     assert_int_equal(r->a.head.parent.point.revision, 7);
+}
+
+/* Both attempts have the same id. The revisions of the first one are lower or
+ * higher, depending on `ahead_s`. */
+static void restore_twice(int64_t ahead_s)
+{
+    struct archive_rig *r = archive_rig_begin(17, 0);
+    size_t n_bases = 0;
+
+    archive_rig_set_back(r, restored_disk(RIG_BEGIN + ahead_s));
+    pass(r, 30, 2);
+    archive_rig_set_back(r, restored_disk(RIG_BEGIN + 1000));
+    pass(r, 15, 2);
+    assert_true(archive_is_ok(&r->a));
+    assert_int_equal(r->a.n_lost, 0);
+
+    archive_rig_skip(r, 2 * 86400);
+    pass(r, 60, 2);
+    while (archive_rig_file(r, true, n_bases) != NULL) {
+        n_bases++;
+    }
+    assert_int_equal(n_bases, 2);
+}
+
+TEST(test_a_lower_attempt_at_the_restore_is_no_gap)
+{
+    restore_twice(0);
+}
+
+TEST(test_a_higher_attempt_at_the_restore_causes_no_further_bases)
+{
+    restore_twice(2000);
 }
 
 /* --- shares and files that disappear --- */

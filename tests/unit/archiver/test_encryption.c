@@ -92,7 +92,7 @@ TEST(test_all_moments_survive_a_first_and_a_second_key)
     archive_rig_expect_all(r);
     expect("archive", both_keys, 0, "are not encrypted");
     expect("archive", old_key, ERR_ARCHIVE_KEY, "lacks the key");
-    expect("archive", new_key, ERR_ARCHIVE_KEY, "lacks the key");
+    expect("archive", new_key, 0, "lacks the key");
     expect("archive", NULL, ERR_ARCHIVE_KEY, "--archive-key FILE is missing");
 }
 
@@ -106,6 +106,84 @@ TEST(test_the_old_key_is_needless_without_its_folders)
     r->keys = new_key;
     assert_int_equal(archive_rig_check(r, r->n - 5, r->n, false), 5);
     xfree(folder);
+}
+
+/* Let seconds pass in which nobody writes, after a jump of the clocks. */
+static void idle(int64_t skipped)
+{
+    archive_rig_skip(r, skipped);
+    archive_rig_pass(r, 25, 0);
+}
+
+static size_t count_files(const struct age_keys *keys, bool is_plain)
+{
+    struct catalog c;
+    size_t n = 0;
+
+    assert_int_equal(
+        catalog_open(sim_vfs_base(r->disk), NULL, keys, "archive", &c, NULL),
+        0);
+    for (size_t i = 0; i < c.n_files; i++) {
+        n += c.files[i].folder->is_plain;
+    }
+    n = is_plain ? n : c.hidden.n;
+    catalog_release(&c);
+    return n;
+}
+
+TEST(test_a_rotation_ends_although_nobody_writes)
+{
+    const struct age_keys *steps[] = {old_key, both_keys};
+
+    r = archive_rig_begin(1, 0);
+    r->a.o.keep_s = r->a.head.keep_s = r->keep_s = 100;
+    archive_rig_pass(r, 10, 2);
+    for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
+        r->keys = steps[i];
+        archive_rig_restart(r, false);
+        idle(0);
+    }
+    assert_true(count_files(new_key, true) > 0);
+    assert_true(count_files(new_key, false) > 0);
+    idle(200);
+    assert_int_equal(count_files(new_key, true), 0);
+    assert_int_equal(count_files(new_key, false), 0);
+    expect("archive", new_key, 0, "");
+}
+
+TEST(test_a_lost_old_key_stops_neither_writer_nor_reader)
+{
+    run_with(both_keys);
+    r->keep_s = 100;
+    run_with(new_key);
+    assert_true(archive_is_ok(&r->a));
+    archive_rig_settle(r);
+    assert_int_equal(r->a.n_lost, 0);
+    assert_int_equal(archive_rig_check(r, r->n - 5, r->n, false), 5);
+    expect("archive", new_key, 0, "lacks the key");
+
+    /* Files with the new key still expire. */
+    idle(86400);
+    archive_rig_pass(r, 5, 2);
+    char *path = last_path();
+
+    idle(86400);
+    idle(200);
+    assert_true(sim_vfs_size(r->disk, path) < 0);
+    expect("archive", new_key, 0, "lacks the key");
+    xfree(path);
+}
+
+TEST(test_archiving_resumes_when_the_only_key_is_lost)
+{
+    run_with(new_key);
+    assert_false(archive_is_ok(&r->a));
+    expect("archive", new_key, ERR_ARCHIVE_KEY, "lacks the key");
+    idle(2 * RUN_SILENCE_S);
+    archive_rig_settle(r);
+    assert_int_equal(r->a.n_lost, 0);
+    expect("archive", new_key, 0, "lacks the key");
+    expect("archive", old_key, ERR_ARCHIVE_KEY, "lacks the key");
 }
 
 TEST(test_a_node_without_the_key_changes_nothing)
@@ -205,7 +283,7 @@ TEST(test_newer_plain_files_are_read_only_by_their_folder)
     char *plain = vfs_join("archive", r->a.folder);
 
     sim_vfs_move(r->disk, "aside", encrypted);
-    expect("archive", old_key, ERR_ARCHIVE_KEY, plain);
+    expect("archive", old_key, ERR_NOT_FOUND, plain);
     expect(plain, old_key, 0, "are not encrypted");
 
     /* The running node stops writing once it has listed the encrypted files. */

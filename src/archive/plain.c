@@ -1,0 +1,90 @@
+/* Anybody who can write to an archive can add plain files, with any content and
+ * any name. So if the user has given a key, we never choose by ourselves a run
+ * that ends with a plain file. The user has to name its folder.
+ *
+ * Earlier plain files are normal, because the key may have been introduced
+ * later. An encrypted file that continues them has the checksum of their
+ * changes. */
+
+#include "src/archive/runs.h"
+
+static bool goes_further(const struct run_file *file,
+                         const struct run_file *than)
+{
+    if (file->f.to.revision != than->f.to.revision) {
+        return file->f.to.revision > than->f.to.revision;
+    }
+    if (file->source->is_named != than->source->is_named) {
+        return file->source->is_named;
+    }
+    return file->f.until >= than->f.until;
+}
+
+/* Return the plain file of the run that goes furthest, or NULL. If several
+ * members got equally far, we prefer the one that the user has named. */
+static const struct run_file *last_plain_file(const struct run *run)
+{
+    const struct run_file *last = NULL;
+
+    for (size_t i = 0; i < run->files.n; i++) {
+        const struct run_file *file = &run->files.items[i];
+
+        if (file->source->folder->is_plain &&
+            (last == NULL || goes_further(file, last))) {
+            last = file;
+        }
+    }
+    return last;
+}
+
+/* Return whether a holder of our key has written the file. Its name does not
+ * prove that, so we open it, which checks its label. */
+static bool is_authentic(const struct catalog *c, const struct run_file *file)
+{
+    struct vfs_file *content;
+    struct errmsg em;
+
+    if (file->source->folder->is_plain ||
+        depot_read(c->depot, file->source->f.name, &content, &em) < 0) {
+        return false;
+    }
+    (void)vfs_close(content);
+    return true;
+}
+
+const struct catalog_file *run_plain_end(const struct runs *all,
+                                         const struct run *run)
+{
+    const struct run_file *plain = last_plain_file(run);
+
+    if (plain == NULL) {
+        return NULL;
+    }
+    for (size_t i = run->files.n; i-- > 0;) {
+        const struct run_file *file = &run->files.items[i];
+        bool is_later = file->f.to.revision > plain->f.to.revision ||
+                        point_equal(file->f.to, run->tip);
+
+        if (is_later && is_authentic(all->catalog, file)) {
+            return NULL;
+        }
+    }
+    return plain->source;
+}
+
+bool run_has_safer_base(const struct run *run, const struct run_file *base)
+{
+    if (!base->source->folder->is_plain) {
+        return false;
+    }
+    for (size_t i = 0; i < run->files.n; i++) {
+        const struct run_file *other = &run->files.items[i];
+
+        if (other->f.is_base && !other->source->folder->is_plain &&
+            other->f.to.revision <= base->f.to.revision &&
+            other->f.until <= base->f.until) {
+            return true;
+        }
+    }
+    return false;
+}
