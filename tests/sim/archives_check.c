@@ -244,6 +244,7 @@ static void check_all(struct archiving *g, const struct raftnode *rn)
     }
     place_check_bases(g->archivist.place);
     place_check_spans(g->archivist.place);
+    place_check_keys(g->archivist.place);
 }
 
 void archives_end(struct sim *s)

@@ -5,10 +5,12 @@
  * - a machine is set back to an earlier image of its disk;
  * - either of these then has a wrong clock;
  * - a new cluster is restored from the archive, to use it or only as a trial;
+ * - that restore is abandoned, and repeated from the same state;
  * - clusters that have nothing in common are founded, with other periods;
  * - members are lost, and return after keys and users have changed;
  * - the place fails and loses files (mishaps.c), or is copied;
- * - minutes or an hour pass, so that files are joined and deleted.
+ * - minutes or an hour pass, so that files are joined and deleted;
+ * - at the end, days pass in which nobody writes.
  *
  * Meanwhile random moments are read. Each result must be right, or a refusal
  * of a moment that the files do not have (I46). */
@@ -39,6 +41,8 @@
 /* A copy of the archive may take this time without missing a change. */
 #define COPY_S (14 * 60)
 
+#define DAY_S 86400
+
 #define BEGIN INT64_C(1797948000) /* 2026-12-22T14:00:00Z */
 
 struct branching {
@@ -50,6 +54,7 @@ struct branching {
     bool has_images;
     bool has_failures;
     bool has_losses;
+    bool is_quiet;      /* no client writes any more */
     struct place copy;  /* a copy of the archive that is being made */
     int64_t copy_began; /* 0: there is none */
 };
@@ -257,12 +262,11 @@ static bool mark_copies(struct branching *b, const struct tenant *t)
 }
 
 static struct tenant *new_from(struct branching *b, struct judge_state state,
-                               const struct archive_state *got)
+                               const struct archive_state *got, uint64_t n)
 {
     struct tenant_source from = {.store = got->store};
     struct record_sum sum = record_sum_of(got->store);
     struct record *r = new_record(b);
-    uint64_t n = pick_size(b);
     struct tenant *t;
 
     /* The first state of a restored cluster is one of its parent, too. The
@@ -276,11 +280,10 @@ static struct tenant *new_from(struct branching *b, struct judge_state state,
     r->restored = state.i;
     memcpy(from.parent.cluster, got->cluster, sizeof(from.parent.cluster));
     from.parent.point = (struct point){got->revision, got->sum};
-    /* The id of a cluster is a hash of its first state, so a trial and the real
-     * restore can have the same one. Avoid that if old files are deleted,
-     * because only these show that such clusters differ. */
-    from.number = b->w.has_periods ? (uint64_t)b->judge.n_records << 32 | n
-                                   : sum.keys + sum.users + got->sum + n;
+    /* A cluster of one has a random id. That of a larger one is a hash of its
+     * first state, so a trial and the real restore can have the same one. */
+    from.number = n == 1 ? (uint64_t)b->judge.n_records << 32 | n
+                         : sum.keys + sum.users + got->sum + n;
     kvstore_go_on_at(got->store, kvstore_revision(got->store) + 1000000000);
     t = tenant_new(&b->w, n, r, &from);
     t->has_copy = mark_copies(b, t);
@@ -302,7 +305,39 @@ static void restore(struct branching *b)
     state = read_some(b, &b->w.place, &got);
     if (state.record != NULL) {
         note(b, "restored", got.revision);
-        b->tenants[find_seat(b)] = new_from(b, state, &got);
+        b->tenants[find_seat(b)] = new_from(b, state, &got, pick_size(b));
+    }
+    archive_state_release(&got);
+}
+
+/* Abandon a restored cluster, and restore its source again, with the same
+ * members. */
+static void repeat_restore(struct branching *b, size_t seat)
+{
+    const struct record *attempt = b->tenants[seat]->record;
+    const struct record *parent = attempt->parent;
+    const struct medium *v = &b->w.place.v;
+    const struct place_file *source = NULL;
+    uint64_t n = b->tenants[seat]->n;
+    struct archive_state got;
+
+    for (size_t i = 0; i < v->n; i++) {
+        if (v->files[i].record == parent && v->files[i].fate == FATE_PRESENT) {
+            source = &v->files[i];
+        }
+    }
+    if (source == NULL) {
+        return;
+    }
+    struct archive_moment at = {
+        .revision = parent->states[attempt->restored].point.revision};
+    struct judge_state state =
+        judge_read(&b->judge, &b->w.place, source, &at, &got);
+
+    if (state.record != NULL) {
+        end(b, seat);
+        note(b, "restored again", got.revision);
+        b->tenants[seat] = new_from(b, state, &got, n);
     }
     archive_state_release(&got);
 }
@@ -387,6 +422,8 @@ static void strike(struct branching *b)
         restart(b, t);
     } else if (what >= 8 && what <= 10 && t->n > 1) {
         toggle_member(b, t);
+    } else if ((what == 11 || what == 12) && t->record->parent != NULL) {
+        repeat_restore(b, seat);
     } else if (what >= 16) {
         strike_place(b);
     }
@@ -400,7 +437,7 @@ static void pass_second(struct branching *b, bool is_calm)
     b->s->now += SIM_S;
     p->bucket.now_s++;
     for (size_t i = 0; i < TENANTS; i++) {
-        writes[i] = pick(b, 4) > (is_calm ? 2 : 0);
+        writes[i] = !b->is_quiet && pick(b, 4) > (is_calm ? 2 : 0);
     }
     for (int k = 0; k < TICKS; k++) {
         b->w.now_ms += 1000 / TICKS;
@@ -491,6 +528,37 @@ static void finish(struct branching *b)
     }
 }
 
+static void wait_a_day(struct branching *b)
+{
+    skip(b, DAY_S);
+    for (int i = 0; i < CALM_S; i++) {
+        pass_second(b, true);
+    }
+}
+
+/* Let two days pass without writes. The first brings a new base, and the second
+ * is longer than any period. All files that a running cluster with a period had
+ * before must then be gone. */
+static void check_quiet_expiry(struct branching *b)
+{
+    const struct medium *v = &b->w.place.v;
+    size_t n_before = v->n;
+
+    b->is_quiet = true;
+    wait_a_day(b);
+    wait_a_day(b);
+    for (size_t i = 0; i < n_before && !b->w.place.has_failed; i++) {
+        const struct place_file *f = &v->files[i];
+
+        if (f->fate == FATE_PRESENT && f->keep_s != 0 &&
+            f->record->is_running) {
+            checker_fail(b->s->checker, "I46",
+                         "%s does not expire while nobody writes", f->name);
+        }
+    }
+    read_moment(b, &b->w.place);
+}
+
 static void release(struct branching *b)
 {
     for (size_t i = 0; i < TENANTS; i++) {
@@ -533,8 +601,13 @@ void branches_run(struct sim *s)
         }
     }
     finish(&b);
+    /* A copy of a machine may need the files of the original for longer. */
+    if (b.w.has_periods && !b.has_copies && !b.has_images) {
+        check_quiet_expiry(&b);
+    }
     place_check_bases(&b.w.place);
     place_check_spans(&b.w.place);
+    place_check_keys(&b.w.place);
     s->n_archived += b.judge.n_returned;
     release(&b);
 }

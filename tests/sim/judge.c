@@ -89,18 +89,13 @@ static int64_t first_time(const struct place *p, const struct record *of)
 
 /* --- copies and rollbacks --- */
 
-static const char *original_cluster(const struct record *of)
-{
-    return of->parent == NULL ? of->cluster : original_cluster(of->parent);
-}
-
 /* Return whether two machines have continued one state, in the family of `of`.
  * Two restores that give the same id and revision look like that, too. */
 static bool has_forks(const struct judge *j, const struct record *of)
 {
     for (size_t i = 0; i < j->n_records; i++) {
         const struct record *one = j->records[i];
-        bool is_kin = strcmp(original_cluster(one), original_cluster(of)) == 0;
+        bool is_kin = strcmp(record_original(one), record_original(of)) == 0;
 
         for (size_t k = 0; is_kin && k < i; k++) {
             if (record_has(j->records[k], one, 0)) {

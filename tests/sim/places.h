@@ -212,6 +212,12 @@ void place_end_copy(struct place *from, struct place *to);
 /* Check that no restored state depends on the base with which it begins. */
 void place_check_bases(struct place *p);
 
+/* --- keyholders.c --- */
+
+/* Check what a reader gets who has lost one of the two keys, and what happens
+ * if somebody adds plain files. Does nothing without encryption. */
+void place_check_keys(struct place *p);
+
 /* --- spans.c --- */
 
 /* Return whether a refusal offers a path that has the moment, or that only

@@ -210,6 +210,11 @@ bool record_has(const struct record *r, const struct record *other, size_t i)
             strcmp(r->cluster, other->cluster) == 0);
 }
 
+const char *record_original(const struct record *r)
+{
+    return r->parent == NULL ? r->cluster : record_original(r->parent);
+}
+
 bool record_descends(const struct record *r, const struct record *other)
 {
     while (r != NULL && strcmp(r->cluster, other->cluster) != 0) {

@@ -69,6 +69,9 @@ bool record_has(const struct record *r, const struct record *other, size_t i);
 /* Return whether the cluster of `r` is that of `other`, or descends from it. */
 bool record_descends(const struct record *r, const struct record *other);
 
+/* Return the id of the first cluster from which that of `r` descends. */
+const char *record_original(const struct record *r);
+
 /* Return the checksums of a store that was read from an archive. */
 struct record_sum record_sum_of(const struct kvstore *store);
 

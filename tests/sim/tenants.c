@@ -22,6 +22,10 @@
 /* Time after a fault from which a cluster counts as healthy. */
 #define HEALTHY_MS 14000
 
+/* A cluster has a few hundred revisions. If it reports far more as lost, it has
+ * measured the distance to another attempt at its restore. */
+#define LOST_MAX 10000
+
 static int64_t wall_of(const struct tenant *t)
 {
     return t->w->place.bucket.now_s + t->ahead_s;
@@ -96,14 +100,32 @@ static bool seems_ended(const struct place *p, const struct place_file *f,
     return true;
 }
 
+/* Return whether `f` is of a cluster of our family that has been silent for its
+ * period. Our own descendants only count if no client has written to them, as
+ * far as the archive shows. */
+static bool is_left_over(const struct tenant *t, const struct place_file *f)
+{
+    const struct record *of = f->record;
+    bool is_written = false;
+
+    for (size_t i = 1; i <= f->state; i++) {
+        is_written |= of->states[i].is_written;
+    }
+    if (is_written && record_descends(of, t->record)) {
+        return false;
+    }
+    return strcmp(record_original(of), record_original(t->record)) == 0 &&
+           seems_ended(&t->w->place, f, wall_of(t));
+}
+
 static void on_expired(struct archivist *g, const struct place_file *f)
 {
     const struct tenant *t = tenant_of(g);
 
-    if (!record_descends(t->record, f->record)) {
+    if (!record_descends(t->record, f->record) && !is_left_over(t, f)) {
         checker_fail(g->place->checker, "I46",
-                     "cluster %s deletes %s, although it does not descend from "
-                     "that cluster",
+                     "cluster %s deletes %s, although that is neither of an "
+                     "ancestor nor of an abandoned restore",
                      t->record->cluster, f->name);
     }
     if (f->f.until + (int64_t)f->keep_s > wall_of(t)) {
@@ -127,6 +149,11 @@ static void on_expired(struct archivist *g, const struct place_file *f)
 
 static void check_no_alarm(const struct tenant *t, const struct archivist *g)
 {
+    if (g->a.n_lost > LOST_MAX) {
+        checker_fail(g->place->checker, "I46",
+                     "node %d reports %" PRIu64 " lost revisions",
+                     (int)g->n->id, g->a.n_lost);
+    }
     if (is_healthy(t) && archive_problem(&g->a) != NULL) {
         checker_fail(g->place->checker, "I46",
                      "node %d of the healthy cluster %s reports: %s",
