@@ -44,8 +44,8 @@ struct s3 {
     /* The last request has failed in a way that may be due to its connection,
      * which can lead to a broken server behind a load balancer. */
     bool needs_new_connection;
-    /* The last s3_call ended with a refusal, but an earlier try of it had no
-     * clear response. That try may have succeeded, and caused the refusal. */
+    /* A try of the last s3_call had no clear response. If the call has failed,
+     * that try may still have succeeded, and caused the later refusal. */
     bool may_have_succeeded;
     struct s3_ahead ahead;
 };

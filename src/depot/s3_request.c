@@ -155,7 +155,6 @@ static int repeat_request(struct s3 *s, const struct s3_request *r,
 {
     unsigned n_timeouts = 0;
     bool has_renewed = false;
-    bool is_in_doubt = false;
 
     for (unsigned i = 1;; i++) {
         s->x.status = 0;
@@ -181,14 +180,11 @@ static int repeat_request(struct s3 *s, const struct s3_request *r,
             rc = -EIO;
         }
         s->needs_new_connection = rc == -EAGAIN;
-        if (rc != -EAGAIN) {
-            s->may_have_succeeded = is_in_doubt && rc < 0 && s->x.status != 0;
+        s->may_have_succeeded |=
+            rc == -EAGAIN && is_sent && leaves_doubt(&s->x);
+        if (rc != -EAGAIN || i == TRIES || n_timeouts == TIMEOUTS_MAX) {
             return rc;
         }
-        if (i == TRIES || n_timeouts == TIMEOUTS_MAX) {
-            return rc;
-        }
-        is_in_doubt |= is_sent && leaves_doubt(&s->x);
         s->system.sleep_ms(s->system.ctx, FIRST_PAUSE_MS << (i - 1));
     }
 }

@@ -170,8 +170,22 @@ static enum owner find_owner(struct s3_upload *u)
     return owner;
 }
 
-/* The last request of the upload was refused with `rc`, but an earlier try of
- * it may have stored the file. Return 0 if it has. If we cannot tell, we say
+/* Return whether we should look for our file, now that the last request of the
+ * upload has ended with `rc`. A plain PUT only stumbles over its own file if
+ * the store forbids overwriting. Its other errors mean that the store is down,
+ * and more requests would only delay that news. */
+static bool is_in_doubt(const struct s3_upload *u, int rc)
+{
+    bool is_plain_put = u->id == NULL && !u->upload.keeps_existing;
+
+    if (rc == 0 || !u->s->may_have_succeeded) {
+        return false;
+    }
+    return !is_plain_put || rc == -EACCES;
+}
+
+/* The last request of the upload has failed with `rc`, but one of its tries may
+ * have stored the file. Return 0 if it has. If we cannot tell, we say
  * so, because "already exists" or "discarded" could be untrue. */
 static int settle_doubt(struct s3_upload *u, int rc)
 {
@@ -189,8 +203,9 @@ static int settle_doubt(struct s3_upload *u, int rc)
         return rc;
     }
     if (!is_misleading) {
-        return errmsg_prefix(why, rc,
-                             "an earlier try may have stored the file");
+        return errmsg_prefix(
+            why, rc,
+            "the upload may have succeeded, but its last request has failed");
     }
     return errmsg_text(
         why, -EIO,
@@ -319,7 +334,7 @@ int s3_upload_commit(struct depot_upload *upload)
         }
         rc = complete_parts(u);
     }
-    return u->s->may_have_succeeded ? settle_doubt(u, rc) : rc;
+    return is_in_doubt(u, rc) ? settle_doubt(u, rc) : rc;
 }
 
 /* --- aborting uploads --- */

@@ -144,6 +144,48 @@ TEST(test_own_file_is_recognized_or_reported_as_unknown)
     }
 }
 
+static enum mem_fault fail_later_writes(void *ctx, const struct s3_exchange *x)
+{
+    bool is_write = strcmp(x->method, "GET") != 0;
+
+    return is_write && way.n_requests >= failing ? fault : MEM_NO_FAULT;
+}
+
+TEST(test_own_file_is_recognized_if_all_responses_are_lost)
+{
+    way.fault = fail_later_writes;
+    fault = MEM_GATEWAY_TIMEOUT;
+    for_each_row (i, setups) {
+        for_each_row (j, contents) {
+            empty_bucket(&setups[i]);
+            failing = last_request(contents[j]);
+            int rc = upload(contents[j], true);
+
+            expect_content(contents[j]);
+            if (setups[i].can_prove) {
+                assert_int_equal(rc, 0);
+            } else {
+                expect_doubt(rc);
+            }
+        }
+    }
+}
+
+static enum mem_fault forbid_overwriting(void *ctx, const struct s3_exchange *x)
+{
+    if (strcmp(x->method, "PUT") == 0 && bucket.objects.n > 0) {
+        return MEM_DENY;
+    }
+    return way.n_requests == 0 ? MEM_LOSE_RESPONSE : MEM_NO_FAULT;
+}
+
+TEST(test_own_file_is_recognized_if_it_may_not_be_overwritten)
+{
+    way.fault = forbid_overwriting;
+    assert_int_equal(upload("small", false), 0);
+    assert_int_equal(upload("other", false), -EACCES);
+}
+
 TEST(test_file_of_another_is_never_taken_for_ours)
 {
     static const struct {
