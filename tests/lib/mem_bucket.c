@@ -8,7 +8,6 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/os/time_text.h"
-#include "tests/lib/mem_signature.h"
 
 #define KEY_BYTES_MAX 1024
 #define PARTS_MAX     10000
@@ -197,7 +196,7 @@ static bool refuse_signer(struct mem_bucket *b, struct s3_exchange *x)
     if (llabs(timegm(&tm) - b->now_s) > 900) {
         return refuse(x, 403, "RequestTimeTooSkewed");
     }
-    struct mem_refusal r = mem_signature_check(x, "SECRET");
+    struct mem_refusal r = mem_signature_check(x, &b->signing_key);
 
     return r.code != NULL && refuse(x, r.status, r.code);
 }

@@ -17,6 +17,7 @@
 #define TESTS_LIB_MEM_BUCKET_H
 
 #include "src/depot/s3.h"
+#include "tests/lib/mem_signature.h"
 
 #define MEM_AGENT_PATH "/v1/credentials"
 #define MEM_AGENT_URL  "http://127.0.0.1:9001" MEM_AGENT_PATH
@@ -74,6 +75,7 @@ struct mem_bucket {
     uint64_t bytes_put;
     uint64_t n_changed; /* objects that were replaced with other content */
     uint64_t last_id;
+    struct mem_signing_key signing_key;
 };
 
 void mem_bucket_init(struct mem_bucket *b);

@@ -161,43 +161,54 @@ static void put_canonical_request(struct buf *out, const struct s3_exchange *x)
 
 /* --- the checks --- */
 
-/* Replace `key` with the HMAC of `text` under that key. */
-static void derive(struct buf *key, struct bytes text)
+/* `out` may be the same as key.data. */
+static void sign(struct bytes key, struct bytes text,
+                 uint8_t out[SHA256_DIGEST_LENGTH])
 {
-    uint8_t next[SHA256_DIGEST_LENGTH];
+    uint8_t hash[SHA256_DIGEST_LENGTH];
 
-    (void)HMAC(EVP_sha256(), key->data, (int)key->len, text.data, text.len,
-               next, NULL);
-    buf_reset(key);
-    (void)buf_append(key, next, sizeof(next));
+    (void)HMAC(EVP_sha256(), key.data, (int)key.len, text.data, text.len, hash,
+               NULL);
+    memcpy(out, hash, sizeof(hash));
 }
 
-static bool has_right_signature(const struct s3_exchange *x, const char *secret)
+static void derive_key(struct mem_signing_key *key, struct bytes scope)
+{
+    (void)snprintf(key->scope, sizeof(key->scope), "%.*s", (int)scope.len,
+                   scope.data);
+    sign(text_bytes("AWS4SECRET"), text_cut(&scope, '/'), key->bytes);
+    while (scope.len > 0) {
+        sign((struct bytes){key->bytes, sizeof(key->bytes)},
+             text_cut(&scope, '/'), key->bytes);
+    }
+}
+
+static bool has_right_signature(const struct s3_exchange *x,
+                                struct mem_signing_key *key)
 {
     struct bytes date = mem_request_field(x, "x-amz-date");
     struct bytes scope = authorization(x, "Credential=");
+    uint8_t signature[SHA256_DIGEST_LENGTH];
     struct buf request = {0};
     struct buf text = {0};
-    struct buf key = {0};
 
     (void)text_cut(&scope, '/'); /* the id of the key */
+    if (!text_is(scope, key->scope)) {
+        derive_key(key, scope);
+    }
     put_canonical_request(&request, x);
     (void)buf_printf(&text, "AWS4-HMAC-SHA256\n%.*s\n%.*s\n", (int)date.len,
                      date.data, (int)scope.len, scope.data);
     put_sha256(&text, buf_bytes(&request));
-    (void)buf_printf(&key, "AWS4%s", secret);
-    while (scope.len > 0) {
-        derive(&key, text_cut(&scope, '/'));
-    }
-    derive(&key, buf_bytes(&text));
+    sign((struct bytes){key->bytes, sizeof(key->bytes)}, buf_bytes(&text),
+         signature);
     buf_reset(&text);
-    mem_put_hex(&text, buf_bytes(&key));
+    mem_put_hex(&text, (struct bytes){signature, sizeof(signature)});
     bool is_right =
         bytes_equal(buf_bytes(&text), authorization(x, "Signature="));
 
     buf_release(&request);
     buf_release(&text);
-    buf_release(&key);
     return is_right;
 }
 
@@ -259,12 +270,12 @@ static bool has_right_md5(const struct s3_exchange *x)
 }
 
 struct mem_refusal mem_signature_check(const struct s3_exchange *x,
-                                       const char *secret)
+                                       struct mem_signing_key *key)
 {
     if (!signs_all_fields(x)) {
         return (struct mem_refusal){403, "AccessDenied"};
     }
-    if (!has_right_signature(x, secret)) {
+    if (!has_right_signature(x, key)) {
         return (struct mem_refusal){403, "SignatureDoesNotMatch"};
     }
     if (!has_right_sha256(x)) {

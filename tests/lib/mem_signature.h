@@ -12,13 +12,21 @@ struct mem_refusal {
     const char *code; /* NULL if the request is accepted */
 };
 
+/* The key for the signatures of one day. Deriving it for each request would
+ * slow the simulator down, so we keep the last one. All zeros at first. */
+struct mem_signing_key {
+    char scope[80];
+    uint8_t bytes[32];
+};
+
 /* Return the value of a header field of the request, or empty bytes. */
 struct bytes mem_request_field(const struct s3_exchange *x, const char *name);
 
 /* Check that the request signs all that it must, that its signature was made
- * with `secret`, and that its body matches the digests in its header. */
+ * with the secret "SECRET", and that its body matches the digests in its
+ * header. */
 struct mem_refusal mem_signature_check(const struct s3_exchange *x,
-                                       const char *secret);
+                                       struct mem_signing_key *key);
 
 /* Append the MD5 of `v` as 16 bytes. */
 void mem_put_md5(struct buf *out, struct bytes v);
