@@ -31,6 +31,19 @@ static int write_at(struct vfs_file *base, const struct iovec *iov,
     return 0;
 }
 
+static int64_t read_some(struct vfs_file *base, void *p, size_t len,
+                         uint64_t off)
+{
+    struct memory_file *f = container_of(base, struct memory_file, vfs);
+
+    if (off >= f->content.len) {
+        return 0;
+    }
+    len = min_size(len, f->content.len - (size_t)off);
+    memcpy(p, f->content.data + off, len);
+    return (int64_t)len;
+}
+
 static int read_at(struct raft_file *base, uint8_t *p, size_t len, uint64_t off,
                    struct errmsg *em)
 {
@@ -52,7 +65,8 @@ static void close_raft(struct raft_file *base)
 
 struct memory_file *memory_file_new(void)
 {
-    static const struct vfs_file_ops vfs_ops = {.pwritev = write_at};
+    static const struct vfs_file_ops vfs_ops = {.pread = read_some,
+                                                .pwritev = write_at};
     static const struct raft_file_ops raft_ops = {.read = read_at,
                                                   .close = close_raft};
     struct memory_file *f = xcalloc(1, sizeof(*f));
