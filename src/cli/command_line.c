@@ -300,6 +300,38 @@ static int find_archive_key(struct command_line *c, options_getenv *env,
     return 0;
 }
 
+/* Take the URL and the archive key from --node-settings, unless we have got
+ * them in another way. If the variable for the key is set but empty, the user
+ * wants a plain backup even though the node has a key. */
+static int complete_from_node(struct command_line *c, options_getenv *env,
+                              void *ctx, struct errmsg *em)
+{
+    bool has_key_variable =
+        c->credentials.env_file.values[CLIENT_ARCHIVE_KEY] != NULL ||
+        env(ctx, client_variables[CLIENT_ARCHIVE_KEY]) != NULL;
+    int rc = local_node_read(&c->node, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (c->archive_key == NULL && !has_key_variable) {
+        c->archive_key = local_node_archive_key(&c->node);
+    }
+    if (c->url_source != URL_DEFAULT) {
+        return 0;
+    }
+    rc = local_node_locate(&c->node, &c->to.tls, em);
+    if (rc < 0) {
+        return rc;
+    }
+    ASSERT(c->n_urls == 1);
+    xfree(c->urls[0]);
+    c->urls[0] = xstrdup(c->node.url);
+    c->words[0] = c->to.url = c->urls[0];
+    c->url_source = URL_FROM_NODE;
+    return 0;
+}
+
 int command_line_parse(const struct cli_command *command, int argc,
                        char *const *argv, options_getenv *env, void *env_ctx,
                        struct command_line *out, struct errmsg *em)
@@ -327,6 +359,9 @@ int command_line_parse(const struct cli_command *command, int argc,
     if (rc == 0) {
         rc = find_archive_key(out, env, env_ctx, em);
     }
+    if (rc == 0 && out->node.path != NULL) {
+        rc = complete_from_node(out, env, env_ctx, em);
+    }
     if (rc == 0 && out->n_urls > 0 && p.member_flag != NULL) {
         rc = errmsg_text(
             em, ERR_USAGE,
@@ -343,6 +378,7 @@ void command_line_release(struct command_line *c)
         xfree(c->urls[i]);
     }
     xfree(c->member_argv);
+    local_node_release(&c->node);
     buf_release(&c->typed_connection);
     age_keys_free(c->keys);
     credentials_release(&c->credentials);

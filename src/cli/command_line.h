@@ -4,6 +4,7 @@
 #ifndef SRC_CLI_COMMAND_LINE_H
 #define SRC_CLI_COMMAND_LINE_H
 
+#include "src/cli/local_node.h"
 #include "src/client/credentials.h"
 #include "src/server/flag.h"
 #include "src/depot/age_keys.h"
@@ -29,6 +30,7 @@
 enum url_source {
     URL_TYPED,
     URL_FROM_VARIABLE, /* in the environment, or in --env-file */
+    URL_FROM_NODE,     /* by --node-settings */
     URL_DEFAULT,
 };
 
@@ -51,6 +53,7 @@ struct command_line {
     struct endpoint to;           /* the member to call, one of `urls` */
     enum url_source url_source;
     struct credentials credentials;
+    struct local_node node; /* --node-settings */
     /* The connection_flags that were typed, for a command that we suggest. */
     struct buf typed_connection;
     struct age_keys *keys; /* read from archive_key, or NULL; owned */

@@ -54,6 +54,16 @@ class Service(Process):
         defaults = "".join(value + "\n" for name, value in self.lines if name == "Environment")
         return dict(assignments(own(defaults) + (file.read_text() if file.exists() else "")))
 
+    def load_credential(self):
+        """Copy the file of LoadCredential, and return the variable that leads to the copy."""
+        if "LoadCredential" not in self.unit:
+            return {}
+        name, path = self.unit["LoadCredential"].split(":")
+        directory = self.log_path + ".credentials"
+        os.makedirs(directory, exist_ok=True)
+        shutil.copy(self.computer.own(path), os.path.join(directory, name))
+        return {"CREDENTIALS_DIRECTORY": directory}
+
     def start(self):
         """Return whether the service has reported that it is ready, or has done its job."""
         if self.is_running():
@@ -69,7 +79,7 @@ class Service(Process):
             notices.bind(address)
             notices.setblocking(False)
             self.spawn(self.computer.namespace.command("sh", "-c", command), directory, {
-                **self.computer.test.env, **self.variables(), "NOTIFY_SOCKET": address,
+                **self.computer.test.env, **self.variables(), **self.load_credential(), "NOTIFY_SOCKET": address,
                 "JOURNAL_STREAM": "%d:%d" % (journal.st_dev, journal.st_ino)})
 
             def is_ready():
@@ -94,6 +104,8 @@ class Service(Process):
 
 class Computer:
     """`test` is a guides.Guide."""
+
+    PLAYED = ("ssh", "scp", "systemctl", "journalctl")  # the methods of these names replace the programs
 
     def __init__(self, test, namespace, address):
         self.test, self.namespace, self.address = test, namespace, address
@@ -157,7 +169,9 @@ class Computer:
 
     def enter(self, command, shown=None, status=0):
         program = command.split()[0]
-        if program in ("ssh", "scp", "systemctl", "journalctl"):
+        if " | ssh " in command:
+            return self.pipe_to_ssh(*command.split(" | ssh "))
+        if program in self.PLAYED:
             return getattr(self, program)(*shlex.split(command)[1:]) or ""
         if RESTORES_SERVICE.match(command):
             command += " --data-dir /var/lib/raftexample"
@@ -186,6 +200,12 @@ class Computer:
         end, pipe = words.index("|"), self.root + "/pipe"
         remote.enter("%s >%s" % (" ".join(words[:end]), pipe))
         return self.enter("%s '<%s'" % (shlex.join(words[end + 1:]), pipe))
+
+    def pipe_to_ssh(self, command, arguments):
+        host, *words = shlex.split(arguments)
+        pipe = self.root + "/pipe"
+        self.enter("%s >%s" % (command, pipe))
+        return self.ssh(host, *words, "<" + pipe)
 
     def scp(self, *words):
         host, path = words[-1].split(":")

@@ -55,6 +55,8 @@ def needs(*programs):
 
 @unittest.skipIf(MISSING, MISSING)
 class Guide(unittest.TestCase):
+    COMPUTER = Computer
+
     def setUp(self):
         self.dir = self.enterContext(tempfile.TemporaryDirectory())
         os.symlink(BINARY, self.dir + "/raftexample")
@@ -64,13 +66,13 @@ class Guide(unittest.TestCase):
         self.used = set()
         self.network = self.enterContext(machines.Machines(0, self.dir))
         self.computers = {}
-        self.you = Computer(self, self.network.network, "you")
+        self.you = self.COMPUTER(self, self.network.network, "you")
         self.three = [self.add_machine(n) for n in (1, 2, 3)]
 
     def add_machine(self, n):
         machine = machines.Machine(self.network.network, n, self.dir)
         self.network.all.append(machine)
-        self.computers[machine.address] = Computer(self, machine, machine.address)
+        self.computers[machine.address] = self.COMPUTER(self, machine, machine.address)
         return self.computers[machine.address]
 
     def filled_in(self, text, own_values=None):
@@ -172,17 +174,24 @@ class Guide(unittest.TestCase):
         self.you.type(wait)
         self.assert_has_greeting()
 
-    def make_daily_backup(self, *more_settings):
+    def make_daily_backup(self):
         """Return the file that the service has written."""
-        copy, install, lines, start = blocks("backup.md", "Daily backups")
         first = self.three[0]
-        self.you.type(copy)
-        first.type(install)
-        for text in (lines, *more_settings):
-            first.add_settings(text, "raftexample-backup")
-        first.type(start)
-        file, = first.type("ls -d /var/lib/raftexample-backups/*").splitlines()
-        return file
+        first.type(*blocks("backup.md", "Daily backups"))
+        return first.type("ls -t /var/lib/raftexample-backups/*").splitlines()[0]
+
+    # --- secure.md ---
+
+    def turn_on_tokens(self):
+        """Your own commands then use the token that may do anything. It is the word "root"."""
+        compute_hash, tokens, add_for_backups, give_to_backups, install, setting, _ = blocks("secure.md", "Tokens")
+        self.you.type(compute_hash)
+        self.you.write("tokens", tokens)
+        self.you.type(add_for_backups)
+        self.type_for_each(give_to_backups)
+        self.type_for_each(install)
+        self.you.type("export RAFTEXAMPLE_TOKEN=root")
+        self.restart_one_at_a_time(setting)
 
     # --- sites.md ---
 

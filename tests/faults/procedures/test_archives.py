@@ -49,7 +49,7 @@ class Archives(Guide):
         self.assertIn("swordfish", text)
 
         self.you.type("raftexample backup cluster.backup")
-        for file in ("cluster.backup", self.make_daily_backup(setting)):
+        for file in ("cluster.backup", self.make_daily_backup()):
             self.you.type("age -d -i archive.key %s | grep -a swordfish >/dev/null" % file)
         self.assertIn("swordfish", self.you.type(blocks("troubleshooting.md", "Keys are wrong")[0]))
         self.restore_all_machines()

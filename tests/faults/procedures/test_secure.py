@@ -72,11 +72,10 @@ class Secure(Guide):
     @follows("secure.md", "Tokens")
     def test_tokens(self):
         self.set_up_three()
-        compute_hash, tokens, install, setting, use = blocks(PAGE, "Tokens")
-        self.you.type(compute_hash)
-        self.you.write("tokens", tokens)
-        self.type_for_each(install)
-        self.restart_one_at_a_time(setting)
+        self.turn_on_tokens()
+        self.you.type("grep -q hello " + self.make_daily_backup())
+        self.you.type("unset RAFTEXAMPLE_TOKEN")
+        _, tokens, _, _, install, _, use = blocks(PAGE, "Tokens")
         self.assertEqual(self.you.type(use), "Welcome")
         self.you.type("raftexample get /web/title", status=1)
         self.you.type("RAFTEXAMPLE_TOKEN=example-token raftexample get /greeting", status=1)
@@ -90,10 +89,14 @@ class Secure(Guide):
     @follows("troubleshooting.md", "The root password is lost")
     def test_users_and_a_lost_root_password(self):
         self.set_up_three()
-        for block in blocks(PAGE, "Users"):
-            rights = self.you.type(block)
-        self.assertIn("root", rights)
+        self.three[0].add_settings("RAFTEXAMPLE_TOKEN=of-earlier-times\n", "raftexample-backup")
+        define, create, give_to_backups, enable = blocks(PAGE, "Users")
+        self.you.type(define)
+        self.you.type(create)
+        self.type_for_each(give_to_backups)
+        self.assertIn("root", self.you.type(enable))
         self.assert_has_greeting()
+        self.you.type("grep -q hello " + self.make_daily_backup())
         self.you.type("export RAFTEXAMPLE_USER=root:FORGOTTEN")
         self.you.type("raftexample get /greeting", status=1)
 

@@ -1,0 +1,80 @@
+/* Parses the settings as the node does, so that we get the same defaults. */
+
+#include "src/cli/local_node.h"
+
+#include "src/server/modules.h"
+
+int local_node_read(struct local_node *n, struct errmsg *em)
+{
+    return env_file_read(n->path, ENV_FILE_OF_NODE, &n->settings, em);
+}
+
+const char *local_node_archive_key(const struct local_node *n)
+{
+    const char *file =
+        env_file_get(&n->settings, client_variables[CLIENT_ARCHIVE_KEY]);
+
+    return file != NULL && *file != '\0' ? file : NULL;
+}
+
+static const char *read_setting(void *ctx, const char *name)
+{
+    return env_file_get(ctx, name);
+}
+
+static int parse_settings(struct local_node *n, struct options *out,
+                          struct errmsg *em)
+{
+    static char program[] = "raftexample";
+    char *const argv[] = {program, NULL};
+
+    if (options_parse(1, argv, read_setting, &n->settings, out, em) !=
+        OPTIONS_RUN) {
+        return ERR_INVALID;
+    }
+    /* With --members, this finds the machine's own entry in the list. */
+    return modules_check(out, em);
+}
+
+/* The settings need not name the CA that has issued the node's certificate. We
+ * do not need it either, because we can trust exactly that certificate. If the
+ * node demands a certificate from its clients, we present the same one. */
+static void add_tls_files(struct tls_files *tls, const struct tls_files *node)
+{
+    if (tls->ca == NULL) {
+        /* With --auto-tls, no client verifies the node. */
+        tls->is_auto = node->is_auto;
+        tls->ca = node->is_auto ? NULL : node->cert;
+    }
+    if (tls->cert == NULL && node->ca != NULL) {
+        tls->cert = node->cert;
+        tls->key = node->key;
+    }
+}
+
+int local_node_locate(struct local_node *n, struct tls_files *tls,
+                      struct errmsg *em)
+{
+    struct options o;
+    int rc = parse_settings(n, &o, em);
+
+    if (rc < 0) {
+        options_release(&o);
+        return errmsg_prefix(em, rc, "the node's settings");
+    }
+    /* We use the URL that the node gives to clients rather than the address on
+     * which it listens, because its certificate has to be valid for that URL.
+     */
+    ASSERT(o.n_client_urls > 0);
+    addr_print_url(&o.client_urls[0], n->url);
+    if (o.client_urls[0].is_tls) {
+        add_tls_files(tls, &o.client_tls);
+    }
+    options_release(&o);
+    return 0;
+}
+
+void local_node_release(struct local_node *n)
+{
+    env_file_release(&n->settings);
+}
