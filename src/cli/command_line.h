@@ -94,6 +94,7 @@ struct command_line {
     bool verify;
     bool without_users;
     bool uncommitted;
+    bool salvage;
     bool in_place;
     bool choose;
 };

@@ -1,5 +1,9 @@
 /* Creating a new cluster from what a member of the old one has committed
- * (src/backup/offline_read.h). */
+ * (src/backup/offline_read.h).
+ *
+ * If the member's files are damaged, we can often save their intact part. That
+ * may lose acknowledged writes, so we only do it with --salvage. Without that
+ * flag, every form of the command fails, and shows what the flag would save. */
 
 #include "src/cli/commands.h"
 
@@ -7,12 +11,12 @@
 #include <time.h>
 #include <uv.h>
 
-#include "snap/snapshotter.h"
 #include "src/archive/survivor.h"
 #include "src/backup/data_dir.h"
 #include "src/backup/new_cluster.h"
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
+#include "src/cli/salvage_report.h"
 #include "src/kv/kvstore.h"
 #include "src/os/vfs.h"
 #include "src/seats/directory.h"
@@ -59,7 +63,33 @@ static int find_log(const char *dir, char **out, struct errmsg *em)
     return rc;
 }
 
-/* --- the command "recover" --- */
+/* Find the member in `dir`. After success, call release_member. */
+static int find_member(const char *dir, struct old_member *out,
+                       struct errmsg *em)
+{
+    bool is_snap;
+    int rc = find_log(dir, &out->wal_dir, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    const char *slash = strrchr(out->wal_dir, '/');
+    const char *name = slash != NULL ? slash + 1 : out->wal_dir;
+
+    out->id = max_u64(options_dir_id(name, &is_snap), 1);
+    out->snap_dir = xasprintf("%s-snap", out->wal_dir);
+    out->data_dir = vfs_parent(out->wal_dir);
+    return 0;
+}
+
+static void release_member(struct old_member *old)
+{
+    xfree(old->data_dir);
+    xfree(old->wal_dir);
+    xfree(old->snap_dir);
+}
+
+/* --- reports --- */
 
 static void report_left_out(uint64_t n)
 {
@@ -71,83 +101,170 @@ static void report_left_out(uint64_t n)
                  n);
 }
 
-static void report_age(const struct offline_state *s, uint64_t revision,
-                       const char *archive, const struct age_keys *keys)
+/* Append the time of the last write, and compare it with `archive` unless that
+ * is NULL. */
+static void put_age(const struct offline_state *s, const char *archive,
+                    const struct age_keys *keys, struct buf *out)
 {
+    struct last_write last = {kvstore_revision(s->store), s->written_at};
     struct archived_end archived = {0};
-    struct buf text = {0};
 
     if (archive != NULL) {
         survivor_find_archived(vfs_posix(), archive, keys, &s->identity,
                                &archived);
     }
-    survivor_describe((struct last_write){revision, s->written_at}, time(NULL),
-                      archive, keys, &archived, &text);
-    (void)puts(buf_cstr(&text));
-    buf_release(&text);
+    survivor_describe(last, time(NULL), archive, keys, &archived, out);
+    (void)buf_append_str(out, "\n");
 }
 
-/* Say how to use the newest snapshot of a damaged log, if it can be read. */
-static void offer_snapshot(const char *wal_dir, const char *snap_dir)
-{
-    struct raft_snapshot *snap;
-    struct snapshotter s;
-    struct entry_id id;
+/* --- damaged files --- */
 
-    snapshotter_init(&s, vfs_posix(), snap_dir, NULL);
-    s.only_reads = true;
-    if (snapshotter_newest(&s, &id, NULL) == 0 &&
-        snapshotter_load(&s, id, &snap, NULL) == 0) {
-        log_warn(&command_logger,
-                 "the snapshot of entry %" PRIu64
-                 " can be read. To use it, and lose all later writes, move %s "
-                 "to another place, and recover its data directory",
-                 id.index, wal_dir);
-        raft_snapshot_unref(snap);
+/* A read error counts, too, because it may come from a bad sector. */
+static bool is_damage(int rc)
+{
+    return rc == ERR_DAMAGED || rc == -EIO;
+}
+
+/* Print the error in `em`, and then what --salvage would save. `has_member`
+ * tells whether the operator has described a new member that we could create.
+ * `archive` may be NULL. Empties `em`, so that the error is not printed
+ * again. */
+static void offer_salvage(const struct command_line *l, bool has_member,
+                          const char *archive, const struct old_member *old,
+                          struct errmsg *em)
+{
+    struct offline_state s;
+    struct buf text = {0};
+    struct errmsg why;
+
+    (void)buf_printf(&text, "raftexample recover: %s\n", em->text);
+    em->text[0] = '\0';
+    if (offline_read_intact(vfs_posix(), old->wal_dir, old->snap_dir,
+                            l->uncommitted, &s, &why) < 0) {
+        (void)buf_printf(&text, "%s\n", why.text);
+    } else {
+        if (roster_size(&s.roster) > 1) {
+            (void)buf_append_str(
+                &text,
+                "this member was not alone. If the others still have the data, "
+                "you lose nothing: with --members, it fetches the data from "
+                "them, and otherwise you run raftexample member replace\n");
+        }
+        (void)buf_printf(&text,
+                         "the intact part has %zu keys, as of entry %" PRIu64
+                         " of the log\n",
+                         kvstore_len(s.store), s.index);
+        put_age(&s, archive, l->keys, &text);
+        salvage_put_loss(&s, &text);
+        (void)buf_append_str(&text, "to create a new cluster from the intact "
+                                    "part, without changing the old files:\n");
+        salvage_put_command(l, has_member, old, &s, &text);
     }
-    snapshotter_release(&s);
+    (void)fputs(buf_cstr(&text), stderr);
+    buf_release(&text);
+    offline_state_release(&s);
+}
+
+/* The command has failed before it has read any file. If the files are damaged,
+ * the operator needs to know that more than the original error. We then offer
+ * the salvage, and return true. */
+static bool maybe_offer_salvage(const struct command_line *l,
+                                const char *archive, struct errmsg *em)
+{
+    struct old_member old;
+    struct offline_state s;
+    struct errmsg why;
+
+    if (find_member(l->words[0], &old, NULL) < 0) {
+        return false;
+    }
+    int rc = offline_read(vfs_posix(), NULL, old.wal_dir, old.snap_dir, false,
+                          &s, &why);
+
+    offline_state_release(&s);
+    if (is_damage(rc)) {
+        *em = why;
+        offer_salvage(l, false, archive, &old, em);
+    }
+    release_member(&old);
+    return is_damage(rc);
+}
+
+/* --- creating a new member --- */
+
+/* The caller releases *s, even after an error. */
+static int read_state(const struct command_line *l, const struct options *o,
+                      const struct old_member *old, struct offline_state *s,
+                      struct errmsg *em)
+{
+    if (l->salvage) {
+        return offline_read_intact(vfs_posix(), old->wal_dir, old->snap_dir,
+                                   l->uncommitted, s, em);
+    }
+    int rc = offline_read(vfs_posix(), &command_logger, old->wal_dir,
+                          old->snap_dir, l->uncommitted, s, em);
+
+    if (is_damage(rc) || rc == ERR_WAL_NOT_FOUND || rc == -ENOENT) {
+        offer_salvage(l, true, o->archive, old, em);
+    }
+    return rc;
+}
+
+static int create_member(const struct command_line *l, const struct options *o,
+                         const struct old_member *old, struct offline_state *s,
+                         struct errmsg *em)
+{
+    struct new_cluster c = {
+        .store = s->store, .index = s->index, .term = s->term};
+    struct buf text = {0};
+    int rc;
+
+    /* Describe the old state now, because writing it raises its revision. */
+    put_age(s, o->archive, l->keys, &text);
+    if (l->salvage) {
+        salvage_put_loss(s, &text);
+    }
+    new_cluster_set_parent(&c, &s->identity);
+    rc = new_cluster_write(&c, o, &command_logger, em);
+    if (rc == 0) {
+        if (s->n_uncommitted > 0 && !l->uncommitted) {
+            report_left_out(s->n_uncommitted);
+        }
+        new_cluster_report(&c, o);
+        salvage_put_exchange(old, o, &text);
+        (void)fputs(buf_cstr(&text), stdout);
+    }
+    buf_release(&text);
+    return rc;
 }
 
 static int recover(const struct command_line *l, const struct options *o,
                    struct errmsg *em)
 {
-    struct offline_state s = {.store = NULL};
-    char *wal_dir = NULL;
-    char *snap_dir;
+    struct offline_state s;
+    struct old_member old;
     int rc = new_cluster_check(o, em);
 
+    /* The node's own settings name the old directory as the new one. */
+    if (rc < 0 && strcmp(l->words[0], o->data_dir) == 0) {
+        (void)maybe_offer_salvage(l, o->archive, em);
+    }
     if (rc == 0) {
-        rc = find_log(l->words[0], &wal_dir, em);
+        rc = find_member(l->words[0], &old, em);
     }
     if (rc < 0) {
         return rc;
     }
-    snap_dir = xasprintf("%s-snap", wal_dir);
-    rc = offline_read(vfs_posix(), &command_logger, wal_dir, snap_dir,
-                      l->uncommitted, &s, em);
+    rc = read_state(l, o, &old, &s, em);
     if (rc == 0) {
-        struct new_cluster c = {
-            .store = s.store, .index = s.index, .term = s.term};
-        uint64_t revision = kvstore_revision(s.store);
-
-        new_cluster_set_parent(&c, &s.identity);
-        rc = new_cluster_write(&c, o, &command_logger, em);
-        if (rc == 0 && s.n_uncommitted > 0 && !l->uncommitted) {
-            report_left_out(s.n_uncommitted);
-        }
-        if (rc == 0) {
-            new_cluster_report(&c, o);
-            report_age(&s, revision, o->archive, l->keys);
-        }
-    } else if (rc == ERR_DAMAGED) {
-        offer_snapshot(wal_dir, snap_dir);
+        rc = create_member(l, o, &old, &s, em);
     }
-    kvstore_free(s.store);
-    roster_release(&s.roster);
-    xfree(wal_dir);
-    xfree(snap_dir);
+    offline_state_release(&s);
+    release_member(&old);
     return rc;
 }
+
+/* --- --in-place --- */
 
 static enum seat_recover request_of(const struct command_line *c)
 {
@@ -189,22 +306,13 @@ static int request_in_place(const struct command_line *c,
     return 0;
 }
 
-int recover_run(const struct command_line *c, struct errmsg *em)
+static int recover_in_place(const struct command_line *c, struct errmsg *em)
 {
     const char *dir = c->words[0];
     static const char *const names[] = SEAT_FILE_NAMES;
     struct vfs_file *files[SEAT_FILES] = {NULL};
     int rc = 0;
 
-    if (c->in_place ? c->member_argc > 1 : c->to.forces_changes || c->choose) {
-        return errmsg_text(
-            em, ERR_USAGE,
-            "use either --in-place, with or without --force and --choose, or "
-            "the flags of a new member");
-    }
-    if (!c->in_place) {
-        return command_create_member(c, recover, em);
-    }
     for (size_t i = 0; i <= SEAT_REQUEST && rc == 0; i++) {
         char *path = vfs_join(dir, names[i]);
 
@@ -224,4 +332,37 @@ int recover_run(const struct command_line *c, struct errmsg *em)
         (void)vfs_close(files[i]);
     }
     return rc;
+}
+
+/* --- the command --- */
+
+int recover_run(const struct command_line *c, struct errmsg *em)
+{
+    bool has_member_flags = c->member_argc > 1;
+    int rc;
+
+    if (c->in_place ? has_member_flags : c->to.forces_changes || c->choose) {
+        return errmsg_text(
+            em, ERR_USAGE,
+            "use either --in-place, with or without --force and --choose, or "
+            "the flags of a new member");
+    }
+    /* --in-place overwrites the old files. Damaged ones must stay, because they
+     * may have the only copy of the writes that a salvage gives up. */
+    if (c->in_place && c->salvage) {
+        (void)errmsg_text(em, ERR_USAGE,
+                          "--salvage never changes the old files, so it does "
+                          "not work with --in-place");
+        return maybe_offer_salvage(c, NULL, em) ? ERR_DAMAGED : ERR_USAGE;
+    }
+    if (c->in_place) {
+        rc = recover_in_place(c, em);
+        return rc < 0 && maybe_offer_salvage(c, NULL, em) ? ERR_DAMAGED : rc;
+    }
+    /* A node with damaged files sends the operator here without any flags. */
+    rc = command_create_member(c, recover, em);
+    return rc == ERR_USAGE && !has_member_flags &&
+                   maybe_offer_salvage(c, NULL, em)
+               ? ERR_DAMAGED
+               : rc;
 }

@@ -90,25 +90,6 @@ class Damage(unittest.TestCase):
             node.start()
             self.check_all(node)
 
-    def test_advice_leads_from_a_damaged_log_to_its_snapshot(self):
-        with self.one_node_with_100_keys(snapshot_count=30) as c:
-            node = c[1]
-            wait_for(lambda: node.put("/more", "x").status == 204 and node.status()["snapshot_index"] > 30,
-                     "a snapshot with keys")
-            node.wait_snapshots()
-            node.kill()
-            path = segments(node)[-1]
-            with open(path, "r+b") as f:
-                f.seek(used_bytes(path) // 2)
-                f.write(b"damage")
-            self.refuses(node, "try raftexample recover")
-
-            old = os.path.dirname(node.wal_dir)
-            recover = ("recover", old, "--id", "1", "--cluster", node.url, "--data-dir", old + "/new")
-            self.assertIn("move %s to another place" % node.wal_dir, command(*recover, status=1))
-            os.rename(node.wal_dir, old + "/damaged")
-            self.assertRegex(command(*recover), r"has \d\d+ keys")
-
     def test_file_cut_inside_its_last_record_starts(self):
         with self.one_node_with_100_keys() as c:
             node = c[1]
