@@ -6,6 +6,7 @@ import re
 
 from cluster import wait_for
 from guides import Guide, blocks, follows, needs
+from test_salvage import damage
 
 PAGE = "troubleshooting.md"
 
@@ -44,6 +45,22 @@ class Troubleshooting(Guide):
         os.rename(key + ".away", key)
         computer.type(start)
         self.you.type("raftexample status --wait")
+
+    @follows("troubleshooting.md", "The log of a single node is damaged")
+    def test_damaged_log_of_a_single_node(self):
+        stop, salvage, start = blocks(PAGE, "The log of a single node is damaged")
+        computer = self.three[0]
+        self.install_package(computer)
+        for key in ("/kept", "/damaged", "/later"):
+            computer.type("raftexample put %s hello" % key)
+        computer.type(stop)
+        damage(computer.own("/var/lib/raftexample"), "/damaged")
+        self.assertIn("--id 1 --cluster 1=http://127.0.0.1:9021",
+                      computer.type("raftexample recover /var/lib/raftexample", status=1))
+        computer.type(salvage)
+        computer.type(start)
+        computer.type("$ raftexample get /kept\nhello")
+        computer.type("raftexample get /later", status=1)
 
     @follows("troubleshooting.md", "There are two histories")
     def test_two_histories(self):
