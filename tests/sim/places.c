@@ -53,6 +53,7 @@ void place_init(struct place *p, struct checker *checker, struct choices *c,
         p->bucket.web_token = "pod";
         sim_vfs_put(p->v.disk, "token", text_bytes("pod"));
     }
+    p->bucket.uses_kms = is_bucket && choose(c, SITE_SWARM, 2) == 1;
 }
 
 void medium_release(struct medium *v)
