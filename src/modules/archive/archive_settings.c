@@ -6,14 +6,18 @@
  * member announces in its hello where it archives, and with which key.
  *
  *   the other member         we                 what we do
- *   encrypts, same place     have no key        stop writing, raise the alarm
- *   encrypts, same place     lack its key       raise the alarm
- *   is plain, same place     encrypt            raise the alarm, if it uploads
- *   encrypts, another place  have no key        warn
+ *   encrypts our bucket      have no key        stop writing, raise the alarm
+ *   encrypts our bucket      lack its key       raise the alarm
+ *   uploads plain files      encrypt            raise the alarm
+ *   encrypts our path        have no key        warn, and list more often
+ *   encrypts another place   have no key        warn
  *
  * Only a member without any key stops. If two members lacked each other's key
  * and both stopped, the cluster would have no archive at all. Different places
- * are no mistake by themselves, because each site may have its own archive. */
+ * are no mistake by themselves, because each site may have its own archive.
+ *
+ * The same path may lead to another disk on each machine. Only a listing shows
+ * whether we share the directory, and it stops us if we lack a key of it. */
 
 #include "src/modules/archive/archive_internal.h"
 
@@ -21,6 +25,9 @@
 #include "src/base/log.h"
 #include "src/node/members/members.h"
 #include "src/node/services.h"
+
+/* Interval of listings while another member may be encrypting our directory. */
+#define WATCHFUL_LIST_MS 1000
 
 uint64_t archive_place_sum(const struct archive *a, bool is_encrypted)
 {
@@ -87,12 +94,15 @@ static void find_encrypter(struct archive *a)
         if (id == a->o.id || !raftnode_peer_hello(a->o.node, id, &h)) {
             continue;
         }
-        if (encrypts_here(a, &h)) {
+        if (a->is_bucket && encrypts_here(a, &h)) {
             a->encrypter = id;
         } else if (id == a->encrypter) {
             a->encrypter = 0;
         } else if (h.archive.key != 0) {
             a->encrypter_elsewhere = id;
+        }
+        if (!a->is_bucket && encrypts_here(a, &h)) {
+            a->list_ms = min_u64(a->list_ms, a->now_ms + WATCHFUL_LIST_MS);
         }
     }
 }
@@ -142,7 +152,7 @@ static int compare_with_key(const struct archive *a, struct errmsg *em)
                                "and give it the same --archive-key",
                                id, a->o.dir);
         }
-        if (encrypts_here(a, &h) && has_unknown_key(a, &h)) {
+        if (a->is_bucket && encrypts_here(a, &h) && has_unknown_key(a, &h)) {
             return errmsg_text(em, ERR_ARCHIVE_KEY,
                                "member %" PRI_MEMBER
                                " encrypts %s with a key that this member "
