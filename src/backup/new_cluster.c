@@ -468,6 +468,28 @@ int new_cluster_write(const struct new_cluster *c, const struct options *o,
     return rc;
 }
 
+static const char *next_step(const struct new_cluster *c,
+                             const struct options *o)
+{
+    if (o->given.members != NULL && !o->given.has_ids) {
+        return "next: start the nodes on all machines. Do not run this command "
+               "on the others: they start empty, and join this one";
+    }
+    if (o->n_cluster == 1 && !o->given.has_ids) {
+        return "next: start the node with the same settings";
+    }
+    if (o->n_cluster == 1) {
+        return "next: start it with this --data-dir, and with --members or the "
+               "same --id and --cluster";
+    }
+    if (c->next != NULL) {
+        return c->next;
+    }
+    return "next: run this command for the other members, with the same source "
+           "and the same --cluster. Then start each member with its --id, "
+           "--cluster and --data-dir";
+}
+
 void new_cluster_report(const struct new_cluster *c, const struct options *o)
 {
     (void)printf("member %" PRIu64 " of a new cluster of %zu has %zu keys in "
@@ -478,12 +500,5 @@ void new_cluster_report(const struct new_cluster *c, const struct options *o)
     } else {
         (void)printf("as of entry %" PRIu64 " of the old log\n", c->index);
     }
-    (void)puts(
-        o->n_cluster == 1 ? "next: start it with this --data-dir, and with "
-                            "--members or the same --id and --cluster"
-        : c->next != NULL
-            ? c->next
-            : "next: run this command for the other members, with the same "
-              "source and the same --cluster. Then start each member with its "
-              "--id, --cluster and --data-dir");
+    (void)puts(next_step(c, o));
 }

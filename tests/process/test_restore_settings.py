@@ -54,7 +54,7 @@ class Settings(unittest.TestCase):
     def test_machine_finds_itself(self):
         members = ("--members", "http://192.0.2.1:1,http://127.0.0.1:2", "--data-dir", self.data)
         self.assertIn("no member is c", run("restore", self.backup, *members, "--name", "c", status=2).stderr)
-        run("restore", self.backup, *members)
+        self.assertIn("Do not run this command on the others", run("restore", self.backup, *members).stdout)
         self.assert_member("http://127.0.0.1:2", self.data)
 
     def test_fixed_ids(self):
