@@ -17,6 +17,7 @@
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
 #include "src/cli/salvage_report.h"
+#include "src/cli/service_dirs.h"
 #include "src/kv/kvstore.h"
 #include "src/os/vfs.h"
 #include "src/seats/directory.h"
@@ -225,7 +226,10 @@ static int create_member(const struct command_line *l, const struct options *o,
         salvage_put_loss(s, &text);
     }
     new_cluster_set_parent(&c, &s->identity);
-    rc = new_cluster_write(&c, o, &command_logger, em);
+    rc = service_dirs_make(l, o, em);
+    if (rc == 0) {
+        rc = new_cluster_write(&c, o, &command_logger, em);
+    }
     if (rc == 0) {
         if (s->n_uncommitted > 0 && !l->uncommitted) {
             report_left_out(s->n_uncommitted);
