@@ -1,6 +1,6 @@
-/* Asks the gate of the client port for the rights. See disclosure.h. */
+/* Asks the gate of the client port for the rights. See server_disclosure.h. */
 
-#include "src/server/disclosure.h"
+#include "src/server/server_disclosure.h"
 
 #include <inttypes.h>
 

@@ -5,8 +5,8 @@
  * and anything that is computed from values, are only for those who could read
  * the keys anyway. */
 
-#ifndef SRC_SERVER_DISCLOSURE_H
-#define SRC_SERVER_DISCLOSURE_H
+#ifndef SRC_SERVER_SERVER_DISCLOSURE_H
+#define SRC_SERVER_SERVER_DISCLOSURE_H
 
 #include "src/server/server.h"
 
@@ -27,4 +27,4 @@ bool disclosure_allows(const struct server *s,
 void disclosure_put_point(const struct server *s,
                           const struct access_client *client, struct buf *b);
 
-#endif /* SRC_SERVER_DISCLOSURE_H */
+#endif /* SRC_SERVER_SERVER_DISCLOSURE_H */
