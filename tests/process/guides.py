@@ -150,11 +150,14 @@ class Guide(unittest.TestCase):
 
     # --- backup.md ---
 
-    def set_up_three_with_archive(self, *more_settings):
+    def start_bucket(self):
         with ThreadPoolExecutor(1, initializer=self.network.network.enter) as inside:
             self.bucket = inside.submit(Bucket, host="10.77.0.254").result()
         self.addCleanup(self.bucket.__exit__)
         self.own_values.update({"https://s3.example": self.bucket.url, "my-key-id": KEY, "my-secret": SECRET})
+
+    def set_up_three_with_archive(self, *more_settings):
+        self.start_bucket()
         archive, verify = blocks("backup.md", "The archive")
         self.set_up_three(archive, *more_settings)
         wait_for(lambda: any("base" in name for name in self.bucket.objects.copy()), "a full backup")

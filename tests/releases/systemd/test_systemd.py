@@ -32,7 +32,7 @@ class BootedComputer(Computer):
         self.terminal = printed.Terminal(test, self.root, prefix=self.container.command("env", "-C", self.root))
         # The runner keeps the output of each Process if the test fails.
         journal = Process(self.root + "-journal.log")
-        journal.spawn(self.container.command("journalctl", "--follow", "--unit=raftexample*"), self.root)
+        journal.spawn(self.container.command("journalctl", "-f", "-u", "raftexample", "-u", "raftexample-backup"), self.root)
         test.addCleanup(journal.kill)
 
     def own(self, text):
@@ -55,6 +55,7 @@ class BootedComputer(Computer):
 
 
 @unittest.skipIf(booted.MISSING, booted.MISSING)
+@unittest.skipUnless("NEW_PACKAGE" in os.environ, "no packages: make check-systemd builds them")
 class Systemd(Guide):
     COMPUTER = BootedComputer
 
@@ -67,6 +68,11 @@ class Systemd(Guide):
 
     def install_package(self, computer):
         computer.install("old")
+
+    def start_bucket(self):
+        """Release 0.7 leaves a header field unsigned, which only some stores accept."""
+        super().start_bucket()
+        self.bucket.accepts_unsigned_fields = True
 
     def test_from_release_0_7_to_the_worst_day(self):
         self.set_up_three_with_archive()
@@ -122,6 +128,7 @@ class Systemd(Guide):
             computer.install("new")
             self.you.type(wait)
             computer.type("cmp /usr/bin/raftexample /proc/$(systemctl show --value -p MainPID raftexample)/exe")
+        self.bucket.accepts_unsigned_fields = False
         self.assertEqual([computer.timer_state() for computer in self.three], ["active", "inactive", "inactive"])
         self.assertEqual(self.first.backups(), backups)
         self.you.type("$ raftexample get /greeting\nbefore-the-upgrade")
