@@ -210,3 +210,47 @@ TEST(test_a_short_timeline_names_the_error)
     }
     sim_vfs_heal(disk);
 }
+
+static const struct vfs_ops *disk_ops;
+static const char *forbidden; /* the folder that we may not list */
+
+static int list_unless_forbidden(struct vfs *fs, const char *path,
+                                 vfs_list_cb *cb, void *arg)
+{
+    return strcmp(path, forbidden) == 0 ? -EACCES
+                                        : disk_ops->list(fs, path, cb, arg);
+}
+
+/* Give the next files of `p` a folder whose name has the time `second`. */
+static void name_folder(struct process *p, int64_t second)
+{
+    xfree(p->dir);
+    p->dir = archive_folder_name("ar/" SHOP, 1, BEGIN + second, 0);
+}
+
+TEST(test_a_forbidden_folder_only_matters_if_it_is_newer)
+{
+    static struct vfs_ops ops;
+    struct process *old = start(SHOP, NULL);
+
+    name_folder(old, 1);
+    put(old, 10, "1");
+    finish(old, 12);
+    struct process *p = start(SHOP, old);
+
+    name_folder(p, 20);
+    write_base(p, 21);
+    put(p, 30, "2");
+    finish(p, 32);
+
+    disk_ops = sim_vfs_base(disk)->ops;
+    ops = *disk_ops;
+    ops.list = list_unless_forbidden;
+    sim_vfs_base(disk)->ops = &ops;
+    forbidden = old->dir;
+    expect("ar", LAST, "2");
+    forbidden = p->dir;
+    assert_int_equal(read_query((struct archive_query){.dir = "ar"}, LAST),
+                     -EACCES);
+    expect("ar", 11, "1");
+}
