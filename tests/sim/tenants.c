@@ -147,9 +147,24 @@ static void on_expired(struct archivist *g, const struct place_file *f)
     }
 }
 
+/* Return whether a member can tell its cluster from other attempts. It cannot
+ * if the first point was never archived, and had left the store before its
+ * start. */
+static bool knows_founding(const struct tenant *t, const struct archivist *g)
+{
+    const struct medium *v = &g->place->v;
+    bool knows = g->a.founding != 0;
+
+    for (const struct place_file *f = v->files; f < v->files + v->n; f++) {
+        knows |= point_is_first(f->f.from) && is_of_history(t, f) &&
+                 f->fate == FATE_PRESENT && !g->place->has_lost_files;
+    }
+    return knows;
+}
+
 static void check_no_alarm(const struct tenant *t, const struct archivist *g)
 {
-    if (g->a.n_lost > LOST_MAX) {
+    if (g->a.n_lost > LOST_MAX && knows_founding(t, g)) {
         checker_fail(g->place->checker, "I46",
                      "node %d reports %" PRIu64 " lost revisions",
                      (int)g->n->id, g->a.n_lost);

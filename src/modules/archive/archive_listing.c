@@ -76,8 +76,7 @@ static void count_lost(struct archive *a, uint64_t after, uint64_t last,
 static uint64_t own_founding(const struct archive *a,
                              const struct archive_files *files, uint64_t last)
 {
-    struct point oldest = machine_oldest_point(a->o.node);
-    uint64_t founding = point_is_first(oldest) ? oldest.revision : 0;
+    uint64_t founding = a->founding;
 
     for (size_t i = 0; i < files->n; i++) {
         struct point from = files->items[i].from;
@@ -186,6 +185,12 @@ static struct point first_point(const struct archive *a)
 
 void archive_begin_anew(struct archive *a)
 {
+    struct point oldest = machine_oldest_point(a->o.node);
+
+    /* The store may drop its first point before the first listing succeeds. */
+    if (point_is_first(oldest)) {
+        a->founding = oldest.revision;
+    }
     archive_drop_draft(a);
     feed_start(&a->feed, first_point(a), 0);
 }
