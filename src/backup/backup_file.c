@@ -197,6 +197,19 @@ int backup_file_load(struct vfs_file *file, const struct backup_file *b,
     return rc;
 }
 
+int backup_file_lineage(struct vfs_file *file, const struct backup_file *b,
+                        struct lineage *out, struct errmsg *em)
+{
+    struct raft_snapshot *snap = NULL;
+    int rc = open_snapshot(file, b, &snap, em);
+
+    if (rc == 0) {
+        lineage_decode((struct bytes){snap->lineage, snap->lineage_len}, out);
+    }
+    raft_snapshot_unref(snap);
+    return rc;
+}
+
 /* --- reading a backup without restoring it --- */
 
 static int skip_entry(void *arg, struct bytes key, struct bytes value)

@@ -5,6 +5,7 @@
 #ifndef SRC_BACKUP_BACKUP_FILE_H
 #define SRC_BACKUP_BACKUP_FILE_H
 
+#include "proto/lineage.h"
 #include "proto/raftpb.h"
 #include "src/base/err.h"
 
@@ -53,6 +54,12 @@ MUST_CHECK int backup_file_load(struct vfs_file *file,
                                 const struct backup_file *b,
                                 struct kvstore *store,
                                 struct backup_origin *out, struct errmsg *em);
+
+/* Read the lineage of a backup of this program. Backups up to release 0.7 have
+ * an empty one. */
+MUST_CHECK int backup_file_lineage(struct vfs_file *file,
+                                   const struct backup_file *b,
+                                   struct lineage *out, struct errmsg *em);
 
 /* Read the origin of a backup, without verifying the checksum. Returns
  * ERR_DAMAGED if the file is not a complete backup. */

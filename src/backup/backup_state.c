@@ -241,6 +241,9 @@ static int load(struct vfs_file *file, const struct backup_query *q,
     rc = s->file.is_database
              ? load_database(file, q, s, em)
              : backup_file_load(file, &s->file, s->store, &s->origin, em);
+    if (rc == 0 && !s->file.is_database) {
+        rc = backup_file_lineage(file, &s->file, &s->lineage, em);
+    }
     if (rc < 0) {
         return errmsg_prefix(em, rc, "%s", q->from);
     }
@@ -274,6 +277,7 @@ int backup_state_read(const struct backup_query *q, struct backup_state *out,
 
 void backup_state_release(struct backup_state *s)
 {
+    lineage_release(&s->lineage);
     kvstore_free(s->store);
     s->store = NULL;
 }

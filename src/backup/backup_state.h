@@ -23,6 +23,7 @@ struct backup_state {
     struct backup_file file;
     /* For a database of etcd, only the index and the term are set. */
     struct backup_origin origin;
+    struct lineage lineage; /* owned; empty for a database of etcd */
     bool is_encrypted;
     /* The rest is only set for a database of etcd. Its users are disabled in
      * `store`, even if `needs_auth` shows that etcd required a login. */

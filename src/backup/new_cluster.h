@@ -8,7 +8,9 @@
 #include "src/server/options.h"
 
 struct kvstore;
+struct lineage;
 struct logger;
+struct mark;
 struct persist;
 struct vfs;
 
@@ -33,6 +35,13 @@ struct new_cluster {
      * printed. */
     const char *moment;
     struct new_cluster_parent parent;
+    /* The lineage of the old state, or NULL if it has none. The new cluster
+     * continues it with an epoch of its own. */
+    const struct lineage *lineage;
+    bool is_recovery; /* the state is that of a member, not of a backup */
+    /* The nodes that a recovery has seen. Their field `recovery` is ignored. */
+    const struct mark *marks;
+    size_t n_marks;
     /* Advice on creating the other members, or NULL for the usual text. */
     const char *next;
     uint64_t id_end;         /* second half of the cluster's id, unless 0 */

@@ -3,6 +3,7 @@
 #include "src/backup/offline_read.h"
 
 #include "src/kv/kvstore.h"
+#include "src/machine/epochs.h"
 #include "src/machine/machine.h"
 #include "src/machine/times.h"
 #include "src/node/members/members.h"
@@ -22,13 +23,14 @@ static void take_state(struct offline_node *n, struct offline_state *out)
 
     out->index = raftnode_applied(n->rn).index;
     out->term = n->term;
-    out->last_term = raftnode_applied(n->rn).term;
+    out->last_term = max_u64(n->last_term, raftnode_applied(n->rn).term);
     out->written_at = machine_origin_of(n->rn, revision).second;
     out->n_uncommitted = n->n_uncommitted;
     out->loss = n->loss;
     out->store = machine_take_store(n->rn);
     out->roster = offline_take_roster(n);
     out->identity = *members_identity(n->rn);
+    lineage_copy(&out->lineage, machine_lineage(n->rn));
     offline_release(n);
     kvstore_tidy(out->store, SIZE_MAX);
 }
@@ -85,5 +87,6 @@ void offline_state_release(struct offline_state *s)
 {
     kvstore_free(s->store);
     roster_release(&s->roster);
+    lineage_release(&s->lineage);
     *s = (struct offline_state){0};
 }

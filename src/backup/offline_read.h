@@ -5,6 +5,7 @@
 #define SRC_BACKUP_OFFLINE_READ_H
 
 #include "proto/cluster_identity.h"
+#include "proto/lineage.h"
 #include "src/base/common.h"
 #include "src/base/err.h"
 #include "src/node/members/offline.h"
@@ -15,12 +16,13 @@ struct logger;
 struct vfs;
 
 struct offline_state {
-    struct kvstore *store; /* owned by the caller; see kvstore_free */
-    struct roster roster;  /* owned by the caller; see roster_release */
+    struct kvstore *store;  /* owned by the caller; see kvstore_free */
+    struct roster roster;   /* owned by the caller; see roster_release */
+    struct lineage lineage; /* owned */
     struct cluster_identity identity;
     uint64_t index; /* index of the last applied entry */
     uint64_t term;
-    uint64_t last_term;     /* term of the entry at `index` */
+    uint64_t last_term;     /* term of the last entry, committed or not */
     int64_t written_at;     /* second of the last write; 0 if unknown */
     uint64_t n_uncommitted; /* number of entries after the last committed one */
     struct offline_loss loss; /* only set by offline_read_intact */
@@ -41,7 +43,7 @@ MUST_CHECK int offline_read_intact(struct vfs *fs, const char *wal_dir,
                                    struct offline_state *out,
                                    struct errmsg *em);
 
-/* Free the store and the roster. Also accepts the state after an error. */
+/* Free what the state owns. Also accepts the state after an error. */
 void offline_state_release(struct offline_state *s);
 
 #endif /* SRC_BACKUP_OFFLINE_READ_H */

@@ -135,6 +135,7 @@ static int write_member(const struct source *s, const struct options *o,
         .store = s->state.store,
         .index = position_of(s).index,
         .term = position_of(s).term,
+        .lineage = &s->backup.lineage,
         .parent.sum = s->c->without_users ? 0 : s->state.sum,
     };
     struct buf moment = {0};

@@ -195,6 +195,9 @@ static void format_revoke(struct out *o, const struct command *c)
     case REVOKE_PARENT:
         purpose = "parent";
         break;
+    case REVOKE_EPOCH:
+        purpose = "epoch";
+        break;
     case REVOKE_CLOCK_STEP:
         purpose = "clock_step";
         break;

@@ -41,17 +41,15 @@ static int find_revocation(void *ctx, struct raft_entry *const *entries,
     return 0;
 }
 
-struct raft_entry *lease_records_promise(void *machine, uint64_t term)
+bool lease_records_need_promise(const struct kv_machine *m)
 {
-    struct kv_machine *m = machine;
-    struct command promise = {.kind = COMMAND_REVOKE, .revoke = {.term = term}};
-    bool may_have_records = kvstore_n_leases(m->store) > 0;
+    bool is_found = false;
 
-    if (!may_have_records && raftnode_scan_unapplied(m->rn, &may_have_records,
-                                                     find_revocation) < 0) {
-        return NULL;
+    if (kvstore_n_leases(m->store) > 0) {
+        return true;
     }
-    return may_have_records ? command_entry(&promise) : NULL;
+    return raftnode_scan_unapplied(m->rn, &is_found, find_revocation) == 0 &&
+           is_found;
 }
 
 /* Return the oldest term whose records are valid after the last applied

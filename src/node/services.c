@@ -81,6 +81,11 @@ void raftnode_hold_clients(struct raftnode *rn, bool holds)
     rn->holds_clients = holds;
 }
 
+void raftnode_hold_campaign(struct raftnode *rn, bool holds)
+{
+    rn->holds_campaign = holds;
+}
+
 bool raftnode_is_replaying(const struct raftnode *rn)
 {
     return rn->applied < rn->applying.recovered;

@@ -90,6 +90,11 @@ void raftnode_report_committed(struct raftnode *rn, uint64_t index);
  * that no other node has a newer history. Raft continues meanwhile. */
 void raftnode_hold_clients(struct raftnode *rn, bool holds);
 
+/* Keep the node from standing for election, because its owner has not heard
+ * from all nodes yet, or knows of writes that this log lacks. It still votes.
+ */
+void raftnode_hold_campaign(struct raftnode *rn, bool holds);
+
 /* Return the id for the next request of this node, which is never 0.
  *
  * A node answers a request when it applies an entry with its id, so no other

@@ -134,8 +134,7 @@ void describe_files(struct waiting *w)
     r->last_index = s.index;
     r->commit = s.index - s.n_uncommitted;
     describe_last_write(r, kvstore_revision(s.store), s.written_at);
-    kvstore_free(s.store);
-    roster_release(&s.roster);
+    offline_state_release(&s);
 }
 
 void describe_nothing(struct waiting *w)

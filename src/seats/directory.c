@@ -513,8 +513,7 @@ static int recover_alone(struct seat_dir *d, const char *url, bool is_repeated,
                 : write_cluster(d, &c, (struct raftnode_peer){d->id, url},
                                 d->log_dir, d->snap_dir, em);
     buf_release(&removed);
-    kvstore_free(s.store);
-    roster_release(&s.roster);
+    offline_state_release(&s);
     return rc;
 }
 

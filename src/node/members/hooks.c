@@ -37,6 +37,7 @@ void members_tick(struct raftnode *rn)
     if (!raftnode_is_leader(rn)) {
         rn->members->followed_at = rn->now;
     }
+    admission_tick(rn);
     addresses_tick(rn);
     leaving_tick(rn);
     identity_tick(rn);
@@ -89,6 +90,7 @@ void members_release(struct raftnode *rn)
 
     addresses_release(rn);
     xfree(own->removal_reporters.ids);
+    xfree(own->admissions);
     xfree(own->awaited.ids);
     xfree(rn->membership.guests.ids);
     xfree(own);

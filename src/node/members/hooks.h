@@ -108,4 +108,7 @@ void learners_on_message(struct raftnode *rn, const struct raft_message *m);
  * it can send any. */
 void joining_on_loss(struct raftnode *rn);
 
+/* Return whether the message of a peer may count (admission.h). */
+bool admission_screen(struct raftnode *rn, const struct raft_message *m);
+
 #endif /* SRC_NODE_MEMBERS_HOOKS_H */

@@ -191,19 +191,21 @@ static enum url_relation compare_urls(void *ctx, const char *a, const char *b)
 
 /* Remove the entries that the node did not know to be committed. With
  * `is_whole`, treat them as committed instead. Returns their number. */
-static uint64_t settle_end(struct raftnode_recovered *found, bool is_whole)
+static void settle_end(struct raftnode_recovered *found, bool is_whole,
+                       struct offline_node *out)
 {
     struct raft_entries *e = &found->entries;
     uint64_t *commit = &found->hard_state.commit;
     uint64_t last = e->len == 0 ? 0 : e->items[e->len - 1]->index;
     uint64_t n = last > *commit ? last - *commit : 0;
 
+    out->n_uncommitted = n;
+    out->last_term = e->len == 0 ? 0 : e->items[e->len - 1]->term;
     if (is_whole) {
         *commit += n;
     } else {
         raft_entries_truncate(e, e->len - (size_t)n);
     }
-    return n;
 }
 
 static int new_node(struct raftnode_recovered *found, const struct logger *lg,
@@ -286,7 +288,7 @@ int offline_replay(struct vfs *fs, const struct logger *lg, const char *wal_dir,
                          wal_dir);
     }
     if (rc == 0) {
-        out->n_uncommitted = settle_end(&found, is_whole);
+        settle_end(&found, is_whole, out);
         rc = apply_log(&found, lg, machine, out, em);
     } else {
         machine.free(machine.ctx);
@@ -316,7 +318,7 @@ int offline_salvage(struct vfs *fs, const char *wal_dir, const char *snap_dir,
                          snap_dir);
     }
     if (rc == 0) {
-        out->n_uncommitted = settle_end(&found, is_whole);
+        settle_end(&found, is_whole, out);
         out->loss.n_entries -= is_whole ? out->n_uncommitted : 0;
         rc = apply_log(&found, NULL, machine, out, em);
     } else {

@@ -26,6 +26,7 @@ struct offline_loss {
 struct offline_node {
     struct raftnode *rn; /* has applied the log; see offline_release */
     uint64_t term;
+    uint64_t last_term; /* term of the last entry in the log; 0 without one */
     uint64_t n_uncommitted; /* number of entries after the last committed one */
     struct offline_loss loss; /* only set by offline_salvage */
 };

@@ -6,6 +6,7 @@
 #define SRC_NODE_MEMBERS_STATE_H
 
 #include "proto/hello.h"
+#include "src/node/members/admission.h"
 #include "src/node/members/hooks.h"
 #include "src/node/members/members.h"
 #include "src/node/state.h"
@@ -77,6 +78,8 @@ struct announced_levels {
 #define REFUSAL_SIZE 400
 
 struct members {
+    struct admission *admissions; /* see admission.h; owned */
+    size_t n_admissions;
     struct hello_peers peers; /* see old_image.c */
     bool was_set_back;        /* old_image.c has logged its warning */
     struct hello_upload upload;
@@ -317,5 +320,23 @@ bool directory_is_of_one(const struct raftnode_recovered *found, uint64_t id);
 MUST_CHECK int directory_check(const struct raftnode_config *cfg,
                                const struct raftnode_recovered *found,
                                struct errmsg *em);
+
+/* --- admission.c --- */
+
+/* Notice peers that have fallen silent. */
+void admission_tick(struct raftnode *rn);
+
+/* --- old_image.c --- */
+
+struct kept_indexes old_image_read_hello(const struct raftnode *rn,
+                                         const struct hello *h);
+
+/* Return whether the peer has seen committed entries here that we now lack. */
+bool old_image_is_short(const struct raftnode *rn, struct kept_indexes kept);
+
+/* Remember the index of the peer `id`. If our own log is short, a node with
+ * --members fails, and any other node warns. */
+void old_image_check(struct raftnode *rn, uint64_t id,
+                     struct kept_indexes kept);
 
 #endif /* SRC_NODE_MEMBERS_STATE_H */

@@ -43,7 +43,8 @@ static bool may_campaign(const struct raftnode *rn)
     bool votes = id_list_contains(&rn->conf_state.voters, rn->id) &&
                  !rn->membership.is_joining;
 
-    if (now.soft.lead != RAFT_NONE || is_stopping || !votes) {
+    if (now.soft.lead != RAFT_NONE || is_stopping || !votes ||
+        rn->holds_campaign) {
         return false;
     }
     return !hung_disk_stops_ticks(rn) && !stall_stays_away(rn);

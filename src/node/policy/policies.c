@@ -31,10 +31,13 @@ static void campaign_if_alone(struct raftnode *rn)
 
 /* Pass a tick to the raft core, which may then start an election. The core must
  * not do so while this node is joining, while another founding member may have
- * data, or while failover.c controls the election. */
+ * data, while its owner holds it back, or while failover.c controls the
+ * election. */
 static void tick_raft(struct raftnode *rn)
 {
-    if (rn->membership.is_joining || founding_waits(rn)) {
+    bool is_held = rn->holds_campaign && !raftnode_is_leader(rn);
+
+    if (rn->membership.is_joining || founding_waits(rn) || is_held) {
         /* With --members, a node looks for the others once it has no leader. */
         if (rn->cfg.seat.list != 0 && rawnode_leader_is_silent(rn->raw)) {
             (void)rawnode_forget_leader(rn->raw);

@@ -149,14 +149,12 @@ TEST(test_committed_entries_or_all)
     assert_int_equal(s.n_uncommitted, 3);
     assert_int_equal(kvstore_len(s.store), 7);
     assert_false(has(&s, "k8"));
-    kvstore_free(s.store);
-    roster_release(&s.roster);
+    offline_state_release(&s);
     assert_int_equal(read(disk, true, &s, &em), 0);
     assert_int_equal(s.index, 10);
     assert_int_equal(s.n_uncommitted, 3);
     assert_true(has(&s, "k10"));
-    kvstore_free(s.store);
-    roster_release(&s.roster);
+    offline_state_release(&s);
     assert_int_equal(hash_of(disk), before);
     sim_vfs_free(disk);
 }
@@ -175,14 +173,12 @@ TEST(test_snapshots)
     assert_int_equal(read(disk, false, &s, &em), 0);
     assert_int_equal(kvstore_len(s.store), 3); /* old, k6, k7 */
     assert_true(has(&s, "old"));
-    kvstore_free(s.store);
-    roster_release(&s.roster);
+    offline_state_release(&s);
     sim_vfs_flip(disk, path, 12, 0xff);
     assert_int_equal(read(disk, false, &s, &em), 0);
     assert_int_equal(kvstore_len(s.store), 7);
     assert_true(sim_vfs_size(disk, path) > 0);
-    kvstore_free(s.store);
-    roster_release(&s.roster);
+    offline_state_release(&s);
     sim_vfs_free(disk);
 }
 
@@ -197,15 +193,13 @@ TEST(test_end_of_the_log_is_lost)
     assert_int_equal(s.index, 5);
     assert_int_equal(s.n_uncommitted, 0);
     assert_true(has(&s, "old"));
-    kvstore_free(s.store);
-    roster_release(&s.roster);
+    offline_state_release(&s);
     /* The whole log is lost. */
     sim_vfs_remove(disk, "wal/0000000000000000-0000000000000000.wal");
     assert_int_equal(read(disk, false, &s, &em), 0);
     assert_int_equal(s.index, 5);
     assert_true(has(&s, "old"));
-    kvstore_free(s.store);
-    roster_release(&s.roster);
+    offline_state_release(&s);
     sim_vfs_free(disk);
 }
 
@@ -221,8 +215,7 @@ TEST(test_read_error_never_yields_an_older_state)
         sim_vfs_fail_once(disk, ++k, -EIO);
         if (read(disk, false, &s, &em) == 0) {
             assert_int_equal(s.index, 5);
-            kvstore_free(s.store);
-            roster_release(&s.roster);
+            offline_state_release(&s);
         } else {
             assert_true(sim_vfs_has_failed(disk));
         }
@@ -267,8 +260,7 @@ TEST(test_entry_after_which_a_node_takes_a_snapshot)
     assert_int_equal(read(disk, false, &s, &em), 0);
     assert_int_equal(s.index, 1);
     assert_true(kvstore_has_revisions(s.store));
-    kvstore_free(s.store);
-    roster_release(&s.roster);
+    offline_state_release(&s);
     assert_int_equal(hash_of(disk), before);
     sim_vfs_free(disk);
 }
@@ -302,8 +294,7 @@ TEST(test_entries_after_changes_of_users)
     assert_int_equal(read(disk, false, &s, &em), 0);
     assert_int_equal(s.index, 4);
     assert_true(has(&s, "/a"));
-    kvstore_free(s.store);
-    roster_release(&s.roster);
+    offline_state_release(&s);
     sim_vfs_free(disk);
 }
 

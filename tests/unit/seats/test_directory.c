@@ -582,8 +582,7 @@ static void check_recovered(void)
         assert_string_equal(roster_url(&s.roster, 2), OWN_URL);
         assert_true(roster_was_removed(&s.roster, 3));
     }
-    kvstore_free(s.store);
-    roster_release(&s.roster);
+    offline_state_release(&s);
 }
 
 TEST(test_recovery_is_all_or_nothing)
@@ -694,8 +693,7 @@ static void check_restored(void)
     assert_ok(offline_read(sim_vfs_base(disk), NULL, d.log_dir, d.snap_dir,
                            false, &s, &em));
     assert_int_equal(kvstore_len(s.store), n_archived);
-    kvstore_free(s.store);
-    roster_release(&s.roster);
+    offline_state_release(&s);
 }
 
 TEST(test_archive_is_restored_across_crashes)

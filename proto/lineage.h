@@ -1,0 +1,110 @@
+/* The lineage of a store: through whose hands it has gone, and how many writes
+ * it has received from each.
+ *
+ * Machines get cloned, set back and restored. Raft's terms and indexes then no
+ * longer identify an entry, because two leaders can use the same numbers. So
+ * each leader begins an *epoch* with a random id, and so does each recovery and
+ * restore. The store counts the writes of clients in each epoch.
+ *
+ *   one node   E1: 40 writes   E2: 7 writes   E3: 2 writes
+ *   another    E1: 40 writes   E2: 5 writes   E4: 9 writes
+ *
+ * These two have parted in E2. The first has 4 writes that the second lacks,
+ * and the second has 9 that the first lacks. No clock is needed to see that.
+ *
+ * src/machine/epochs.c keeps the lineage up to date, snapshots and reports
+ * carry it, and src/seats/compare.c compares two of them. */
+
+#ifndef PROTO_LINEAGE_H
+#define PROTO_LINEAGE_H
+
+#include "proto/pb_table.h"
+
+/* We forget the oldest items of each list beyond these numbers. */
+#define LINEAGE_EPOCHS_MAX  1024
+#define LINEAGE_MARKS_MAX   64
+#define LINEAGE_PARENTS_MAX 64
+
+enum epoch_kind {
+    EPOCH_LEADER,
+    EPOCH_RECOVERY, /* a person has made one member's data a new cluster */
+    EPOCH_RESTORE,  /* a new cluster was made from a backup or an archive */
+};
+
+struct epoch {
+    uint64_t id;   /* random, and not 0 */
+    uint64_t kind; /* enum epoch_kind */
+    uint64_t term;
+    uint64_t first_index;
+    /* How many entries of clients have changed keys or users. The end of a
+     * lease is no write, so a store that is only read has none. */
+    uint64_t n_writes;
+};
+
+/* A recovery records how far each node that it could see had come. The person
+ * who ran it has agreed to give up the writes up to these marks, but no later
+ * ones. */
+struct mark {
+    uint64_t recovery; /* id of the epoch that the recovery has begun */
+    /* The last epoch of the node, and its writes in that epoch. */
+    uint64_t epoch;
+    uint64_t n_writes;
+    /* If the node had no epoch, we name it by its cluster and its revision. */
+    uint64_t cluster;
+    uint64_t revision;
+};
+
+/* A state from which this store was recovered or restored. Archives and the
+ * files of release 0.7 have no epochs, so this may be our only link to them. */
+struct lineage_parent {
+    uint64_t cluster; /* the first 8 bytes of its id */
+    uint64_t revision;
+    uint64_t sum; /* checksum of its history (src/kv/point.h); 0 if unknown */
+    bool is_recovered;
+};
+
+/* All lists are owned, and have their oldest item first. */
+struct lineage {
+    struct epoch *epochs;
+    size_t n_epochs;
+    struct mark *marks;
+    size_t n_marks;
+    struct lineage_parent *parents;
+    size_t n_parents;
+    bool has_earlier_writes; /* there were writes before the first epoch */
+};
+
+/* The fields of the three kinds of items, for messages that contain them. */
+extern const struct pb_member lineage_epoch_fields[];
+extern const struct pb_member lineage_mark_fields[];
+extern const struct pb_member lineage_parent_fields[];
+
+/* Free the lists, and leave `l` empty. */
+void lineage_release(struct lineage *l);
+
+/* Release *to, and make it a copy of `from`. */
+void lineage_copy(struct lineage *to, const struct lineage *from);
+
+/* Return the newest epoch, or NULL. Valid until `l` changes. */
+struct epoch *lineage_last(const struct lineage *l);
+
+/* Append an epoch. `has_data` says whether anything was ever written to the
+ * store. It only matters for the first epoch. */
+void lineage_begin(struct lineage *l, struct epoch e, bool has_data);
+
+/* Drop all epochs, because the store has got a write outside of them. */
+void lineage_forget_epochs(struct lineage *l);
+
+void lineage_add_mark(struct lineage *l, struct mark m);
+
+/* Add a parent, unless `l` already has one with this cluster. */
+void lineage_add_parent(struct lineage *l, struct lineage_parent p);
+
+/* Append the encoding to `out`, which must have no limit. */
+void lineage_encode(const struct lineage *l, struct buf *out);
+
+/* Release *out, and decode `in` into it. If `in` is empty or malformed, the
+ * result is an empty lineage, which proves nothing. */
+void lineage_decode(struct bytes in, struct lineage *out);
+
+#endif /* PROTO_LINEAGE_H */

@@ -1,0 +1,147 @@
+/* Keeps the lineage of the store (proto/lineage.h) while entries are applied.
+ *
+ * A leader puts the id of its epoch into its first entry. That is a revocation
+ * without leases, which releases up to 0.7 skip, so the members need not agree
+ * on a feature first.
+ *
+ * A leader of those releases begins no epoch. If a client writes in such a
+ * term, we drop all epochs, because their counts would understate what the
+ * store has. The next leader of this release begins a new lineage. */
+
+#include "src/machine/epochs.h"
+
+#include "src/base/buf.h"
+#include "src/base/rng.h"
+#include "src/kv/users.h"
+#include "src/machine/state.h"
+#include "src/node/propose.h"
+
+const struct lineage *machine_lineage(const struct raftnode *rn)
+{
+    return &machine_of(rn)->lineage;
+}
+
+bool machine_store_has_data(const struct kvstore *store)
+{
+    return kvstore_revision(store) > 1 || kvstore_len(store) > 0 ||
+           kvstore_users(store) != NULL;
+}
+
+/* --- the first entry of a leader --- */
+
+/* Each node has its own random number, and leads at most once in a term. */
+static uint64_t draw_id(const struct kv_machine *m, uint64_t term)
+{
+    struct rng rng;
+
+    rng_seed(&rng, m->chance);
+    rng_seed(&rng, rng_next(&rng) ^ raftnode_id(m->rn));
+    rng_seed(&rng, rng_next(&rng) ^ term);
+    return rng_next(&rng) | 1;
+}
+
+struct raft_entry *epochs_first_entry(void *machine, uint64_t term)
+{
+    struct kv_machine *m = machine;
+    struct command first = {.kind = COMMAND_REVOKE};
+
+    if (!raftnode_may_log_commands(m->rn)) {
+        return NULL;
+    }
+    first.revoke.epoch = draw_id(m, term);
+    if (lease_records_need_promise(m)) {
+        first.revoke.term = term;
+    }
+    return command_entry(&first);
+}
+
+/* --- applying entries --- */
+
+void epochs_begin(struct kv_machine *m, const struct raft_entry *e, uint64_t id)
+{
+    lineage_begin(&m->lineage,
+                  (struct epoch){.id = id,
+                                 .kind = EPOCH_LEADER,
+                                 .term = e->term,
+                                 .first_index = e->index},
+                  machine_store_has_data(m->store));
+}
+
+void epochs_count_write(struct kv_machine *m, const struct raft_entry *e)
+{
+    struct epoch *last = lineage_last(&m->lineage);
+
+    if (last != NULL && last->term == e->term) {
+        last->n_writes++;
+    } else {
+        lineage_forget_epochs(&m->lineage);
+    }
+}
+
+bool epochs_may_be_write(const struct command *c)
+{
+    if (c->kind == COMMAND_REVOKE) {
+        /* A leader that ends an expired lease names its term. */
+        return c->revoke.n > 0 && c->revoke.term == 0;
+    }
+    return c->kind == COMMAND_TXN || c->kind == COMMAND_AUTH;
+}
+
+/* --- entries that are not applied --- */
+
+static bool may_be_write(const struct raft_entry *e)
+{
+    struct command c;
+
+    if (e->type != RAFT_ENTRY_NORMAL || e->len == 0) {
+        return false;
+    }
+    if (!command_is_one(raft_entry_data(e)) ||
+        command_decode(raft_entry_data(e), &c) < 0) {
+        return true;
+    }
+    bool may_be = epochs_may_be_write(&c);
+
+    command_release(&c);
+    return may_be;
+}
+
+static int count_writes(void *ctx, struct raft_entry *const *entries, size_t n)
+{
+    uint64_t *n_writes = ctx;
+
+    for (size_t i = 0; i < n; i++) {
+        *n_writes += may_be_write(entries[i]);
+    }
+    return 0;
+}
+
+uint64_t machine_count_unapplied_writes(const struct raftnode *rn)
+{
+    uint64_t n_writes = 0;
+
+    if (raftnode_scan_unapplied(rn, &n_writes, count_writes) < 0) {
+        return raftnode_last_entry(rn).index - raftnode_applied(rn).index;
+    }
+    return n_writes;
+}
+
+/* --- snapshots --- */
+
+void epochs_save(const struct kv_machine *m, struct raft_snapshot *snap)
+{
+    struct buf b = {0};
+
+    lineage_encode(&m->lineage, &b);
+    if (b.len > 0) {
+        snap->lineage_len = (uint32_t)b.len;
+        snap->lineage = buf_detach(&b, &(size_t){0});
+    }
+    buf_release(&b);
+}
+
+void epochs_restore(struct kv_machine *m, const struct raft_snapshot *snap)
+{
+    lineage_decode((struct bytes){snap->lineage, snap->lineage_len},
+                   &m->lineage);
+}

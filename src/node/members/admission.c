@@ -1,0 +1,144 @@
+/* Keeps a record for each peer with --members. admission.h has the states. */
+
+#include "src/node/members/admission.h"
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/node/members/state.h"
+
+static struct admission *find(const struct raftnode *rn, uint64_t id)
+{
+    for (size_t i = 0; i < rn->members->n_admissions; i++) {
+        if (rn->members->admissions[i].id == id) {
+            return &rn->members->admissions[i];
+        }
+    }
+    return NULL;
+}
+
+const struct admission *admission_at(const struct raftnode *rn, size_t i)
+{
+    return i < rn->members->n_admissions ? &rn->members->admissions[i] : NULL;
+}
+
+bool admission_is_granted(const struct raftnode *rn, uint64_t id)
+{
+    const struct admission *a = find(rn, id);
+
+    return a == NULL || a->state == ADMISSION_ADMITTED;
+}
+
+static void ask_for_comparison(const struct raftnode *rn, struct admission *a)
+{
+    a->state = ADMISSION_UNCOMPARED;
+    a->since = rn->now;
+}
+
+static void hear(const struct raftnode *rn, struct admission *a)
+{
+    a->heard_at = rn->now;
+    if (a->state == ADMISSION_ABSENT) {
+        ask_for_comparison(rn, a);
+    }
+}
+
+static void drop(struct raftnode *rn, struct admission *a)
+{
+    *a = rn->members->admissions[--rn->members->n_admissions];
+}
+
+/* --- hellos --- */
+
+/* Returns NULL if there are more peers than a cluster can have. */
+static struct admission *add(struct raftnode *rn, uint64_t id)
+{
+    struct members *own = rn->members;
+
+    if (own->n_admissions == MEMBERS_MAX) {
+        return NULL;
+    }
+    own->admissions = xrealloc_array(own->admissions, own->n_admissions + 1,
+                                     sizeof(*own->admissions));
+    own->admissions[own->n_admissions] = (struct admission){.id = id};
+    return &own->admissions[own->n_admissions++];
+}
+
+void members_report_hello(struct raftnode *rn, const struct hello *h)
+{
+    struct kept_indexes kept = old_image_read_hello(rn, h);
+    struct admission *a = find(rn, h->id);
+
+    if (rn->cfg.seat.list == 0 || h->list == 0) {
+        if (a != NULL) {
+            drop(rn, a); /* the peer has been restarted without --members */
+        }
+        old_image_check(rn, h->id, kept);
+        return;
+    }
+    if (a == NULL && (a = add(rn, h->id)) == NULL) {
+        return;
+    }
+    hear(rn, a);
+    a->kept = kept;
+    /* A claim that our log was longer would cost us our files. It must come
+     * from our own history, and the last comparison may be too old to show
+     * that. */
+    bool has_new_claim =
+        a->state == ADMISSION_ADMITTED && old_image_is_short(rn, kept);
+
+    if (a->process != h->process || has_new_claim) {
+        a->process = h->process;
+        ask_for_comparison(rn, a);
+    } else if (a->state == ADMISSION_ADMITTED) {
+        old_image_check(rn, a->id, kept);
+    }
+}
+
+void admission_decide(struct raftnode *rn, uint64_t id, bool is_on_one_line)
+{
+    struct admission *a = find(rn, id);
+
+    ASSERT(a != NULL);
+    if (!is_on_one_line) {
+        a->state = ADMISSION_PARTED;
+        return;
+    }
+    ASSERT(a->state == ADMISSION_UNCOMPARED);
+    a->state = ADMISSION_ADMITTED;
+    old_image_check(rn, id, a->kept);
+}
+
+/* --- messages and ticks --- */
+
+bool admission_screen(struct raftnode *rn, const struct raft_message *m)
+{
+    struct admission *a = find(rn, m->from);
+
+    if (a == NULL) {
+        return true;
+    }
+    hear(rn, a);
+    /* These two only pass on the request of a client, which nobody would
+     * repeat. They claim nothing about the log of their sender. */
+    if (m->type == RAFT_MSG_PROP || m->type == RAFT_MSG_READ_INDEX) {
+        return true;
+    }
+    return a->state == ADMISSION_ADMITTED;
+}
+
+void admission_tick(struct raftnode *rn)
+{
+    for (size_t i = rn->members->n_admissions; i-- > 0;) {
+        struct admission *a = &rn->members->admissions[i];
+
+        if (rn->now - a->heard_at <= rn->cfg.election_ticks ||
+            raftnode_is_connected(rn, a->id)) {
+            continue;
+        }
+        if (roster_has(&rn->roster, a->id)) {
+            a->state = ADMISSION_ABSENT;
+        } else {
+            drop(rn, a);
+        }
+    }
+}
