@@ -215,8 +215,11 @@ static int create_member(const struct command_line *l, const struct options *o,
                          const struct old_member *old, struct offline_state *s,
                          struct errmsg *em)
 {
-    struct new_cluster c = {
-        .store = s->store, .index = s->index, .term = s->term};
+    struct new_cluster c = {.store = s->store,
+                            .index = s->index,
+                            .term = s->term,
+                            .lineage = &s->lineage,
+                            .is_recovery = true};
     struct buf text = {0};
     int rc;
 

@@ -1,13 +1,55 @@
-/* The comparison of two histories. tests/model/histories.py has its model. */
+/* Compares the lineages of two reports. tests/model/histories.py has a model.
+ *
+ * Archives have no epochs, and neither have the files and the reports of the
+ * releases up to 0.7. So each question also has an answer for two reports that
+ * share no epoch. That answer goes by the parents of a cluster, and by
+ * revisions.
+ */
 
 #include "src/seats/compare.h"
 
 #include "src/base/endian.h"
 #include "src/seats/directory.h"
 
-bool report_has_history(const struct seat_report *r)
+static const struct own_writes no_writes = {0};
+static const struct own_writes uncounted_writes = {1, .is_uncounted = true};
+
+/* --- one report --- */
+
+bool report_has_files(const struct seat_report *r)
 {
     return r->state >= SEAT_CLOSED || r->commit != 0 || r->is_disputed;
+}
+
+bool report_has_history(const struct seat_report *r)
+{
+    if (!cluster_identity_has_id(&r->cluster)) {
+        return false;
+    }
+    if (r->commit != 0 || r->is_disputed) {
+        return true;
+    }
+    /* Release 0.6 never reports what it has committed. */
+    return !r->counts_writes && r->state == SEAT_RUNNING && r->last_index != 0;
+}
+
+/* Add up the writes of the epochs from the position `first` on. */
+static uint64_t count_writes(const struct lineage *l, size_t first)
+{
+    uint64_t n = 0;
+
+    for (size_t i = first; i < l->n_epochs; i++) {
+        n += min_u64(l->epochs[i].n_writes, UINT64_MAX - n);
+    }
+    return n;
+}
+
+bool report_was_written(const struct seat_report *r)
+{
+    if (r->lineage.n_epochs == 0) {
+        return r->revision != 1; /* 0 means that we do not know */
+    }
+    return r->lineage.has_earlier_writes || count_writes(&r->lineage, 0) > 0;
 }
 
 bool report_has_majority(const struct seat_report *r,
@@ -23,201 +65,399 @@ bool report_has_majority(const struct seat_report *r,
     return 2 * n > list->n;
 }
 
-/* --- two clusters --- */
-
-static const struct ancestor *find_ancestor(const struct seat_report *r,
-                                            const struct seat_report *old)
+static uint64_t short_id(const struct seat_report *r)
 {
-    for (size_t i = 0; i < r->n_ancestors; i++) {
-        if (r->ancestors[i].cluster == get_be(old->cluster.id, 8)) {
-            return &r->ancestors[i];
+    return get_be(r->cluster.id, 8);
+}
+
+/* --- belonging --- */
+
+bool reports_belong(const struct seat_report *a, const struct seat_report *b)
+{
+    size_t n_common = 0;
+
+    for (size_t i = 0; i < a->list.n; i++) {
+        n_common += seat_list_find(&b->list, a->list.items[i].url) != NULL;
+    }
+    return 2 * n_common > min_size(a->list.n, b->list.n);
+}
+
+bool reports_same_cluster(const struct seat_report *a,
+                          const struct seat_report *b)
+{
+    return cluster_identity_has_id(&a->cluster) &&
+           cluster_identity_same_id(&a->cluster, &b->cluster);
+}
+
+/* --- the last common epoch --- */
+
+/* The positions of the last epoch that two lineages have in common. */
+struct parting {
+    bool is_known;
+    size_t own;
+    size_t other;
+};
+
+/* Return the position of the epoch `id`, or l->n_epochs. */
+static size_t find_epoch(const struct lineage *l, uint64_t id)
+{
+    size_t i = 0;
+
+    while (i < l->n_epochs && l->epochs[i].id != id) {
+        i++;
+    }
+    return i;
+}
+
+/* A lineage only loses epochs at its front. So if two have any in common, the
+ * oldest epoch of one of them is among these, and we can begin there. */
+static struct parting find_parting(const struct lineage *own,
+                                   const struct lineage *other)
+{
+    if (own->n_epochs == 0 || other->n_epochs == 0) {
+        return (struct parting){0};
+    }
+    struct parting p = {true, 0, find_epoch(other, own->epochs[0].id)};
+
+    if (p.other == other->n_epochs) {
+        p = (struct parting){true, find_epoch(own, other->epochs[0].id), 0};
+    }
+    if (p.own == own->n_epochs) {
+        return (struct parting){0};
+    }
+    while (p.own + 1 < own->n_epochs && p.other + 1 < other->n_epochs &&
+           own->epochs[p.own + 1].id == other->epochs[p.other + 1].id) {
+        p.own++;
+        p.other++;
+    }
+    return p;
+}
+
+/* Return the position of the first epoch of `r` that `other` does not have. */
+static size_t first_own_epoch(const struct seat_report *r,
+                              const struct seat_report *other)
+{
+    struct parting p = find_parting(&r->lineage, &other->lineage);
+
+    return p.is_known ? p.own + 1 : 0;
+}
+
+/* --- two logs of one cluster --- */
+
+/* Return the position of the first epoch of the present cluster. The earlier
+ * ones have the terms and indexes of another log. */
+static size_t first_of_cluster(const struct lineage *l)
+{
+    size_t i = l->n_epochs;
+
+    while (i > 0 && l->epochs[i - 1].kind == EPOCH_LEADER) {
+        i--;
+    }
+    return i > 0 ? i - 1 : 0;
+}
+
+/* Return the last index that `r` has committed in the epoch at position `i`. */
+static uint64_t end_of_epoch(const struct seat_report *r, size_t i)
+{
+    if (i + 1 < r->lineage.n_epochs) {
+        return r->lineage.epochs[i + 1].first_index - 1;
+    }
+    return r->commit;
+}
+
+/* Return whether `a` and `b` have committed different epochs at one index. We
+ * walk through both logs at once. */
+static bool differ_at_an_index(const struct seat_report *a,
+                               const struct seat_report *b)
+{
+    size_t i = first_of_cluster(&a->lineage);
+    size_t k = first_of_cluster(&b->lineage);
+
+    while (i < a->lineage.n_epochs && k < b->lineage.n_epochs) {
+        const struct epoch *x = &a->lineage.epochs[i];
+        const struct epoch *y = &b->lineage.epochs[k];
+        uint64_t x_end = end_of_epoch(a, i);
+        uint64_t y_end = end_of_epoch(b, k);
+
+        if (x->id != y->id &&
+            max_u64(x->first_index, y->first_index) <= min_u64(x_end, y_end)) {
+            return true;
+        }
+        i += x_end <= y_end;
+        k += y_end <= x_end;
+    }
+    return false;
+}
+
+/* Return whether two different leaders have used one term. The entries of one
+ * would pass for those of the other, even where the logs do not overlap. */
+static bool differ_in_a_term(const struct lineage *a, const struct lineage *b)
+{
+    size_t i = first_of_cluster(a);
+    size_t k = first_of_cluster(b);
+
+    while (i < a->n_epochs && k < b->n_epochs) {
+        const struct epoch *x = &a->epochs[i];
+        const struct epoch *y = &b->epochs[k];
+
+        if (x->term == y->term && x->id != y->id) {
+            return true;
+        }
+        i += x->term <= y->term;
+        k += y->term <= x->term;
+    }
+    return false;
+}
+
+static bool epochs_contradict(const struct seat_report *a,
+                              const struct seat_report *b)
+{
+    return differ_at_an_index(a, b) ||
+           differ_in_a_term(&a->lineage, &b->lineage);
+}
+
+/* Return whether two machines run as one member. Files that merely lie at
+ * another member's URL do not run, and are reported without members. */
+static bool are_same_member(const struct seat_report *a,
+                            const struct seat_report *b)
+{
+    return a->id == b->id && a->members.n > 0 && b->members.n > 0 &&
+           strcmp(a->url, b->url) != 0;
+}
+
+bool reports_on_one_line(const struct seat_report *a,
+                         const struct seat_report *b)
+{
+    if (!reports_same_cluster(a, b)) {
+        return false;
+    }
+    if (!report_has_history(a) || !report_has_history(b)) {
+        return true;
+    }
+    /* Where a leader of release 0.7 has begun no epoch, only raft itself can
+     * notice a fork. The node that notices it reports a dispute. */
+    return a->is_disputed == b->is_disputed && !are_same_member(a, b) &&
+           !epochs_contradict(a, b);
+}
+
+int reports_order_logs(const struct seat_report *a, const struct seat_report *b)
+{
+    if (a->last_term != b->last_term) {
+        return a->last_term > b->last_term ? 1 : -1;
+    }
+    return (a->last_index > b->last_index) - (a->last_index < b->last_index);
+}
+
+/* --- own writes --- */
+
+/* Return the record that `r` was made from the cluster of `old`, or NULL. */
+static const struct lineage_parent *find_parent(const struct seat_report *r,
+                                                const struct seat_report *old)
+{
+    for (size_t i = 0; i < r->lineage.n_parents; i++) {
+        if (r->lineage.parents[i].cluster == short_id(old)) {
+            return &r->lineage.parents[i];
         }
     }
     return NULL;
 }
 
-bool report_descends_from(const struct seat_report *r,
-                          const struct seat_report *old)
+/* Return whether `child` was made from exactly the state that `r` has now. */
+static bool is_at_parent_of(const struct seat_report *r,
+                            const struct seat_report *child)
 {
-    return !cluster_identity_same_id(&r->cluster, &old->cluster) &&
-           (seat_is_parent(&old->cluster, &r->cluster) ||
-            find_ancestor(r, old) != NULL);
+    const struct lineage_parent *parent = find_parent(child, r);
+
+    if (parent == NULL || r->revision == 0 || parent->revision != r->revision) {
+        return false;
+    }
+    return parent->sum == 0 || r->sum == 0 || parent->sum == r->sum;
 }
 
-/* Return whether the cluster of `r` has replaced that of `old`. */
-static bool has_replaced(const struct seat_report *r,
-                         const struct seat_report *old)
+static struct own_writes all_writes(const struct seat_report *r)
 {
-    const struct ancestor *source = find_ancestor(r, old);
-    bool has_all = source != NULL && old->revision <= source->revision;
-
-    /* A founding that was abandoned has nothing to lose. */
-    if (old->is_founding && old->leader == 0 && r->leader != 0) {
-        return true;
+    if (!report_was_written(r)) {
+        return no_writes;
     }
-    if (source != NULL && source->revision == UINT64_MAX) {
-        return true; /* a person has chosen */
+    if (r->lineage.n_epochs == 0 || r->lineage.has_earlier_writes) {
+        return uncounted_writes;
     }
-    /* A restored cluster without writes may be a trial, or a mistake. After a
-     * crash, even entries that are not applied may have been confirmed. */
-    if (!seat_is_parent(&old->cluster, &r->cluster)) {
-        return has_all && r->has_writes && old->commit == old->last_index;
-    }
-    /* Release 0.6 reports no ancestors, but its recovery continues the log. */
-    if (source == NULL) {
-        has_all = old->commit <= r->last_index;
-    }
-    /* The person who has recovered the cluster has accepted a loss of writes,
-     * which is final while a majority works with the result. */
-    return has_all || (r->leader != 0 && report_has_majority(r, &r->list));
+    return (struct own_writes){.n = count_writes(&r->lineage, 0)};
 }
 
-static enum relation compare_clusters(const struct seat_report *own,
-                                      const struct seat_report *other)
+static struct own_writes writes_without_epochs(const struct seat_report *r,
+                                               const struct seat_report *other)
 {
-    if (!cluster_identity_has_id(&own->cluster)) {
-        return RELATION_AHEAD;
+    if (reports_on_one_line(r, other)) {
+        return r->revision > other->revision ? uncounted_writes : no_writes;
     }
-    if (!cluster_identity_has_id(&other->cluster)) {
-        return RELATION_PREDECESSOR;
-    }
-    bool is_successor = has_replaced(other, own);
-
-    if (is_successor == has_replaced(own, other)) {
-        return RELATION_RIVAL;
-    }
-    return is_successor ? RELATION_SUCCESSOR : RELATION_PREDECESSOR;
+    return is_at_parent_of(r, other) ? no_writes : all_writes(r);
 }
 
-/* --- two logs under one cluster id --- */
-
-static bool is_only_voter(const struct seat_report *r)
+struct own_writes report_own_writes(const struct seat_report *r,
+                                    const struct seat_report *other)
 {
-    for (size_t i = 0; i < r->members.n; i++) {
-        const struct seat *m = &r->members.items[i];
+    struct parting p = find_parting(&r->lineage, &other->lineage);
 
-        if (m->is_voter != (m->id == r->id)) {
-            return false;
-        }
+    if (!p.is_known) {
+        return writes_without_epochs(r, other);
     }
-    return seat_list_find_id(&r->members, r->id) != NULL;
+    /* The logs differ in a place that the epochs do not show. */
+    if (r->is_disputed != other->is_disputed &&
+        reports_same_cluster(r, other) && !epochs_contradict(r, other)) {
+        return all_writes(r);
+    }
+    uint64_t shared = min_u64(r->lineage.epochs[p.own].n_writes,
+                              other->lineage.epochs[p.other].n_writes);
+
+    return (struct own_writes){.n = count_writes(&r->lineage, p.own) - shared};
 }
 
-static bool has_had_member(const struct seat_report *r, uint64_t id)
+bool report_lacks_entries(const struct seat_report *r,
+                          const struct seat_report *other)
 {
-    for (size_t i = 0; i < r->n_removed; i++) {
-        if (r->removed[i] == id) {
+    return other->commit > r->last_index && reports_on_one_line(r, other);
+}
+
+bool report_lacks_writes(const struct seat_report *r,
+                         const struct seat_report *other)
+{
+    return report_lacks_entries(r, other) && report_own_writes(other, r).n > 0;
+}
+
+/* --- recoveries and restores --- */
+
+static bool has_epoch_since(const struct lineage *l, size_t first,
+                            enum epoch_kind kind)
+{
+    for (size_t i = first; i < l->n_epochs; i++) {
+        if (l->epochs[i].kind == kind) {
             return true;
         }
     }
-    return seat_list_find_id(&r->members, id) != NULL;
+    return false;
 }
 
-/* Return whether `r` commits entries alone, while `other` runs as the same
- * member, or was added by a clone of that member. Equal terms and indexes prove
- * nothing then. */
-static bool is_lone_clone(const struct seat_report *r,
+/* Without a common epoch, a recovery or restore only counts if it has begun
+ * with the cluster of `other`. An unrelated cluster gains nothing by having
+ * one. */
+bool report_was_recovered(const struct seat_report *r,
                           const struct seat_report *other)
 {
-    if (!is_only_voter(r) || other->members.n == 0 ||
-        r->process == other->process) {
+    struct parting p = find_parting(&r->lineage, &other->lineage);
+    const struct lineage_parent *parent = find_parent(r, other);
+
+    if (p.is_known) {
+        return has_epoch_since(&r->lineage, p.own + 1, EPOCH_RECOVERY);
+    }
+    return seat_is_parent(&other->cluster, &r->cluster) ||
+           (parent != NULL && parent->is_recovered);
+}
+
+bool report_was_restored(const struct seat_report *r,
+                         const struct seat_report *other)
+{
+    struct parting p = find_parting(&r->lineage, &other->lineage);
+
+    if (p.is_known) {
+        return has_epoch_since(&r->lineage, p.own + 1, EPOCH_RESTORE);
+    }
+    return find_parent(r, other) != NULL && !report_was_recovered(r, other);
+}
+
+/* --- what a recovery has seen --- */
+
+struct mark report_mark(const struct seat_report *r)
+{
+    const struct epoch *last = lineage_last(&r->lineage);
+
+    if (last == NULL) {
+        return (struct mark){.cluster = short_id(r), .revision = r->revision};
+    }
+    return (struct mark){.epoch = last->id, .n_writes = last->n_writes};
+}
+
+/* Return whether `r` has come no further than the mark. Elections since then do
+ * not count, as long as nobody has written. */
+static bool is_within(const struct seat_report *r, const struct mark *m)
+{
+    const struct lineage *l = &r->lineage;
+
+    if (m->epoch == 0) {
+        return m->cluster == short_id(r) && r->revision <= m->revision;
+    }
+    size_t at = find_epoch(l, m->epoch);
+
+    return at < l->n_epochs && l->epochs[at].n_writes <= m->n_writes &&
+           count_writes(l, at + 1) == 0 &&
+           !has_epoch_since(l, at + 1, EPOCH_RECOVERY) &&
+           !has_epoch_since(l, at + 1, EPOCH_RESTORE);
+}
+
+/* The recoveries of releases 0.6 and 0.7 have made no marks. Release 0.7 names
+ * its parent with the last revision that it has taken, or with UINT64_MAX after
+ * --choose. Release 0.6 names none, but its recovery continues the log. */
+static bool has_seen_without_marks(const struct seat_report *r,
+                                   const struct seat_report *other)
+{
+    const struct lineage_parent *parent = find_parent(r, other);
+
+    if (parent != NULL && parent->revision == UINT64_MAX) {
+        return true;
+    }
+    if (!seat_is_parent(&other->cluster, &r->cluster)) {
         return false;
     }
-    return other->id == r->id ||
-           (r->commit != 0 && !has_had_member(r, other->id));
+    if (parent != NULL) {
+        return other->revision <= parent->revision;
+    }
+    return !r->counts_writes && other->commit <= r->last_index;
 }
 
-/* Return whether the log of `r` is from a leader that lacked entries which
- * `other` had committed. Raft rules that out unless disks were set back
- * [Raft 5.4]. */
-static bool has_overwritten(const struct seat_report *r,
-                            const struct seat_report *other)
+bool report_has_seen(const struct seat_report *r,
+                     const struct seat_report *other)
 {
-    return other->commit != 0 && r->last_index <= other->commit &&
-           r->last_term > other->last_term && r->last_term >= other->term;
+    const struct lineage *l = &r->lineage;
+    size_t first = first_own_epoch(r, other);
+
+    for (size_t i = 0; i < l->n_marks; i++) {
+        size_t recovery = find_epoch(l, l->marks[i].recovery);
+        bool is_since_parting = recovery >= first && recovery < l->n_epochs;
+
+        if (is_since_parting && is_within(other, &l->marks[i])) {
+            return true;
+        }
+    }
+    return first == 0 && has_seen_without_marks(r, other);
 }
 
-static bool has_forked(const struct seat_report *r,
-                       const struct seat_report *other)
-{
-    return (r->is_disputed && !other->is_disputed) || is_lone_clone(r, other) ||
-           has_overwritten(r, other);
-}
+/* --- giving up files --- */
 
-enum relation report_compare(const struct seat_report *own,
+/* Return whether files that show no history may make way for `other`. */
+static bool may_yield_unread(const struct seat_report *r,
                              const struct seat_report *other)
 {
-    if (!cluster_identity_same_id(&own->cluster, &other->cluster)) {
-        return compare_clusters(own, other);
+    if (!cluster_identity_has_id(&r->cluster) || r->is_loaded) {
+        return true; /* they have never received an entry */
     }
-    if (has_forked(own, other) || has_forked(other, own)) {
-        return RELATION_RIVAL;
-    }
-    if (other->last_term != own->last_term) {
-        return other->last_term > own->last_term ? RELATION_AHEAD
-                                                 : RELATION_BEHIND;
-    }
-    if (other->last_index != own->last_index) {
-        return other->last_index > own->last_index ? RELATION_AHEAD
-                                                   : RELATION_BEHIND;
-    }
-    return RELATION_SAME;
+    /* They are damaged. A majority of their own cluster has all their writes,
+     * and whoever has made a new cluster from it has accepted the loss. */
+    return reports_same_cluster(r, other) ||
+           seat_is_parent(&r->cluster, &other->cluster) ||
+           find_parent(other, r) != NULL;
 }
 
-/* --- what follows from a relation --- */
-
-bool report_may_yield(const struct seat_report *own,
+bool report_may_yield(const struct seat_report *r,
                       const struct seat_report *other)
 {
-    enum relation relation = report_compare(own, other);
-
-    return relation != RELATION_RIVAL && relation != RELATION_PREDECESSOR;
-}
-
-bool report_lacks_entries(const struct seat_report *own,
-                          const struct seat_report *other)
-{
-    return report_compare(own, other) == RELATION_AHEAD &&
-           other->commit > own->last_index;
-}
-
-/* Return whether `rival` has confirmed writes after taking our place. Clocks
- * count only if the ancestors do not decide, and never cause a loss of files.
- */
-static bool is_newer(const struct seat_report *rival,
-                     const struct seat_report *own)
-{
-    if (!rival->has_writes || report_descends_from(own, rival)) {
-        return false;
+    if (!report_has_history(r)) {
+        return may_yield_unread(r, other);
     }
-    if (report_descends_from(rival, own)) {
+    if (reports_on_one_line(r, other)) {
+        return !report_lacks_entries(other, r);
+    }
+    if (r->is_founding || report_has_seen(other, r)) {
         return true;
     }
-    bool is_fork = cluster_identity_same_id(&own->cluster, &rival->cluster);
-    bool has_later_write = rival->written_at != own->written_at
-                               ? rival->written_at > own->written_at
-                               : rival->revision > own->revision;
-
-    /* An unrelated cluster without writes has no age to compare. */
-    return report_has_majority(rival, &own->list) && has_later_write &&
-           (is_fork || own->has_writes);
-}
-
-bool report_must_stop(const struct seat_report *own,
-                      const struct seat_report *other)
-{
-    enum relation relation = report_compare(own, other);
-
-    if (relation != RELATION_RIVAL) {
-        return relation == RELATION_SUCCESSOR && report_has_history(other);
-    }
-    if (is_newer(other, own)) {
-        return true;
-    }
-    if (report_has_majority(own, &own->list)) {
-        return false;
-    }
-    /* Of two minorities, only the larger one may continue. */
-    return report_has_majority(other, &own->list) ||
-           other->members.n >= own->members.n;
+    return report_own_writes(r, other).n == 0 && r->n_unsure == 0;
 }

@@ -3,8 +3,12 @@
 
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
+#include "src/base/endian.h"
 #include "src/kv/kvstore.h"
+#include "src/machine/epochs.h"
 #include "src/machine/machine.h"
+#include "src/machine/parent.h"
+#include "src/machine/steps.h"
 #include "src/machine/times.h"
 #include "src/node/members/members.h"
 #include "src/node/services.h"
@@ -16,7 +20,7 @@ static void describe_members(struct seat_report *r, const struct raftnode *rn)
     for (size_t i = 0; i < roster_size(raftnode_roster(rn)); i++) {
         uint64_t id = roster_at(raftnode_roster(rn), i).id;
         const char *url = addresses_dialed(rn, id);
-        struct seat *s = seat_list_add(&r->members, url ? url : "", "");
+        struct seat *s = seat_list_add(&r->members, url != NULL ? url : "", "");
 
         s->id = id;
         s->is_voter = !raftnode_is_learner(rn, id);
@@ -25,16 +29,6 @@ static void describe_members(struct seat_report *r, const struct raftnode *rn)
     r->n_removed = raftnode_roster(rn)->n_removed;
     r->removed =
         xmemdup(raftnode_roster(rn)->removed, r->n_removed * sizeof(uint64_t));
-}
-
-static void describe_last_write(struct seat_report *r, uint64_t revision,
-                                int64_t second)
-{
-    r->revision = revision;
-    r->written_at = second;
-    /* A cluster with several ancestors has more than the oldest one had. */
-    r->has_writes =
-        revision > max_u64(r->first_revision, 1) || r->n_ancestors > 1;
 }
 
 bool votes_alone(const struct raftnode *rn)
@@ -70,23 +64,37 @@ static bool is_founding(const struct waiting *w)
 
         n_complete += m->is_voter || raftnode_is_copy(w->rn, m->id);
     }
-    return (is_founder || w->saw_founding) && raftnode_is_forming(w->rn) &&
+    return (is_founder || w->note.saw_founding) && raftnode_is_forming(w->rn) &&
            n_complete < w->cfg.list->n;
 }
 
-static void describe_store(struct waiting *w)
+static void describe_lineage(struct seat_report *r, const struct raftnode *rn)
 {
-    const struct kvstore *store = machine_store(w->rn);
-    uint64_t revision = kvstore_revision(store);
+    const struct cluster_parent *parent = machine_parent(rn);
 
-    /* A restored cluster compacts all revisions before its first one. */
-    if (w->is_restored) {
-        w->self->first_revision = kvstore_compacted(store);
-        w->is_restored = machine_awaits_revision(w->rn);
-        w->is_unsaved |= !w->is_restored;
+    lineage_copy(&r->lineage, machine_lineage(rn));
+    /* If release 0.7 has made this cluster, only the machine has its parent. */
+    if (parent != NULL) {
+        lineage_add_parent(&r->lineage,
+                           (struct lineage_parent){
+                               .cluster = get_be(parent->cluster.id, 8),
+                               .revision = parent->point.revision,
+                               .sum = parent->point.sum,
+                           });
     }
-    describe_last_write(w->self, revision,
-                        machine_origin_of(w->rn, revision).second);
+}
+
+static void describe_store(struct seat_report *r, const struct raftnode *rn)
+{
+    r->commit = raftnode_applied(rn).index;
+    r->revision = kvstore_revision(machine_store(rn));
+    r->sum = machine_point(rn).sum;
+    r->written_at = machine_origin_of(rn, r->revision).second;
+    /* Under a leader, these entries come and go all the time. */
+    r->n_unsure = 0;
+    if (r->leader == RAFT_NONE) {
+        r->n_unsure = machine_count_unapplied_writes(rn);
+    }
 }
 
 void describe_node(struct waiting *w)
@@ -105,13 +113,25 @@ void describe_node(struct waiting *w)
     r->last_term = raftnode_last_entry(rn).term;
     r->last_index = raftnode_last_entry(rn).index;
     describe_members(r, rn);
-    w->is_loaded |= has_loaded(rn);
-    if (w->is_loaded) {
-        r->commit = raftnode_applied(rn).index;
+    describe_lineage(r, rn);
+    r->is_loaded |= has_loaded(rn);
+    if (r->is_loaded) {
         r->is_founding = is_founding(w);
-        describe_store(w);
+        describe_store(r, rn);
     }
-    r->is_serving = r->leader != RAFT_NONE && !w->holds_clients;
+    r->is_serving = r->leader != RAFT_NONE && w->phase == PHASE_SERVING;
+}
+
+void describe_ended_node(struct waiting *w)
+{
+    struct seat_report *r = w->self;
+
+    describe_node(w);
+    if (w->rn != NULL && r->is_loaded) {
+        r->n_unsure = machine_count_unapplied_writes(w->rn);
+    }
+    r->leader = RAFT_NONE;
+    r->is_serving = false;
 }
 
 void describe_files(struct waiting *w)
@@ -120,9 +140,10 @@ void describe_files(struct waiting *w)
     struct seat_report *r = w->self;
     struct offline_state s;
     struct errmsg em;
+    int rc =
+        offline_read(d->cfg.fs, NULL, d->log_dir, d->snap_dir, false, &s, &em);
 
-    if (offline_read(d->cfg.fs, NULL, d->log_dir, d->snap_dir, true, &s, &em) <
-        0) {
+    if (rc < 0) {
         log_warn(w->cfg.lg, "these files cannot be compared: %s", em.text);
         return;
     }
@@ -131,9 +152,13 @@ void describe_files(struct waiting *w)
     }
     r->term = s.term;
     r->last_term = s.last_term;
-    r->last_index = s.index;
-    r->commit = s.index - s.n_uncommitted;
-    describe_last_write(r, kvstore_revision(s.store), s.written_at);
+    r->last_index = s.index + s.n_uncommitted;
+    r->commit = s.index;
+    r->revision = kvstore_revision(s.store);
+    r->written_at = s.written_at;
+    r->n_unsure = s.n_uncommitted;
+    r->is_loaded = true;
+    lineage_copy(&r->lineage, &s.lineage);
     offline_state_release(&s);
 }
 
@@ -141,9 +166,10 @@ void describe_nothing(struct waiting *w)
 {
     struct seat_report *r = w->self;
 
-    r->term = r->last_term = r->last_index = r->commit = r->revision = 0;
+    r->term = r->last_term = r->last_index = 0;
+    r->commit = r->revision = r->sum = r->n_unsure = r->n_present = 0;
     r->written_at = 0;
-    r->has_writes = r->is_founding = r->is_disputed = false;
+    r->is_loaded = r->is_founding = r->is_disputed = false;
+    lineage_release(&r->lineage);
     seat_list_release(&r->members);
-    w->is_loaded = false;
 }

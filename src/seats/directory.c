@@ -23,7 +23,7 @@
 #include "src/node/storage/owner.h"
 #include "src/node/storage/persist.h"
 #include "src/os/time_text.h"
-#include "src/seats/report.h"
+#include "src/seats/compare.h"
 #include "wal/inspect.h"
 
 #define NEW_LOG  "raftexample-new"
@@ -183,7 +183,8 @@ int seat_dir_set_unreadable(struct seat_dir *d, int rc, const char *why,
     return seat_dir_inspect(d, em);
 }
 
-int seat_dir_set_damaged(struct seat_dir *d, const char *why, struct errmsg *em)
+int seat_dir_mark_set_back(struct seat_dir *d, const char *why,
+                           struct errmsg *em)
 {
     int rc = write_note(d->cfg.fs, d->snap_dir, "unusable", why, em);
 
@@ -229,23 +230,6 @@ static void read_optional(const struct seat_dir *d, const char *name,
 void seat_dir_read_histories(const struct seat_dir *d, struct buf *out)
 {
     read_optional(d, "histories", out);
-}
-
-bool seat_dir_read_parent(const struct seat_dir *d, struct ancestor *out)
-{
-    struct file_head head = {0};
-    struct buf text = {0};
-
-    read_optional(d, "archive.json", &text);
-    bool has =
-        text.len > 0 && file_head_parse(buf_bytes(&text), &head) &&
-        text_get_hex((struct bytes){(const uint8_t *)head.parent.cluster, 16},
-                     &out->cluster);
-
-    out->revision = head.parent.point.revision;
-    file_head_release(&head);
-    buf_release(&text);
-    return has;
 }
 
 /* --- aside/ --- */
@@ -472,19 +456,91 @@ int seat_dir_begin(struct seat_dir *d, uint64_t id,
     return begin_with(d, NULL, id, cluster, members, n, em);
 }
 
-/* Rewrite the data as a child of d->cluster. Unless `is_repeated`, first record
- * that parent, because the data may already be the child's after a crash. */
-static int recover_alone(struct seat_dir *d, const char *url, bool is_repeated,
-                         struct errmsg *em)
+/* --- recovering --- */
+
+/* Record that a recovery begins, and of which cluster. After a crash, we repeat
+ * it, and the data may then already be that of the new cluster. */
+static int begin_recovery(struct seat_dir *d, const char *url,
+                          const struct offline_state *s, struct errmsg *em)
 {
-    struct vfs *fs = d->cfg.fs;
-    struct offline_state s;
+    d->cluster = s->identity;
+    d->recovered =
+        (struct last_write){kvstore_revision(s->store), s->written_at};
+    int rc = write_seat(d->cfg.fs, d->snap_dir, url, &d->cluster, NULL, 0, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    return note_write(d->cfg.fs, d->snap_dir, NOTE_RECOVERING, 1, em);
+}
+
+/* List all present and former members as removed, so that the new cluster gives
+ * none of their ids to another node. */
+static void put_old_members(const struct roster *roster, struct buf *out)
+{
+    for (size_t i = 0; i < roster->n; i++) {
+        attributes_put(
+            out, &(struct member_attributes){.id = roster_at(roster, i).id});
+    }
+    for (size_t i = 0; i < roster->n_removed; i++) {
+        attributes_put(out,
+                       &(struct member_attributes){.id = roster->removed[i]});
+    }
+}
+
+/* Return the mark of our own state. It also covers the nodes that have the same
+ * writes or fewer, but did not answer. */
+static struct mark own_mark(const struct offline_state *s)
+{
+    struct seat_report own = {.cluster = s->identity,
+                              .revision = kvstore_revision(s->store),
+                              .lineage = s->lineage};
+
+    return report_mark(&own);
+}
+
+/* Write `s` as a child of d->cluster, with the one member at `url`. */
+static int write_recovered(struct seat_dir *d, const char *url,
+                           const struct offline_state *s,
+                           const struct mark *seen, size_t n_seen,
+                           struct errmsg *em)
+{
+    struct mark *marks = xcalloc(n_seen + 1, sizeof(*marks));
+    struct new_cluster c = {
+        .store = s->store,
+        .index = s->index + 1,
+        .term = s->term + 1,
+        .stage = CLUSTER_FORMED,
+        .id_end = get_be(d->cluster.id, 8),
+        .parent.is_recorded =
+            !cluster_identity_same_id(&s->identity, &d->cluster),
+        .lineage = &s->lineage,
+        .is_recovery = true,
+        .marks = marks,
+        .n_marks = n_seen + 1,
+    };
     struct buf removed = {0};
-    int rc = offline_read(fs, d->cfg.lg, d->log_dir, d->snap_dir, true, &s, em);
-    struct new_cluster c = {.store = s.store,
-                            .index = s.index + 1,
-                            .term = s.term + 1,
-                            .stage = CLUSTER_FORMED};
+
+    for (size_t i = 0; i < n_seen; i++) {
+        marks[i] = seen[i];
+    }
+    marks[n_seen] = own_mark(s);
+    put_old_members(&s->roster, &removed);
+    c.attributes = buf_bytes(&removed);
+    new_cluster_set_parent(&c, &d->cluster);
+    int rc = write_cluster(d, &c, (struct raftnode_peer){d->id, url},
+                           d->log_dir, d->snap_dir, em);
+
+    buf_release(&removed);
+    xfree(marks);
+    return rc;
+}
+
+static int read_whole_log(const struct seat_dir *d, struct offline_state *out,
+                          struct errmsg *em)
+{
+    int rc = offline_read(d->cfg.fs, d->cfg.lg, d->log_dir, d->snap_dir, true,
+                          out, em);
 
     if (rc == ERR_INVALID) {
         return errmsg_text(
@@ -492,35 +548,49 @@ static int recover_alone(struct seat_dir *d, const char *url, bool is_repeated,
             "this member has received no data yet: restore a backup or, for an "
             "empty cluster, delete the data directories of all members");
     }
-    if (rc == 0 && !is_repeated) {
-        d->cluster = s.identity;
-        d->recovered =
-            (struct last_write){kvstore_revision(s.store), s.written_at};
-        rc = write_seat(fs, d->snap_dir, url, &d->cluster, NULL, 0, em);
-        rc = rc < 0 ? rc : note_write(fs, d->snap_dir, NOTE_RECOVERING, 1, em);
-    }
-    for (size_t i = 0; i < s.roster.n + s.roster.n_removed; i++) {
-        uint64_t id = i < s.roster.n ? roster_at(&s.roster, i).id
-                                     : s.roster.removed[i - s.roster.n];
+    return rc;
+}
 
-        attributes_put(&removed, &(struct member_attributes){.id = id});
+/* Finish a recovery that a crash has interrupted. Its marks of other nodes are
+ * lost, so a node with other writes waits for another choice. */
+static int repeat_recovery(struct seat_dir *d, struct errmsg *em)
+{
+    struct offline_state s;
+    int rc = read_whole_log(d, &s, em);
+
+    if (rc == 0) {
+        rc = write_recovered(d, d->url, &s, NULL, 0, em);
     }
-    c.attributes = buf_bytes(&removed);
-    c.id_end = get_be(d->cluster.id, 8);
-    c.parent.is_recorded = !cluster_identity_same_id(&s.identity, &d->cluster);
-    new_cluster_set_parent(&c, &d->cluster);
-    rc = rc < 0 ? rc
-                : write_cluster(d, &c, (struct raftnode_peer){d->id, url},
-                                d->log_dir, d->snap_dir, em);
-    buf_release(&removed);
     offline_state_release(&s);
     return rc;
 }
 
-int seat_dir_recover(struct seat_dir *d, const char *url, struct errmsg *em)
+/* Files that were set back are as good as any for a cluster of their own. */
+static int unmark_set_back(const struct seat_dir *d, struct errmsg *em)
 {
-    int rc = recover_alone(d, url, false, em);
+    if (!d->is_set_back) {
+        return 0;
+    }
+    return note_write(d->cfg.fs, d->snap_dir, "unusable", 0, em);
+}
 
+int seat_dir_recover(struct seat_dir *d, const char *url,
+                     const struct mark *marks, size_t n_marks,
+                     struct errmsg *em)
+{
+    struct offline_state s;
+    int rc = read_whole_log(d, &s, em);
+
+    if (rc == 0) {
+        rc = begin_recovery(d, url, &s, em);
+    }
+    if (rc == 0) {
+        rc = unmark_set_back(d, em);
+    }
+    if (rc == 0) {
+        rc = write_recovered(d, url, &s, marks, n_marks, em);
+    }
+    offline_state_release(&s);
     return rc < 0 ? rc : seat_dir_inspect(d, em);
 }
 
@@ -667,6 +737,7 @@ static int find_damage(struct seat_dir *d, const bool has[N_SIGNS],
                    : 0;
     }
     *why = d->unreadable;
+    d->is_set_back = why->text[0] == '\0' && has[HAS_UNUSABLE];
     if (why->text[0] == '\0' && has[HAS_UNUSABLE] &&
         note_read_text(fs, PATH(d->snap_dir, "unusable"), why->text,
                        sizeof(why->text)) <= 0) {
@@ -714,7 +785,7 @@ int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
     }
     rc = rc < 0 ? rc : read_notes(d, &is_recovering, em);
     if (rc == 0 && is_recovering != 0 && d->url[0] != '\0') {
-        rc = recover_alone(d, d->url, true, em);
+        rc = repeat_recovery(d, em);
     }
     if (rc < 0) {
         return rc;

@@ -15,8 +15,8 @@
 #include "src/net/addr.h"
 #include "src/node/raftnode.h"
 
-struct ancestor;
 struct archive_state;
+struct mark;
 struct vfs;
 struct vfs_file;
 
@@ -57,10 +57,11 @@ enum seat_file {
 struct seat_dir {
     struct seat_dir_config cfg;
     enum seat_dir_state state;
-    struct errmsg damage;   /* description, if damaged or worn */
-    uint64_t id;            /* 0 if there are no directories of a member */
-    char *log_dir;          /* path of raftexample-ID; owned */
-    char *snap_dir;         /* path of raftexample-ID-snap; owned */
+    struct errmsg damage; /* description, if damaged or worn */
+    bool is_set_back; /* the damage is only that of seat_dir_mark_set_back */
+    uint64_t id;      /* 0 if there are no directories of a member */
+    char *log_dir;    /* path of raftexample-ID; owned */
+    char *snap_dir;   /* path of raftexample-ID-snap; owned */
     char url[ADDR_URL_MAX]; /* the seat; "" until seat_dir_set_url */
     /* Only the id is set, if known. That of a running node is more recent. */
     struct cluster_identity cluster;
@@ -107,9 +108,10 @@ bool seat_dir_may_have_bad_sector(const struct seat_dir *d, int rc);
 MUST_CHECK int seat_dir_set_unreadable(struct seat_dir *d, int rc,
                                        const char *why, struct errmsg *em);
 
-/* Record damage on disk, because a start would not find it again. */
-MUST_CHECK int seat_dir_set_damaged(struct seat_dir *d, const char *why,
-                                    struct errmsg *em);
+/* Record on disk that the files have lost entries, because a start would not
+ * find that again. They then count as damaged, although they can be read. */
+MUST_CHECK int seat_dir_mark_set_back(struct seat_dir *d, const char *why,
+                                      struct errmsg *em);
 
 /* Create the directories of member `id`, which is one of `members`. A founder
  * is the only member, and `cluster` has no id then. Old files go to aside/, or
@@ -127,10 +129,6 @@ MUST_CHECK int seat_dir_write_histories(struct seat_dir *d,
 
 /* Append the note `histories`, unless it is missing or cannot be read. */
 void seat_dir_read_histories(const struct seat_dir *d, struct buf *out);
-
-/* Get the cluster from which these files were recovered or restored. Returns
- * false if none is recorded. */
-bool seat_dir_read_parent(const struct seat_dir *d, struct ancestor *out);
 
 /* --- raftexample recover DIR --in-place --- */
 
@@ -150,8 +148,10 @@ enum seat_recover seat_dir_request(struct seat_dir *d);
 void seat_dir_answer(struct seat_dir *d, bool is_done, const char *text);
 
 /* Make the usable data, with its uncommitted entries, a new cluster of one at
- * `url`. After ERR_INVALID or ERR_DAMAGED, nothing has changed. */
+ * `url`. `marks` are those of the other nodes that the recovery has seen. After
+ * ERR_INVALID or ERR_DAMAGED, nothing has changed. */
 MUST_CHECK int seat_dir_recover(struct seat_dir *d, const char *url,
+                                const struct mark *marks, size_t n_marks,
                                 struct errmsg *em);
 
 /* Return whether seat_dir_recover has made `child` from `parent`. The id of a

@@ -24,7 +24,7 @@ static void object(struct waiting *w, const char *why, bool restores)
 
 static void report_look(struct waiting *w)
 {
-    const struct old_cluster *o = &w->old;
+    const struct old_cluster *o = &w->founding.old;
     bool is_found = o->result == OLD_CLUSTER_FOUND;
     bool is_none = o->result == OLD_CLUSTER_NONE;
 
@@ -39,19 +39,20 @@ static void report_look(struct waiting *w)
 
 void founding_poll_archive(struct waiting *w)
 {
-    const struct old_cluster *o = &w->old;
+    const struct old_cluster *o = &w->founding.old;
 
-    if (w->is_looking && __atomic_load_n(&o->is_done, __ATOMIC_ACQUIRE)) {
+    if (w->founding.is_looking &&
+        __atomic_load_n(&o->is_done, __ATOMIC_ACQUIRE)) {
         uint64_t pause = o->has_replayed ? RESTORE_TIMEOUTS : FOUND_TIMEOUTS;
 
-        w->is_looking = false;
-        w->archive_at = w->all.now + waiting_timeouts(w, pause);
-        if (w->self->state == SEAT_EMPTY) {
+        w->founding.is_looking = false;
+        w->founding.look_at = w->all.now + waiting_timeouts(w, pause);
+        if (w->phase == PHASE_EMPTY) {
             report_look(w);
         }
     }
-    if (!w->is_looking && w->self->state != SEAT_EMPTY) {
-        archive_state_release(&w->old.state);
+    if (!w->founding.is_looking && w->phase != PHASE_EMPTY) {
+        archive_state_release(&w->founding.old.state);
     }
 }
 
@@ -59,12 +60,12 @@ void founding_look_at_archive(struct waiting *w, bool needs_state)
 {
     const struct seat_dir_config *d = &w->cfg.dir->cfg;
 
-    if (w->is_looking || w->cfg.archive == NULL ||
+    if (w->founding.is_looking || w->cfg.archive == NULL ||
         w->cfg.if_empty == IF_EMPTY_WAIT) {
         return;
     }
-    archive_state_release(&w->old.state);
-    w->old =
+    archive_state_release(&w->founding.old.state);
+    w->founding.old =
         (struct old_cluster){.fs = d->archive_fs ? d->archive_fs : d->fs,
                              .archive = w->cfg.archive,
                              .keys = w->cfg.archive_keys,
@@ -72,11 +73,11 @@ void founding_look_at_archive(struct waiting *w, bool needs_state)
                              .url = w->cfg.url,
                              .may_restore = w->cfg.if_empty == IF_EMPTY_RESTORE,
                              .needs_state = needs_state};
-    w->is_looking = true;
+    w->founding.is_looking = true;
     if (w->cfg.run_aside != NULL) {
-        w->cfg.run_aside(old_cluster_find, &w->old);
+        w->cfg.run_aside(old_cluster_find, &w->founding.old);
     } else {
-        old_cluster_find(&w->old);
+        old_cluster_find(&w->founding.old);
         founding_poll_archive(w);
     }
 }
@@ -95,7 +96,8 @@ void founding_begin(struct waiting *w)
 /* Log the reader's warnings, such as that files are not encrypted. */
 static void log_archive_notes(const struct waiting *w)
 {
-    for (struct bytes rest = buf_bytes(&w->old.state.notes); rest.len > 0;) {
+    for (struct bytes rest = buf_bytes(&w->founding.old.state.notes);
+         rest.len > 0;) {
         struct bytes line = text_cut(&rest, '\n');
 
         log_warn(w->cfg.lg, "archive: %.*s", (int)line.len,
@@ -112,13 +114,16 @@ static void found(struct waiting *w, bool restores)
     struct errmsg em;
     int rc;
 
-    if (restores && !w->is_looking && w->old.state.store == NULL) {
+    if (restores && !w->founding.is_looking &&
+        w->founding.old.state.store == NULL) {
         founding_look_at_archive(w, true);
     }
-    if (restores && (w->is_looking || w->old.state.store == NULL)) {
+    if (restores &&
+        (w->founding.is_looking || w->founding.old.state.store == NULL)) {
         return;
     }
-    rc = restores ? seat_dir_restore(w->cfg.dir, self.url, &w->old.state, &em)
+    rc = restores ? seat_dir_restore(w->cfg.dir, self.url,
+                                     &w->founding.old.state, &em)
                   : seat_dir_begin(w->cfg.dir, 1, &none, &self, 1, &em);
     if (waiting_check(w, rc, &em)) {
         log_archive_notes(w);
@@ -192,8 +197,8 @@ static void decide_restore(struct waiting *w, const struct survey *s,
         explain_unable(w, r->newest, s->founder);
     } else {
         /* The node that was chosen before may have begun meanwhile. */
-        if (w->restorer != r->chosen->seat) {
-            w->restorer = r->chosen->seat;
+        if (w->founding.restorer != r->chosen->seat) {
+            w->founding.restorer = r->chosen->seat;
             w->doubted_at = w->all.now;
         }
         await_founder(w, s, r->chosen);

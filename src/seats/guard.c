@@ -1,34 +1,52 @@
-/* Keeps a node from serving beside another history (compare.h).
+/* Keeps a node from serving beside another history (verdict.h).
  *
- * A node holds back its clients from its start until it has asked the listed
- * nodes once. From then on, it asks those that are not connected as members of
- * its cluster. A report that forbids it to serve or to move is kept, also on
- * disk, until the same URL shows other files, or none. */
+ * A starting node holds back its clients until it has asked all listed nodes.
+ * From then on, it asks those that are not connected as members of its cluster.
+ *
+ * If our history does not win against one of them, we close the node. We also
+ * keep that report, on disk, until the same URL shows other files or none.
+ * Otherwise a restart, or a failure of the winner, would let us serve again. */
 
-#include "src/archive/survivor.h"
 #include "src/base/text.h"
-#include "src/node/members/members.h"
 #include "src/node/services.h"
 #include "src/seats/waiting_internal.h"
 
-/* Election timeouts for which the first comparison waits for a listed node. A
- * majority waits briefly, because that node is usually a dead member. */
+/* For how many election timeouts a starting node waits for a listed one. A
+ * majority waits only briefly, because a silent node is usually a dead member.
+ */
 #define MAJORITY_TIMEOUTS 1
 #define MINORITY_TIMEOUTS 10
 
-/* --- the note `histories` --- */
+/* Likewise for a rival that answers. If it has not stopped by then, it cannot
+ * reach us, or it runs an earlier release with other rules. */
+#define RIVAL_TIMEOUTS 10
 
-void guard_inherit(struct waiting *w, const struct seat_report *origin)
+#define SAVE_AGAIN_MS 10000
+
+/* --- the note `histories` ---
+ *
+ * The note is a series of stored reports. The first one is about ourselves, and
+ * only says whether we have seen the founding. The others are the kept ones. */
+
+static void note_change(struct waiting *w)
 {
-    w->self->n_ancestors = 0;
-    for (size_t i = 0; i < origin->n_ancestors; i++) {
-        seat_report_add_ancestor(w->self, origin->ancestors[i]);
+    if (w->note.save_at == 0) {
+        w->note.save_at = w->all.now + 1;
     }
-    w->self->first_revision = origin->first_revision;
-    w->saw_founding = origin->is_founding;
+}
+
+static void drop_kept_reports(struct waiting *w)
+{
     for_each_contact (c, &w->all) {
         seat_report_release(&c->kept);
     }
+}
+
+void guard_begin_note(struct waiting *w, const struct seat_report *leader)
+{
+    drop_kept_reports(w);
+    w->note.saw_founding = leader->is_founding;
+    note_change(w);
 }
 
 void guard_load(struct waiting *w)
@@ -40,8 +58,9 @@ void guard_load(struct waiting *w)
     struct bytes rest = buf_bytes(&note);
 
     (void)seat_report_load(&rest, &r);
-    guard_inherit(w, &r);
+    w->note.saw_founding = r.is_founding;
     seat_report_release(&r);
+    drop_kept_reports(w);
     while (seat_report_load(&rest, &r)) {
         struct contact *c = contacts_meet(&w->all, text_bytes(r.url));
 
@@ -53,18 +72,13 @@ void guard_load(struct waiting *w)
     buf_release(&note);
 }
 
-int guard_save(struct waiting *w, struct errmsg *em)
+static int save_note(struct waiting *w, struct errmsg *em)
 {
-    const struct seat_report origin = {
-        .id = w->self->id,
-        .ancestors = w->self->ancestors,
-        .n_ancestors = w->self->n_ancestors,
-        .first_revision = w->self->first_revision,
-        .is_founding = w->saw_founding,
-    };
+    const struct seat_report own = {.id = w->self->id,
+                                    .is_founding = w->note.saw_founding};
     struct buf note = {0};
 
-    seat_report_store(&origin, &note);
+    seat_report_store(&own, &note);
     for_each_contact (c, &w->all) {
         if (c->kept.state != 0) {
             seat_report_store(&c->kept, &note);
@@ -73,221 +87,141 @@ int guard_save(struct waiting *w, struct errmsg *em)
     int rc = seat_dir_write_histories(w->cfg.dir, buf_bytes(&note), em);
 
     buf_release(&note);
-    w->is_unsaved = rc < 0;
     return rc;
 }
 
-/* A failure does not end the process, which would forget what it has seen. */
+/* Write the note if it is out of date. If that fails, we log a warning and try
+ * again later. Exiting would be worse, because we would lose the reports that
+ * we could not save. */
 static void save_if_changed(struct waiting *w)
 {
     struct errmsg em;
 
-    if (w->is_unsaved && w->all.now >= w->save_at && guard_save(w, &em) < 0) {
-        log_warn(w->cfg.lg, "%s", em.text);
-        w->save_at = w->all.now + 10000 / w->cfg.tick_ms;
+    if (w->note.save_at == 0 || w->note.save_at > w->all.now + 1) {
+        return;
     }
+    if (save_note(w, &em) == 0) {
+        w->note.save_at = 0;
+        return;
+    }
+    log_warn(w->cfg.lg, "%s", em.text);
+    w->note.save_at = w->all.now + SAVE_AGAIN_MS / w->cfg.tick_ms;
 }
 
 /* --- reports that stand in the way --- */
-
-/* Return whether `r` shows that our files are an outdated copy, or may become
- * one at any moment, because their original still works. */
-static bool has_outrun(const struct seat_report *r,
-                       const struct seat_report *own)
-{
-    bool is_original = r->id == own->id && report_has_data_of(r, own);
-    bool is_copied_again = report_compare(own, r) == RELATION_BEHIND;
-
-    return (is_original && r->leader != 0 && !is_copied_again) ||
-           report_lacks_entries(own, r) || report_descends_from(r, own);
-}
-
-static bool is_obstacle(const struct waiting *w, const struct contact *c,
-                        const struct seat_report *r)
-{
-    if (w->is_away) {
-        return c->seat == NULL && has_outrun(r, w->self);
-    }
-    return c->seat != NULL && w->all.self->seat != NULL &&
-           report_must_stop(w->self, r);
-}
 
 /* Return whether the last response of `c` replaces the kept one. Silence does
  * not, and neither do the same files while they are not loaded. */
 static bool has_news(const struct contact *c)
 {
-    bool is_unread =
-        c->r.commit == 0 && (c->kept.commit != 0 || c->r.last_index == 0);
-
     if (c->r.state == 0) {
         return false;
     }
-    return !is_unread ||
-           !cluster_identity_same_id(&c->r.cluster, &c->kept.cluster);
-}
-
-static void update_kept(struct waiting *w, struct contact *c)
-{
-    const struct seat_report *r = has_news(c) ? &c->r : &c->kept;
-    bool was_kept = c->kept.state != 0;
-
-    if (r->state == 0 || !is_obstacle(w, c, r)) {
-        w->is_unsaved |= was_kept;
-        seat_report_release(&c->kept);
-    } else if (r != &c->kept) {
-        w->is_unsaved |= !was_kept || r->process != c->kept.process;
-        seat_report_copy(&c->kept, r);
+    if (!cluster_identity_same_id(&c->r.cluster, &c->kept.cluster)) {
+        return true;
     }
+    return c->r.commit != 0 || (c->kept.commit == 0 && c->r.last_index != 0);
 }
 
-const struct contact *guard_obstacle(const struct waiting *w)
+static void keep_response(struct waiting *w, struct contact *c)
 {
-    for_each_contact (c, &w->all) {
-        if (c->kept.state != 0) {
-            return c;
+    /* A serving node changes its report all the time. We only write the note
+     * again if another process answers. */
+    if (c->kept.state == 0 || c->r.process != c->kept.process) {
+        note_change(w);
+    }
+    seat_report_copy(&c->kept, &c->r);
+}
+
+static bool is_obstacle(const struct waiting *w, const struct contact *c)
+{
+    const struct seat_report *r = contact_shown(c);
+
+    if (r->state == 0) {
+        return false;
+    }
+    if (w->phase == PHASE_AWAY) {
+        return c->seat == NULL && moving_has_outrun(r, w->self);
+    }
+    return w->all.self->seat != NULL && sides_is_rival(&w->all, c, w->self) &&
+           sides_judge(&w->all, w->self, r) != OUTCOME_WINS;
+}
+
+/* Bring the kept reports up to date. Returns the first obstacle, or NULL. */
+static const struct contact *update_kept(struct waiting *w)
+{
+    const struct contact *first = NULL;
+
+    /* One verdict depends on the reports of several nodes, so we first renew
+     * them all. */
+    for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
+        if (c->kept.state != 0 && has_news(c)) {
+            keep_response(w, c);
         }
     }
-    return NULL;
-}
-
-/* --- the line for the operator --- */
-
-static void put_last_write(const struct contact *c, struct buf *out)
-{
-    const struct seat_report *r = contact_shown(c);
-
-    (void)buf_printf(out, "%s: ", c->name);
-    last_write_print((struct last_write){r->revision, r->written_at}, out);
-    if (r->commit != 0 && r->last_index > r->commit && r->leader == 0) {
-        (void)buf_printf(out, " and up to %" PRIu64 " more",
-                         r->last_index - r->commit);
+    for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
+        if (is_obstacle(w, c)) {
+            if (c->kept.state == 0) {
+                keep_response(w, c);
+            }
+            first = first != NULL ? first : c;
+        } else if (c->kept.state != 0) {
+            seat_report_release(&c->kept);
+            note_change(w);
+        }
     }
+    return first;
 }
 
-static void put_choice(const struct contact *c, struct buf *out)
-{
-    (void)buf_printf(out, "run on %s: ", c->name);
-    in_place_put_command(contact_shown(c), out);
-    (void)buf_append_str(out, " --choose");
-}
+/* --- asking the others --- */
 
-static void put_choices(const struct waiting *w, const struct contact *c,
-                        struct buf *out)
-{
-    const struct seat_report *r = contact_shown(c);
-    const char *own = w->all.self->name;
-
-    (void)buf_append_str(out, ". Keep the first (");
-    if (c->seat == NULL) {
-        (void)buf_printf(out, "stop %s, and delete its copy", own);
-    } else if ((r->is_serving && c->r.state != 0) || r->commit == 0) {
-        /* A node that works needs no command, and release 0.6 has none. */
-        (void)buf_printf(out, "restart %s with an empty directory", own);
-    } else {
-        put_choice(c, out);
-    }
-    (void)buf_append_str(out, ") or the second (");
-    if (w->self->commit == 0) {
-        (void)buf_append_str(out, "restore or repair its files");
-    } else {
-        put_choice(w->all.self, out);
-    }
-    (void)buf_append_str(out, ")");
-}
-
-void guard_explain(struct waiting *w, const struct contact *c)
-{
-    const struct seat_report *r = contact_shown(c);
-    bool is_fork = cluster_identity_same_id(&r->cluster, &w->self->cluster);
-    struct buf choices = {0};
-    struct buf text = {0};
-
-    (void)buf_printf(
-        &text, "%s has %s, so the files stay in place. Last write on ", c->name,
-        is_fork ? "another history" : "data of another cluster");
-    put_last_write(c, &text);
-    (void)buf_append_str(&text, "; on ");
-    put_last_write(w->all.self, &text);
-    put_choices(w, c, &choices);
-    /* Long names and paths must not cut a command in half. */
-    bool fits = text.len + choices.len < sizeof(w->st.reason.text);
-
-    (void)buf_append_str(&text,
-                         fits ? buf_cstr(&choices)
-                              : ". To keep one, run on its node: raftexample "
-                                "recover DIR --in-place --choose");
-    buf_release(&choices);
-    waiting_say(w, "cluster", "%s", buf_cstr(&text));
-    buf_release(&text);
-}
-
-/* --- a running node --- */
-
-/* Return whether `c` is connected as a member of our cluster. */
 static bool is_in_touch(const struct waiting *w, const struct contact *c)
 {
     const struct seat *member = seat_list_find(&w->self->members, c->url);
 
-    return member != NULL && member->id != w->self->id &&
-           raftnode_is_connected(w->rn, member->id);
+    return member != NULL && id_list_contains(&w->all.in_touch, member->id);
 }
 
-/* Also drops the responses that would grow old, because nobody renews them. */
+/* Return whether `c` runs another history, and will stop if ours wins. */
+static bool is_running_rival(const struct waiting *w, const struct contact *c)
+{
+    return c->r.state == SEAT_RUNNING && report_has_history(w->self) &&
+           sides_is_rival(&w->all, c, w->self) &&
+           seat_list_find(&c->r.list, w->cfg.url) != NULL;
+}
+
+/* Our clients wait for these answers, so we ask in each tick where the answer
+ * is about to change. */
+static void ask_at_start(struct waiting *w)
+{
+    for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
+        if (c->seat == NULL) {
+            continue;
+        }
+        if (report_is_loading(&c->r) || is_running_rival(w, c)) {
+            contacts_ask(&w->all, c);
+        } else {
+            contacts_ask_if_due(&w->all, c);
+        }
+    }
+}
+
+/* Ask the listed nodes that are not connected to ours. We drop the responses of
+ * the others, which would grow old because nobody renews them. */
 static void ask_the_absent(struct waiting *w)
 {
     bool is_surveying = w->all.counted_at + 1 == w->all.now;
 
     for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
-        if (c->seat != NULL && (!is_in_touch(w, c) || c->kept.state != 0)) {
+        if (c->seat != NULL && !is_in_touch(w, c)) {
             contacts_ask_if_due(&w->all, c);
-        } else if (!w->holds_clients && !is_surveying) {
+        } else if (!is_surveying) {
             contact_forget(c);
         }
     }
 }
 
-/* Return whether the first comparison has to wait for the listed node `c`. */
-static bool awaits(const struct waiting *w, const struct contact *c)
-{
-    const struct seat_report *r = &c->r;
-    uint64_t patience = report_has_majority(w->self, w->cfg.list)
-                            ? MAJORITY_TIMEOUTS
-                            : MINORITY_TIMEOUTS;
-    bool is_loading = r->state >= SEAT_CLOSED && r->commit == 0 &&
-                      (r->state == SEAT_CLOSED || r->last_index != 0);
-
-    if (is_loading && r->n_ancestors > 0 && report_descends_from(r, w->self)) {
-        return true;
-    }
-    if (w->all.now - w->started_at > waiting_timeouts(w, patience)) {
-        return false;
-    }
-    if (c->known_at == 0) {
-        return c->call != 0 || !is_in_touch(w, c);
-    }
-    /* A clone is recognised once it has loaded its files. A node that serves
-     * another history stops when it has asked this one. */
-    bool is_other = r->id == w->self->id || !report_may_yield(w->self, r);
-
-    return is_other && (is_loading || r->is_serving);
-}
-
-static bool is_compared(const struct waiting *w)
-{
-    for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
-        if (c->seat != NULL && awaits(w, c)) {
-            return false;
-        }
-    }
-    /* The first entry of a leader shows whether it overwrites others. */
-    return w->is_loaded && w->self->leader != RAFT_NONE;
-}
-
-static void hold_clients(struct waiting *w, bool holds)
-{
-    w->holds_clients = holds;
-    raftnode_hold_clients(w->rn, holds);
-}
+/* --- a starting node --- */
 
 void guard_begin(struct waiting *w)
 {
@@ -296,47 +230,123 @@ void guard_begin(struct waiting *w)
         contact_forget(c);
         c->asked_at = c->call = 0;
     }
-    hold_clients(w, w->cfg.list->n > 1);
+    raftnode_hold_clients(w->rn, w->cfg.list->n > 1);
+    raftnode_hold_campaign(w->rn, w->cfg.list->n > 1);
 }
 
-static void stop_node(struct waiting *w, const struct contact *c)
+/* Return whether we know enough to judge the histories. A verdict before that
+ * would overlook the other nodes of our own. */
+static bool has_heard_all(const struct waiting *w)
 {
-    bool is_replaced = report_compare(w->self, &c->kept) == RELATION_SUCCESSOR;
+    if (report_has_majority(w->self, w->cfg.list)) {
+        return vetting_has_heard_all(w, MAJORITY_TIMEOUTS);
+    }
+    return vetting_has_heard_all(w, MINORITY_TIMEOUTS);
+}
 
-    (void)errmsg_text(
-        &w->problem, 0, "the cluster %s on %s",
-        w->self->is_founding ? "was created again" : "was recovered", c->name);
-    if (is_replaced) {
+/* Return whether our clients have to wait for the listed node `c`. */
+static bool awaits(const struct waiting *w, const struct contact *c)
+{
+    /* A cluster that was made from ours is likely to win, however long it needs
+     * to load. */
+    if (report_is_loading(&c->r) && !sides_is_stranger(&w->all, &c->r) &&
+        !reports_same_cluster(&c->r, w->self) &&
+        (report_was_recovered(&c->r, w->self) ||
+         report_was_restored(&c->r, w->self))) {
+        return true;
+    }
+    return is_running_rival(w, c) &&
+           w->all.now - w->started_at <= waiting_timeouts(w, RIVAL_TIMEOUTS);
+}
+
+static bool may_serve(const struct waiting *w)
+{
+    for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
+        if (c->seat != NULL && awaits(w, c)) {
+            return false;
+        }
+    }
+    /* The first entry of a leader shows whether it has begun a fork, so we wait
+     * until the comparison has included that entry. */
+    return w->self->leader != RAFT_NONE &&
+           raftnode_applied(w->rn).term == w->self->term;
+}
+
+/* --- ticks --- */
+
+static void stop_node(struct waiting *w, const struct contact *obstacle)
+{
+    const struct seat_report *r = &obstacle->kept;
+    const char *event = "has another history";
+
+    if (w->self->is_founding) {
+        event = "has created the cluster again";
+    } else if (report_was_recovered(r, w->self)) {
+        event = "has recovered the cluster";
+    }
+    (void)errmsg_text(&w->problem, 0, "%s %s", obstacle->name, event);
+    raftnode_hold_clients(w->rn, true);
+    waiting_enter(w, PHASE_STOPPED);
+    if (survey_count(&w->all).rival == NULL) {
         waiting_say(w, "leader", "%s", w->problem.text);
     } else {
-        guard_explain(w, c);
+        conflict_say(w, w->all.self, obstacle);
     }
-    hold_clients(w, true);
-    w->st.order = WAITING_CLOSE;
-    w->self->state = SEAT_CLOSED;
-    w->is_stopped = true;
+}
+
+/* Stop the running node if it must not serve. Returns whether it may. */
+static bool check_rivals(struct waiting *w)
+{
+    if (!report_has_history(w->self)) {
+        return true;
+    }
+    const struct contact *obstacle = update_kept(w);
+
+    if (obstacle != NULL) {
+        stop_node(w, obstacle);
+    }
+    return obstacle == NULL;
+}
+
+static void tick_running(struct waiting *w)
+{
+    describe_node(w);
+    if (w->phase == PHASE_LOADING && w->self->is_loaded) {
+        waiting_enter(w, PHASE_COMPARING);
+    }
+    vetting_tick(w);
+    w->self->n_present = sides_count_present(&w->all, w->self);
+    if (w->phase == PHASE_SERVING) {
+        if (check_rivals(w)) {
+            ask_the_absent(w);
+        }
+        return;
+    }
+    ask_at_start(w);
+    if (w->phase == PHASE_COMPARING && has_heard_all(w) && check_rivals(w) &&
+        may_serve(w)) {
+        waiting_enter(w, PHASE_SERVING);
+        raftnode_hold_clients(w->rn, false);
+    }
+}
+
+static void tick_closed(struct waiting *w)
+{
+    if (!report_has_history(w->self)) {
+        return;
+    }
+    w->self->n_present = sides_count_present(&w->all, w->self);
+    if (update_kept(w) == NULL && w->phase == PHASE_STOPPED) {
+        waiting_enter(w, PHASE_REOPENING);
+    }
 }
 
 void guard_tick(struct waiting *w)
 {
     if (w->rn != NULL) {
-        describe_node(w);
-        ask_the_absent(w);
-    }
-    if (!w->is_loaded && !w->is_away) {
-        return;
-    }
-    for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
-        update_kept(w, c);
-    }
-    const struct contact *obstacle = guard_obstacle(w);
-
-    if (w->rn == NULL) {
-        w->is_stopped &= obstacle != NULL;
-    } else if (obstacle != NULL) {
-        stop_node(w, obstacle);
-    } else if (w->holds_clients && is_compared(w)) {
-        hold_clients(w, false);
+        tick_running(w);
+    } else {
+        tick_closed(w);
     }
     save_if_changed(w);
 }

@@ -1,9 +1,14 @@
 /* Answers `raftexample recover --in-place`, which makes the files of this node
- * a new cluster. With --choose, that cluster also replaces every other history
- * that the listed nodes have shown. */
+ * a new cluster.
+ *
+ * The recovery marks each node that it can see, so that those nodes join the
+ * new cluster (proto/lineage.h). If one of them has writes that we lack, the
+ * command needs --choose, and says what it gives up. If they serve clients, it
+ * also needs
+ * --force. Writes that it has not seen are never given up: their node waits. */
 
 #include "src/archive/survivor.h"
-#include "src/base/endian.h"
+#include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/node/services.h"
 #include "src/seats/waiting_internal.h"
@@ -33,7 +38,7 @@ void in_place_put_command(const struct seat_report *r, struct buf *out)
 
 static bool is_looking(const struct waiting *w)
 {
-    return __atomic_load_n(&w->look.is_running, __ATOMIC_ACQUIRE);
+    return __atomic_load_n(&w->recovery.look.is_running, __ATOMIC_ACQUIRE);
 }
 
 static void run_look(void *arg)
@@ -52,12 +57,12 @@ static void begin_look(struct waiting *w)
     if (w->cfg.archive == NULL || is_looking(w)) {
         return;
     }
-    w->look =
+    w->recovery.look =
         (struct archive_look){&w->cfg, w->self->cluster, .is_running = true};
     if (w->cfg.run_aside != NULL) {
-        w->cfg.run_aside(run_look, &w->look);
+        w->cfg.run_aside(run_look, &w->recovery.look);
     } else {
-        run_look(&w->look);
+        run_look(&w->recovery.look);
     }
 }
 
@@ -66,11 +71,10 @@ static void begin_look(struct waiting *w)
 /* Return why the request is refused whatever the others report, or NULL. */
 static const char *own_refusal(const struct waiting *w)
 {
-    if (w->rn != NULL) {
-        return raftnode_leader(w->rn) != RAFT_NONE ? "the cluster has a leader"
-                                                   : NULL;
+    if (w->rn != NULL && raftnode_leader(w->rn) != RAFT_NONE) {
+        return "the cluster has a leader";
     }
-    if (w->self->commit == 0 || w->all.self->seat == NULL) {
+    if (w->rn == NULL && (w->self->commit == 0 || w->all.self->seat == NULL)) {
         return "this member has no usable data";
     }
     return NULL;
@@ -86,102 +90,213 @@ enum seat_recover in_place_poll(struct waiting *w)
         request = SEAT_RECOVER_NONE;
     }
     if (request == SEAT_RECOVER_NONE) {
-        w->requested_at = 0;
-    } else if (w->requested_at == 0) {
-        w->requested_at = w->all.now;
+        w->recovery.requested_at = 0;
+    } else if (w->recovery.requested_at == 0) {
+        w->recovery.requested_at = w->all.now;
         begin_look(w);
     }
     return request;
 }
 
-static bool is_ahead(const struct waiting *w, const struct contact *c)
+static bool is_rival(const struct waiting *w, const struct contact *c)
 {
-    return c != NULL && report_compare(w->self, &c->r) == RELATION_AHEAD;
+    return report_has_history(w->self) && sides_is_rival(&w->all, c, w->self);
 }
 
-/* Return 0, or ERR_INVALID with the reason for a refusal in `why`. */
-static int check_request(struct waiting *w, const struct survey *s,
-                         enum seat_recover request, struct errmsg *why)
-{
-    bool has_choice = w->rn == NULL || s->rival != NULL || s->child != NULL;
-    bool overrules = chooses(request) && has_choice;
-    bool has_quorum = 2 * s->n_with_data > s->n_voters;
-    const struct contact *unknown = s->silent ? s->silent : s->closed;
-
-    if (s->child != NULL && !overrules) {
-        return errmsg_text(why, ERR_INVALID,
-                           "%s has recovered the cluster already",
-                           s->child->name);
-    }
-    if (s->rival != NULL && !overrules) {
-        guard_explain(w, s->rival);
-        return errmsg_text(why, ERR_INVALID, "%s", w->st.reason.text);
-    }
-    if (s->leader != NULL || (has_quorum && !overrules)) {
-        return errmsg_text(why, ERR_INVALID,
-                           "enough voters have data to elect a leader");
-    }
-    if (w->rn == NULL && !overrules) {
-        return errmsg_text(why, ERR_INVALID, "%s", w->st.reason.text);
-    }
-    if (overrules ? is_ahead(w, s->best) : s->best != w->all.self) {
-        return errmsg_text(
-            why, ERR_INVALID,
-            "the log of %s is at least as new: run the command there",
-            s->best->name);
-    }
-    if (is_ahead(w, s->unseated)) {
-        return errmsg_text(
-            why, ERR_INVALID,
-            "%s has a newer log, in files that do not belong to "
-            "its peer URL: attach each volume to its own machine, "
-            "or run the command there with %s",
-            s->unseated->name, "--choose");
-    }
-    if (unknown != NULL && !forces(request)) {
-        return errmsg_text(
-            why, ERR_INVALID,
-            "%s does not run, and may have newer data: start it, "
-            "or add --force if it is lost for good",
-            unknown->name);
-    }
-    return 0;
-}
-
-void in_place_decide(struct waiting *w, const struct survey *s,
-                     enum seat_recover request)
-{
-    uint64_t waited_ms = (w->all.now - w->requested_at) * w->cfg.tick_ms;
-    struct errmsg why;
-
-    if (check_request(w, s, request, &why) < 0) {
-        seat_dir_answer(w->cfg.dir, false, why.text);
-        w->requested_at = 0;
-    } else if (!is_looking(w) || waited_ms > ARCHIVE_MS) {
-        waiting_say(w, "data", "recovering the cluster from this member");
-        w->st.order = WAITING_CLOSE;
-        w->self->state = SEAT_CLOSED;
-        w->is_recovering = true;
-        w->is_chosen = chooses(request);
-        w->is_stopped = w->is_away = false;
-        w->post = 0;
-    }
-}
-
-/* --- the recovery --- */
-
-/* Record the clusters of all listed nodes as ancestors, so that they yield. */
-static void give_up_others(struct waiting *w)
+static bool has_rival(const struct waiting *w)
 {
     for_each_contact (c, &w->all) {
-        const struct cluster_identity *its = &contact_shown(c)->cluster;
+        if (is_rival(w, c)) {
+            return true;
+        }
+    }
+    return false;
+}
 
-        if (c->seat != NULL && cluster_identity_has_id(its)) {
-            seat_report_add_ancestor(
-                w->self, (struct ancestor){get_be(its->id, 8), UINT64_MAX});
+/* Each of the next functions checks one thing. It returns false, and appends
+ * the reason to `why`, if the request must be refused. */
+
+/* The command must not give up other histories unless it was told to. */
+static bool check_rivals(const struct waiting *w, enum seat_recover request,
+                         struct buf *why)
+{
+    for_each_contact (c, &w->all) {
+        if (!is_rival(w, c)) {
+            continue;
+        }
+        const struct seat_report *r = contact_shown(c);
+        bool would_join = sides_of(&w->all, r).n_present > 0 &&
+                          sides_judge(&w->all, r, w->self) == OUTCOME_WINS &&
+                          report_may_yield(w->self, r);
+
+        if (!chooses(request) && would_join) {
+            (void)buf_printf(why, "%s has recovered the cluster already",
+                             c->name);
+            return false;
+        }
+        if ((!chooses(request) && sides_would_lose(&w->all, c, w->self)) ||
+            (!forces(request) && sides_is_serving(&w->all, r))) {
+            conflict_explain(&w->all, w->all.self, c, why);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A cluster that can elect a leader needs no recovery. Files that cannot run
+ * here are usually just on the wrong machine. */
+static bool check_need(const struct waiting *w, const struct survey *s,
+                       bool overrules, struct buf *why)
+{
+    bool can_elect = survey_can_elect(s) && s->rival == NULL;
+
+    if (s->leader != NULL || (can_elect && !overrules)) {
+        (void)buf_append_str(why, "enough voters have data to elect a leader");
+        return false;
+    }
+    if (w->rn == NULL && w->phase != PHASE_STOPPED && !overrules) {
+        (void)buf_append_str(why, w->st.reason);
+        return false;
+    }
+    return true;
+}
+
+static bool is_ahead(const struct waiting *w, const struct contact *c)
+{
+    return c != NULL && reports_order_logs(&c->r, w->self) > 0;
+}
+
+/* Only the newest log of our history may be recovered. Among equal logs, all
+ * nodes pick the same one, so that two operators cannot create two clusters. */
+static bool check_log(const struct waiting *w, const struct survey *s,
+                      bool overrules, struct buf *why)
+{
+    if (overrules ? is_ahead(w, s->best) : s->best != w->all.self) {
+        (void)buf_printf(
+            why, "the log of %s is at least as new: run the command there",
+            s->best->name);
+        return false;
+    }
+    if (is_ahead(w, s->unseated)) {
+        (void)buf_printf(
+            why,
+            "%s has a newer log, in files that do not belong to its "
+            "peer URL: attach each volume to its own machine, or run "
+            "the command there with --choose",
+            s->unseated->name);
+        return false;
+    }
+    return true;
+}
+
+static const struct contact *find_unknown(const struct survey *s)
+{
+    return s->silent != NULL ? s->silent : s->closed;
+}
+
+static bool check_all_known(const struct survey *s, enum seat_recover request,
+                            struct buf *why)
+{
+    if (find_unknown(s) != NULL && !forces(request)) {
+        (void)buf_printf(why,
+                         "%s does not run, and may have newer data: start it, "
+                         "or add --force if it is lost for good",
+                         find_unknown(s)->name);
+        return false;
+    }
+    return true;
+}
+
+static bool check_request(const struct waiting *w, const struct survey *s,
+                          enum seat_recover request, struct buf *why)
+{
+    bool overrules = chooses(request) && (w->rn == NULL || has_rival(w));
+
+    return check_rivals(w, request, why) && check_need(w, s, overrules, why) &&
+           check_log(w, s, overrules, why) && check_all_known(s, request, why);
+}
+
+/* --- accepting the request --- */
+
+static void mark_others(struct waiting *w)
+{
+    struct recovery *rec = &w->recovery;
+
+    rec->n_marks = 0;
+    for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
+        const struct seat_report *r = contact_shown(c);
+
+        if (c->seat != NULL && report_has_history(r) &&
+            !sides_is_stranger(&w->all, r)) {
+            rec->marks = xrealloc_array(rec->marks, rec->n_marks + 1,
+                                        sizeof(*rec->marks));
+            rec->marks[rec->n_marks++] = report_mark(r);
         }
     }
 }
+
+/* Return whether a contact before `c` has the same history, and would lose
+ * writes, too. We name each history only once. */
+static bool is_named_already(const struct waiting *w, const struct contact *c)
+{
+    for (const struct contact *b = w->all.self; b != c; b = b->next) {
+        if (sides_would_lose(&w->all, b, w->self) &&
+            reports_on_one_line(contact_shown(b), contact_shown(c))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Describe and log what the recovery gives up, before it changes anything. */
+static void announce_losses(struct waiting *w, const struct survey *s)
+{
+    struct buf *out = &w->recovery.losses;
+
+    buf_reset(out);
+    for_each_contact (c, &w->all) {
+        if (!is_rival(w, c) || !sides_would_lose(&w->all, c, w->self) ||
+            is_named_already(w, c)) {
+            continue;
+        }
+        size_t start = out->len;
+
+        (void)buf_append_str(out, "giving up ");
+        conflict_put_loss(&w->all, w->all.self, c, out);
+        (void)buf_append_str(out, "; the old files stay there, in the folder "
+                                  "before-recover of the data directory");
+        log_warn(w->cfg.lg, "%s", buf_cstr(out) + start);
+        (void)buf_append_byte(out, '\n');
+    }
+    if (find_unknown(s) != NULL) {
+        (void)buf_printf(out,
+                         "%s was not compared: if it returns with writes that "
+                         "this member lacks, it waits for you\n",
+                         find_unknown(s)->name);
+    }
+}
+
+void in_place_decide(struct waiting *w, enum seat_recover request)
+{
+    uint64_t waited_ms =
+        (w->all.now - w->recovery.requested_at) * w->cfg.tick_ms;
+    struct survey s = survey_count_own(&w->all);
+    struct buf why = {0};
+
+    ASSERT(w->recovery.requested_at != 0);
+    if (!check_request(w, &s, request, &why)) {
+        seat_dir_answer(w->cfg.dir, false, buf_cstr(&why));
+        w->recovery.requested_at = 0;
+    } else if (!is_looking(w) || waited_ms > ARCHIVE_MS) {
+        mark_others(w);
+        announce_losses(w, &s);
+        waiting_say(w, "data", "recovering the cluster from this member");
+        waiting_enter(w, PHASE_RECOVERING);
+    }
+    buf_release(&why);
+}
+
+/* --- the recovery --- */
 
 static void answer_done(struct waiting *w)
 {
@@ -191,6 +306,7 @@ static void answer_done(struct waiting *w)
     int64_t now = (int64_t)(d->cfg.now_us(d->cfg.ctx) / 1000000);
     struct buf text = {0};
 
+    (void)buf_append_str(&text, buf_cstr(&w->recovery.losses));
     (void)buf_append_str(
         &text, "this member is a new cluster, and the others join it");
     if (w->cfg.is_copy) {
@@ -202,7 +318,8 @@ static void answer_done(struct waiting *w)
     }
     (void)buf_append_str(&text, "\n");
     survivor_describe(d->recovered, now, w->cfg.archive, w->cfg.archive_keys,
-                      is_looking(w) ? &unfinished : &w->look.end, &text);
+                      is_looking(w) ? &unfinished : &w->recovery.look.end,
+                      &text);
     seat_dir_answer(d, true, buf_cstr(&text));
     buf_release(&text);
 }
@@ -210,20 +327,20 @@ static void answer_done(struct waiting *w)
 int in_place_run(struct waiting *w, struct errmsg *em)
 {
     struct seat_dir *d = w->cfg.dir;
+    struct recovery *rec = &w->recovery;
 
-    w->is_recovering = false;
-    w->requested_at = 0;
-    if (w->is_chosen) {
-        give_up_others(w);
-    }
-    /* The recovery overwrites the only other record of our parent. */
-    int rc = guard_save(w, em);
+    ASSERT(w->phase == PHASE_RECOVERING);
+    ASSERT(w->rn == NULL);
+    int rc = seat_dir_recover(d, w->cfg.url, rec->marks, rec->n_marks, em);
 
-    rc = rc < 0 ? rc : seat_dir_recover(d, w->cfg.url, em);
+    rec->requested_at = 0;
     if (rc < 0) {
         seat_dir_answer(d, false, em->text);
     } else {
         answer_done(w);
     }
-    return rc == ERR_INVALID || rc == ERR_DAMAGED ? 0 : rc;
+    if (rc == ERR_INVALID || rc == ERR_DAMAGED) {
+        return 0; /* nothing has changed */
+    }
+    return rc;
 }

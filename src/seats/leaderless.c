@@ -5,242 +5,248 @@
 #include <inttypes.h>
 
 #include "src/base/text.h"
-#include "src/node/members/members.h"
 #include "src/seats/waiting_internal.h"
 
-/* Return whether this node has to finish a move, although another one leads.
- * After restarts during a move, both may dial each other's old URL. */
-static bool is_left_behind(struct waiting *w, const struct contact *leader)
+/* --- another node leads --- */
+
+static bool was_removed_by(const struct seat_report *own,
+                           const struct seat_report *leader)
 {
-    const struct seat *own = seat_list_find_id(&leader->r.members, w->self->id);
-
-    if (own == NULL || w->is_away) {
-        return own != NULL && strcmp(own->url, w->cfg.url) == 0;
-    }
-    const char *dialed = addresses_dialed(w->rn, leader->r.id);
-
-    /* If our data is a copy, its original may run there. */
-    (void)contacts_meet(&w->all, text_bytes(own->url));
-    return leader->seat != NULL && strcmp(own->url, w->cfg.url) != 0 &&
-           (dialed == NULL || strcmp(dialed, leader->url) != 0);
-}
-
-/* Return whether a listed node has all entries that `r` has committed. */
-static bool is_covered(const struct waiting *w, const struct seat_report *r)
-{
-    for_each_contact (c, &w->all) {
-        if (c->seat != NULL && report_has_data_of(&c->r, r) &&
-            !report_lacks_entries(&c->r, r)) {
+    for (size_t i = 0; i < leader->n_removed; i++) {
+        if (leader->removed[i] == own->id) {
             return true;
         }
     }
     return false;
 }
 
-/* Return an unlisted contact whose writes a move would leave behind, or NULL.
- * Our own original may have confirmed more since it was last seen at work. */
-static const struct contact *find_newer_original(const struct waiting *w)
+static void say_asking(struct waiting *w, const struct contact *leader)
+{
+    const struct seat_report *reply = &w->reply;
+
+    if (reply->refusal == NULL) {
+        waiting_say(w, "seat", "%s; asking %s for a member id", w->problem.text,
+                    leader->name);
+    } else if (!reply->is_held) {
+        waiting_say(w, "seat", "%s; asking %s for a member id: %s",
+                    w->problem.text, leader->name, reply->refusal);
+    } else {
+        waiting_say(w, "holder",
+                    "%s; asking %s for a member id: %s. If two processes have "
+                    "it, stop one",
+                    w->problem.text, leader->name, reply->refusal);
+    }
+}
+
+/* Send our report to the leader, about ten times in an election timeout. */
+static void ask_for_seat(struct waiting *w, const struct contact *leader)
+{
+    const struct seat *holder = seat_list_find(&leader->r.members, w->cfg.url);
+    struct buf post;
+
+    ASSERT(w->rn == NULL);
+    if (w->replaced == 0 && holder != NULL) {
+        w->replaced = holder->id;
+    }
+    say_asking(w, leader);
+    if (w->post != 0 || w->all.now % (waiting_timeouts(w, 1) / 10 + 1) != 0) {
+        return;
+    }
+    buf_init(&post, SEAT_REPORT_MAX);
+    seat_report_encode(w->self, &post);
+    w->post = contacts_call(&w->all, leader->url, buf_bytes(&post));
+    buf_release(&post);
+}
+
+/* Decide when the line has a leader, but our node has none or does not run. */
+static void decide_with_leader(struct waiting *w, const struct contact *leader)
+{
+    const struct seat_report *r = &leader->r;
+    bool is_ours = reports_on_one_line(w->self, r);
+    bool is_removed = is_ours && was_removed_by(w->self, r);
+
+    if (is_ours && !is_removed &&
+        seat_list_find_id(&r->members, w->self->id) == NULL) {
+        waiting_say(w, "cluster",
+                    "the others do not know member %" PRI_MEMBER
+                    ": were they set back?",
+                    w->self->id);
+    } else if (w->rn == NULL && !report_may_yield(w->self, r)) {
+        conflict_say(w, w->all.self, leader);
+    } else if (w->rn == NULL) {
+        ask_for_seat(w, leader);
+    } else if (is_removed) {
+        waiting_give_up(
+            w, "this directory is out of date: its member was removed", "");
+    } else if (!is_ours && w->self->commit == 0) {
+        /* We had just joined, and have no history for the guard to compare. */
+        waiting_give_up(w, "the cluster was recovered on ", leader->name);
+    } else {
+        waiting_say(w, "leader", "%s leads, but does not reach this node",
+                    leader->name);
+    }
+}
+
+/* --- nobody leads --- */
+
+/* Return a rival that has writes which the line lacks, or NULL. */
+static const struct contact *find_loser(const struct waiting *w,
+                                        const struct survey *s)
 {
     for_each_contact (c, &w->all) {
-        const struct seat_report *r = &c->kept;
-
-        if (r->state != 0 && (r->id == w->self->id || !is_covered(w, r))) {
+        if (s->line != NULL && report_has_history(contact_shown(s->line)) &&
+            sides_would_lose(&w->all, c, contact_shown(s->line))) {
             return c;
         }
     }
     return NULL;
 }
 
-/* Start again with the URLs at which the members answer, if these differ from
- * the recorded ones. All listed seats must answer, most of them with data, and
- * no id twice, because the data may be a copy whose original still runs. */
-static bool maybe_move(struct waiting *w, const struct contact *leader)
+/* Return whether the line cannot elect a leader, even if the silent nodes
+ * return. */
+static bool needs_recovery(const struct survey *s)
 {
-    bool differs = w->is_away || leader != NULL;
-    struct errmsg em;
-
-    if (w->all.self->seat == NULL ||
-        (leader != NULL && !is_left_behind(w, leader))) {
+    if (s->n_voters == 0) {
         return false;
     }
-    if (leader == NULL && find_newer_original(w) != NULL) {
-        return false;
+    if (2 * (s->n_with_data + s->n_silent) <= s->n_voters) {
+        return true;
     }
-    w->n_peers = 0;
-    for_each_contact (c, &w->all) {
-        const struct seat *m = seat_list_find_id(&w->self->members, c->r.id);
-        bool is_member = report_has_data_of(&c->r, w->self);
-
-        if (c->seat != NULL ? c->r.state == 0 : c->known_at == 0) {
-            return false;
-        }
-        for (struct contact *b = w->all.self; is_member && b != c;
-             b = b->next) {
-            if (b->r.id == c->r.id) {
-                return false;
-            }
-        }
-        if (c->seat != NULL && is_member) {
-            differs |= m != NULL && strcmp(m->url, c->url) != 0;
-            waiting_add_peer(w, c->r.id, c->url);
-        }
-    }
-    differs &= 2 * w->n_peers > w->cfg.list->n;
-    if (differs &&
-        waiting_check(w, seat_dir_set_url(w->cfg.dir, w->cfg.url, &em), &em)) {
-        waiting_say(w, "data", "the members have moved");
-        w->st.order = WAITING_CLOSE;
-        w->self->state = SEAT_CLOSED;
-        w->has_moved = true;
-        w->is_away = false;
-        w->post = 0;
-    }
-    return differs;
+    return s->silent == NULL && s->closed == NULL && !s->has_candidate;
 }
 
-/* Decide when another node leads, but ours has no leader or does not run. */
-static void decide_with_leader(struct waiting *w, const struct contact *leader)
-{
-    const struct seat_report *r = &leader->r;
-    bool is_same = cluster_identity_has_id(&r->cluster) &&
-                   cluster_identity_same_id(&r->cluster, &w->self->cluster);
-    bool is_removed = false;
-    struct buf post;
-
-    for (size_t i = 0; i < r->n_removed; i++) {
-        is_removed |= is_same && r->removed[i] == w->self->id;
-    }
-    if (is_same && !is_removed &&
-        !seat_list_find_id(&r->members, w->self->id)) {
-        waiting_say(w, "cluster",
-                    "the others do not know member %" PRI_MEMBER
-                    ": were they set back?",
-                    w->self->id);
-    } else if (w->rn != NULL && is_removed) {
-        waiting_give_up(
-            w, "this directory is out of date: its member was removed", "");
-    } else if (w->rn != NULL &&
-               report_compare(w->self, r) == RELATION_SUCCESSOR) {
-        waiting_give_up(w, "the cluster was recovered on ", leader->name);
-    } else if (w->rn != NULL) {
-        waiting_say(w, "leader", "%s leads, but does not reach this node",
-                    leader->name);
-    } else if (is_same && w->is_stopped) {
-        guard_explain(w, guard_obstacle(w));
-    } else if (report_lacks_entries(r, w->self)) {
-        guard_explain(w, leader);
-    } else {
-        const struct seat *holder = seat_list_find(&r->members, w->cfg.url);
-
-        w->replaced = w->replaced == 0 && holder ? holder->id : w->replaced;
-        waiting_say(w, w->reply.is_held ? "holder" : "seat",
-                    "%s; asking %s for a member id%s%s%s", w->problem.text,
-                    leader->name, w->reply.refusal ? ": " : "",
-                    w->reply.refusal ? w->reply.refusal : "",
-                    w->reply.is_held ? ". If two processes have it, stop one"
-                                     : "");
-        if (w->post == 0 &&
-            w->all.now % (waiting_timeouts(w, 1) / 10 + 1) == 0) {
-            buf_init(&post, SEAT_REPORT_MAX);
-            seat_report_encode(w->self, &post);
-            w->post = contacts_call(&w->all, leader->url, buf_bytes(&post));
-            buf_release(&post);
-        }
-    }
-}
-
-/* If this node's files are unusable, say why first: repairing them may save
- * writes. That text is cut, to leave room for the command. */
 static void advise_recovery(struct waiting *w, const struct survey *s)
 {
-    bool has_files = w->self->state == SEAT_UNUSABLE;
     const struct contact *survivor = s->best;
-    struct buf command = {0};
+    struct buf text = {0};
 
+    /* Repairing our own files may save writes, so we name their problem first.
+     */
+    if (w->phase == PHASE_UNUSABLE) {
+        (void)buf_printf(&text, "%s; ", w->problem.text);
+    }
     if (s->unseated != NULL &&
-        report_compare(&survivor->r, &s->unseated->r) == RELATION_AHEAD) {
+        reports_order_logs(&s->unseated->r, &survivor->r) > 0) {
         survivor = s->unseated;
     }
-    in_place_put_command(&survivor->r, &command);
-    waiting_say(
-        w, "recover",
-        "%.200s%s%zu of %zu voters have no data. Check their volumes. If they "
-        "are lost, run on %s: %s%s",
-        has_files ? w->problem.text : "", has_files ? "; " : "",
-        s->n_voters - s->n_with_data - s->n_silent, s->n_voters, survivor->name,
-        buf_cstr(&command), survivor == s->best ? "" : " --choose");
-    buf_release(&command);
+    if (2 * s->n_with_data > s->n_voters) {
+        (void)buf_printf(&text,
+                         "all voters lack writes that %s has. Check their "
+                         "volumes. If they were set back",
+                         survivor->name);
+    } else {
+        (void)buf_printf(&text,
+                         "%zu of %zu voters have no data. Check their volumes. "
+                         "If they are lost",
+                         s->n_voters - s->n_with_data - s->n_silent,
+                         s->n_voters);
+    }
+    (void)buf_printf(&text, ", run on %s: ", survivor->name);
+    in_place_put_command(&survivor->r, &text);
+    if (survivor != s->best) {
+        (void)buf_append_str(&text, " --choose");
+    }
+    waiting_say(w, "recover", "%s", buf_cstr(&text));
+    buf_release(&text);
 }
 
-/* Return a contact between whose history and ours a person has to choose, or
- * NULL. A successor that can elect a leader needs no person. */
-static const struct contact *find_conflict(const struct waiting *w,
-                                           const struct survey *s)
+/* Say which two histories a person has to choose between. Returns false if
+ * there is no such choice. */
+static bool explain_conflict(struct waiting *w, const struct survey *s)
 {
-    bool may_elect = s->n_voters == 0 || 2 * s->n_with_data > s->n_voters;
+    const struct contact *original = NULL;
 
     if (s->rival != NULL) {
-        return s->rival;
+        conflict_say(w, s->line, s->rival);
+        return true;
     }
-    if (w->is_away) {
-        return find_newer_original(w);
+    if (w->phase == PHASE_AWAY) {
+        original = moving_find_original(w);
     }
-    return s->child != NULL && may_elect ? NULL : guard_obstacle(w);
+    if (original != NULL) {
+        conflict_say(w, w->all.self, original);
+        return true;
+    }
+    /* The line wins, but its recovery would give up the writes of another. */
+    if (needs_recovery(s) && find_loser(w, s) != NULL) {
+        conflict_say(w, s->line, find_loser(w, s));
+        return true;
+    }
+    return false;
+}
+
+/* Explain why no node with data answers. `own` is our problem, after "; ". */
+static void explain_no_data(struct waiting *w, const struct survey *s,
+                            const char *own)
+{
+    if (s->unseated != NULL) {
+        waiting_say(w, "recover",
+                    "no node can run with the files that it has. Attach each "
+                    "volume to its own machine, or run on %s: raftexample "
+                    "recover DIR --in-place --choose%s",
+                    s->unseated->name, own);
+    } else if (s->used != NULL) {
+        waiting_say(w, "disk",
+                    "%s has unusable files, and no member has data: repair "
+                    "them, restore a backup or an archive, try raftexample "
+                    "recover DIR to see what can be saved, or delete them for "
+                    "an empty cluster, and restart it%s",
+                    s->used->name, own);
+    } else {
+        waiting_say(w, "leader", "waiting for a leader%s", own);
+    }
+}
+
+static bool has_data(const struct survey *s)
+{
+    return s->best != NULL &&
+           (s->n_voters > 0 || s->closed != NULL || s->best->r.commit != 0);
 }
 
 static void explain_no_leader(struct waiting *w, const struct survey *s)
 {
-    const struct contact *conflict = find_conflict(w, s);
-    const char *gap = w->rn == NULL ? "; " : "";
-    const char *own = w->rn == NULL ? w->problem.text : "";
+    char own[sizeof(w->problem.text) + 2] = "";
 
-    if (conflict != NULL) {
-        guard_explain(w, conflict);
-    } else if (s->is_led_from_here && w->all.now < waiting_timeouts(w, 3)) {
+    if (explain_conflict(w, s)) {
+        return;
+    }
+    if (w->rn == NULL) {
+        (void)snprintf(own, sizeof(own), "; %s", w->problem.text);
+    }
+    if (s->is_led_from_here && w->all.now < waiting_timeouts(w, 3)) {
         /* The others may not have noticed the end of our predecessor yet. */
-        waiting_say(w, "leader", "waiting for a new leader%s%s", gap, own);
+        waiting_say(w, "leader", "waiting for a new leader%s", own);
     } else if (s->is_led_from_here) {
         waiting_say(
             w, "holder",
             "the others follow a leader at this URL. If another process runs "
             "as %s, stop one of the two",
             w->all.self->name);
-    } else if (s->n_voters > 0 &&
-               2 * (s->n_with_data + s->n_silent) <= s->n_voters) {
+    } else if (needs_recovery(s)) {
         advise_recovery(w, s);
     } else if (s->silent != NULL) {
-        waiting_say(w, s->best ? "leader" : "members",
-                    "waiting for %s, which may have data: %s%s%s",
-                    s->silent->name, s->silent->failure, gap, own);
-    } else if (w->is_away && s->n_voters == 0) {
+        waiting_say(w, s->best != NULL ? "leader" : "members",
+                    "waiting for %s, which may have data: %s%s",
+                    s->silent->name, s->silent->failure, own);
+    } else if (w->phase == PHASE_AWAY && s->n_voters == 0) {
         waiting_say(
             w, "leader",
             "%s. A move needs the data of most members, and none at the URL of "
             "another. If the others are lost, run raftexample recover DIR "
             "--in-place --choose",
-            own);
-    } else if (s->n_voters > 0 || s->closed != NULL ||
-               (s->best != NULL && s->best->r.commit != 0)) {
-        waiting_say(w, "leader", "waiting for a leader: %s has data%s%s",
-                    s->best->name, gap, own);
-    } else if (s->unseated != NULL) {
-        waiting_say(w, "recover",
-                    "no node can run with the files that it has. Attach each "
-                    "volume to its own machine, or run on %s: raftexample "
-                    "recover DIR --in-place --choose%s%s",
-                    s->unseated->name, gap, own);
+            w->problem.text);
+    } else if (has_data(s)) {
+        waiting_say(w, "leader", "waiting for a leader: %s has data%s",
+                    s->best->name, own);
     } else {
-        waiting_say(
-            w, "disk",
-            "%s has unusable files, and no member has data: repair them, "
-            "restore a backup or an archive, try raftexample recover DIR to "
-            "see "
-            "what can be saved, or delete them for an empty cluster, and "
-            "restart it%s%s",
-            s->used->name, gap, own);
+        explain_no_data(w, s, own);
     }
 }
 
+/* --- the decision --- */
+
+/* Besides the listed nodes, we ask all members, and the URL at which our files
+ * were written. */
 static struct survey look_around(struct waiting *w)
 {
     describe_node(w);
@@ -254,7 +260,7 @@ static struct survey look_around(struct waiting *w)
 void leaderless_follow_move(struct waiting *w)
 {
     (void)look_around(w);
-    (void)maybe_move(w, NULL);
+    (void)moving_try(w, NULL);
 }
 
 /* Return whether all nodes are empty, or are left from a founding that cannot
@@ -263,6 +269,14 @@ static bool may_found(const struct survey *s)
 {
     return s->silent == NULL && s->used == NULL &&
            2 * s->n_with_data <= s->n_voters;
+}
+
+static bool may_have_moved(const struct waiting *w, const struct survey *s)
+{
+    if (w->rn == NULL && w->phase != PHASE_AWAY) {
+        return false;
+    }
+    return s->leader == NULL || reports_on_one_line(w->self, &s->leader->r);
 }
 
 void leaderless_decide(struct waiting *w, enum seat_recover request)
@@ -275,11 +289,15 @@ void leaderless_decide(struct waiting *w, enum seat_recover request)
     if (!may_found(&s)) {
         w->doubted_at = w->all.now;
     }
-    if (request != SEAT_RECOVER_NONE && s.known_at >= w->requested_at) {
-        in_place_decide(w, &s, request);
-    } else if ((w->rn != NULL || w->is_away) && maybe_move(w, s.leader)) {
+    if (request != SEAT_RECOVER_NONE &&
+        s.known_at >= w->recovery.requested_at) {
+        in_place_decide(w, request);
         return;
-    } else if (s.leader != NULL) {
+    }
+    if (may_have_moved(w, &s) && moving_try(w, s.leader)) {
+        return;
+    }
+    if (s.leader != NULL && s.rival == NULL) {
         decide_with_leader(w, s.leader);
     } else if (may_found(&s)) {
         founding_decide(w, &s);

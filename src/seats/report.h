@@ -9,6 +9,7 @@
 #define SRC_SEATS_REPORT_H
 
 #include "proto/cluster_identity.h"
+#include "proto/lineage.h"
 #include "src/kv/point.h"
 #include "src/seats/list.h"
 
@@ -19,16 +20,6 @@ enum seat_state {
     SEAT_UNUSABLE,  /* has or had files, but will not run with them */
     SEAT_CLOSED,    /* has data, but its node does not run now */
     SEAT_RUNNING,
-};
-
-#define ANCESTORS_MAX 64
-
-/* A cluster from which a later one was recovered or restored. */
-struct ancestor {
-    uint64_t cluster; /* the first 8 bytes of its id */
-    /* Its last revision that the later cluster has received. UINT64_MAX if a
-     * person has chosen to give up all others. */
-    uint64_t revision;
 };
 
 /* The last state of these members in the archive of an empty node. Release 0.6
@@ -51,9 +42,6 @@ struct seat_report {
     /* The member whose files the sender has, and its cluster; 0 if unknown. */
     uint64_t id;
     struct cluster_identity cluster;
-    struct ancestor *ancestors; /* oldest first */
-    size_t n_ancestors;
-    uint64_t first_revision; /* at which a restored cluster began, or 0 */
     /* What the files contain, even if they belong to another seat. Such files
      * are reported without members. */
     uint64_t leader; /* 0 if there is none, or if the node does not run */
@@ -65,13 +53,24 @@ struct seat_report {
     /* The last applied entry. It is 0, like the next four fields, until the
      * files are loaded, and in the reports of release 0.6. */
     uint64_t commit;
-    uint64_t revision;  /* of the last write */
-    int64_t written_at; /* its time in seconds since 1970, or 0 if unknown */
-    bool has_writes;    /* has more than the empty store, or than its backup */
-    bool is_founding;   /* the cluster has never served clients */
-    bool is_serving;    /* the node has a leader, and accepts clients */
-    bool is_disputed;   /* its log contradicted a leader's, and must be kept */
-    uint64_t granted;   /* after a POST: the new id, which is among `members` */
+    uint64_t revision;  /* of the last change */
+    uint64_t sum;       /* checksum of the history up to there, or 0 */
+    int64_t written_at; /* only for messages; seconds since 1970, or 0 */
+    /* Entries after `commit` that may be writes. Raft may have confirmed them
+     * without this node learning of it. Counted only without a leader. */
+    uint64_t n_unsure;
+    /* Releases up to 0.7 do not set `counts_writes`. They send only the parents
+     * of `lineage`, and neither of the two fields after it. */
+    bool counts_writes;
+    struct lineage lineage;
+    bool is_loaded; /* `commit` is known, even if it is 0 */
+    /* On how many machines the sender finds its history. This is 0 unless most
+     * of its voters are among them. */
+    uint64_t n_present;
+    bool is_founding; /* the cluster has never served clients */
+    bool is_serving;  /* the node has a leader, and accepts clients */
+    bool is_disputed; /* its log contradicted a leader's, and must be kept */
+    uint64_t granted; /* after a POST: the new id, which is among `members` */
     /* A line for the operator: why a leader grants no id yet, or why an empty
      * node objects to a founding. */
     char *refusal;
@@ -92,9 +91,6 @@ void seat_report_release(struct seat_report *r);
 
 /* Release *to, and make it a copy of `from`, which is a decoded report. */
 void seat_report_copy(struct seat_report *to, const struct seat_report *from);
-
-/* Add an ancestor, or raise its revision. A full list drops its oldest one. */
-void seat_report_add_ancestor(struct seat_report *r, struct ancestor a);
 
 /* Append `r` with its length and checksum, as it is stored in a file. */
 void seat_report_store(const struct seat_report *r, struct buf *out);

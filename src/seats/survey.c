@@ -1,128 +1,8 @@
-/* Asks other nodes for their reports, and sums them up. */
+/* First chooses the line, and then looks at each contact once. */
 
 #include "src/seats/survey.h"
 
-#include "src/base/alloc.h"
 #include "src/base/text.h"
-
-/* How many unlisted nodes are asked, and for how many election timeouts. */
-#define CALLERS_MAX     64
-#define CALLER_TIMEOUTS 60
-
-/* Limit of a call, unless two election timeouts are longer. */
-#define CALL_MS 2000
-
-struct contact *contacts_meet(struct contacts *all, struct bytes url)
-{
-    struct contact **at = &all->self;
-    char text[ADDR_URL_MAX];
-    struct addr a;
-    size_t n = 0;
-
-    if (addr_parse_url(url, &a, NULL) < 0 || a.is_unix) {
-        return NULL;
-    }
-    addr_print_url(&a, text);
-    for (; *at != NULL && strcmp((*at)->url, text) != 0; at = &(*at)->next) {
-        if (++n == all->cfg->list->n + CALLERS_MAX) {
-            return NULL;
-        }
-    }
-    if (*at == NULL) {
-        *at = xcalloc(1, sizeof(**at));
-        memcpy((*at)->url, text, strlen(text));
-        (*at)->seat = seat_list_find(all->cfg->list, text);
-        (*at)->name = seat_list_name(all->cfg->list, (*at)->url);
-    }
-    (*at)->until = all->now + CALLER_TIMEOUTS * all->cfg->election_ticks;
-    return *at;
-}
-
-void contacts_init(struct contacts *all, const struct waiting_config *cfg)
-{
-    *all = (struct contacts){.cfg = cfg};
-    (void)contacts_meet(all, text_bytes(cfg->url));
-    ASSERT(all->self != NULL);
-    all->self->r = (struct seat_report){.state = SEAT_EMPTY,
-                                        .process = cfg->process,
-                                        .url = xstrdup(cfg->url),
-                                        .cluster_name = cfg->cluster_name,
-                                        .is_copy = cfg->is_copy};
-    for (size_t i = 0; i < cfg->list->n; i++) {
-        const struct seat *s = &cfg->list->items[i];
-
-        (void)seat_list_add(&all->self->r.list, s->url, s->name);
-        (void)contacts_meet(all, text_bytes(s->url));
-    }
-}
-
-static void drop_contact(struct contact **at)
-{
-    struct contact *c = *at;
-
-    *at = c->next;
-    seat_report_release(&c->r);
-    seat_report_release(&c->kept);
-    xfree(c);
-}
-
-void contacts_release(struct contacts *all)
-{
-    while (all->self != NULL) {
-        drop_contact(&all->self);
-    }
-}
-
-static bool has_expired(const struct contacts *all, const struct contact *c)
-{
-    return c->seat == NULL && c->kept.state == 0 && c->until < all->now;
-}
-
-void contacts_tick(struct contacts *all)
-{
-    all->self->known_at = ++all->now;
-    for_each_contact (c, all) {
-        while (c->next != NULL && has_expired(all, c->next)) {
-            drop_contact(&c->next);
-        }
-    }
-}
-
-uint64_t contacts_call(struct contacts *all, const char *url, struct bytes post)
-{
-    const struct waiting_config *cfg = all->cfg;
-
-    cfg->seam.call(cfg->seam.ctx, ++all->n_calls, url, post,
-                   max_u64(2 * cfg->election_ticks, CALL_MS / cfg->tick_ms));
-    return all->n_calls;
-}
-
-void contacts_ask(struct contacts *all, struct contact *c)
-{
-    if (c != NULL && c != all->self && c->call == 0) {
-        c->call = contacts_call(all, c->url, (struct bytes){0});
-        c->asked_at = all->now;
-    }
-}
-
-void contacts_ask_if_due(struct contacts *all, struct contact *c)
-{
-    if (c->asked_at == 0 ||
-        2 * (all->now - c->asked_at) >= all->cfg->election_ticks) {
-        contacts_ask(all, c);
-    }
-}
-
-void contact_forget(struct contact *c)
-{
-    seat_report_release(&c->r);
-    c->known_at = 0;
-}
-
-const struct seat_report *contact_shown(const struct contact *c)
-{
-    return c->kept.state != 0 ? &c->kept : &c->r;
-}
 
 bool report_has_data_of(const struct seat_report *r,
                         const struct seat_report *other)
@@ -131,56 +11,125 @@ bool report_has_data_of(const struct seat_report *r,
            cluster_identity_same_id(&r->cluster, &other->cluster);
 }
 
-/* Order survivors by their logs, and then by URL, alike on all nodes. A copy
- * needs a newer log, because the member that recovers a cluster votes in it. */
-static bool is_better(const struct contact *a, const struct contact *b)
+bool report_is_better(const struct seat_report *a, const struct seat_report *b)
 {
-    enum relation relation = report_compare(&b->r, &a->r);
+    int order = reports_order_logs(a, b);
 
-    if (relation != RELATION_SAME && relation != RELATION_RIVAL) {
-        return relation == RELATION_AHEAD || relation == RELATION_SUCCESSOR;
+    if (order != 0) {
+        return order > 0;
     }
-    return a->r.is_copy != b->r.is_copy ? b->r.is_copy
-                                        : strcmp(a->url, b->url) < 0;
+    /* The member that recovers a cluster votes in it, which a copy should not.
+     */
+    if (a->is_copy != b->is_copy) {
+        return b->is_copy;
+    }
+    return strcmp(a->url, b->url) < 0;
 }
+
+bool survey_can_elect(const struct survey *s)
+{
+    return 2 * s->n_with_data > s->n_voters && s->has_candidate;
+}
+
+/* --- choosing the line --- */
+
+static const struct contact *find_any_history(const struct contacts *all)
+{
+    for_each_contact (c, all) {
+        if (c->seat != NULL && report_has_history(contact_shown(c)) &&
+            !sides_is_stranger(all, contact_shown(c))) {
+            return c;
+        }
+    }
+    return NULL;
+}
+
+static void choose_own_line(struct survey *s, const struct contacts *all)
+{
+    s->line = all->self;
+    if (report_has_history(&all->self->r)) {
+        s->rival = sides_find_obstacle(all, &all->self->r);
+    }
+}
+
+static void choose_line(struct survey *s, const struct contacts *all)
+{
+    const struct seat_report *own = &all->self->r;
+
+    choose_own_line(s, all);
+    if (report_has_history(own) && s->rival == NULL) {
+        return;
+    }
+    const struct contact *winner = sides_find_winner(all);
+
+    if (winner != NULL && report_may_yield(own, contact_shown(winner)) &&
+        (s->rival == NULL ||
+         !reports_on_one_line(own, contact_shown(winner)))) {
+        s->line = winner;
+        s->rival = NULL;
+    } else if (report_has_history(own)) {
+        return;
+    } else if (winner != NULL) {
+        s->rival = winner; /* our files are damaged, and of another cluster */
+    } else {
+        s->line = find_any_history(all);
+        if (s->line != NULL) {
+            s->rival = sides_find_obstacle(all, contact_shown(s->line));
+        }
+    }
+}
+
+/* --- looking at one contact --- */
 
 static void add_silent(struct survey *s, const struct contact *self,
                        const struct contact *c)
 {
     const struct seat *member = seat_list_find(&self->r.members, c->url);
+    bool is_voter = member != NULL && member->is_voter;
 
-    s->is_later_silent |= self->seat && c->seat && c->seat > self->seat;
-    if (c->seat || self->r.state == SEAT_EMPTY ||
-        (member && member->is_voter)) {
-        s->silent = s->n_silent++ == 0 ? c : s->silent;
+    if (self->seat != NULL && c->seat != NULL && c->seat > self->seat) {
+        s->is_later_silent = true;
+    }
+    if (c->seat == NULL && self->r.state != SEAT_EMPTY && !is_voter) {
+        return;
+    }
+    if (s->n_silent++ == 0) {
+        s->silent = c;
     }
 }
 
-static void add_with_data(struct survey *s, const struct seat_report *own,
-                          const struct contact *c)
+static bool is_on_line(const struct survey *s, const struct contact *c)
 {
-    enum relation relation = report_compare(own, &c->r);
+    if (s->line == NULL || s->line == c) {
+        return true;
+    }
+    return reports_on_one_line(contact_shown(s->line), &c->r);
+}
 
-    if (relation == RELATION_RIVAL && c->seat != NULL &&
-        (s->rival == NULL || is_better(c, s->rival))) {
-        s->rival = c;
+static void keep_better(const struct contact **best, const struct contact *c)
+{
+    if (*best == NULL || report_is_better(&c->r, &(*best)->r)) {
+        *best = c;
     }
-    if (relation == RELATION_RIVAL || relation == RELATION_PREDECESSOR) {
+}
+
+static void add_with_files(struct survey *s, const struct contact *c)
+{
+    bool leads = c->r.leader != 0 && c->r.leader == c->r.id;
+
+    if (c->r.state == SEAT_CLOSED && c->r.commit == 0) {
+        s->closed = c;
+    }
+    if (!is_on_line(s, c)) {
         return;
     }
-    s->child = relation == RELATION_SUCCESSOR ? c : s->child;
     if (c->r.state == SEAT_UNUSABLE) {
-        if (s->unseated == NULL || is_better(c, s->unseated)) {
-            s->unseated = c;
-        }
-        return;
+        keep_better(&s->unseated, c);
+    } else if (!leads) {
+        keep_better(&s->best, c);
+    } else if (s->leader == NULL || c->r.term > s->leader->r.term) {
+        s->leader = c;
     }
-    if (c->r.leader != 0 && c->r.leader == c->r.id) {
-        s->leader = !s->leader || c->r.term > s->leader->r.term ? c : s->leader;
-    } else if (s->best == NULL || is_better(c, s->best)) {
-        s->best = c;
-    }
-    s->closed = c->r.state == SEAT_CLOSED && c->r.commit == 0 ? c : s->closed;
 }
 
 static void add_listed(struct survey *s, const struct seat_report *own,
@@ -206,42 +155,99 @@ static bool prevents_founding(const struct seat_report *r)
     return r->state > SEAT_EMPTY && (!r->is_founding || r->leader != 0);
 }
 
+static void add_responding(struct survey *s, struct contacts *all,
+                           const struct contact *c)
+{
+    const struct seat *leader = seat_list_find_id(&c->r.members, c->r.leader);
+
+    if (leader != NULL) {
+        s->is_led_from_here |=
+            contacts_meet(all, text_bytes(leader->url)) == all->self;
+    }
+    s->is_led |= c->r.leader != 0;
+    if (prevents_founding(&c->r)) {
+        s->used = c;
+    }
+    if (report_has_files(&c->r)) {
+        add_with_files(s, c);
+    }
+}
+
+/* --- the voters of the line --- */
+
+/* Return the contact that has the data of the member `id`, or NULL. */
+static const struct contact *
+find_member(const struct survey *s, const struct contacts *all, uint64_t id)
+{
+    for_each_contact (c, all) {
+        if (c->r.id == id && report_has_data_of(&c->r, &s->best->r) &&
+            is_on_line(s, c)) {
+            return c;
+        }
+    }
+    return NULL;
+}
+
+static bool has_all_writes(const struct survey *s, const struct contact *c)
+{
+    if (s->unseated != NULL && report_lacks_writes(&c->r, &s->unseated->r)) {
+        return false;
+    }
+    return !report_lacks_writes(&c->r, &s->best->r);
+}
+
+static void count_voters(struct survey *s, const struct contacts *all)
+{
+    for (size_t i = 0; i < s->best->r.members.n; i++) {
+        const struct seat *m = &s->best->r.members.items[i];
+        const struct contact *c = find_member(s, all, m->id);
+
+        s->n_voters += m->is_voter;
+        if (m->is_voter && c != NULL) {
+            s->n_with_data++;
+            s->has_candidate |= has_all_writes(s, c);
+        }
+    }
+}
+
+/* --- all contacts --- */
+
+static void count(struct survey *s, struct contacts *all)
+{
+    s->known_at = all->counted_at = all->now;
+    for_each_contact (c, all) {
+        contacts_ask_if_due(all, c);
+        s->known_at = min_u64(s->known_at, c->known_at);
+        if (c->r.state == 0) {
+            add_silent(s, all->self, c);
+            continue;
+        }
+        if (c->seat != NULL) {
+            add_listed(s, &all->self->r, c);
+        }
+        if (!sides_is_stranger(all, &c->r)) {
+            add_responding(s, all, c);
+        }
+    }
+    if (s->best != NULL) {
+        count_voters(s, all);
+    }
+}
+
 struct survey survey_count(struct contacts *all)
 {
-    struct survey s = {.known_at = all->now};
+    struct survey s = {0};
 
-    all->counted_at = all->now;
-    for_each_contact (c, all) {
-        const struct seat *leader =
-            seat_list_find_id(&c->r.members, c->r.leader);
+    choose_line(&s, all);
+    count(&s, all);
+    return s;
+}
 
-        if (leader != NULL) {
-            s.is_led_from_here |=
-                contacts_meet(all, text_bytes(leader->url)) == all->self;
-        }
-        s.is_led |= c->r.leader != 0;
-        contacts_ask_if_due(all, c);
-        s.known_at = min_u64(s.known_at, c->known_at);
-        s.used = prevents_founding(&c->r) ? c : s.used;
-        if (c->r.state == 0) {
-            add_silent(&s, all->self, c);
-        } else if (report_has_history(&c->r)) {
-            add_with_data(&s, &all->self->r, c);
-        }
-        if (c->r.state != 0 && c->seat != NULL) {
-            add_listed(&s, &all->self->r, c);
-        }
-    }
-    for (size_t i = 0; s.best != NULL && i < s.best->r.members.n; i++) {
-        const struct seat *m = &s.best->r.members.items[i];
-        bool has_data = false;
+struct survey survey_count_own(struct contacts *all)
+{
+    struct survey s = {0};
 
-        for_each_contact (c, all) {
-            has_data |=
-                c->r.id == m->id && report_has_data_of(&c->r, &s.best->r);
-        }
-        s.n_voters += m->is_voter;
-        s.n_with_data += m->is_voter && has_data;
-    }
+    choose_own_line(&s, all);
+    count(&s, all);
     return s;
 }

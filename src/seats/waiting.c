@@ -2,16 +2,23 @@
  * reports of the other nodes. Unless its node has a leader, it asks all of them
  * twice per election timeout.
  *
- *   from      to        when
- *   EMPTY     RUNNING   a leader grants the seat, or all are empty (founding.c)
- *   UNUSABLE  RUNNING   a leader grants the seat (waiting_answer)
- *   UNUSABLE  RUNNING   a read error has passed (tick_closed)
- *   RUNNING   UNUSABLE  damage or removal
- *   RUNNING   CLOSED    a listed node has another history (guard.c)
- *   CLOSED    RUNNING   that history is gone, or its leader grants the seat
- *   RUNNING   RUNNING   through CLOSED: a move, recovery or read error
+ *   from        to          when                                      see
+ *   EMPTY       OPENING     all nodes are empty, and we are the first
+ * founding.c any closed  OPENING     a leader grants us the seat take_seat
+ *   UNUSABLE    OPENING     a read error may have passed tick_closed OPENING
+ * LOADING     the server has opened the node             waiting_started
+ *   LOADING     COMPARING   the node has applied its log               guard.c
+ *   COMPARING   SERVING     no listed node objects, and one leads      guard.c
+ *   running     STOPPED     our history does not win                   guard.c
+ *   running     UNUSABLE    damage, removal, or a disk that was set back
+ *   STOPPED     REOPENING   the other history is gone, or loses now    guard.c
+ *   any         REOPENING   the members have moved                     moving.c
+ *   any         RECOVERING  recover --in-place is accepted in_place.c
+ *   RECOVERING  OPENING     like REOPENING, in the next tick           reopen
  *
- * No step leads back to EMPTY. The founding relies on that. */
+ * Files that we find can also lead to UNUSABLE or AWAY instead of OPENING
+ * (waiting_use_directory). No step leads back to EMPTY, and the founding relies
+ * on that. */
 
 #include "src/seats/waiting.h"
 
@@ -27,17 +34,90 @@
 #include "src/seats/leader.h"
 #include "src/seats/waiting_internal.h"
 
-#define STUCK_TIMEOUTS  10 /* election timeouts without a commit */
-#define REREAD_TIMEOUTS 60 /* between attempts to read a bad sector */
+#define STUCK_TIMEOUTS  10    /* election timeouts without a commit */
+#define REREAD_TIMEOUTS 60    /* between attempts to read a bad sector */
+#define LOG_AGAIN_MS    60000 /* between two equal lines about what we wait for \
+                               */
 
-/* Compare two reasons, without the last writes, which may change all the time.
- */
+/* --- phases --- */
+
+/* What each phase means for the server, and for the other nodes. */
+static const struct {
+    enum waiting_order order;
+    enum seat_state state;
+} phases[] = {
+    [PHASE_EMPTY] = {WAITING_CLOSE, SEAT_EMPTY},
+    [PHASE_UNUSABLE] = {WAITING_CLOSE, SEAT_UNUSABLE},
+    [PHASE_AWAY] = {WAITING_CLOSE, SEAT_CLOSED},
+    [PHASE_STOPPED] = {WAITING_CLOSE, SEAT_CLOSED},
+    [PHASE_RECOVERING] = {WAITING_CLOSE, SEAT_CLOSED},
+    [PHASE_REOPENING] = {WAITING_CLOSE, SEAT_CLOSED},
+    [PHASE_OPENING] = {WAITING_OPEN, SEAT_CLOSED},
+    [PHASE_LOADING] = {WAITING_OPEN, SEAT_RUNNING},
+    [PHASE_COMPARING] = {WAITING_OPEN, SEAT_RUNNING},
+    [PHASE_SERVING] = {WAITING_OPEN, SEAT_RUNNING},
+    [PHASE_FAILED] = {WAITING_EXIT, SEAT_UNUSABLE},
+};
+
+/* Return whether a grant of a seat would be welcome in this phase. */
+static bool wants_seat(enum phase phase)
+{
+    return phase == PHASE_EMPTY || phase == PHASE_UNUSABLE ||
+           phase == PHASE_AWAY || phase == PHASE_STOPPED;
+}
+
+void waiting_enter(struct waiting *w, enum phase phase)
+{
+    ASSERT(phase != PHASE_EMPTY);
+    if (w->phase == PHASE_FAILED) {
+        return;
+    }
+    w->phase = phase;
+    w->st.order = phases[phase].order;
+    w->self->state = phases[phase].state;
+    if (!wants_seat(phase)) {
+        w->post = 0; /* we ignore the response to a request in flight */
+    }
+}
+
+/* --- what the process waits for --- */
+
+static void set_reason(struct waiting *w, const char *word, const char *text)
+{
+    buf_reset(&w->reason);
+    (void)buf_append_str(&w->reason, text);
+    w->st.word = word;
+    w->st.reason = buf_cstr(&w->reason);
+}
+
+/* Begin a new status, without what the last survey has found. */
+static void reset_status(struct waiting *w, const char *word, const char *text)
+{
+    w->st = (struct waiting_status){.order = phases[w->phase].order};
+    set_reason(w, word, text);
+}
+
+/* Compare two conflicts without their numbers. The writes of a serving cluster
+ * change all the time, and that is no news for the log. */
 static bool differ_in_words(const char *a, const char *b)
 {
-    const char *numbers = strstr(a, ": revision ");
+    static const char digits[] = "0123456789";
 
-    return (numbers != NULL ? strncmp(a, b, (size_t)(numbers - a))
-                            : strcmp(a, b)) != 0;
+    for (;; a++, b++) {
+        a += strspn(a, digits);
+        b += strspn(b, digits);
+        if (*a != *b || *a == '\0') {
+            return *a != *b;
+        }
+    }
+}
+
+static bool is_news(const struct waiting *w, const char *word, const char *text)
+{
+    if (strcmp(word, "cluster") == 0) {
+        return differ_in_words(w->st.reason, text);
+    }
+    return strcmp(w->st.reason, text) != 0;
 }
 
 /* Log --restart-hint if all members are empty and their settings keep them from
@@ -57,18 +137,24 @@ static void maybe_log_restart_hint(const struct waiting *w)
 
 void waiting_say(struct waiting *w, const char *word, const char *fmt, ...)
 {
-    struct errmsg old = w->st.reason;
     va_list ap;
 
     va_start(ap, fmt);
-    (void)flag_names_format(w->st.reason.text, sizeof(old.text), fmt, ap);
+    size_t size = (size_t)flag_names_format(NULL, 0, fmt, ap) + 1;
     va_end(ap);
-    w->st.word = word;
-    if (w->all.now >= w->log_at ||
-        differ_in_words(old.text, w->st.reason.text)) {
-        log_warn(w->cfg.lg, "%s", w->st.reason.text);
+    char *text = xmalloc(size);
+
+    va_start(ap, fmt);
+    (void)flag_names_format(text, size, fmt, ap);
+    va_end(ap);
+    bool must_log = w->all.now >= w->log_at || is_news(w, word, text);
+
+    set_reason(w, word, text);
+    xfree(text);
+    if (must_log) {
+        log_warn(w->cfg.lg, "%s", w->st.reason);
         maybe_log_restart_hint(w);
-        w->log_at = w->all.now + 60000 / w->cfg.tick_ms;
+        w->log_at = w->all.now + LOG_AGAIN_MS / w->cfg.tick_ms;
     }
 }
 
@@ -77,74 +163,98 @@ void waiting_say(struct waiting *w, const char *word, const char *fmt, ...)
 bool waiting_check(struct waiting *w, int rc, const struct errmsg *em)
 {
     if (rc < 0) {
-        w->st = (struct waiting_status){WAITING_EXIT, "disk", .reason = *em};
+        waiting_enter(w, PHASE_FAILED);
+        reset_status(w, "disk", em->text);
     }
     return rc >= 0;
 }
 
-void waiting_give_up(struct waiting *w, const char *why, const char *detail)
+/* Record why our node does not run, and log that if it is new. */
+static void set_problem(struct waiting *w, const char *why, const char *detail)
 {
     struct errmsg old = w->problem;
 
-    w->self->state = SEAT_UNUSABLE;
-    w->st.order = WAITING_CLOSE;
-    w->is_recovering = w->has_moved = w->is_stopped = false;
-    w->reread_at = w->all.now + waiting_timeouts(w, REREAD_TIMEOUTS);
     (void)errmsg_text(&w->problem, 0, "%s%s", why, detail);
     if (strcmp(old.text, w->problem.text) != 0) {
         log_warn(w->cfg.lg, "%s", w->problem.text);
     }
 }
 
+void waiting_give_up(struct waiting *w, const char *why, const char *detail)
+{
+    waiting_enter(w, PHASE_UNUSABLE);
+    w->moved.n = 0;
+    w->reread_at = w->all.now + waiting_timeouts(w, REREAD_TIMEOUTS);
+    set_problem(w, why, detail);
+}
+
+/* Act on usable files that were written under another URL than ours. */
+static void use_foreign_files(struct waiting *w)
+{
+    const char *url = w->cfg.dir->url;
+    const struct seat *owner = seat_list_find(w->cfg.list, url);
+
+    if (owner != NULL) {
+        waiting_give_up(w, "this directory is a copy of ", owner->name);
+    } else {
+        waiting_enter(w, PHASE_AWAY);
+        w->moved.n = 0;
+        set_problem(w, "this directory is from ", url);
+    }
+    describe_files(w);
+}
+
+static void use_own_files(struct waiting *w)
+{
+    struct seat_dir *d = w->cfg.dir;
+    struct errmsg em;
+
+    if (d->url[0] == '\0' &&
+        !waiting_check(w, seat_dir_set_url(d, w->cfg.url, &em), &em)) {
+        return;
+    }
+    waiting_enter(w, PHASE_OPENING);
+    reset_status(w, "data", "loading the data");
+    w->replaced = 0;
+    log_info(w->cfg.lg, "%s is member %" PRI_MEMBER, w->all.self->name, d->id);
+}
+
 void waiting_use_directory(struct waiting *w)
 {
     struct seat_dir *d = w->cfg.dir;
-    struct ancestor parent;
-    struct errmsg em;
 
+    ASSERT(w->rn == NULL);
     if (d->state == SEAT_DIR_EMPTY) {
         return;
     }
     if (w->self->id != d->id) {
         guard_load(w);
     }
-    if (seat_dir_read_parent(d, &parent)) {
-        seat_report_add_ancestor(w->self, parent);
-    }
     describe_nothing(w);
     w->self->id = d->id;
     w->self->cluster = d->cluster;
-    w->self->state = SEAT_CLOSED;
-    w->is_away = w->is_stopped = false;
     if (d->state != SEAT_DIR_USABLE) {
         waiting_give_up(w, d->damage.text, "");
+        /* Such files must not vote, but their writes still count. */
+        if (d->is_set_back) {
+            describe_files(w);
+        }
     } else if (d->url[0] != '\0' && strcmp(d->url, w->cfg.url) != 0) {
-        w->is_away = seat_list_find(w->cfg.list, d->url) == NULL;
-        waiting_give_up(w,
-                        w->is_away ? "this directory is from "
-                                   : "this directory is a copy of ",
-                        seat_list_name(w->cfg.list, d->url));
-        w->self->state = w->is_away ? SEAT_CLOSED : SEAT_UNUSABLE;
-        describe_files(w);
-    } else if (d->url[0] != '\0' ||
-               waiting_check(w, seat_dir_set_url(d, w->cfg.url, &em), &em)) {
-        w->st = (struct waiting_status){WAITING_OPEN, "data",
-                                        .reason = {"loading the data"}};
-        w->post = w->replaced = 0;
-        log_info(w->cfg.lg, "%s is member %" PRI_MEMBER, w->all.self->name,
-                 d->id);
+        use_foreign_files(w);
+    } else {
+        use_own_files(w);
     }
 }
 
-void waiting_add_peer(struct waiting *w, uint64_t id, const char *url)
+void peer_set_add(struct peer_set *set, uint64_t id, const char *url)
 {
-    w->peers = xrealloc_array(w->peers, w->n_peers + 1, sizeof(*w->peers));
-    size_t i = w->n_peers++;
+    set->items = xrealloc_array(set->items, set->n + 1, sizeof(*set->items));
+    size_t i = set->n++;
 
-    for (; i > 0 && w->peers[i - 1].id > id; i--) {
-        w->peers[i] = w->peers[i - 1];
+    for (; i > 0 && set->items[i - 1].id > id; i--) {
+        set->items[i] = set->items[i - 1];
     }
-    w->peers[i] = (struct raftnode_peer){id, url};
+    set->items[i] = (struct raftnode_peer){id, url};
 }
 
 /* --- responses of other nodes --- */
@@ -163,37 +273,89 @@ static bool record_cluster(struct waiting *w)
     return waiting_check(w, seat_dir_set_url(d, d->url, &em), &em);
 }
 
+static void log_new_seat(const struct waiting *w, uint64_t id)
+{
+    if (w->replaced == 0 || w->replaced == id) {
+        log_info(w->cfg.lg, "%s; it joins as member %" PRI_MEMBER,
+                 w->problem.text, id);
+    } else {
+        log_info(w->cfg.lg,
+                 "%s; it joins as member %" PRI_MEMBER
+                 " in place of member %" PRI_MEMBER,
+                 w->problem.text, id, w->replaced);
+    }
+}
+
 /* Create the directories for the id that a leader has sent in w->reply. */
 static void take_seat(struct waiting *w)
 {
     const struct seat_report *r = &w->reply;
     const struct seat *own = seat_list_find(&r->members, w->cfg.url);
+    struct peer_set peers = {0};
     struct errmsg em;
 
-    w->n_peers = 0;
+    if (own == NULL || own->id != r->granted || !report_may_yield(w->self, r)) {
+        return;
+    }
     for (size_t i = 0; i < r->members.n; i++) {
-        if (r->members.items[i].url[0] != '\0') {
-            waiting_add_peer(w, r->members.items[i].id,
-                             r->members.items[i].url);
+        const struct seat *m = &r->members.items[i];
+
+        if (m->url[0] != '\0') {
+            peer_set_add(&peers, m->id, m->url);
         }
     }
     /* A directory with only one member would found a cluster. */
-    if (w->n_peers < 2 || own == NULL || own->id != r->granted ||
-        !report_may_yield(w->self, r) || !record_cluster(w)) {
-        return;
+    if (peers.n >= 2 && record_cluster(w)) {
+        log_new_seat(w, r->granted);
+        int rc = seat_dir_begin(w->cfg.dir, r->granted, &r->cluster,
+                                peers.items, peers.n, &em);
+
+        if (waiting_check(w, rc, &em)) {
+            waiting_use_directory(w);
+            guard_begin_note(w, r);
+        }
     }
-    (void)errmsg_text(&em, 0, " in place of member %" PRI_MEMBER, w->replaced);
-    log_info(w->cfg.lg, "%s; it joins as member %" PRI_MEMBER "%s",
-             w->problem.text, r->granted,
-             w->replaced != 0 && w->replaced != r->granted ? em.text : "");
-    if (waiting_check(w,
-                      seat_dir_begin(w->cfg.dir, r->granted, &r->cluster,
-                                     w->peers, w->n_peers, &em),
-                      &em)) {
-        waiting_use_directory(w);
-        guard_inherit(w, r);
-        w->is_unsaved = true;
+    xfree(peers.items);
+}
+
+/* Process the response to our request for a seat. Takes ownership of *r. */
+static void take_reply(struct waiting *w, const struct seat_report *r,
+                       const char *failure)
+{
+    ASSERT(wants_seat(w->phase));
+    w->post = 0;
+    seat_report_release(&w->reply);
+    w->reply = *r;
+    if (failure != NULL) {
+        xfree(w->reply.refusal);
+        w->reply.refusal = xstrdup(failure);
+    } else if (r->granted != 0) {
+        take_seat(w);
     }
+}
+
+/* Store the response of `c` to a GET. Takes ownership of *r. */
+static void take_report(struct waiting *w, struct contact *c,
+                        struct seat_report *r, const char *failure)
+{
+    if (failure != NULL) {
+        (void)snprintf(c->failure, sizeof(c->failure), "%s", failure);
+        seat_report_release(r);
+    } else if (strcmp(r->url, c->url) != 0) {
+        (void)snprintf(c->failure, sizeof(c->failure), "its process runs as %s",
+                       r->url);
+        seat_report_release(r);
+    } else if (w->leader != NULL) {
+        seat_leader_saw(w->leader, c->url, r);
+    }
+    if (c->seat != NULL &&
+        (r->process != c->r.process || r->state != c->r.state)) {
+        w->doubted_at = w->all.now;
+    }
+    seat_report_release(&c->r);
+    c->r = *r;
+    c->call = 0;
+    c->known_at = c->asked_at;
 }
 
 void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
@@ -201,42 +363,19 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
 {
     struct seat_report r = {0};
 
-    if (failure == NULL && (seat_report_decode(body, &r) < 0 || !r.state)) {
+    ASSERT(call != 0);
+    if (failure == NULL && (seat_report_decode(body, &r) < 0 || r.state == 0)) {
         failure = "its response is malformed";
     }
-    if (call == w->post && w->st.order == WAITING_CLOSE) {
-        w->post = 0;
-        seat_report_release(&w->reply);
-        w->reply = r;
-        if (failure != NULL) {
-            xfree(w->reply.refusal);
-            w->reply.refusal = xstrdup(failure);
-        } else if (r.granted != 0) {
-            take_seat(w);
-        }
+    if (call == w->post) {
+        take_reply(w, &r, failure);
         return;
     }
     for_each_contact (c, &w->all) {
-        if (c->call != call) {
-            continue;
+        if (c->call == call) {
+            take_report(w, c, &r, failure);
+            return;
         }
-        if (failure != NULL || strcmp(r.url, c->url) != 0) {
-            (void)snprintf(c->failure, sizeof(c->failure), "%s%s",
-                           failure ? failure : "its process runs as ",
-                           failure ? "" : r.url);
-            seat_report_release(&r);
-        } else if (w->leader != NULL) {
-            seat_leader_saw(w->leader, c->url, &r);
-        }
-        if (c->seat != NULL &&
-            (r.process != c->r.process || r.state != c->r.state)) {
-            w->doubted_at = w->all.now;
-        }
-        seat_report_release(&c->r);
-        c->r = r;
-        c->call = 0;
-        c->known_at = c->asked_at;
-        return;
     }
     seat_report_release(&r);
 }
@@ -248,9 +387,13 @@ static void reopen(struct waiting *w)
 {
     struct seat_dir *d = w->cfg.dir;
     struct errmsg em = {{0}};
-    int rc = w->is_recovering ? in_place_run(w, &em) : 0;
 
-    rc = rc < 0 ? rc : seat_dir_inspect(d, &em);
+    if (w->phase == PHASE_RECOVERING &&
+        !waiting_check(w, in_place_run(w, &em), &em)) {
+        return;
+    }
+    int rc = seat_dir_inspect(d, &em);
+
     if (rc == 0 && d->state == SEAT_DIR_EMPTY) {
         rc = errmsg_text(&em, ERR_NOT_FOUND, "the data is gone: start again");
     }
@@ -294,8 +437,11 @@ static void tick_running(struct waiting *w, enum seat_recover request)
     uint64_t id = w->self->id;
     const char *why;
 
-    if (!w->holds_clients) {
+    if (w->phase == PHASE_SERVING) {
         seat_leader_tick(w->leader);
+    }
+    if (w->phase == PHASE_LOADING) {
+        return; /* we cannot judge the reports until we know our own history */
     }
     if (raftnode_is_cut_off(w->rn)) {
         leaderless_decide(w, request);
@@ -312,8 +458,7 @@ static void tick_running(struct waiting *w, enum seat_recover request)
         waiting_say(w, "vote",
                     "waiting until the new members have caught up and vote");
     } else {
-        w->st.word = "";
-        w->st.reason.text[0] = '\0';
+        set_reason(w, "", "");
     }
     bool is_guest =
         raftnode_is_guest(w->rn, id) && raftnode_is_up_to_date(w->rn, &why);
@@ -348,10 +493,10 @@ static void tick_closed(struct waiting *w, enum seat_recover request)
         waiting_check(w, seat_dir_inspect(d, &em), &em)) {
         waiting_use_directory(w);
     }
-    if (w->self->state == SEAT_EMPTY && w->all.now >= w->archive_at) {
+    if (w->phase == PHASE_EMPTY && w->all.now >= w->founding.look_at) {
         founding_look_at_archive(w, false);
     }
-    if (w->st.order != WAITING_CLOSE) {
+    if (!wants_seat(w->phase)) {
         return;
     }
     if (w->all.self->seat == NULL && !w->self->is_disputed) {
@@ -367,22 +512,33 @@ static void tick_closed(struct waiting *w, enum seat_recover request)
     }
 }
 
+/* Return whether the server has opened or closed the node, as we have ordered.
+ */
+static bool is_order_done(const struct waiting *w)
+{
+    if (w->rn != NULL) {
+        return w->st.order == WAITING_OPEN;
+    }
+    return w->st.order == WAITING_CLOSE;
+}
+
 void waiting_tick(struct waiting *w)
 {
     contacts_tick(&w->all);
     founding_poll_archive(w);
-    if (w->st.order != (w->rn != NULL ? WAITING_OPEN : WAITING_CLOSE)) {
-        return; /* the order is not carried out yet */
+    if (!is_order_done(w)) {
+        return;
     }
     guard_tick(w);
+    if (!is_order_done(w)) {
+        return; /* the guard has stopped the node */
+    }
     if (w->rn != NULL) {
-        if (!w->is_stopped) {
-            tick_running(w, in_place_poll(w));
-        }
-    } else if (w->self->state == SEAT_CLOSED && !w->is_away && !w->is_stopped) {
-        reopen(w);
-    } else {
+        tick_running(w, in_place_poll(w));
+    } else if (wants_seat(w->phase)) {
         tick_closed(w, in_place_poll(w));
+    } else {
+        reopen(w);
     }
 }
 
@@ -395,13 +551,13 @@ struct waiting *waiting_new(const struct waiting_config *cfg)
     w->cfg = *cfg;
     contacts_init(&w->all, &w->cfg);
     w->self = &w->all.self->r;
-    w->self->path = xstrdup(
-        cfg->path != NULL && seat_report_allows(cfg->path) ? cfg->path : "");
+    bool has_path = cfg->path != NULL && seat_report_allows(cfg->path);
+
+    w->self->path = xstrdup(has_path ? cfg->path : "");
     (void)errmsg_text(&w->problem, 0, "%s has no data", w->all.self->name);
-    w->st =
-        (struct waiting_status){WAITING_CLOSE, "members", .reason = w->problem};
+    reset_status(w, "members", w->problem.text);
     waiting_use_directory(w);
-    if (w->self->state == SEAT_EMPTY) {
+    if (w->phase == PHASE_EMPTY) {
         founding_begin(w);
     }
     return w;
@@ -412,11 +568,14 @@ void waiting_free(struct waiting *w)
     if (w == NULL) {
         return;
     }
-    archive_state_release(&w->old.state);
+    archive_state_release(&w->founding.old.state);
     contacts_release(&w->all);
     seat_leader_free(w->leader);
     seat_report_release(&w->reply);
-    xfree(w->peers);
+    buf_release(&w->reason);
+    buf_release(&w->recovery.losses);
+    xfree(w->recovery.marks);
+    xfree(w->moved.items);
     xfree(w);
 }
 
@@ -433,9 +592,11 @@ uint64_t waiting_replacements(const struct waiting *w, const char *url)
 void waiting_called(struct waiting *w, struct bytes from, bool is_raft)
 {
     const struct contact *c = contacts_meet(&w->all, from);
-    bool has_no_writes = c != NULL && c->r.is_founding;
+    bool is_harmless =
+        c != NULL && (c->r.is_founding || sides_is_stranger(&w->all, &c->r));
 
-    if (is_raft && !has_no_writes) {
+    /* A node that sends messages of raft has data, which may be ours. */
+    if (is_raft && !is_harmless) {
         w->doubted_at = w->all.now;
     }
 }
@@ -455,9 +616,11 @@ int waiting_post(struct waiting *w, struct bytes body, bool may_be_guest,
     if (seat_report_decode(body, &r) < 0) {
         return ERR_MALFORMED;
     }
-    if (w->leader != NULL && w->holds_clients) {
+    if (w->phase == PHASE_LOADING || w->phase == PHASE_COMPARING) {
         (void)errmsg_text(&v.why, 0, "the leader has just started");
-    } else if (w->leader != NULL && w->st.order == WAITING_OPEN) {
+    } else if (w->phase == PHASE_SERVING && sides_is_stranger(&w->all, &r)) {
+        (void)errmsg_text(&v.why, 0, "the leader lists other machines");
+    } else if (w->phase == PHASE_SERVING && w->leader != NULL) {
         seat_leader_ask(w->leader, &r, may_be_guest, &v);
     }
     if (v.needs_look) {
@@ -477,15 +640,22 @@ void waiting_configure(struct waiting *w, struct raftnode_config *cfg)
 {
     const struct seat_dir *d = w->cfg.dir;
 
-    if (!w->has_moved) {
-        w->n_peers = 0;
-        waiting_add_peer(w, d->id, w->cfg.url);
+    ASSERT(w->phase == PHASE_OPENING);
+    cfg->is_moved = true;
+    if (w->moved.n > 0) {
+        cfg->cluster = w->moved.items;
+        cfg->n_cluster = w->moved.n;
+    } else if (d->n_members == 0) {
+        /* Founders of --cluster have no recorded URL. They announce it as after
+         * a move, because no other list has it now. */
+        w->alone = (struct raftnode_peer){d->id, w->cfg.url};
+        cfg->cluster = &w->alone;
+        cfg->n_cluster = 1;
+    } else {
+        cfg->is_moved = false;
+        cfg->cluster = d->members;
+        cfg->n_cluster = d->n_members;
     }
-    /* Founders of --cluster have no recorded URL. They announce it as after a
-     * move, because no other list has it now. */
-    cfg->is_moved = w->has_moved || d->n_members == 0;
-    cfg->cluster = cfg->is_moved ? w->peers : d->members;
-    cfg->n_cluster = cfg->is_moved ? w->n_peers : d->n_members;
     cfg->id = d->id;
     cfg->join = d->n_members != 1;
     cfg->goes_by_data = cfg->can_be_dialed = true;
@@ -496,57 +666,78 @@ void waiting_configure(struct waiting *w, struct raftnode_config *cfg)
 
 void waiting_started(struct waiting *w, struct raftnode *rn)
 {
+    ASSERT(w->phase == PHASE_OPENING);
     w->rn = rn;
     w->leader = seat_leader_new(rn, w->cfg.list, w->cfg.cluster_name);
-    w->self->state = SEAT_RUNNING;
-    w->has_moved = false;
-    w->is_restored = machine_awaits_revision(rn);
-    guard_begin(w);
+    w->moved.n = 0;
     w->n_io_errors = 0;
-    w->st = (struct waiting_status){WAITING_OPEN, .word = ""};
     seat_report_release(&w->reply);
+    waiting_enter(w, PHASE_LOADING);
+    reset_status(w, "", "");
+    guard_begin(w);
 }
 
-void waiting_ended(struct waiting *w, int rc, const char *why)
-{
-    enum raftnode_condition end =
-        w->rn == NULL ? RAFTNODE_FAILED : raftnode_get_condition(w->rn, &why);
-    enum situation failure =
-        w->rn == NULL ? SITUATION_STORAGE_ERROR : raftnode_get_failure(w->rn);
-    struct errmsg em;
+/* --- the end of a node --- */
 
-    /* The only voter may have confirmed writes since its disk was set back. */
-    if (failure == SITUATION_ENTRIES_LOST && !raftnode_is_replaying(w->rn) &&
-        votes_alone(w->rn)) {
-        failure = SITUATION_ENTRIES_DIFFER;
-    }
-    describe_node(w);
-    seat_leader_free(w->leader);
-    w->leader = NULL;
-    w->rn = NULL;
-    w->self->leader = 0;
-    w->self->is_serving = false;
-    if (end == RAFTNODE_RUNNING || w->st.order == WAITING_EXIT) {
-        return;
-    }
-    waiting_give_up(
-        w, end == RAFTNODE_REMOVED ? "this directory is out of date: " : "",
-        why);
+/* Act on an error that has kept the node from starting. */
+static void fail_start(struct waiting *w, int rc, const char *why)
+{
+    struct errmsg em;
     bool is_suspect = seat_dir_may_have_bad_sector(w->cfg.dir, rc);
 
+    waiting_give_up(w, "", why);
     if (is_suspect && ++w->n_io_errors < BAD_SECTOR_TRIES) {
-        w->self->state = SEAT_CLOSED; /* the next tick opens the node again */
+        waiting_enter(w, PHASE_REOPENING);
     } else if (is_suspect || rc == ERR_DAMAGED) {
         w->n_io_errors = 0;
         (void)waiting_check(
             w, seat_dir_set_unreadable(w->cfg.dir, rc, why, &em), &em);
-    } else if (failure == SITUATION_ENTRIES_LOST) {
-        describe_nothing(w);
-        (void)waiting_check(w, seat_dir_set_damaged(w->cfg.dir, why, &em), &em);
+    } else {
+        (void)waiting_check(w, ERR_STOPPED, &w->problem);
+    }
+}
+
+/* Act on the failure of a node that was running. */
+static void fail_node(struct waiting *w, enum situation failure,
+                      const char *why)
+{
+    struct errmsg em;
+
+    waiting_give_up(w, "", why);
+    if (failure == SITUATION_ENTRIES_LOST) {
+        (void)waiting_check(w, seat_dir_mark_set_back(w->cfg.dir, why, &em),
+                            &em);
     } else if (failure == SITUATION_ENTRIES_DIFFER) {
         w->self->is_disputed = true;
         waiting_say(w, "cluster", "%s; the files stay in place", why);
-    } else if (end == RAFTNODE_FAILED) {
+    } else {
         (void)waiting_check(w, ERR_STOPPED, &w->problem);
+    }
+}
+
+void waiting_ended(struct waiting *w, int rc, const char *why)
+{
+    struct raftnode *rn = w->rn;
+
+    describe_ended_node(w);
+    seat_leader_free(w->leader);
+    w->leader = NULL;
+    w->rn = NULL;
+    w->all.in_touch.n = 0;
+    if (w->phase == PHASE_FAILED) {
+        return;
+    }
+    if (rn == NULL) {
+        fail_start(w, rc, why);
+        return;
+    }
+    enum raftnode_condition end = raftnode_get_condition(rn, &why);
+
+    if (end == RAFTNODE_REMOVED) {
+        waiting_give_up(w, "this directory is out of date: ", why);
+    } else if (end == RAFTNODE_FAILED) {
+        fail_node(w, raftnode_get_failure(rn), why);
+    } else if (end != RAFTNODE_RUNNING) {
+        waiting_give_up(w, "", why);
     }
 }

@@ -59,8 +59,10 @@ struct waiting_status {
      * archive, permission, leader, recover, seat, vote, cluster, disk or data.
      */
     const char *word;
-    struct errmsg reason; /* the same as a line for the operator, or "" */
-    bool lists_differ;    /* a node has answered with another --members */
+    /* The same as a line for the operator, or "". It may be long, because it
+     * can contain commands. Valid until the next call on the object. */
+    const char *reason;
+    bool lists_differ; /* a node has answered with another --members */
     /* Nobody reports a leader, and a seat after this one is silent. That is
      * enough for /readyz?ordered. */
     bool awaits_later;
@@ -77,6 +79,10 @@ void waiting_tick(struct waiting *w);
 
 /* Return how many listed seats have no member now, or 0 if no node runs. */
 size_t waiting_vacant(const struct waiting *w);
+
+/* Append a line for each listed node that our running node ignores, and that
+ * may not notice this itself. */
+void waiting_put_warnings(const struct waiting *w, struct buf *lines);
 
 /* Return seat_leader_replacements, or 0 if no node runs. */
 uint64_t waiting_replacements(const struct waiting *w, const char *url);

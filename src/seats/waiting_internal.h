@@ -3,8 +3,11 @@
  *   waiting.c     opens and closes the node, and exchanges reports
  *   describe.c    puts the content of the files into our report
  *   guard.c       keeps the node from serving beside another history
+ *   vetting.c     decides to which peers it listens, and whether it campaigns
+ *   conflict.c    explains two histories to the operator
  *   in_place.c    answers raftexample recover --in-place
  *   leaderless.c  what a node without a leader does
+ *   moving.c      what happens if the members have new URLs
  *   founding.c    what happens if all nodes are empty */
 
 #ifndef SRC_SEATS_WAITING_INTERNAL_H
@@ -16,6 +19,12 @@
 #include "src/seats/survey.h"
 #include "src/seats/waiting.h"
 
+/* Members with their URLs, sorted by their ids. */
+struct peer_set {
+    struct raftnode_peer *items; /* owned, but not the URLs */
+    size_t n;
+};
+
 /* The search for our cluster in --archive before a recovery. */
 struct archive_look {
     const struct waiting_config *cfg;
@@ -24,44 +33,95 @@ struct archive_look {
     struct archived_end end; /* result of survivor_find_archived */
 };
 
+/* What the process does. waiting.c has the table of transitions. */
+enum phase {
+    /* No node runs. */
+    PHASE_EMPTY,    /* this process has never seen data */
+    PHASE_UNUSABLE, /* our files are damaged, outdated, or those of another seat
+                     */
+    /* Our files were written under a URL that is not in --members. The member
+     * may have moved here from that URL. */
+    PHASE_AWAY,
+    PHASE_STOPPED,    /* another history forbids us to serve */
+    PHASE_RECOVERING, /* the next tick makes our files a new cluster */
+    PHASE_REOPENING,  /* the next tick looks at our files again */
+    PHASE_OPENING,    /* we have told the server to open the node */
+
+    /* The node runs. Its clients wait until the last of these phases. */
+    PHASE_LOADING,   /* it applies the log that it has found */
+    PHASE_COMPARING, /* we wait for the listed nodes, and for a leader */
+    PHASE_SERVING,
+
+    PHASE_FAILED, /* we have told the server to exit */
+};
+
+/* The note `histories`, which guard.c keeps. */
+struct guard_note {
+    /* Our seat was granted while the cluster was being founded. A member that
+     * joins later replays the same entries, but is no part of the founding. */
+    bool saw_founding;
+    uint64_t
+        save_at; /* tick from which on to write the note; 0 if it is saved */
+};
+
+/* What an empty node has found in its archive (founding.c). */
+struct founding {
+    struct old_cluster old;      /* the last look at the archive */
+    bool is_looking;             /* the result of `old` is still to come */
+    uint64_t look_at;            /* tick of the next look */
+    const struct seat *restorer; /* last seat that was to restore, or NULL */
+};
+
+/* A request of `recover --in-place` (in_place.c). */
+struct recovery {
+    uint64_t requested_at; /* tick of the request, or 0 */
+    struct archive_look look;
+    /* Once we have accepted the request: the nodes that it has seen, and the
+     * lines that tell the operator what it gives up. Both are owned. */
+    struct mark *marks;
+    size_t n_marks;
+    struct buf losses;
+};
+
 struct waiting {
     struct waiting_config cfg;
+    enum phase phase;
     struct waiting_status st;
-    struct raftnode *rn;        /* NULL unless the node runs */
-    struct seat_leader *leader; /* exists with `rn` */
+    struct buf reason;     /* has the text of st.reason */
+    uint64_t log_at;       /* tick at which to log the reason again */
+    struct errmsg problem; /* why our node does not run */
+
     struct contacts all;
-    struct seat_report *self;    /* report of all.self */
-    struct errmsg problem;       /* why this node needs a seat */
-    struct seat_report reply;    /* the last refusal of a leader */
-    struct raftnode_peer *peers; /* for the next start; the URLs are borrowed */
-    size_t n_peers;
-    uint64_t replaced; /* the first holder of our seat that a leader reported */
-    uint64_t post;     /* number of the POST in flight, or 0 */
-    uint64_t doubted_at;    /* last tick at which a node may have had data */
-    uint64_t requested_at;  /* tick of the request to recover, or 0 */
-    uint64_t commit;        /* commit index of the node */
-    uint64_t commit_at;     /* last tick at which it was not stuck */
-    uint64_t log_at;        /* tick at which to log the reason again */
-    uint64_t archive_at;    /* tick of the next look at the archive */
-    uint64_t reread_at;     /* tick of the next attempt after a read error */
-    struct old_cluster old; /* the last look at the archive */
-    struct archive_look look;
-    const struct seat *restorer; /* last seat that was to restore, or NULL */
-    uint64_t started_at;         /* tick at which the node has started */
-    uint64_t save_at; /* earliest tick for the next write of `histories` */
-    int n_io_errors;  /* starts in a row that may have met a bad sector */
-    bool is_looking;  /* the result of `old` is still to come */
+    struct seat_report *self; /* report of all.self */
+    uint64_t doubted_at;      /* last tick at which a node may have had data */
+
+    /* The node. `leader` exists whenever `rn` does. */
+    struct raftnode *rn; /* NULL unless the node runs */
+    struct seat_leader *leader;
+    uint64_t started_at; /* tick at which it has started */
+    uint64_t
+        vetted_term;    /* last term after whose election we asked the peers */
+    uint64_t commit;    /* its commit index */
+    uint64_t commit_at; /* last tick at which that was not stuck */
     bool is_guest_logged;
-    bool is_away;    /* the data is of an unlisted seat, and may have moved */
-    bool is_stopped; /* the node is closed, because of another history */
-    bool holds_clients; /* the first comparison since its start is not over */
-    bool is_loaded;     /* the node has applied what it found at its start */
-    bool is_restored;   /* the node has started without a first revision */
-    bool saw_founding;  /* the seat was granted during the founding */
-    bool is_unsaved;    /* the note `histories` is out of date */
-    bool is_chosen;     /* the recovery gives up all other histories */
-    bool has_moved;     /* the next start dials `peers` */
-    bool is_recovering; /* the node is closed for seat_dir_recover */
+
+    /* Our request for a seat. */
+    uint64_t post;            /* number of the POST in flight, or 0 */
+    struct seat_report reply; /* the last refusal of a leader */
+    uint64_t replaced; /* the first holder of our seat that a leader reported */
+
+    /* After a move, the next start dials these members. Otherwise the list is
+     * empty. The URLs are borrowed from the contacts. */
+    struct peer_set moved;
+    struct raftnode_peer alone; /* what a start dials if it knows no members */
+
+    /* Read errors. */
+    uint64_t reread_at; /* tick of the next attempt */
+    int n_io_errors;    /* starts in a row that may have met a bad sector */
+
+    struct guard_note note;
+    struct founding founding;
+    struct recovery recovery;
 };
 
 static inline uint64_t waiting_timeouts(const struct waiting *w, uint64_t n)
@@ -70,6 +130,10 @@ static inline uint64_t waiting_timeouts(const struct waiting *w, uint64_t n)
 }
 
 /* --- functions in waiting.c --- */
+
+/* Change the phase, and with it the order for the server and the state in our
+ * report. */
+void waiting_enter(struct waiting *w, enum phase phase);
 
 /* Set what the process waits for. Logs it if it is new, and once a minute. */
 PRINTF_LIKE(3, 4)
@@ -84,8 +148,7 @@ void waiting_give_up(struct waiting *w, const char *why, const char *detail);
 /* Act on what seat_dir has found, or has just written. */
 void waiting_use_directory(struct waiting *w);
 
-/* Add to w->peers, which is sorted by ids. */
-void waiting_add_peer(struct waiting *w, uint64_t id, const char *url);
+void peer_set_add(struct peer_set *set, uint64_t id, const char *url);
 
 /* --- functions in describe.c --- */
 
@@ -95,6 +158,10 @@ bool votes_alone(const struct raftnode *rn);
 /* Update the report of this process from its node, if that runs. */
 void describe_node(struct waiting *w);
 
+/* Likewise for a node that is about to be freed. The report then stays as it is
+ * until the files are opened again. */
+void describe_ended_node(struct waiting *w);
+
 /* Likewise from the files, which no node may have open. Loads all data. */
 void describe_files(struct waiting *w);
 
@@ -103,25 +170,51 @@ void describe_nothing(struct waiting *w);
 
 /* --- functions in guard.c --- */
 
-/* Read or write the note `histories`: our ancestors, and the kept reports. */
+/* Read the note `histories`, which has the kept reports. */
 void guard_load(struct waiting *w);
-MUST_CHECK int guard_save(struct waiting *w, struct errmsg *em);
 
-/* Take the ancestors of `origin` for our own, and drop the kept reports. */
-void guard_inherit(struct waiting *w, const struct seat_report *origin);
+/* Begin the note of a directory whose seat `leader` has just granted. */
+void guard_begin_note(struct waiting *w, const struct seat_report *leader);
 
-/* Hold back the clients of a node that has just started. */
+/* Hold back the clients of a node that has just started, and forget the
+ * responses from before. */
 void guard_begin(struct waiting *w);
 
 /* Compare our history with the reports. Close the node if it must not serve,
- * and clear w->is_stopped when it may start again. */
+ * and open it again once it may. */
 void guard_tick(struct waiting *w);
 
-/* Return the first contact with a kept report, or NULL. */
-const struct contact *guard_obstacle(const struct waiting *w);
+/* --- functions in vetting.c --- */
 
-/* Name our history and that of `c`, and say how to keep each. */
-void guard_explain(struct waiting *w, const struct contact *c);
+/* Admit or refuse the peers of the running node, and hold back its campaign if
+ * that is necessary. */
+void vetting_tick(struct waiting *w);
+
+/* Return whether, since the start of our node, each listed node has shown its
+ * history or failed to answer. We wait at most `n_timeouts` election timeouts.
+ */
+bool vetting_has_heard_all(const struct waiting *w, uint64_t n_timeouts);
+
+/* Return whether `r` is from a node that has files, but cannot describe them
+ * yet.
+ */
+bool report_is_loading(const struct seat_report *r);
+
+/* --- functions in conflict.c --- */
+
+/* Append a line that names the histories of `own` and `other`, and says how to
+ * keep each and what that gives up. The cheaper way comes first. */
+void conflict_explain(const struct contacts *all, const struct contact *own,
+                      const struct contact *other, struct buf *out);
+
+/* Set that line as what the process waits for. */
+void conflict_say(struct waiting *w, const struct contact *own,
+                  const struct contact *other);
+
+/* Append what is lost if the history of `kept` replaces that of `lost`, such as
+ * "60 writes on a, b, c". */
+void conflict_put_loss(const struct contacts *all, const struct contact *kept,
+                       const struct contact *lost, struct buf *out);
 
 /* --- functions in in_place.c --- */
 
@@ -130,8 +223,7 @@ enum seat_recover in_place_poll(struct waiting *w);
 
 /* Refuse the request, or close the node for in_place_run. All nodes must have
  * been asked after the request. */
-void in_place_decide(struct waiting *w, const struct survey *s,
-                     enum seat_recover request);
+void in_place_decide(struct waiting *w, enum seat_recover request);
 
 /* Rewrite the files, and answer the request. An error ends the process. */
 MUST_CHECK int in_place_run(struct waiting *w, struct errmsg *em);
@@ -146,6 +238,22 @@ void leaderless_decide(struct waiting *w, enum seat_recover request);
 
 /* Likewise, but act only on a move. For a leader that cannot commit. */
 void leaderless_follow_move(struct waiting *w);
+
+/* --- functions in moving.c --- */
+
+/* Start the node again with the URLs at which the members answer, if they have
+ * moved. `leader` is that of the survey. Returns whether they have. */
+bool moving_try(struct waiting *w, const struct contact *leader);
+
+/* Return whether `r`, from an unlisted URL, shows that our files are an
+ * outdated copy, or may become one at any moment because their original still
+ * works. */
+bool moving_has_outrun(const struct seat_report *r,
+                       const struct seat_report *own);
+
+/* Return an unlisted contact whose writes a move would leave behind, or NULL.
+ */
+const struct contact *moving_find_original(const struct waiting *w);
 
 /* --- functions in founding.c --- */
 

@@ -22,7 +22,7 @@ void seating_put_status(void *own, struct buf *body)
     (void)json_put_text(body, g->url);
     (void)buf_printf(
         body, ",\"vacant\":%zu,\"waits_for\":", waiting_vacant(g->waiting));
-    (void)json_put_text(body, g->status->reason.text);
+    (void)json_put_text(body, g->status->reason);
 }
 
 void seating_put_metrics(void *own, struct buf *body)
@@ -53,9 +53,9 @@ static void put_unhealthy(struct seating *g, struct buf *b)
 {
     (void)buf_append_str(b,
                          "{\"health\":\"false\",\"healthy\":false,\"reason\":");
-    (void)json_put_text(b, g->status->reason.text);
+    (void)json_put_text(b, g->status->reason);
     (void)buf_printf(b, ",\"code\":%d,\"message\":", RPC_UNAVAILABLE);
-    (void)json_put_text(b, g->status->reason.text);
+    (void)json_put_text(b, g->status->reason);
     seating_put_status(g, b);
     (void)buf_append_str(b, "}\n");
 }
@@ -82,13 +82,13 @@ int seating_readyz(void *own, enum module_port port, struct bytes path,
 
     *type = "text/plain; charset=utf-8";
     (void)buf_printf(body, is_ready ? "ok\n" : "[-]seat failed: %s\n",
-                     g->status->reason.text);
+                     g->status->reason);
     return is_ready ? 200 : 503;
 }
 
 static const char *reason(void *ctx)
 {
-    return ((struct seating *)ctx)->status->reason.text;
+    return ((struct seating *)ctx)->status->reason;
 }
 
 /* Respond to probes, and to all else with status 503 and the reason. */

@@ -99,7 +99,7 @@ static void on_tick(uv_timer_t *t)
 
     calls_tick(&g);
     waiting_tick(g.waiting);
-    notify_status(g.status->reason.text);
+    notify_status(g.status->reason);
     s->must_close = g.status->order != WAITING_OPEN;
     if (s == &lobby.s) {
         notify_ready();
@@ -246,7 +246,7 @@ static int prepare(struct options *o, const struct logger *lg,
     }
     end_phase();
     if (g.status->order == WAITING_EXIT) {
-        return errmsg_text(em, ERR_STOPPED, "%s", g.status->reason.text);
+        return errmsg_text(em, ERR_STOPPED, "%s", g.status->reason);
     }
     options_set_id(o, dir.id);
     g.refuses_http2 = true;
@@ -303,6 +303,11 @@ static void close_seat(void *own)
     }
 }
 
+static void put_warnings(void *own, struct buf *lines)
+{
+    waiting_put_warnings(((struct seating *)own)->waiting, lines);
+}
+
 const struct module seats_module = {
     .flags = flags,
     .example =
@@ -315,6 +320,7 @@ const struct module seats_module = {
     .page = seating_readyz,
     .metrics = seating_put_metrics,
     .status = seating_put_status,
+    .warnings = put_warnings,
     .close = close_seat,
     .free = end_loading,
 };

@@ -48,7 +48,7 @@ static void print_computer(const struct computer *c)
     }
     if (c->waiting != NULL) {
         printf(", waits for [%s] %s", process_waits_for(c),
-               waiting_status(c->waiting)->reason.text);
+               waiting_status(c->waiting)->reason);
     }
     printf("\n");
 }

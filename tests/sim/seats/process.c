@@ -402,7 +402,7 @@ static bool obey(struct computer *c)
 
     if (c->waiting != NULL) {
         order = waiting_status(c->waiting)->order;
-        why = waiting_status(c->waiting)->reason.text;
+        why = waiting_status(c->waiting)->reason;
     }
     if (order == WAITING_EXIT || (has_ended && c->waiting == NULL)) {
         exit_with_error(c, why);

@@ -307,7 +307,7 @@ TEST(test_read_error_does_not_invent_damage)
 TEST(test_read_error_does_not_hide_damage)
 {
     make_old_member();
-    assert_ok(seat_dir_set_damaged(&d, "it was set back", &em));
+    assert_ok(seat_dir_mark_set_back(&d, "it was set back", &em));
     expect_despite_errors(SEAT_DIR_DAMAGED);
 }
 
@@ -426,7 +426,7 @@ static void damage_twice(void)
 {
     for (uint64_t id = 2; id <= 3; id++) {
         assert_ok(take_seat(id, &ours));
-        assert_ok(seat_dir_set_damaged(&d, "a bad record", &em));
+        assert_ok(seat_dir_mark_set_back(&d, "a bad record", &em));
         assert_int_equal(d.state, SEAT_DIR_DAMAGED);
         assert_string_equal(d.damage.text, "a bad record");
         now += HOUR_US;
@@ -493,7 +493,7 @@ TEST(test_third_damage_in_a_day_waits)
 {
     damage_twice();
     assert_ok(take_4());
-    assert_ok(seat_dir_set_damaged(&d, "again", &em));
+    assert_ok(seat_dir_mark_set_back(&d, "again", &em));
     assert_int_equal(d.state, SEAT_DIR_WORN);
     now += 24 * HOUR_US;
     assert_ok(reopen());
@@ -509,7 +509,7 @@ TEST(test_outdated_directories_are_no_damage)
     for (uint64_t id = 2; id <= 5; id++) {
         assert_ok(take_seat(id, &ours));
     }
-    assert_ok(seat_dir_set_damaged(&d, "the first", &em));
+    assert_ok(seat_dir_mark_set_back(&d, "the first", &em));
     assert_int_equal(d.state, SEAT_DIR_DAMAGED);
 }
 
@@ -517,7 +517,7 @@ TEST(test_old_files_yield_to_the_new_data)
 {
     assert_ok(take_seat(2, &ours));
     sim_vfs_set_capacity(disk, sim_vfs_used(disk) + SEGMENT / 2);
-    assert_ok(seat_dir_set_damaged(&d, "a bad record", &em));
+    assert_ok(seat_dir_mark_set_back(&d, "a bad record", &em));
     assert_ok(take_seat(3, &ours));
     start_node(NULL);
     assert_false(exists("d/aside/raftexample-2"));

@@ -190,7 +190,7 @@ TEST(test_third_damage_waits_for_a_person)
 {
     for (uint64_t id = 5; id < 8; id++) {
         put_data(id, URL(2));
-        assert_int_equal(seat_dir_set_damaged(&dir, "bad", &em), 0);
+        assert_int_equal(seat_dir_mark_set_back(&dir, "bad", &em), 0);
     }
     members[1].id = 7;
     set_running(1, 1);
@@ -255,7 +255,7 @@ TEST(test_removed_node_that_is_not_listed_idles)
 TEST(test_files_of_another_cluster_stay)
 {
     put_data(2, URL(2));
-    assert_int_equal(seat_dir_set_damaged(&dir, "bad", &em), 0);
+    assert_int_equal(seat_dir_mark_set_back(&dir, "bad", &em), 0);
     set_running(1, 1)->cluster = other;
     start();
     expect_waiting("cluster", "db1 has data of another cluster");
@@ -342,7 +342,7 @@ TEST(test_id_is_not_opened_again_after_its_files_were_deleted)
 TEST(test_files_of_an_unknown_member_stay)
 {
     put_data(8, URL(2));
-    assert_int_equal(seat_dir_set_damaged(&dir, "bad", &em), 0);
+    assert_int_equal(seat_dir_mark_set_back(&dir, "bad", &em), 0);
     set_running(1, 1);
     start();
     expect_waiting("cluster", "do not know member 8");

@@ -180,8 +180,8 @@ static inline void expect(enum waiting_order order, const char *word,
                           const char *text)
 {
     if (st->order != order || strcmp(st->word, word) != 0 ||
-        strstr(st->reason.text, text) == NULL) {
-        fail_msg("order %d, %s: %s", st->order, st->word, st->reason.text);
+        strstr(st->reason, text) == NULL) {
+        fail_msg("order %d, %s: %s", st->order, st->word, st->reason);
     }
 }
 

@@ -1,0 +1,128 @@
+/* Keeps the list of contacts, and sends them requests. waiting_answer stores
+ * the responses. */
+
+#include "src/seats/contacts.h"
+
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+
+/* How many unlisted nodes are asked, and for how many election timeouts. */
+#define CALLERS_MAX     64
+#define CALLER_TIMEOUTS 60
+
+/* Limit of a call, unless two election timeouts are longer. */
+#define CALL_MS 2000
+
+struct contact *contacts_meet(struct contacts *all, struct bytes url)
+{
+    struct contact **at = &all->self;
+    char text[ADDR_URL_MAX];
+    struct addr a;
+    size_t n = 0;
+
+    if (addr_parse_url(url, &a, NULL) < 0 || a.is_unix) {
+        return NULL;
+    }
+    addr_print_url(&a, text);
+    for (; *at != NULL && strcmp((*at)->url, text) != 0; at = &(*at)->next) {
+        if (++n == all->cfg->list->n + CALLERS_MAX) {
+            return NULL;
+        }
+    }
+    if (*at == NULL) {
+        *at = xcalloc(1, sizeof(**at));
+        memcpy((*at)->url, text, strlen(text));
+        (*at)->seat = seat_list_find(all->cfg->list, text);
+        (*at)->name = seat_list_name(all->cfg->list, (*at)->url);
+    }
+    (*at)->until = all->now + CALLER_TIMEOUTS * all->cfg->election_ticks;
+    return *at;
+}
+
+void contacts_init(struct contacts *all, const struct waiting_config *cfg)
+{
+    *all = (struct contacts){.cfg = cfg};
+    (void)contacts_meet(all, text_bytes(cfg->url));
+    ASSERT(all->self != NULL);
+    all->self->r = (struct seat_report){.state = SEAT_EMPTY,
+                                        .process = cfg->process,
+                                        .url = xstrdup(cfg->url),
+                                        .cluster_name = cfg->cluster_name,
+                                        .is_copy = cfg->is_copy,
+                                        .counts_writes = true};
+    for (size_t i = 0; i < cfg->list->n; i++) {
+        const struct seat *s = &cfg->list->items[i];
+
+        (void)seat_list_add(&all->self->r.list, s->url, s->name);
+        (void)contacts_meet(all, text_bytes(s->url));
+    }
+}
+
+static void drop_contact(struct contact **at)
+{
+    struct contact *c = *at;
+
+    *at = c->next;
+    seat_report_release(&c->r);
+    seat_report_release(&c->kept);
+    xfree(c);
+}
+
+void contacts_release(struct contacts *all)
+{
+    while (all->self != NULL) {
+        drop_contact(&all->self);
+    }
+    xfree(all->in_touch.ids);
+}
+
+static bool has_expired(const struct contacts *all, const struct contact *c)
+{
+    return c->seat == NULL && c->kept.state == 0 && c->until < all->now;
+}
+
+void contacts_tick(struct contacts *all)
+{
+    all->self->known_at = ++all->now;
+    for_each_contact (c, all) {
+        while (c->next != NULL && has_expired(all, c->next)) {
+            drop_contact(&c->next);
+        }
+    }
+}
+
+uint64_t contacts_call(struct contacts *all, const char *url, struct bytes post)
+{
+    const struct waiting_config *cfg = all->cfg;
+
+    cfg->seam.call(cfg->seam.ctx, ++all->n_calls, url, post,
+                   max_u64(2 * cfg->election_ticks, CALL_MS / cfg->tick_ms));
+    return all->n_calls;
+}
+
+void contacts_ask(struct contacts *all, struct contact *c)
+{
+    if (c != NULL && c != all->self && c->call == 0) {
+        c->call = contacts_call(all, c->url, (struct bytes){0});
+        c->asked_at = all->now;
+    }
+}
+
+void contacts_ask_if_due(struct contacts *all, struct contact *c)
+{
+    if (c->asked_at == 0 ||
+        2 * (all->now - c->asked_at) >= all->cfg->election_ticks) {
+        contacts_ask(all, c);
+    }
+}
+
+void contact_forget(struct contact *c)
+{
+    seat_report_release(&c->r);
+    c->known_at = 0;
+}
+
+const struct seat_report *contact_shown(const struct contact *c)
+{
+    return c->kept.state != 0 ? &c->kept : &c->r;
+}

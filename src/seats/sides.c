@@ -1,0 +1,175 @@
+/* A cluster has only a few nodes, so we compare them pair by pair. */
+
+#include "src/seats/sides.h"
+
+bool sides_is_stranger(const struct contacts *all, const struct seat_report *r)
+{
+    const struct seat_report *own = &all->self->r;
+
+    if (r == own || r->state == 0 || reports_belong(own, r)) {
+        return false;
+    }
+    return !reports_on_one_line(own, r);
+}
+
+bool sides_is_rival(const struct contacts *all, const struct contact *c,
+                    const struct seat_report *r)
+{
+    const struct seat_report *its = contact_shown(c);
+
+    return c->seat != NULL && report_has_history(its) &&
+           !sides_is_stranger(all, its) && !reports_on_one_line(r, its);
+}
+
+/* --- one history --- */
+
+static bool shares_history(const struct seat_report *r,
+                           const struct seat_report *other)
+{
+    return report_has_history(other) && reports_on_one_line(r, other);
+}
+
+/* Return whether the member `id` answers with the history of `r`, in files that
+ * it can run with. */
+static bool is_present(const struct contacts *all, const struct seat_report *r,
+                       uint64_t id)
+{
+    if (r == &all->self->r && id_list_contains(&all->in_touch, id)) {
+        return true;
+    }
+    for_each_contact (c, all) {
+        if (c->r.id == id && c->r.state >= SEAT_CLOSED && c->r.members.n > 0 &&
+            reports_on_one_line(r, &c->r)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+uint64_t sides_count_present(const struct contacts *all,
+                             const struct seat_report *r)
+{
+    size_t n_voters = 0;
+    size_t n_present_voters = 0;
+    uint64_t n_present = 0;
+
+    for (size_t i = 0; i < r->members.n; i++) {
+        const struct seat *m = &r->members.items[i];
+        bool is_there = is_present(all, r, m->id);
+
+        n_voters += m->is_voter;
+        n_present_voters += m->is_voter && is_there;
+        n_present += is_there;
+    }
+    return 2 * n_present_voters > n_voters ? n_present : 0;
+}
+
+/* Return what a node knows of the presence of its own history. It may reach
+ * members that we do not list. */
+static uint64_t reported_presence(const struct seat_report *r)
+{
+    if (r->counts_writes) {
+        return r->n_present;
+    }
+    /* Of releases up to 0.7, we only know that a leader needs a majority. */
+    return r->leader != 0 ? r->members.n / 2 + 1 : 0;
+}
+
+struct side sides_of(const struct contacts *all, const struct seat_report *r)
+{
+    const struct seat_report *with_members = r;
+    struct side s = {
+        .asked = r, .newest = r, .n_present = reported_presence(r)};
+
+    ASSERT(report_has_history(r));
+    for_each_contact (c, all) {
+        const struct seat_report *its = contact_shown(c);
+
+        if (!shares_history(r, its)) {
+            continue;
+        }
+        s.n_present = max_u64(s.n_present, reported_presence(its));
+        if (its->commit > s.newest->commit) {
+            s.newest = its;
+        }
+        if (its->members.n > 0 && (with_members->members.n == 0 ||
+                                   its->commit > with_members->commit)) {
+            with_members = its;
+        }
+    }
+    s.members = &with_members->members;
+    s.n_present = max_u64(s.n_present, sides_count_present(all, with_members));
+    return s;
+}
+
+bool sides_is_serving(const struct contacts *all, const struct seat_report *r)
+{
+    for_each_contact (c, all) {
+        if (c->r.is_serving && reports_on_one_line(r, &c->r)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* --- several histories --- */
+
+enum outcome sides_judge(const struct contacts *all,
+                         const struct seat_report *r,
+                         const struct seat_report *other)
+{
+    struct side own = sides_of(all, r);
+    struct side its = sides_of(all, other);
+
+    return verdict_of(&own, &its).outcome;
+}
+
+const struct contact *sides_find_obstacle(const struct contacts *all,
+                                          const struct seat_report *r)
+{
+    for_each_contact (c, all) {
+        if (sides_is_rival(all, c, r) &&
+            sides_judge(all, r, contact_shown(c)) != OUTCOME_WINS) {
+            return c;
+        }
+    }
+    return NULL;
+}
+
+/* Return whether we could follow the history that `c` shows. A node that we do
+ * not list only counts if it leads, because its cluster may have grown. */
+static bool may_follow(const struct contacts *all, const struct contact *c)
+{
+    const struct seat_report *r = contact_shown(c);
+    bool leads = r->leader != 0 && r->leader == r->id;
+
+    return (c->seat != NULL || leads) && report_has_history(r) &&
+           !sides_is_stranger(all, r);
+}
+
+const struct contact *sides_find_winner(const struct contacts *all)
+{
+    const struct contact *winner = NULL;
+
+    for_each_contact (c, all) {
+        const struct seat_report *r = contact_shown(c);
+
+        if (!may_follow(all, c) || sides_find_obstacle(all, r) != NULL) {
+            continue;
+        }
+        /* A node that lags behind may be on one line with both sides of a fork,
+         * and so have no obstacle. The newest report shows the side that wins.
+         */
+        if (winner == NULL || (reports_on_one_line(contact_shown(winner), r) &&
+                               r->commit > contact_shown(winner)->commit)) {
+            winner = c;
+        }
+    }
+    return winner;
+}
+
+bool sides_would_lose(const struct contacts *all, const struct contact *c,
+                      const struct seat_report *r)
+{
+    return sides_is_rival(all, c, r) && !report_may_yield(contact_shown(c), r);
+}

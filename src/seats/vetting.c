@@ -1,0 +1,194 @@
+/* Makes raft wait for the comparison of histories, in two ways.
+ *
+ * The node ignores a peer until we have seen that peer's report, and found it
+ * on one line with ours (src/node/members/admission.h). An election can begin a
+ * fork, so we ask all peers again after each one. They stay admitted meanwhile,
+ * or every failover would take longer.
+ *
+ * The node also does not campaign while another node may have writes that it
+ * lacks. Raft's own rule for votes is enough as long as no disk forgets. But if
+ * most disks were set back, they could elect a leader among themselves. */
+
+#include "src/base/text.h"
+#include "src/node/members/admission.h"
+#include "src/node/members/members.h"
+#include "src/node/services.h"
+#include "src/seats/waiting_internal.h"
+
+/* A peer may reach us while we cannot reach it, and raft works over such a
+ * link. If we cannot get its report for this number of election timeouts, we
+ * admit it without one. It then still compares itself with us. */
+#define UNREACHED_TIMEOUTS 10
+
+bool report_is_loading(const struct seat_report *r)
+{
+    if (r->state < SEAT_CLOSED || r->commit != 0) {
+        return false;
+    }
+    if (r->counts_writes) {
+        return !r->is_loaded;
+    }
+    /* A running node of an earlier release has no epochs to wait for. */
+    return r->state == SEAT_CLOSED;
+}
+
+/* --- admitting peers --- */
+
+static uint64_t age_of(const struct waiting *w, const struct admission *a)
+{
+    return raftnode_now(w->rn) - a->since;
+}
+
+/* Return the contact at the URL under which we know the peer, or NULL. */
+static struct contact *dialed_contact(struct waiting *w,
+                                      const struct admission *a)
+{
+    const char *url = addresses_dialed(w->rn, a->id);
+
+    return url == NULL ? NULL : contacts_meet(&w->all, text_bytes(url));
+}
+
+/* Return the contact that has answered as this peer, or NULL. We go by the
+ * process, because a peer that has moved is not at the URL that we dial. */
+static const struct contact *find_response(const struct waiting *w,
+                                           const struct admission *a)
+{
+    for_each_contact (c, &w->all) {
+        if (c != w->all.self && c->r.state == SEAT_RUNNING &&
+            c->r.process == a->process && c->r.id == a->id) {
+            return c;
+        }
+    }
+    return NULL;
+}
+
+static bool has_parted(const struct waiting *w, const struct seat_report *r)
+{
+    return report_has_history(w->self) && report_has_history(r) &&
+           !reports_on_one_line(w->self, r);
+}
+
+/* The peer cannot take part until we have its report, so at first we ask in
+ * each tick. If it is not where we dial it, any contact may be the right one.
+ */
+static void ask_for_report(struct waiting *w, const struct admission *a,
+                           struct contact *dialed)
+{
+    bool is_urgent = age_of(w, a) < waiting_timeouts(w, 1);
+
+    for_each_contact (c, &w->all) {
+        bool is_likely = c == dialed || dialed == NULL || c->r.id == a->id;
+
+        if (is_urgent && is_likely) {
+            contacts_ask(&w->all, c);
+        } else {
+            contacts_ask_if_due(&w->all, c);
+        }
+    }
+}
+
+static void vet_newcomer(struct waiting *w, const struct admission *a,
+                         const struct contact *c)
+{
+    struct contact *dialed = dialed_contact(w, a);
+
+    if (c != NULL) {
+        bool is_fresh = c->known_at + age_of(w, a) >= w->all.now;
+
+        if (is_fresh && !report_is_loading(&c->r)) {
+            admission_decide(w->rn, a->id, true);
+            return;
+        }
+    } else if (age_of(w, a) > waiting_timeouts(w, UNREACHED_TIMEOUTS) &&
+               (dialed == NULL || dialed->known_at != 0)) {
+        admission_decide(w->rn, a->id, true);
+        return;
+    }
+    ask_for_report(w, a, dialed);
+}
+
+static void vet_peers(struct waiting *w)
+{
+    bool is_after_election =
+        w->self->leader != RAFT_NONE && w->self->term != w->vetted_term;
+    const struct admission *a;
+
+    for (size_t i = 0; (a = admission_at(w->rn, i)) != NULL; i++) {
+        const struct contact *c = find_response(w, a);
+
+        if (c != NULL && has_parted(w, &c->r)) {
+            admission_decide(w->rn, a->id, false);
+        } else if (a->state == ADMISSION_UNCOMPARED) {
+            vet_newcomer(w, a, c);
+        } else if (a->state == ADMISSION_ADMITTED && is_after_election) {
+            contacts_ask(&w->all, dialed_contact(w, a));
+        }
+    }
+    if (is_after_election) {
+        w->vetted_term = w->self->term;
+    }
+}
+
+static void list_members_in_touch(struct waiting *w)
+{
+    w->all.in_touch.n = 0;
+    for (size_t i = 0; i < w->self->members.n; i++) {
+        uint64_t id = w->self->members.items[i].id;
+
+        if (id != w->self->id && raftnode_is_connected(w->rn, id) &&
+            admission_is_granted(w->rn, id)) {
+            id_list_push(&w->all.in_touch, id);
+        }
+    }
+}
+
+/* --- holding back the campaign --- */
+
+bool vetting_has_heard_all(const struct waiting *w, uint64_t n_timeouts)
+{
+    if (w->all.now - w->started_at > waiting_timeouts(w, n_timeouts)) {
+        return true;
+    }
+    for (const struct contact *c = w->all.self->next; c != NULL; c = c->next) {
+        if (c->seat != NULL && (c->known_at == 0 || report_is_loading(&c->r))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool lacks_writes(const struct waiting *w)
+{
+    for_each_contact (c, &w->all) {
+        if (c->seat != NULL && report_lacks_writes(w->self, &c->r)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool must_hold_campaign(const struct waiting *w)
+{
+    /* The only voter cannot describe its history until it has elected itself.
+     * Its clients still wait for the comparison. */
+    if (votes_alone(w->rn)) {
+        return false;
+    }
+    if (w->phase == PHASE_LOADING) {
+        return true;
+    }
+    if (w->phase == PHASE_COMPARING && !vetting_has_heard_all(w, 1)) {
+        return true;
+    }
+    return lacks_writes(w);
+}
+
+void vetting_tick(struct waiting *w)
+{
+    ASSERT(w->rn != NULL);
+    if (w->phase != PHASE_LOADING) {
+        vet_peers(w);
+    }
+    list_members_in_touch(w);
+    raftnode_hold_campaign(w->rn, must_hold_campaign(w));
+}
