@@ -33,6 +33,18 @@ bool report_has_history(const struct seat_report *r)
     return !r->counts_writes && r->state == SEAT_RUNNING && r->last_index != 0;
 }
 
+bool report_is_loading(const struct seat_report *r)
+{
+    if (r->state < SEAT_CLOSED || r->commit != 0) {
+        return false;
+    }
+    if (r->counts_writes) {
+        return !r->is_loaded;
+    }
+    /* A running node of an earlier release has no epochs to wait for. */
+    return r->state == SEAT_CLOSED;
+}
+
 /* Add up the writes of the epochs from the position `first` on. */
 static uint64_t count_writes(const struct lineage *l, size_t first)
 {

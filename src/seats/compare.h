@@ -24,6 +24,9 @@ bool report_has_files(const struct seat_report *r);
  * neither does one that is still loading, or whose files are damaged. */
 bool report_has_history(const struct seat_report *r);
 
+/* Return whether `r` has files, but cannot describe them yet. */
+bool report_is_loading(const struct seat_report *r);
+
 /* Return whether a client may ever have written to the store of `r`. */
 bool report_was_written(const struct seat_report *r);
 

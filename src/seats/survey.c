@@ -117,7 +117,7 @@ static void add_with_files(struct survey *s, const struct contact *c)
 {
     bool leads = c->r.leader != 0 && c->r.leader == c->r.id;
 
-    if (c->r.state == SEAT_CLOSED && c->r.commit == 0) {
+    if (report_is_loading(&c->r)) {
         s->closed = c;
     }
     if (!is_on_line(s, c)) {

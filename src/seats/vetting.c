@@ -20,18 +20,6 @@
  * admit it without one. It then still compares itself with us. */
 #define UNREACHED_TIMEOUTS 10
 
-bool report_is_loading(const struct seat_report *r)
-{
-    if (r->state < SEAT_CLOSED || r->commit != 0) {
-        return false;
-    }
-    if (r->counts_writes) {
-        return !r->is_loaded;
-    }
-    /* A running node of an earlier release has no epochs to wait for. */
-    return r->state == SEAT_CLOSED;
-}
-
 /* --- admitting peers --- */
 
 static uint64_t age_of(const struct waiting *w, const struct admission *a)

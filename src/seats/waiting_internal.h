@@ -195,11 +195,6 @@ void vetting_tick(struct waiting *w);
  */
 bool vetting_has_heard_all(const struct waiting *w, uint64_t n_timeouts);
 
-/* Return whether `r` is from a node that has files, but cannot describe them
- * yet.
- */
-bool report_is_loading(const struct seat_report *r);
-
 /* --- functions in conflict.c --- */
 
 /* Append a line that names the histories of `own` and `other`, and says how to
