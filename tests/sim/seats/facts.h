@@ -115,7 +115,7 @@
     X(COPY, "copy: the replacement of a copy is a copy")                       \
     X(MOVED, "move: all members continue at new URLs")                         \
     X(CHOSEN, "a person chooses one of two histories")                         \
-    X(TWINS, "twins: clones of a lone node wait")                              \
+    X(TWINS, "twins: clones of a lone node unite")                             \
     X(TWINS_STRAY, "twins: a clone does not stop the grown cluster")           \
     X(OLD_VOLUMES, "old_volumes: a majority from before a recovery waits")     \
     X(OUTDATED, "outdated: copies do not move while the originals pause")      \

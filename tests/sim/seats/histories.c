@@ -20,8 +20,8 @@ static bool all_wait_for(struct world *w, unsigned seats, const char *word)
     return true;
 }
 
-/* Expect that the machines in `seats` wait for a person, even if they restart
- * while those in `others` are down. */
+/* Expect that the machines in `seats` stay closed, even if they restart while
+ * those in `others` are down. */
 static void expect_memory(struct world *w, unsigned seats, unsigned others)
 {
     size_t n_writes;
@@ -34,7 +34,9 @@ static void expect_memory(struct world *w, unsigned seats, unsigned others)
         start_all(w, seats);
     }
     KEEP(w, w->n_writes == n_writes, 12000);
-    EXPECT(w, all_wait_for(w, seats, "cluster"));
+    for_each_of (c, w, seats) {
+        EXPECT(w, c->node == NULL && !c->drive->has_left);
+    }
     start_all(w, others);
     run_ms(w, 6000);
 }
@@ -45,7 +47,8 @@ static void choose(struct world *w, struct computer *c)
     EXPECT(w, recover_chosen(c));
 }
 
-/* Machines are made from the image of a lone node. */
+/* Machines are made from the image of a lone node. The clones have no writes of
+ * their own, so they join without a person. */
 void scene_twins(struct world *w)
 {
     unsigned all = FIRST(3);
@@ -63,21 +66,19 @@ void scene_twins(struct world *w)
     if (chance(w, 30)) {
         start_all(w, all);
         settle(w, all);
+        c = pick(w, without(all, first));
         copy_drive(c, first->spare);
-        c->drive->is_diverged = true;
+        c->drive->is_diverged = c->drive->is_copy = true;
         process_start(c);
         AWAIT(w, c->node == NULL, PATIENCE_MS);
-        await_writes(w, 10);
-        drive_wipe(c);
-        process_start(c);
+        c->drive->is_diverged = false;
         count(w, FACT_TWINS_STRAY);
     } else {
         for_each_of (twin, w, all) {
             copy_drive(twin, first->spare);
+            twin->drive->is_copy = twin != first;
             process_start(twin);
         }
-        expect_memory(w, SEAT(c->number), without(all, c));
-        choose(w, pick(w, all));
         count(w, FACT_TWINS);
     }
     settle(w, all);
