@@ -1,153 +1,371 @@
-/* Goal: the comparison of two reports finds each relation from both sides, and
- * stops the right node. Method: the tests change two reports of one cluster. */
+/* Goal: two reports prove whether their nodes have parted, and which writes
+ * each has that the other lacks. Where they prove nothing, we assume the worst.
+ * Method: each test tells the story of two nodes, and asks from both sides. */
 
-#include "src/base/endian.h"
-#include "src/seats/compare.h"
-#include "tests/lib/test.h"
+#include "tests/unit/seats/histories.h"
 
-static char urls[][12] = {"http://a:1", "http://b:1", "http://c:1"};
-static struct seat seats[] = {{urls[0], NULL, 1, true},
-                              {urls[1], NULL, 2, true},
-                              {urls[2], NULL, 3, true}};
-static struct seat clone_of_a = {urls[1], NULL, 1, true};
-static struct ancestor source;
-static struct seat_report a, b;
+#define UNCOUNTED UINT64_MAX
+
+/* Two members of a cluster of three, which both have its ten writes. */
+static struct seat_report *a, *b;
 
 static void set_up(void **state)
 {
-    a = (struct seat_report){.state = SEAT_RUNNING,
-                             .process = 1,
-                             .id = 1,
-                             .list = {seats, 3},
-                             .members = {seats, 3},
-                             .cluster = {.id = {1}},
-                             .term = 5,
-                             .last_term = 5,
-                             .last_index = 20,
-                             .commit = 20,
-                             .revision = 10,
-                             .written_at = 1000,
-                             .has_writes = true};
-    b = a;
-    b.process = b.id = 2;
+    a = found_on('a', "abc");
+    put_keys(a, 10);
+    b = member_on('b', a);
 }
 
-static void tear_down(void **state)
+FIXTURE(set_up, forget_reports);
+
+static uint64_t own_writes(const struct seat_report *r,
+                           const struct seat_report *other)
 {
+    struct own_writes w = report_own_writes(r, other);
+
+    assert_true(!w.is_uncounted || w.n == 1);
+    return w.is_uncounted ? UNCOUNTED : w.n;
 }
 
-FIXTURE(set_up, tear_down);
-
-static void expect(enum relation of_b, enum relation of_a, const char *stopped)
+static void expect(bool is_one_line, uint64_t writes_of_a, uint64_t writes_of_b)
 {
-    assert_int_equal(report_compare(&a, &b), of_b);
-    assert_int_equal(report_compare(&b, &a), of_a);
-    assert_int_equal(report_must_stop(&a, &b), strchr(stopped, 'a') != NULL);
-    assert_int_equal(report_must_stop(&b, &a), strchr(stopped, 'b') != NULL);
+    assert_int_equal(reports_on_one_line(a, b), is_one_line);
+    assert_int_equal(reports_on_one_line(b, a), is_one_line);
+    assert_int_equal(own_writes(a, b), writes_of_a);
+    assert_int_equal(own_writes(b, a), writes_of_b);
 }
 
-static void expect_rivals(const char *stopped)
+#define expect_one_line(...) expect(true, __VA_ARGS__)
+#define expect_parted(...)   expect(false, __VA_ARGS__)
+
+/* --- belonging --- */
+
+TEST(test_nodes_belong_if_most_of_the_shorter_list_is_shared)
 {
-    expect(RELATION_RIVAL, RELATION_RIVAL, stopped);
+    static const struct {
+        const char *of_a, *of_b;
+        bool belong;
+    } rows[] = {
+        {"abc", "abc", true},     {"a", "abc", true},   {"abc", "abcde", true},
+        {"abcdefg", "abc", true}, {"abc", "abd", true}, {"abc", "cde", false},
+        {"a", "b", false},        {"ab", "bc", false},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        test_row("%s and %s", rows[i].of_a, rows[i].of_b);
+        fill_list(&a->list, rows[i].of_a);
+        fill_list(&b->list, rows[i].of_b);
+        assert_int_equal(reports_belong(a, b), rows[i].belong);
+        assert_int_equal(reports_belong(b, a), rows[i].belong);
+    }
 }
 
-static void expect_b_replaces_a(void)
+TEST(test_only_voters_make_a_majority)
 {
-    expect(RELATION_SUCCESSOR, RELATION_PREDECESSOR, "a");
+    assert_true(report_has_majority(a, &b->list));
+    a->members.items[2].is_voter = false;
+    assert_true(report_has_majority(a, &b->list));
+    fill_list(&b->list, "abcd");
+    assert_false(report_has_majority(a, &b->list));
 }
 
-static void restore_on_b(void)
+/* --- one cluster --- */
+
+TEST(test_node_that_lags_is_on_one_line)
 {
-    source = (struct ancestor){get_be(a.cluster.id, 8), a.revision};
-    b.ancestors = &source;
-    b.n_ancestors = 1;
-    b.cluster.id[0] = 2;
-    b.members = (struct seat_list){&seats[1], 1};
-    b.has_writes = false;
+    expect_one_line(0, 0);
+    put_keys(a, 2);
+    elect(a);
+    put_keys(a, 3);
+    expect_one_line(5, 0);
+    assert_true(reports_order_logs(a, b) > 0);
+    assert_true(reports_order_logs(b, a) < 0);
+    assert_true(report_lacks_writes(b, a));
+    assert_true(report_may_yield(b, a));
+    assert_false(report_may_yield(a, b));
 }
 
-static void recover_on_b(void)
+TEST(test_entries_in_the_log_are_not_lacking)
 {
-    restore_on_b();
-    memcpy(b.cluster.id + 8, a.cluster.id, 8);
+    put_keys(a, 2);
+    b->last_index = a->commit;
+    assert_int_equal(reports_order_logs(a, b), 0);
+    assert_false(report_lacks_entries(b, a));
+    assert_false(report_lacks_writes(b, a));
 }
 
-TEST(test_logs_of_one_history_are_ordered)
+TEST(test_expiries_and_elections_are_no_writes)
 {
-    expect(RELATION_SAME, RELATION_SAME, "");
-    b.last_index++;
-    expect(RELATION_AHEAD, RELATION_BEHIND, "");
-    assert_false(report_lacks_entries(&a, &b));
-    b.commit++;
-    assert_true(report_lacks_entries(&a, &b));
+    expire(a);
+    elect(a);
+    expect_one_line(0, 0);
+    assert_true(report_lacks_entries(b, a));
+    assert_false(report_lacks_writes(b, a));
 }
 
-TEST(test_leader_without_committed_entries_stops)
+TEST(test_different_epochs_at_one_index_have_parted)
 {
-    a.term = a.last_term = 6;
-    b.last_index = b.commit = b.revision = 30;
-    expect_rivals("a");
-    b.term = 7; /* a later leader may have committed them [Raft figure 8] */
-    expect(RELATION_BEHIND, RELATION_AHEAD, "");
+    put_keys(a, 2);
+    elect(b);
+    expect_parted(2, 0);
+    elect(a);
+    put_keys(a, 2);
+    b->term += 5;
+    elect(b);
+    put_keys(b, 9);
+    expect_parted(4, 9);
+    assert_false(report_lacks_entries(a, b));
 }
 
-TEST(test_clone_stops_only_a_minority)
+/* The indexes do not overlap, because `a` has forgotten its older epochs. */
+TEST(test_two_epochs_of_one_term_have_parted)
 {
-    b.id = 1;
-    b.members = (struct seat_list){&clone_of_a, 1};
-    b.written_at++;
-    expect_rivals("b");
-    a.id = 3;
-    expect_rivals("b");
-    a.id = a.members.n = 1;
-    expect_rivals("ab");
+    put_keys(a, 50);
+    elect(a);
+    a->lineage.epochs[0] = a->lineage.epochs[1];
+    a->lineage.n_epochs = 1;
+    a->lineage.has_earlier_writes = true;
+    elect(b);
+    assert_false(reports_on_one_line(a, b));
+    assert_false(reports_on_one_line(b, a));
+    a->lineage.epochs[0].term++;
+    assert_true(reports_on_one_line(a, b));
 }
 
-TEST(test_restore_counts_after_its_first_write)
+TEST(test_clones_of_one_member_have_parted)
 {
-    restore_on_b();
-    expect_rivals("b");
-    b.has_writes = true;
-    expect_b_replaces_a();
-    a.last_index++;
-    expect_rivals("ab");
-    a.commit++;
-    a.revision++;
-    expect_rivals("ab");
+    b = clone_on('b', a);
+    expect_parted(0, 0);
+    seat_list_release(&b->members); /* the files only lie there */
+    expect_one_line(0, 0);
 }
 
-TEST(test_recovery_drops_writes_only_with_a_majority)
+TEST(test_epochs_are_found_in_a_full_lineage)
 {
-    recover_on_b();
-    expect_b_replaces_a();
-    a.revision++;
-    expect_rivals("b");
-    b.members = a.members;
-    b.leader = 2;
-    expect_b_replaces_a();
+    for (int i = 0; i < LINEAGE_EPOCHS_MAX; i++) {
+        elect(a);
+    }
+    b = member_on('b', a);
+    for (int i = 0; i < LINEAGE_EPOCHS_MAX - 1; i++) {
+        elect(a);
+        put_keys(a, 1);
+    }
+    expect_one_line(LINEAGE_EPOCHS_MAX - 1, 0);
+    elect(a); /* forgets the last epoch of `b` */
+    expect_one_line(UNCOUNTED, 0);
 }
 
-TEST(test_recovery_by_the_previous_release)
+TEST(test_unloaded_node_is_on_one_line_with_its_cluster)
 {
-    recover_on_b();
-    b.n_ancestors = b.commit = b.revision = 0;
-    expect_b_replaces_a();
-    a.commit = ++a.last_index;
-    expect_rivals("b");
+    elect(a);
+    elect(b);
+    b->commit = 0;
+    assert_false(report_has_history(b));
+    assert_true(reports_on_one_line(a, b));
+    assert_false(reports_on_one_line(found_on('c', "abc"), b));
 }
 
-TEST(test_older_of_two_unrelated_clusters_stops)
+TEST(test_dispute_parts_nodes_whose_epochs_agree)
 {
-    b.cluster.id[0] = 2;
-    b.written_at++;
-    expect_rivals("a");
+    b->is_disputed = true;
+    expect_parted(10, 10);
 }
 
-TEST(test_abandoned_founding_yields_to_a_leader)
+/* --- different clusters --- */
+
+TEST(test_all_writes_of_unrelated_clusters_are_their_own)
 {
-    b.cluster.id[0] = 2;
-    a.is_founding = true;
-    expect_rivals("");
-    b.leader = 2;
-    expect_b_replaces_a();
+    b = found_on('b', "abc");
+    expect_parted(10, 0);
+    assert_false(report_was_written(b));
+    put_keys(b, 1);
+    expect_parted(10, 1);
+    assert_true(report_was_written(b));
+}
+
+TEST(test_restore_has_only_later_writes)
+{
+    b = restore_on('b', a, "b");
+    expire(b);
+    expect_parted(0, 0);
+    put_keys(a, 3);
+    put_keys(b, 1);
+    expect_parted(3, 1);
+    assert_true(report_was_restored(b, a));
+    assert_false(report_was_recovered(b, a));
+    assert_false(report_was_restored(a, b));
+}
+
+TEST(test_restore_before_the_parting_does_not_count)
+{
+    a = restore_on('a', a, "abc");
+    b = clone_on('b', a);
+    elect(b);
+    assert_false(report_was_restored(a, b));
+    assert_false(report_was_restored(b, a));
+}
+
+TEST(test_restore_of_an_unrelated_cluster_does_not_count)
+{
+    b = restore_on('b', found_on('b', "b"), "abc");
+    recover(b, "abc", NULL);
+    assert_false(report_was_restored(b, a));
+    assert_false(report_was_recovered(b, a));
+    assert_false(report_has_seen(b, a));
+}
+
+TEST(test_restored_archive_is_known_by_its_parent)
+{
+    b = restore_archive_on('b', a, "abc");
+    assert_true(report_was_restored(b, a));
+    expect_parted(0, UNCOUNTED);
+
+    a->sum = 1; /* the same revision, but of another history */
+    b->lineage.parents[0].sum = 2;
+    expect_parted(10, UNCOUNTED);
+    a->sum = 2;
+    expect_parted(0, UNCOUNTED);
+    put_keys(a, 1);
+    expect_parted(11, UNCOUNTED);
+}
+
+/* --- what a recovery has seen --- */
+
+TEST(test_recovery_sees_a_node_until_it_writes)
+{
+    put_keys(a, 2);
+    recover(b, "abc", a);
+    assert_true(report_was_recovered(b, a));
+    assert_false(report_was_restored(b, a));
+    assert_false(report_has_seen(a, b));
+    elect(a);
+    expire(a);
+    assert_true(report_has_seen(b, a));
+    assert_true(report_may_yield(a, b));
+    put_keys(a, 1);
+    assert_false(report_has_seen(b, a));
+    assert_false(report_may_yield(a, b));
+}
+
+TEST(test_recovery_has_not_seen_later_writes_in_the_same_epoch)
+{
+    recover(b, "abc", NULL);
+    assert_true(report_has_seen(b, a));
+    put_keys(a, 1);
+    assert_false(report_has_seen(b, a));
+}
+
+TEST(test_recovery_has_not_seen_a_later_recovery_or_restore)
+{
+    recover(b, "abc", a);
+    assert_false(report_has_seen(b, restore_on('c', a, "abc")));
+    recover(a, "abc", NULL);
+    assert_false(report_has_seen(b, a));
+}
+
+TEST(test_recovery_before_the_parting_has_seen_nothing)
+{
+    recover(a, "abc", b);
+    b = clone_on('b', a);
+    elect(b);
+    assert_false(report_has_seen(a, b));
+    assert_false(report_has_seen(b, a));
+}
+
+/* --- giving up files --- */
+
+TEST(test_only_a_node_without_own_writes_yields)
+{
+    elect(a);
+    elect(b);
+    assert_true(report_may_yield(b, a));
+    b->n_unsure = 1;
+    assert_false(report_may_yield(b, a));
+    put_keys(a, 1);
+    assert_false(report_may_yield(a, b));
+}
+
+TEST(test_damaged_files_yield_only_to_their_cluster_or_its_children)
+{
+    struct seat_report damaged = {.state = SEAT_UNUSABLE,
+                                  .cluster = a->cluster};
+
+    assert_false(report_has_files(&damaged));
+    assert_true(report_may_yield(&damaged, a));
+    assert_true(report_may_yield(&damaged, restore_on('c', a, "abc")));
+    assert_false(report_may_yield(&damaged, found_on('c', "abc")));
+    recover(b, "abc", NULL);
+    assert_true(report_may_yield(&damaged, b));
+}
+
+/* --- earlier releases --- */
+
+TEST(test_release_0_7_is_left_to_raft_until_it_reports_a_dispute)
+{
+    run_release_0_7(b);
+    expect_one_line(0, 0);
+    put_keys(b, 1);
+    expect_one_line(0, UNCOUNTED);
+    b->is_disputed = true;
+    expect_parted(10, UNCOUNTED);
+}
+
+TEST(test_recovery_names_release_0_7_by_its_revision)
+{
+    run_release_0_7(a);
+    put_keys(a, 2);
+    recover(b, "abc", a);
+    assert_true(report_was_recovered(b, a));
+    assert_true(report_has_seen(b, a));
+    put_keys(a, 1);
+    assert_false(report_has_seen(b, a));
+}
+
+TEST(test_recovery_by_release_0_7_has_seen_its_parent)
+{
+    recover(b, "abc", NULL);
+    run_release_0_7(b);
+    assert_true(report_was_recovered(b, a));
+    assert_true(report_has_seen(b, a));
+    expect_parted(0, UNCOUNTED);
+    put_keys(a, 1);
+    assert_false(report_has_seen(b, a));
+    b->lineage.parents[0].revision = UINT64_MAX; /* --choose */
+    assert_true(report_has_seen(b, a));
+}
+
+TEST(test_restore_by_release_0_7_has_seen_nothing)
+{
+    b = restore_on('b', a, "abc");
+    run_release_0_7(b);
+    assert_true(report_was_restored(b, a));
+    assert_false(report_has_seen(b, a));
+}
+
+TEST(test_release_0_6_has_a_history_only_while_it_runs)
+{
+    run_release_0_6(b);
+    assert_true(report_has_history(b));
+    assert_true(report_was_written(b));
+    assert_true(reports_on_one_line(a, b));
+    b->state = SEAT_CLOSED;
+    assert_false(report_has_history(b));
+}
+
+TEST(test_other_cluster_of_release_0_6_may_have_writes)
+{
+    b = found_on('b', "abc");
+    run_release_0_6(b);
+    expect_parted(10, UNCOUNTED);
+    assert_false(report_may_yield(b, a));
+}
+
+TEST(test_recovery_by_release_0_6_has_seen_shorter_logs)
+{
+    recover(b, "abc", NULL);
+    run_release_0_6(b);
+    assert_true(report_was_recovered(b, a));
+    assert_true(report_has_seen(b, a));
+    put_keys(a, 2);
+    assert_false(report_has_seen(b, a));
 }

@@ -550,7 +550,7 @@ static char parent_note[200];
 
 static int recover(void)
 {
-    return seat_dir_recover(&d, d.url, &em);
+    return seat_dir_recover(&d, d.url, NULL, 0, &em);
 }
 
 static void read_parent_note(char out[sizeof(parent_note)])

@@ -139,6 +139,7 @@ static void found(const char *digits)
     c = CLUSTER(.n = 1, .level = 3, .is_stopped = true, .snapshot_count = 10,
                 .catchup_entries = 2);
     c->goes_by_data = true;
+    c->admits_all = true;
     may_be_guest = true;
     start(1, digits);
     run(3);

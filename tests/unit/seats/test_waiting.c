@@ -1,16 +1,22 @@
 /* Goal: a process with --members does the right thing for each state of its
  * directory and of the others. Method: the tests write the others' reports. */
 
+#include "src/machine/epochs.h"
 #include "tests/unit/seats/waiting_rig.h"
 
 FIXTURE(set_up, tear_down);
 
 /* --- with data --- */
 
-TEST(test_data_starts_without_asking_anybody)
+TEST(test_node_with_a_leader_asks_the_others_only_at_its_start)
 {
     start_running(true);
     waiting_tick(w);
+    assert_int_equal(n_calls, 2);
+    run(2 * TIMEOUT);
+    for (int i = 0; i < 2 * TIMEOUT; i++) {
+        waiting_tick(w);
+    }
     assert_int_equal(n_calls, 0);
     expect(WAITING_OPEN, "", "");
 }
@@ -182,7 +188,7 @@ TEST(test_lost_entries_count_as_damage)
     waiting_ended(w, 0, NULL);
     assert_int_equal(dir.state, SEAT_DIR_DAMAGED);
     assert_int_equal(state_after_restart(), SEAT_DIR_DAMAGED);
-    set_running(1, 1);
+    set_running(1, 1)->last_index = 100;
     expect_waiting("seat", "old image");
 }
 
@@ -230,11 +236,14 @@ TEST(test_copy_of_another_seat_never_runs)
 TEST(test_data_of_the_parent_is_kept)
 {
     start_running(false);
-    memcpy(set_running(1, 1)->cluster.id + 8, ours.id, 8);
-    others[1].cluster.id[0] ^= 1;
-    run(TIMEOUT);
-    assert_int_equal(st->order, WAITING_CLOSE);
-    waiting_ended(w, 0, NULL);
+    const struct epoch *own =
+        lineage_last(machine_lineage(cluster->nodes[2].node));
+    struct epoch epochs[] = {*own, {.id = 99, .kind = EPOCH_RECOVERY}};
+    struct mark seen = {99, own->id, own->n_writes, 0, 0};
+
+    set_rival(1, 1)->lineage = (struct lineage){
+        .epochs = epochs, .n_epochs = 2, .marks = &seen, .n_marks = 1};
+    expect_stop();
     expect_return();
     assert_true(exists("d/before-recover/raftexample-2"));
 }
@@ -262,33 +271,35 @@ TEST(test_files_of_another_cluster_stay)
     assert_int_equal(n_posts, 0);
 }
 
-TEST(test_different_backups_are_named)
+TEST(test_way_that_gives_up_fewer_writes_is_named_first)
 {
     start_running(false);
-    set_running(1, 0)->cluster = other;
-    run(TIMEOUT);
-    expect(WAITING_OPEN, "cluster",
-           "Last write on db1: unknown; on db2: revision 2");
+    set_rival(1, 0);
+    expect_stop();
+    expect_waiting("cluster", "Keep the data of db1 up to revision 6, and give "
+                              "up 1 write on db2");
+    expect_waiting("cluster", "give up 5 writes on db1");
 }
 
 TEST(test_long_path_does_not_cut_the_command)
 {
-    static char path[400];
+    static char path[2000];
 
     memset(path, 'p', sizeof(path) - 1);
     cfg.path = path;
     start_running(false);
-    set_running(1, 0)->cluster = other;
-    run(TIMEOUT);
-    expect(WAITING_OPEN, "cluster", "recover DIR --in-place --choose");
+    set_rival(1, 0);
+    expect_stop();
+    expect_waiting("cluster", path);
+    expect_waiting("cluster", "ppp --in-place --choose");
 }
 
-TEST(test_no_restore_is_advised_beside_a_working_cluster)
+TEST(test_no_recovery_is_advised_for_a_working_cluster)
 {
     start_running(false);
-    set_running(1, 1)->cluster = other;
-    run(TIMEOUT);
-    expect(WAITING_OPEN, "cluster", "restart db2 with an empty directory");
+    set_rival(1, 1);
+    expect_stop();
+    expect_waiting("cluster", "restart db2 with an empty directory");
 }
 
 /* Run with a leader and three members, which are a minority of the list. */
@@ -298,17 +309,14 @@ static void start_as_minority(void)
     start_running(true);
     set_empty(5);
     set_empty(6);
-    set_running(1, 1);
-    set_running(3, 1);
-    set_running(4, 4)->cluster = other;
+    set_running(1, 1)->last_index = set_running(3, 1)->last_index = 100;
+    set_rival(4, 4);
 }
 
 TEST(test_node_closes_beside_another_cluster_until_that_is_gone)
 {
     start_as_minority();
-    run(TIMEOUT);
-    assert_int_equal(st->order, WAITING_CLOSE);
-    waiting_ended(w, 0, NULL);
+    expect_stop();
     expect_waiting("cluster", "10.0.0.4 has data of another cluster");
     others[4].state = 0;
     expect_waiting("cluster", "");
@@ -318,19 +326,29 @@ TEST(test_node_closes_beside_another_cluster_until_that_is_gone)
     assert_int_equal(n_posts, 0);
 }
 
-TEST(test_smaller_cluster_does_not_stop_ours)
+TEST(test_cluster_without_writes_does_not_stop_ours)
 {
     start_as_minority();
-    others[4].members.n = 1;
-    run(TIMEOUT);
+    rival_epoch.n_writes = 0;
+    run(20 * TIMEOUT);
+    expect(WAITING_OPEN, "", "");
+}
+
+TEST(test_stranger_does_not_stop_us)
+{
+    char elsewhere[] = "http://10.0.1.1:2380";
+    struct seat seats[] = {{.url = urls[4]}, {.url = elsewhere}};
+
+    start_as_minority();
+    others[4].list = (struct seat_list){seats, ARRAY_LEN(seats)};
+    run(20 * TIMEOUT);
     expect(WAITING_OPEN, "", "");
 }
 
 TEST(test_id_is_not_opened_again_after_its_files_were_deleted)
 {
     start_as_minority();
-    run(TIMEOUT);
-    waiting_ended(w, 0, NULL);
+    expect_stop();
     assert_int_equal(vfs_rename(sim_vfs_base(disk), "d/raftexample-2", "a"), 0);
     assert_int_equal(
         vfs_rename(sim_vfs_base(disk), "d/raftexample-2-snap", "b"), 0);
@@ -491,11 +509,13 @@ TEST(test_recover_does_not_choose_between_histories)
     set_empty(1);
     set_running(3, 0)->state = SEAT_UNUSABLE;
     others[3].is_disputed = true;
+    expect_stop();
     expect_recover(SEAT_RECOVER_FORCED, "db3 has another history");
-    expect(WAITING_OPEN, "cluster", "db3 has another history");
-    others[3].cluster = other;
+    expect(WAITING_CLOSE, "cluster", "db3 has another history");
+    set_rival(3, 0);
     expect_recover(SEAT_RECOVER_FORCED, "db3 has data of another cluster");
-    expect_recover(SEAT_RECOVER_CHOSEN, NULL);
+    /* The recovery begins, and finds that the rig's directory has no log. */
+    expect_recover(SEAT_RECOVER_CHOSEN, "has received no data yet");
 }
 
 TEST(test_only_one_survivor_agrees_to_recover)

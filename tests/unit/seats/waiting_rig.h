@@ -36,7 +36,8 @@ static struct errmsg em;
 
 static struct seat_report others[7]; /* by the number in the URL */
 static struct seat members[3];
-static uint64_t grant; /* the id in the next response to a POST */
+static struct epoch rival_epoch; /* the only one of set_rival */
+static uint64_t grant;           /* the id in the next response to a POST */
 static size_t n_posts;
 static struct call {
     uint64_t number;
@@ -150,6 +151,22 @@ static inline struct seat_report *set_running(size_t i, uint64_t leader)
     return r;
 }
 
+/* Let db`i` run another cluster, which has had five writes. */
+static inline struct seat_report *set_rival(size_t i, uint64_t leader)
+{
+    struct seat_report *r = set_running(i, leader);
+
+    rival_epoch =
+        (struct epoch){.id = 99, .term = 1, .first_index = 1, .n_writes = 5};
+    r->cluster = other;
+    r->lineage = (struct lineage){.epochs = &rival_epoch, .n_epochs = 1};
+    r->term = r->last_term = 1;
+    r->commit = r->last_index = r->revision = 6;
+    r->counts_writes = r->is_loaded = true;
+    r->n_present = leader == 0 ? 0 : 2;
+    return r;
+}
+
 /* Give the directory the files of member `id`, from the seat `url`. */
 static inline void put_data(uint64_t id, const char *url)
 {
@@ -183,6 +200,14 @@ static inline void expect(enum waiting_order order, const char *word,
         strstr(st->reason, text) == NULL) {
         fail_msg("order %d, %s: %s", st->order, st->word, st->reason);
     }
+}
+
+/* Expect that the running node has to close, and close it. */
+static inline void expect_stop(void)
+{
+    run(2 * TIMEOUT);
+    assert_int_equal(st->order, WAITING_CLOSE);
+    waiting_ended(w, 0, NULL);
 }
 
 /* Expect that the closed node waits for good, and leaves its files alone. */
