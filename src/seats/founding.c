@@ -1,20 +1,30 @@
-/* If all nodes are empty, one of them begins a cluster. Each node can object in
- * its report: because of --if-empty wait, or because its archive may have the
- * data of these members. The first seat founds an empty cluster, and the one
- * with the newest archive restores it (restorer.h). */
+/* Begins a cluster if all nodes are empty.
+ *
+ * Each node first looks into its archive, which may have the data of these
+ * members. If it does, or if the node has --if-empty wait, the node *objects*
+ * in its report. If nobody objects, the first seat founds an empty cluster.
+ * With --if-empty restore, the node with the newest archive restores it instead
+ * (restorer.h).
+ *
+ * The answers of the others arrive at different times. So the founder waits for
+ * two rounds of them, which shows that all nodes were empty at once. */
 
 #include "src/base/alloc.h"
-#include "src/seats/restorer.h"
-#include "src/seats/waiting_internal.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
+#include "src/seats/restorer.h"
+#include "src/seats/waiting_internal.h"
 
-/* In election timeouts: the time between the two rounds of a founding, and
- * between two attempts to restore an archive. */
+/* Both are in election timeouts. FOUND_TIMEOUTS is the time between the two
+ * rounds, and between two looks at the archive. If a look had to replay the
+ * archive, we wait for RESTORE_TIMEOUTS instead. */
 #define FOUND_TIMEOUTS   3
 #define RESTORE_TIMEOUTS 60
 
-/* Put into our report why no cluster may be founded, or NULL. */
+/* --- our own archive --- */
+
+/* Put into our report why no empty cluster may be founded, and whether we would
+ * restore one instead. A `why` of NULL withdraws the objection. */
 static void object(struct waiting *w, const char *why, bool restores)
 {
     xfree(w->self->refusal);
@@ -22,64 +32,86 @@ static void object(struct waiting *w, const char *why, bool restores)
     w->self->restores = restores;
 }
 
+/* Put the result of our last look at the archive into our report. */
 static void report_look(struct waiting *w)
 {
     const struct old_cluster *o = &w->founding.old;
-    bool is_found = o->result == OLD_CLUSTER_FOUND;
-    bool is_none = o->result == OLD_CLUSTER_NONE;
 
-    object(w, is_none ? NULL : o->why.text, is_found && o->may_restore);
-    if (!is_found) {
-        w->self->archived = (struct archived_state){.is_unknown = !is_none};
-    } else if (!o->needs_state) {
-        w->self->archived = (struct archived_state){.point = o->plan.last,
-                                                    .until = o->plan.until};
+    switch (o->result) {
+    case OLD_CLUSTER_NONE:
+        object(w, NULL, false);
+        w->self->archived = (struct archived_state){0};
+        return;
+    case OLD_CLUSTER_UNKNOWN:
+    case OLD_CLUSTER_UNUSABLE:
+        object(w, o->why.text, false);
+        w->self->archived = (struct archived_state){.is_unknown = true};
+        return;
+    case OLD_CLUSTER_FOUND:
+        object(w, o->why.text, o->may_restore);
+        /* A look that reads the state makes no plan, so we keep the last one.
+         */
+        if (!o->needs_state) {
+            w->self->archived = (struct archived_state){.point = o->plan.last,
+                                                        .until = o->plan.until};
+        }
+        return;
+    }
+    UNREACHABLE();
+}
+
+static void end_look(struct waiting *w)
+{
+    struct founding *f = &w->founding;
+    uint64_t pause = f->old.has_replayed ? RESTORE_TIMEOUTS : FOUND_TIMEOUTS;
+
+    ASSERT(f->is_looking);
+    f->is_looking = false;
+    f->look_at = w->all.now + waiting_timeouts(w, pause);
+    if (w->phase == PHASE_EMPTY) {
+        report_look(w);
     }
 }
 
 void founding_poll_archive(struct waiting *w)
 {
-    const struct old_cluster *o = &w->founding.old;
+    struct founding *f = &w->founding;
 
-    if (w->founding.is_looking &&
-        __atomic_load_n(&o->is_done, __ATOMIC_ACQUIRE)) {
-        uint64_t pause = o->has_replayed ? RESTORE_TIMEOUTS : FOUND_TIMEOUTS;
-
-        w->founding.is_looking = false;
-        w->founding.look_at = w->all.now + waiting_timeouts(w, pause);
-        if (w->phase == PHASE_EMPTY) {
-            report_look(w);
-        }
+    if (f->is_looking && __atomic_load_n(&f->old.is_done, __ATOMIC_ACQUIRE)) {
+        end_look(w);
     }
-    if (!w->founding.is_looking && w->phase != PHASE_EMPTY) {
-        archive_state_release(&w->founding.old.state);
+    /* A node with data no longer needs the state, which may be large. */
+    if (!f->is_looking && w->phase != PHASE_EMPTY) {
+        archive_state_release(&f->old.state);
     }
 }
 
 void founding_look_at_archive(struct waiting *w, bool needs_state)
 {
     const struct seat_dir_config *d = &w->cfg.dir->cfg;
+    struct founding *f = &w->founding;
 
-    if (w->founding.is_looking || w->cfg.archive == NULL ||
+    if (f->is_looking || w->cfg.archive == NULL ||
         w->cfg.if_empty == IF_EMPTY_WAIT) {
         return;
     }
-    archive_state_release(&w->founding.old.state);
-    w->founding.old =
-        (struct old_cluster){.fs = d->archive_fs ? d->archive_fs : d->fs,
-                             .archive = w->cfg.archive,
-                             .keys = w->cfg.archive_keys,
-                             .list = w->cfg.list,
-                             .url = w->cfg.url,
-                             .may_restore = w->cfg.if_empty == IF_EMPTY_RESTORE,
-                             .needs_state = needs_state};
-    w->founding.is_looking = true;
+    archive_state_release(&f->old.state);
+    f->old = (struct old_cluster){
+        .fs = d->archive_fs != NULL ? d->archive_fs : d->fs,
+        .archive = w->cfg.archive,
+        .keys = w->cfg.archive_keys,
+        .list = w->cfg.list,
+        .url = w->cfg.url,
+        .may_restore = w->cfg.if_empty == IF_EMPTY_RESTORE,
+        .needs_state = needs_state,
+    };
+    f->is_looking = true;
     if (w->cfg.run_aside != NULL) {
-        w->cfg.run_aside(old_cluster_find, &w->founding.old);
-    } else {
-        old_cluster_find(&w->founding.old);
-        founding_poll_archive(w);
+        w->cfg.run_aside(old_cluster_find, &f->old);
+        return;
     }
+    old_cluster_find(&f->old);
+    founding_poll_archive(w);
 }
 
 void founding_begin(struct waiting *w)
@@ -93,6 +125,8 @@ void founding_begin(struct waiting *w)
     }
 }
 
+/* --- beginning the cluster --- */
+
 /* Log the reader's warnings, such as that files are not encrypted. */
 static void log_archive_notes(const struct waiting *w)
 {
@@ -105,33 +139,90 @@ static void log_archive_notes(const struct waiting *w)
     }
 }
 
-/* Begin a cluster of one, empty or from the archive. The caller repeats this
- * until the archive has been read, unless a node has got data meanwhile. */
-static void found(struct waiting *w, bool restores)
+/* Run with the directory that we have just written, unless that has failed. */
+static void start_member(struct waiting *w, int rc, const struct errmsg *em)
+{
+    if (waiting_check(w, rc, em)) {
+        log_archive_notes(w);
+        waiting_use_directory(w);
+    }
+    /* This frees the state of the archive before the node loads it again. */
+    founding_poll_archive(w);
+}
+
+static void found_empty_cluster(struct waiting *w)
 {
     struct raftnode_peer self = {1, w->cfg.url};
     struct cluster_identity none = {0};
     struct errmsg em;
-    int rc;
 
-    if (restores && !w->founding.is_looking &&
-        w->founding.old.state.store == NULL) {
+    start_member(w, seat_dir_begin(w->cfg.dir, self.id, &none, &self, 1, &em),
+                 &em);
+}
+
+static bool has_read_state(const struct founding *f)
+{
+    return !f->is_looking && f->old.state.store != NULL;
+}
+
+/* Reading the archive can take minutes, so the first call only begins it. We
+ * are called again at each tick, but only as long as all nodes stay empty. */
+static void restore_archive(struct waiting *w)
+{
+    const struct founding *f = &w->founding;
+    struct errmsg em;
+
+    if (!has_read_state(f)) {
         founding_look_at_archive(w, true);
     }
-    if (restores &&
-        (w->founding.is_looking || w->founding.old.state.store == NULL)) {
+    if (!has_read_state(f)) {
         return;
     }
-    rc = restores ? seat_dir_restore(w->cfg.dir, self.url,
-                                     &w->founding.old.state, &em)
-                  : seat_dir_begin(w->cfg.dir, 1, &none, &self, 1, &em);
-    if (waiting_check(w, rc, &em)) {
-        log_archive_notes(w);
-        waiting_use_directory(w);
-    }
-    founding_poll_archive(
-        w); /* frees the state before the node loads it again */
+    start_member(
+        w, seat_dir_restore(w->cfg.dir, w->cfg.url, &f->old.state, &em), &em);
 }
+
+static void explain_founder(struct waiting *w, const struct contact *founder)
+{
+    size_t n = w->cfg.list->n;
+
+    if (founder->r.restores) {
+        waiting_say(w, "founder",
+                    "all %zu members are empty: %s is restoring a cluster", n,
+                    founder->name);
+    } else if (w->cfg.if_empty == IF_EMPTY_RESTORE) {
+        /* The operator expects a restore, and may have mistyped the path. */
+        waiting_say(w, "founder",
+                    "all %zu members are empty: %s is creating a cluster, "
+                    "because no data of these peer URLs is in %s",
+                    n, founder->name, w->cfg.archive);
+    } else {
+        waiting_say(w, "founder",
+                    "all %zu members are empty: %s is creating a cluster", n,
+                    founder->name);
+    }
+}
+
+/* Wait for `founder`. If that is this node, begin after the second round. */
+static void await_founder(struct waiting *w, const struct survey *s,
+                          const struct contact *founder)
+{
+    bool had_second_round =
+        s->known_at > w->doubted_at + waiting_timeouts(w, FOUND_TIMEOUTS);
+
+    ASSERT(!founder->r.is_copy);
+    explain_founder(w, founder);
+    if (founder != w->all.self || !had_second_round) {
+        return;
+    }
+    if (founder->r.restores) {
+        restore_archive(w);
+    } else {
+        found_empty_cluster(w);
+    }
+}
+
+/* --- choosing the founder --- */
 
 static void explain_objection(struct waiting *w, const struct contact *c)
 {
@@ -139,22 +230,14 @@ static void explain_objection(struct waiting *w, const struct contact *c)
                 "all members are empty; %s: %s", c->name, c->r.refusal);
 }
 
-/* Wait for `founder`. If that is this node, begin after the second round. */
-static void await_founder(struct waiting *w, const struct survey *s,
-                          const struct contact *founder)
+static void explain_other_list(struct waiting *w, const struct contact *c)
 {
-    bool restores = founder->r.restores;
-    bool finds_none = !restores && w->cfg.if_empty == IF_EMPTY_RESTORE;
+    struct buf list = {0};
 
-    waiting_say(
-        w, "founder", "all %zu members are empty: %s is %s a cluster%s%s",
-        w->cfg.list->n, founder->name, restores ? "restoring" : "creating",
-        finds_none ? ", because no data of these peer URLs is in " : "",
-        finds_none ? w->cfg.archive : "");
-    if (founder == w->all.self &&
-        s->known_at > w->doubted_at + waiting_timeouts(w, FOUND_TIMEOUTS)) {
-        found(w, restores);
-    }
+    seat_list_print(&c->r.list, &list);
+    waiting_say(w, "lists", "%s has another --members or --cluster-name: %s",
+                c->name, buf_cstr(&list));
+    buf_release(&list);
 }
 
 static void explain_rival(struct waiting *w, const struct restorer *r)
@@ -189,31 +272,37 @@ static void explain_unable(struct waiting *w, const struct contact *newest,
 static void decide_restore(struct waiting *w, const struct survey *s,
                            const struct restorer *r)
 {
+    ASSERT(r->newest != NULL);
     if (r->unknown != NULL) {
         explain_objection(w, r->unknown);
-    } else if (r->rival != NULL) {
-        explain_rival(w, r);
-    } else if (r->chosen == NULL) {
-        explain_unable(w, r->newest, s->founder);
-    } else {
-        /* The node that was chosen before may have begun meanwhile. */
-        if (w->founding.restorer != r->chosen->seat) {
-            w->founding.restorer = r->chosen->seat;
-            w->doubted_at = w->all.now;
-        }
-        await_founder(w, s, r->chosen);
+        return;
     }
+    if (r->rival != NULL) {
+        explain_rival(w, r);
+        return;
+    }
+    if (r->chosen == NULL) {
+        explain_unable(w, r->newest, s->founder);
+        return;
+    }
+    /* If the choice has changed, the previous node may have begun meanwhile. So
+     * we wait for two new rounds. */
+    if (w->founding.restorer != r->chosen->seat) {
+        w->founding.restorer = r->chosen->seat;
+        w->doubted_at = w->all.now;
+    }
+    await_founder(w, s, r->chosen);
 }
 
-/* Return whether the archives decide which node begins. Otherwise the first
- * seat decides: it objects, there is nothing to restore, or it runs release
- * 0.6, which restores without a comparison. */
+/* Return whether the archives decide which node begins. They do not if there is
+ * nothing to restore, or if the first seat forbids it. Nor do they if the first
+ * seat runs release 0.6, which restores its own archive without comparing. */
 static bool goes_by_archives(const struct seat_report *first,
                              const struct restorer *r)
 {
-    bool has_nothing = first->refusal == NULL || first->refusal[0] == '\0';
+    bool objects = first->refusal != NULL && first->refusal[0] != '\0';
 
-    if (has_nothing) {
+    if (!objects) {
         return r->chosen != NULL;
     }
     return first->restores && first->archived.point.revision != 0;
@@ -224,13 +313,7 @@ void founding_decide(struct waiting *w, const struct survey *s)
     struct restorer r = restorer_find(&w->all);
 
     if (s->differs != NULL) {
-        struct buf list = {0};
-
-        seat_list_print(&s->differs->r.list, &list);
-        waiting_say(w, "lists",
-                    "%s has another --members or --cluster-name: %s",
-                    s->differs->name, buf_cstr(&list));
-        buf_release(&list);
+        explain_other_list(w, s->differs);
     } else if (s->founder == NULL) {
         waiting_say(w, "lists",
                     "all members have --copy, so none can create a cluster");

@@ -28,14 +28,36 @@ void seat_list_release(struct seat_list *l)
     *l = (struct seat_list){0};
 }
 
-/* Like text_trim, but also for the ends of lines. */
+/* --- parsing --- */
+
+/* Like text_trim, but also for line breaks, which a list in YAML may have. */
 static struct bytes trim_lines(struct bytes v)
 {
-    while (v.len > 0 && (v.data[0] <= ' ' || v.data[v.len - 1] <= ' ')) {
-        v.data += v.data[0] <= ' ';
+    while (v.len > 0 && v.data[0] <= ' ') {
+        v.data++;
+        v.len--;
+    }
+    while (v.len > 0 && v.data[v.len - 1] <= ' ') {
         v.len--;
     }
     return v;
+}
+
+/* Commands accept a name in place of an id, so a name cannot be a number. */
+static bool is_valid_name(struct bytes name)
+{
+    bool is_number = true;
+
+    if (name.len >= ADDR_HOST_MAX) {
+        return false;
+    }
+    for (size_t i = 0; i < name.len; i++) {
+        if (name.data[i] <= ' ' || name.data[i] == 0x7f) {
+            return false;
+        }
+        is_number &= name.data[i] >= '0' && name.data[i] <= '9';
+    }
+    return !is_number;
 }
 
 /* Append "[NAME=]URL" to `l`, and its address to `addrs`. */
@@ -43,12 +65,16 @@ static int add_typed(struct seat_list *l, struct addr *addrs, struct bytes text,
                      struct errmsg *em)
 {
     bool has_name = text_find(text, '=') != NULL;
-    struct bytes typed =
-        text_trim(has_name ? text_cut(&text, '=') : text_bytes(""));
-    struct addr *a = &addrs[l->n];
+    struct bytes typed = text_bytes("");
     char name[ADDR_HOST_MAX] = "";
     char url[ADDR_URL_MAX];
 
+    ASSERT(l->n < MEMBERS_MAX);
+    struct addr *a = &addrs[l->n];
+
+    if (has_name) {
+        typed = text_trim(text_cut(&text, '='));
+    }
     if (addr_parse_typed_url(text, a, em) < 0) {
         return errmsg_prefix(em, ERR_INVALID, "entry %zu", l->n + 1);
     }
@@ -57,35 +83,44 @@ static int add_typed(struct seat_list *l, struct addr *addrs, struct bytes text,
         return errmsg_text(em, ERR_INVALID, "other members cannot dial %s",
                            url);
     }
-    for (size_t i = 0; i < min_size(typed.len, sizeof(name) - 1); i++) {
-        name[i] = (char)(typed.data[i] > ' ' ? typed.data[i] : 0x7f);
-    }
-    /* Commands accept a name in place of an id, so it cannot be a number. */
-    if (has_name && (strspn(name, DIGITS) == typed.len ||
-                     strcspn(name, "\x7f") < typed.len)) {
+    if (has_name && !is_valid_name(typed)) {
         return errmsg_text(em, ERR_INVALID,
                            "the name of %s must be one word, and no number: "
                            "the cluster chooses the ids",
                            url);
     }
+    ASSERT(typed.len < sizeof(name));
+    memcpy(name, typed.data, typed.len);
     (void)seat_list_add(l, url, name);
     return 0;
 }
 
-/* Give seat `i` its default name, and compare it with the seats before it. */
+/* Return the name of seat `i` if the operator gave it none. That is its host.
+ * If the host is a number, or has several seats, we add the port. */
+static const char *default_name(const struct seat_list *l,
+                                const struct addr *addrs, size_t i)
+{
+    const char *host = addrs[i].host;
+    const char *slashes = strstr(l->items[i].url, "//");
+    bool needs_port = host[strspn(host, DIGITS)] == '\0';
+
+    ASSERT(slashes != NULL);
+    for (size_t j = 0; j < l->n; j++) {
+        needs_port |= j != i && strcmp(host, addrs[j].host) == 0;
+    }
+    return needs_port ? slashes + 2 : host;
+}
+
+/* Give seat `i` a name if it has none, and check that it differs from the seats
+ * before it. */
 static int complete_seat(struct seat_list *l, const struct addr *addrs,
                          size_t i, struct errmsg *em)
 {
     struct seat *s = &l->items[i];
-    const char *host = addrs[i].host;
-    bool needs_port = host[strspn(host, DIGITS)] == '\0';
 
-    for (size_t j = 0; j < l->n; j++) {
-        needs_port |= j != i && strcmp(host, addrs[j].host) == 0;
-    }
     if (s->name[0] == '\0') {
         xfree(s->name);
-        s->name = xstrdup(needs_port ? strchr(s->url, '/') + 2 : host);
+        s->name = xstrdup(default_name(l, addrs, i));
     }
     for (size_t j = 0; j < i; j++) {
         if (addr_compare(&addrs[i], &addrs[j]) == ADDR_SAME ||
@@ -99,30 +134,43 @@ static int complete_seat(struct seat_list *l, const struct addr *addrs,
     return 0;
 }
 
+/* Shorter URLs come first, so that db9 is before db10. */
 static int compare_seats(const void *a, const void *b)
 {
     const char *x = ((const struct seat *)a)->url;
     const char *y = ((const struct seat *)b)->url;
 
-    return strlen(x) == strlen(y) ? strcmp(x, y)
-                                  : (int)strlen(x) - (int)strlen(y);
+    if (strlen(x) != strlen(y)) {
+        return (int)strlen(x) - (int)strlen(y);
+    }
+    return strcmp(x, y);
+}
+
+/* Append the entries of `text` in their order. We skip empty ones. */
+static int add_all(struct seat_list *l, struct addr *addrs, struct bytes text,
+                   struct errmsg *em)
+{
+    struct bytes item;
+
+    while (l->n < MEMBERS_MAX && text_take_element(&text, &item)) {
+        item = trim_lines(item);
+        if (item.len > 0 && add_typed(l, addrs, item, em) < 0) {
+            return ERR_INVALID;
+        }
+    }
+    if (l->n == 0 || text.len > 0) {
+        return errmsg_text(em, ERR_INVALID, "give 1 to %d URLs", MEMBERS_MAX);
+    }
+    return 0;
 }
 
 int seat_list_parse(const char *text, struct seat_list *out, struct errmsg *em)
 {
     struct addr *addrs = xcalloc(MEMBERS_MAX, sizeof(*addrs));
-    struct bytes rest = text_bytes(text);
-    struct bytes item;
-    int rc = 0;
 
     *out = (struct seat_list){0};
-    while (rc == 0 && out->n < MEMBERS_MAX && text_take_element(&rest, &item)) {
-        item = trim_lines(item);
-        rc = item.len == 0 ? 0 : add_typed(out, addrs, item, em);
-    }
-    if (rc == 0 && (out->n == 0 || rest.len > 0)) {
-        rc = errmsg_text(em, ERR_INVALID, "give 1 to %d URLs", MEMBERS_MAX);
-    }
+    int rc = add_all(out, addrs, text_bytes(text), em);
+
     for (size_t i = 0; rc == 0 && i < out->n; i++) {
         rc = complete_seat(out, addrs, i, em);
     }
@@ -134,6 +182,8 @@ int seat_list_parse(const char *text, struct seat_list *out, struct errmsg *em)
     qsort(out->items, out->n, sizeof(*out->items), compare_seats);
     return 0;
 }
+
+/* --- reading a list --- */
 
 const struct seat *seat_list_find(const struct seat_list *l, const char *url)
 {
@@ -175,7 +225,9 @@ uint64_t seat_list_hash(const struct seat_list *l)
 void seat_list_print(const struct seat_list *l, struct buf *out)
 {
     for (size_t i = 0; i < l->n; i++) {
-        (void)buf_printf(out, "%s%s=%s", i == 0 ? "" : ",", l->items[i].name,
-                         l->items[i].url);
+        if (i > 0) {
+            (void)buf_append_byte(out, ',');
+        }
+        (void)buf_printf(out, "%s=%s", l->items[i].name, l->items[i].url);
     }
 }

@@ -1,4 +1,7 @@
-/* If in doubt, reports a cluster: a folder without URLs counts as ours. */
+/* Looks for an earlier cluster of our members in the archive.
+ *
+ * If we overlooked one, the nodes would found an empty cluster beside its data.
+ * So whatever we cannot read or cannot attribute may be ours. */
 
 #include "src/seats/old_cluster.h"
 
@@ -8,33 +11,64 @@
 #include "src/base/text.h"
 #include "src/seats/list.h"
 
+/* --- whether there is a cluster --- */
+
+/* Return whether a folder has one of our URLs. One that names no URLs at all
+ * may be ours, too. */
+static bool has_our_folder(const struct old_cluster *o,
+                           const struct catalog *all)
+{
+    for (size_t i = 0; i < all->n_folders; i++) {
+        const struct catalog_folder *f = &all->folders[i];
+
+        if (!f->is_named) {
+            continue;
+        }
+        if (f->head.urls == NULL ||
+            seat_list_find(o->list, f->head.urls) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Return 1 if the archive has our members, 0 if it certainly does not, or an
+ * error if we cannot tell. */
+static int search_catalog(const struct old_cluster *o, struct catalog *all,
+                          struct errmsg *em)
+{
+    if (all->unread != NULL) {
+        return errmsg_text(em, ERR_DAMAGED, "%s", all->unread);
+    }
+    if (has_our_folder(o, all)) {
+        return 1;
+    }
+    int rc = catalog_check_keys(all, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (all->unpacked.n > 0) {
+        return errmsg_text(em, ERR_DAMAGED,
+                           "%s was unpacked: run gzip on all such files",
+                           all->unpacked.items[0].name);
+    }
+    return 0;
+}
+
 /* Look for our members in the heads of the archive. */
 static enum old_cluster_result look(struct old_cluster *o)
 {
     struct catalog all;
     struct errmsg em;
     int rc = catalog_open(o->fs, NULL, o->keys, o->archive, &all, &em);
-    bool has = false;
 
-    /* A node creates a missing directory, but not a missing bucket. */
+    /* A missing directory is normal before the first start, because the node
+     * creates it. Nobody creates a missing bucket, so its name may be wrong. */
     if (rc == -ENOENT && !depot_is_url(o->archive)) {
         rc = 0;
-    } else if (rc == 0 && all.unread != NULL) {
-        rc = errmsg_text(&em, ERR_DAMAGED, "%s", all.unread);
-    }
-    for (size_t i = 0; i < all.n_folders; i++) {
-        const struct catalog_folder *f = &all.folders[i];
-
-        has |= f->is_named && (f->head.urls == NULL ||
-                               seat_list_find(o->list, f->head.urls) != NULL);
-    }
-    if (rc == 0 && !has) {
-        rc = catalog_check_keys(&all, &em);
-    }
-    if (rc == 0 && !has && all.unpacked.n > 0) {
-        rc = errmsg_text(&em, ERR_DAMAGED,
-                         "%s was unpacked: run gzip on all such files",
-                         all.unpacked.items[0].name);
+    } else if (rc == 0) {
+        rc = search_catalog(o, &all, &em);
     }
     catalog_release(&all);
     if (rc < 0) {
@@ -44,22 +78,10 @@ static enum old_cluster_result look(struct old_cluster *o)
                           em.text);
         return OLD_CLUSTER_UNKNOWN;
     }
-    return has ? OLD_CLUSTER_FOUND : OLD_CLUSTER_NONE;
+    return rc > 0 ? OLD_CLUSTER_FOUND : OLD_CLUSTER_NONE;
 }
 
-static bool is_listed(const void *list, const char *urls)
-{
-    return seat_list_find(list, urls) != NULL;
-}
-
-static struct archive_query query_of(const struct old_cluster *o)
-{
-    return (struct archive_query){.fs = o->fs,
-                                  .keys = o->keys,
-                                  .dir = o->archive,
-                                  .is_member = is_listed,
-                                  .members = o->list};
-}
+/* --- why we do not restore it --- */
 
 static void put_command(struct buf *out, const char *archive, const char *url,
                         const struct age_keys *keys)
@@ -78,31 +100,36 @@ void old_cluster_put_command(struct buf *out, const char *url,
     put_command(out, "ARCHIVE", url, keys);
 }
 
-static enum old_cluster_result refuse_restore(struct old_cluster *o, int rc,
-                                              const char *why)
+/* Return whether the error may end without the operator choosing a state. */
+static bool may_pass(int rc)
 {
-    if (err_is_of_system(rc) || rc == ERR_CHANGED || rc == ERR_ARCHIVE_KEY) {
+    return err_is_of_system(rc) || rc == ERR_CHANGED || rc == ERR_ARCHIVE_KEY;
+}
+
+static void refuse_restore(struct old_cluster *o, int rc, const char *why)
+{
+    struct buf command = {0};
+
+    ASSERT(rc < 0);
+    if (may_pass(rc)) {
         (void)errmsg_text(&o->why, 0,
                           "the restore has failed, and will be tried again: %s",
                           why);
-    } else {
-        struct buf command = {0};
-
-        old_cluster_put_command(&command, o->url, o->keys);
-        (void)errmsg_text(
-            &o->why, 0,
-            "the archive %s is not restored: %.200s. Choose a state with "
-            "raftexample archive, stop this node, and run %s",
-            o->archive, why, buf_cstr(&command));
-        buf_release(&command);
+        return;
     }
-    return OLD_CLUSTER_UNUSABLE;
+    old_cluster_put_command(&command, o->url, o->keys);
+    (void)errmsg_text(
+        &o->why, 0,
+        "the archive %s is not restored: %.200s. Choose a state with "
+        "raftexample archive, stop this node, and run %s",
+        o->archive, why, buf_cstr(&command));
+    buf_release(&command);
 }
 
-/* The last run is plain, although we have a key. Only a person can know whether
- * it is genuine. `path` names it. */
-static enum old_cluster_result refuse_plain(struct old_cluster *o,
-                                            const char *path)
+/* We have a key, but the last files are not encrypted. Anybody who can write to
+ * the archive could have made them, so a person has to decide. `path` is their
+ * folder. */
+static void refuse_plain(struct old_cluster *o, const char *path)
 {
     struct buf command = {0};
 
@@ -114,9 +141,25 @@ static enum old_cluster_result refuse_plain(struct old_cluster *o,
         "away. To restore them, stop this node, and run %s",
         buf_cstr(&command));
     buf_release(&command);
-    return OLD_CLUSTER_UNUSABLE;
 }
 
+/* --- its last state --- */
+
+static bool is_listed(const void *list, const char *urls)
+{
+    return seat_list_find(list, urls) != NULL;
+}
+
+static struct archive_query query_of(const struct old_cluster *o)
+{
+    return (struct archive_query){.fs = o->fs,
+                                  .keys = o->keys,
+                                  .dir = o->archive,
+                                  .is_member = is_listed,
+                                  .members = o->list};
+}
+
+/* Replay the archive into o->state. */
 static enum old_cluster_result read_state(struct old_cluster *o)
 {
     const struct archive_query q = query_of(o);
@@ -127,15 +170,16 @@ static enum old_cluster_result read_state(struct old_cluster *o)
     if (rc == 0 && o->state.is_damaged) {
         rc = errmsg_text(&em, ERR_DAMAGED, "its last changes are damaged");
     }
-    if (rc < 0) {
-        enum old_cluster_result result =
-            o->state.is_plain ? refuse_plain(o, o->state.choices[0].dir)
-                              : refuse_restore(o, rc, em.text);
-
-        archive_state_release(&o->state);
-        return result;
+    if (rc == 0) {
+        return OLD_CLUSTER_FOUND;
     }
-    return OLD_CLUSTER_FOUND;
+    if (o->state.is_plain) {
+        refuse_plain(o, o->state.choices[0].dir);
+    } else {
+        refuse_restore(o, rc, em.text);
+    }
+    archive_state_release(&o->state);
+    return OLD_CLUSTER_UNUSABLE;
 }
 
 /* Set o->plan to the state that a restore would bring. */
@@ -152,9 +196,11 @@ static enum old_cluster_result plan_state(struct old_cluster *o)
         return OLD_CLUSTER_UNUSABLE;
     }
     if (rc != ERR_NOT_FOUND) {
-        return refuse_restore(o, rc, em.text);
+        refuse_restore(o, rc, em.text);
+        return OLD_CLUSTER_UNUSABLE;
     }
-    /* If the newest run has no base yet, a restore takes the previous one. */
+    /* The newest run has no base yet, so a restore takes the previous run. We
+     * can only find out where that ends by reading it. */
     enum old_cluster_result result = read_state(o);
 
     o->plan = (struct archive_plan){.last = {o->state.revision, o->state.sum},
@@ -163,20 +209,32 @@ static enum old_cluster_result plan_state(struct old_cluster *o)
     return result;
 }
 
+static enum old_cluster_result find(struct old_cluster *o)
+{
+    if (o->needs_state) {
+        return read_state(o);
+    }
+    enum old_cluster_result result = look(o);
+
+    if (result != OLD_CLUSTER_FOUND) {
+        return result;
+    }
+    return plan_state(o);
+}
+
 void old_cluster_find(void *old_cluster)
 {
     struct old_cluster *o = old_cluster;
 
+    ASSERT(!o->is_done);
+    ASSERT(o->state.store == NULL);
     /* A failure below replaces this reason. */
     (void)errmsg_text(&o->why, 0,
                       "the archive %s may have the data of these members: "
                       "start them with --if-empty restore, or with another "
                       "--archive for an empty cluster",
                       o->archive);
-    o->result = o->needs_state ? read_state(o) : look(o);
-    if (o->result == OLD_CLUSTER_FOUND && !o->needs_state) {
-        o->result = plan_state(o);
-    }
-    archive_hide_sums(o->why.text); /* /readyz shows it to everybody */
+    o->result = find(o);
+    archive_hide_sums(o->why.text); /* /readyz shows the text to everybody */
     __atomic_store_n(&o->is_done, true, __ATOMIC_RELEASE);
 }
