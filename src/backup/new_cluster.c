@@ -215,55 +215,61 @@ static struct raft_snapshot *new_snapshot(const struct new_cluster *c,
 
 /* --- lineage of the new cluster --- */
 
-static void add_parent(const struct new_cluster *c, struct lineage *l)
+/* What the store had before it skipped revisions. */
+struct old_state {
+    uint64_t revision;
+    bool has_data;
+};
+
+static void add_parent(const struct new_cluster *c, uint64_t revision,
+                       struct lineage *l)
 {
-    struct lineage_parent parent = {.revision = kvstore_revision(c->store),
+    struct lineage_parent parent = {.revision = revision,
                                     .sum = c->parent.sum,
                                     .is_recovered = c->is_recovery};
-    struct bytes first_half = {(const uint8_t *)c->parent.cluster, 16};
+    /* A lineage names a cluster by the first half of its id. */
+    struct bytes first_half = {(const uint8_t *)c->parent.cluster,
+                               2 * sizeof(parent.cluster)};
 
-    if (c->parent.cluster[0] != '\0' && !c->parent.is_recorded &&
-        text_get_hex(first_half, &parent.cluster)) {
+    if (c->parent.cluster[0] == '\0' || c->parent.is_recorded) {
+        return;
+    }
+    if (text_get_hex(first_half, &parent.cluster)) {
         lineage_add_parent(l, parent);
     }
 }
 
-/* Fill *out with the lineage of the old state and a new epoch. We have to do
- * this before the store skips revisions, but know the id of the new cluster
- * only afterwards. put_lineage then puts that id into the epoch. */
-static void continue_lineage(const struct new_cluster *c, struct lineage *out)
-{
-    struct epoch e = {.id = 1,
-                      .kind = c->is_recovery ? EPOCH_RECOVERY : EPOCH_RESTORE,
-                      .term = c->term,
-                      .first_index = c->index};
-
-    *out = (struct lineage){0};
-    if (c->lineage != NULL) {
-        lineage_copy(out, c->lineage);
-    }
-    lineage_begin(out, e, machine_store_has_data(c->store));
-    add_parent(c, out);
-}
-
-/* Store the lineage in the snapshot. The new epoch takes its id from that of
- * the cluster, so that all members which are made from one state agree. */
-static void put_lineage(const struct new_cluster *c, struct lineage *l,
+/* Continue the old lineage with a new epoch, and store it in `snap`. All
+ * members that are made from one state have to agree on the id of that epoch,
+ * so we take it from the id of the cluster. */
+static void set_lineage(const struct new_cluster *c, struct old_state old,
                         struct raft_snapshot *snap)
 {
-    uint64_t id = get_be(snap->identity.id, 8) | 1;
-    struct buf b = {0};
+    struct epoch epoch = {
+        .id = get_be(snap->identity.id, 8) | 1,
+        .kind = c->is_recovery ? EPOCH_RECOVERY : EPOCH_RESTORE,
+        .term = c->term,
+        .first_index = c->index,
+    };
+    struct lineage l = {0};
+    struct buf encoded = {0};
 
-    lineage_last(l)->id = id;
+    ASSERT(cluster_identity_has_id(&snap->identity));
+    if (c->lineage != NULL) {
+        lineage_copy(&l, c->lineage);
+    }
+    lineage_begin(&l, epoch, old.has_data);
+    add_parent(c, old.revision, &l);
     for (size_t i = 0; i < c->n_marks; i++) {
         struct mark m = c->marks[i];
 
-        m.recovery = id;
-        lineage_add_mark(l, m);
+        m.recovery = epoch.id;
+        lineage_add_mark(&l, m);
     }
-    lineage_encode(l, &b);
-    snap->lineage_len = (uint32_t)b.len;
-    snap->lineage = buf_detach(&b, &(size_t){0});
+    lineage_encode(&l, &encoded);
+    lineage_release(&l);
+    snap->lineage_len = (uint32_t)encoded.len;
+    snap->lineage = buf_detach(&encoded, &(size_t){0});
 }
 
 /* --- data directory of a new member --- */
@@ -290,7 +296,7 @@ static uint64_t first_term(const struct new_cluster *c)
 }
 
 static int write_state(const struct new_cluster *c, const struct options *o,
-                       struct lineage *lineage, struct persist *disk,
+                       struct old_state old, struct persist *disk,
                        struct errmsg *em)
 {
     struct raft_snapshot *snap = new_snapshot(c, o);
@@ -299,7 +305,7 @@ static int write_state(const struct new_cluster *c, const struct options *o,
 
     progress_bar_begin(&content.shown, "writing the new directory");
     set_identity(&content, c, o, snap);
-    put_lineage(c, lineage, snap);
+    set_lineage(c, old, snap);
     rc = offline_write(disk, snap,
                        &(struct snapshot_content){&content, write_content},
                        first_term(c), em);
@@ -401,7 +407,8 @@ int new_cluster_replace(const struct new_cluster *given,
                         struct errmsg *em)
 {
     struct new_cluster c = *given;
-    struct lineage lineage;
+    struct old_state old = {.revision = kvstore_revision(c.store),
+                            .has_data = machine_store_has_data(c.store)};
     struct raftnode_storage seam;
     struct persist *disk;
     int closed;
@@ -417,7 +424,6 @@ int new_cluster_replace(const struct new_cluster *given,
         return rc;
     }
     rc = c.parent.is_recorded ? 0 : note_parent(&c, o, em);
-    continue_lineage(&c, &lineage);
     end_alarms(c.store, o->id, lg);
     if (!kvstore_has_revisions(c.store)) {
         kvstore_begin_revisions(c.store);
@@ -427,8 +433,7 @@ int new_cluster_replace(const struct new_cluster *given,
     rc = rc < 0
              ? rc
              : seam.set_note(seam.ctx, NOTE_RESTORED, max_u64(c.now_us, 1), em);
-    rc = rc < 0 ? rc : write_state(&c, o, &lineage, disk, em);
-    lineage_release(&lineage);
+    rc = rc < 0 ? rc : write_state(&c, o, old, disk, em);
     closed = persist_close(disk, rc == 0 ? em : NULL);
     return rc < 0 ? rc : closed;
 }

@@ -14,6 +14,7 @@
 #include "src/kv/kvstore.h"
 #include "src/node/storage/notes.h"
 #include "src/node/storage/persist.h"
+#include "src/seats/compare.h"
 #include "src/seats/list.h"
 #include "src/seats/old_cluster.h"
 #include "tests/lib/archive_rig.h"
@@ -548,9 +549,36 @@ TEST(test_files_of_the_parent_are_never_deleted)
 static struct cluster_identity parent;
 static char parent_note[200];
 
+static struct offline_state before_recovery;
+
 static int recover(void)
 {
     return seat_dir_recover(&d, d.url, NULL, 0, &em);
+}
+
+static struct seat_report report_of(const struct offline_state *s)
+{
+    return (struct seat_report){.cluster = s->identity,
+                                .commit = s->index,
+                                .revision = kvstore_revision(s->store),
+                                .lineage = s->lineage};
+}
+
+/* However often a crash has made us repeat the recovery, the other members of
+ * the old cluster must see that they can join the new one. */
+static void check_recovered_lineage(const struct offline_state *s)
+{
+    struct seat_report new = report_of(s);
+    struct seat_report old = report_of(&before_recovery);
+
+    assert_int_equal(lineage_last(&s->lineage)->kind, EPOCH_RECOVERY);
+    assert_int_equal(s->lineage.n_parents, 1);
+    assert_int_equal(s->lineage.parents[0].revision, old.revision);
+    assert_true(s->lineage.parents[0].is_recovered);
+    assert_true(report_was_recovered(&new, &old));
+    assert_true(report_has_seen(&new, &old));
+    assert_int_equal(report_own_writes(&new, &old).n, 0);
+    assert_int_equal(report_own_writes(&old, &new).n, 0);
 }
 
 static void read_parent_note(char out[sizeof(parent_note)])
@@ -581,6 +609,7 @@ static void check_recovered(void)
         assert_int_equal(roster_size(&s.roster), 1);
         assert_string_equal(roster_url(&s.roster, 2), OWN_URL);
         assert_true(roster_was_removed(&s.roster, 3));
+        check_recovered_lineage(&s);
     }
     offline_state_release(&s);
 }
@@ -590,6 +619,8 @@ TEST(test_recovery_is_all_or_nothing)
     make_old_member();
     assert_ok(seat_dir_set_url(&d, OWN_URL, &em));
     parent = d.cluster;
+    assert_ok(offline_read(sim_vfs_base(disk), NULL, d.log_dir, d.snap_dir,
+                           true, &before_recovery, &em));
     struct sim_vfs *before = sim_vfs_clone(disk);
 
     assert_ok(recover());
@@ -599,6 +630,7 @@ TEST(test_recovery_is_all_or_nothing)
     sim_vfs_free(disk);
     disk = before;
     crash_everywhere(recover, check_recovered);
+    offline_state_release(&before_recovery);
 }
 
 TEST(test_member_without_entries_is_not_recovered)
@@ -693,6 +725,10 @@ static void check_restored(void)
     assert_ok(offline_read(sim_vfs_base(disk), NULL, d.log_dir, d.snap_dir,
                            false, &s, &em));
     assert_int_equal(kvstore_len(s.store), n_archived);
+    assert_int_equal(s.lineage.n_epochs, 1);
+    assert_int_equal(s.lineage.epochs[0].kind, EPOCH_RESTORE);
+    assert_true(s.lineage.has_earlier_writes);
+    assert_int_equal(s.lineage.n_parents, 1);
     offline_state_release(&s);
 }
 
