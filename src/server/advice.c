@@ -13,6 +13,10 @@
 #include "src/os/vfs.h"
 #include "src/server/options.h"
 
+/* A message has a fixed size, and a path that is cut off could name another
+ * directory. Above this length, we therefore describe a path in words. */
+#define ARGUMENT_MAX 180
+
 const char *server_replace_command(const struct options *o)
 {
     return o->is_etcd ? "etcdctl member remove and member add"
@@ -57,25 +61,23 @@ static const char *remedy(int rc)
 static void explain_error(const struct options *o, int rc, bool stops,
                           struct errmsg *text)
 {
-    struct errmsg cause = *text;
     const char *restart = stops ? ", then start again" : "";
 
     if (rc == -EACCES || rc == -EPERM) {
-        (void)errmsg_text(text, rc,
-                          "%.300s; give the user of this process, uid %u, read "
-                          "and write access, for example with chown -R",
-                          cause.text, vfs_posix_user());
+        (void)errmsg_add_advice(text, rc,
+                                "; give the user of this process, uid %u, read "
+                                "and write access, for example with chown -R",
+                                vfs_posix_user());
     } else if (is_of_device(rc) && o->given.members != NULL) {
-        (void)errmsg_text(text, rc, "%.300s; check the disk (see dmesg)",
-                          cause.text);
+        (void)errmsg_add_advice(text, rc, "; check the disk (see dmesg)");
     } else if (is_of_device(rc)) {
-        (void)errmsg_text(text, rc,
-                          "%.300s; if the disk has failed (see dmesg), run %s; "
-                          "otherwise check its connection%s",
-                          cause.text, server_replace_command(o), restart);
+        (void)errmsg_add_advice(text, rc,
+                                "; if the disk has failed (see dmesg), run %s; "
+                                "otherwise check its connection%s",
+                                server_replace_command(o), restart);
     } else if (remedy(rc) != NULL) {
-        (void)errmsg_text(text, rc, "%.300s; %s%s", cause.text,
-                          flag_names_in(remedy(rc)).text, restart);
+        (void)errmsg_add_advice(text, rc, "; %s%s",
+                                flag_names_in(remedy(rc)).text, restart);
     }
 }
 
@@ -259,10 +261,9 @@ static void append_ending(const struct options *o, enum situation s,
         return;
     }
     if (o->is_etcd && etcd_endings[s] != NULL) {
-        (void)errmsg_text(em, 0, "%s%s", em->text, etcd_endings[s]);
+        (void)errmsg_add_advice(em, 0, "%s", etcd_endings[s]);
     } else {
-        (void)errmsg_text(em, 0, "%s%s", em->text,
-                          flag_names_in(endings[s]).text);
+        (void)errmsg_add_advice(em, 0, "%s", flag_names_in(endings[s]).text);
     }
 }
 
@@ -272,33 +273,34 @@ static void explain_single_node(const struct options *o, int rc,
                                 struct errmsg *em)
 {
     const char *url = peer_list_url(o->cluster, o->n_cluster, o->id);
-    char dirs[180];
+    char dirs[ARGUMENT_MAX];
     int n = snprintf(dirs, sizeof(dirs), "%s and %s", o->wal_dir, o->snap_dir);
 
-    /* A path that is cut off could name another directory. */
     if ((size_t)n >= sizeof(dirs)) {
         (void)snprintf(dirs, sizeof(dirs),
                        "raftexample-%" PRIu64 " and raftexample-%" PRIu64
                        "-snap of this node",
                        o->id, o->id);
     }
-    (void)errmsg_text(
-        em, rc,
-        "%s. If you do not need this data, delete the directories %s, and "
-        "start again. To keep it, start this node with",
-        em->text, dirs);
+    struct errmsg keep;
+
     if (o->is_etcd) {
-        (void)errmsg_text(em, rc,
-                          "%s only itself in --initial-cluster, and add the "
-                          "others with etcdctl member add",
-                          em->text);
+        (void)errmsg_text(&keep, rc,
+                          "only itself in --initial-cluster, and add the "
+                          "others with etcdctl member add");
     } else {
-        (void)errmsg_text(em, rc,
-                          "%s --cluster %" PRIu64
-                          "=%s (add --moved if this URL is new); the others "
-                          "then log how to join it",
-                          em->text, o->id, url != NULL ? url : "URL");
+        (void)errmsg_text(
+            &keep, rc,
+            "--cluster %" PRIu64
+            "=%s (add --moved if this URL is new); the others "
+            "then log how to join it",
+            o->id, url != NULL && strlen(url) < ARGUMENT_MAX / 2 ? url : "URL");
     }
+    (void)errmsg_add_advice(
+        em, rc,
+        ". If you do not need this data, delete the directories %s, and "
+        "start again. To keep it, start this node with %s",
+        dirs, keep.text);
 }
 
 /* Add advice for a node whose log is damaged. We cannot read whether it has
@@ -306,23 +308,17 @@ static void explain_single_node(const struct options *o, int rc,
 static void explain_damaged_log(const struct options *o, int rc,
                                 struct errmsg *em)
 {
-    struct buf command = {0};
+    struct buf dir = {0};
 
-    (void)errmsg_text(
+    text_put_shell_word(&dir, o->data_dir);
+    (void)errmsg_add_advice(
         em, rc,
-        "%s: run %s. If this is the only member, restore a backup "
-        "or an archive, or see what can be saved: %s",
-        em->text, server_replace_command(o),
-        o->given.wal_dir != NULL ? "move the log into --data-dir, and " : "");
-    (void)buf_append_str(&command, "try raftexample recover");
-    text_put_shell_word(&command, o->data_dir);
-    /* A path that is cut off could name another directory. */
-    bool fits = strlen(em->text) + command.len < sizeof(em->text);
-
-    (void)errmsg_text(em, rc, "%s%s", em->text,
-                      fits ? buf_cstr(&command)
-                           : "try raftexample recover DATA-DIR");
-    buf_release(&command);
+        ": run %s. If this is the only member, restore a backup "
+        "or an archive, or see what can be saved: %stry raftexample recover %s",
+        server_replace_command(o),
+        o->given.wal_dir != NULL ? "move the log into --data-dir, and " : "",
+        dir.len < ARGUMENT_MAX ? buf_cstr(&dir) : "DATA-DIR");
+    buf_release(&dir);
 }
 
 /* Return whether the operator must act even in a cluster with --members, where
@@ -350,7 +346,6 @@ static void complete_text(void *ctx, enum situation s, int rc,
                           struct errmsg *em)
 {
     const struct options *o = ctx;
-    const char *fact = em->text;
     uint64_t restored;
 
     if (o->given.members != NULL && !needs_operator_with_members(s)) {
@@ -362,12 +357,11 @@ static void complete_text(void *ctx, enum situation s, int rc,
         note_read(vfs_posix(), o->snap_dir, NOTE_RESTORED, &restored, NULL) ==
             0 &&
         restored != 0) {
-        (void)errmsg_text(
+        (void)errmsg_add_advice(
             em, rc,
-            "%s: this member was just restored, and that one is not from the "
+            ": this member was just restored, and that one is not from the "
             "same backup and list of members. "
-            "Restore all members from one backup, with the same --cluster",
-            fact);
+            "Restore all members from one backup, with the same --cluster");
         return;
     }
     switch (s) {
@@ -389,23 +383,25 @@ static void complete_text(void *ctx, enum situation s, int rc,
             o->id, o->id);
         break;
     case SITUATION_OLDER_MEMBER:
-        (void)errmsg_text(
+        (void)errmsg_add_advice(
             em, rc,
-            "%s. To add this node to that cluster, stop it, move "
+            ". To add this node to that cluster, stop it, move "
             "raftexample-%" PRIu64 " and raftexample-%" PRIu64
             "-snap out of --data-dir, and start it with --join. To create a "
             "new cluster, correct the URL of that member in --cluster or, if "
             "that member is lost, restart all nodes that wait",
-            fact, o->id, o->id);
+            o->id, o->id);
         break;
     case SITUATION_SECOND_CLUSTER:
         /* The text covers two possible causes: --join is missing, or a member
          * has lost its data. */
-        (void)errmsg_text(em, rc,
-                          "--join is missing: %s. If the member is new, move "
-                          "raftexample-%" PRIu64 " and raftexample-%" PRIu64
-                          "-snap out of --data-dir, and start it with --join",
-                          fact, o->id, o->id);
+        (void)errmsg_prefix(em, rc, "--join is missing");
+        (void)errmsg_add_advice(
+            em, rc,
+            ". If the member is new, move "
+            "raftexample-%" PRIu64 " and raftexample-%" PRIu64
+            "-snap out of --data-dir, and start it with --join",
+            o->id, o->id);
         break;
     case SITUATION_SECOND_CLUSTER_VOTED:
         /* Recommend a new id. With the old id and an empty directory, the node

@@ -68,9 +68,7 @@ static void complete_text(void *ctx, enum situation s, int rc,
     }
     (void)ctx;
     if (advice != NULL) {
-        int room = (int)(sizeof(em->text) - sizeof(": ") - strlen(advice));
-
-        (void)errmsg_text(em, rc, "%.*s: %s", room, em->text, advice);
+        (void)errmsg_add_advice(em, rc, ": %s", advice);
     }
 }
 

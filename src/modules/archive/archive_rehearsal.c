@@ -66,11 +66,12 @@ void archive_key_file_failed(struct archive *a, const struct errmsg *why)
     struct errmsg *alarm = &a->problems[ARCHIVE_KEY_FILE];
     bool is_new = !archive_has(a, ARCHIVE_KEY_FILE);
 
-    (void)errmsg_text(alarm, 0,
-                      "a restore would be refused: %.300s. Put the key back. "
-                      "If it is lost, make a backup now, and then restart the "
-                      "members with a new key",
-                      why->text);
+    (void)errmsg_text(alarm, 0, "a restore would be refused: %s", why->text);
+    (void)errmsg_add_advice(
+        alarm, 0,
+        ". Put the key back. "
+        "If it is lost, make a backup now, and then restart the "
+        "members with a new key");
     if (is_new) {
         log_error(a->o.lg, "archive: %s", alarm->text);
     }
@@ -242,12 +243,13 @@ static void raise_alarm(struct archive *a, int rc, const struct errmsg *why)
     struct buf command = {0};
 
     put_list_command(a, &command);
-    (void)errmsg_text(alarm, 0, "a restore would %.240s. %s: %s", why->text,
-                      is_of_histories
-                          ? "Move the folders of other histories out of the "
-                            "archive, or use a new one. To list them"
-                          : "Let this node read the whole archive. To check it",
-                      buf_cstr(&command));
+    (void)errmsg_text(alarm, 0, "a restore would %s", why->text);
+    (void)errmsg_add_advice(
+        alarm, 0, ". %s: %s",
+        is_of_histories ? "Move the folders of other histories out of the "
+                          "archive, or use a new one. To list them"
+                        : "Let this node read the whole archive. To check it",
+        buf_cstr(&command));
     buf_release(&command);
     if (is_new) {
         log_error(a->o.lg, "archive: %s", alarm->text);

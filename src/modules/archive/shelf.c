@@ -121,11 +121,13 @@ static int check_share(const struct shelf *s, struct errmsg *em)
 
     text_put_shell_word(&word, path);
     if (rc == -ENOENT) {
-        (void)errmsg_text(em, rc,
-                          "%s is missing, which this node has written: mount "
-                          "its disk again, or if it will not return, run as "
-                          "the user of the node: mkdir -p %s",
-                          path, buf_cstr(&word));
+        (void)errmsg_text(em, rc, "%s is missing, which this node has written",
+                          path);
+        (void)errmsg_add_advice(
+            em, rc,
+            ": mount its disk again, or if it will not return, run as "
+            "the user of the node: mkdir -p %s",
+            buf_cstr(&word));
     } else if (rc < 0) {
         (void)errmsg_set(em, rc, "%s", path);
     }

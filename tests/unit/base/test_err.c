@@ -90,3 +90,37 @@ TEST(test_long_texts_are_cut)
         assert_int_equal(strlen(em.text), want);
     }
 }
+
+TEST(test_advice_stays_whole)
+{
+    static const char advice[] = ": run raftexample recover /var/lib/db";
+    char path[sizeof(struct errmsg)];
+
+    for (size_t len = 0; len < 490; len++) {
+        struct errmsg em;
+
+        memset(path, 'p', len);
+        path[len] = '\0';
+        (void)errmsg_text(&em, 0, "open %s: damaged", path);
+        bool fits = strlen(em.text) + strlen(advice) < sizeof(em.text);
+
+        assert_int_equal(errmsg_add_advice(&em, -EIO, "%s", advice), -EIO);
+        assert_memory_equal(em.text, "open ", 5);
+        assert_contains(em.text,
+                        ": damaged: run raftexample recover /var/lib/db");
+        assert_int_equal(strstr(em.text, "...") == NULL, fits);
+    }
+}
+
+TEST(test_advice_splits_no_character)
+{
+    for (int shift = 0; shift < 4; shift++) {
+        struct errmsg em = {{0}};
+
+        for (size_t i = 0; i < 250; i++) {
+            memcpy(em.text + 2 * i, "\xc3\xa4", 2);
+        }
+        (void)errmsg_add_advice(&em, 0, "%*s", 100 + shift, "");
+        assert_contains(em.text, "\xc3\xa4...\xc3\xa4");
+    }
+}
