@@ -104,13 +104,12 @@ static int process_result(void *ctx, struct bytes line, struct errmsg *em)
     const size_t n = sizeof(begin) - 1;
     struct backup *b = ctx;
     Etcd__SnapshotResponse *m;
-    char why[256];
     int rc;
 
     if (!text_starts_with(line, begin)) {
         b->refusal = refusal_of(line);
-        cluster_error_text(line, why, sizeof(why));
-        return errmsg_text(em, ERR_REFUSED, "%s: %s", b->from.url, why);
+        return errmsg_text(em, ERR_REFUSED, "%s: %s", b->from.url,
+                           cluster_quote(&b->from, line).text);
     }
     line = (struct bytes){line.data + n, line.len - n};
     rc = cluster_read_answer(&b->from, line,

@@ -281,36 +281,84 @@ static enum seat_recover request_of(const struct command_line *c)
     return c->choose ? SEAT_RECOVER_CHOSEN : SEAT_RECOVER_ASKED;
 }
 
-/* Pass the request of --in-place to the node, and wait for its answer. */
+/* Write the request of --in-place into the file that the node watches. */
+static int send_request(const struct command_line *c, struct vfs_file **files)
+{
+    char request = (char)request_of(c);
+
+    /* Our lock must not make the request of a killed command valid again. */
+    if (vfs_is_locked(files[SEAT_COMMAND])) {
+        return ERR_LOCKED;
+    }
+    int rc = vfs_truncate(files[SEAT_REQUEST], 0);
+
+    if (rc == 0) {
+        rc = vfs_lock(files[SEAT_COMMAND]);
+    }
+    return rc < 0 ? rc : vfs_pwrite(files[SEAT_REQUEST], &request, 1, 0);
+}
+
+static int read_whole(struct vfs_file *file, struct buf *out)
+{
+    char piece[4096];
+    int64_t n;
+
+    buf_reset(out);
+    while ((n = vfs_pread(file, piece, sizeof(piece), out->len)) > 0) {
+        (void)buf_append(out, piece, (size_t)n);
+    }
+    return (int)n;
+}
+
+/* Wait until the node has replaced the request by its answer, or has ended. The
+ * first byte of an answer is the outcome, and the rest is a text. */
+static int await_answer(struct vfs_file **files, struct buf *answer)
+{
+    size_t last_len;
+    bool is_running;
+    int rc;
+
+    /* We may see a part of a long answer while the node writes it. So we read
+     * until the length stays the same. */
+    do {
+        uv_sleep(50);
+        last_len = answer->len;
+        is_running = vfs_is_locked(files[SEAT_LOCK]);
+        rc = read_whole(files[SEAT_REQUEST], answer);
+    } while (rc == 0 && is_running &&
+             (answer->len <= 1 || answer->len != last_len));
+    return rc;
+}
+
+/* Pass the request to the node, and print its answer. A refusal can be too long
+ * for `em`, so we print it here, and leave `em` empty. */
 static int request_in_place(const struct command_line *c,
                             struct vfs_file **files, struct errmsg *em)
 {
-    struct vfs_file *file = files[SEAT_REQUEST];
-    char text[4 * sizeof(em->text)] = {(char)request_of(c)};
-    bool is_running = true;
-    /* Our lock must not make the request of a killed command valid again. */
-    int64_t rc =
-        vfs_is_locked(files[SEAT_COMMAND]) ? ERR_LOCKED : vfs_truncate(file, 0);
+    struct buf answer = {0};
+    int rc = send_request(c, files);
 
-    rc = rc < 0 ? rc : vfs_lock(files[SEAT_COMMAND]);
-    rc = rc < 0 ? rc : vfs_pwrite(file, text, 1, 0);
-    while (rc >= 0 && rc <= 1 && is_running) {
-        uv_sleep(50);
-        is_running = vfs_is_locked(files[SEAT_LOCK]);
-        rc = vfs_pread(file, text, sizeof(text) - 1, 0);
+    if (rc == 0) {
+        rc = await_answer(files, &answer);
     }
+    const char *text = buf_cstr(&answer);
+
     if (rc < 0) {
-        return errmsg_set(em, (int)rc, "pass the request to the node in %s",
-                          c->words[0]);
+        (void)errmsg_set(em, rc, "pass the request to the node in %s",
+                         c->words[0]);
+    } else if (answer.len <= 1) {
+        rc = errmsg_text(em, ERR_INVALID,
+                         "the node has ended without an answer: start it "
+                         "again, and read its log");
+    } else if (text[0] == SEAT_RECOVER_DONE) {
+        (void)puts(text + 1);
+    } else {
+        (void)fprintf(stderr, "raftexample recover: %s\n", text + 1);
+        em->text[0] = '\0';
+        rc = ERR_INVALID;
     }
-    if (text[0] != SEAT_RECOVER_DONE) {
-        return errmsg_text(em, ERR_INVALID, "%s",
-                           rc > 1 ? text + 1
-                                  : "the node has ended without an answer: "
-                                    "start it again, and read its log");
-    }
-    (void)puts(text + 1);
-    return 0;
+    buf_release(&answer);
+    return rc;
 }
 
 static int recover_in_place(const struct command_line *c, struct errmsg *em)

@@ -14,16 +14,19 @@
 
 /* Copy the reason in a response of /health or /livez to *why. Returns false if
  * there is none. */
-static bool find_reason(struct buf *body, struct errmsg *why)
+static bool find_reason(const struct endpoint *to, struct buf *body,
+                        struct errmsg *why)
 {
     static const char failed[] = " failed: ";
     const char *at = strstr(buf_cstr(body), failed);
+    struct buf reason = {0};
 
-    json_field_shown(buf_bytes(body), "reason", why->text, sizeof(why->text));
-    if (why->text[0] == '\0' && at != NULL) {
-        cluster_error_text(text_bytes(at + strlen(failed)), why->text,
-                           sizeof(why->text));
+    (void)json_field_string(buf_bytes(body), "reason", &reason);
+    if (reason.len == 0 && at != NULL) {
+        (void)buf_append_str(&reason, at + strlen(failed));
     }
+    *why = cluster_quote(to, text_bytes(buf_cstr(&reason)));
+    buf_release(&reason);
     return why->text[0] != '\0';
 }
 
@@ -57,7 +60,7 @@ static int check_within(const struct endpoint *to, bool alive,
                                  "that address, which needs no certificate",
                                  why.text);
     } else if (rc == 0 && status != 200) {
-        rc = find_reason(&a.body, &why)
+        rc = find_reason(to, &a.body, &why)
                  ? errmsg_text(em, ERR_REFUSED, "%s: %s", to->url, why.text)
                  : errmsg_text(em, ERR_REFUSED, "%s answers %d%s", to->url,
                                status,
@@ -87,6 +90,7 @@ size_t health_find(const struct endpoint *to, char *const *urls, size_t n,
 
         for (size_t i = 0; i < n; i++) {
             member.url = urls[i];
+            member.long_text = i == 0 ? to->long_text : NULL;
             int rc =
                 check_within(&member, alive, limit_ms, i == 0 ? why : &ignored);
 
@@ -140,13 +144,23 @@ int health_print_own(const struct options *o, bool alive, struct errmsg *em)
     bool has_metrics = addr_is_set(&o->metrics_addr);
     struct addr a = has_metrics ? o->metrics_addr : o->client_addr;
     char url[ADDR_URL_MAX];
-    struct endpoint to = {
-        .url = url, .tls = client_files(&o->client_tls), .ca_flag = "--cacert"};
+    struct buf long_text = {0};
+    struct endpoint to = {.url = url,
+                          .tls = client_files(&o->client_tls),
+                          .ca_flag = "--cacert",
+                          .long_text = &long_text};
 
     if (addr_is_any(&a)) {
         (void)snprintf(a.host, sizeof(a.host), "%s",
                        strchr(a.host, ':') != NULL ? "::1" : "127.0.0.1");
     }
     addr_print_url(&a, url);
-    return health_print(&to, alive, em);
+    int rc = health_print(&to, alive, em);
+
+    if (rc < 0 && long_text.len > 0) {
+        cluster_print_error(&to, "raftexample health", em->text);
+        em->text[0] = '\0';
+    }
+    buf_release(&long_text);
+    return rc;
 }

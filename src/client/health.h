@@ -26,7 +26,8 @@ bool health_is_silent(const struct endpoint *to);
 MUST_CHECK int health_print(const struct endpoint *to, bool alive,
                             struct errmsg *em);
 
-/* Do the same for the member on this machine that has these options. */
+/* Do the same for the member on this machine that has these options. An error
+ * that is too long for `em` is printed instead, and `em` is then empty. */
 MUST_CHECK int health_print_own(const struct options *o, bool alive,
                                 struct errmsg *em);
 

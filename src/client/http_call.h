@@ -25,6 +25,7 @@ struct endpoint {
     /* Where the first call keeps the loaded files of `tls` for later ones. NULL
      * if each call loads them. */
     struct tls **loaded;
+    struct buf *long_text; /* see cluster_quote; may be NULL */
     /* If the member at `chosen` refuses the connection, http_call tries the
      * spare URLs. A copy of the endpoint with another `url` does not. */
     const char *chosen;

@@ -2,6 +2,7 @@
 
 #include "src/client/json_field.h"
 
+#include "src/base/alloc.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
 
@@ -70,17 +71,27 @@ bool json_field_string(struct bytes object, const char *name, struct buf *out)
     return ok;
 }
 
-void json_field_shown(struct bytes object, const char *name, char *out,
-                      size_t size)
+char *json_field_text(struct bytes object, const char *name)
 {
     struct buf text = {0};
     struct buf shown = {0};
 
     (void)json_field_string(object, name, &text);
     text_put_shown(&shown, buf_bytes(&text));
-    (void)snprintf(out, size, "%s", buf_cstr(&shown));
+    char *copy = xstrdup(buf_cstr(&shown));
+
     buf_release(&text);
     buf_release(&shown);
+    return copy;
+}
+
+void json_field_shown(struct bytes object, const char *name, char *out,
+                      size_t size)
+{
+    char *text = json_field_text(object, name);
+
+    (void)snprintf(out, size, "%s", text);
+    xfree(text);
 }
 
 bool json_field_take_item(struct bytes *array, struct bytes *out)

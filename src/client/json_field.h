@@ -20,8 +20,12 @@ uint64_t json_field_u64(struct bytes object, const char *name);
 /* Append the string in the field to `out`. Returns false if there is none. */
 bool json_field_string(struct bytes object, const char *name, struct buf *out);
 
-/* Copy the string in the field to `out`, or "" if there is none. The copy is
- * safe for a terminal (text_put_shown), and is cut if it is too long. */
+/* Return a copy of the string in the field, or of "" if there is none. The copy
+ * is safe for a terminal (text_put_shown), and the caller owns it. */
+char *json_field_text(struct bytes object, const char *name);
+
+/* Like json_field_text, but cut the copy to `size`. This is for names, and not
+ * for messages. */
 void json_field_shown(struct bytes object, const char *name, char *out,
                       size_t size);
 

@@ -51,9 +51,6 @@ static int take_token(struct login *l, const struct endpoint *to,
 static int process_refusal(struct login *l, const struct endpoint *to,
                            const struct http_answer *a, struct errmsg *em)
 {
-    char text[256];
-
-    cluster_error_text(buf_bytes(&a->body), text, sizeof(text));
     if (a->status == 404 || a->status == 405 ||
         a->refusal == REFUSAL_AUTH_OFF) {
         l->is_off = true;
@@ -62,7 +59,8 @@ static int process_refusal(struct login *l, const struct endpoint *to,
     return errmsg_text(em, a->status == 503 ? ERR_NO_LEADER : ERR_REFUSED,
                        "%s refuses to log in the user %.*s: %s", to->url,
                        (int)min_size(l->user.len, 64),
-                       (const char *)l->user.data, text);
+                       (const char *)l->user.data,
+                       cluster_quote(to, buf_bytes(&a->body)).text);
 }
 
 int login_begin(struct login *l, const struct endpoint *to, struct errmsg *em)

@@ -3,6 +3,7 @@
 
 #include "src/client/refusal.h"
 
+#include "src/base/alloc.h"
 #include "src/client/cluster_calls.h"
 
 /* The first row whose text occurs in the error applies. */
@@ -32,13 +33,12 @@ static const struct {
 
 enum refusal refusal_of(struct bytes body)
 {
-    char text[256];
+    char *text = cluster_error_text(body);
+    size_t i = 0;
 
-    cluster_error_text(body, text, sizeof(text));
-    for (size_t i = 0; i < ARRAY_LEN(known); i++) {
-        if (strstr(text, known[i].text) != NULL) {
-            return known[i].refusal;
-        }
+    while (i < ARRAY_LEN(known) && strstr(text, known[i].text) == NULL) {
+        i++;
     }
-    return REFUSAL_OTHER;
+    xfree(text);
+    return i < ARRAY_LEN(known) ? known[i].refusal : REFUSAL_OTHER;
 }

@@ -92,6 +92,24 @@ static uint64_t latest_leader(const struct survey *s)
     return latest->leader;
 }
 
+/* --- the nodes of --members --- */
+
+static void read_listed(struct bytes page, struct survey *s)
+{
+    struct bytes items = json_field(page, "listed");
+    struct bytes item;
+    size_t cap = 0;
+
+    while (s->n_listed < MEMBERS_MAX && json_field_take_item(&items, &item)) {
+        s->listed = xgrow(s->listed, &cap, s->n_listed + 1, sizeof(*s->listed));
+        s->listed[s->n_listed++] = (struct survey_node){
+            .name = json_field_text(item, "name"),
+            .url = json_field_text(item, "url"),
+            .waits_for = json_field_text(item, "waits_for"),
+        };
+    }
+}
+
 /* --- state of each member --- */
 
 /* Return the object of a member in `page`. It is empty if there is none. */
@@ -113,7 +131,7 @@ static enum survey_state state_of(const struct survey *s,
 {
     const struct listed_member *here = node_status_find(s->own, m->listed.id);
 
-    if (m->status == NULL && m->waits_for.text[0] != '\0') {
+    if (m->status == NULL && m->waits_for[0] != '\0') {
         return m->listed.is_behind ? SURVEY_CATCHING_UP : SURVEY_WAITING;
     }
     if (m->status == NULL && m->listed.is_connected) {
@@ -138,9 +156,10 @@ static void add_member(struct survey *s, struct bytes page,
 
     m->listed = *listed;
     m->status = status_of(s, listed->id);
-    json_field_shown(m->status != NULL ? buf_bytes(&m->status->json)
-                                       : find_item(page, listed->id),
-                     "waits_for", m->waits_for.text, sizeof(m->waits_for.text));
+    m->waits_for =
+        json_field_text(m->status != NULL ? buf_bytes(&m->status->json)
+                                          : find_item(page, listed->id),
+                        "waits_for");
     m->is_voter = strcmp(listed->role, "voter") == 0;
     m->role = listed->id == leader ? "leader"
               : listed->is_copy    ? "copy"
@@ -158,7 +177,9 @@ bool survey_read(struct bytes first, struct bytes page, struct survey *s)
     const struct node_status *best;
     uint64_t leader;
 
-    *s = (struct survey){.is_complete = true};
+    *s = (struct survey){.is_complete =
+                             !json_field_is_true(page, "asking_listed")};
+    read_listed(page, s);
     read_statuses(first, page, s);
     s->own = status_of(s, json_field_u64(page, "id"));
     if (s->own == NULL) {
@@ -197,12 +218,28 @@ void survey_release(struct survey *s)
     for (size_t i = 0; i < s->n_statuses; i++) {
         node_status_release(&s->statuses[i]);
     }
+    for (size_t i = 0; i < s->n_members; i++) {
+        xfree(s->members[i].waits_for);
+    }
+    for (size_t i = 0; i < s->n_listed; i++) {
+        xfree(s->listed[i].name);
+        xfree(s->listed[i].url);
+        xfree(s->listed[i].waits_for);
+    }
+    xfree(s->listed);
     xfree(s->statuses);
     xfree(s->members);
     *s = (struct survey){0};
 }
 
 /* --- requests for the page --- */
+
+/* A process that waits sends its page with status 503. We also look at 404, to
+ * tell the operator about an earlier release. */
+static bool has_page(int rc)
+{
+    return rc == 0 || rc == ERR_NO_LEADER || rc == ERR_NOT_FOUND;
+}
 
 int survey_take(const struct endpoint *to, uint64_t patience_ms,
                 struct survey *out, struct errmsg *em)
@@ -222,8 +259,9 @@ int survey_take(const struct endpoint *to, uint64_t patience_ms,
     anonymous.login = NULL; /* a login would fail without a leader */
     rc = cluster_call(&anonymous, &c, &first, em);
     latest = buf_bytes(&first.body);
-    for (uint64_t ms = 0; rc == 0 || rc == ERR_NOT_FOUND; ms += POLL_MS) {
+    for (uint64_t ms = 0; has_page(rc); ms += POLL_MS) {
         bool has_own = survey_read(buf_bytes(&first.body), latest, out);
+        bool is_waiting = rc == ERR_NO_LEADER;
 
         /* A new node lists itself once it has applied its first entries. */
         if (!has_own && json_field_u64(latest, "id") != 0) {
@@ -232,7 +270,7 @@ int survey_take(const struct endpoint *to, uint64_t patience_ms,
                 "%s is starting, and does not list its members yet", to->url);
             break;
         }
-        if (!has_own) {
+        if (!has_own && !is_waiting) {
             rc = errmsg_text(em, ERR_MALFORMED,
                              "%s does not report the state of its "
                              "cluster: " CLUSTER_OTHER_URL

@@ -30,10 +30,18 @@ struct survey_member {
     const char *role; /* leader, voter, learner, copy or leaving */
     bool is_voter;
     enum survey_state state;
-    struct errmsg waits_for; /* in its own words; empty if it does not wait */
+    char *waits_for; /* in its own words; empty if it does not wait; owned */
     /* The leader reports that a restart is safe, and a majority of the voters
      * is up without this member. */
     bool may_restart;
+};
+
+/* A node of --members that has answered, but is not connected to the one that
+ * was asked. That one is among them, too. All texts are owned. */
+struct survey_node {
+    char *name;
+    char *url;       /* peer URL */
+    char *waits_for; /* empty if it does not wait */
 };
 
 struct survey {
@@ -43,6 +51,8 @@ struct survey {
     const struct node_status *leader; /* NULL if no leader responds */
     struct survey_member *members;    /* owned */
     size_t n_members;
+    struct survey_node *listed; /* owned */
+    size_t n_listed;
     int n_voters;
     int spare; /* voters that are up beyond a majority; < 0: too few are up */
     bool is_complete; /* no further status is expected */
@@ -54,8 +64,9 @@ struct survey {
 
 /* Ask the member at `to`, and wait up to `patience_ms` for the statuses of the
  * others. With 0, only the roles are reliable. Returns ERR_PENDING if the
- * member is starting, or an error of cluster_call. Release *out even after an
- * error. */
+ * member is starting, or an error of cluster_call. A process that waits with
+ * --members causes an error, too, but still sets out->listed. Release *out even
+ * after an error. */
 MUST_CHECK int survey_take(const struct endpoint *to, uint64_t patience_ms,
                            struct survey *out, struct errmsg *em);
 

@@ -26,11 +26,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         check_text(m->role);
         check_text(m->listed.label);
         check_text(m->listed.url);
-        check_text(m->waits_for.text);
+        check_text(m->waits_for);
         if (m->status != NULL) {
             check_text(m->status->version);
             check_text(m->status->reason);
         }
+    }
+    for (size_t i = 0; i < s.n_listed; i++) {
+        check_text(s.listed[i].name);
+        check_text(s.listed[i].url);
+        check_text(s.listed[i].waits_for);
     }
     survey_release(&s);
     return 0;

@@ -94,8 +94,13 @@ function warningsOf({warnings = [], archive, clocks = {}}) {
     return lines;
 }
 
-/* Shows each warning once, with the members that report it. */
-function showWarnings(statuses) {
+/* Returns a line for each node of --members that waits, unless one of `members` has its message. */
+const linesOfWaiting = (listed = [], members = []) => listed
+    .filter(({url, waits_for: reason}) => reason !== '' && !members.some((m) => m.url === url && m.waitsFor))
+    .map(({name, waits_for: reason}) => `${name} says: ${reason}`);
+
+/* Shows each warning once, with the members that report it, and then the lines in `more`. */
+function showWarnings(statuses, more = []) {
     const reporters = new Map();
     const lists = new Set(statuses.flatMap(({list}) => list?.split(',').sort().join() ?? []));
 
@@ -108,6 +113,7 @@ function showWarnings(statuses) {
     if (lists.size > 1) {
         lines.push('The lists differ: give all machines the same --members, and restart them one at a time.');
     }
+    lines.push(...more);
     setText($('warnings'), lines.join('\n'));
     $('warnings').hidden = lines.length === 0;
 }
@@ -119,6 +125,14 @@ const root = new URL('.', location.href).href.slice(0, -1);
 
 /* A proxy has ended the login of the user. */
 class LoggedOut extends Error {}
+
+/* The process that served the page has closed its node. `listed` is as in module.c. */
+class NodeWaits extends Error {
+    constructor(listed) {
+        super('This node is waiting');
+        this.listed = listed;
+    }
+}
 
 /* Browsers add cookies and client certificates to these requests, for proxies and nodes that require
  * them. Without the field, the browser would open its own login window after status 401. */
@@ -142,6 +156,10 @@ async function readCluster() {
         headers: {Accept: 'application/vnd.raftexample.cluster+json'}, signal: AbortSignal.timeout(5000),
     });
     const {id, members, asking, ...more} = await answer.json();
+
+    if (members === undefined && more.listed !== undefined) {
+        throw new NodeWaits(more.listed);
+    }
     const statuses = new Map(members.map((member) => [member.id, parseStatus(member.status)]));
     const waits = new Map(members.map((member) => [member.id, member.waits_for]));
 

@@ -136,10 +136,15 @@ async function pollEach() {
     return !navigator.onLine || ![...members.values()].some((m) => m.wasOffline);
 }
 
+let listedNodes; /* the field `listed` of the last answer to readCluster */
+
 /* Like pollEach, but sends requests only to the node that served the page. */
 async function pollRelay() {
     const cluster = await readCluster().catch((error) => {
-        showStale(error instanceof LoggedOut ? error.message : 'This node does not answer');
+        showStale(error instanceof LoggedOut || error instanceof NodeWaits ? error.message : 'This node does not answer');
+        if (error instanceof NodeWaits) {
+            showWarnings([], linesOfWaiting(error.listed));
+        }
         return null;
     });
 
@@ -153,6 +158,7 @@ async function pollRelay() {
         takeStatus(member, cluster.statuses.get(String(member.id)));
         member.waitsFor = cluster.waits.get(String(member.id)) ?? '';
     }
+    listedNodes = cluster.listed;
     await readMetrics(members.get(servedBy), root);
     return true;
 }
@@ -515,7 +521,7 @@ function showSummary(state) {
         $('keys').href = url ?? '';
     }
     showVerdict(verdictOf(state));
-    showWarnings(state.all.filter((m) => m.answers).map((m) => m.status));
+    showWarnings(state.all.filter((m) => m.answers).map((m) => m.status), linesOfWaiting(listedNodes, state.all));
 }
 
 /* --- table of the members --- */

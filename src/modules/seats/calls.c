@@ -13,74 +13,115 @@
 
 struct call {
     struct list link;
+    /* The outcome goes to `cb` if that is set, and otherwise to `waiting`. */
+    void (*cb)(void *ctx, int status, struct bytes body);
+    void *ctx;
     struct waiting *waiting;
     uint64_t id;
     uint64_t ticks_left;
     struct http_client *client; /* NULL outside the phase of the call */
-    bool is_ok;
+    int status; /* 0 before the response, or if it is too long */
     struct buf body;
 };
 
 static void on_response(void *ctx, const struct http_head *head)
 {
-    ((struct call *)ctx)->is_ok = head->status == 200;
+    ((struct call *)ctx)->status = head->status;
 }
 
 static void on_body(void *ctx, struct bytes data)
 {
     struct call *c = ctx;
 
-    c->is_ok &= buf_append(&c->body, data.data, data.len) == 0;
+    if (buf_append(&c->body, data.data, data.len) < 0) {
+        c->status = 0;
+    }
+}
+
+/* Return why a call has brought no report, or NULL if it has. */
+static const char *failure_of(const struct call *c, int rc, const char *why)
+{
+    if (rc == 0 && c->status == 200) {
+        return NULL;
+    }
+    if (rc == 0) {
+        return refusal_of(buf_bytes(&c->body)) == REFUSAL_NEEDS_TLS
+                   ? "it uses TLS, but this node does not"
+                   : "it does not run with --members";
+    }
+    if (c->client != NULL && http_client_is_unresolved(c->client)) {
+        return "its name does not resolve";
+    }
+    return why;
 }
 
 static void on_end(void *ctx, int rc, const char *why)
 {
     struct call *c = ctx;
 
-    if (rc == 0 && c->is_ok) {
-        why = NULL;
-    } else if (rc == 0) {
-        why = refusal_of(buf_bytes(&c->body)) == REFUSAL_NEEDS_TLS
-                  ? "it uses TLS, but this node does not"
-                  : "it does not run with --members";
-    } else if (c->client != NULL && http_client_is_unresolved(c->client)) {
-        why = "its name does not resolve";
-    }
     list_remove(&c->link);
-    waiting_answer(c->waiting, c->id, buf_bytes(&c->body), why);
+    if (c->cb != NULL) {
+        c->cb(c->ctx, rc == 0 ? c->status : 0, buf_bytes(&c->body));
+    } else {
+        waiting_answer(c->waiting, c->id, buf_bytes(&c->body),
+                       failure_of(c, rc, why));
+    }
     http_client_close(c->client);
     buf_release(&c->body);
     xfree(c);
 }
 
-void calls_begin(void *ctx, uint64_t id, const char *url, struct bytes post,
-                 uint64_t ticks)
+/* Send a request. If we cannot, the call fails at the next tick. */
+static struct call *send_request(struct seating *g, const char *url,
+                                 const struct http_request *r, uint64_t ticks)
 {
     static const struct http_client_ops ops = {on_response, on_body, on_end};
-    struct seating *g = ctx;
     struct call *c = xcalloc(1, sizeof(*c));
     struct http_client_options co = {
         .head_max = HTTP_HEADERS_MAX, .ops = &ops, .ctx = c};
-    char target[sizeof(SEAT_PATH "?from=") + ADDR_URL_MAX];
-    struct http_request r = {.method = post.len > 0 ? "POST" : "GET",
-                             .target = target,
-                             .body = post};
 
-    *c = (struct call){.waiting = g->waiting, .id = id, .ticks_left = ticks};
+    c->ticks_left = ticks;
     buf_init(&c->body, SEAT_REPORT_MAX);
     list_push_back(&g->calls, &c->link);
-    (void)snprintf(target, sizeof(target), SEAT_PATH "?from=%s", g->url);
-    /* Any node can name a leader, so only listed ones get the credentials. */
-    if (post.len > 0 && seat_list_find(&g->list, url) != NULL) {
-        r.fields = buf_cstr(&g->credentials);
-    }
     if (g->net != NULL &&
         addr_parse_url(text_bytes(url), &co.addr, NULL) == 0 &&
         !co.addr.is_unix) {
         co.filter = g->peer_port->filter;
         c->client = http_client_new(g->net, &co);
-        http_client_request(c->client, &r);
+        http_client_request(c->client, r);
     }
+    return c;
+}
+
+void calls_begin(void *ctx, uint64_t id, const char *url, struct bytes post,
+                 uint64_t ticks)
+{
+    struct seating *g = ctx;
+    char target[sizeof(SEAT_PATH "?from=") + ADDR_URL_MAX];
+    struct http_request r = {.method = post.len > 0 ? "POST" : "GET",
+                             .target = target,
+                             .body = post};
+
+    (void)snprintf(target, sizeof(target), SEAT_PATH "?from=%s", g->url);
+    /* Any node can name a leader, so only listed ones get the credentials. */
+    if (post.len > 0 && seat_list_find(&g->list, url) != NULL) {
+        r.fields = buf_cstr(&g->credentials);
+    }
+    struct call *c = send_request(g, url, &r, ticks);
+
+    c->waiting = g->waiting;
+    c->id = id;
+}
+
+void calls_get(struct seating *g, const char *url, const char *target,
+               uint64_t ticks,
+               void (*cb)(void *ctx, int status, struct bytes body), void *ctx)
+{
+    struct http_request r = {.method = "GET", .target = target};
+    struct call *c = send_request(g, url, &r, ticks);
+
+    c->cb = cb;
+    c->ctx = ctx;
 }
 
 void calls_tick(struct seating *g)

@@ -6,8 +6,10 @@
 #include "src/base/json.h"
 #include "src/modules/pages/health.h"
 #include "src/modules/pages/metrics_page.h"
+#include "src/modules/pages/pages.h"
 #include "src/rpc/http2.h"
 #include "src/server/metric_text.h"
+#include "transport/headers.h"
 
 void seating_put_status(void *own, struct buf *body)
 {
@@ -60,6 +62,15 @@ static void put_unhealthy(struct seating *g, struct buf *b)
     (void)buf_append_str(b, "}\n");
 }
 
+/* `raftexample status` of release 0.7 prints only the field `message`. */
+static void put_cluster_page(struct seating *g, struct buf *b)
+{
+    (void)buf_append_str(b, "{\"message\":");
+    (void)json_put_text(b, g->status->reason);
+    roll_call_put(g, b);
+    (void)buf_append_str(b, "}\n");
+}
+
 /* Append /readyz or /health if the seat alone decides it. */
 int seating_readyz(void *own, enum module_port port, struct bytes path,
                    struct buf *body, const char **type)
@@ -91,6 +102,17 @@ static const char *reason(void *ctx)
     return ((struct seating *)ctx)->status->reason;
 }
 
+/* Members log only the beginning of a refusal, which could end in the middle of
+ * a command. So they get no long reason. */
+static const char *reason_for(const struct seating *g, struct bytes path)
+{
+    if (text_starts_with(path, "/raft") &&
+        strlen(g->status->reason) >= sizeof((struct peer_answer){0}.text)) {
+        return "it waits, and raftexample status shows why";
+    }
+    return g->status->reason;
+}
+
 /* Respond to probes, and to all else with status 503 and the reason. */
 static void on_request(void *ctx, struct http_exchange *x,
                        const struct http_head *h)
@@ -114,12 +136,16 @@ static void on_request(void *ctx, struct http_exchange *x,
         seating_put_metrics(g, &b);
         type = METRICS_TYPE;
         code = 200;
+    } else if (reads &&
+               text_is(http_head_field(h, "Accept"), CLUSTER_PAGE_TYPE)) {
+        put_cluster_page(g, &b);
+        type = "application/json";
     } else if (text_is(path, "/status") || text_is(path, "/health") ||
                text_starts_with(h->target, "/v3")) {
         put_unhealthy(g, &b);
         type = "application/json";
     } else {
-        (void)buf_printf(&b, "%s\n", reason(g));
+        (void)buf_printf(&b, "%s\n", reason_for(g, path));
     }
     http_respond(x, &(struct http_response){code, type, .body = buf_bytes(&b)});
     buf_release(&b);

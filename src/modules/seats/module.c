@@ -111,6 +111,7 @@ static void on_tick(uv_timer_t *t)
 static void begin_phase(struct server *s)
 {
     g.net = s->host.net;
+    g.node = s->host.node;
     g.peer_port = &s->peer_port;
     (void)uv_timer_init(&s->loop, &ticks);
     ticks.data = s;
@@ -120,6 +121,7 @@ static void begin_phase(struct server *s)
 static void end_phase(void)
 {
     calls_end_phase(&g);
+    g.node = NULL;
     uv_close((uv_handle_t *)&ticks, NULL);
 }
 
@@ -179,6 +181,7 @@ static int open_process(const struct options *o, const struct logger *lg,
     if (rc < 0) {
         return rc;
     }
+    roll_call_init(&g);
     (void)uv_async_init(&lobby.s.loop, &lobby.loaded, on_loaded);
     (void)uv_prepare_init(&lobby.s.loop, &lobby.flush);
     (void)uv_prepare_start(&lobby.flush, on_flush);
@@ -289,7 +292,8 @@ static int open_seat(struct server *s, void **own, struct errmsg *em)
         *own = &g;
         s->host.process = lobby.s.host.process;
         s->starts_over = true;
-        s->seat = (struct server_seat){&g, calls_take, configure, on_opened};
+        s->seat = (struct server_seat){&g, calls_take, configure, on_opened,
+                                       roll_call_put};
     }
     return 0;
 }

@@ -17,6 +17,12 @@
 #include "src/server/module.h"
 #include "src/server/options.h"
 
+struct roll_call {
+    struct roll_entry *entries; /* one for each seat of the list */
+    size_t n_awaited;           /* calls in flight */
+    uint64_t answered_ms;       /* when the last call has ended */
+};
+
 struct seating {
     const struct options *o;
     struct seat_list list;  /* --members */
@@ -27,7 +33,9 @@ struct seating {
      * be called. */
     struct http_net *net;
     const struct http_listener_options *peer_port;
+    const struct raftnode *node; /* NULL outside the phase "running" */
     struct list calls;
+    struct roll_call roll_call;
     struct buf credentials;         /* header line for a POST, or empty */
     struct buf report;              /* last response to /raft/seat */
     struct access_login login;      /* check of another node's password */
@@ -56,6 +64,17 @@ void calls_begin(void *ctx, uint64_t id, const char *url, struct bytes post,
 void calls_tick(struct seating *g);
 void calls_end_phase(struct seating *g);
 bool calls_take(void *ctx, struct http_exchange *x, const struct http_head *h);
+
+/* Send a GET to the peer port `url`. `cb` is called once, but not at once. Its
+ * status is 0 if there is no complete response. */
+void calls_get(struct seating *g, const char *url, const char *target,
+               uint64_t ticks,
+               void (*cb)(void *ctx, int status, struct bytes body), void *ctx);
+
+/* roll_call.c: append the fields `listed` and `asking_listed` of the page about
+ * the cluster (src/modules/pages/module.c). `ctx` is the struct seating. */
+void roll_call_init(struct seating *g);
+void roll_call_put(void *ctx, struct buf *b);
 
 /* lobby.c: the ports without a node. Close them even after an error. */
 MUST_CHECK int lobby_open(struct seating *g, struct http_net *net,

@@ -154,7 +154,7 @@ TEST(test_member_without_a_status)
         const struct survey_member *m = survey_find(&s, 3);
 
         assert_string_equal(survey_state_name(m->state), cases[i].state);
-        assert_string_equal(m->waits_for.text, cases[i].shown);
+        assert_string_equal(m->waits_for, cases[i].shown);
         assert_int_equal(s.is_complete, cases[i].is_complete);
         survey_release(&s);
         buf_release(&page);
