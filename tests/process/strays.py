@@ -1,6 +1,7 @@
 """What the tests about stray nodes and second histories share: the accidents, and what an
 operator reads and types afterwards."""
 
+import contextlib
 import json
 import re
 import shlex
@@ -110,13 +111,18 @@ class Strays(unittest.TestCase):
 
     # --- the operator ---
 
+    def command(self, *args):
+        """A node answers recover only after a survey, which may need a timeout."""
+        with self.c.hurried() if args[0] == "recover" else contextlib.nullcontext():
+            return run(*args)
+
     def must(self, *args):
-        status, said = run(*args)
+        status, said = self.command(*args)
         self.assertEqual(status, 0, said)
         return said
 
     def refused(self, *args):
-        status, said = run(*args)
+        status, said = self.command(*args)
         self.assertEqual(status, 1, said)
         return said
 

@@ -1,5 +1,5 @@
 """Mistakes that bring two histories under one --members. The wrong one confirms nothing, and the
-command that the nodes print ends the wait. tests/sim/seats/histories.c has more of them."""
+command that the nodes print ends any wait. tests/sim/seats/histories.c has more of them."""
 
 import os
 import re
@@ -7,7 +7,7 @@ import shlex
 import shutil
 import unittest
 
-from cluster import Closed, Cluster
+from cluster import Closed, Cluster, wait_for
 from test_lost_disks import check, data_of, put, run, start, wait_ready, wipe
 
 
@@ -48,15 +48,17 @@ class OneHistory(unittest.TestCase):
         wait_ready(self.c.nodes)
 
     def test_same_restore_on_all_machines(self):
+        """None of the three has a write of its own, so two of them join the third."""
         c = self.c
         wipe(c.nodes)
         for node in c.nodes:
             self.restore(node, c[1].url)
         start(c.nodes)
-        commands = [self.wait_for_choice(node, node) for node in c.nodes]
-        self.assertEqual([status_of_put(node) for node in c.nodes], [503] * 3)
-        self.choose(commands[1])
+        wait_ready(c.nodes)
+        wait_for(lambda: len({(node.status() or {}).get("cluster", node) for node in c.nodes}) == 1, "one cluster")
+        put(c[3], "/late")
         check(c.nodes, "/early")
+        check(c.nodes, "/late")
 
     def test_two_volumes_return_after_a_restore(self):
         c = self.c

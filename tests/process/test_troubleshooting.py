@@ -64,32 +64,40 @@ class Troubleshooting(Guide):
 
     @follows("troubleshooting.md", "There are two histories")
     def test_two_histories(self):
-        """First one machine is restored from a backup beside a working cluster, and then all."""
+        """One machine is restored from a backup and written to, beside a working cluster. First we keep
+        the data of the cluster, and then that of this machine."""
         self.set_up_three()
-        status, empty, choose, wait = blocks(PAGE, "There are two histories")
+        example, status, empty, choose, wait = blocks(PAGE, "There are two histories")
+        trial = self.three[2]
         self.you.type(blocks("backup.md", "Back up")[0])
-        self.you.type("raftexample put /later 1")
+        self.you.type("raftexample put /later 1\nraftexample put /later 2")
 
-        def restore_on(computers):
-            for computer in computers:
-                computer.lose_disk()
-                computer.type("raftexample restore %s/cluster.backup --id 1 --cluster 1=https://%s:12379 "
-                              "--data-dir /var/lib/raftexample" % (self.you.root, computer.address))
-            self.type_on_all("systemctl start raftexample", computers)
-            self.wait_until_succeeds("raftexample status 2>&1 | grep 'the files stay in place'")
-            self.assertIn("the files stay in place", self.you.type(status, status=1))
+        def leave_trial():
+            """Return the message of the machine, once it is back in the list of the others."""
+            trial.lose_disk()
+            trial.type("raftexample restore %s/cluster.backup --id 1 --cluster 1=https://10.0.0.3:12379 "
+                       "--data-dir /var/lib/raftexample" % self.you.root)
+            trial.add_settings("RAFTEXAMPLE_MEMBERS=https://10.0.0.3:12379\n")
+            trial.type("systemctl start raftexample")
+            self.wait_until_succeeds("raftexample put 10.77.0.3:12380 /trial 1")
+            trial.type("sed -i '$d' /etc/default/raftexample\nsystemctl restart raftexample")
+            self.wait_until_succeeds("raftexample status 2>&1 | grep -e '--choose --force'")
+            return re.search(r"says: (.*stay in place.*)", self.you.type(status, status=1))[1]
 
-        restore_on(self.three[2:])
-        self.three[2].type(empty)
+        def wording(message):
+            return re.sub(r"\S*/var/lib/raftexample|(db)?\d[\d.:TZ-]*|writes?", "_", " ".join(message.split()))
+
+        self.assertEqual(wording(leave_trial()), wording(self.filled_in(example)))
+        trial.type(empty)
         self.you.type(wait)
-        self.you.type("$ raftexample get 10.0.0.3:12380 /later\n1")
+        self.you.type("$ raftexample get 10.0.0.3:12380 /later\n2")
 
-        restore_on(self.three)
-        for computer in self.three:
-            computer.node.wait_said("--choose")
-        self.three[1].type(choose)
+        leave_trial()
+        trial.type(choose, status=1)
+        self.assertIn("giving up 2 writes", trial.type(choose, {"--choose": "--choose --force"}))
         self.you.type(wait)
         self.assert_has_greeting()
+        self.you.type("$ raftexample get /trial\n1")
         self.you.type("raftexample get /later --exit-code", status=3)
         self.three[0].type("ls /var/lib/raftexample/before-recover")
 

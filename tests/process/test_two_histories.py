@@ -2,10 +2,9 @@
 Emptying the directories of one history keeps the other one."""
 
 import shutil
-import time
 import unittest
 
-from cluster import Cluster, wait_for
+from cluster import Cluster
 from test_lost_disks import check, data_of, put, recover, run, start, wait_ready
 
 
@@ -38,10 +37,7 @@ def fork(c):
         node.kill()
     shutil.copytree(data_of(c[2]), data_of(c[2]) + ".image")
     early_term = write_history([c[1], c[2]], "/early", n_writes=20)
-    early_second = int(time.time())
     swap_with_image(c[2])
-    # Nodes compare the last writes by their seconds. In a tie, the 20 writes would count as newer.
-    wait_for(lambda: int(time.time()) > early_second, "the next second")
     while write_history([c[2], c[3]], "/late") <= early_term:
         pass
 
@@ -54,17 +50,17 @@ class TwoHistories(unittest.TestCase):
         check([c[2], c[3]], "/late")
         self.start_and_dispute(c[1])
 
-    def stop_majority(self, c):
-        """n3 has the highest term, so the others cannot continue their history beside it."""
+    def stop_both(self, c):
+        """Each history has writes, and only one machine that runs."""
         fork(c)
         swap_with_image(c[2])
         start([c[3]])
         self.start_and_dispute(c[2])
-        self.start_and_dispute(c[1])
+        c[3].wait_said("the files stay in place")
 
     def start_and_dispute(self, node):
         start([node])
-        node.wait_said("or the second (run on n%d: raftexample recover" % node.id)
+        node.wait_said("the files stay in place")
 
     def keep(self, ids, split, key, lost_key):
         c = self.enterContext(Cluster(3, start=False))
@@ -87,8 +83,7 @@ class TwoHistories(unittest.TestCase):
 
     def test_recover_does_not_choose_a_history(self):
         with Cluster(3, start=False) as c:
-            self.stop_majority(c)
-            c[3].wait(lambda: not (c[3].status() or {}).get("leader"), "the end of its term")
+            self.stop_both(c)
             status, said = recover(c[3], "--force")
             self.assertEqual(status, 1, said)
             self.assertIn("has another history", said)
@@ -101,6 +96,14 @@ class TwoHistories(unittest.TestCase):
             c[2].wait(lambda: "the files stay in place" in run("status", "127.0.0.1:%d" % c[2].port)[1],
                       "the reason of n1")
 
+    def test_third_machine_makes_a_majority(self):
+        with Cluster(3, start=False) as c:
+            self.stop_both(c)
+            start([c[1]])
+            wait_ready([c[1], c[2]])
+            check([c[1], c[2]], "/early")
+            c[3].wait_said("restart n3 with an empty directory")
+
     def test_keep_the_running_majority(self):
         self.keep([2, 3], self.stop_minority, "/late", lost_key="/early")
 
@@ -108,7 +111,7 @@ class TwoHistories(unittest.TestCase):
         self.keep([1], self.stop_minority, "/early", lost_key="/late")
 
     def test_keep_the_stopped_majority(self):
-        self.keep([1, 2], self.stop_majority, "/early", lost_key="/late")
+        self.keep([1, 2], self.stop_both, "/early", lost_key="/late")
 
-    def test_keep_the_running_minority(self):
-        self.keep([3], self.stop_majority, "/late", lost_key="/early")
+    def test_keep_the_other_minority(self):
+        self.keep([3], self.stop_both, "/late", lost_key="/early")

@@ -79,16 +79,19 @@ class WholeAdvice(strays.Strays):
         self.assertIn(message, self.refused("recover", old.data, "--in-place"))
         self.assertIn(message, run("status", url_of(old), "--wait", "--timeout", "1ms")[1])
 
-        # A second restore has no writes yet, so it does not replace the old volume.
+        # Now nobody has a node that could answer for the cluster.
         b.kill()
         a.wipe()
-        self.restore(a)
         self.start([a])
-        self.wait_message(a)
+        self.let_nodes_compare()
         self.assertIn("All 2 nodes that answer are waiting", self.assert_in_status(a, [a, old]))
         self.assertEqual(run("status", url_of(a))[0], 1)
+        grpc = subprocess.run(["curl", "-si", "--http2-prior-knowledge", "-H", "Content-Type: application/grpc", "-d", "",
+                               "http://%s/etcdserverpb.KV/Range" % url_of(old)],
+                              capture_output=True, text=True, check=False, timeout=60 * PATIENCE).stdout
+        self.assertIn("grpc-message: " + old.waits_for(), grpc)
 
-        way = next(way for way in ways_in(a.waits_for()) if way.startswith("run on " + old.name))
+        way = next(way for way in ways_in(old.waits_for()) if way.startswith("run on " + old.name))
         self.must(*command_in(way), "--force")
         self.c.hurry_until(lambda: len(strays.keys_of(a) or ()) == 10, "the chosen history")
 

@@ -8,7 +8,7 @@ import clock
 from cluster import Cluster, free_port, wait_for
 from keys_page import Page
 from test_commands import client_url, command
-from test_lost_disks import lose_majority
+from test_lost_disks import lose_majority, start, wipe
 
 prepare = clock.prepare
 
@@ -43,6 +43,14 @@ class Sentences(Page):
                                           ".map((item) => item.textContent)") == list(members), members)
         self.assertEqual(self.browser.run("[...document.querySelectorAll('#members .good')].map((item) => item.textContent)"),
                          [text for text in members if text.endswith("safe to restart")])
+
+    def test_listed_node_that_is_no_member(self):
+        self.say([{}, {}, {}])
+        self.browser.run("""window.cluster = JSON.stringify({...JSON.parse(window.cluster), listed: [
+            {name: 'db1', url: 'http://10.0.0.1:2380', waits_for: ''},
+            {name: 'db4', url: 'http://10.0.0.4:2380', waits_for: 'db1 has <b>another</b> history'}]})""")
+        self.wait_text("#warnings", "db4 says")
+        self.assertEqual(self.text("#warnings"), "db4 says: db1 has <b>another</b> history")
 
     def test_sentences(self):
         safe = {str(i): {"safe": True} for i in (1, 2, 3)}
@@ -145,6 +153,19 @@ class LostMajority(Page):
         self.browser.follow("#members-page")
         self.wait_text(".gone .role", "Waiting")
         self.wait_text(".gone .term", "--in-place")
+
+    def test_all_nodes_wait(self):
+        """The page stays open while its process has no node, and so no members."""
+        lose_majority(self.cluster)
+        self.open()
+        self.wait_text("#verdict", "No majority")
+        wipe(self.cluster.nodes)
+        start(self.cluster.nodes, if_empty="wait")
+        self.wait_text("#verdict", "This node is waiting")
+        for node in self.cluster.nodes:
+            node.wait_said("--if-empty")
+            reason = json.loads(node.page("/status").body)["waits_for"]
+            self.wait_text("#warnings", "n%d says: %s" % (node.id, reason))
 
 
 class TwoVoters(Page):

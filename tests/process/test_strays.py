@@ -1,0 +1,101 @@
+"""A stray node never stops a healthy cluster, and no advice empties one. The slower cases are in
+tests/faults/procedures/test_more_strays.py."""
+
+import clock
+import strays
+from strays import SNAPSHOTS, WAITS, command_in, url_of, ways_in
+from test_lost_disks import run
+
+prepare = clock.prepare
+
+
+class StrayNodes(strays.Strays):
+    def test_new_machine_has_the_data_of_the_package(self):
+        """Three machines grow to five. Both new ones join, so no advice is needed."""
+        old = self.found(3, SNAPSHOTS)
+        keys = self.fill(old[0], "first", 60)
+        empty, used = self.c.add_seat(), self.c.add_seat()
+        five = [*old, empty, used]
+        self.leave_data_of_package(used)
+        self.start([used], five)
+        self.let_nodes_compare()
+        self.assertNotIn("--choose", run("status", url_of(old[0]))[1])
+        self.start([empty], five)
+        for node in (empty, used):
+            self.c.hurry_until(lambda n=node: strays.keys_of(n) == keys, node.name + " to join")
+        self.assert_serving(old, keys)
+
+        self.assertEqual(old[0].stop(), 0)
+        self.start([old[0]], five)
+        self.wait_keys(old, keys)
+
+    def test_trial_on_the_standby(self):
+        """Neither the end of a lease nor a write makes a trial the successor of the cluster."""
+        *voters, standby = self.found(4)
+        self.must("member", "demote", url_of(voters[0]), standby.name)
+        keys = self.fill(voters[0], "early", 5)
+        self.put(voters[0], "/session", headers={"X-TTL": "10s"})
+        self.back_up(voters[0])
+        keys |= self.fill(voters[0], "late", 5)
+        standby.wipe()
+        self.restore(standby)
+        self.start([standby], [standby])
+
+        def has_expired():
+            r = strays.answer_of(standby, "GET", "/session")
+            return r is not None and r.status == 404
+        self.c.hurry_until(has_expired, "the key to expire in the trial")
+        self.let_nodes_compare()
+        self.assert_serving(voters, keys)
+        self.put(standby, "/k/trial")
+        self.let_nodes_compare()
+        self.assert_serving(voters, keys)
+
+    def test_new_cluster_gets_the_address_of_a_dead_member(self):
+        a, b, dead = self.found()
+        self.lead(a)
+        keys = self.fill(a, "first", 10)
+        dead.wipe()
+        other = [self.add_seat_at(dead), self.c.add_seat(), self.c.add_seat()]
+        self.start(other, other)
+        self.wait_voting(other)
+        other_keys = self.fill(other[0], "second", 3)
+        self.let_nodes_compare()
+        self.assert_serving([a, b], keys)
+        self.assert_serving(other, other_keys)
+        self.assertIn("db3 runs a node of another cluster", run("status", url_of(a))[1])
+
+    def test_majority_is_set_back_while_the_third_is_off(self):
+        """The third returns with more writes and more elections. It waits, and its history can
+        replace that of the others only with --choose and --force."""
+        a, b, third = self.found()
+        early = self.fill(a, "early", 5)
+        self.lead(a)
+        self.wait_keys([a, b], early)
+        self.image(a)
+        self.image(b)
+        for node in (b, a, b, a):
+            self.lead(node)
+        given_up = early | self.fill(a, "given-up", 30)
+        self.wait_keys([third], given_up)
+        third.kill()
+        self.set_back([a, b])
+        self.start([a, b])
+        keys = early | self.fill(a, "new", 7)
+        self.start([third])
+        self.c.wait_reason(third, WAITS)
+        self.let_nodes_compare()
+        self.wait_keys([a, b], keys)
+
+        cheap, dear = ways_in(third.waits_for())
+        self.assertRegex(third.waits_for(), r"give up 7 writes on db[12], db[12] \(run on db3")
+        self.assertEqual(dear, "restart db3 with an empty directory")
+        self.assertEqual(command_in(cheap)[-2:], ["--choose", "--force"])
+        for flags in ([], ["--choose"], ["--force"]):
+            self.assertRegex(self.refused("recover", third.data, "--in-place", *flags), "7 writes on db[12], db[12]")
+        self.assertEqual(strays.keys_of(a), keys)
+
+        said = self.must(*command_in(cheap))
+        self.assertRegex(said, "giving up 7 writes on db[12], db[12]")
+        self.assertIn("before-recover", said)
+        self.wait_keys([third, a, b], given_up)
