@@ -1,8 +1,9 @@
-"""Clusters with --members, which exists since release 0.6, are upgraded, founded and healed
+"""Clusters with --members, which exists since release 0.6, are upgraded, founded, healed and recovered
 while their nodes run different releases. No acknowledged write may be lost."""
 
 import contextlib
 import itertools
+import os
 import subprocess
 import unittest
 
@@ -48,12 +49,20 @@ def make_leader(c, node):
     node.wait(leads, node.name + " to lead")
 
 
+def recovers(node):
+    """Return whether the node accepts the command of its own release."""
+    return subprocess.run([node.binary, "recover", node.data, "--in-place", "--force"], capture_output=True,
+                          check=False, timeout=60 * PATIENCE).returncode == 0
+
+
 class Seated(Releases):
     def test_upgrade_and_back(self):
+        """Leaders of the old release begin no epochs. The second upgrade must not take the
+        resulting gap in the lineages for another history."""
         for release, old in since("0.6").items():
             with self.subTest(release), cluster_under_load(old, old, old) as (c, writer):
                 ids = [node.id for node in c.nodes]
-                for program in (BINARY, old):
+                for program in (BINARY, old, BINARY):
                     for node in c.nodes:
                         self.go_on_as(c, node, program)
                         wait_for_writes(c, writer)
@@ -89,6 +98,29 @@ class Seated(Releases):
                 outdated.binary = BINARY
                 outdated.start()
                 wait_for_writes(c, writer)
+
+                # The old release also accepts the files of a member that the new one has created.
+                for node in c.nodes:
+                    self.go_on_as(c, node, old)
+                    wait_for_writes(c, writer)
+
+    def test_recovery_among_nodes_of_another_release(self):
+        """One node has lost its disk. Another is away, and returns with the old cluster's data."""
+        pairs = [pair for old in since("0.7").values() for pair in ((BINARY, old), (old, BINARY))]
+        for one, others in pairs:
+            with self.subTest(one), cluster_under_load(one, others, others) as (c, writer):
+                survivor, wiped, absent = c.nodes
+                make_leader(c, survivor)
+                absent.kill()
+                wait_for_writes(c, writer)
+                wiped.wipe()
+                wiped.start()
+                c.hurry_until(lambda: recovers(survivor), "the recovery")
+                wait_for_writes(c, writer)
+                absent.start()
+                wait_for_writes(c, writer)
+                self.assertEqual(len({node.status()["cluster"] for node in c.nodes}), 1)
+                self.assertTrue(os.path.isdir(absent.data + "/before-recover"))
 
 
 if __name__ == "__main__":
