@@ -156,7 +156,11 @@ static void on_member_request(void *ctx, struct http_exchange *x,
 {
     struct seating *g = ctx;
 
-    if (g->net != NULL && http_head_count(h, "X-Server-From") > 0) {
+    /* A member of a foreign cluster may dial our address. We can only find that
+     * out if a request names its sender's URL, which a probe does not. Probes
+     * lack this field, too, and we skip them, or they would hold up a founding
+     * for ever. */
+    if (g->net != NULL && http_head_count(h, "X-Etcd-Cluster-ID") > 0) {
         waiting_called(g->waiting, http_head_field(h, "X-PeerURLs"), true);
     }
     if (!calls_take(g, x, h)) {
