@@ -74,7 +74,7 @@ class Archives(Guide):
             self.write_and_archive(value)
         new, = wait_for(lambda: self.keys_in_use() - {old}, "a full backup with the new key")
         self.assertIn(old, self.you.type(check, status=1))
-        self.remove_the_old_key_too_early(install)
+        self.leave_out_the_new_key(install)
 
         for name in self.bucket.objects.copy():
             if "-age-" + new not in name:
@@ -89,17 +89,18 @@ class Archives(Guide):
         self.you.type("unset RAFTEXAMPLE_ARCHIVE_KEY")
         self.write_and_archive("fifth", "s3://backups/plain")
 
-    def remove_the_old_key_too_early(self, install):
+    def leave_out_the_new_key(self, install):
         def alarm():
             status = self.you.type("curl -s --cacert certs/admin/ca.pem --cert certs/10.0.0.1/node.pem "
                                    "--key certs/10.0.0.1/node.key https://10.0.0.1:12379/status")
             return json.loads(status).get("archive", {})
 
-        self.you.type("cp archive.key both.key\ncp new.key archive.key")
+        self.you.type("cp archive.key both.key\ncp old.key archive.key")
         self.you.type(install)
         self.you.type("cp both.key archive.key")
         wait_for(lambda: "lacks the key" in alarm().get("reason", ""), "the alarm")
         self.you.type(*blocks(PAGE, "A key is missing or wrong"))
+        self.you.type(install)  # the new key is at the top again
         self.you.type("raftexample status --wait\nraftexample move-leader 10.0.0.1")
         self.write_and_archive("again")
         wait_for(lambda: alarm().get("ok"), "the end of the alarm")
