@@ -68,11 +68,14 @@ int restore_backup(const struct restore *r, const struct logger *lg,
         rc = rc < 0 ? errmsg_prefix(em, rc, "%s", r->from) : 0;
     }
     if (rc == 0) {
-        const struct new_cluster c = {.store = s.store,
-                                      .index = r->at.index,
-                                      .term = r->at.term,
-                                      .origin = r->origin};
+        struct new_cluster c = {
+            .store = s.store, .index = s.origin.index, .term = s.origin.term};
 
+        if (r->origin != NULL) {
+            c.origin = r->origin;
+            c.index = r->at.index;
+            c.term = r->at.term;
+        }
         rc = new_cluster_write(&c, r->o, lg, em);
     }
     backup_state_release(&s);
