@@ -315,7 +315,8 @@ static void explain_damaged_log(const struct options *o, int rc,
         em->text, server_replace_command(o),
         o->given.wal_dir != NULL ? "move the log into --data-dir, and " : "");
     (void)buf_append_str(&command, "try raftexample recover");
-    text_put_shell_word(&command, o->data_dir);
+    text_put_shell_word(&command,
+                        o->data_dir != NULL ? o->data_dir : "DATA-DIR");
     /* A path that is cut off could name another directory. */
     bool fits = strlen(em->text) + command.len < sizeof(em->text);
 
