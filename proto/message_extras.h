@@ -1,9 +1,9 @@
 /* What this program sends in fields that etcd's raft leaves unused.
  *
- * Go nodes and earlier releases send 0 in these fields, and ignore them. So 0
- * always means the behaviour of etcd, and mixed clusters work. Use the fields
- * only through the functions below, each of which begins with the type of
- * message for which it is valid.
+ * Go nodes send 0 in these fields, and ignore them. Releases up to 0.5 do the
+ * same with most of them. So 0 always means the behaviour of etcd, and mixed
+ * clusters work. Use the fields only through the functions below, each of which
+ * begins with the type of message for which it is valid.
  *
  *   message              field                meaning
  *   MsgProp              log_term             term that may accept it

@@ -44,9 +44,9 @@ MUST_CHECK int history_is_future(const struct endpoint *to, int64_t second,
  */
 const char *history_prefix(const struct command_line *c);
 
-/* Return ERR_REFUSED if the member cannot list the keys with c->prefix. Earlier
- * releases list only keys that begin with a slash. If all keys are requested,
- * only print a warning. */
+/* Return ERR_REFUSED if the member cannot list the keys with c->prefix.
+ * Releases up to 0.3 list only keys that begin with a slash. If all keys are
+ * requested, only print a warning. */
 MUST_CHECK int history_check_prefix(const struct command_line *c,
                                     struct errmsg *em);
 

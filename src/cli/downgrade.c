@@ -1,4 +1,4 @@
-/* `raftexample check-downgrade` finds keys that an earlier release would not
+/* `raftexample check-downgrade` finds keys that release 0.3 or 0.4 would not
  * find under every spelling (docs/older-releases.md). Clients of that release
  * could get a lock with such a name twice. */
 

@@ -19,7 +19,7 @@ int rights_run(const struct command_line *c, struct errmsg *em)
     struct http_answer a;
     int rc = cluster_call(&c->to, &call, &a, em);
 
-    /* For an earlier release, "/" is a key or a web page. */
+    /* For releases up to 0.4, "/" is a key or a web page. */
     if ((rc == 0 || a.status == 404) &&
         !text_is(buf_bytes(&a.field), ACCESS_LIST_TYPE)) {
         rc =

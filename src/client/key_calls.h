@@ -65,7 +65,8 @@ MUST_CHECK int key_count(const struct endpoint *to, struct bytes prefix,
 
 /* Delete the keys of a count in one transaction. With `unless_changed`, returns
  * ERR_CHANGED if a key with this prefix was written after the count. Unlike a
- * DELETE with X-Recursive, this also works with members of earlier releases. */
+ * DELETE with X-Recursive, this also works with members of releases up to
+ * 0.5. */
 MUST_CHECK int key_delete_counted(const struct endpoint *to,
                                   struct bytes prefix,
                                   const struct key_count *count,

@@ -23,7 +23,7 @@ static const struct {
     {"which has not begun yet", REFUSAL_LEVEL_PENDING},
     {"page not found", REFUSAL_PEER_PORT},
     {"this port speaks HTTPS", REFUSAL_NEEDS_TLS},
-    /* earlier releases of raftexample */
+    /* releases up to 0.5 of raftexample */
     {"the path is not a slash", REFUSAL_UNKNOWN_PATH},
     {"path is not /ID", REFUSAL_BAD_MEMBER_ID},
     {"adds a member", REFUSAL_BAD_NEW_MEMBER},

@@ -1,8 +1,8 @@
 /* Recognizes why a server has refused a request.
  *
- * The HTTP status does not distinguish all reasons, and etcd and earlier
- * releases send nothing else but a text. This file turns these texts into
- * codes, so that no other part of the client has to search them. */
+ * The HTTP status does not distinguish all reasons, and etcd and releases up to
+ * 0.7 send nothing else but a text. This file turns these texts into codes, so
+ * that no other part of the client has to search them. */
 
 #ifndef SRC_CLIENT_REFUSAL_H
 #define SRC_CLIENT_REFUSAL_H
@@ -21,8 +21,8 @@ enum refusal {
     REFUSAL_LEVEL_PENDING, /* a new cluster has not chosen its level yet */
     REFUSAL_PEER_PORT,     /* the request was sent to a peer port */
     REFUSAL_NEEDS_TLS,     /* the port accepts only HTTPS */
-    /* An earlier release takes a request that it does not support for an
-     * invalid change of the members, and reports one of the following. */
+    /* Releases up to 0.5 take a request that they do not support for an invalid
+     * change of the members, and report one of the following. */
     REFUSAL_UNKNOWN_PATH,
     REFUSAL_BAD_MEMBER_ID,
     REFUSAL_BAD_NEW_MEMBER,

@@ -204,7 +204,7 @@ char *host_check_url(void *ctx, struct bytes url)
     struct addr addr;
 
     (void)ctx;
-    /* Refuse URLs of UNIX sockets, because earlier releases do. All members
+    /* Refuse URLs of UNIX sockets, because releases up to 0.7 do. All members
      * must accept the same membership changes. */
     if (addr_parse_url(url, &addr, NULL) < 0 || addr.is_unix) {
         return NULL;

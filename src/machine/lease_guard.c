@@ -3,8 +3,8 @@
  * The member that received the request has checked this, but another client can
  * attach a key before the request is in the log. So the leader checks again
  * when it appends the command (LeaseGuard in proto/command.proto). A check
- * while the command is applied would be simpler, but members of earlier
- * releases would skip it, and then have other data. */
+ * while the command is applied would be simpler, but members of releases up to
+ * 0.5 would skip it, and then have other data. */
 
 #include "proto/pb_wire.h"
 #include "src/base/buf.h"

@@ -8,7 +8,7 @@
  * the promise invalidates the records of earlier terms.
  *
  * The promise is a COMMAND_REVOKE without leases, which has no effect in
- * earlier releases. It replaces raft's empty entry, so that even the shortest
+ * releases up to 0.6. It replaces raft's empty entry, so that even the shortest
  * term has it.
  *
  * The metadata of a snapshot has the valid records as pairs of varints: the id
@@ -20,9 +20,9 @@
 #include "src/machine/state.h"
 #include "src/node/propose.h"
 
-/* Limits for the records in a snapshot. Earlier releases refuse large metadata,
- * and the search for records blocks the node. A lease whose record is left out
- * can end late, but not early. */
+/* Limits for the records in a snapshot. Releases up to 0.6 refuse large
+ * metadata, and the search for records blocks the node. A lease whose record is
+ * left out can end late, but not early. */
 #define SAVED_BYTES     (256 * KiB)
 #define SEARCHED_LEASES 50000
 

@@ -4,7 +4,7 @@
  * that applying a write costs nothing more. An earlier point is computed by
  * subtracting the changes since then.
  *
- * A seed is a revocation without leases, which earlier releases ignore. Every
+ * A seed is a revocation without leases, which releases up to 0.5 ignore. Every
  * member applies it, even one that has a checksum, so that all have the same.
  *
  * In a snapshot, these varints describe the point and the newest steps:

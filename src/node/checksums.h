@@ -5,8 +5,8 @@
  * checksum, and stores it with the entry's index in machine_report.sum and
  * .checked. Both reach the other members in the hello (proto/hello.h).
  *
- * The entry is a membership change without effect, so that earlier releases can
- * read it. Members with such a release report no checksum.
+ * The entry is a membership change without effect, so that releases up to 0.2
+ * can read it. Members with such a release report no checksum.
  *
  * The state machine decides when to compare, and what follows from a
  * difference. */

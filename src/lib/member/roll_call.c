@@ -105,7 +105,7 @@ static bool needs_probe(const struct roll_call *c, const char *url)
     return true;
 }
 
-/* Without a hello, a member would log the sender as one of an old release. */
+/* Without a hello, a member would log the sender as one of release 0.1. */
 static void send_probe(struct http_client *client)
 {
     char hello[HELLO_TEXT_SIZE];

@@ -81,7 +81,7 @@ function clusterName({cluster_name: name}, members) {
 
 /* --- what to change before something fails --- */
 
-/* Returns the warnings in the status of a member. Earlier releases lack some of the fields. */
+/* Returns the warnings in the status of a member. Releases up to 0.5 lack some of the fields. */
 function warningsOf({warnings = [], archive, clocks = {}}) {
     const lines = [...warnings];
 

@@ -10,7 +10,7 @@
  * (requests_is_late). When an entry of a later term is applied, all proposals
  * of earlier terms are either applied or lost.
  *
- * Leaders of earlier releases ignore the term of a proposal. If a proposal to
+ * Leaders of releases up to 0.2 ignore the term of a proposal. If a proposal to
  * such a leader is lost, its outcome is unknown.
  *
  * Counterpart: etcd pkg/wait. */

@@ -10,7 +10,7 @@
  * `awaited` contains the members that have not confirmed the id yet. These
  * members may still connect without the id.
  *
- * Clusters of earlier releases, or with --level 2 or less, begin at level 1
+ * Clusters of releases up to 0.2, or with --level 2 or less, begin at level 1
  * without an id. The leader changes this in two steps:
  *
  *   1. When every member is connected and supports level 2, it proposes the id.
@@ -149,8 +149,8 @@ static void identity_begins(struct raftnode *rn)
 
     xfree(own->awaited.ids);
     own->awaited = raftnode_member_ids(rn);
-    /* Take a snapshot, which older releases cannot read. This keeps them from
-     * starting with data that they do not support. */
+    /* Take a snapshot, which release 0.1 cannot read. This keeps it from
+     * starting with data that it does not support. */
     rn->take.is_wanted = true;
     cluster_id_print(&rn->membership.identity, id);
     log_debug(rn->lg,

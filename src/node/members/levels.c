@@ -1,5 +1,5 @@
 /* Begins level 3 of the cluster (proto/cluster_identity.h). From then on, the
- * log contains commands (src/machine/commands.c), which older releases cannot
+ * log contains commands (src/machine/commands.c), which release 0.1 cannot
  * read.
  *
  * New clusters begin at level 3. Each founding member begins its log with the
@@ -11,9 +11,10 @@
  * different entries. A node with a wrong list would count wrong majorities. It
  * stops when it receives an entry that shows the difference.
  *
- * Clusters of earlier releases begin level 3 when every member is connected and
- * supports it. If the cluster was founded by a release without level 3, each
- * member also needs the flag --level 3, because the change cannot be undone. */
+ * Clusters of releases up to 0.2 begin level 3 when every member is connected
+ * and supports it. If the cluster was founded by a release without level 3,
+ * each member also needs the flag --level 3, because the change cannot be
+ * undone. */
 
 #include "proto/command.h"
 #include "proto/hello.h"
@@ -82,7 +83,7 @@ bool levels_found(const struct raftnode *rn, struct raftnode_recovered *found)
     return false;
 }
 
-/* --- level of clusters of earlier releases --- */
+/* --- level of clusters of releases up to 0.2 --- */
 
 static const char not_level_3[] = "does not accept level 3";
 

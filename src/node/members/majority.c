@@ -10,7 +10,7 @@
  *
  * The leader checks each change immediately before adding it to the log. To
  * refuse a change that another member has forwarded, the leader adds an entry
- * with the reason. This entry changes no member. Earlier releases report an
+ * with the reason. This entry changes no member. Releases up to 0.4 report an
  * error to their clients when they apply this entry.
  *
  * Counterpart: etcd server/etcdserver server.go, mayRemoveMember, mayAddMember.

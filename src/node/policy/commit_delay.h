@@ -16,7 +16,7 @@
  * the leader announces its stored entries [raft-rules FC-1]. This costs a
  * message, and reads must wait for announced entries. Therefore a follower
  * requests announcements only while its clients write or watch, and only if its
- * leader is distant. Earlier releases neither make nor heed such requests.
+ * leader is distant. Releases up to 0.5 neither make nor heed such requests.
  *
  * Counterpart: none in etcd, which sends each commit index at once. */
 

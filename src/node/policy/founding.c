@@ -284,8 +284,8 @@ void founding_begin_level(struct raftnode *rn, const struct raft_entry *e)
         return; /* two leaders have proposed the level */
     }
     rn->membership.identity.level = level;
-    /* Take a snapshot, so that older releases refuse to start with this data.
-     * If the cluster is new, identity_apply requests the first snapshot. */
+    /* Take a snapshot, so that release 0.1 refuses to start with this data. If
+     * the cluster is new, identity_apply requests the first snapshot. */
     rn->take.is_wanted |= !is_new;
     rn->machine.begin_level_3(rn->machine.ctx, is_new);
 }

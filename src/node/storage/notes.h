@@ -3,7 +3,7 @@
  * A note is a file with one number, in 16 hexadecimal digits. The node needs
  * the number after a restart, but cannot read it from the log.
  *
- * etcd's raftexample and earlier releases ignore these files. */
+ * etcd's raftexample and releases up to 0.2 ignore these files. */
 
 #ifndef SRC_NODE_STORAGE_NOTES_H
 #define SRC_NODE_STORAGE_NOTES_H

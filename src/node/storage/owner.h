@@ -9,8 +9,8 @@
  * a warning.
  *
  * The first line of the file has one digit: the level that was the default when
- * the directory was created, or 0 if unknown. Earlier releases read only this
- * digit, and etcd's raftexample ignores the file. The second line has the
+ * the directory was created, or 0 if unknown. Releases 0.2 to 0.4 read only
+ * this digit, and etcd's raftexample ignores the file. The second line has the
  * owner, and a checksum. Without a valid second line, the owner is unknown. */
 
 #ifndef SRC_NODE_STORAGE_OWNER_H
