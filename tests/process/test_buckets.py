@@ -18,6 +18,11 @@ from test_commands import client_url, finish, start_command
 NO_TMP = {"TMPDIR": "/nonexistent"}
 
 
+def state_in(backup):
+    """Cut off the first block, which has the time of the backup, and the checksum that covers it."""
+    return backup[512:-32]
+
+
 class BrokenMember(BaseHTTPRequestHandler):
     """A member that seems healthy, and sends server.lines as its backup."""
 
@@ -102,7 +107,7 @@ class Buckets(unittest.TestCase):
         self.backup("s3://b/copied")
         self.bucket.denied = {"GET", "DELETE"}
         said = self.backup("s3://b/f", **NO_TMP)
-        self.assertEqual(self.bucket.objects["f"], self.bucket.objects["copied"])
+        self.assertEqual(state_in(self.bucket.objects["f"]), state_in(self.bucket.objects["copied"]))
         self.assertIn("%.1f KiB" % (len(self.bucket.objects["f"]) / 1024), said)
         self.assertIn("already exists", self.backup("s3://b/f", status=1, **NO_TMP))
         names = [self.backup("s3://b/p/", **env).split(": ")[0].split("-") for env in ({}, NO_TMP)]
@@ -126,7 +131,7 @@ class Buckets(unittest.TestCase):
         said = self.command("backup", url + "," + client_url(self.cluster[1]), "s3://b/f", **NO_TMP)
         self.assertIn("disk on fire", said)
         self.backup("s3://b/copied")
-        self.assertEqual(self.bucket.objects["f"], self.bucket.objects["copied"])
+        self.assertEqual(state_in(self.bucket.objects["f"]), state_in(self.bucket.objects["copied"]))
 
     def test_streamed_backup_that_cannot_be_restored_replaces_none(self):
         self.assertEqual(self.cluster[1].put("/k", "swordfish").status, 204)
