@@ -298,6 +298,10 @@ void format_attributes(struct out *o, struct bytes attributes)
         out_number(o, "id", ", ", m.id);
         out_bytes(o, "name", " is ", m.name);
         out_bytes(o, "client_urls", " at ", m.client_urls);
+        out_maybe_number(o, "release", " with release 0.", m.abilities.release);
+        out_maybe_number(o, "max_data", " and max_data ", m.abilities.max_data);
+        out_maybe_number(o, "room", NULL, m.abilities.room);
+        out_maybe_number(o, "disk", NULL, m.abilities.disk);
         out_close(o, "}");
     }
     out_close(o, n > 0 ? "]" : "");

@@ -79,7 +79,7 @@ int user_changes_apply(struct kv_machine *m, const struct command *command,
     }
     buf_release(&author);
     buf_release(&line);
-    /* Take a snapshot, so that earlier releases refuse this data, and a
+    /* Take a snapshot, so that release 0.2 refuses this data, and a
      * restarted node requires authentication at once. */
     bool has_first_users = !had_users && kvstore_users(m->store) != NULL;
     bool enables_auth = rc == 0 && c->kind == AUTH_ENABLE;

@@ -100,7 +100,6 @@ class Metrics(unittest.TestCase):
     def test_members_that_are_down(self):
         with TimedCluster(3) as c:
             lead = c.wait_leader()
-            # Before the first user is added, all members must be running.
             self.assertEqual(lead.http("POST", "/v3/auth/user/add", json.dumps(USER)).status, 200)
 
             def figure(name):

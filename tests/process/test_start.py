@@ -98,16 +98,6 @@ class EarlyRequests(unittest.TestCase):
                     self.assertIn("leader", pending(c[1]))
             self.assertEqual(c[1].stop(), 0)
 
-    def test_member_that_is_down_is_named(self):
-        with Cluster(3, NO_TIMEOUTS) as c:
-            wait_ready(c.nodes)
-            for node in c.nodes:
-                node.kill()
-            for node in c.nodes[:2]:
-                node.start()
-            r = c[1].http("POST", "/v3/auth/role/add", json.dumps({"name": "r"}))
-            self.assertIn(b"member 3 is not connected", r.body)
-
 
 def takes_http2(node):
     with node.conn() as conn:

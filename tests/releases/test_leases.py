@@ -3,7 +3,7 @@
 import unittest
 
 import clock
-from cluster import BINARY, wait_for
+from cluster import BINARY
 from released import Releases, cluster_of, since
 
 prepare = clock.prepare
@@ -15,13 +15,6 @@ RENEWED, FORGOTTEN = 7, 8  # ids of leases
 class Leases(Releases):
     def left(self, node, lease):
         return int(node.call("lease/timetolive", ID=lease)["TTL"])
-
-    def hand_over(self, c, node):
-        c.wait_caught_up()
-        leader = c.wait_leader()
-        if leader is not node:
-            leader.call("maintenance/transfer-leadership", targetID=node.id)
-        wait_for(lambda: c.leader() is node, "the new leader")
 
     def use_up_half(self, c):
         """Upgrade two nodes, and let node 1 log that half of both leases is left."""

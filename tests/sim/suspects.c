@@ -5,6 +5,7 @@
 #include "proto/command.h"
 #include "src/kv/alarms.h"
 #include "src/machine/machine.h"
+#include "src/node/members/members.h"
 #include "src/node/propose.h"
 #include "src/node/state.h"
 #include "tests/sim/world.h"
@@ -24,11 +25,10 @@ static void set_alarm(struct sim *s, struct host *leader, uint64_t id,
 void suspects_strike(struct sim *s, struct host *m)
 {
     struct host *leader = sim_leader(s);
-    char why[LEVEL_TEXT_MAX];
 
     if (leader == NULL ||
         !kvstore_has_revisions(machine_store(leader->n.node)) ||
-        !machine_can_have_alarms(leader->n.node, why)) {
+        !members_can(leader->n.node, FEATURE_ALARMS, NULL)) {
         return;
     }
     fault_note(s, m, "gets the alarm CORRUPT", 0);

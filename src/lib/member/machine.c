@@ -1,10 +1,10 @@
 /* Turns writes into entries, and passes committed entries to the program's
  * `apply`, except for repetitions and those that its state has already. */
 
-#include "proto/hello.h"
 #include "src/base/alloc.h"
 #include "src/lib/member/entry.h"
 #include "src/lib/member/program.h"
+#include "src/node/members/members.h"
 #include "src/node/services.h"
 
 /* Longest time for applying commands in one turn. */
@@ -12,8 +12,6 @@
 
 /* Number of failures of save() in a row that is reported as a problem. */
 #define UNSAVED_MAX 3
-
-#define ONCE_RELEASE 6 /* earlier ones end at an ENTRY_ONCE */
 
 /* No log has this level, so such a write always goes through check_level. */
 #define LEVEL_TO_CHECK UINT8_MAX
@@ -32,18 +30,11 @@ static bool is_once_new(const struct program *p)
     return p->o.once && p->once.n == 0;
 }
 
-const char *member_why_not_once(const struct raftnode *rn)
+const char *member_why_no_writes(const struct raftnode *rn)
 {
-    const struct roster *roster = raftnode_roster(rn);
-    size_t n = is_once_new(program_of(rn)) ? roster_size(roster) : 0;
-    struct hello h;
-
-    for (size_t i = 0; i < n; i++) {
-        if (raftnode_peer_hello(rn, roster_at(roster, i).id, &h) &&
-            h.release < ONCE_RELEASE) {
-            return "writes with the option once need release 0.6 of the "
-                   "library on all members";
-        }
+    if (is_once_new(program_of(rn)) && !members_can(rn, FEATURE_ONCE, NULL)) {
+        return "writes with the option once need release 0.6 of the library on "
+               "all members, and one is older or has not connected yet";
     }
     return NULL;
 }
@@ -54,7 +45,7 @@ static int check_level(struct raftnode *rn, struct request *req)
 {
     (void)req;
     return raftnode_applied(rn).level < CLUSTER_LEVEL_COMMANDS ||
-                   member_why_not_once(rn) != NULL
+                   member_why_no_writes(rn) != NULL
                ? ERR_LEVEL
                : 0;
 }
@@ -293,7 +284,7 @@ const char *member_problem(const struct raftnode *rn)
                          "has the same one"
            : p->n_unsaved >= UNSAVED_MAX ? p->unsaved.text
            : p->report->is_behind        ? "this member is far behind its group"
-                                         : member_why_not_once(rn);
+                                         : member_why_no_writes(rn);
 }
 
 /* --- start and end --- */

@@ -64,8 +64,10 @@ struct member_write {
     struct list link; /* in the list of writes that may be repeated */
 };
 
-/* Return why the option `once` prevents writes for now, or NULL. Static. */
-const char *member_why_not_once(const struct raftnode *rn);
+/* Release 0.5 stops at an entry of the option `once`, so the first such write
+ * needs a later release on all members. While this prevents writes, return a
+ * static text that says so. Otherwise return NULL. */
+const char *member_why_no_writes(const struct raftnode *rn);
 
 void member_write_init(struct member_write *w);
 

@@ -1,14 +1,17 @@
-/* Replicates the names of members and their URLs for clients. The log contains
- * both, so that every member can list them, even for members that are down.
+/* Replicates the attributes of members: their names, their URLs for clients,
+ * and their abilities (proto/features.h). The log contains them, so that every
+ * member knows them even for members that are down.
  *
- * Each member announces its name and URLs to the others (proto/hello.h). If
- * they differ from those in the log, the leader writes them to the log. The
- * entry is a membership change without effect, so that earlier releases ignore
- * the names in it.
+ * Each member announces its attributes to the others (proto/hello.h). If they
+ * differ from those in the log, the leader writes them to the log. The entry is
+ * a membership change without effect, so that releases up to 0.2 can apply it.
  *
- * A snapshot of an earlier release contains no names. A node that starts from
- * such a snapshot, for example after an upgrade, announces how many names it
- * has. The leader then writes all names again.
+ * A leader of releases 0.3 to 0.7 writes names without abilities. This clears
+ * the abilities of those members, until a newer leader writes them again.
+ *
+ * A snapshot of release 0.2 or earlier contains no names. A node that starts
+ * from such a snapshot, for example after an upgrade, announces how many names
+ * it has. The leader then writes all attributes again.
  *
  * Counterpart: etcd server/etcdserver server.go, publishV3.
  * Differs: the leader does this for all members, so followers propose
@@ -33,6 +36,25 @@ static bool is_named(const struct roster_member *m)
     return m->name[0] != '\0' || m->client_urls[0] != '\0';
 }
 
+/* Return what the log has recorded about a member. The texts are borrowed from
+ * the roster. */
+static struct member_attributes recorded(const struct raftnode *rn,
+                                         const struct roster_member *m)
+{
+    return (struct member_attributes){
+        .id = m->id,
+        .name = text_bytes(m->name),
+        .client_urls = text_bytes(m->client_urls),
+        .abilities = roster_abilities(&rn->roster, m->id),
+    };
+}
+
+static bool is_empty(const struct member_attributes *a)
+{
+    return a->name.len == 0 && a->client_urls.len == 0 &&
+           a->abilities.release == 0;
+}
+
 uint64_t attributes_known(const struct raftnode *rn)
 {
     uint64_t n = 0;
@@ -45,24 +67,23 @@ uint64_t attributes_known(const struct raftnode *rn)
     return n;
 }
 
-/* --- log entry with names and URLs of members --- */
+/* --- attributes in log entries and snapshots --- */
 
 void attributes_apply(struct raftnode *rn, struct bytes in)
 {
     struct member_attributes m;
 
     while (attributes_take(&in, &m)) {
-        if (m.name.len + m.client_urls.len == 0 &&
-            !roster_has(&rn->roster, m.id)) {
-            /* A removed member has an id, but neither a name nor URLs
-             * (attributes_save). */
+        if (is_empty(&m) && !roster_has(&rn->roster, m.id)) {
+            /* A removed member has only an id (attributes_save). */
             roster_remove(&rn->roster, m.id);
         }
         roster_set_attributes(&rn->roster, m.id, m.name, m.client_urls);
+        roster_set_abilities(&rn->roster, m.id, m.abilities);
     }
 }
 
-/* Save the names and URLs. Also save the ids of removed members, which no new
+/* Save the attributes. Also save the ids of removed members, which no new
  * member may get. */
 void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap)
 {
@@ -70,11 +91,10 @@ void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap)
 
     for (size_t i = 0; i < roster_size(&rn->roster); i++) {
         struct roster_member m = roster_at(&rn->roster, i);
+        struct member_attributes a = recorded(rn, &m);
 
-        if (is_named(&m)) {
-            attributes_put(
-                &b, &(struct member_attributes){m.id, text_bytes(m.name),
-                                                text_bytes(m.client_urls)});
+        if (!is_empty(&a)) {
+            attributes_put(&b, &a);
         }
     }
     for (size_t i = 0; i < rn->roster.n_removed; i++) {
@@ -88,7 +108,7 @@ void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap)
     buf_release(&b);
 }
 
-/* --- proposing names and URLs of members, on the leader --- */
+/* --- proposing the attributes of members, on the leader --- */
 
 /* Return whether the leader must write the names of all members to the log
  * again. This is the case if one member has lacked some of the names for too
@@ -113,26 +133,56 @@ static bool is_repeat_due(struct raftnode *rn)
            PATIENCE * rn->cfg.election_ticks;
 }
 
-/* Append the name and the client URLs of a member to `b` if they differ from
- * the log, or if `repeats` is set. */
+/* Return the abilities that the log should have for the sender of `h`. The room
+ * on a volume keeps changing, so we record it only if it is what limits the
+ * member's data. */
+static struct abilities abilities_to_record(const struct hello *h)
+{
+    struct abilities a = hello_abilities(h);
+
+    if (a.disk != a.max_data) {
+        a.disk = 0;
+    }
+    return a;
+}
+
+static bool are_equal(const struct member_attributes *a,
+                      const struct member_attributes *b)
+{
+    return bytes_equal(a->name, b->name) &&
+           bytes_equal(a->client_urls, b->client_urls) &&
+           a->abilities.release == b->abilities.release &&
+           a->abilities.max_data == b->abilities.max_data &&
+           a->abilities.room == b->abilities.room &&
+           a->abilities.disk == b->abilities.disk;
+}
+
+/* Append the attributes of a member to `b` if they differ from the log, or if
+ * `repeats` is set. What the member does not announce keeps its recorded value.
+ * Release 0.2, for example, announces no name. */
 static void put_news(struct raftnode *rn, const struct roster_member *m,
                      bool repeats, struct buf *b)
 {
     char urls[HELLO_URL_SIZE + HELLO_MORE_SIZE];
-    struct hello h = {0};
-    bool is_there =
-        rn->peers.hello(rn->peers.ctx, m->id, &h) && h.client_url[0] != '\0';
-    /* A member that runs an earlier release announces no name. Keep its
-     * recorded name. */
-    const char *name = h.name[0] == '\0' ? m->name : h.name;
-    const char *client_urls = is_there ? urls : m->client_urls;
+    const struct member_attributes old = recorded(rn, m);
+    struct member_attributes now = old;
+    struct hello h;
 
-    (void)snprintf(urls, sizeof(urls), "%s%s%s", h.client_url,
-                   h.more_urls[0] == '\0' ? "" : ",", h.more_urls);
-    if ((repeats && is_named(m)) || strcmp(name, m->name) != 0 ||
-        strcmp(client_urls, m->client_urls) != 0) {
-        attributes_put(b, &(struct member_attributes){m->id, text_bytes(name),
-                                                      text_bytes(client_urls)});
+    if (raftnode_peer_hello(rn, m->id, &h)) {
+        if (h.name[0] != '\0') {
+            now.name = text_bytes(h.name);
+        }
+        if (h.client_url[0] != '\0') {
+            (void)snprintf(urls, sizeof(urls), "%s%s%s", h.client_url,
+                           h.more_urls[0] == '\0' ? "" : ",", h.more_urls);
+            now.client_urls = text_bytes(urls);
+        }
+        if (hello_release(&h) != 0) {
+            now.abilities = abilities_to_record(&h);
+        }
+    }
+    if ((repeats && !is_empty(&now)) || !are_equal(&now, &old)) {
+        attributes_put(b, &now);
     }
 }
 

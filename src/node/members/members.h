@@ -5,6 +5,7 @@
 #ifndef SRC_NODE_MEMBERS_MEMBERS_H
 #define SRC_NODE_MEMBERS_MEMBERS_H
 
+#include "proto/features.h"
 #include "src/node/raftnode.h"
 
 /* Name of a small file that exists while this node joins a cluster and must not
@@ -55,6 +56,17 @@ void members_announce_protection(struct raftnode *rn,
 /* Return the highest level (proto/cluster_identity.h) that this node accepts
  * for its cluster. */
 uint64_t members_highest_level(const struct raftnode *rn);
+
+/* Return whether all members have the feature `f`, including those that are
+ * down. If not, and `why` is not NULL, store an explanation for clients there.
+ * It takes up to LEVEL_TEXT_MAX bytes. */
+bool members_can(const struct raftnode *rn, enum feature f, char *why);
+
+/* Get the release and the limits of the member `id`. Returns true if they come
+ * from the member's present hello. Otherwise they come from the log, and are
+ * all 0 if it has no record of the member. */
+bool members_get_abilities(const struct raftnode *rn, uint64_t id,
+                           struct abilities *out);
 
 /* What a member still needs before it can help to form a majority of voters. */
 enum member_lack {

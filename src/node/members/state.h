@@ -267,16 +267,16 @@ void levels_log_waiting(struct raftnode *rn,
                         const struct announced_levels *announced,
                         uint64_t level);
 
-/* --- attributes.c: the names of members, and their URLs for clients --- */
+/* --- attributes.c: names, client URLs and abilities of members --- */
 
-/* If this node leads, write changed names and URLs of members to the log. */
+/* If this node leads, write changed attributes of members to the log. */
 void attributes_tick(struct raftnode *rn);
 
-/* Append the changed names and URLs of members to an entry that the leader is
+/* Append the changed attributes of members to an entry that the leader is
  * going to propose. */
 void attributes_add(struct raftnode *rn, struct buf *entry);
 
-/* attributes_apply reads the names and URLs of members from an entry or a
+/* attributes_apply reads the attributes of members from an entry or a
  * snapshot. attributes_save writes them to a snapshot. */
 void attributes_apply(struct raftnode *rn, struct bytes in);
 void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap);

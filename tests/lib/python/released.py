@@ -86,3 +86,10 @@ class Releases(unittest.TestCase):
         node.start(**flags)
         c.wait_ready()
         c.wait_caught_up()
+
+    def hand_over(self, c, node):
+        c.wait_caught_up()
+        leader = c.wait_leader()
+        if leader is not node:
+            leader.call("maintenance/transfer-leadership", targetID=node.id)
+        wait_for(lambda: c.leader() is node, "the new leader")

@@ -140,7 +140,7 @@ TEST(test_earlier_release)
 
     sim_run(c, 20);
     sim_stop(c, other);
-    c->nodes[other].is_earlier = true;
+    c->nodes[other].release = 2;
     sim_start_now(c, other, false);
     sim_run(c, 20);
     assert_string_equal(sim_node_hello(&c->nodes[other]).name, "");
@@ -156,10 +156,14 @@ TEST(test_encoding)
     struct member_attributes m;
     struct buf b = {0};
 
-    attributes_put(&b, &(struct member_attributes){300, text_bytes("db1"),
-                                                   text_bytes("http://a:1,b")});
-    attributes_put(
-        &b, &(struct member_attributes){301, text_bytes(""), text_bytes("u")});
+    attributes_put(&b, &(struct member_attributes){
+                           .id = 300,
+                           .name = text_bytes("db1"),
+                           .client_urls = text_bytes("http://a:1,b")});
+    attributes_put(&b,
+                   &(struct member_attributes){.id = 301,
+                                               .name = text_bytes(""),
+                                               .client_urls = text_bytes("u")});
     struct bytes in = buf_bytes(&b);
     assert_true(attributes_take(&in, &m));
     assert_int_equal(m.id, 300);

@@ -1,0 +1,66 @@
+/* The features that only some releases have, and what we know about a member in
+ * order to tell whether it has them.
+ *
+ * Members of several releases work together during an upgrade. If one of them
+ * used a feature that another lacks, the other would stop at a log entry that
+ * it cannot read, or give different answers. So code that uses a feature first
+ * asks members_can (src/node/members/members.h). */
+
+#ifndef PROTO_FEATURES_H
+#define PROTO_FEATURES_H
+
+#include "src/base/common.h"
+
+struct hello;
+
+/* Each row has the name of a feature, its name in messages, the first release
+ * that has it (5 means 0.5), and what we do if a member's release is unknown.
+ *
+ * We normally wait until we know the release. The exception is SPELLINGS, which
+ * means that a member finds a key under all spellings of its URL. Without it,
+ * new keys keep their escapes forever, as in "/my%20keys". That would happen in
+ * every upgrade from releases 0.4 to 0.7, whose leaders record no releases. */
+#define FEATURES(X)                                                            \
+    X(ALARMS, "alarms", 3, IF_UNKNOWN_WAIT)                                    \
+    X(USERS, "users and roles", 3, IF_UNKNOWN_WAIT)                            \
+    X(MAX_DATA, "limits in the log", 3, IF_UNKNOWN_WAIT)                       \
+    X(SPELLINGS, "other spellings of keys", 4, IF_UNKNOWN_USE)                 \
+    X(KEY_NAMES, "decoded names of keys", 5, IF_UNKNOWN_WAIT)                  \
+    X(ONCE, "writes with the option once", 6, IF_UNKNOWN_WAIT)
+
+enum feature {
+#define X(name, text, release, if_unknown) FEATURE_##name,
+    FEATURES(X)
+#undef X
+};
+
+enum if_unknown {
+    IF_UNKNOWN_WAIT,
+    IF_UNKNOWN_USE,
+};
+
+/* A row of FEATURES. */
+struct feature_row {
+    const char *text;
+    uint64_t release;
+    enum if_unknown if_unknown;
+};
+
+const struct feature_row *feature_row(enum feature f);
+
+/* What a member can do. It announces this in its hello (hello.h), and the
+ * leader copies it to the log (attributes.h). 0 means unknown in each field. */
+struct abilities {
+    uint64_t release;  /* 5 for release 0.5 */
+    uint64_t max_data; /* limit of the data, in bytes */
+    uint64_t room;     /* bytes of data that fit into its memory */
+    uint64_t disk;     /* bytes of data that fit on its volume */
+};
+
+/* Return the release of the node that has sent `h`, or 0 if `h` does not show
+ * it. A node that runs etcd's example program counts as release 0.1. */
+uint64_t hello_release(const struct hello *h);
+
+struct abilities hello_abilities(const struct hello *h);
+
+#endif /* PROTO_FEATURES_H */
