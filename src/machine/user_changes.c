@@ -89,3 +89,11 @@ int user_changes_apply(struct kv_machine *m, const struct command *command,
     }
     return rc;
 }
+
+bool machine_has_loaded_users(const struct raftnode *rn)
+{
+    const struct kv_machine *m = machine_of(rn);
+
+    return raftnode_applied(rn).index >= m->users_until ||
+           kvstore_has_users_on(m->store);
+}

@@ -39,6 +39,24 @@ class Features(Releases):
                 for node in c.nodes:
                     self.assertEqual(node.call("auth/user/list")["users"], ["anna"])
 
+    def test_upgrade_from_a_snapshot_without_releases(self):
+        """The leader has recorded the releases while node 2 ran the old program, which leaves
+        them out of its snapshots."""
+        for release, old in since("0.6").items():
+            with self.subTest(release), cluster_of(old, {"snapshot_count": 20}) as c:
+                c.start()
+                c.wait_level(3)
+                for node in (c[1], c[3]):
+                    self.go_on_as(c, node, BINARY)
+                self.hand_over(c, c[1])
+                wait_recorded(c)
+                for i in range(60):
+                    self.assertEqual(c[1].put("/a", "%d" % i).status, 204)
+                c[2].wait_snapshots()
+                self.go_on_as(c, c[2], BINARY)
+                self.stop_third(c)
+                c.hurry_until(lambda: add_user(c[2]).status == 200, "the first user")
+
     def test_older_leader_rewrites_a_name(self):
         """The entry of that leader clears the member's release. The others then wait for the
         member, until a leader of this release has recorded it again."""

@@ -9,9 +9,10 @@
  * A leader of releases 0.3 to 0.7 writes names without abilities. This clears
  * the abilities of those members, until a newer leader writes them again.
  *
- * A snapshot of release 0.2 or earlier contains no names. A node that starts
- * from such a snapshot, for example after an upgrade, announces how many names
- * it has. The leader then writes all attributes again.
+ * A snapshot of release 0.7 or earlier contains no abilities, and one of 0.2 or
+ * earlier no names either. A node may start from such a snapshot, for example
+ * after an upgrade. So each node announces how many names and releases it has.
+ * If it lacks some, the leader writes all attributes again.
  *
  * Counterpart: etcd server/etcdserver server.go, publishV3.
  * Differs: the leader does this for all members, so followers propose
@@ -26,9 +27,8 @@
 #include "src/node/propose.h"
 #include "src/node/state.h"
 
-/* Every member stores the names of all members. If one member lacks some names
- * for this number of election timeouts, the leader writes all names to the log
- * again. */
+/* If a member lacks some attributes for this number of election timeouts, the
+ * leader writes all of them to the log again. */
 #define PATIENCE 10
 
 static bool is_named(const struct roster_member *m)
@@ -63,6 +63,18 @@ uint64_t attributes_known(const struct raftnode *rn)
         struct roster_member m = roster_at(&rn->roster, i);
 
         n += is_named(&m);
+    }
+    return n;
+}
+
+uint64_t attributes_recorded(const struct raftnode *rn)
+{
+    uint64_t n = 0;
+
+    for (size_t i = 0; i < roster_size(&rn->roster); i++) {
+        uint64_t id = roster_at(&rn->roster, i).id;
+
+        n += roster_abilities(&rn->roster, id).release != 0;
     }
     return n;
 }
@@ -110,13 +122,21 @@ void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap)
 
 /* --- proposing the attributes of members, on the leader --- */
 
-/* Return whether the leader must write the names of all members to the log
- * again. This is the case if one member has lacked some of the names for too
- * long (PATIENCE). */
+/* Return whether a count in a hello is below our own. A hello has 1 + the
+ * count, or 0 if the sender's release does not count this. */
+static bool is_fewer(uint64_t announced, uint64_t own)
+{
+    return announced > 0 && announced - 1 < own;
+}
+
+/* Return whether the leader must write the attributes of all members to the log
+ * again. This is the case if one member has lacked some of them for too long
+ * (PATIENCE). */
 static bool is_repeat_due(struct raftnode *rn)
 {
     struct members *own = rn->members;
     uint64_t known = attributes_known(rn);
+    uint64_t n_releases = attributes_recorded(rn);
     bool one_lacks_some = false;
 
     for (size_t i = 0; i < roster_size(&rn->roster); i++) {
@@ -124,7 +144,7 @@ static bool is_repeat_due(struct raftnode *rn)
 
         one_lacks_some |=
             rn->peers.hello(rn->peers.ctx, roster_at(&rn->roster, i).id, &h) &&
-            h.named > 0 && h.named - 1 < known;
+            (is_fewer(h.named, known) || is_fewer(h.recorded, n_releases));
     }
     if (!one_lacks_some) {
         own->names_missed_since = rn->now;

@@ -316,6 +316,7 @@ void members_hello(const struct raftnode *rn, struct hello *out)
         .binds = 1,
         .supports_users = true,
         .named = attributes_known(rn) + 1,
+        .recorded = attributes_recorded(rn) + 1,
         .checked = rn->report.checked,
         .sum = rn->report.sum,
         .keys = rn->report.keys,

@@ -284,6 +284,9 @@ void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap);
 /* Return the number of members with a recorded name or client URL. */
 uint64_t attributes_known(const struct raftnode *rn);
 
+/* Return the number of members with a recorded release. */
+uint64_t attributes_recorded(const struct raftnode *rn);
+
 /* --- addresses.c: where members are dialed, and how they move --- */
 
 void addresses_init(struct raftnode *rn);

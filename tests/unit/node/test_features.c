@@ -239,7 +239,21 @@ TEST(test_older_leader_clears_the_record)
     expect_all_usable(c);
 }
 
-/* These are the beginnings of the hellos that the releases really send. */
+/* A follower is upgraded, and starts from its snapshot of release 0.7. It gets
+ * the records from the leader, even the one of a member that is down. */
+TEST(test_lost_records_come_again)
+{
+    struct sim_cluster *c = begin(HELLO_RELEASE);
+
+    stop(c, 3);
+    struct raftnode *follower = c->nodes[3 - settle(c)].node;
+
+    roster_set_abilities(&follower->roster, 3, (struct abilities){0});
+    assert_false(members_can(follower, FEATURE_USERS, NULL));
+    sim_run(c, 150);
+    expect_all_usable(c);
+}
+
 TEST(test_release_of_a_hello)
 {
 #define BEGIN "takes=3 process=0123456789abcdef level="
