@@ -12,6 +12,22 @@ static bool may_mean_other_cluster(const struct reading *r)
     return r->all->catalog->is_whole && r->q->own.cluster == NULL;
 }
 
+/* Return whether the hidden file `f` shows that `run` is a trial, which must
+ * yield to the cluster that it was restored from. */
+static bool shows_trial(const struct reading *r, const struct archive_file *f,
+                        const struct run *run)
+{
+    const struct head_parent *origin = run->origin;
+
+    /* Members that have served a restored state must not take it back. */
+    if (r->q->is_member != NULL || origin == NULL) {
+        return false;
+    }
+    return archive_is_below(f->name, origin->cluster) &&
+           f->to.revision > origin->point.revision &&
+           run_is_unwritten(r->all, run);
+}
+
 /* Return whether the hidden file `f` may be newer than a state of `run`. */
 static bool may_be_newer(const struct reading *r, const struct archive_file *f,
                          const struct run *run, uint64_t revision,
@@ -20,10 +36,13 @@ static bool may_be_newer(const struct reading *r, const struct archive_file *f,
     if (archive_is_below(f->name, run->cluster)) {
         return f->to.revision > revision || f->until >= until;
     }
-    /* Another cluster is out of the question if it had ended before ours began,
-     * or before ours wrote its last base. */
-    return may_mean_other_cluster(r) && f->until >= run->began &&
-           f->until >= run->last_base;
+    if (!may_mean_other_cluster(r)) {
+        return false;
+    }
+    /* Unless ours is a trial, another cluster is out of the question if it had
+     * ended before ours began, or before ours wrote its last base. */
+    return (f->until >= run->began && f->until >= run->last_base) ||
+           shows_trial(r, f, run);
 }
 
 /* Return whether the query asks for a moment that the files have passed, so

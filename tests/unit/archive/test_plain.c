@@ -257,3 +257,28 @@ TEST(test_a_fork_with_an_unknown_key_gives_no_older_state)
     assert_int_equal(read_keyed((struct archive_query){.dir = "ar"}, LAST),
                      ERR_ARCHIVE_KEY);
 }
+
+/* With both keys, the trial would yield to the later write of its parent. */
+TEST(test_a_trial_is_not_the_last_state_if_its_parent_is_hidden)
+{
+    struct process *parent = found();
+    struct process *trial = restore(BANK, parent, 1000);
+
+    put(parent, 20, "2");
+    finish(parent, 30);
+    write_base(trial, 100);
+    finish(trial, 100);
+    encrypt_folder(parent, KEY_B);
+    encrypt_folder(trial, KEY_A);
+    assert_int_equal(read_keyed((struct archive_query){.dir = "ar"}, LAST),
+                     ERR_ARCHIVE_KEY);
+    assert_int_equal(got.n_choices, 1);
+    expect_keyed("ar/" BANK, LAST, "1");
+
+    struct process *used = start(BANK, trial);
+
+    put(used, 110, "3");
+    finish(used, 120);
+    encrypt_folder(used, KEY_A);
+    expect_keyed("ar", LAST, "3");
+}
