@@ -79,7 +79,7 @@ int user_changes_apply(struct kv_machine *m, const struct command *command,
     }
     buf_release(&author);
     buf_release(&line);
-    /* Take a snapshot, so that earlier releases refuse this data, and a
+    /* Take a snapshot, so that release 0.2 refuses this data, and a
      * restarted node requires authentication at once. */
     bool has_first_users = !had_users && kvstore_users(m->store) != NULL;
     bool enables_auth = rc == 0 && c->kind == AUTH_ENABLE;
@@ -88,4 +88,12 @@ int user_changes_apply(struct kv_machine *m, const struct command *command,
         raftnode_schedule_snapshot(m->rn);
     }
     return rc;
+}
+
+bool machine_has_loaded_users(const struct raftnode *rn)
+{
+    const struct kv_machine *m = machine_of(rn);
+
+    return raftnode_applied(rn).index >= m->users_until ||
+           kvstore_has_users_on(m->store);
 }

@@ -310,7 +310,7 @@ static void explain_damaged_log(const struct options *o, int rc,
 {
     struct buf dir = {0};
 
-    text_put_shell_word(&dir, o->data_dir);
+    text_put_shell_word(&dir, o->data_dir != NULL ? o->data_dir : "DATA-DIR");
     (void)errmsg_add_advice(
         em, rc,
         ": run %s. If this is the only member, restore a backup "

@@ -1,4 +1,4 @@
-/* Checks that all members which know an epoch agree on its writes (I48). The
+/* Checks that all members which know an epoch agree on its writes (I49). The
  * comparison of histories relies on this: a member that counted one write more
  * than its peers would seem to have a write that they lack.
  *
@@ -18,7 +18,7 @@ static void check_epoch_at(struct checker *k, const struct sim_node *n,
         *known = *e;
     }
     if (known->id != e->id || known->n_writes != e->n_writes) {
-        checker_fail(k, "I48",
+        checker_fail(k, "I49",
                      "at index %" PRIu64 ", node %" PRIu64 " has %" PRIu64
                      " writes in epoch %" PRIx64
                      ", but another node has %" PRIu64 " in epoch %" PRIx64,
