@@ -1,4 +1,4 @@
-/* Compares the lineages of two reports. tests/model/histories.py has a model.
+/* Compares the lineages of two reports. tests/model/histories/ has a model.
  *
  * Archives have no epochs, and neither have the files and the reports of the
  * releases up to 0.7. So each question also has an answer for two reports that
