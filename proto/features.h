@@ -16,17 +16,21 @@ struct hello;
 /* Each row has the name of a feature, its name in messages, the first release
  * that has it (5 means 0.5), and what we do if a member's release is unknown.
  *
- * We normally wait until we know the release. The exception is SPELLINGS, which
- * means that a member finds a key under all spellings of its URL. Without it,
- * new keys keep their escapes forever, as in "/my%20keys". That would happen in
- * every upgrade from releases 0.4 to 0.7, whose leaders record no releases. */
+ * We normally wait until we know the release. There are two exceptions:
+ *
+ * - SPELLINGS means that a member finds a key under all spellings of its URL.
+ *   Without it, new keys keep their escapes forever, as in "/my%20keys". That
+ *   would happen in every upgrade from releases 0.4 to 0.7, whose leaders
+ *   record no releases.
+ * - A program that sets ONCE uses it for every write. It must be able to write
+ *   as soon as a majority of its new group has started. */
 #define FEATURES(X)                                                            \
     X(ALARMS, "alarms", 3, IF_UNKNOWN_WAIT)                                    \
     X(USERS, "users and roles", 3, IF_UNKNOWN_WAIT)                            \
     X(MAX_DATA, "limits in the log", 3, IF_UNKNOWN_WAIT)                       \
     X(SPELLINGS, "other spellings of keys", 4, IF_UNKNOWN_USE)                 \
     X(KEY_NAMES, "decoded names of keys", 5, IF_UNKNOWN_WAIT)                  \
-    X(ONCE, "writes with the option once", 6, IF_UNKNOWN_WAIT)
+    X(ONCE, "writes with the option once", 6, IF_UNKNOWN_USE)
 
 enum feature {
 #define X(name, text, release, if_unknown) FEATURE_##name,

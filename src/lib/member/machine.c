@@ -34,7 +34,7 @@ const char *member_why_no_writes(const struct raftnode *rn)
 {
     if (is_once_new(program_of(rn)) && !members_can(rn, FEATURE_ONCE, NULL)) {
         return "writes with the option once need release 0.6 of the library on "
-               "all members, and one is older or has not connected yet";
+               "all members";
     }
     return NULL;
 }

@@ -319,6 +319,22 @@ TEST(test_once_goes_by_the_release_of_a_member_that_is_down)
     }
 }
 
+TEST(test_once_does_not_wait_for_a_member_that_has_never_connected)
+{
+    begin(1, (struct sim_options){.n = 3});
+    r.is_once = true;
+    start();
+    stop(3);
+    assert_int_equal(sim_elect(&r.c), 1);
+    sim_run(&r.c, 20);
+    while (r.n_commands == 0) {
+        begin_request(&r.clients[0], 1);
+        sim_run(&r.c, 2);
+    }
+    assert_true(r.is_confirmed[1]);
+    end();
+}
+
 /* A crash leaves the state on disk ahead of the commit index. As leader, this
  * member cannot commit without a follower that needs a new snapshot. */
 TEST(test_leader_with_a_later_state_sends_a_snapshot)

@@ -99,8 +99,10 @@ static void expect_all_usable(struct sim_cluster *c)
 static void expect_unknown(struct sim_cluster *c, const char *reason)
 {
     for_each_row (i, features) {
-        expect(c, features[i],
-               features[i] == FEATURE_SPELLINGS ? NULL : reason);
+        bool is_used =
+            features[i] == FEATURE_SPELLINGS || features[i] == FEATURE_ONCE;
+
+        expect(c, features[i], is_used ? NULL : reason);
     }
 }
 
