@@ -64,6 +64,11 @@ bool report_was_written(const struct seat_report *r)
     return r->lineage.has_earlier_writes || count_writes(&r->lineage, 0) > 0;
 }
 
+bool report_lists(const struct seat_report *r, const char *url)
+{
+    return seat_list_find(&r->list, url) != NULL;
+}
+
 bool report_has_majority(const struct seat_report *r,
                          const struct seat_list *list)
 {

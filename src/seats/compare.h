@@ -30,6 +30,9 @@ bool report_is_loading(const struct seat_report *r);
 /* Return whether a client may ever have written to the store of `r`. */
 bool report_was_written(const struct seat_report *r);
 
+/* Return whether `url` is in the --members of `r`. */
+bool report_lists(const struct seat_report *r, const char *url);
+
 /* Return whether the voters of `r` have most of the seats in `list`. */
 bool report_has_majority(const struct seat_report *r,
                          const struct seat_list *list);

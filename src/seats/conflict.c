@@ -8,10 +8,20 @@
 
 #include "src/seats/waiting_internal.h"
 
-/* One way out: the history of `kept` replaces that of `lost`. */
+/* What the operator has to do for a way. */
+enum step {
+    STEP_RECOVER,     /* run recover --choose on a node of the kept history */
+    STEP_EMPTY,       /* empty the other nodes, so that they join it */
+    STEP_DELETE_COPY, /* the lost node is a copy, and its original runs */
+    STEP_REPAIR,      /* the kept files are damaged */
+};
+
+/* One way out: the history of `kept` replaces that of `lost`. A recovery also
+ * replaces all other histories that it can see, and needs no `lost`. */
 struct way {
     const struct contact *kept;
     const struct contact *lost;
+    enum step step;
 };
 
 /* --- the machines of a history --- */
@@ -61,66 +71,6 @@ static const struct contact *find_best(const struct contacts *all,
     return best;
 }
 
-/* --- what a way gives up --- */
-
-struct loss {
-    struct own_writes writes;
-    uint64_t n_unsure;
-};
-
-static struct loss loss_of(const struct contacts *all, struct way way)
-{
-    const struct seat_report *kept = contact_shown(way.kept);
-    const struct seat_report *lost = contact_shown(way.lost);
-
-    if (!report_has_history(lost)) { /* its files are damaged */
-        return (struct loss){.writes = {1, .is_uncounted = true}};
-    }
-    struct side side = sides_of(all, lost);
-    struct loss loss = {.writes = report_own_writes(side.newest, kept)};
-
-    for_each_contact (c, all) {
-        const struct seat_report *r = contact_shown(c);
-
-        /* The unconfirmed entries of a node that lags are already counted. */
-        if (is_only_of(c, way.lost, way.kept) &&
-            r->last_index > side.newest->commit) {
-            uint64_t n_later = r->last_index - side.newest->commit;
-
-            loss.n_unsure =
-                max_u64(loss.n_unsure, min_u64(r->n_unsure, n_later));
-        }
-    }
-    return loss;
-}
-
-static uint64_t weight_of(struct loss loss)
-{
-    if (loss.writes.is_uncounted) {
-        return UINT64_MAX;
-    }
-    return loss.writes.n + min_u64(loss.n_unsure, UINT64_MAX - loss.writes.n);
-}
-
-void conflict_put_loss(const struct contacts *all, const struct contact *kept,
-                       const struct contact *lost, struct buf *out)
-{
-    struct loss loss = loss_of(all, (struct way){kept, lost});
-
-    if (loss.writes.is_uncounted) {
-        (void)buf_append_str(out, "an unknown number of writes");
-    } else if (loss.writes.n == 1) {
-        (void)buf_append_str(out, "1 write");
-    } else {
-        (void)buf_printf(out, "%" PRIu64 " writes", loss.writes.n);
-    }
-    if (loss.n_unsure > 0 && !loss.writes.is_uncounted) {
-        (void)buf_printf(out, " and up to %" PRIu64 " more", loss.n_unsure);
-    }
-    (void)buf_append_str(out, " on ");
-    put_names(all, lost, kept, out);
-}
-
 /* --- the step that a way needs --- */
 
 /* Return whether the history of way.kept goes on by itself. The other nodes
@@ -133,6 +83,9 @@ static bool needs_no_recovery(const struct contacts *all, struct way way)
     if (kept->commit == 0) {
         return true; /* release 0.6 has no --choose */
     }
+    if (sides_is_serving(all, kept)) {
+        return true; /* it would refuse the command */
+    }
     if (way.kept->r.state == 0 || sides_of(all, kept).n_present == 0) {
         return false;
     }
@@ -140,11 +93,35 @@ static bool needs_no_recovery(const struct contacts *all, struct way way)
            sides_judge(all, kept, lost) == OUTCOME_WINS;
 }
 
-/* A node that does not list the kept one would never learn of the choice. */
-static bool would_obey(struct way way)
+static enum step choose_step(const struct contacts *all, struct way way)
 {
-    return seat_list_find(&contact_shown(way.lost)->list, way.kept->url) !=
-           NULL;
+    if (way.kept->seat == NULL && way.kept != all->self) {
+        return STEP_DELETE_COPY;
+    }
+    if (!report_has_history(contact_shown(way.kept))) {
+        return STEP_REPAIR;
+    }
+    if (way.lost->seat == NULL) {
+        return STEP_RECOVER;
+    }
+    /* A node that does not list the kept one would never learn of a recovery.
+     */
+    if (!report_lists(contact_shown(way.lost), way.kept->url) ||
+        needs_no_recovery(all, way)) {
+        return STEP_EMPTY;
+    }
+    return STEP_RECOVER;
+}
+
+static struct way make_way(const struct contacts *all,
+                           const struct contact *kept,
+                           const struct contact *lost)
+{
+    struct way way = {.kept = kept, .lost = lost};
+
+    ASSERT(kept != lost);
+    way.step = choose_step(all, way);
+    return way;
 }
 
 static void put_recovery(const struct contacts *all, struct way way,
@@ -155,8 +132,7 @@ static void put_recovery(const struct contacts *all, struct way way,
     (void)buf_printf(out, "run on %s: ", best->name);
     in_place_put_command(contact_shown(best), out);
     (void)buf_append_str(out, " --choose");
-    if (way.lost->seat != NULL &&
-        sides_is_serving(all, contact_shown(way.lost))) {
+    if (sides_find_serving_rival(all, contact_shown(best)) != NULL) {
         (void)buf_append_str(out, " --force");
     }
 }
@@ -164,18 +140,142 @@ static void put_recovery(const struct contacts *all, struct way way,
 static void put_step(const struct contacts *all, struct way way,
                      struct buf *out)
 {
-    if (way.kept->seat == NULL && way.kept != all->self) {
-        (void)buf_printf(out, "stop %s, and delete its copy", way.lost->name);
-    } else if (!report_has_history(contact_shown(way.kept))) {
-        (void)buf_append_str(out, "restore or repair its files");
-    } else if (way.lost->seat == NULL ||
-               (would_obey(way) && !needs_no_recovery(all, way))) {
+    switch (way.step) {
+    case STEP_RECOVER:
         put_recovery(all, way, out);
-    } else {
+        return;
+    case STEP_EMPTY:
         (void)buf_append_str(out, "restart ");
         put_names(all, way.lost, way.kept, out);
         (void)buf_append_str(out, " with an empty directory");
+        return;
+    case STEP_DELETE_COPY:
+        (void)buf_printf(out, "stop %s, and delete its copy", way.lost->name);
+        return;
+    case STEP_REPAIR:
+        (void)buf_append_str(out, "restore or repair its files");
+        return;
     }
+    UNREACHABLE();
+}
+
+/* --- what a way gives up --- */
+
+static bool is_given_up(const struct contacts *all, struct way way,
+                        const struct contact *c)
+{
+    if (way.lost != NULL && is_only_of(c, way.lost, way.kept)) {
+        return true;
+    }
+    return way.step == STEP_RECOVER &&
+           sides_would_lose(all, c, contact_shown(way.kept));
+}
+
+/* A way may give up several histories. We name each of them once, by the first
+ * node that has committed most. Return whether `c` is such a node. */
+static bool stands_for_loss(const struct contacts *all, struct way way,
+                            const struct contact *c)
+{
+    uint64_t commit = contact_shown(c)->commit;
+    bool is_before = true;
+
+    for_each_contact (other, all) {
+        uint64_t its = contact_shown(other)->commit;
+
+        if (other == c) {
+            is_before = false;
+        } else if ((its > commit || (its == commit && is_before)) &&
+                   has_history_of(other, c) && is_given_up(all, way, other)) {
+            return false;
+        }
+    }
+    return is_given_up(all, way, c);
+}
+
+struct loss {
+    struct own_writes writes;
+    uint64_t n_unsure;
+};
+
+/* Return what the history of `lost` has, and that of `kept` lacks. */
+static struct loss loss_of(const struct contacts *all,
+                           const struct contact *lost,
+                           const struct contact *kept)
+{
+    if (!report_has_history(contact_shown(lost))) { /* its files are damaged */
+        return (struct loss){.writes = {1, .is_uncounted = true}};
+    }
+    const struct seat_report *newest = sides_of(all, contact_shown(lost)).newest;
+    struct loss loss = {.writes = report_own_writes(newest, contact_shown(kept))};
+
+    for_each_contact (c, all) {
+        const struct seat_report *r = contact_shown(c);
+
+        /* The unconfirmed entries of a node that lags are already counted. */
+        if (is_only_of(c, lost, kept) && r->last_index > newest->commit) {
+            uint64_t n_later = r->last_index - newest->commit;
+
+            loss.n_unsure =
+                max_u64(loss.n_unsure, min_u64(r->n_unsure, n_later));
+        }
+    }
+    return loss;
+}
+
+/* Return how many writes a way may give up, or UINT64_MAX if that is unknown.
+ */
+static uint64_t cost_of(const struct contacts *all, struct way way)
+{
+    uint64_t n = 0;
+
+    for_each_contact (c, all) {
+        if (!stands_for_loss(all, way, c)) {
+            continue;
+        }
+        struct loss loss = loss_of(all, c, way.kept);
+
+        if (loss.writes.is_uncounted) {
+            return UINT64_MAX;
+        }
+        n += min_u64(loss.writes.n, UINT64_MAX - n);
+        n += min_u64(loss.n_unsure, UINT64_MAX - n);
+    }
+    return n;
+}
+
+static void put_loss(struct loss loss, struct buf *out)
+{
+    if (loss.writes.is_uncounted) {
+        (void)buf_append_str(out, "an unknown number of writes");
+        return;
+    }
+    (void)buf_printf(out, "%" PRIu64 " write%s", loss.writes.n,
+                     loss.writes.n == 1 ? "" : "s");
+    if (loss.n_unsure > 0) {
+        (void)buf_printf(out, " and up to %" PRIu64 " more", loss.n_unsure);
+    }
+}
+
+static void put_losses(const struct contacts *all, struct way way,
+                       struct buf *out)
+{
+    const char *between = "";
+
+    for_each_contact (c, all) {
+        if (stands_for_loss(all, way, c)) {
+            (void)buf_append_str(out, between);
+            put_loss(loss_of(all, c, way.kept), out);
+            (void)buf_append_str(out, " on ");
+            put_names(all, c, way.kept, out);
+            between = " as well as ";
+        }
+    }
+}
+
+void conflict_put_losses(const struct contacts *all, struct buf *out)
+{
+    ASSERT(report_has_history(&all->self->r));
+    put_losses(all, (struct way){.kept = all->self, .step = STEP_RECOVER}, out);
 }
 
 /* --- the message --- */
@@ -193,7 +293,7 @@ static void put_way(const struct contacts *all, struct way way, struct buf *out)
         last_write_print((struct last_write){r->revision, r->written_at}, out);
     }
     (void)buf_append_str(out, ", and give up ");
-    conflict_put_loss(all, way.kept, way.lost, out);
+    put_losses(all, way, out);
     (void)buf_append_str(out, " (");
     put_step(all, way, out);
     (void)buf_append_byte(out, ')');
@@ -202,13 +302,11 @@ static void put_way(const struct contacts *all, struct way way, struct buf *out)
 void conflict_explain(const struct contacts *all, const struct contact *own,
                       const struct contact *other, struct buf *out)
 {
-    struct way ways[] = {{other, own}, {own, other}};
+    struct way ways[] = {make_way(all, other, own), make_way(all, own, other)};
     bool is_fork =
         reports_same_cluster(contact_shown(own), contact_shown(other));
-    size_t first =
-        weight_of(loss_of(all, ways[1])) < weight_of(loss_of(all, ways[0]));
+    size_t first = cost_of(all, ways[1]) < cost_of(all, ways[0]);
 
-    ASSERT(own != other);
     (void)buf_printf(out, "%s has %s", other->name,
                      is_fork ? "another history" : "data of another cluster");
     if (own != all->self) {
@@ -238,7 +336,7 @@ void waiting_put_warnings(const struct waiting *w, struct buf *lines)
         if (c->seat == NULL || c == w->all.self || c->r.state == 0) {
             continue;
         }
-        bool is_deaf = seat_list_find(&c->r.list, w->cfg.url) == NULL;
+        bool is_deaf = !report_lists(&c->r, w->cfg.url);
 
         if (sides_is_stranger(&w->all, &c->r) ||
             (is_deaf && report_has_history(w->self) &&

@@ -187,7 +187,7 @@ static bool is_running_rival(const struct waiting *w, const struct contact *c)
 {
     return c->r.state == SEAT_RUNNING && report_has_history(w->self) &&
            sides_is_rival(&w->all, c, w->self) &&
-           seat_list_find(&c->r.list, w->cfg.url) != NULL;
+           report_lists(&c->r, w->cfg.url);
 }
 
 /* Our clients wait for these answers, so we ask in each tick where the answer

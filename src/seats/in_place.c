@@ -4,8 +4,8 @@
  * The recovery marks each node that it can see, so that those nodes join the
  * new cluster (proto/lineage.h). If one of them has writes that we lack, the
  * command needs --choose, and says what it gives up. If they serve clients, it
- * also needs
- * --force. Writes that it has not seen are never given up: their node waits. */
+ * also needs --force.
+ * Writes that it has not seen are never given up: their node waits. */
 
 #include "src/archive/survivor.h"
 #include "src/base/alloc.h"
@@ -116,31 +116,57 @@ static bool has_rival(const struct waiting *w)
 /* Each of the next functions checks one thing. It returns false, and appends
  * the reason to `why`, if the request must be refused. */
 
-/* The command must not give up other histories unless it was told to. */
-static bool check_rivals(const struct waiting *w, enum seat_recover request,
-                         struct buf *why)
+/* Return whether we will join the history of the rival `c` anyway. */
+static bool would_join(const struct waiting *w, const struct contact *c)
+{
+    const struct seat_report *r = contact_shown(c);
+
+    return sides_of(&w->all, r).n_present > 0 &&
+           sides_judge(&w->all, r, w->self) == OUTCOME_WINS &&
+           report_may_yield(w->self, r);
+}
+
+/* Only --choose may replace a history that wins, or has writes of its own. */
+static bool check_choice(const struct waiting *w, struct buf *why)
 {
     for_each_contact (c, &w->all) {
         if (!is_rival(w, c)) {
             continue;
         }
-        const struct seat_report *r = contact_shown(c);
-        bool would_join = sides_of(&w->all, r).n_present > 0 &&
-                          sides_judge(&w->all, r, w->self) == OUTCOME_WINS &&
-                          report_may_yield(w->self, r);
-
-        if (!chooses(request) && would_join) {
+        if (would_join(w, c)) {
             (void)buf_printf(why, "%s has recovered the cluster already",
                              c->name);
             return false;
         }
-        if ((!chooses(request) && sides_would_lose(&w->all, c, w->self)) ||
-            (!forces(request) && sides_is_serving(&w->all, r))) {
+        if (sides_would_lose(&w->all, c, w->self)) {
             conflict_explain(&w->all, w->all.self, c, why);
             return false;
         }
     }
     return true;
+}
+
+/* Only --force may stop a history that serves clients. */
+static bool check_force(const struct waiting *w, struct buf *why)
+{
+    const struct contact *c = sides_find_serving_rival(&w->all, w->self);
+
+    if (c != NULL) {
+        conflict_explain(&w->all, w->all.self, c, why);
+    }
+    return c == NULL;
+}
+
+static bool check_rivals(const struct waiting *w, enum seat_recover request,
+                         struct buf *why)
+{
+    if (!has_rival(w)) {
+        return true;
+    }
+    if (!chooses(request) && !check_choice(w, why)) {
+        return false;
+    }
+    return forces(request) || check_force(w, why);
 }
 
 /* A cluster that can elect a leader needs no recovery. Files that cannot run
@@ -235,39 +261,25 @@ static void mark_others(struct waiting *w)
     }
 }
 
-/* Return whether a contact before `c` has the same history, and would lose
- * writes, too. We name each history only once. */
-static bool is_named_already(const struct waiting *w, const struct contact *c)
-{
-    for (const struct contact *b = w->all.self; b != c; b = b->next) {
-        if (sides_would_lose(&w->all, b, w->self) &&
-            reports_on_one_line(contact_shown(b), contact_shown(c))) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Describe and log what the recovery gives up, before it changes anything. */
 static void announce_losses(struct waiting *w, const struct survey *s)
 {
     struct buf *out = &w->recovery.losses;
+    struct buf losses = {0};
 
     buf_reset(out);
-    for_each_contact (c, &w->all) {
-        if (!is_rival(w, c) || !sides_would_lose(&w->all, c, w->self) ||
-            is_named_already(w, c)) {
-            continue;
-        }
-        size_t start = out->len;
-
-        (void)buf_append_str(out, "giving up ");
-        conflict_put_loss(&w->all, w->all.self, c, out);
-        (void)buf_append_str(out, "; the old files stay there, in the folder "
-                                  "before-recover of the data directory");
-        log_warn(w->cfg.lg, "%s", buf_cstr(out) + start);
+    if (has_rival(w)) {
+        conflict_put_losses(&w->all, &losses);
+    }
+    if (losses.len > 0) {
+        (void)buf_printf(out,
+                         "giving up %s; the old files stay there, in the "
+                         "folder before-recover of the data directory",
+                         buf_cstr(&losses));
+        log_warn(w->cfg.lg, "%s", buf_cstr(out));
         (void)buf_append_byte(out, '\n');
     }
+    buf_release(&losses);
     if (find_unknown(s) != NULL) {
         (void)buf_printf(out,
                          "%s was not compared: if it returns with writes that "

@@ -118,6 +118,7 @@ enum outcome sides_judge(const struct contacts *all,
                          const struct seat_report *r,
                          const struct seat_report *other)
 {
+    ASSERT(!reports_on_one_line(r, other));
     struct side own = sides_of(all, r);
     struct side its = sides_of(all, other);
 
@@ -172,4 +173,16 @@ bool sides_would_lose(const struct contacts *all, const struct contact *c,
                       const struct seat_report *r)
 {
     return sides_is_rival(all, c, r) && !report_may_yield(contact_shown(c), r);
+}
+
+const struct contact *sides_find_serving_rival(const struct contacts *all,
+                                               const struct seat_report *r)
+{
+    for_each_contact (c, all) {
+        if (sides_is_rival(all, c, r) && report_lists(contact_shown(c), r->url) &&
+            sides_is_serving(all, contact_shown(c))) {
+            return c;
+        }
+    }
+    return NULL;
 }

@@ -51,4 +51,9 @@ bool sides_would_lose(const struct contacts *all, const struct contact *c,
 /* Return whether a node that answers on the line of `r` serves clients. */
 bool sides_is_serving(const struct contacts *all, const struct seat_report *r);
 
+/* Return a rival of `r` that serves clients, and that a recovery of `r` would
+ * stop; or NULL. A rival that does not list `r` would never notice. */
+const struct contact *sides_find_serving_rival(const struct contacts *all,
+                                               const struct seat_report *r);
+
 #endif /* SRC_SEATS_SIDES_H */

@@ -52,30 +52,42 @@ static void choose_own_line(struct survey *s, const struct contacts *all)
     }
 }
 
-static void choose_line(struct survey *s, const struct contacts *all)
+/* We stay with our history unless it loses, and we may give it up. */
+static void choose_with_history(struct survey *s, const struct contacts *all)
 {
     const struct seat_report *own = &all->self->r;
 
     choose_own_line(s, all);
-    if (report_has_history(own) && s->rival == NULL) {
+    if (s->rival == NULL) {
         return;
     }
     const struct contact *winner = sides_find_winner(all);
 
-    if (winner != NULL && report_may_yield(own, contact_shown(winner)) &&
-        (s->rival == NULL ||
-         !reports_on_one_line(own, contact_shown(winner)))) {
-        s->line = winner;
-        s->rival = NULL;
-    } else if (report_has_history(own)) {
+    if (winner == NULL || reports_on_one_line(own, contact_shown(winner)) ||
+        !report_may_yield(own, contact_shown(winner))) {
         return;
-    } else if (winner != NULL) {
-        s->rival = winner; /* our files are damaged, and of another cluster */
-    } else {
+    }
+    s->line = winner;
+    s->rival = NULL;
+}
+
+/* We have nothing to defend, and follow the history that wins. */
+static void choose_without_history(struct survey *s, const struct contacts *all)
+{
+    const struct contact *winner = sides_find_winner(all);
+
+    if (winner == NULL) {
         s->line = find_any_history(all);
         if (s->line != NULL) {
             s->rival = sides_find_obstacle(all, contact_shown(s->line));
+            ASSERT(s->rival != NULL);
         }
+    } else if (report_may_yield(&all->self->r, contact_shown(winner))) {
+        s->line = winner;
+    } else {
+        /* Our files are damaged, and of another cluster. */
+        s->line = all->self;
+        s->rival = winner;
     }
 }
 
@@ -238,7 +250,11 @@ struct survey survey_count(struct contacts *all)
 {
     struct survey s = {0};
 
-    choose_line(&s, all);
+    if (report_has_history(&all->self->r)) {
+        choose_with_history(&s, all);
+    } else {
+        choose_without_history(&s, all);
+    }
     count(&s, all);
     return s;
 }

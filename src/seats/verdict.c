@@ -69,7 +69,7 @@ static uint64_t strength(const struct side *x, const struct side *y)
  * trial lists nobody else, so its writes cannot stop an idle cluster. */
 static bool may_take_over(const struct side *x, const struct side *y)
 {
-    return seat_list_find(&x->newest->list, y->newest->url) != NULL ||
+    return report_lists(x->newest, y->newest->url) ||
            !report_was_written(y->newest);
 }
 

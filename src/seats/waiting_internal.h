@@ -206,10 +206,9 @@ void conflict_explain(const struct contacts *all, const struct contact *own,
 void conflict_say(struct waiting *w, const struct contact *own,
                   const struct contact *other);
 
-/* Append what is lost if the history of `kept` replaces that of `lost`, such as
- * "60 writes on a, b, c". */
-void conflict_put_loss(const struct contacts *all, const struct contact *kept,
-                       const struct contact *lost, struct buf *out);
+/* Append what a recovery of our history would give up, such as "60 writes on a,
+ * b, c". Appends nothing if no write would be lost. */
+void conflict_put_losses(const struct contacts *all, struct buf *out);
 
 /* --- functions in in_place.c --- */
 
