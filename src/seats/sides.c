@@ -29,16 +29,16 @@ static bool shares_history(const struct seat_report *r,
     return report_has_history(other) && reports_on_one_line(r, other);
 }
 
-/* Return whether the member `id` answers with the history of `r`, in files that
+/* Return whether the member `m` answers with the history of `r`, in files that
  * it can run with. */
 static bool is_present(const struct contacts *all, const struct seat_report *r,
-                       uint64_t id)
+                       const struct seat *m)
 {
-    if (r == &all->self->r && id_list_contains(&all->in_touch, id)) {
+    if (r == &all->self->r && id_list_contains(&all->in_touch, m->id)) {
         return true;
     }
     for_each_contact (c, all) {
-        if (c->r.id == id && c->r.state >= SEAT_CLOSED && c->r.members.n > 0 &&
+        if (c->r.id == m->id && c->r.state >= SEAT_CLOSED && c->r.members.n > 0 &&
             reports_on_one_line(r, &c->r)) {
             return true;
         }
@@ -46,27 +46,56 @@ static bool is_present(const struct contacts *all, const struct seat_report *r,
     return false;
 }
 
-uint64_t sides_count_present(const struct contacts *all,
-                             const struct seat_report *r)
+/* Return false if we can see that the machine of member `m` does not have the
+ * history of `r`: it shows other files, or works with us on another line. */
+static bool may_be_present(const struct contacts *all, const struct seat_report *r,
+                         const struct seat *m)
+{
+    const struct seat_report *own = &all->self->r;
+    const struct seat *ours = seat_list_find(&own->members, m->url);
+
+    for_each_contact (c, all) {
+        if (c->r.state != 0 && strcmp(c->url, m->url) == 0) {
+            return reports_on_one_line(r, &c->r);
+        }
+    }
+    if (ours != NULL && id_list_contains(&all->in_touch, ours->id)) {
+        return reports_on_one_line(r, own);
+    }
+    return true;
+}
+
+/* Count the members of `r` that pass `test`. Returns 0 unless most voters do.
+ */
+static uint64_t count_members(const struct contacts *all,
+                              const struct seat_report *r,
+                              bool (*test)(const struct contacts *all,
+                                           const struct seat_report *r,
+                                           const struct seat *m))
 {
     size_t n_voters = 0;
-    size_t n_present_voters = 0;
-    uint64_t n_present = 0;
+    size_t n_passed_voters = 0;
+    uint64_t n_passed = 0;
 
     for (size_t i = 0; i < r->members.n; i++) {
         const struct seat *m = &r->members.items[i];
-        bool is_there = is_present(all, r, m->id);
+        bool passes = test(all, r, m);
 
         n_voters += m->is_voter;
-        n_present_voters += m->is_voter && is_there;
-        n_present += is_there;
+        n_passed_voters += m->is_voter && passes;
+        n_passed += passes;
     }
-    return 2 * n_present_voters > n_voters ? n_present : 0;
+    return 2 * n_passed_voters > n_voters ? n_passed : 0;
 }
 
-/* Return what a node knows of the presence of its own history. It may reach
- * members that we do not list. */
-static uint64_t reported_presence(const struct seat_report *r)
+uint64_t sides_count_present(const struct contacts *all,
+                             const struct seat_report *r)
+{
+    return count_members(all, r, is_present);
+}
+
+/* Return what a node claims about the presence of its own history. */
+static uint64_t claimed_presence(const struct seat_report *r)
 {
     if (r->counts_writes) {
         return r->n_present;
@@ -75,11 +104,20 @@ static uint64_t reported_presence(const struct seat_report *r)
     return r->leader != 0 ? r->members.n / 2 + 1 : 0;
 }
 
+/* A node may reach members that we do not list, so we accept its claim. But a
+ * node that was cut off or asleep still counts connections that are long dead.
+ * So we leave out the machines on which we see something else. */
+static uint64_t reported_presence(const struct contacts *all,
+                                  const struct seat_report *r)
+{
+    return min_u64(claimed_presence(r), count_members(all, r, may_be_present));
+}
+
 struct side sides_of(const struct contacts *all, const struct seat_report *r)
 {
     const struct seat_report *with_members = r;
     struct side s = {
-        .asked = r, .newest = r, .n_present = reported_presence(r)};
+        .asked = r, .newest = r, .n_present = reported_presence(all, r)};
 
     ASSERT(report_has_history(r));
     for_each_contact (c, all) {
@@ -88,7 +126,7 @@ struct side sides_of(const struct contacts *all, const struct seat_report *r)
         if (!shares_history(r, its)) {
             continue;
         }
-        s.n_present = max_u64(s.n_present, reported_presence(its));
+        s.n_present = max_u64(s.n_present, reported_presence(all, its));
         if (its->commit > s.newest->commit) {
             s.newest = its;
         }
