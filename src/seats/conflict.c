@@ -205,8 +205,10 @@ static struct loss loss_of(const struct contacts *all,
     if (!report_has_history(contact_shown(lost))) { /* its files are damaged */
         return (struct loss){.writes = {1, .is_uncounted = true}};
     }
-    const struct seat_report *newest = sides_of(all, contact_shown(lost)).newest;
-    struct loss loss = {.writes = report_own_writes(newest, contact_shown(kept))};
+    const struct seat_report *newest =
+        sides_of(all, contact_shown(lost)).newest;
+    struct loss loss = {.writes =
+                            report_own_writes(newest, contact_shown(kept))};
 
     for_each_contact (c, all) {
         const struct seat_report *r = contact_shown(c);

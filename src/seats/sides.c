@@ -29,17 +29,27 @@ static bool shares_history(const struct seat_report *r,
     return report_has_history(other) && reports_on_one_line(r, other);
 }
 
+/* Return whether the machine of member `m` is connected to our node. We then
+ * know its history better than from its last report, which may be older than a
+ * fork, and so fit both sides. */
+static bool works_with_us(const struct contacts *all, const struct seat *m)
+{
+    const struct seat *ours = seat_list_find(&all->self->r.members, m->url);
+
+    return ours != NULL && id_list_contains(&all->in_touch, ours->id);
+}
+
 /* Return whether the member `m` answers with the history of `r`, in files that
  * it can run with. */
 static bool is_present(const struct contacts *all, const struct seat_report *r,
                        const struct seat *m)
 {
-    if (r == &all->self->r && id_list_contains(&all->in_touch, m->id)) {
-        return true;
+    if (works_with_us(all, m)) {
+        return reports_on_one_line(r, &all->self->r);
     }
     for_each_contact (c, all) {
-        if (c->r.id == m->id && c->r.state >= SEAT_CLOSED && c->r.members.n > 0 &&
-            reports_on_one_line(r, &c->r)) {
+        if (c->r.id == m->id && c->r.state >= SEAT_CLOSED &&
+            c->r.members.n > 0 && reports_on_one_line(r, &c->r)) {
             return true;
         }
     }
@@ -47,38 +57,35 @@ static bool is_present(const struct contacts *all, const struct seat_report *r,
 }
 
 /* Return false if we can see that the machine of member `m` does not have the
- * history of `r`: it shows other files, or works with us on another line. */
-static bool may_be_present(const struct contacts *all, const struct seat_report *r,
-                         const struct seat *m)
+ * history of `r`. */
+static bool may_be_present(const struct contacts *all,
+                           const struct seat_report *r, const struct seat *m)
 {
-    const struct seat_report *own = &all->self->r;
-    const struct seat *ours = seat_list_find(&own->members, m->url);
-
+    if (works_with_us(all, m)) {
+        return reports_on_one_line(r, &all->self->r);
+    }
     for_each_contact (c, all) {
         if (c->r.state != 0 && strcmp(c->url, m->url) == 0) {
             return reports_on_one_line(r, &c->r);
         }
     }
-    if (ours != NULL && id_list_contains(&all->in_touch, ours->id)) {
-        return reports_on_one_line(r, own);
-    }
     return true;
 }
 
-/* Count the members of `r` that pass `test`. Returns 0 unless most voters do.
- */
-static uint64_t count_members(const struct contacts *all,
-                              const struct seat_report *r,
-                              bool (*test)(const struct contacts *all,
-                                           const struct seat_report *r,
-                                           const struct seat *m))
+/* Count the `members` that pass `test` for the history of `r`. Returns 0 unless
+ * most voters do. */
+static uint64_t
+count_members(const struct contacts *all, const struct seat_report *r,
+              const struct seat_list *members,
+              bool (*test)(const struct contacts *all,
+                           const struct seat_report *r, const struct seat *m))
 {
     size_t n_voters = 0;
     size_t n_passed_voters = 0;
     uint64_t n_passed = 0;
 
-    for (size_t i = 0; i < r->members.n; i++) {
-        const struct seat *m = &r->members.items[i];
+    for (size_t i = 0; i < members->n; i++) {
+        const struct seat *m = &members->items[i];
         bool passes = test(all, r, m);
 
         n_voters += m->is_voter;
@@ -91,7 +98,7 @@ static uint64_t count_members(const struct contacts *all,
 uint64_t sides_count_present(const struct contacts *all,
                              const struct seat_report *r)
 {
-    return count_members(all, r, is_present);
+    return count_members(all, r, &r->members, is_present);
 }
 
 /* Return what a node claims about the presence of its own history. */
@@ -104,20 +111,32 @@ static uint64_t claimed_presence(const struct seat_report *r)
     return r->leader != 0 ? r->members.n / 2 + 1 : 0;
 }
 
-/* A node may reach members that we do not list, so we accept its claim. But a
+/* Return on how many machines the history of `s` works. Its nodes may reach
+ * members that we do not list, so we accept the number that they claim. But a
  * node that was cut off or asleep still counts connections that are long dead.
  * So we leave out the machines on which we see something else. */
-static uint64_t reported_presence(const struct contacts *all,
-                                  const struct seat_report *r)
+static uint64_t judge_presence(const struct contacts *all, const struct side *s,
+                               uint64_t n_claimed)
 {
-    return min_u64(claimed_presence(r), count_members(all, r, may_be_present));
+    uint64_t n_seen = count_members(all, s->newest, s->members, is_present);
+    uint64_t n_possible =
+        count_members(all, s->newest, s->members, may_be_present);
+
+    return max_u64(n_seen, min_u64(n_claimed, n_possible));
+}
+
+static bool has_newer_members(const struct seat_report *r,
+                              const struct seat_report *other)
+{
+    return r->members.n > 0 &&
+           (other->members.n == 0 || r->commit > other->commit);
 }
 
 struct side sides_of(const struct contacts *all, const struct seat_report *r)
 {
     const struct seat_report *with_members = r;
-    struct side s = {
-        .asked = r, .newest = r, .n_present = reported_presence(all, r)};
+    struct side s = {.asked = r, .newest = r};
+    uint64_t n_claimed = claimed_presence(r);
 
     ASSERT(report_has_history(r));
     for_each_contact (c, all) {
@@ -126,17 +145,16 @@ struct side sides_of(const struct contacts *all, const struct seat_report *r)
         if (!shares_history(r, its)) {
             continue;
         }
-        s.n_present = max_u64(s.n_present, reported_presence(all, its));
+        n_claimed = max_u64(n_claimed, claimed_presence(its));
         if (its->commit > s.newest->commit) {
             s.newest = its;
         }
-        if (its->members.n > 0 && (with_members->members.n == 0 ||
-                                   its->commit > with_members->commit)) {
+        if (has_newer_members(its, with_members)) {
             with_members = its;
         }
     }
     s.members = &with_members->members;
-    s.n_present = max_u64(s.n_present, sides_count_present(all, with_members));
+    s.n_present = judge_presence(all, &s, n_claimed);
     return s;
 }
 
@@ -217,7 +235,8 @@ const struct contact *sides_find_serving_rival(const struct contacts *all,
                                                const struct seat_report *r)
 {
     for_each_contact (c, all) {
-        if (sides_is_rival(all, c, r) && report_lists(contact_shown(c), r->url) &&
+        if (sides_is_rival(all, c, r) &&
+            report_lists(contact_shown(c), r->url) &&
             sides_is_serving(all, contact_shown(c))) {
             return c;
         }

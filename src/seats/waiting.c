@@ -34,10 +34,11 @@
 #include "src/seats/leader.h"
 #include "src/seats/waiting_internal.h"
 
-#define STUCK_TIMEOUTS  10    /* election timeouts without a commit */
-#define REREAD_TIMEOUTS 60    /* between attempts to read a bad sector */
-#define LOG_AGAIN_MS    60000 /* between two equal lines about what we wait for \
-                               */
+#define STUCK_TIMEOUTS  10 /* election timeouts without a commit */
+#define REREAD_TIMEOUTS 60 /* between attempts to read a bad sector */
+#define LOG_AGAIN_MS                                                           \
+    60000 /* between two equal lines about what we wait for                    \
+           */
 
 /* --- phases --- */
 
