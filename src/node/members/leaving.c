@@ -97,6 +97,12 @@ void members_report_removed(struct raftnode *rn, uint64_t from)
                  "member %" PRI_MEMBER " reports that this node was removed",
                  from);
     }
+    /* With --members, a single reporter may be a stray with another history. It
+     * must not disable us. If we were really removed, src/seats also learns
+     * that from the leader. */
+    if (rn->cfg.seat.list != 0 && !is_removal_confirmed(rn)) {
+        return;
+    }
     leaving_begin(rn);
     leaving_tick(rn);
 }
