@@ -68,14 +68,47 @@ static void respond(struct caller sender, struct computer *by,
 {
     struct world *w = sender.from->world;
     struct letter *l = letter_new(sender, by, body);
+    uint64_t delay = network_delay(w);
 
+    if (!w->is_calm && chance(w, w->weather.slow_report_percent)) {
+        count(w, FACT_SLOW_REPORT);
+        delay = draw(w, 100, 1500) * MS;
+    }
     l->failure = failure;
-    schedule(w, network_delay(w), on_response, NULL, l);
+    schedule(w, delay, on_response, NULL, l);
 }
 
 static bool is_bad_post(struct world *w)
 {
     return !w->is_calm && chance(w, w->weather.bad_post_percent);
+}
+
+/* Remove from a report what release 0.7 does not send. */
+static void make_old(struct buf *body)
+{
+    struct seat_report r;
+    int rc = seat_report_decode(buf_bytes(body), &r);
+
+    ASSERT(rc == 0);
+    r.counts_writes = r.is_loaded = r.lineage.has_earlier_writes = false;
+    r.lineage.n_epochs = r.lineage.n_marks = 0;
+    r.n_present = r.n_unsure = r.sum = 0;
+    buf_reset(body);
+    seat_report_encode(&r, body);
+    seat_report_release(&r);
+}
+
+static void note_grant(struct computer *c, const struct letter *l,
+                       struct bytes response)
+{
+    struct seat_report r;
+    int rc = seat_report_decode(response, &r);
+
+    ASSERT(rc == 0);
+    if (r.granted != 0) {
+        truth_granted(c, l->sender.from, r.granted);
+    }
+    seat_report_release(&r);
 }
 
 static void serve(struct computer *c, const struct letter *l)
@@ -90,6 +123,11 @@ static void serve(struct computer *c, const struct letter *l)
     } else if (waiting_post(c->waiting, (struct bytes){l->body, l->len}, true,
                             &body) < 0) {
         fail(c->world, "expected", "a POST is refused as malformed");
+    } else {
+        note_grant(c, l, buf_bytes(&body));
+    }
+    if (c->given.has_old_reports) {
+        make_old(&body);
     }
     if (l->len > 0 && is_bad_post(c->world)) {
         accident(c->world, c, FACT_CALL_LOST);
@@ -106,7 +144,8 @@ static void on_request(struct world *w, struct computer *none, void *data)
 
     (void)w;
     (void)none;
-    if (c->island != l->sender.from->island || c->is_asleep) {
+    if (c->island != l->sender.from->island || c->is_asleep ||
+        (l->sender.from->cannot_dial & SEAT(c->number)) != 0) {
         return;
     }
     if (!c->is_running || c->waiting == NULL) {

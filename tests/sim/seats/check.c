@@ -16,7 +16,8 @@
  *   leaders     A term has one leader.
  *   exits       A process with a working disk never exits.
  *
- * The scenes add the rule "expected". */
+ * The scenes add the rule "expected". In those with several histories, truth.h
+ * replaces all rules here but the last. */
 
 #include <unistd.h>
 
@@ -113,7 +114,11 @@ static struct cluster *begin_cluster(struct computer *c)
                            .identity = *members_identity(c->node)};
     w->clusters = cl;
     accident(w, c, FACT_CLUSTER);
-    if (is_heir) {
+    if (w->truth.is_on) {
+        cl->parent = c->drive->cluster;
+        cl->is_restored = c->drive->is_restored;
+        c->drive->is_restored = false;
+    } else if (is_heir) {
         if (w->n_heirs == 0) {
             fail(w, "clusters", "a cluster begins from old data, unasked");
         }
@@ -249,7 +254,8 @@ void check_files(struct computer *c)
     struct drive *d = c->drive;
     uint64_t n = sim_vfs_calls(d->disk, SIM_CALL_RENAME | SIM_CALL_RMDIR);
 
-    if (n == c->n_removals || d->cluster == NULL || d->has_left) {
+    if (n == c->n_removals || d->cluster == NULL || d->has_left ||
+        c->world->truth.is_on) {
         return;
     }
     c->n_removals = n;
@@ -362,12 +368,32 @@ void check_excuse(struct world *w, uint64_t revision)
     }
 }
 
+/* Record what majority.c needs. The clones of a cluster may have different
+ * voters, so we keep these with the drive. */
+static void note_voters(struct computer *c, struct cluster *cl)
+{
+    const struct raftnode *rn = c->node;
+
+    c->drive->cluster = cl;
+    c->drive->n_voters = rn->conf_state.voters.n;
+    c->drive->is_voter = id_list_contains(&rn->conf_state.voters, c->id);
+    for (size_t i = 0; i < roster_size(&rn->roster); i++) {
+        cl->seats |= SEAT(seat_of_url(roster_at(&rn->roster, i).url));
+    }
+    cl->seats &= FIRST(SEATS);
+}
+
 void check_node(struct computer *c)
 {
     struct cluster *cl = cluster_of(c);
     uint64_t term = raftnode_term(c->node);
 
     if (cl == NULL || c->drive->is_diverged) {
+        return;
+    }
+    if (c->world->truth.is_on) {
+        note_voters(c, cl);
+        truth_look(c);
         return;
     }
     note_members(cl, c->node);

@@ -8,10 +8,13 @@
 static void on_written(struct request *req, int rc)
 {
     struct client *cl = container_of(req, struct client, request.base);
+    struct computer *c = cl->computer;
+    bool is_confirmed = rc == 0 && !process_is_dying(c);
 
-    if (rc == 0 && !process_is_dying(cl->computer)) {
-        check_confirmed(cl->computer,
-                        (struct write){cl->key, cl->request.revision});
+    if (is_confirmed && c->world->truth.is_on) {
+        truth_confirmed(c, cl->key, cl->sent_at);
+    } else if (is_confirmed) {
+        check_confirmed(c, (struct write){cl->key, cl->request.revision});
     }
     cl->key = 0;
 }
@@ -39,6 +42,7 @@ static void write_at(struct world *w, struct computer *c)
     struct client *cl = &c->writer;
 
     cl->key = ++w->last_key;
+    cl->sent_at = w->now;
     kv_request_put(c->node, &cl->request,
                    (struct bytes){(const uint8_t *)&cl->key, sizeof(cl->key)},
                    (struct bytes){value, draw(w, 1, w->weather.value_bytes)},
@@ -69,6 +73,7 @@ static void on_client(struct world *w, struct computer *none, void *data)
         /* The checks need the id of the cluster, for which only nodes with
          * --members wait before they confirm a write. */
         if (c->node != NULL && !c->is_asleep && !c->drive->is_diverged &&
+            !c->has_no_clients &&
             (c->waiting != NULL || c->drive->cluster != NULL)) {
             usable[n++] = c;
         }

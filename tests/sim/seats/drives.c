@@ -1,5 +1,6 @@
 /* Volumes, and their accidents. world.h has the contract. */
 
+#include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
 #include "src/base/crc32c.h"
 #include "src/base/text.h"
@@ -19,6 +20,7 @@ struct drive *drive_clone(const struct drive *d)
 {
     struct drive *copy = xmemdup(d, sizeof(*d));
 
+    copy->worked_on = 0;
     copy->disk = sim_vfs_clone(d->disk);
     sim_vfs_crash(copy->disk, SIM_CRASH_KEEP, NULL);
     return copy;
@@ -37,6 +39,21 @@ void drive_free(struct drive *d)
 static char *log_path(const char *dir, uint64_t id, const char *suffix)
 {
     return xasprintf("%s/raftexample-%" PRIu64 "%s", dir, id, suffix);
+}
+
+bool drive_read(const struct drive *d, uint64_t id, struct offline_state *out)
+{
+    struct sim_vfs *copy = sim_vfs_clone(d->disk);
+    char *log_dir = log_path(DATA_DIR, id, "");
+    char *snap_dir = log_path(DATA_DIR, id, "-snap");
+    struct errmsg em;
+    int rc = offline_read(sim_vfs_base(copy), NULL, log_dir, snap_dir, false,
+                          out, &em);
+
+    xfree(log_dir);
+    xfree(snap_dir);
+    sim_vfs_free(copy);
+    return rc == 0;
 }
 
 void drive_delete(struct drive *d, const char *path)

@@ -124,7 +124,43 @@
     X(STORM, "storm: the cluster heals after random accidents")                \
     X(CHAOS_HEALED, "chaos: the cluster heals by itself")                      \
     X(CHAOS_RECOVERED, "chaos: the cluster asks for recover")                  \
-    X(CHAOS_LOST, "chaos: no usable data is left")
+    X(CHAOS_LOST, "chaos: no usable data is left")                             \
+    X(SLOW_REPORT, "a report is stale when it arrives")                        \
+    X(ONE_WAY, "a link works in one direction")                                \
+    X(PACKAGE, "the package's lone node leaves its data")                      \
+    X(RESTORE, "a backup is restored")                                         \
+    X(RESTORE_PLAIN, "a backup without epochs is restored")                    \
+    X(OVERLAP, "two histories overlap, as far as is unavoidable")              \
+    X(ANNOUNCED, "a recovery announces a loss")                                \
+    X(GIVEN_UP, "an announced write is given up")                              \
+    X(ROW_1, "row 1: a recovery has seen the other side")                      \
+    X(ROW_2, "row 2: only one side is deliberate")                             \
+    X(ROW_3, "row 3: one side covers, and has the data")                       \
+    X(ROW_4, "row 4: one side is stronger")                                    \
+    X(ROW_5, "row 5: only one side has own writes")                            \
+    X(ROW_6, "row 6: one of two equals ranks first")                           \
+    X(ROW_7, "row 7: both sides lose")                                         \
+    X(ADVICE_RECOVER, "advice: recover")                                       \
+    X(ADVICE_CHOOSE, "advice: recover --choose")                               \
+    X(ADVICE_FORCE, "advice: recover --choose --force")                        \
+    X(ADVICE_EMPTY, "advice: restart with an empty directory")                 \
+    X(ADVICE_DELETE, "advice: delete unusable files")                          \
+    X(ADVICE_SECOND, "advice: the operator takes the costlier way")            \
+    X(STRANGERS, "strangers: both clusters serve their own keys")              \
+    X(TRIAL_EXPIRY, "trial: a key expires in it")                              \
+    X(TRIAL_WRITTEN, "trial: it gets writes")                                  \
+    X(PACKAGE_GROWN, "package: the cluster grows")                             \
+    X(BACK_TWO, "set_back: two serve, and the third waits")                    \
+    X(BACK_STAGGERED, "set_back: the newest of three states continues")        \
+    X(BACK_STANDBY, "set_back: the standby's writes are kept")                 \
+    X(CLONES, "clones: they become one cluster")                               \
+    X(RETURNS_RESTORED, "returns: old volumes stop for a restore")             \
+    X(RETURNS_RECOVERED, "returns: old volumes stop for a recovery")           \
+    X(RETURNS_FOUNDED, "returns: an empty cluster stops for an old volume")    \
+    X(TAKEOVER, "takeover: the main site stops for the standby")               \
+    X(OLD_REPORTS, "old_reports: a mixed cluster heals")                       \
+    X(TANGLE_HEALED, "tangle: the cluster heals by itself")                    \
+    X(TANGLE_ADVISED, "tangle: the advice leads to a cluster")
 
 enum fact {
 #define X(name, text) FACT_##name,

@@ -46,6 +46,11 @@ bool network_reaches(const struct computer *a, const struct computer *b)
            !b->is_asleep && !process_is_dying(a);
 }
 
+bool network_can_dial(const struct computer *a, const struct computer *b)
+{
+    return network_reaches(a, b) && (a->cannot_dial & SEAT(b->number)) == 0;
+}
+
 uint64_t network_delay(struct world *w)
 {
     if (!w->is_calm && chance(w, w->weather.late_percent)) {
@@ -214,7 +219,7 @@ static enum outcome request(struct computer *c, struct computer *to,
     struct hello h;
     bool is_admitted;
 
-    if (!network_reaches(c, to)) {
+    if (!network_can_dial(c, to)) {
         return NO_ANSWER;
     }
     if (to->node == NULL) {

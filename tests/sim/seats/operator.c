@@ -97,8 +97,9 @@ void cut_off(struct world *w, unsigned seats)
 void heal_cuts(struct world *w)
 {
     trace(w, NULL, "** the network heals");
+    truth_watch(w);
     for_each_computer (c, w) {
-        c->island = 0;
+        c->island = c->cannot_dial = 0;
     }
 }
 
@@ -250,8 +251,9 @@ unsigned found(struct world *w, unsigned n)
 
 /* --- recover --in-place --- */
 
-static struct vfs_file *send_request(struct computer *c, uint8_t request)
+struct vfs_file *recover_send(struct computer *c, enum seat_recover kind)
 {
+    uint8_t request = (uint8_t)kind;
     struct vfs_file *lock = NULL;
     int rc = vfs_open(sim_vfs_base(c->drive->disk), DATA_DIR "/seat.command",
                       VFS_READ | VFS_WRITE | VFS_CREATE, &lock);
@@ -265,13 +267,13 @@ static struct vfs_file *send_request(struct computer *c, uint8_t request)
 
 struct vfs_file *recover_begin(struct computer *c, bool is_forced)
 {
-    return send_request(c,
+    return recover_send(c,
                         is_forced ? SEAT_RECOVER_FORCED : SEAT_RECOVER_ASKED);
 }
 
 bool recover_chosen(struct computer *c)
 {
-    bool is_done = recover_end(c, send_request(c, SEAT_RECOVER_CHOSEN));
+    bool is_done = recover_end(c, recover_send(c, SEAT_RECOVER_CHOSEN));
 
     c->world->counts->facts[FACT_CHOSEN] += is_done;
     return is_done;

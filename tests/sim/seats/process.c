@@ -17,14 +17,14 @@ static void finish(struct computer *c);
 
 /* --- clocks, timers and threads --- */
 
-static uint64_t wall_us(void *ctx)
+uint64_t process_wall_us(void *computer)
 {
-    return BEGIN_S * SECOND + ((const struct computer *)ctx)->world->now;
+    return BEGIN_S * SECOND + ((const struct computer *)computer)->world->now;
 }
 
 static uint64_t wall_ms(void *ctx)
 {
-    return wall_us(ctx) / MS;
+    return process_wall_us(ctx) / MS;
 }
 
 /* The clock of archives has no argument. */
@@ -165,7 +165,7 @@ static int new_node(struct computer *c, struct raftnode_recovered *found,
     struct raftnode_peer peers[SEATS];
     struct machine_config machine = {
         .seed = rng_next(&w->rng),
-        .started_at = wall_us(c),
+        .started_at = process_wall_us(c),
         .chance = c->process,
         .history_ms = 100 * TICK / MS,
         .history_bytes = MiB,
@@ -259,6 +259,7 @@ static void open_node(struct computer *c)
     c->id = c->waiting != NULL ? c->dir.id : c->given.ids[c->seat];
     rc = open_log(c, &found, &em);
     if (rc == 0) {
+        truth_opened(c, found.is_new);
         check_opened(c, found.is_new);
         rc = new_node(c, &found, &em);
     }
@@ -471,6 +472,7 @@ static void on_line(void *ctx, enum log_level level, const char *line)
     }
     if (!c->is_ending) {
         trace(c->world, c, "%s", line);
+        truth_logged(c, line);
     }
 }
 
@@ -501,7 +503,7 @@ int process_open_dir(struct computer *c, struct errmsg *em)
         .segment_bytes = w->weather.segment_bytes,
         .seed = rng_next(&w->rng),
         .ctx = c,
-        .now_us = wall_us,
+        .now_us = process_wall_us,
     };
 
     return seat_dir_open(&c->dir, &dir, em);
@@ -514,6 +516,7 @@ static int begin_waiting(struct computer *c, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
+    truth_started(c);
     parse_list(c);
     c->waiting = waiting_new(&(struct waiting_config){
         .list = &c->list,
@@ -720,6 +723,7 @@ void world_release(struct world *w)
         xfree(c->peers);
         xfree(c->calls);
     }
+    drive_free(w->backup);
     sim_vfs_free(w->archive);
     events_release(w);
     check_release(w);

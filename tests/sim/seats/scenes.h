@@ -9,7 +9,14 @@
  *   replace.c    `member replace` for a dead machine
  *   histories.c  mistakes that bring two histories under one list
  *   lives.c      several large events in the life of one cluster
- *   storms.c     random accidents that overlap */
+ *   storms.c     random accidents that overlap
+ *
+ * Those with several histories have another judge (truth.h):
+ *
+ *   mishaps.c    the steps that they share
+ *   advice.c     an operator who follows the printed advice
+ *   strays.c     strangers, trials, clones, old images and a standby
+ *   tangle.c     all of these in random order */
 
 #ifndef TESTS_SIM_SEATS_SCENES_H
 #define TESTS_SIM_SEATS_SCENES_H
@@ -120,6 +127,7 @@ void lose_everything(struct world *w, unsigned all, bool is_kept);
  * answer, and returns whether the node has agreed. It returns false if the
  * process ends first. */
 struct vfs_file *recover_begin(struct computer *c, bool is_forced);
+struct vfs_file *recover_send(struct computer *c, enum seat_recover kind);
 bool recover_end(struct computer *c, struct vfs_file *lock);
 
 /* Run the command with --choose, and return whether the node has agreed. */
@@ -134,6 +142,50 @@ struct computer *recover_any(struct world *w, unsigned survivors,
 /* Excuse the writes that no machine in `survivors` has, and allow one cluster
  * to begin from old data. */
 void expect_heir(struct world *w, unsigned survivors);
+
+/* --- mishaps.c --- */
+
+/* Switch to the judge of truth.h, found a cluster of the machines in `list`,
+ * and let it confirm some writes. Returns `list`. */
+unsigned found_production(struct world *w, unsigned list);
+
+/* Start or restart `machines` with `list`. */
+void run_with(struct world *w, unsigned machines, unsigned list,
+              enum owner owner);
+
+/* Wait until `machines` have confirmed `n` further writes. */
+void await_confirmed(struct world *w, unsigned machines, unsigned n);
+
+/* Wait until all `machines` serve one history, and it has got another write. */
+void await_service(struct world *w, unsigned machines);
+
+/* Keep an image of each drive as the spare one of its machine. */
+void take_images(struct world *w, unsigned machines);
+
+/* Replace w->backup by the state of the leader among `machines`. */
+struct drive *take_backup(struct world *w, unsigned machines);
+
+/* Put a key with a lease of `ttl` seconds. It is in no struct keys. */
+void put_expiring_key(struct computer *c, uint64_t ttl);
+
+/* The next functions replace drives, and leave their machines off. */
+void mount_copy(struct computer *c, const struct drive *d);
+void set_back_all(struct world *w, unsigned machines);
+void wipe_all(struct world *w, unsigned machines);
+
+/* Returns whether the backup had epochs, which is drawn at random. */
+bool restore_backup(struct computer *c, const struct drive *backup);
+
+/* Run a lone node without --members for a moment, as the package does. */
+void install_package(struct computer *c, bool is_written);
+
+/* --- advice.c --- */
+
+bool all_serve(struct world *w, unsigned machines);
+
+/* End all accidents, start `machines`, and do what they print until they serve.
+ * Returns how many steps that took. */
+unsigned follow_advice(struct world *w, unsigned machines);
 
 /* --- the scenes --- */
 
@@ -167,7 +219,16 @@ void expect_heir(struct world *w, unsigned survivors);
     X(swapped)                                                                 \
     X(life)                                                                    \
     X(storm)                                                                   \
-    X(chaos)
+    X(chaos)                                                                   \
+    X(strangers)                                                               \
+    X(trial)                                                                   \
+    X(package)                                                                 \
+    X(set_back)                                                                \
+    X(clones)                                                                  \
+    X(returns)                                                                 \
+    X(takeover)                                                                \
+    X(old_reports)                                                             \
+    X(tangle)
 
 #define X(name) void scene_##name(struct world *w);
 SCENES(X)

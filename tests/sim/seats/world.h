@@ -11,6 +11,7 @@
  *   age.c       clusters that are old when the scene begins
  *   clients.c   clients that write and read all the time
  *   check.c     what must hold at every moment
+ *   truth.h     the same for scenes with several histories
  *   scenes.h    the accidents, and what each of them must lead to
  *
  * Seat N is the URL http://dbN:2380, and a set of seats has the bit 1 << N for
@@ -29,22 +30,24 @@
 #include "tests/lib/sim_age.h"
 #include "tests/lib/sim_vfs.h"
 #include "tests/sim/seats/facts.h"
+#include "tests/sim/seats/truth.h"
 
 #define MS             UINT64_C(1000)
 #define SECOND         (1000 * MS)
 #define TICK           (100 * MS)
 #define ELECTION_TICKS 10
 
-#define COMPUTERS 8
-#define SEATS     15
-#define SEAT(n)   (1U << (n))
-#define FIRST(n)  (SEAT((n) + 1) - 2) /* the seats 1 to n */
+#define SEATS    15
+#define SEAT(n)  (1U << (n))
+#define FIRST(n) (SEAT((n) + 1) - 2) /* the seats 1 to n */
 
 #define DATA_DIR    "data"
 #define ARCHIVE_DIR "archive"
 
 #define LINES_KEPT 60
-#define LINE_SIZE  320
+#define LINE_SIZE  640
+
+struct offline_state;
 
 /* A volume, and what the checks have recorded about its content. */
 struct drive {
@@ -62,6 +65,13 @@ struct drive {
     bool is_diverged;  /* has data that a limit of the design excuses */
     uint8_t flipped;   /* the wrong bit in the newest segment, or 0 */
     uint32_t flipped_at;
+
+    /* Used by truth.c and majority.c. */
+    struct keys known;  /* the writes that it knows to be committed */
+    uint64_t worked_on; /* the last write that it has applied while it served */
+    bool is_restored;   /* the next cluster that begins here is a restore */
+    bool is_voter;
+    size_t n_voters;
 };
 
 /* The far end of a stream, which is closed once the life of that node ends. */
@@ -109,12 +119,20 @@ struct client {
     struct computer *computer;
     struct kv_request request;
     uint64_t key; /* 0: no request is pending */
+    uint64_t sent_at;
 };
 
 enum program {
     PROGRAM_MEMBERS,
     PROGRAM_CLUSTER, /* --id and --cluster */
     PROGRAM_RELEASE, /* likewise, with the hello of release 0.5 */
+};
+
+/* What a machine is meant for. Only the judge knows this. */
+enum owner {
+    OWNER_PRODUCTION,
+    OWNER_TRIAL,
+    OWNER_FOREIGN,
 };
 
 /* The command line of a machine, which applies from its next start on. */
@@ -125,6 +143,8 @@ struct flags {
     enum if_empty if_empty;
     bool has_archive;
     bool is_copy;
+    bool has_old_reports; /* they only have the fields of release 0.7 */
+    enum owner owner;
     uint64_t ids[SEATS + 1]; /* the ids in --cluster, by seat */
 };
 
@@ -133,8 +153,10 @@ struct computer {
     unsigned number;
     struct flags flags;
     struct drive *drive;
-    struct drive *spare; /* a volume that is not mounted, an image, or NULL */
-    unsigned island;     /* only machines on one island reach each other */
+    struct drive *spare;  /* a volume that is not mounted, an image, or NULL */
+    unsigned island;      /* only machines on one island reach each other */
+    unsigned cannot_dial; /* a firewall hides these machines from it */
+    bool has_no_clients;
     bool is_asleep;
     bool is_supervised; /* the process is started again after its end */
     bool may_exit;      /* exits with status 1 are expected */
@@ -174,6 +196,8 @@ struct computer {
     /* Used by check.c. */
     size_t n_checked;    /* confirmed writes that were found in the store */
     uint64_t n_removals; /* calls of the disk that can remove a name */
+
+    struct witness witness;
 };
 
 struct member {
@@ -193,6 +217,11 @@ struct cluster {
     struct member *members;
     size_t n_members, members_cap;
     uint64_t term, leader; /* the latest leader */
+
+    /* Used by majority.c. */
+    const struct cluster *parent; /* it was recovered or restored from this */
+    bool is_restored;
+    unsigned seats; /* all that it has ever had members at */
 };
 
 struct write {
@@ -204,6 +233,7 @@ struct write {
 struct weather {
     uint32_t delay_us; /* longest usual delay of a message */
     uint32_t late_percent;
+    uint32_t slow_report_percent; /* reports that are stale on arrival */
     uint32_t late_tick_percent;
     uint32_t loss_percent;
     uint32_t bad_post_percent; /* POSTs that are doubled, or lose the answer */
@@ -260,6 +290,9 @@ struct world {
     struct write *writes;       /* confirmed ones */
     size_t n_writes, writes_cap;
     unsigned n_heirs; /* clusters that may still begin from old data */
+
+    struct truth truth;
+    struct drive *backup; /* the last one that a scene has taken, or NULL */
 };
 
 #define for_each_computer(c, w)                                                \
@@ -295,6 +328,9 @@ void events_release(struct world *w);
  * seat N and an empty disk, and is off. */
 void world_init(struct world *w);
 void world_release(struct world *w);
+
+/* Return the time since 1970. `computer` is a struct computer. */
+uint64_t process_wall_us(void *computer);
 
 /* Open c->dir. Errors are those of seat_dir_open. */
 int process_open_dir(struct computer *c, struct errmsg *em);
@@ -337,6 +373,10 @@ unsigned seat_of_url(const char *url); /* 0 if it is no seat */
 
 /* Return whether `a` reaches `b`, which may be NULL. */
 bool network_reaches(const struct computer *a, const struct computer *b);
+
+/* Likewise, but for a new connection. A firewall may allow only one direction.
+ */
+bool network_can_dial(const struct computer *a, const struct computer *b);
 uint64_t network_delay(struct world *w);
 struct raftnode_peers network_seam(struct computer *c);
 void network_tick(struct computer *c);
@@ -369,6 +409,10 @@ void drive_damage_snapshot(struct computer *c);
 /* Restart the process. If its log still has `damaged_hash` and a flipped bit,
  * correct that bit first, and return true. */
 bool drive_repair(struct computer *c, uint32_t damaged_hash);
+
+/* Read the committed state of member `id`, and return whether that worked. The
+ * caller releases *out in both cases. */
+bool drive_read(const struct drive *d, uint64_t id, struct offline_state *out);
 
 /* Delete a file, or a directory with its content. */
 void drive_delete(struct drive *d, const char *path);

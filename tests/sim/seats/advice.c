@@ -1,0 +1,261 @@
+/* An operator who knows nothing but the printed messages, and does literally
+ * what they say. This is the rule `advice` (truth.h). */
+
+#include <stdlib.h>
+
+#include "src/base/alloc.h"
+#include "tests/sim/seats/scenes.h"
+
+#define STEPS_MAX 6
+/* How long the operator watches before each step, and before giving up. */
+#define WATCH_MS   15000
+#define DESPAIR_MS 90000
+
+/* --- reading --- */
+
+/* Return the machines in a text such as "db1, db2". Other words end it. */
+static unsigned read_names(struct world *w, const char *text)
+{
+    unsigned machines = 0;
+
+    for (;;) {
+        char *end;
+
+        if (strncmp(text, "http://", 7) == 0) {
+            text += 7;
+        }
+        if (strncmp(text, "db", 2) != 0) {
+            return machines;
+        }
+        machines |= SEAT(w->names[strtoul(text + 2, &end, 16)]->number);
+        text = end + strspn(end, ":0123456789");
+        text += strspn(text, ", ");
+    }
+}
+
+/* Return the text after the first `words`, or NULL if there are none. */
+static const char *after(const char *text, const char *words)
+{
+    const char *at = strstr(text, words);
+
+    return at == NULL ? NULL : at + strlen(words);
+}
+
+static const char *must_be_after(struct world *w, const char *text,
+                                 const char *words)
+{
+    if (after(text, words) == NULL) {
+        fail(w, "advice", "\"%s\" is missing in: %s", words, text);
+    }
+    return after(text, words);
+}
+
+/* Read a text such as "3 writes and up to 1 more on db1, db2". */
+static struct announced read_loss(struct world *w, const char *text)
+{
+    const char *names = must_be_after(w, text, " on ");
+    const char *more = after(text, " and up to ");
+    struct announced loss = {strtoull(text, NULL, 10), read_names(w, names)};
+
+    if (strncmp(text, "an unknown number", 17) == 0) {
+        loss.n = UINT64_MAX;
+    } else if (more != NULL && more < names) {
+        loss.n += strtoull(more, NULL, 10);
+    }
+    return loss;
+}
+
+static void add_loss(struct announced *sum, struct announced loss)
+{
+    sum->n += min_u64(loss.n, UINT64_MAX - sum->n);
+    sum->machines |= loss.machines;
+}
+
+struct announced advice_read_losses(struct world *w, const char *text)
+{
+    const char *end = text + strcspn(text, "(;");
+    struct announced sum = {0};
+
+    for (; text != NULL && text < end; text = after(text, " as well as ")) {
+        add_loss(&sum, read_loss(w, text));
+    }
+    return sum;
+}
+
+/* Return what one way of a message gives up. */
+static struct announced read_losses(struct world *w, const char *way)
+{
+    return advice_read_losses(w, must_be_after(w, way, ", and give up "));
+}
+
+/* --- acting --- */
+
+/* `text` is like "db1: raftexample recover DIR --in-place --choose". */
+static void run_command(struct world *w, const char *text)
+{
+    struct computer *c = pick(w, read_names(w, text));
+    const char *flags = must_be_after(w, text, "recover DIR --in-place");
+    enum seat_recover request = SEAT_RECOVER_ASKED;
+
+    if (strncmp(flags, " --choose --force", 17) == 0) {
+        request = SEAT_RECOVER_CHOSEN_FORCED;
+        count(w, FACT_ADVICE_FORCE);
+    } else if (strncmp(flags, " --choose", 9) == 0) {
+        request = SEAT_RECOVER_CHOSEN;
+        count(w, FACT_ADVICE_CHOOSE);
+    } else {
+        count(w, FACT_ADVICE_RECOVER);
+    }
+    if (!recover_end(c, recover_send(c, request))) {
+        fail(w, "advice", "db%x refuses the advised command", c->seat);
+    }
+}
+
+static void restart_empty(struct world *w, unsigned machines)
+{
+    wipe_all(w, machines);
+    start_all(w, machines);
+}
+
+/* Follow a text such as "the data of db1, and give up 3 writes on db2 (STEP)".
+ * Returns the loss that it announces. */
+static struct announced follow_way(struct world *w, const char *way)
+{
+    unsigned kept = read_names(w, must_be_after(w, way, "the data of "));
+    struct announced loss = read_losses(w, way);
+    const char *step = must_be_after(w, way, " (");
+    struct keys stay = truth_keys_of(w, kept);
+    struct keys go = truth_keys_of(w, loss.machines);
+
+    if (keys_count_missing(&go, &stay) > loss.n) {
+        fail(w, "advice", "%" PRIu64 " writes would be lost, but it says: %s",
+             keys_count_missing(&go, &stay), way);
+    }
+    if (strncmp(step, "run on ", 7) == 0) {
+        run_command(w, step + 7);
+    } else if (strncmp(step, "restart ", 8) == 0) {
+        count(w, FACT_ADVICE_EMPTY);
+        restart_empty(w, read_names(w, step + 8));
+    } else {
+        fail(w, "advice", "nobody can follow: %s", step);
+    }
+    return loss;
+}
+
+/* Follow a message, and return the loss that it announces. */
+static struct announced follow(struct world *w, const char *message)
+{
+    const char *first = after(message, ". Keep ");
+
+    if (after(message, "delete them for an empty cluster") != NULL) {
+        count(w, FACT_ADVICE_DELETE);
+        restart_empty(w, read_names(w, message));
+        return (struct announced){0};
+    }
+    if (first == NULL) {
+        run_command(w, must_be_after(w, message, "run on "));
+        return (struct announced){0};
+    }
+    const char *second = must_be_after(w, message, ". Or keep ");
+
+    if (read_losses(w, first).n > read_losses(w, second).n) {
+        fail(w, "advice", "the cheaper way is not the first: %s", message);
+    }
+    if (chance(w, 50)) {
+        count(w, FACT_ADVICE_SECOND);
+        return follow_way(w, second);
+    }
+    return follow_way(w, first);
+}
+
+/* --- the operator --- */
+
+static const char *message_of(const struct computer *c)
+{
+    return c->waiting == NULL ? "" : waiting_status(c->waiting)->reason;
+}
+
+static unsigned find_advising(struct world *w, unsigned machines)
+{
+    unsigned advising = 0;
+
+    for_each_of (c, w, machines) {
+        if (after(message_of(c), ". Keep ") != NULL ||
+            after(message_of(c), "run on ") != NULL ||
+            after(message_of(c), "delete them for an empty cluster") != NULL) {
+            advising |= SEAT(c->number);
+        }
+    }
+    return advising;
+}
+
+bool all_serve(struct world *w, unsigned machines)
+{
+    const struct computer *first = NULL;
+
+    for_each_of (c, w, machines) {
+        first = first != NULL ? first : c;
+        if (!is_serving(c) || c->drive->cluster != first->drive->cluster ||
+            raftnode_leader(c->node) != raftnode_leader(first->node) ||
+            c->witness.revision != first->witness.revision) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Wait until the machines serve, or one of them asks for something. Returns
+ * that one, or NULL. */
+static struct computer *await_advice(struct world *w, unsigned machines)
+{
+    run_ms(w, WATCH_MS);
+    RUN_UNTIL(w, all_serve(w, machines) || find_advising(w, machines) != 0,
+              DESPAIR_MS)
+    if (all_serve(w, machines)) {
+        return NULL;
+    }
+    if (find_advising(w, machines) == 0) {
+        fail(w, "advice", "the machines %04x wait, and give none", machines);
+    }
+    return pick(w, find_advising(w, machines));
+}
+
+static void check_total(struct world *w, unsigned machines,
+                        const struct keys *before, struct announced total)
+{
+    struct keys now = truth_keys_of(w, machines);
+    uint64_t n_lost = keys_count_missing(before, &now);
+
+    if (n_lost > total.n) {
+        fail(w, "advice", "%" PRIu64 " writes are lost, %" PRIu64 " announced",
+             n_lost, total.n);
+    }
+}
+
+unsigned follow_advice(struct world *w, unsigned machines)
+{
+    struct announced total = {0};
+    unsigned n_steps = 0;
+
+    /* With clients, each number would be out of date when we read it. */
+    w->is_idle = w->is_calm = true;
+    end_accidents(w);
+    start_all(w, machines);
+    struct computer *c = await_advice(w, machines);
+    struct keys before = truth_keys_of(w, machines);
+
+    for (; c != NULL; c = await_advice(w, machines)) {
+        char *message = xstrdup(message_of(c));
+
+        if (++n_steps > STEPS_MAX) {
+            fail(w, "advice", "it does not lead to a cluster");
+        }
+        trace(w, c, "** the operator reads: %s", message);
+        add_loss(&total, follow(w, message));
+        xfree(message);
+    }
+    check_total(w, machines, &before, total);
+    w->is_idle = false;
+    await_service(w, machines);
+    return n_steps;
+}

@@ -1,0 +1,180 @@
+/* The rule `majority`: no stray stops a working majority (truth.h).
+ *
+ * We follow the last write that production has confirmed. The nodes that have
+ * applied it while they served are known to share a history, and that write is
+ * their own against any stray. They are *protected* while they have their
+ * drives, reach each other, and are most of their voters and of their list. */
+
+#include "tests/sim/seats/scenes.h"
+
+/* A protected node must be open after the first time, and one of them must
+ * serve after the second. */
+#define OPEN_TIME  (8 * SECOND)
+#define SERVE_TIME (25 * SECOND)
+
+/* A report can still arrive for so long after its sender has changed. */
+#define REPORT_AGE (3 * SECOND)
+
+void majority_confirmed(struct computer *c, uint64_t key)
+{
+    struct world *w = c->world;
+    struct majority *m = &w->truth.majority;
+
+    if (c->given.owner != OWNER_PRODUCTION) {
+        return;
+    }
+    m->key = key;
+    m->confirmed_at = w->now;
+    m->cluster = c->drive->cluster;
+    m->list = c->given.seats;
+    for_each_computer (other, w) {
+        if (is_serving(other) && keys_has(&other->witness.stored, key)) {
+            other->drive->worked_on = key;
+        }
+    }
+}
+
+/* --- who is protected --- */
+
+static bool is_holder(const struct majority *m, const struct computer *c)
+{
+    return c->is_running && c->given.seats == m->list &&
+           c->drive->worked_on == m->key && c->drive->cluster == m->cluster &&
+           c->drive->is_voter;
+}
+
+static bool are_working(struct world *w, unsigned machines)
+{
+    unsigned n = count_seats(machines);
+
+    for_each_of (c, w, machines) {
+        for_each_of (other, w, machines) {
+            if (!are_linked(c, other)) {
+                return false;
+            }
+        }
+        if (2 * n <= c->drive->n_voters) {
+            return false;
+        }
+    }
+    return 2 * n > count_seats(w->truth.majority.list);
+}
+
+static unsigned find_working(struct world *w)
+{
+    unsigned holders = 0;
+
+    for_each_computer (c, w) {
+        if (is_holder(&w->truth.majority, c)) {
+            holders |= SEAT(c->number);
+        }
+    }
+    /* Those that are cut off do not count. */
+    for_each_of (c, w, holders) {
+        unsigned linked = 0;
+
+        for_each_of (other, w, holders) {
+            linked |= are_linked(c, other) ? SEAT(other->number) : 0;
+        }
+        if (are_working(w, linked)) {
+            return linked;
+        }
+    }
+    return 0;
+}
+
+/* --- who may stop them --- */
+
+static bool descends_from(const struct cluster *cl, const struct cluster *old)
+{
+    while (cl != NULL && cl != old) {
+        cl = cl->parent;
+    }
+    return cl != NULL;
+}
+
+/* Return whether a person has made `cl` to replace the cluster of the majority.
+ * A restore on a few machines is only a trial. */
+static bool is_deliberate(const struct majority *m, const struct cluster *cl)
+{
+    bool covers = 2 * count_seats(cl->seats) > count_seats(m->list);
+
+    for (; cl->parent != NULL && !descends_from(m->cluster, cl);
+         cl = cl->parent) {
+        if (!cl->is_restored || covers) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_strong_rival(struct world *w)
+{
+    const struct majority *m = &w->truth.majority;
+
+    for_each_of (c, w, m->list) {
+        const struct cluster *cl = c->drive->cluster;
+
+        if (cl == NULL || cl == m->cluster ||
+            !lists_belong(c->given.seats, m->list)) {
+            continue;
+        }
+        /* A rival can only be as large if it has machines outside of the list.
+         */
+        bool may_be_as_large =
+            (cl->seats & ~m->list) != 0 &&
+            2 * count_seats(cl->seats) > count_seats(m->list);
+
+        if (is_deliberate(m, cl) || may_be_as_large) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* --- the rule --- */
+
+static void check_protected(struct world *w)
+{
+    struct majority *m = &w->truth.majority;
+
+    /* A restart may be over before we look, and yet break the majority. */
+    for_each_of (c, w, m->machines) {
+        m->since = max_u64(m->since, c->witness.started_at);
+    }
+    for_each_of (c, w, m->machines) {
+        if (c->node == NULL && w->now > m->since + OPEN_TIME) {
+            fail(w, "majority", "db%x is stopped", c->seat);
+        }
+        if (is_serving(c)) {
+            m->served_at = w->now;
+        }
+    }
+    if (w->now > max_u64(m->since, m->served_at) + SERVE_TIME) {
+        fail(w, "majority", "the machines %04x do not serve", m->machines);
+    }
+}
+
+void majority_watch(struct world *w)
+{
+    struct majority *m = &w->truth.majority;
+
+    if (m->key == 0) {
+        return;
+    }
+    if (has_strong_rival(w)) {
+        m->rival_at = w->now;
+    }
+    /* A loser remembers a rival even after that has gone. */
+    bool is_excused =
+        m->rival_at != 0 && m->rival_at + REPORT_AGE >= m->confirmed_at;
+    unsigned machines = is_excused ? 0 : find_working(w);
+
+    if (machines != m->machines) {
+        m->machines = machines;
+        m->since = w->now;
+    }
+    if (machines != 0) {
+        check_protected(w);
+    }
+}
