@@ -74,7 +74,7 @@ struct epoch *lineage_last(const struct lineage *l)
 
 /* Make room for one more item at the end of a list, and count it in *n. A list
  * that already has `most` items loses its first one. Returns the new list. */
-static void *make_room(void *items, size_t *n, size_t size, size_t most)
+static void *add_slot(void *items, size_t *n, size_t size, size_t most)
 {
     ASSERT(*n <= most);
     if (*n < most) {
@@ -92,7 +92,7 @@ void lineage_begin(struct lineage *l, struct epoch e, bool has_data)
         l->has_earlier_writes |= l->epochs[0].n_writes > 0;
     }
     l->epochs =
-        make_room(l->epochs, &l->n_epochs, sizeof(e), LINEAGE_EPOCHS_MAX);
+        add_slot(l->epochs, &l->n_epochs, sizeof(e), LINEAGE_EPOCHS_MAX);
     l->epochs[l->n_epochs - 1] = e;
 }
 
@@ -105,7 +105,7 @@ void lineage_forget_epochs(struct lineage *l)
 
 void lineage_add_mark(struct lineage *l, struct mark m)
 {
-    l->marks = make_room(l->marks, &l->n_marks, sizeof(m), LINEAGE_MARKS_MAX);
+    l->marks = add_slot(l->marks, &l->n_marks, sizeof(m), LINEAGE_MARKS_MAX);
     l->marks[l->n_marks - 1] = m;
 }
 
@@ -117,7 +117,7 @@ void lineage_add_parent(struct lineage *l, struct lineage_parent p)
         }
     }
     l->parents =
-        make_room(l->parents, &l->n_parents, sizeof(p), LINEAGE_PARENTS_MAX);
+        add_slot(l->parents, &l->n_parents, sizeof(p), LINEAGE_PARENTS_MAX);
     l->parents[l->n_parents - 1] = p;
 }
 

@@ -42,7 +42,7 @@ static void hear(const struct raftnode *rn, struct admission *a)
     }
 }
 
-static void drop(struct raftnode *rn, struct admission *a)
+static void forget_peer(struct raftnode *rn, struct admission *a)
 {
     *a = rn->members->admissions[--rn->members->n_admissions];
 }
@@ -70,7 +70,7 @@ void members_report_hello(struct raftnode *rn, const struct hello *h)
 
     if (rn->cfg.seat.list == 0 || h->list == 0) {
         if (a != NULL) {
-            drop(rn, a); /* the peer has been restarted without --members */
+            forget_peer(rn, a); /* it was restarted without --members */
         }
         old_image_check(rn, h->id, kept);
         return;
@@ -138,7 +138,7 @@ void admission_tick(struct raftnode *rn)
         if (roster_has(&rn->roster, a->id)) {
             a->state = ADMISSION_ABSENT;
         } else {
-            drop(rn, a);
+            forget_peer(rn, a);
         }
     }
 }
