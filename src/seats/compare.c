@@ -330,6 +330,25 @@ struct own_writes report_own_writes(const struct seat_report *r,
     return (struct own_writes){.n = count_writes(&r->lineage, p.own) - shared};
 }
 
+bool report_has_unsure_writes(const struct seat_report *r,
+                              const struct seat_report *other)
+{
+    struct parting p = find_parting(&r->lineage, &other->lineage);
+
+    if (r->n_unsure == 0 || !p.is_known) {
+        return r->n_unsure > 0;
+    }
+    const struct epoch *own = &r->lineage.epochs[p.own];
+    uint64_t n_there = other->lineage.epochs[p.other].n_writes;
+
+    if (p.own + 1 < r->lineage.n_epochs || own->term != r->last_term) {
+        return true;
+    }
+    /* The log of `r` ends in the last common epoch. Both have those entries
+     * from the same leader, so the counts show whether `other` has them all. */
+    return n_there < own->n_writes || n_there - own->n_writes < r->n_unsure;
+}
+
 bool report_lacks_entries(const struct seat_report *r,
                           const struct seat_report *other)
 {
@@ -476,5 +495,6 @@ bool report_may_yield(const struct seat_report *r,
     if (r->is_founding || report_has_seen(other, r)) {
         return true;
     }
-    return report_own_writes(r, other).n == 0 && r->n_unsure == 0;
+    return report_own_writes(r, other).n == 0 &&
+           !report_has_unsure_writes(r, other);
 }

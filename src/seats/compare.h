@@ -66,6 +66,10 @@ struct own_writes {
 struct own_writes report_own_writes(const struct seat_report *r,
                                     const struct seat_report *other);
 
+/* Return whether `r` may have uncommitted writes that `other` lacks. */
+bool report_has_unsure_writes(const struct seat_report *r,
+                              const struct seat_report *other);
+
 /* Return whether `other` is on our line, and has committed entries after the
  * end of the log of `r`. The second function only counts writes. */
 bool report_lacks_entries(const struct seat_report *r,

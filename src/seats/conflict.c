@@ -93,6 +93,14 @@ static bool needs_no_recovery(const struct contacts *all, struct way way)
            sides_judge(all, kept, lost) == OUTCOME_WINS;
 }
 
+/* A recovery only marks the nodes that it lists, and only a node that lists it
+ * would ever learn of that. */
+static bool list_each_other(struct way way)
+{
+    return report_lists(contact_shown(way.kept), way.lost->url) &&
+           report_lists(contact_shown(way.lost), way.kept->url);
+}
+
 static enum step choose_step(const struct contacts *all, struct way way)
 {
     if (way.kept->seat == NULL && way.kept != all->self) {
@@ -104,10 +112,7 @@ static enum step choose_step(const struct contacts *all, struct way way)
     if (way.lost->seat == NULL) {
         return STEP_RECOVER;
     }
-    /* A node that does not list the kept one would never learn of a recovery.
-     */
-    if (!report_lists(contact_shown(way.lost), way.kept->url) ||
-        needs_no_recovery(all, way)) {
+    if (!list_each_other(way) || needs_no_recovery(all, way)) {
         return STEP_EMPTY;
     }
     return STEP_RECOVER;
@@ -214,7 +219,8 @@ static struct loss loss_of(const struct contacts *all,
         const struct seat_report *r = contact_shown(c);
 
         /* The unconfirmed entries of a node that lags are already counted. */
-        if (is_only_of(c, lost, kept) && r->last_index > newest->commit) {
+        if (is_only_of(c, lost, kept) && r->last_index > newest->commit &&
+            report_has_unsure_writes(r, contact_shown(kept))) {
             uint64_t n_later = r->last_index - newest->commit;
 
             loss.n_unsure =
@@ -282,6 +288,14 @@ void conflict_put_losses(const struct contacts *all, struct buf *out)
 
 /* --- the message --- */
 
+static void put_last_write(const struct seat_report *r, struct buf *out)
+{
+    if (r->revision > 1) {
+        (void)buf_append_str(out, " up to ");
+        last_write_print((struct last_write){r->revision, r->written_at}, out);
+    }
+}
+
 static void put_way(const struct contacts *all, struct way way, struct buf *out)
 {
     const struct seat_report *kept = contact_shown(way.kept);
@@ -289,10 +303,7 @@ static void put_way(const struct contacts *all, struct way way, struct buf *out)
     (void)buf_append_str(out, "the data of ");
     put_names(all, way.kept, way.lost, out);
     if (report_has_history(kept)) {
-        const struct seat_report *r = sides_of(all, kept).newest;
-
-        (void)buf_append_str(out, " up to ");
-        last_write_print((struct last_write){r->revision, r->written_at}, out);
+        put_last_write(sides_of(all, kept).newest, out);
     }
     (void)buf_append_str(out, ", and give up ");
     put_losses(all, way, out);

@@ -125,6 +125,8 @@ static bool has_news(const struct contact *c)
 
 static void keep_response(struct waiting *w, struct contact *c)
 {
+    ASSERT(c != w->all.self);
+    ASSERT(c->r.state != 0);
     /* A serving node changes its report all the time. We only write the note
      * again if another process answers. */
     if (c->kept.state == 0 || c->r.process != c->kept.process) {
@@ -152,6 +154,7 @@ static const struct contact *update_kept(struct waiting *w)
 {
     const struct contact *first = NULL;
 
+    ASSERT(report_has_history(w->self));
     /* One verdict depends on the reports of several nodes, so we first renew
      * them all. */
     for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
@@ -261,6 +264,7 @@ static bool awaits(const struct waiting *w, const struct contact *c)
 
 static bool may_serve(const struct waiting *w)
 {
+    ASSERT(w->phase == PHASE_COMPARING);
     for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
         if (c->seat != NULL && awaits(w, c)) {
             return false;
@@ -279,6 +283,8 @@ static void stop_node(struct waiting *w, const struct contact *obstacle)
     const struct seat_report *r = &obstacle->kept;
     const char *event = "has another history";
 
+    ASSERT(w->rn != NULL);
+    ASSERT(r->state != 0);
     if (w->self->is_founding) {
         event = "has created the cluster again";
     } else if (report_was_recovered(r, w->self)) {

@@ -197,7 +197,13 @@ static bool is_ahead(const struct waiting *w, const struct contact *c)
 static bool check_log(const struct waiting *w, const struct survey *s,
                       bool overrules, struct buf *why)
 {
-    if (overrules ? is_ahead(w, s->best) : s->best != w->all.self) {
+    bool has_better = s->best != w->all.self;
+
+    ASSERT(s->best != NULL || overrules);
+    if (overrules) {
+        has_better = is_ahead(w, s->best);
+    }
+    if (has_better) {
         (void)buf_printf(
             why, "the log of %s is at least as new: run the command there",
             s->best->name);

@@ -20,6 +20,14 @@ static bool was_removed_by(const struct seat_report *own,
     return false;
 }
 
+/* Return whether our files are known to have no write that the leader lacks. */
+static bool has_nothing_to_lose(const struct seat_report *own,
+                                const struct seat_report *leader)
+{
+    return own->is_loaded && own->n_unsure == 0 &&
+           report_may_yield(own, leader);
+}
+
 static void say_asking(struct waiting *w, const struct contact *leader)
 {
     const struct seat_report *reply = &w->reply;
@@ -64,9 +72,10 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
     const struct seat_report *r = &leader->r;
     bool is_ours = reports_on_one_line(w->self, r);
     bool is_removed = is_ours && was_removed_by(w->self, r);
+    bool is_unknown = is_ours && !is_removed &&
+                      seat_list_find_id(&r->members, w->self->id) == NULL;
 
-    if (is_ours && !is_removed &&
-        seat_list_find_id(&r->members, w->self->id) == NULL) {
+    if (is_unknown && !has_nothing_to_lose(w->self, r)) {
         waiting_say(w, "cluster",
                     "the others do not know member %" PRI_MEMBER
                     ": were they set back?",
@@ -78,6 +87,9 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
     } else if (is_removed) {
         waiting_give_up(
             w, "this directory is out of date: its member was removed", "");
+    } else if (is_unknown) {
+        /* We had just joined when the others were set back. */
+        waiting_give_up(w, "our member id is unknown to ", leader->name);
     } else if (!is_ours && w->self->commit == 0) {
         /* We had just joined, and have no history for the guard to compare. */
         waiting_give_up(w, "the cluster was recovered on ", leader->name);
@@ -120,6 +132,7 @@ static void advise_recovery(struct waiting *w, const struct survey *s)
     const struct contact *survivor = s->best;
     struct buf text = {0};
 
+    ASSERT(survivor != NULL);
     /* Repairing our own files may save writes, so we name their problem first.
      */
     if (w->phase == PHASE_UNUSABLE) {

@@ -145,7 +145,10 @@ struct side sides_of(const struct contacts *all, const struct seat_report *r)
         if (!shares_history(r, its)) {
             continue;
         }
-        n_claimed = max_u64(n_claimed, claimed_presence(its));
+        /* A node that lags behind a fork may speak for the other side. */
+        if (its->commit >= r->commit) {
+            n_claimed = max_u64(n_claimed, claimed_presence(its));
+        }
         if (its->commit > s.newest->commit) {
             s.newest = its;
         }
@@ -235,9 +238,8 @@ const struct contact *sides_find_serving_rival(const struct contacts *all,
                                                const struct seat_report *r)
 {
     for_each_contact (c, all) {
-        if (sides_is_rival(all, c, r) &&
-            report_lists(contact_shown(c), r->url) &&
-            sides_is_serving(all, contact_shown(c))) {
+        if (c->r.is_serving && report_lists(&c->r, r->url) &&
+            sides_is_rival(all, c, r)) {
             return c;
         }
     }

@@ -138,6 +138,8 @@ static bool (*const rows[])(const struct side *x, const struct side *y) = {
 struct verdict verdict_of(const struct side *own, const struct side *other)
 {
     ASSERT(own->asked != other->asked);
+    ASSERT(report_has_history(own->newest));
+    ASSERT(report_has_history(other->newest));
     for (unsigned i = 0; i < ARRAY_LEN(rows); i++) {
         bool wins = rows[i](own, other);
 

@@ -80,6 +80,8 @@ static void vet_newcomer(struct waiting *w, const struct admission *a,
 {
     struct contact *dialed = dialed_contact(w, a);
 
+    ASSERT(a->state == ADMISSION_UNCOMPARED);
+    ASSERT(w->self->is_loaded);
     if (c != NULL) {
         bool is_fresh = c->known_at + age_of(w, a) >= w->all.now;
 

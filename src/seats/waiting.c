@@ -2,19 +2,19 @@
  * reports of the other nodes. Unless its node has a leader, it asks all of them
  * twice per election timeout.
  *
- *   from        to          when                                      see
- *   EMPTY       OPENING     all nodes are empty, and we are the first
- * founding.c any closed  OPENING     a leader grants us the seat take_seat
- *   UNUSABLE    OPENING     a read error may have passed tick_closed OPENING
- * LOADING     the server has opened the node             waiting_started
- *   LOADING     COMPARING   the node has applied its log               guard.c
- *   COMPARING   SERVING     no listed node objects, and one leads      guard.c
- *   running     STOPPED     our history does not win                   guard.c
+ *   from        to          when
+ *   EMPTY       OPENING     all nodes are empty, and we are first (founding.c)
+ *   any closed  OPENING     a leader grants us the seat (take_seat)
+ *   UNUSABLE    OPENING     a read error may have passed (tick_closed)
+ *   OPENING     LOADING     the server has opened the node (waiting_started)
+ *   LOADING     COMPARING   the node has applied its log (guard.c)
+ *   COMPARING   SERVING     no listed node objects, and one leads (guard.c)
+ *   running     STOPPED     our history does not win (guard.c)
  *   running     UNUSABLE    damage, removal, or a disk that was set back
- *   STOPPED     REOPENING   the other history is gone, or loses now    guard.c
- *   any         REOPENING   the members have moved                     moving.c
- *   any         RECOVERING  recover --in-place is accepted in_place.c
- *   RECOVERING  OPENING     like REOPENING, in the next tick           reopen
+ *   STOPPED     REOPENING   the other history is gone, or loses now (guard.c)
+ *   any         REOPENING   the members have moved (moving.c)
+ *   any         RECOVERING  recover --in-place is accepted (in_place.c)
+ *   RECOVERING  OPENING     like REOPENING, in the next tick (reopen)
  *
  * Files that we find can also lead to UNUSABLE or AWAY instead of OPENING
  * (waiting_use_directory). No step leads back to EMPTY, and the founding relies
@@ -34,11 +34,9 @@
 #include "src/seats/leader.h"
 #include "src/seats/waiting_internal.h"
 
-#define STUCK_TIMEOUTS  10 /* election timeouts without a commit */
-#define REREAD_TIMEOUTS 60 /* between attempts to read a bad sector */
-#define LOG_AGAIN_MS                                                           \
-    60000 /* between two equal lines about what we wait for                    \
-           */
+#define STUCK_TIMEOUTS  10    /* election timeouts without a commit */
+#define REREAD_TIMEOUTS 60    /* between attempts to read a bad sector */
+#define LOG_AGAIN_MS    60000 /* between two equal lines in the log */
 
 /* --- phases --- */
 
@@ -295,7 +293,12 @@ static void take_seat(struct waiting *w)
     struct peer_set peers = {0};
     struct errmsg em;
 
-    if (own == NULL || own->id != r->granted || !report_may_yield(w->self, r)) {
+    ASSERT(w->rn == NULL);
+    if (own == NULL || own->id != r->granted) {
+        return;
+    }
+    /* Another process may have answered than the one that we have surveyed. */
+    if (sides_is_stranger(&w->all, r) || !report_may_yield(w->self, r)) {
         return;
     }
     for (size_t i = 0; i < r->members.n; i++) {
@@ -389,6 +392,7 @@ static void reopen(struct waiting *w)
     struct seat_dir *d = w->cfg.dir;
     struct errmsg em = {{0}};
 
+    ASSERT(w->phase == PHASE_RECOVERING || w->phase == PHASE_REOPENING);
     if (w->phase == PHASE_RECOVERING &&
         !waiting_check(w, in_place_run(w, &em), &em)) {
         return;
@@ -668,6 +672,7 @@ void waiting_configure(struct waiting *w, struct raftnode_config *cfg)
 void waiting_started(struct waiting *w, struct raftnode *rn)
 {
     ASSERT(w->phase == PHASE_OPENING);
+    ASSERT(w->rn == NULL);
     w->rn = rn;
     w->leader = seat_leader_new(rn, w->cfg.list, w->cfg.cluster_name);
     w->moved.n = 0;

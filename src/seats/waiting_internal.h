@@ -37,8 +37,7 @@ struct archive_look {
 enum phase {
     /* No node runs. */
     PHASE_EMPTY,    /* this process has never seen data */
-    PHASE_UNUSABLE, /* our files are damaged, outdated, or those of another seat
-                     */
+    PHASE_UNUSABLE, /* our files are damaged, outdated, or of another seat */
     /* Our files were written under a URL that is not in --members. The member
      * may have moved here from that URL. */
     PHASE_AWAY,
@@ -60,8 +59,8 @@ struct guard_note {
     /* Our seat was granted while the cluster was being founded. A member that
      * joins later replays the same entries, but is no part of the founding. */
     bool saw_founding;
-    uint64_t
-        save_at; /* tick from which on to write the note; 0 if it is saved */
+    /* The tick from which on we write the note, or 0 if it is saved. */
+    uint64_t save_at;
 };
 
 /* What an empty node has found in its archive (founding.c). */
@@ -98,11 +97,10 @@ struct waiting {
     /* The node. `leader` exists whenever `rn` does. */
     struct raftnode *rn; /* NULL unless the node runs */
     struct seat_leader *leader;
-    uint64_t started_at; /* tick at which it has started */
-    uint64_t
-        vetted_term;    /* last term after whose election we asked the peers */
-    uint64_t commit;    /* its commit index */
-    uint64_t commit_at; /* last tick at which that was not stuck */
+    uint64_t started_at;  /* tick at which it has started */
+    uint64_t vetted_term; /* we have asked the peers after its election */
+    uint64_t commit;      /* its commit index */
+    uint64_t commit_at;   /* last tick at which that was not stuck */
     bool is_guest_logged;
 
     /* Our request for a seat. */
