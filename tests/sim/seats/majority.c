@@ -142,11 +142,17 @@ static void check_protected(struct world *w)
     for_each_of (c, w, m->machines) {
         m->since = max_u64(m->since, c->witness.started_at);
     }
+    /* A node that lags on their line may remember that one of them was once set
+     * back. That one is then replaced, but the history must still serve. */
     for_each_of (c, w, m->machines) {
-        if (c->node == NULL && w->now > m->since + OPEN_TIME) {
+        if (c->node == NULL && !c->dir.is_set_back &&
+            w->now > m->since + OPEN_TIME) {
             fail(w, "majority", "db%x is stopped", c->seat);
         }
-        if (is_serving(c)) {
+    }
+    for_each_of (c, w, m->list) {
+        if (is_serving(c) && c->drive->cluster == m->cluster &&
+            keys_has(&c->witness.stored, m->key)) {
             m->served_at = w->now;
         }
     }

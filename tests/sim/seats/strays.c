@@ -265,6 +265,11 @@ static void set_back_beside(struct world *w, unsigned all, unsigned older)
     struct keys wanted = newest->drive->known;
 
     start_all(w, older);
+    run_ms(w, 10000);
+    for_each_of (c, w, all) {
+        EXPECT(w, !is_serving(c) ||
+                      keys_count_missing(&wanted, &c->witness.stored) == 0);
+    }
     (void)follow_advice(w, all);
     expect_writes(w, all, &wanted);
 }
