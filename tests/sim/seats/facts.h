@@ -130,7 +130,7 @@
     X(PACKAGE, "the package's lone node leaves its data")                      \
     X(RESTORE, "a backup is restored")                                         \
     X(RESTORE_PLAIN, "a backup without epochs is restored")                    \
-    X(OVERLAP, "two histories overlap, as far as is unavoidable")              \
+    X(OVERLAP, "two histories serve while apart, or just after")               \
     X(ANNOUNCED, "a recovery announces a loss")                                \
     X(GIVEN_UP, "an announced write is given up")                              \
     X(ROW_1, "row 1: a recovery has seen the other side")                      \

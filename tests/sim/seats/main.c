@@ -40,7 +40,17 @@ struct job {
 
 static const struct scene *scene_of(const struct args *a, uint64_t seed)
 {
-    return a->scene != NULL ? a->scene : &scenes[seed % n_scenes];
+    const struct scene *tangle = &scenes[n_scenes - 1];
+
+    ASSERT(tangle->play == scene_tangle);
+    if (a->scene != NULL) {
+        return a->scene;
+    }
+    /* This scene has by far the most courses, so it gets every fourth seed. */
+    if (seed % 4 == 0) {
+        return tangle;
+    }
+    return &scenes[(seed - seed / 4) % (n_scenes - 1)];
 }
 
 static void run_seed(const struct args *a, struct job *j, uint64_t seed)
