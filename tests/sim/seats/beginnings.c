@@ -242,6 +242,9 @@ static void recover_of_two(struct world *w, unsigned all, struct computer *a,
     uint32_t kind = draw(w, 0, 2);
 
     if (kind == 0) { /* `b` returns after `a` was forced */
+        bool is_unsure =
+            rawnode_last_entry_id(b->node->raw).index > b->node->applied;
+
         process_stop(b);
         run_ms(w, 3000);
         EXPECT(w, is_refused(a, false));
@@ -249,6 +252,15 @@ static void recover_of_two(struct world *w, unsigned all, struct computer *a,
         (void)recover_any(w, SEAT(a->number), true);
         run_ms(w, draw(w, 0, 8000));
         process_start(b);
+        /* Its uncommitted writes may have been confirmed, so a person decides.
+         */
+        RUN_UNTIL(w, !is_unsure || waits_for(b, "cluster"), 20000)
+        if (is_unsure && waits_for(b, "cluster")) {
+            drive_wipe(b);
+            process_start(b);
+            settle(w, all);
+            return;
+        }
         count(w, FACT_RECOVER_RETURN);
     } else if (kind == 1) {
         if (is_behind(b, a)) {
