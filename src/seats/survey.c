@@ -187,13 +187,20 @@ static void add_responding(struct survey *s, struct contacts *all,
 
 /* --- the voters of the line --- */
 
+/* A member that was set back to the moment of its joining has an id, but cannot
+ * vote until a leader has sent it the log. */
+static bool has_empty_log(const struct seat_report *r)
+{
+    return r->is_loaded && r->last_index == 0;
+}
+
 /* Return the contact that has the data of the member `id`, or NULL. */
 static const struct contact *
 find_member(const struct survey *s, const struct contacts *all, uint64_t id)
 {
     for_each_contact (c, all) {
         if (c->r.id == id && report_has_data_of(&c->r, &s->best->r) &&
-            is_on_line(s, c)) {
+            !has_empty_log(&c->r) && is_on_line(s, c)) {
             return c;
         }
     }
