@@ -220,10 +220,20 @@ static struct computer *await_advice(struct world *w, unsigned machines)
     return pick(w, find_advising(w, machines));
 }
 
+/* Old images may bring back writes that one of the first `n_earlier` consents
+ * has already announced. The rule `kept` counts those when they go again. */
 static void check_total(struct world *w, unsigned machines,
-                        const struct keys *before, struct announced total)
+                        const struct keys *before, struct announced total,
+                        size_t n_earlier)
 {
     struct keys now = truth_keys_of(w, machines);
+
+    for (size_t i = 0; i < n_earlier; i++) {
+        for (size_t k = 0; k < ARRAY_LEN(now.bits); k++) {
+            now.bits[k] |=
+                w->truth.consents[i].keys.bits[k] & w->truth.given_up.bits[k];
+        }
+    }
     uint64_t n_lost = keys_count_missing(before, &now);
 
     if (n_lost > total.n) {
@@ -235,6 +245,7 @@ static void check_total(struct world *w, unsigned machines,
 unsigned follow_advice(struct world *w, unsigned machines)
 {
     struct announced total = {0};
+    size_t n_earlier = w->truth.n_consents;
     unsigned n_steps = 0;
 
     /* With clients, each number would be out of date when we read it. */
@@ -254,7 +265,7 @@ unsigned follow_advice(struct world *w, unsigned machines)
         add_loss(&total, follow(w, message));
         xfree(message);
     }
-    check_total(w, machines, &before, total);
+    check_total(w, machines, &before, total, n_earlier);
     w->is_idle = false;
     await_service(w, machines);
     return n_steps;
