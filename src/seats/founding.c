@@ -44,11 +44,11 @@ static void report_look(struct waiting *w)
         return;
     case OLD_CLUSTER_UNKNOWN:
     case OLD_CLUSTER_UNUSABLE:
-        object(w, o->why.text, false);
+        object(w, o->why, false);
         w->self->archived = (struct archived_state){.is_unknown = true};
         return;
     case OLD_CLUSTER_FOUND:
-        object(w, o->why.text, o->may_restore);
+        object(w, o->why, o->may_restore);
         /* A look that reads the state makes no plan, so we keep the last one.
          */
         if (!o->needs_state) {
@@ -95,7 +95,7 @@ void founding_look_at_archive(struct waiting *w, bool needs_state)
         w->cfg.if_empty == IF_EMPTY_WAIT) {
         return;
     }
-    archive_state_release(&f->old.state);
+    old_cluster_release(&f->old);
     f->old = (struct old_cluster){
         .fs = d->archive_fs != NULL ? d->archive_fs : d->fs,
         .archive = w->cfg.archive,

@@ -8,8 +8,27 @@
 #include <errno.h>
 
 #include "src/archive/public_text.h"
+#include "src/base/alloc.h"
+#include "src/base/flag_names.h"
 #include "src/base/text.h"
 #include "src/seats/list.h"
+
+/* Replace o->why. Like other messages, it names flags as the operator has. */
+PRINTF_LIKE(2, 3)
+static void explain(struct old_cluster *o, const char *fmt, ...)
+{
+    va_list ap;
+
+    va_start(ap, fmt);
+    size_t size = (size_t)flag_names_format(NULL, 0, fmt, ap) + 1;
+    va_end(ap);
+
+    xfree(o->why);
+    o->why = xmalloc(size);
+    va_start(ap, fmt);
+    (void)flag_names_format(o->why, size, fmt, ap);
+    va_end(ap);
+}
 
 /* --- whether there is a cluster --- */
 
@@ -72,10 +91,10 @@ static enum old_cluster_result look(struct old_cluster *o)
     }
     catalog_release(&all);
     if (rc < 0) {
-        (void)errmsg_text(&o->why, 0,
-                          "the archive may have the data of these members, and "
-                          "cannot be read: %s",
-                          em.text);
+        explain(o,
+                "the archive may have the data of these members, and "
+                "cannot be read: %s",
+                em.text);
         return OLD_CLUSTER_UNKNOWN;
     }
     return rc > 0 ? OLD_CLUSTER_FOUND : OLD_CLUSTER_NONE;
@@ -112,17 +131,14 @@ static void refuse_restore(struct old_cluster *o, int rc, const char *why)
 
     ASSERT(rc < 0);
     if (may_pass(rc)) {
-        (void)errmsg_text(&o->why, 0,
-                          "the restore has failed, and will be tried again: %s",
-                          why);
+        explain(o, "the restore has failed, and will be tried again: %s", why);
         return;
     }
     old_cluster_put_command(&command, o->url, o->keys);
-    (void)errmsg_text(
-        &o->why, 0,
-        "the archive %s is not restored: %.200s. Choose a state with "
-        "raftexample archive, stop this node, and run %s",
-        o->archive, why, buf_cstr(&command));
+    explain(o,
+            "the archive %s is not restored: %s. Choose a state with "
+            "raftexample archive, stop this node, and run %s",
+            o->archive, why, buf_cstr(&command));
     buf_release(&command);
 }
 
@@ -134,12 +150,11 @@ static void refuse_plain(struct old_cluster *o, const char *path)
     struct buf command = {0};
 
     put_command(&command, path, o->url, o->keys);
-    (void)errmsg_text(
-        &o->why, 0,
-        "the last files of the archive are not encrypted, so they "
-        "may be forged. Unless a member wrote them, move them "
-        "away. To restore them, stop this node, and run %s",
-        buf_cstr(&command));
+    explain(o,
+            "the last files of the archive are not encrypted, so they "
+            "may be forged. Unless a member wrote them, move them "
+            "away. To restore them, stop this node, and run %s",
+            buf_cstr(&command));
     buf_release(&command);
 }
 
@@ -229,12 +244,19 @@ void old_cluster_find(void *old_cluster)
     ASSERT(!o->is_done);
     ASSERT(o->state.store == NULL);
     /* A failure below replaces this reason. */
-    (void)errmsg_text(&o->why, 0,
-                      "the archive %s may have the data of these members: "
-                      "start them with --if-empty restore, or with another "
-                      "--archive for an empty cluster",
-                      o->archive);
+    explain(o,
+            "the archive %s may have the data of these members: "
+            "start them with --if-empty restore, or with another "
+            "--archive for an empty cluster",
+            o->archive);
     o->result = find(o);
-    archive_hide_sums(o->why.text); /* /readyz shows the text to everybody */
+    archive_hide_sums(o->why); /* /readyz shows the text to everybody */
     __atomic_store_n(&o->is_done, true, __ATOMIC_RELEASE);
+}
+
+void old_cluster_release(struct old_cluster *o)
+{
+    archive_state_release(&o->state);
+    xfree(o->why);
+    o->why = NULL;
 }

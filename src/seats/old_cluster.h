@@ -30,15 +30,19 @@ struct old_cluster {
     bool is_done;
     enum old_cluster_result result;
     bool has_replayed; /* the request was too costly to be repeated soon */
-    struct errmsg why; /* for the operator, unless OLD_CLUSTER_NONE */
+    /* A line for the operator, unless OLD_CLUSTER_NONE. It may end with a
+     * command, so it has no limit. Owned. */
+    char *why;
     struct archive_plan plan; /* for OLD_CLUSTER_FOUND without needs_state */
-    /* Has a store only with needs_state and OLD_CLUSTER_FOUND. The caller
-     * releases it. */
+    /* Has a store only with needs_state and OLD_CLUSTER_FOUND. Owned. */
     struct archive_state state;
 };
 
 /* Carry out the request in `old_cluster`, a struct old_cluster. Blocks. */
 void old_cluster_find(void *old_cluster);
+
+/* Free the result of a request that is done, or was never made. */
+void old_cluster_release(struct old_cluster *o);
 
 /* Append the command that restores the seat `url`. `keys` may be NULL. */
 void old_cluster_put_command(struct buf *out, const char *url,

@@ -573,7 +573,7 @@ void waiting_free(struct waiting *w)
     if (w == NULL) {
         return;
     }
-    archive_state_release(&w->founding.old.state);
+    old_cluster_release(&w->founding.old);
     contacts_release(&w->all);
     seat_leader_free(w->leader);
     seat_report_release(&w->reply);

@@ -40,6 +40,7 @@ static struct errmsg em;
 static uint64_t now;
 static const char *wal_dir;
 static struct vfs *archive_fs;
+static struct old_cluster old; /* result of find_old */
 
 static uint64_t read_clock(void *ctx)
 {
@@ -74,6 +75,7 @@ static void set_up(void **state)
 
 static void tear_down(void **state)
 {
+    old_cluster_release(&old);
     seat_dir_close(&d);
     sim_vfs_free(disk);
     archive_rig_end();
@@ -568,17 +570,17 @@ static struct seat_report report_of(const struct offline_state *s)
  * the old cluster must see that they can join the new one. */
 static void check_recovered_lineage(const struct offline_state *s)
 {
-    struct seat_report new = report_of(s);
-    struct seat_report old = report_of(&before_recovery);
+    struct seat_report child = report_of(s);
+    struct seat_report former = report_of(&before_recovery);
 
     assert_int_equal(lineage_last(&s->lineage)->kind, EPOCH_RECOVERY);
     assert_int_equal(s->lineage.n_parents, 1);
-    assert_int_equal(s->lineage.parents[0].revision, old.revision);
+    assert_int_equal(s->lineage.parents[0].revision, former.revision);
     assert_true(s->lineage.parents[0].is_recovered);
-    assert_true(report_was_recovered(&new, &old));
-    assert_true(report_has_seen(&new, &old));
-    assert_int_equal(report_own_writes(&new, &old).n, 0);
-    assert_int_equal(report_own_writes(&old, &new).n, 0);
+    assert_true(report_was_recovered(&child, &former));
+    assert_true(report_has_seen(&child, &former));
+    assert_int_equal(report_own_writes(&child, &former).n, 0);
+    assert_int_equal(report_own_writes(&former, &child).n, 0);
 }
 
 static void read_parent_note(char out[sizeof(parent_note)])
@@ -666,7 +668,6 @@ TEST(test_request_counts_only_while_its_command_waits)
 /* --- --if-empty --- */
 
 static struct seat_list members;
-static struct old_cluster old;
 static struct archive_rig *rig;
 static size_t n_archived;
 
@@ -698,6 +699,7 @@ static enum old_cluster_result find_old(const char *archive, uint64_t id,
     sim_node_url(id, url);
     (void)snprintf(text, sizeof(text), "a=%s,b=%s", OWN_URL, url);
     assert_ok(seat_list_parse(text, &members, &em));
+    old_cluster_release(&old);
     old = (struct old_cluster){archive_fs, archive, NULL,
                                &members,   OWN_URL, .needs_state = needs_state};
     old_cluster_find(&old);
@@ -756,7 +758,7 @@ TEST(test_unreadable_archive_prevents_a_founding)
     sim_vfs_heal(rig->disk);
 }
 
-TEST(test_damaged_archive_is_not_restored)
+static void make_damaged_archive(void)
 {
     struct catalog all;
 
@@ -770,8 +772,32 @@ TEST(test_damaged_archive_is_not_restored)
         xfree(path);
     }
     catalog_release(&all);
+}
+
+TEST(test_damaged_archive_is_not_restored)
+{
+    make_damaged_archive();
     assert_int_equal(find_old("archive", 1, false), OLD_CLUSTER_FOUND);
     assert_int_equal(find_old("archive", 1, true), OLD_CLUSTER_UNUSABLE);
-    assert_non_null(strstr(old.why.text, "raftexample restore"));
+    assert_non_null(strstr(old.why, "raftexample restore"));
     assert_null(old.state.store);
+}
+
+TEST(test_long_path_of_an_archive_does_not_cut_the_advice)
+{
+    struct buf dots = {0};
+
+    for (int i = 0; i < 300; i++) {
+        (void)buf_append_str(&dots, "./");
+    }
+    (void)buf_append_str(&dots, "archive");
+    const char *path = buf_cstr(&dots);
+
+    make_damaged_archive();
+    assert_int_equal(find_old(path, 1, false), OLD_CLUSTER_FOUND);
+    assert_contains(old.why, "--archive for an empty cluster");
+    assert_int_equal(find_old(path, 1, true), OLD_CLUSTER_UNUSABLE);
+    assert_contains(old.why, path);
+    assert_contains(old.why, OWN_URL " --data-dir DIR");
+    buf_release(&dots);
 }

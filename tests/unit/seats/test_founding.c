@@ -219,14 +219,14 @@ TEST(test_passing_error_of_a_restore_is_named)
                                                    .after = k,
                                                    .rc = -ETIMEDOUT});
         old_cluster_find(&o);
-        test_row("read %d: %s", (int)k, o.why.text);
+        test_row("read %d: %s", (int)k, o.why);
         assert_int_equal(o.result == OLD_CLUSTER_FOUND,
                          !sim_vfs_has_failed(rig->disk));
         if (o.result != OLD_CLUSTER_FOUND) {
-            assert_non_null(strstr(o.why.text, err_str(-ETIMEDOUT)));
-            assert_null(strstr(o.why.text, "Choose"));
+            assert_non_null(strstr(o.why, err_str(-ETIMEDOUT)));
+            assert_null(strstr(o.why, "Choose"));
         }
-        archive_state_release(&o.state);
+        old_cluster_release(&o);
     }
     sim_vfs_heal(rig->disk);
 }
