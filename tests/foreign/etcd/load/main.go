@@ -32,6 +32,8 @@ var (
 	server  = flag.String("store", "etcd", "whose API to use: etcd, consul, nats, redis or zookeeper; all but etcd have only put and range")
 	rate    = flag.Float64("rate", 0, "requests per second of all clients together; 0: as many as possible")
 	ca      = flag.String("ca", "", "`file` with the CA of the servers, if they use TLS")
+	cert    = flag.String("cert", "", "`file` with the client's certificate, if the servers ask for one")
+	certKey = flag.String("key", "", "`file` with the key of that certificate")
 	path    = flag.String("history", "", "`file` for what the clients of failover were told")
 )
 
@@ -61,7 +63,8 @@ func connect(endpoints ...string) (*clientv3.Client, error) {
 	config := clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()}
 	if *ca != "" {
 		var err error
-		if config.TLS, err = (transport.TLSInfo{TrustedCAFile: *ca}).ClientConfig(); err != nil {
+		files := transport.TLSInfo{TrustedCAFile: *ca, CertFile: *cert, KeyFile: *certKey}
+		if config.TLS, err = files.ClientConfig(); err != nil {
 			return nil, err
 		}
 	}
