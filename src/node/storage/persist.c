@@ -45,6 +45,10 @@
  * volume is full. */
 #define BUSY_CHECK_NS UINT64_C(500000000)
 
+/* A smaller snapshot is always measured before it is written, because that
+ * takes only about a millisecond. */
+#define GUESS_MIN_BYTES (4 * MiB)
+
 /* Time that another thread may take to close the file of a backup. */
 #define LOAN_RETURN_NS UINT64_C(2000000000)
 
@@ -401,18 +405,26 @@ static void finish_snapshot_file(void *arg)
     finish_snapshot_job(st);
 }
 
+/* Guess the size of the next snapshot, so that we can write it in one pass.
+ * Returns 0 if we should measure it first. We do that if it might not fit, so
+ * that it fails before it has filled the volume. We expect the state to have
+ * grown by no more than the size of the log. */
+static size_t guess_snapshot_size(const struct volume_use *use)
+{
+    bool has_space = use->newest + use->log < use->snapshot_free / 4;
+
+    return use->newest >= GUESS_MIN_BYTES && has_space ? (size_t)use->newest
+                                                       : 0;
+}
+
 static void save_snapshot(void *ctx, const struct raft_snapshot *snap,
                           const struct snapshot_content *content,
                           raftnode_written_cb *done, void *arg)
 {
     struct persist *st = ctx;
-    const struct volume_use *use = &st->volume.use;
-    /* If space is scarce, measuring keeps a snapshot from filling it. */
-    bool may_guess = use->newest >= LARGE_SNAPSHOT_BYTES &&
-                     use->newest < use->snapshot_free / 4;
 
     ASSERT(st->snapshot_job.done == NULL);
-    st->snapshotter.guess = may_guess ? (size_t)use->newest : 0;
+    st->snapshotter.guess = guess_snapshot_size(&st->volume.use);
     st->snapshot_job = (struct snapshot_job){
         .snap = snap, .content = *content, .done = done, .arg = arg};
     raftnode_work(&st->snapshot_worker, false, write_snapshot_file,
