@@ -1,5 +1,6 @@
-/* The memory of connections: buffers that are kept for reuse, and the last
- * resort of the account of clients (src/base/account.h). */
+/* The memory of connections: buffers that are kept for reuse, the limits of the
+ * kernel's buffers, and the last resort of the account of clients
+ * (src/base/account.h). */
 
 #include "src/net/http_conn.h"
 
@@ -44,6 +45,23 @@ void http_net_give_buf(struct http_net *net, struct buf *b)
     net->pool_bytes += b->cap;
     net->pool[net->n_pool++] = *b;
     buf_init(b, limit);
+}
+
+/* --- buffers in the kernel --- */
+
+/* Receive buffers are empty most of the time, so the account pays only for
+ * those of paused connections. But the others can all fill at once. We let
+ * those of clients have half of what is free in the account, plus an eighth of
+ * its limit. That eighth fits into the memory that the server keeps free beside
+ * the account. */
+void http_net_limit_sockets(struct http_net *net, size_t peer_bytes)
+{
+    const struct account *a = &net->account;
+    uint64_t now = uv_now(net->loop);
+
+    rcvbuf_pool_limit(&net->client_rcvbufs, a->limit / 8 + account_free(a) / 2,
+                      now);
+    rcvbuf_pool_limit(&net->peer_rcvbufs, peer_bytes, now);
 }
 
 /* --- ending connections for lack of memory --- */

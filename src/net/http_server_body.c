@@ -150,8 +150,12 @@ static void count_progress(struct server_conn *sc, size_t n)
 
 void http_exchange_on_promise(struct upload *up)
 {
-    struct server_conn *sc = container_of(up, struct http_exchange, upload)->sc;
+    struct http_exchange *x = container_of(up, struct http_exchange, upload);
+    struct server_conn *sc = x->sc;
 
+    if (sc->current != x) {
+        return; /* the rest was in flight, and has arrived meanwhile */
+    }
     restart_deadline(sc);
     server_conn_update_deadline(sc);
     if (sc->c.carrier_ctx != NULL) {

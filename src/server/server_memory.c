@@ -66,6 +66,7 @@ void server_memory_turn(struct server *s)
 
     gauge_update(&s->gauge, counts, uv_now(&s->loop));
     account->limit = (size_t)min_u64(s->gauge.clients_max, ACCOUNT_UNLIMITED);
+    http_net_limit_sockets(s->host.net, (size_t)s->budget.peer_sockets);
     machine_limit_store(rn, s->gauge.store_max);
     flow_set_memory(rn, (struct flow_memory){.state = s->gauge.store_max,
                                              .log = s->budget.log,
