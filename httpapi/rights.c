@@ -2,6 +2,7 @@
  * gate of the listener (src/net) decides about each key or range. */
 
 #include "httpapi/call.h"
+#include "src/kv/lease_rights.h"
 #include "src/machine/machine.h"
 
 /* Return whether the request is for all keys that begin with its path. */
@@ -161,29 +162,30 @@ bool call_is_allowed(struct httpapi_call *call)
     return call_check_rights(call) == ACCESS_GRANTED;
 }
 
-struct lease_check {
-    const struct httpapi_call *call;
-    bool ok;
-};
-
-static void check_lease_key(void *arg, int64_t lease, struct bytes key)
+static bool may_write_lease_key(void *arg, struct bytes key)
 {
-    struct lease_check *lc = arg;
-    const struct http_gate *gate = lc->call->api->o.listener.gate;
+    const struct httpapi_call *call = arg;
+    const struct http_gate *gate = call->api->o.listener.gate;
 
-    (void)lease;
-    lc->ok =
-        lc->ok && gate->check(gate->access, &lc->call->client, ACCESS_WRITE,
-                              key, (struct bytes){0}) == ACCESS_GRANTED;
+    return gate->check(gate->access, &call->client, ACCESS_WRITE, key,
+                       (struct bytes){0}) == ACCESS_GRANTED;
 }
 
 bool httpapi_may_use_lease(const struct httpapi_lines *l, int64_t lease)
 {
-    struct lease_check lc = {l->call, true};
+    const struct http_gate *gate = l->call->api->o.listener.gate;
+    struct access_stamp stamp;
+    struct key_test test = {
+        .kind = KEY_TEST_CLIENT,
+        .name = {(const uint8_t *)&stamp, sizeof(stamp)},
+        .passes = may_write_lease_key,
+        .arg = l->call,
+    };
 
-    if (http_gate_limits(l->call->api->o.listener.gate) != ACCESS_FREE) {
-        kvstore_each_lease_key(machine_store(l->call->api->node), lease,
-                               check_lease_key, &lc);
+    if (http_gate_limits(gate) == ACCESS_FREE) {
+        return true;
     }
-    return lc.ok;
+    stamp = gate->stamp(gate->access, &l->call->client, ACCESS_WRITE);
+    return kvstore_test_lease_keys(machine_store(l->call->api->node), lease,
+                                   &test);
 }

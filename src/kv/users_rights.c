@@ -147,27 +147,28 @@ bool kvstore_permits(const struct kvstore *s, uint64_t id,
 /* --- rights of users to change leases --- */
 
 struct lease_check {
-    const struct kvstore *s;
+    const struct users *users;
     struct user *user;
-    bool ok;
 };
 
-static void check_write_to_lease_key(void *arg, int64_t id, struct bytes key)
+static bool may_write_key(void *arg, struct bytes key)
 {
-    struct lease_check *c = arg;
+    const struct lease_check *c = arg;
 
-    (void)id;
-    c->ok = c->ok && permits(c->s->state->users, c->user, PERMISSION_WRITE, key,
-                             (struct bytes){0});
+    return permits(c->users, c->user, PERMISSION_WRITE, key, (struct bytes){0});
 }
 
 static bool may_write_lease(const struct kvstore *s, struct user *user,
                             int64_t id)
 {
-    struct lease_check c = {s, user, true};
+    struct key_test test = {
+        .kind = KEY_TEST_USER,
+        .name = {(const uint8_t *)&user->id, sizeof(user->id)},
+        .passes = may_write_key,
+        .arg = &(struct lease_check){s->state->users, user},
+    };
 
-    kvstore_each_lease_key(s, id, check_write_to_lease_key, &c);
-    return c.ok;
+    return kvstore_test_lease_keys(s, id, &test);
 }
 
 static bool may_use_leases(const struct kvstore *s, struct user *user,

@@ -7,13 +7,73 @@
  * 0.5 would skip it, and then have other data. */
 
 #include "proto/pb_wire.h"
-#include "src/base/buf.h"
+#include "src/base/alloc.h"
+#include "src/kv/lease_rights.h"
 #include "src/machine/state.h"
 #include "src/node/propose.h"
 
-/* Append each struct txn_put that may attach a key to a lease, whichever branch
- * is executed. The keys are borrowed from the entry of `t`. */
-static void add_lease_puts(struct buf *puts, const struct txn *t)
+/* --- keys that entries before ours may attach --- */
+
+/* The first `n_keys` keys of a struct pending begin with one of `prefixes`. */
+struct progress {
+    struct bytes prefixes; /* owned, because we may free their entry */
+    size_t n_keys;
+};
+
+/* The keys that unapplied entries may attach to one lease. Many commands of a
+ * batch can name the same lease, so we note how far we have checked the keys
+ * for each client's prefixes. */
+struct pending {
+    int64_t lease;
+    struct bytes *keys; /* borrowed from their entries */
+    size_t n_keys;
+    size_t keys_cap;
+    struct progress *clients;
+    size_t n_clients;
+    size_t clients_cap;
+};
+
+static struct bytes bytes_of_id(const int64_t *id)
+{
+    return (struct bytes){(const uint8_t *)id, sizeof(*id)};
+}
+
+static struct bytes lease_of_pending(const void *pending)
+{
+    return bytes_of_id(&((const struct pending *)pending)->lease);
+}
+
+static void release_pending(struct map *leases)
+{
+    struct pending *p;
+    size_t pos = 0;
+
+    while ((p = map_next(leases, &pos)) != NULL) {
+        for (size_t i = 0; i < p->n_clients; i++) {
+            xfree((void *)(uintptr_t)p->clients[i].prefixes.data);
+        }
+        xfree(p->clients);
+        xfree(p->keys);
+        xfree(p);
+    }
+    map_release(leases);
+}
+
+static void add_lease_put(struct map *leases, const struct txn_put *put)
+{
+    struct pending *p = map_find(leases, bytes_of_id(&put->lease));
+
+    if (p == NULL) {
+        p = xcalloc(1, sizeof(*p));
+        p->lease = put->lease;
+        (void)map_put(leases, p);
+    }
+    p->keys = xgrow(p->keys, &p->keys_cap, p->n_keys + 1, sizeof(*p->keys));
+    p->keys[p->n_keys++] = put->key;
+}
+
+/* Add each key that `t` may attach to a lease, whichever branch is executed. */
+static void add_lease_puts(struct map *leases, const struct txn *t)
 {
     for (size_t i = 0; i < t->success.n + t->failure.n; i++) {
         const struct txn_op *op = i < t->success.n
@@ -21,9 +81,9 @@ static void add_lease_puts(struct buf *puts, const struct txn *t)
                                       : &t->failure.items[i - t->success.n];
 
         if (op->kind == TXN_OP_TXN) {
-            add_lease_puts(puts, op->txn);
+            add_lease_puts(leases, op->txn);
         } else if (op->kind == TXN_OP_PUT && op->put.lease != 0) {
-            (void)buf_append(puts, &op->put, sizeof(op->put));
+            add_lease_put(leases, &op->put);
         }
     }
 }
@@ -49,46 +109,81 @@ static int add_entries(void *ctx, struct raft_entry *const *entries, size_t n)
     return 0;
 }
 
-struct verdict {
-    struct bytes guard;
-    bool ok;
-};
+/* --- checking guards --- */
 
-static void check_key(void *arg, int64_t lease, struct bytes key)
+/* Return whether the key begins with a prefix in `arg`, which points to the
+ * encoded fields of a guard. */
+static bool has_prefix(void *arg, struct bytes key)
 {
-    struct verdict *v = arg;
-    struct pb_reader r = pb_reader_of(v->guard);
+    struct pb_reader r = pb_reader_of(*(const struct bytes *)arg);
     struct pb_field f;
 
-    (void)lease;
     while (pb_next(&r, &f) > 0) {
         if (f.number == GUARD_PREFIX && f.wire == PB_BYTES &&
-            key.len >= f.bytes.len &&
-            memcmp(key.data, f.bytes.data, f.bytes.len) == 0) {
-            return;
+            key_begins_with(key, f.bytes)) {
+            return true;
         }
     }
-    v->ok = false;
+    return false;
 }
 
-static bool is_permitted(const struct kvstore *store, const struct buf *puts,
-                         struct bytes guard)
+static struct progress *progress_of(struct pending *p, struct bytes prefixes)
 {
-    struct verdict v = {guard, true};
-    struct pb_reader r = pb_reader_of(guard);
-    struct pb_field f;
-    struct txn_put put;
-
-    while (pb_next(&r, &f) > 0 && f.number == GUARD_LEASE) {
-        kvstore_each_lease_key(store, (int64_t)f.value, check_key, &v);
-        for (size_t at = 0; at < puts->len; at += sizeof(put)) {
-            memcpy(&put, puts->data + at, sizeof(put));
-            if (put.lease == (int64_t)f.value) {
-                check_key(&v, put.lease, put.key);
-            }
+    for (size_t i = 0; i < p->n_clients; i++) {
+        if (key_compare(p->clients[i].prefixes, prefixes) == 0) {
+            return &p->clients[i];
         }
     }
-    return v.ok;
+    p->clients = xgrow(p->clients, &p->clients_cap, p->n_clients + 1,
+                       sizeof(*p->clients));
+    p->clients[p->n_clients] = (struct progress){
+        .prefixes = {xmemdup(prefixes.data, prefixes.len), prefixes.len}};
+    return &p->clients[p->n_clients++];
+}
+
+static bool permits_pending(struct pending *p, struct bytes prefixes)
+{
+    struct progress *done = progress_of(p, prefixes);
+
+    while (done->n_keys < p->n_keys &&
+           has_prefix(&prefixes, p->keys[done->n_keys])) {
+        done->n_keys++;
+    }
+    return done->n_keys == p->n_keys;
+}
+
+/* Return the part of a guard after its leases, of which there can be one for
+ * each put of a transaction. */
+static struct bytes prefixes_of(struct bytes guard)
+{
+    struct pb_reader r = pb_reader_of(guard);
+    struct bytes rest = guard;
+    struct pb_field f;
+
+    while (pb_next(&r, &f) > 0 && f.number == GUARD_LEASE) {
+        rest = (struct bytes){r.p, (size_t)(r.end - r.p)};
+    }
+    return rest;
+}
+
+static bool is_permitted(const struct kvstore *store, const struct map *leases,
+                         struct bytes guard)
+{
+    struct bytes prefixes = prefixes_of(guard);
+    struct key_test test = {KEY_TEST_GUARD, prefixes, has_prefix, &prefixes};
+    struct pb_reader r = pb_reader_of(guard);
+    struct pb_field f;
+
+    while (pb_next(&r, &f) > 0 && f.number == GUARD_LEASE) {
+        int64_t id = (int64_t)f.value;
+        struct pending *p = map_find(leases, bytes_of_id(&id));
+
+        if (!kvstore_test_lease_keys(store, id, &test) ||
+            (p != NULL && !permits_pending(p, prefixes))) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void lease_guard_check(struct kv_machine *m, struct raft_entry **entries,
@@ -96,28 +191,29 @@ void lease_guard_check(struct kv_machine *m, struct raft_entry **entries,
 {
     bool has_scanned = false;
     struct command c;
-    struct buf puts = {0};
+    struct map leases; /* struct pending */
     int rc = 0;
 
+    map_init(&leases, lease_of_pending, m->chance);
     for (size_t i = 0; i < n; i++) {
         if (!decode_command(entries[i], &c)) {
             continue;
         }
         if (c.guard.len > 0 && !has_scanned) {
             has_scanned = true;
-            rc = raftnode_scan_unapplied(m->rn, &puts, add_entries);
+            rc = raftnode_scan_unapplied(m->rn, &leases, add_entries);
         }
         if (c.guard.len > 0 &&
-            (rc < 0 || !is_permitted(m->store, &puts, c.guard))) {
+            (rc < 0 || !is_permitted(m->store, &leases, c.guard))) {
             raft_entry_unref(entries[i]);
             entries[i] = command_entry(
                 &(struct command){.id = c.id, .kind = COMMAND_REVOKE});
         } else if (c.kind == COMMAND_TXN) {
-            add_lease_puts(&puts, &c.txn);
+            add_lease_puts(&leases, &c.txn);
         }
         command_release(&c);
     }
-    buf_release(&puts);
+    release_pending(&leases);
 }
 
 void machine_guard_leases(struct raftnode *rn)

@@ -19,6 +19,7 @@ void rules_release(struct rules *r)
     for (size_t i = 0; i < r->n; i++) {
         xfree(r->items[i].prefixes);
     }
+    rule_index_release(&r->index);
     xfree(r->items);
     xfree(r->text);
     *r = (struct rules){0};
@@ -239,6 +240,7 @@ int rules_parse(const char *path, struct rules *r, struct errmsg *em)
         }
         line += len + 1;
     }
+    rule_index_init(&r->index, r->items, r->n);
     return 0;
 }
 
@@ -257,6 +259,19 @@ static bool is_same_rule(const struct rule *a, const struct rule *b)
         }
     }
     return true;
+}
+
+static bool has_rule(const struct rules *r, const struct rule *rule)
+{
+    struct rule_list list =
+        rule_index_find(&r->index, rule->is_for_all ? NULL : rule->hash);
+
+    for (size_t i = 0; i < list.n; i++) {
+        if (is_same_rule(rule, list.items[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void put_rights(struct buf *b, unsigned rights, const char *separator)
@@ -308,12 +323,7 @@ bool rules_log_difference(const struct logger *lg, const char *path,
     bool differs = false;
 
     for (size_t i = 0; i < r->n; i++) {
-        size_t k = 0;
-
-        while (k < other->n && !is_same_rule(&r->items[i], &other->items[k])) {
-            k++;
-        }
-        if (k == other->n) {
+        if (!has_rule(other, &r->items[i])) {
             struct buf b = {0};
 
             rule_describe(&b, &r->items[i]);

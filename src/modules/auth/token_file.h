@@ -4,6 +4,7 @@
 #define SRC_MODULES_AUTH_TOKEN_FILE_H
 
 #include "src/modules/auth/access.h"
+#include "src/modules/auth/rule_index.h"
 
 struct rule {
     size_t line;       /* number of the line in the file */
@@ -20,6 +21,7 @@ struct rules {
     struct rule *items;
     size_t n;
     char *text;
+    struct rule_index index; /* built by rules_parse */
 };
 
 /* Parse the lines in r->text, which is changed. `path` is for error messages.

@@ -1,0 +1,154 @@
+/* Checks rights for all keys of a lease. lease_rights.h has the contract.
+ *
+ * Each put appends its key to the list of its lease, and the lease counts these
+ * puts. If the count has grown by n since all keys passed a test, the keys that
+ * are new are therefore among the last n of the list. */
+
+#include "src/kv/lease_rights.h"
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/buf.h"
+#include "src/kv/state.h"
+
+/* We remember nothing about a lease with at most this many keys. */
+#define FEW_KEYS 64
+
+/* The results may take this much memory. The part for each key of the store
+ * grows with the number of large leases that there can be. */
+#define BYTES_MIN     (256 * KiB)
+#define BYTES_PER_KEY 4
+
+/* How the last test of one name has ended for one lease. */
+struct result {
+    struct bytes id; /* from put_id; owned */
+    /* The value of lease.n_attached when all keys last passed, or 0. */
+    uint64_t n_passed;
+    /* A key that has failed since then, or empty. We try it first, so that a
+     * client that keeps being refused costs little, too. Owned. */
+    struct bytes failed;
+};
+
+static struct bytes id_of_result(const void *result)
+{
+    return ((const struct result *)result)->id;
+}
+
+static void set_bytes(struct lease_rights *l, struct bytes *field,
+                      struct bytes v)
+{
+    l->bytes = l->bytes - field->len + v.len;
+    xfree((void *)(uintptr_t)field->data);
+    *field = (struct bytes){v.len == 0 ? NULL : xmemdup(v.data, v.len), v.len};
+}
+
+void lease_rights_init(struct lease_rights *l, uint64_t seed)
+{
+    map_init(&l->results, id_of_result, seed);
+    l->bytes = 0;
+}
+
+void lease_rights_reset(struct lease_rights *l)
+{
+    uint64_t seed = l->results.seed;
+    struct result *r;
+    size_t pos = 0;
+
+    while ((r = map_next(&l->results, &pos)) != NULL) {
+        set_bytes(l, &r->id, (struct bytes){0});
+        set_bytes(l, &r->failed, (struct bytes){0});
+        xfree(r);
+    }
+    map_release(&l->results);
+    lease_rights_init(l, seed);
+}
+
+/* Append everything that a result depends on, apart from the keys. After a user
+ * has lost a right, all tests get new ids, and the old results stay unused
+ * until the next reset. */
+static void put_id(struct buf *b, const struct users *u,
+                   const struct lease *lease, const struct key_test *t)
+{
+    uint64_t numbers[] = {
+        lease->serial,
+        u != NULL && u->are_on ? u->lowered_at : 0,
+        t->kind,
+    };
+
+    (void)buf_append(b, numbers, sizeof(numbers));
+    (void)buf_append(b, t->name.data, t->name.len);
+}
+
+/* Find the result of a test for a lease, or add one that knows nothing. */
+static struct result *result_for(struct kv_state *st, const struct lease *lease,
+                                 const struct key_test *t)
+{
+    struct lease_rights *l = &st->leases.rights;
+    struct buf id = {0};
+    struct result *r;
+
+    if (l->bytes > BYTES_MIN + BYTES_PER_KEY * st->keys.len) {
+        lease_rights_reset(l);
+    }
+    put_id(&id, st->users, lease, t);
+    r = map_find(&l->results, buf_bytes(&id));
+    if (r == NULL) {
+        r = xcalloc(1, sizeof(*r));
+        l->bytes += sizeof(*r) + 2 * sizeof(struct map_slot);
+        set_bytes(l, &r->id, buf_bytes(&id));
+        (void)map_put(&l->results, r);
+    }
+    buf_release(&id);
+    return r;
+}
+
+/* Test the `n` keys that were attached last, or all keys if there are fewer.
+ * Returns one that fails, or NULL. */
+static const struct item *find_failing(const struct lease *lease, uint64_t n,
+                                       const struct key_test *t)
+{
+    for (struct list *it = lease->keys.prev; n > 0 && it != &lease->keys;
+         it = it->prev, n--) {
+        const struct item *item = item_of_lease_link(it);
+
+        if (!t->passes(t->arg, item_key(item))) {
+            return item;
+        }
+    }
+    return NULL;
+}
+
+static bool fails_again(const struct kv_state *st, int64_t id,
+                        const struct result *r, const struct key_test *t)
+{
+    const struct item *item =
+        r->failed.len == 0 ? NULL : kv_state_find(st, r->failed);
+
+    return item != NULL && item_lease(item) == id &&
+           !t->passes(t->arg, r->failed);
+}
+
+bool kvstore_test_lease_keys(const struct kvstore *s, int64_t id,
+                             const struct key_test *t)
+{
+    struct kv_state *st = s->state;
+    const struct lease *lease = leases_find(&st->leases, id);
+    const struct item *failing;
+    struct result *r;
+
+    if (!kvstore_lease_has_many(s, id, FEW_KEYS)) {
+        return lease == NULL || find_failing(lease, FEW_KEYS, t) == NULL;
+    }
+    r = result_for(st, lease, t);
+    if (fails_again(st, id, r, t)) {
+        return false;
+    }
+    failing = find_failing(lease, lease->n_attached - r->n_passed, t);
+    if (failing != NULL) {
+        set_bytes(&st->leases.rights, &r->failed, item_key(failing));
+        return false;
+    }
+    set_bytes(&st->leases.rights, &r->failed, (struct bytes){0});
+    r->n_passed = lease->n_attached;
+    return true;
+}
