@@ -1,0 +1,190 @@
+/* The order of the keys of a lock. lock_queue.h has the contract. */
+
+#include "src/modules/etcdapi/lock_queue.h"
+
+#include <stdlib.h>
+
+#include "src/base/alloc.h"
+#include "src/kv/records.h"
+
+/* A key that ends with the id of a lease needs at most this much in the notes.
+ */
+#define NOTE_BYTES 32
+
+/* --- sharing a queue --- */
+
+static struct bytes prefix_of_queue(const void *q)
+{
+    return buf_bytes(&((const struct lock_queue *)q)->prefix);
+}
+
+void lock_queues_init(struct map *all, uint64_t seed)
+{
+    map_init(all, prefix_of_queue, seed);
+}
+
+struct lock_queue *lock_queue_get(struct map *all, struct bytes name)
+{
+    struct buf prefix = {0};
+    struct lock_queue *q;
+
+    (void)buf_append(&prefix, name.data, name.len);
+    (void)buf_append_byte(&prefix, '/');
+    q = map_find(all, buf_bytes(&prefix));
+    if (q == NULL) {
+        q = xmalloc(sizeof(*q));
+        *q = (struct lock_queue){.all = all, .prefix = prefix};
+        list_init(&q->places);
+        (void)map_put(all, q);
+    } else {
+        buf_release(&prefix);
+    }
+    q->refs++;
+    return q;
+}
+
+static void forget_notes(struct lock_queue *q)
+{
+    buf_release(&q->notes);
+    q->at = 0;
+}
+
+/* A search fills half of what the calls have paid for, so that half of them can
+ * end before we must drop its notes. */
+static size_t room_for_notes(const struct lock_queue *q)
+{
+    return q->refs * LOCK_QUEUE_BYTES / 2;
+}
+
+void lock_queue_unref(struct lock_queue *q)
+{
+    if (q == NULL) {
+        return;
+    }
+    q->refs--;
+    if (q->refs == 0 || q->notes.len > 2 * room_for_notes(q)) {
+        forget_notes(q);
+    }
+    if (q->refs == 0) {
+        ASSERT(list_is_empty(&q->places));
+        (void)map_take(q->all, prefix_of_queue(q));
+        buf_release(&q->prefix);
+        xfree(q);
+    }
+}
+
+/* --- searching the store --- */
+
+struct candidate {
+    uint64_t created;
+    struct bytes key;
+};
+
+struct search {
+    struct candidate *items;
+    size_t n;
+    size_t cap;
+    size_t wanted; /* we look for this many of the first keys */
+    /* Keys that were created after this revision are not among them. */
+    uint64_t last;
+};
+
+static int compare_candidates(const void *pa, const void *pb)
+{
+    const struct candidate *a = pa;
+    const struct candidate *b = pb;
+
+    if (a->created != b->created) {
+        return a->created < b->created ? -1 : 1;
+    }
+    return key_compare(a->key, b->key);
+}
+
+static void keep_wanted(struct search *s)
+{
+    if (s->n > 1) {
+        qsort(s->items, s->n, sizeof(*s->items), compare_candidates);
+    }
+    if (s->n > s->wanted) {
+        s->n = s->wanted;
+        s->last = s->items[s->n - 1].created;
+    }
+}
+
+static bool add_candidate(void *arg, const struct kv_pair *pair)
+{
+    struct search *s = arg;
+
+    if (pair->numbers.created <= s->last) {
+        s->items = xgrow(s->items, &s->cap, s->n + 1, sizeof(*s->items));
+        s->items[s->n++] = (struct candidate){pair->numbers.created, pair->key};
+    }
+    if (s->n == 2 * s->wanted) {
+        keep_wanted(s);
+    }
+    return true;
+}
+
+/* Replace the notes by as many of the first keys as fit, and get the very
+ * first. Returns false if the queue is empty. */
+static bool search_store(struct lock_queue *q, const struct kvstore *store,
+                         struct kv_pair *out)
+{
+    size_t room = room_for_notes(q);
+    struct search s = {.wanted = room / NOTE_BYTES, .last = UINT64_MAX};
+    struct bytes after = {0};
+    bool found;
+
+    (void)kvstore_list(store, buf_bytes(&q->prefix), &after,
+                       kvstore_revision(store), SIZE_MAX, add_candidate, &s);
+    keep_wanted(&s);
+    forget_notes(q);
+    for (size_t i = 0; i < s.n; i++) {
+        struct bytes rest = {s.items[i].key.data + q->prefix.len,
+                             s.items[i].key.len - q->prefix.len};
+
+        if (q->notes.len + rest.len > room) {
+            break;
+        }
+        record_put_varint(&q->notes, s.items[i].created);
+        record_put_bytes(&q->notes, rest);
+    }
+    found = s.n > 0 && kvstore_get_pair(store, s.items[0].key, out);
+    xfree(s.items);
+    return found;
+}
+
+/* Get the first key of the notes. If it has been deleted, we pass its note and
+ * return false. */
+static bool try_note(struct lock_queue *q, const struct kvstore *store,
+                     struct kv_pair *out)
+{
+    struct bytes in = {q->notes.data + q->at, q->notes.len - q->at};
+    struct buf key = {0};
+    struct bytes rest = {0};
+    uint64_t created = 0;
+    bool ok =
+        record_take_varint(&in, &created) && record_take_bytes(&in, &rest);
+
+    ASSERT(ok);
+    (void)buf_append(&key, q->prefix.data, q->prefix.len);
+    (void)buf_append(&key, rest.data, rest.len);
+    ok = kvstore_get_pair(store, buf_bytes(&key), out) &&
+         out->numbers.created == created;
+    buf_release(&key);
+    if (!ok) {
+        q->at = q->notes.len - in.len;
+    }
+    return ok;
+}
+
+bool lock_queue_first(struct lock_queue *q, const struct kvstore *store,
+                      struct kv_pair *out)
+{
+    while (q->at < q->notes.len) {
+        if (try_note(q, store, out)) {
+            return true;
+        }
+    }
+    return search_store(q, store, out);
+}
