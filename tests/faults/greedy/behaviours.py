@@ -6,16 +6,15 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TypeVar
 
 import calls
-from calls import ALL, ETCD, PLAIN, Call
+from ballast import Ballast
+from calls import ALL, ETCD, FOLDER, KB, MB, PLAIN, Call
 from clients import PACES, Crowd, Loop, Steps
 
 T = TypeVar("T")
 
-KB, MB = 1000, 1000000
 LARGE = [300 * KB, MB, 1500 * KB]  # sizes of values; a node accepts up to 1.5 MiB
 WATCH_APIS = ALL + ["websocket"]
 LEAK_PACES = ["fast", "fast", "fast", "windowless"]  # a client that does not read is stopped early
-FOLDER = "/greedy/"
 TLS_CLIENTS_MAX = 1000  # handshakes are slow, and these take the memory of 7,000 plain connections
 ROOM_MAX = 40 * MB  # ballast that one behaviour may replace
 
@@ -23,10 +22,10 @@ ROOM_MAX = 40 * MB  # ballast that one behaviour may replace
 class Greedy:
     """One run of a behaviour, with its choices and its clients."""
 
-    def __init__(self, name: str, seed: str, number: int, loop: Loop, ports: list[int],
-                 revision: Callable[[], int], ballast: list[str]) -> None:
-        """Most clients use the first of `ports`. `revision` returns the current revision. `ballast`
-        has the folders, of 1 MB each, that filled the store at the start and still exist."""
+    def __init__(self, name: str, behaviour: Callable[["Greedy"], Steps], seed: str, number: int,
+                 loop: Loop, ports: list[int], revision: Callable[[], int],
+                 ballast: Ballast | None) -> None:
+        """Most clients use the first of `ports`. `revision` returns the current revision."""
         self.name, self.revision, self.ballast = name, revision, ballast
         self.room = 0  # bytes of ballast that this behaviour has deleted
         self.random = random.Random(seed)
@@ -37,7 +36,7 @@ class Greedy:
         self.choices: list[str] = []
         self.ports = self.random.choice([ports[:1], ports[:1], ports])
         self.write_port = self.random.choice(ports)
-        self.steps = BEHAVIOURS[name](self)
+        self.steps = behaviour(self)
 
     def draw(self, what: str, options: Sequence[T]) -> T:
         choice = self.random.choice(options)
@@ -74,8 +73,8 @@ class Greedy:
         """Delete as much ballast as the keys of this behaviour need, so that the store stays
         about as full as it is."""
         deletions = []
-        while self.ballast and self.room < min(total, ROOM_MAX):
-            deletions.append(calls.delete(self.ballast.pop()))
+        while self.ballast and self.ballast.folders and self.room < min(total, ROOM_MAX):
+            deletions.append(calls.delete(self.ballast.folders.pop()))
             self.room += MB
         if deletions:
             yield from self.crowd.write(self.write_port, "http", deletions, 4)

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 
 import wire
 from cluster import request_bytes
+from definitions import METHODS
 from wire import Message
 
 # "http2" is the HTTP API over HTTP/2. "gateway" is etcd's API in JSON.
@@ -12,10 +13,8 @@ PLAIN = ["http", "http2"]
 ETCD = ["grpc", "gateway"]
 ALL = PLAIN + ETCD
 
-GATEWAY_PATHS = {"KV/Range": "kv/range", "KV/Put": "kv/put", "KV/DeleteRange": "kv/deleterange",
-                 "KV/Txn": "kv/txn", "Watch/Watch": "watch", "Lease/LeaseGrant": "lease/grant",
-                 "Lease/LeaseKeepAlive": "lease/keepalive",
-                 "Maintenance/Snapshot": "maintenance/snapshot"}
+KB, MB = 1000, 1000000
+FOLDER = "/greedy/"  # has all keys of greedy clients
 
 
 @dataclass
@@ -26,6 +25,7 @@ class Call:
     rpc: str = ""
     message: Message = field(default_factory=dict)
     n_messages: int = 1  # how often a stream repeats the message
+    metadata: dict[str, str] = field(default_factory=dict)
 
     # In the HTTP API:
     method: str = "GET"
@@ -35,11 +35,17 @@ class Call:
 
     @property
     def is_stream(self) -> bool:
-        return self.rpc in ("Watch/Watch", "Lease/LeaseKeepAlive")
+        return METHODS[self.rpc].takes_many
 
     @functools.cached_property
     def http(self) -> bytes:
-        return bytes(request_bytes(self.method, self.path, self.body, self.fields, close=False))
+        # request_bytes adds the length, and a Host unless we have one.
+        fields = {name.title(): text for name, text in self.fields.items()}
+        fields.pop("Content-Length", None)
+        if self.body and fields.get("Transfer-Encoding") == "chunked":
+            head = request_bytes(self.method, self.path, None, fields, close=False)
+            return b"%s%x\r\n%s\r\n0\r\n\r\n" % (head, len(self.body), self.body)
+        return bytes(request_bytes(self.method, self.path, self.body, fields, close=False))
 
     @functools.cached_property
     def http2(self) -> tuple[bytes, bytes]:
@@ -48,16 +54,23 @@ class Call:
 
     @functools.cached_property
     def grpc(self) -> tuple[bytes, bytes]:
-        return wire.grpc_block(self.rpc), wire.to_grpc(self.message) * self.n_messages
+        fields = {"content-type": "application/grpc", "te": "trailers"} | self.metadata
+        return (wire.header_block("POST", f"/{METHODS[self.rpc].package}.{self.rpc}", fields),
+                wire.to_grpc(self.message) * self.n_messages)
 
     @functools.cached_property
     def gateway(self) -> bytes:
-        return bytes(request_bytes("POST", "/v3/" + GATEWAY_PATHS[self.rpc],
-                                   wire.to_json(self.message) * self.n_messages, close=False))
+        # A node takes a client without a User-Agent for one of its own commands.
+        method = METHODS[self.rpc]
+        agent = {} if method.is_for_commands else {"user-agent": "greedy"}
+        return bytes(request_bytes("POST", "/v3/" + method.path,
+                                   wire.to_json(self.message) * self.n_messages,
+                                   agent | self.metadata, close=False))
 
     @functools.cached_property
     def websocket(self) -> tuple[bytes, bytes]:
-        return (request_bytes("GET", "/v3/" + GATEWAY_PATHS[self.rpc], None, wire.UPGRADE, False),
+        fields = {name.lower(): text for name, text in wire.UPGRADE.items()} | self.metadata
+        return (request_bytes("GET", "/v3/" + METHODS[self.rpc].path, None, fields, close=False),
                 wire.websocket_text(wire.to_json(self.message)) * self.n_messages)
 
 
@@ -75,9 +88,25 @@ def get(path: str, by_value: bool = False) -> Call:
                 fields={"Accept": "application/x-ndjson"} if path.endswith("/") else {})
 
 
-def put(key: str, value: bytes, previous: bool = False) -> Call:
-    return Call("KV/Put", keys(key) | {"2 value": value, "4 prev_kv": previous},
+def count(folder: str) -> Call:
+    return Call("KV/Range", keys(folder) | {"9 count_only": True})
+
+
+def names(folder: str) -> Call:
+    return Call("KV/Range", keys(folder) | {"8 keys_only": True})
+
+
+def put(key: str, value: bytes, previous: bool = False, lease: int = 0) -> Call:
+    """Only etcd's API has `previous` and `lease`."""
+    return Call("KV/Put", keys(key) | {"2 value": value, "3 lease": lease, "4 prev_kv": previous},
                 method="PUT", path=key, body=value)
+
+
+def padded_read(size: int) -> Call:
+    """Return a request of about `size` bytes that costs nothing but its upload. In the HTTP API,
+    it is a call of the gateway."""
+    message = keys("x" * size)
+    return Call("KV/Range", message, method="POST", path="/v3/kv/range", body=wire.to_json(message))
 
 
 def put_expiring(key: str, lease: int, ttl: int) -> Call:

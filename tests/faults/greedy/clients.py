@@ -3,6 +3,7 @@
 A client counts the statuses of its answers, and discards their content. The node may let it
 wait, refuse its requests or end its connection."""
 
+import math
 import re
 import select
 import socket
@@ -76,6 +77,10 @@ class Crowd:
         self.outcomes: Counter[str] = Counter()
         self.n_sent = self.n_received = 0  # bytes
         self.progress_at = 0.0
+        # With the large segments of loopback, the kernel buffers megabytes for each connection.
+        # Thousands of clients would use up the buffers of the whole machine, so by default ours
+        # have the segments of Ethernet and small buffers.
+        self.has_small_buffers = True
 
     def connect(self, port: int, api: str, pace: str) -> "Client":
         kind = Http2Client if api in ("http2", "grpc") else Http1Client
@@ -87,10 +92,10 @@ class Crowd:
     def is_quiet(self, seconds: float) -> bool:
         return time.monotonic() - self.progress_at > seconds
 
-    def settle(self) -> Steps:
-        """Wait until the clients make no more progress."""
-        self.progress_at = time.monotonic()
-        while not self.is_quiet(QUIET_S):
+    def settle(self, most_s: float = math.inf) -> Steps:
+        """Wait until the clients make no more progress, or for `most_s`."""
+        self.progress_at = began = time.monotonic()
+        while not self.is_quiet(QUIET_S) and time.monotonic() - began < most_s:
             yield
 
     def write(self, port: int, api: str, calls: Iterable[Call], depth: int,
@@ -130,9 +135,7 @@ class Client:
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         # Close with a reset, which leaves no port in TIME_WAIT.
         self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-        if pace != "writer":
-            # With the large segments of loopback, the kernel would buffer megabytes for each
-            # connection in place of the node, until the whole machine runs out of buffers.
+        if pace != "writer" and crowd.has_small_buffers:
             self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1400)
             self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 16384)
             self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 32768)
@@ -291,11 +294,12 @@ class Http1Client(Client):
     def on_head(self, head: bytes) -> None:
         status = head[9:12].decode()
         self.crowd.outcomes[status] += 1
+        self.n_waiting += status == "100"  # the real answer follows
         length = self.LENGTH.search(head)
         self.is_chunked = b"chunked" in head
         if length:
             self.n_skipped = int(length[1])
-        elif status != "204" and not self.is_chunked:
+        elif status not in ("100", "204", "304") and not self.is_chunked:
             self.n_skipped = 1 << 62  # the answer ends with the connection
         if status == "101":
             self.send(self.messages)

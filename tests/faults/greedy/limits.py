@@ -1,8 +1,9 @@
 """Members with little memory and a small volume.
 
 Memory is limited by a control group below that of this process, or else by ulimit -d. The volume
-is an image with ext4, or else a directory that volume.c limits. A tmpfs would not do, because its
-pages count as memory of the control group that writes them."""
+has ext4, on an image or on a spare disk of tests/faults/with-cgroup-v2. Otherwise it is a directory
+that volume.c limits. A tmpfs would not do, because its pages count as memory of the control group
+that writes them."""
 
 import contextlib
 import ctypes
@@ -18,6 +19,7 @@ DISKS = {128 * MiB: 256 * MiB, 256 * MiB: 640 * MiB}  # size of the volume for e
 
 CLONE_NEWNS = 0x20000
 MS_PRIVATE_ALL = 0x44000  # MS_REC | MS_PRIVATE
+M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3
 
 
 def own_mounts() -> bool:
@@ -26,6 +28,14 @@ def own_mounts() -> bool:
     libc = ctypes.CDLL(None)
     return bool(libc.unshare(CLONE_NEWNS) == 0 and
                 libc.mount(b"none", b"/", None, ctypes.c_ulong(MS_PRIVATE_ALL), None) == 0)
+
+
+def keep_own_memory() -> None:
+    """Tell malloc to reuse the memory that this process frees. By default it maps each large
+    buffer anew, and page faults are slow in tests/faults/with-cgroup-v2."""
+    libc = ctypes.CDLL(None)
+    libc.mallopt(M_MMAP_THRESHOLD, 32 * MiB)
+    libc.mallopt(M_TRIM_THRESHOLD, 1024 * MiB)
 
 
 def succeeds(*command: str | Path) -> bool:
@@ -65,14 +75,26 @@ def make_group(name: str, memory: int) -> Path | None:
     return None
 
 
-def mount_image(directory: Path, size: int) -> bool:
+def held_at_last_kill() -> str:
+    """Return what a control group of version 2 held when the kernel last killed one of its
+    processes, if we may read the kernel's log."""
+    log = subprocess.run("dmesg -t", shell=True, capture_output=True, text=True, check=False).stdout
+    held = dict(re.findall(r"^\s*(anon|file|kernel|sock) (\d+)$", log, re.M))
+    return "".join(f", {name} {int(n) // MiB} MiB" for name, n in held.items())
+
+
+def mount_volume(directory: Path, size: int, number: int) -> bool:
     """Mount an empty file system of `size` bytes. It has no journal and ignores flushes, which
     saves time, because no test cuts the power."""
-    image = directory.with_suffix(".img")
-    with image.open("wb") as f:
-        f.truncate(size)
-    return (succeeds("mkfs.ext4", "-q", "-m0", "-b4096", "-N1024", "-O", "^has_journal", image) and
-            succeeds("mount", "-o", "loop,nobarrier", image, directory))
+    if spare_disks := os.environ.get("SPARE_DISKS"):
+        disk, options = Path(spare_disks.split()[number]), "nobarrier"
+    else:
+        disk, options = directory.with_suffix(".img"), "loop,nobarrier"
+        with disk.open("wb") as f:
+            f.truncate(size)
+    return (succeeds("mkfs.ext4", "-qF", "-m0", "-b4096", "-N1024", "-O", "^has_journal", disk,
+                     f"{size // MiB}M") and
+            succeeds("mount", "-o", options, disk, directory))
 
 
 class Member:
@@ -80,15 +102,35 @@ class Member:
 
     def __init__(self, node: Node, memory: int, may_group: bool, may_mount: bool) -> None:
         self.node, self.memory, self.disk = node, memory, DISKS[memory]
-        self.peak_memory = self.peak_disk = 0
+        self.peak_memory = self.peak_sockets = self.peak_disk = 0
         self.directory = Path(node.cluster.dir, f"volume{node.id}")
         self.directory.mkdir()
-        self.is_mounted = may_mount and mount_image(self.directory, self.disk)
+        self.is_mounted = may_mount and mount_volume(self.directory, self.disk, node.id - 1)
         self.group = make_group(f"greedy-{os.getpid()}-{node.id}", memory) if may_group else None
+        self.is_version_2 = bool(self.group and (self.group / "memory.max").exists())
+
+    def counters(self, file: str) -> dict[str, int]:
+        assert self.group
+        return {name: int(n) for name, n in
+                map(str.split, (self.group / file).read_text().splitlines())}
+
+    def is_under_version_2(self) -> bool:
+        """Return whether the node runs in a control group of version 2 that has its limit, and
+        that counts its memory."""
+        if not self.group or not self.is_version_2:
+            return False
+        return (str(self.node.proc.pid) in (self.group / "cgroup.procs").read_text().split() and
+                int((self.group / "memory.max").read_text()) == self.memory and
+                self.counters("memory.stat")["anon"] > 0)
+
+    def was_killed(self) -> bool:
+        """Return whether the kernel has killed the node for its memory."""
+        file = "memory.events" if self.is_version_2 else "memory.oom_control"
+        return bool(self.group and self.counters(file)["oom_kill"])
 
     def describe(self) -> str:
-        memory_by = "control group" if self.group else "ulimit -d"
-        disk_by = "ext4 image" if self.is_mounted else "volume.c"
+        memory_by = f"control group v{1 + self.is_version_2}" if self.group else "ulimit -d"
+        disk_by = "ext4" if self.is_mounted else "volume.c"
         return (f"{self.memory // MiB} MiB of memory by {memory_by}, "
                 f"{self.disk // MiB} MiB of disk by {disk_by}")
 
@@ -111,6 +153,8 @@ class Member:
             status = Path(f"/proc/{self.node.proc.pid}/status").read_text()
             for kib in re.findall(r"VmHWM:\s*(\d+)", status):
                 self.peak_memory = max(self.peak_memory, int(kib) << 10)
+        if self.is_version_2:
+            self.peak_sockets = max(self.peak_sockets, self.counters("memory.stat")["sock"])
         used = 0
         for folder, _, names in os.walk(self.directory):
             for name in names:
@@ -122,7 +166,7 @@ class Member:
         """Return how the member has failed, or an empty string."""
         if not self.node.is_running():
             status = self.node.proc.returncode
-            why = " (out of memory)" if self.group and status == -9 else ""
+            why = f" (out of memory{held_at_last_kill()})" if self.was_killed() else ""
             return f"member {self.node.id} has ended with status {status}{why}"
         if self.peak_memory > self.memory or self.peak_disk > self.disk:
             return f"member {self.node.id} has exceeded its limits"

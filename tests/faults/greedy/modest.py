@@ -166,9 +166,9 @@ class Grpc:
 class Modest(threading.Thread):
     """Uses one member in rounds, until it is stopped or an answer is wrong."""
 
-    def __init__(self, node: Node) -> None:
+    def __init__(self, node: Node, lease: int) -> None:
         super().__init__(daemon=True)
-        self.node = node
+        self.node, self.lease = node, lease
         self.member = member = node.id
         self.key = f"/modest/{member}"
         self.value = b"%08d" % 0
@@ -178,11 +178,11 @@ class Modest(threading.Thread):
         self.halt = threading.Event()
         self.http, self.grpc = Http(node), Grpc(node)
         self.http.ask(calls.put(self.key, self.value), 204)
-        self.grpc.ask(calls.grant(member, LEASE_TTL))
+        self.grpc.ask(calls.grant(lease, LEASE_TTL))
         self.events = EventStream(node, self.key)
         expect([self.events.next(), self.events.next()], [("put", self.value), ("synced", b"")])
         self.watch = self.grpc.watch(self.key)
-        self.keepalives = self.grpc.begin(calls.keep_alive(member))
+        self.keepalives = self.grpc.begin(calls.keep_alive(lease))
         self.grpc.next(self.keepalives)
         self.round()
 
@@ -217,7 +217,7 @@ class Modest(threading.Thread):
         the data may refuse it, but a lack of memory may not."""
         was_at_limit = self.is_data_at_limit()
         try:
-            held = self.grpc.ask(calls.lock("/modest/lock", self.member))
+            held = self.grpc.ask(calls.lock("/modest/lock", self.lease))
         except Wrong as e:
             if "space exceeded" in str(e) and (was_at_limit or self.is_data_at_limit()):
                 return
@@ -236,8 +236,8 @@ class Modest(threading.Thread):
             expect(self.http.ask(calls.get(self.key), 200), self.value)
         self.check_watches()
         with self.step("gRPC LeaseKeepAlive"):
-            self.grpc.send(self.keepalives, calls.keep_alive(self.member))
-            expect(self.grpc.next(self.keepalives).numbers, {2: self.member, 3: LEASE_TTL})
+            self.grpc.send(self.keepalives, calls.keep_alive(self.lease))
+            expect(self.grpc.next(self.keepalives).numbers, {2: self.lease, 3: LEASE_TTL})
         with self.step("gRPC Lock"):
             self.take_lock()
         with self.step("/health on a new connection"), closing(Http(self.node)) as http:

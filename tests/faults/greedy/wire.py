@@ -13,7 +13,7 @@ from typing import TypeAlias
 
 # A field is named by its number and its name, such as "2 range_end". A list is a repeated field.
 Message: TypeAlias = "dict[str, Value]"
-Value: TypeAlias = "int | bytes | Message | list[Message]"
+Value: TypeAlias = "int | bytes | str | Message | Sequence[Value]"
 
 
 def varint(n: int) -> bytes:
@@ -29,8 +29,9 @@ def to_protobuf(message: Message) -> bytes:
     out = []
     for name, value in message.items():
         tag = int(name.split()[0]) << 3
-        items: Sequence[int | bytes | Message] = value if isinstance(value, list) else (value,)
-        for item in items:
+        for item in value if isinstance(value, list) else [value]:
+            if isinstance(item, str):
+                item = item.encode()
             if isinstance(item, int):
                 out += [varint(tag), varint(item)]
             else:
@@ -49,6 +50,8 @@ def to_json(value: Value) -> bytes:
         return b"%d" % value
     if isinstance(value, bytes):
         return b'"%s"' % base64_of(value)
+    if isinstance(value, str):
+        return b'"%s"' % value.encode()  # none of ours needs escapes
     if isinstance(value, list):
         return b"[%s]" % b",".join(map(to_json, value))
     return b"{%s}" % b",".join(b'"%s":%s' % (name.split()[1].encode(), to_json(item))
@@ -130,18 +133,16 @@ def preface(window: int) -> bytes:
             frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", WINDOW_MAX - FIRST_WINDOW)))
 
 
+def header_string(text: str) -> bytes:
+    length = bytes([len(text)]) if len(text) < 127 else b"\x7f" + varint(len(text) - 127)
+    return length + text.encode()
+
+
 def header_block(method: str, path: str, fields: dict[str, str]) -> bytes:
     """Encode the head of a request, without indexing or compression (RFC 7541, 6.2.2)."""
     head = {":method": method, ":scheme": "http", ":authority": "127.0.0.1", ":path": path}
-    return b"".join(b"\0%c%s%c%s" % (len(name), name.lower().encode(), len(value), value.encode())
+    return b"".join(b"\0" + header_string(name.lower()) + header_string(value)
                     for name, value in (head | fields).items())
-
-
-@functools.cache
-def grpc_block(method: str) -> bytes:
-    package = "v3lockpb" if method.startswith("Lock/") else "etcdserverpb"
-    return header_block("POST", f"/{package}.{method}",
-                        {"content-type": "application/grpc", "te": "trailers"})
 
 
 # The code of RFC 7541, appendix B, is canonical, so the lengths of the codes determine it.
@@ -202,7 +203,8 @@ UPGRADE = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Versi
 
 
 def websocket_text(text: bytes) -> bytes:
-    """Return a frame of less than 64 KiB. Its mask is 0, which leaves the text unchanged."""
+    """Return a frame. Its mask is 0, which leaves the text unchanged."""
     head = (struct.pack(">BB", 0x81, 128 | len(text)) if len(text) < 126 else
-            struct.pack(">BBH", 0x81, 128 | 126, len(text)))
+            struct.pack(">BBH", 0x81, 128 | 126, len(text)) if len(text) < 1 << 16 else
+            struct.pack(">BBQ", 0x81, 128 | 127, len(text)))
     return head + bytes(4) + text
