@@ -47,6 +47,7 @@ void reads_init(struct reads *r, uint64_t node_id, uint64_t first_seq)
     list_init(&r->queued);
     list_init(&r->asked);
     list_init(&r->confirmed);
+    r->passed = &r->confirmed;
 }
 
 static void free_batches(struct list *batches)
@@ -208,6 +209,7 @@ void reads_restart(struct reads *r)
 
 void reads_restart_uncommitted(struct reads *r, uint64_t commit)
 {
+    r->passed = &r->confirmed;
     list_for_each (it, &r->confirmed) {
         struct read_batch *b = container_of(it, struct read_batch, link);
 
@@ -276,24 +278,29 @@ void reads_confirmed(struct reads *r, const struct read_state *rs)
 
 struct request *reads_applied(struct reads *r, uint64_t applied)
 {
-    list_for_each_safe (it, &r->confirmed) {
-        struct read_batch *b = container_of(it, struct read_batch, link);
+    if (applied != r->passed_at || r->holds_questions != r->passed_holding) {
+        r->passed = &r->confirmed;
+        r->passed_at = applied;
+        r->passed_holding = r->holds_questions;
+    }
+    while (r->passed->next != &r->confirmed) {
+        struct read_batch *b =
+            container_of(r->passed->next, struct read_batch, link);
+        struct request *req =
+            list_is_empty(&b->requests)
+                ? NULL
+                : container_of(b->requests.next, struct request, link);
 
-        if (b->index > applied) {
-            continue;
-        }
-        if (!list_is_empty(&b->requests)) {
-            struct request *req =
-                container_of(b->requests.next, struct request, link);
-
-            if (req->asks && r->holds_questions) {
-                continue;
-            }
+        if (b->index > applied ||
+            (req != NULL && req->asks && r->holds_questions)) {
+            r->passed = &b->link;
+        } else if (req != NULL) {
             reads_remove(r, req);
             return req;
+        } else {
+            list_remove(&b->link);
+            xfree(b);
         }
-        list_remove(&b->link);
-        xfree(b);
     }
     return NULL;
 }

@@ -40,6 +40,13 @@ struct reads {
     struct list asked;     /* batches without a response, oldest first */
     struct list confirmed; /* batches that wait until their index is applied */
     size_t n;              /* number of requests in all three lists */
+    /* reads_applied is called once for each request, so it must not pass the
+     * same waiting batches again and again. Those up to `passed` cannot finish
+     * while the applied index is `passed_at` and holds_questions stays
+     * `passed_holding`. */
+    struct list *passed;
+    uint64_t passed_at;
+    bool passed_holding;
     uint64_t overdue_before; /* tick from reads_repeat, or 0 */
     bool holds_questions;    /* delays reads that only the leader can answer */
     bool is_leader;          /* this node considers itself the leader */
