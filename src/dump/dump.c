@@ -145,11 +145,34 @@ static int read_pairs(const struct raft_snapshot *snap,
 /* Read the records of a snapshot into s->store, as a node does. */
 static int read_store(struct dump_snapshot *s, struct errmsg *em)
 {
-    struct raft_snapshot_reader reader = {.snap = s->snap};
-    int rc = kvstore_restore_from(s->store, raft_snapshot_read, &reader, em);
+    const struct raft_snapshot *snap = s->snap;
+    struct raft_snapshot_reader data = {.snap = snap};
+    struct raft_snapshot_reader preface = {.snap = snap, .is_of_preface = true};
+    struct kv_content *content = kv_content_new(s->store);
+    int rc = kv_content_read_from(content, raft_snapshot_read, &data, em);
 
+    if (rc == 0) {
+        rc = kv_content_read_lease_table(
+            content, raft_snapshot_preface_len(snap), snap->term,
+            raft_snapshot_read, &preface, em);
+    }
+    if (rc < 0) {
+        kv_content_free(content);
+        return rc;
+    }
+    kvstore_adopt(s->store, content);
+    kvstore_load_lease_records(
+        s->store, (struct bytes){snap->leases, snap->leases_len}, snap->term);
     s->keys = kvstore_len(s->store);
-    return rc;
+    return 0;
+}
+
+static bool on_lease(void *arg, const struct kv_lease *lease)
+{
+    struct dump *d = arg;
+
+    format_lease(&d->out, lease);
+    return true;
 }
 
 static bool on_key(void *arg, const struct kv_pair *pair)
@@ -165,11 +188,8 @@ static void print_store(struct dump *d, struct kvstore *store)
     uint64_t at = kvstore_place_of(store, kvstore_compacted(store));
     struct bytes after = {0};
     struct kv_change change;
-    struct kv_lease lease;
 
-    while (kvstore_take_lease(store, &lease)) {
-        format_lease(&d->out, &lease);
-    }
+    kvstore_each_lease(store, on_lease, d);
     (void)kvstore_list(store, (struct bytes){0}, &after,
                        kvstore_revision(store), SIZE_MAX, on_key, d);
     for (; at < kvstore_end_place(store); at++) {
@@ -469,7 +489,8 @@ const char dump_usage[] =
     "                   \"compacted\", \"leases\"\n"
     "      pair         each \"key\" and \"value\" of the snapshot; from\n"
     "                   level 3 on these three instead:\n"
-    "      lease        \"lease\" in hexadecimal, \"ttl\" in seconds\n"
+    "      lease        \"lease\" in hexadecimal, \"ttl\" in seconds, and\n"
+    "                   \"left_ms\" if a leader has logged its remaining time\n"
     "      key          \"key\", \"value\", \"revision\", \"created\",\n"
     "                   \"version\", and \"lease\" if it has one\n"
     "      change       each one since the last compaction: \"change\" (put,\n"

@@ -309,6 +309,10 @@ void format_lease(struct out *o, const struct kv_lease *lease)
     out_begin(o, "lease");
     out_id(o, "lease", "  lease ", (uint64_t)lease->id);
     out_number(o, "ttl", ", ttl ", lease->ttl);
+    if (lease->record.term != 0) {
+        out_number(o, "left_ms", ", ", lease->record.left_ms);
+        out_words(o, " ms left");
+    }
     out_end(o);
 }
 

@@ -5,6 +5,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
+#include "src/base/endian.h"
 #include "src/base/json.h"
 #include "src/base/prefetch.h"
 #include "src/kv/records.h"
@@ -67,7 +68,8 @@ static int write_json(struct kv_view *v, kv_view_sink *sink, void *arg)
 
 /* The parts of the content, in their order (records.h). */
 enum section {
-    SECTION_METADATA, /* and the users */
+    SECTION_LEASE_TABLE, /* comes before the records, and is optional */
+    SECTION_METADATA,    /* and the users */
     SECTION_LEASES,
     SECTION_KEYS,
     SECTION_DELETIONS,
@@ -87,6 +89,7 @@ struct kv_encoder {
     uint64_t n_leases;                 /* written so far, like the next two */
     uint64_t n_keys;
     uint64_t n_deletions;
+    size_t table_len; /* bytes of the table of leases so far */
 };
 
 static void write_metadata(const struct kv_view *v, struct record_writer *w)
@@ -133,6 +136,41 @@ static const struct item *next_item_of_section(struct kv_encoder *e)
         prefetch_bytes(later, 3 * CACHE_LINE_BYTES);
     }
     return tree_next(&e->cursor);
+}
+
+uint64_t kv_view_add_lease_table(struct kv_view *view, uint64_t since)
+{
+    ASSERT(since > 0);
+    ASSERT(view->revision != 0);
+    view->table_since = since;
+    return lease_table_size(tree_count(view->leases));
+}
+
+/* Pass the next piece of the table to the sink. Returns false after the last
+ * one. */
+static bool write_lease_table(struct kv_encoder *e)
+{
+    const struct item *item = NULL;
+    struct buf piece = {0};
+
+    if (e->table_len == 0) {
+        (void)buf_append(&piece, LEASE_TABLE_HEAD, LEASE_TABLE_HEAD_SIZE);
+    }
+    while (piece.len < PIECE_BYTES &&
+           (item = next_item_of_section(e)) != NULL) {
+        struct lease_record record = lease_record_of(item);
+
+        put_be(buf_reserve(&piece, LEASE_LEFT_SIZE),
+               record.term >= e->view->table_since ? record.left_ms : 0,
+               LEASE_LEFT_SIZE);
+        buf_commit(&piece, LEASE_LEFT_SIZE);
+    }
+    if (piece.len > 0) {
+        e->w.rc = e->w.sink(e->w.arg, buf_bytes(&piece));
+        e->table_len += piece.len;
+    }
+    buf_release(&piece);
+    return item != NULL;
 }
 
 /* The next four functions write one item of their section. They return false if
@@ -239,6 +277,8 @@ static void write_end(struct kv_encoder *e)
 static bool continue_section(struct kv_encoder *e)
 {
     switch (e->section) {
+    case SECTION_LEASE_TABLE:
+        return e->view->table_since != 0 && write_lease_table(e);
     case SECTION_METADATA:
         write_metadata(e->view, &e->w);
         users_write(e->view->users, &e->w);
@@ -260,11 +300,11 @@ static bool continue_section(struct kv_encoder *e)
     UNREACHABLE();
 }
 
-static void begin_next_section(struct kv_encoder *e)
+static void begin_section(struct kv_encoder *e, enum section section)
 {
-    e->section++;
+    e->section = section;
     tree_seek(&e->cursor,
-              e->section == SECTION_LEASES ? e->view->leases : e->view->keys,
+              section <= SECTION_LEASES ? e->view->leases : e->view->keys,
               (struct bytes){0});
     e->ahead = e->cursor;
     for (int i = 0; i < ITEMS_AHEAD; i++) {
@@ -282,6 +322,7 @@ struct kv_encoder *kv_encoder_new(const struct kv_view *view,
     e->change = view->first;
     e->block = view->block;
     record_writer_init(&e->w, sink, arg);
+    begin_section(e, SECTION_LEASE_TABLE);
     return e;
 }
 
@@ -293,14 +334,19 @@ void kv_encoder_free(struct kv_encoder *e)
     }
 }
 
+static size_t encoded_len(const struct kv_encoder *e)
+{
+    return e->table_len + e->w.len;
+}
+
 int kv_encoder_continue(struct kv_encoder *e)
 {
-    size_t len = e->w.len;
+    size_t len = encoded_len(e);
 
-    while (e->section < SECTIONS && e->w.len == len &&
+    while (e->section < SECTIONS && encoded_len(e) == len &&
            check_stopped(e->view, e->w.rc) == 0) {
         if (!continue_section(e)) {
-            begin_next_section(e);
+            begin_section(e, e->section + 1);
         }
     }
     int rc = check_stopped(e->view, e->w.rc);
@@ -316,7 +362,7 @@ static int write_records(struct kv_view *v, kv_view_sink *sink, void *arg)
     do {
         rc = kv_encoder_continue(e);
     } while (rc > 0);
-    v->bytes = e->w.len;
+    v->bytes = encoded_len(e);
     kv_encoder_free(e);
     return rc;
 }

@@ -12,19 +12,28 @@
  * term has it.
  *
  * The metadata of a snapshot has the valid records as pairs of varints: the id
- * of the lease, and its remaining time in ms. */
+ * of the lease, and its remaining time in ms. It has room for only some
+ * thousands. With more leases, all records are also in a table in the preface
+ * of the snapshot (proto/raftpb.h), which release 0.7 skips. */
+
+#include <assert.h>
 
 #include "src/base/buf.h"
-#include "src/kv/cursor.h"
 #include "src/kv/records.h"
 #include "src/machine/state.h"
 #include "src/node/propose.h"
 
-/* Limits for the records in a snapshot. Releases up to 0.6 refuse large
- * metadata, and the search for records blocks the node. A lease whose record is
- * left out can end late, but not early. */
+/* Limits for the records in the metadata. Older releases refuse large metadata,
+ * and the search for records blocks the node. */
 #define SAVED_BYTES     (256 * KiB)
 #define SEARCHED_LEASES 50000
+
+/* The metadata certainly has all records of this many leases. An id takes up to
+ * 10 bytes, and a time up to 7. */
+#define FITTING_LEASES 15000
+
+static_assert(FITTING_LEASES * (10 + 7) < SAVED_BYTES, "they fit");
+static_assert(FITTING_LEASES < SEARCHED_LEASES, "they are found");
 
 /* --- the promise of a leader --- */
 
@@ -85,25 +94,20 @@ static bool is_valid(const struct kv_machine *m, struct lease_record record)
     return record.term != 0 && record.term >= oldest_valid_term(m);
 }
 
-uint64_t lease_records_left_ms(const struct kv_machine *m, int64_t id,
-                               uint64_t ttl)
+uint64_t lease_records_left_ms(const struct kv_machine *m,
+                               const struct kv_lease *lease)
 {
-    struct lease_record record = kvstore_lease_record(m->store, id);
-
-    return is_valid(m, record) ? min_u64(record.left_ms, ttl * 1000)
-                               : ttl * 1000;
+    return is_valid(m, lease->record) ? lease->record.left_ms
+                                      : lease->ttl * 1000;
 }
 
-bool lease_records_may_shorten(const struct kv_machine *m, int64_t id,
-                               uint64_t ttl)
+bool lease_records_may_shorten(const struct kv_lease *lease)
 {
-    struct lease_record record = kvstore_lease_record(m->store, id);
-
-    if (record.term == 0) {
+    if (lease->record.term == 0) {
         /* The snapshot may have lacked a record that other members have. */
-        return kvstore_lease_is_from_snapshot(m->store, id);
+        return lease->is_from_snapshot;
     }
-    return record.left_ms < ttl * 1000;
+    return lease->record.left_ms < lease->ttl * 1000;
 }
 
 /* --- records in snapshots --- */
@@ -111,50 +115,54 @@ bool lease_records_may_shorten(const struct kv_machine *m, int64_t id,
 struct saving {
     const struct kv_machine *m;
     struct buf out;
+    size_t n_searched;
 };
 
-static bool save_record(void *arg, const struct kv_pair *lease)
+static bool save_record(void *arg, const struct kv_lease *lease)
 {
     struct saving *s = arg;
-    int64_t id = kv_lease_id(lease->key);
-    struct lease_record record = kvstore_lease_record(s->m->store, id);
 
-    if (is_valid(s->m, record)) {
-        record_put_varint(&s->out, (uint64_t)id);
-        record_put_varint(&s->out, record.left_ms);
+    if (is_valid(s->m, lease->record)) {
+        record_put_varint(&s->out, (uint64_t)lease->id);
+        record_put_varint(&s->out, lease->record.left_ms);
     }
-    return s->out.len < SAVED_BYTES;
+    return s->out.len < SAVED_BYTES && ++s->n_searched < SEARCHED_LEASES;
 }
 
 void lease_records_save(const struct kv_machine *m, struct raft_snapshot *snap)
 {
     struct saving s = {.m = m};
-    size_t n = SEARCHED_LEASES;
 
-    if (kvstore_n_leases(m->store) == 0) {
-        return;
-    }
-    struct kv_cursor *leases = kv_cursor_open_leases(m->store);
-    int rc = kv_cursor_next(leases, &n, save_record, &s);
-
-    ASSERT(rc >= 0);
-    kv_cursor_close(leases);
+    kvstore_each_lease(m->store, save_record, &s);
     if (s.out.len > 0) {
         snap->leases_len = (uint32_t)s.out.len;
         snap->leases = buf_detach(&s.out, &(size_t){0});
     }
 }
 
+uint64_t lease_records_add_table(const struct kv_machine *m,
+                                 struct kv_view *view)
+{
+    return kvstore_n_leases(m->store) <= FITTING_LEASES
+               ? 0
+               : kv_view_add_lease_table(view, oldest_valid_term(m));
+}
+
+int lease_records_read_table(struct kv_content *content,
+                             const struct raft_snapshot *snap,
+                             struct errmsg *em)
+{
+    struct raft_snapshot_reader reader = {.snap = snap, .is_of_preface = true};
+
+    return kv_content_read_lease_table(content, raft_snapshot_preface_len(snap),
+                                       snap->term, raft_snapshot_read, &reader,
+                                       em);
+}
+
 void lease_records_restore(struct kv_machine *m,
                            const struct raft_snapshot *snap)
 {
-    struct bytes in = {snap->leases, snap->leases_len};
-    struct lease_record record = {.term = snap->term};
-    uint64_t id;
-
     m->lease_records = (struct lease_records){0};
-    while (in.len > 0 && record_take_varint(&in, &id) &&
-           record_take_varint(&in, &record.left_ms)) {
-        kvstore_set_lease_record(m->store, (int64_t)id, record);
-    }
+    kvstore_load_lease_records(
+        m->store, (struct bytes){snap->leases, snap->leases_len}, snap->term);
 }

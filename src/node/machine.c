@@ -46,7 +46,7 @@ static bool lead_at_once(void *ctx)
     return true;
 }
 
-static bool lack_nothing(void *ctx)
+static bool answer_no(void *ctx)
 {
     (void)ctx;
     return false;
@@ -117,9 +117,10 @@ void machine_fill_in(struct machine *m)
     DEFAULT(answer, answer_nothing);
     DEFAULT(stamp, add_no_time);
     DEFAULT(lead, lead_at_once);
-    DEFAULT(lacks_clocks, lack_nothing);
+    DEFAULT(lacks_clocks, answer_no);
     DEFAULT(tick, do_nothing);
     DEFAULT(turn, do_nothing);
+    DEFAULT(has_work, answer_no);
     DEFAULT(describe, describe_nothing);
     DEFAULT(expect, expect_nothing);
     DEFAULT(read, read_nothing);

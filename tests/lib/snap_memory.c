@@ -23,6 +23,7 @@ int snap_memory_take(struct raft_snapshot *s, struct errmsg *em)
     ASSERT((size_t)n == len);
     s->file->ops->close(s->file);
     s->file = NULL;
+    s->preface_len = 0;
     s->data = data;
     s->len = len;
     return 0;

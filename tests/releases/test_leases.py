@@ -1,20 +1,32 @@
 """Leaders of this release and of an earlier one take turns, and no lease expires early."""
 
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import clock
-from cluster import BINARY
+from cluster import BINARY, KeepAlive
 from released import Releases, cluster_of, since
 
 prepare = clock.prepare
 
 TTL = 7200
 RENEWED, FORGOTTEN = 7, 8  # ids of leases
+CROWD = 25000
 
 
 class Leases(Releases):
     def left(self, node, lease):
         return int(node.call("lease/timetolive", ID=lease)["TTL"])
+
+    def put_with_ttl(self, node, n):
+        """Write n keys with a TTL. The last one gets the highest id of a lease."""
+        def put(numbers):
+            with KeepAlive(node) as k:
+                for i in numbers:
+                    self.assertEqual(k.request("PUT", "/k%d" % i, b"x", {"X-TTL": "%ds" % TTL}).status, 204)
+        with ThreadPoolExecutor(20) as pool:
+            list(pool.map(put, (range(first, n - 1, 20) for first in range(20))))
+        put([n - 1])
 
     def use_up_half(self, c):
         """Upgrade two nodes, and let node 1 log that half of both leases is left."""
@@ -59,6 +71,40 @@ class Leases(Releases):
                 c[2].call("lease/keepalive", ID=RENEWED)
                 self.hand_over(c, c[1])
                 self.assertGreater(self.left(c[1], RENEWED), TTL * 0.9)
+
+    def test_a_snapshot_with_many_leases(self):
+        """Its preface has more remaining times than its metadata. Release 0.7 skips the preface,
+        when it starts and when it receives the snapshot."""
+        flags = {"level": 3, "snapshot_count": 2000, "snapshot_catchup_entries": 1}
+        with cluster_of(BINARY, flags) as c:
+            c.start()
+            c.wait_level(3)
+            self.hand_over(c, c[1])
+            c[3].kill()
+            self.put_with_ttl(c[1], CROWD)
+            last = c[1].call("kv/range", key=b"/k%d" % (CROWD - 1))["kvs"][0]["lease"]
+            c.pass_time(TTL / 2, TTL * 500)
+            c.pass_time(1)
+            logged = c[1].applied() + CROWD // 1000
+            with KeepAlive(c[1]) as k:
+                while min(c[i].status()["snapshot_index"] for i in (1, 2)) < logged:
+                    k.put_many([("/a", b"1")] * 500)
+            c[3].start()
+            self.hand_over(c, c[3])
+            self.assertAlmostEqual(self.left(c[3], last), TTL / 2, delta=300)
+
+            old = since("0.7")["0.7"]
+            self.go_on_as(c, c[2], old)
+            self.assertEqual(c[2].status()["leases"], CROWD)
+            c[2].kill()
+            behind = c[3].applied()
+            with KeepAlive(c[3]) as k:
+                while c[3].status()["first_index"] < behind + 10:
+                    k.put_many([("/a", b"1")] * 500)
+            c[2].start()
+            c.wait_caught_up()
+            c[2].wait_said("restored from a snapshot")
+            self.assertEqual(c[2].status()["leases"], CROWD)
 
 
 if __name__ == "__main__":

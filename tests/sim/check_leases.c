@@ -11,7 +11,7 @@
 
 #include <inttypes.h>
 
-#include "src/kv/state.h"
+#include "src/kv/lease_schedule.h"
 #include "src/machine/state.h"
 #include "tests/sim/check_internal.h"
 
@@ -44,17 +44,24 @@ static void check_deadline(struct checker *k, const struct sim_node *n,
     }
 }
 
-static void check_logged_time(struct checker *k, const struct sim_node *n,
-                              const struct state_lease *lease, uint64_t left_ms)
+/* Return whether the leader has nothing on its way, although it could propose
+ * entries. */
+static bool has_logged_all(const struct sim_node *n)
 {
     const struct raft *r = raft_of(n);
     bool can_propose = r->lead_transferee == RAFT_NONE &&
                        tracker_progress(&r->trk, r->id) != NULL;
-    bool is_all_applied = raft_log_last_index(&r->log) == n->node->applied;
+
+    return can_propose && raft_log_last_index(&r->log) == n->node->applied;
+}
+
+static void check_logged_time(struct checker *k, const struct sim_node *n,
+                              const struct state_lease *lease, uint64_t left_ms)
+{
     /* The client may have given up its renewal after the entry was proposed. */
     bool is_renewal = lease->logged_ms == lease->ttl * 1000;
 
-    if (!can_propose || !is_all_applied || is_renewal) {
+    if (!has_logged_all(n) || is_renewal) {
         return;
     }
     if (logged_left_ms(lease) > left_ms + lease->ttl * 1000 / 2 + ROUNDING_MS) {
@@ -70,10 +77,15 @@ static void check_lease(struct checker *k, const struct sim_node *n,
 {
     const struct kv_machine *m = machine_of(n->node);
     uint64_t now_ms = clocks_steady_ms(m);
-    uint64_t end_ms = kvstore_lease_end(m->store, lease->id);
+    const struct lease_timer *timer = kvstore_lease_timer(m->store, lease->id);
+    uint64_t end_ms = timer->end;
 
     if (end_ms == UINT64_MAX) {
-        return; /* the revocation is proposed */
+        if (has_logged_all(n)) {
+            checker_fail(k, "I35", "leader %d does not revoke lease %" PRIi64,
+                         (int)n->id, lease->id);
+        }
+        return;
     }
     if (end_ms <= now_ms) {
         checker_fail(k, "I35", "leader %d keeps the expired lease %" PRIi64,
@@ -92,9 +104,6 @@ void checker_leases(struct checker *k, const struct sim_node *n)
 
     if (!counts_down || rn->applied != k->committed) {
         return;
-    }
-    if (!list_is_empty(&machine_store(rn)->state->leases.waiting)) {
-        return; /* the next turn starts their countdowns */
     }
     for (size_t i = 0; i < k->state.n_leases; i++) {
         check_lease(k, n, &k->state.leases[i]);

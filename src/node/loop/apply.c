@@ -52,7 +52,8 @@ int apply_replace_state(struct raftnode *rn, const struct raft_snapshot *snap,
     }
     set_applied(rn, snap->index, snap->term);
     rn->newest.index = snap->index;
-    rn->newest.bytes = raft_snapshot_data_len(snap);
+    rn->newest.bytes =
+        raft_snapshot_preface_len(snap) + raft_snapshot_data_len(snap);
     rn->take.begun_at_bytes = rn->applying.bytes;
     rn->take.ticket = 0;
     rn->compaction.lacks_snapshot = false; /* the log now begins at `snap` */

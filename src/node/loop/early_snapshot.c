@@ -14,9 +14,11 @@
 static int count_piece(void *arg, struct bytes piece)
 {
     struct early_snapshot *early = arg;
+    uint32_t *crc = early->len < early->image->preface_len ? &early->preface_crc
+                                                           : &early->crc;
 
     early->len += piece.len;
-    early->crc = crc32c(early->crc, piece.data, piece.len);
+    *crc = crc32c(*crc, piece.data, piece.len);
     return 0;
 }
 
@@ -63,7 +65,7 @@ bool early_snapshot_begin(struct raftnode *rn)
     early->cursors = rn->machine.cursors;
     early->image = rn->take.image;
     early->len = 0;
-    early->crc = 0;
+    early->crc = early->preface_crc = 0;
     raftnode_work(&rn->cfg.worker, false, measure_content, on_content_measured,
                   early);
     return true;
@@ -88,9 +90,12 @@ struct early_file {
     /* The snapshot on disk, or NULL. Set before FILE_WITHDRAWN. */
     struct raft_snapshot *saved;
 
-    /* The encoded snapshot is `front`, `len` bytes of content, and `back`. */
+    /* The encoded snapshot is `front`, `len` bytes of content, and `back`. If
+     * the content begins with a preface, `middle` comes after that. */
     struct buf front;
     uint64_t len;
+    uint64_t preface_len;
+    struct buf middle;
     struct buf back;
 
     /* Only the reading thread uses the following fields. */
@@ -164,15 +169,20 @@ static int read_early_content(struct early_file *f, uint8_t *p, size_t len,
     if (f->saved == NULL) {
         return errmsg_text(em, ERR_NO_SNAPSHOT, "its file was not saved");
     }
-    return f->saved->file->ops->read(f->saved->file, p, len,
-                                     f->saved->file_off + off, em);
+    uint64_t at = off < f->preface_len
+                      ? f->saved->preface_off + off
+                      : f->saved->file_off + (off - f->preface_len);
+
+    return f->saved->file->ops->read(f->saved->file, p, len, at, em);
 }
 
 static int read_early_file(struct raft_file *base, uint8_t *p, size_t len,
                            uint64_t off, struct errmsg *em)
 {
     struct early_file *f = early_file_of(base);
-    uint64_t back_at = f->front.len + f->len;
+    uint64_t middle_at = f->front.len + f->preface_len;
+    uint64_t data_at = middle_at + f->middle.len;
+    uint64_t back_at = f->front.len + f->middle.len + f->len;
     int rc = 0;
 
     ASSERT(off + len <= back_at + f->back.len);
@@ -182,9 +192,16 @@ static int read_early_file(struct raft_file *base, uint8_t *p, size_t len,
         if (off < f->front.len) {
             n = min_size(len, f->front.len - (size_t)off);
             memcpy(p, f->front.data + off, n);
+        } else if (off < middle_at) {
+            n = (size_t)min_u64(len, middle_at - off);
+            rc = read_early_content(f, p, n, off - f->front.len, em);
+        } else if (off < data_at) {
+            n = (size_t)min_u64(len, data_at - off);
+            memcpy(p, f->middle.data + (off - middle_at), n);
         } else if (off < back_at) {
             n = (size_t)min_u64(len, back_at - off);
-            rc = read_early_content(f, p, n, off - f->front.len, em);
+            rc =
+                read_early_content(f, p, n, off - data_at + f->preface_len, em);
         } else {
             memcpy(p, f->back.data + (off - back_at), n);
         }
@@ -204,6 +221,7 @@ static void close_early_file(struct raft_file *base)
     f->cursors->close(f->cursor);
     buf_release(&f->piece);
     buf_release(&f->front);
+    buf_release(&f->middle);
     buf_release(&f->back);
     xfree(f);
 }
@@ -213,22 +231,34 @@ static const struct raft_file_ops EARLY_FILE_OPS = {
     .close = close_early_file,
 };
 
+static void append_front(struct buf *b, uint64_t len)
+{
+    uint8_t *front = buf_reserve(b, RAFT_SNAPSHOT_FRONT_MAX);
+    uint8_t *end = raft_snapshot_encode_front((size_t)len, front);
+
+    buf_commit(b, (size_t)(end - front));
+}
+
 /* Encode what surrounds the content, and compute the checksum of the whole. */
 static void frame_content(struct early_file *f,
                           const struct raft_snapshot *snap,
-                          uint32_t content_crc)
+                          const struct early_snapshot *measured)
 {
     size_t back_len = raft_snapshot_back_size(snap);
-    uint8_t *front = buf_reserve(&f->front, RAFT_SNAPSHOT_FRONT_MAX);
-    uint8_t *end = raft_snapshot_encode_front((size_t)f->len, front);
+    uint64_t data_len = f->len - f->preface_len;
 
-    buf_commit(&f->front, (size_t)(end - front));
+    append_front(&f->front, f->preface_len > 0 ? f->preface_len : data_len);
     (void)raft_snapshot_encode_back(snap, buf_reserve(&f->back, back_len));
     buf_commit(&f->back, back_len);
 
     uint32_t crc = crc32c(0, f->front.data, f->front.len);
 
-    crc = crc32c_combine(crc, content_crc, f->len);
+    if (f->preface_len > 0) {
+        append_front(&f->middle, data_len);
+        crc = crc32c_combine(crc, measured->preface_crc, f->preface_len);
+        crc = crc32c(crc, f->middle.data, f->middle.len);
+    }
+    crc = crc32c_combine(crc, measured->crc, data_len);
     f->base.crc = crc32c(crc, f->back.data, f->back.len);
 }
 
@@ -241,16 +271,19 @@ struct raft_snapshot *early_snapshot_open(struct raftnode *rn)
     ASSERT(early->state == EARLY_READY);
     f->base.ops = &EARLY_FILE_OPS;
     f->len = early->len;
+    f->preface_len = early->image->preface_len;
     f->cursors = early->cursors;
     f->image = early->image;
-    frame_content(f, snap, early->crc);
+    frame_content(f, snap, early);
     list_init(&f->link);
     list_push_back(&early->files, &f->link);
 
     snap->file = &f->base;
-    snap->file_off = f->front.len;
-    snap->file_len = f->len;
-    snap->whole_len = f->front.len + f->len + f->back.len;
+    snap->preface_off = f->front.len;
+    snap->preface_len = f->preface_len;
+    snap->file_off = f->front.len + f->preface_len + f->middle.len;
+    snap->file_len = f->len - f->preface_len;
+    snap->whole_len = snap->file_off + snap->file_len + f->back.len;
     return snap;
 }
 
@@ -272,7 +305,9 @@ static void open_saved(struct raftnode *rn, struct early_file *f)
                                NULL) < 0) {
         return;
     }
-    if (saved->file_len == f->len && saved->file->crc == f->base.crc) {
+    if (saved->preface_len == f->preface_len &&
+        saved->file_len == f->len - f->preface_len &&
+        saved->file->crc == f->base.crc) {
         f->saved = saved;
     } else {
         raft_snapshot_unref(saved);

@@ -192,7 +192,9 @@ bool raftnode_process(struct raftnode *rn)
     }
     addresses_check(rn);
     rn->is_processing = false;
-    return rn->applying.items_left == 0 && rn->condition == RAFTNODE_RUNNING;
+    return rn->condition == RAFTNODE_RUNNING &&
+           (rn->applying.items_left == 0 ||
+            rn->machine.has_work(rn->machine.ctx));
 }
 
 /* --- ticks --- */

@@ -116,6 +116,7 @@ static bool maybe_begin_take(struct raftnode *rn)
     }
     take->snap = snapshot_take_head(rn);
     take->image = rn->machine.freeze(rn->machine.ctx);
+    take->snap->preface_len = take->image->preface_len;
     take->state = TAKE_SAVING;
     take->is_done = false;
     take->is_lost = false;

@@ -1,5 +1,6 @@
 /* Finds the content in the bytes of an encoded snapshot, and feeds it to the
- * state machine. All releases, and etcd, encode the content first. */
+ * state machine. All releases, and etcd, encode the content first. We skip a
+ * preface (proto/raftpb.h), which the machine reads from the file later. */
 
 #include "src/node/loop/snapshot_tap.h"
 
@@ -11,8 +12,10 @@ struct snapshot_tap {
     struct machine_image *image; /* owned; NULL when it was taken */
     int (*feed)(struct machine_image *image, struct bytes piece, bool is_last);
     void (*free_image)(struct machine_image *image);
-    uint64_t off;   /* number of bytes so far */
-    uint64_t begin; /* place of the content; valid if `off` is not 0 */
+    uint64_t off;      /* number of bytes so far */
+    uint64_t front_at; /* place of the tag and length before the content */
+    uint8_t front[RAFT_SNAPSHOT_FRONT_MAX];
+    uint64_t begin; /* place of the content; 0 until `front` is complete */
     uint64_t len;
     bool has_failed;
 };
@@ -22,24 +25,55 @@ static struct snapshot_tap *tap_of(struct raft_file_tap *base)
     return container_of(base, struct snapshot_tap, base);
 }
 
+/* Add a byte to t->front, which may arrive in two pieces. */
+static void add_to_front(struct snapshot_tap *t, uint8_t byte)
+{
+    size_t n = (size_t)(t->off - t->front_at);
+    uint64_t begin;
+
+    t->front[n++] = byte;
+    if (raft_snapshot_find_data((struct bytes){t->front, n}, &begin, &t->len)) {
+        t->begin = t->front_at + begin;
+    } else if (n == sizeof(t->front)) {
+        t->has_failed = true;
+    }
+}
+
+/* Handle the first bytes of `piece`, and return their number. */
+static size_t take_bytes(struct snapshot_tap *t, struct bytes piece)
+{
+    uint64_t end = t->begin + t->len;
+
+    if (t->off < t->front_at) {
+        return (size_t)min_u64(piece.len, t->front_at - t->off);
+    }
+    if (t->begin == 0) {
+        add_to_front(t, piece.data[0]);
+        return 1;
+    }
+    if (t->off >= end) {
+        return piece.len;
+    }
+    if (t->off == t->begin && piece.data[0] == RAFT_PREFACE_MARK) {
+        t->front_at = end;
+        t->begin = 0;
+        return 1;
+    }
+    piece.len = (size_t)min_u64(piece.len, end - t->off);
+    t->has_failed = t->feed(t->image, piece, t->off + piece.len == end) < 0;
+    return piece.len;
+}
+
 static void feed_piece(struct raft_file_tap *base, struct bytes piece)
 {
     struct snapshot_tap *t = tap_of(base);
 
-    if (t->off == 0 && !raft_snapshot_find_data(piece, &t->begin, &t->len)) {
-        t->has_failed = true;
-    }
-    uint64_t end = t->begin + t->len;
-    uint64_t from = max_u64(t->off, t->begin);
-    uint64_t to = min_u64(t->off + piece.len, end);
+    while (piece.len > 0 && !t->has_failed) {
+        size_t n = take_bytes(t, piece);
 
-    if (!t->has_failed && from < to) {
-        struct bytes content = {piece.data + (from - t->off),
-                                (size_t)(to - from)};
-
-        t->has_failed = t->feed(t->image, content, to == end) < 0;
+        t->off += n;
+        piece = (struct bytes){piece.data + n, piece.len - n};
     }
-    t->off += piece.len;
 }
 
 static void close_tap(struct raft_file_tap *base)

@@ -6,6 +6,7 @@
 
 #include "src/base/buf.h"
 #include "src/base/crc32c.h"
+#include "src/machine/state.h"
 #include "src/node/state.h"
 #include "tests/lib/sim_cluster.h"
 #include "tests/lib/sim_transfer.h"
@@ -108,9 +109,8 @@ TEST(test_member_gets_the_data_before_the_file_is_saved)
     assert_int_equal(save(), 0);
 }
 
-TEST(test_transfer_resumes_anywhere_and_continues_from_the_file)
+static void expect_to_resume_anywhere(void)
 {
-    add_member(4);
     struct buf whole = read_sent(0, 0);
 
     assert_int_equal(crc32c(0, whole.data, whole.len),
@@ -124,6 +124,25 @@ TEST(test_transfer_resumes_anywhere_and_continues_from_the_file)
     expect_same_from(&whole, whole.len / 2);
     expect_same_from(&whole, 0);
     buf_release(&whole);
+}
+
+TEST(test_transfer_resumes_anywhere_and_continues_from_the_file)
+{
+    add_member(4);
+    expect_to_resume_anywhere();
+}
+
+/* With so many leases, the snapshot has a preface. */
+TEST(test_transfer_with_a_preface)
+{
+    for (int64_t id = 1; id <= 16000; id++) {
+        assert_int_equal(
+            kvstore_grant(machine_of(leader->node)->store, id, 600), 0);
+    }
+    add_member(4);
+    assert_true(leader->outgoing[4]->preface_len > 0);
+    assert_int_equal(kvstore_n_leases(machine_store(c->nodes[4].node)), 16000);
+    expect_to_resume_anywhere();
 }
 
 TEST(test_transfer_fails_if_the_file_is_not_saved)

@@ -2,7 +2,10 @@
  * only if that was impossible. A member that was cut off gets the leader's
  * snapshot in pieces. */
 
+#include "src/base/alloc.h"
+#include "src/base/buf.h"
 #include "src/node/state.h"
+#include "src/node/storage/persist.h"
 #include "tests/lib/sim_cluster.h"
 #include "tests/lib/sim_transfer.h"
 #include "tests/lib/test.h"
@@ -76,6 +79,36 @@ TEST(test_reading_continues_after_a_cut)
     assert_int_equal(sim_transfer_receive(member, &m, PIECE_BYTES, SIZE_MAX),
                      0);
     assert_int_equal(step_and_count_reads(), 0);
+}
+
+/* With pieces of 7 bytes, the head of the content arrives in two of them. The
+ * machine does not know this preface, and so does not read it either. */
+TEST(test_a_preface_is_skipped)
+{
+    static const uint8_t preface[] = {0x0a, 4, RAFT_PREFACE_MARK, 1, 2, 3};
+    struct buf all = {0};
+    size_t len;
+
+    begin_with(3);
+    uint8_t *rest = raft_snapshot_marshal(m.snapshot, &len);
+
+    (void)buf_append(&all, preface, sizeof(preface));
+    (void)buf_append(&all, rest, len);
+    struct raft_file *file = persist_new_file(member->storage, all.len);
+
+    raftnode_tap_snapshot(member->node, file, all.len);
+    for (size_t at = 0; at < all.len; at += 7) {
+        assert_int_equal(file->ops->append(file, all.data + at,
+                                           min_size(all.len - at, 7), NULL),
+                         0);
+    }
+    raft_snapshot_unref(m.snapshot);
+    assert_int_equal(
+        raft_snapshot_decode_file(&file, 0, all.len, &m.snapshot, NULL), 0);
+    assert_int_equal(m.snapshot->preface_len, 4);
+    assert_int_equal(step_and_count_reads(), 0);
+    buf_release(&all);
+    xfree(rest);
 }
 
 TEST(test_json_is_read_from_the_file)

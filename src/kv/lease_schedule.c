@@ -1,0 +1,179 @@
+/* Implements the lists of lease_schedule.h. */
+
+#include "src/kv/lease_schedule.h"
+
+#include "src/base/alloc.h"
+
+/* A slot of the wheel is about as long as a tick. One revolution takes longer
+ * than the five minutes after which the leader examines each lease anyway. */
+#define SLOT_MS 128
+#define SLOTS   4096
+
+/* A queue has one list for each power of two of the TTL in seconds. Leases of
+ * more than half an hour share the last one. */
+#define RANKS 12
+
+struct lease_lists {
+    struct list wheel[SLOTS];
+    struct list queues[LEASE_TASK_NONE][RANKS];
+};
+
+void lease_schedule_init(struct lease_schedule *s)
+{
+    *s = (struct lease_schedule){.lists = NULL};
+    list_init(&s->added);
+    list_init(&s->inherited);
+    list_init(&s->due);
+    list_init(&s->ending);
+}
+
+void lease_schedule_release(struct lease_schedule *s)
+{
+    xfree(s->lists);
+    s->lists = NULL;
+}
+
+static struct lease_lists *lists_of(struct lease_schedule *s)
+{
+    if (s->lists != NULL) {
+        return s->lists;
+    }
+    s->lists = xmalloc(sizeof(*s->lists));
+    for (size_t i = 0; i < SLOTS; i++) {
+        list_init(&s->lists->wheel[i]);
+    }
+    for (size_t task = 0; task < LEASE_TASK_NONE; task++) {
+        for (size_t rank = 0; rank < RANKS; rank++) {
+            list_init(&s->lists->queues[task][rank]);
+        }
+    }
+    return s->lists;
+}
+
+void lease_schedule_add(struct lease_schedule *s, struct lease_timer *t)
+{
+    *t = (struct lease_timer){.epoch = s->epoch};
+    list_push_back(&s->added, &t->link);
+}
+
+void lease_schedule_restart(struct lease_schedule *s)
+{
+    s->epoch++;
+    list_splice(&s->inherited, &s->added);
+    list_splice(&s->inherited, &s->due);
+    list_splice(&s->inherited, &s->ending);
+    if (s->lists == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < SLOTS; i++) {
+        list_splice(&s->inherited, &s->lists->wheel[i]);
+    }
+    for (size_t task = 0; task < LEASE_TASK_NONE; task++) {
+        for (size_t rank = 0; rank < RANKS; rank++) {
+            list_splice(&s->inherited, &s->lists->queues[task][rank]);
+        }
+    }
+}
+
+void lease_schedule_refresh(const struct lease_schedule *s,
+                            struct lease_timer *t)
+{
+    if (t->epoch != s->epoch) {
+        t->epoch = s->epoch;
+        t->end = 0;
+        t->proposal = LEASE_PROPOSED_NOTHING;
+        t->is_inherited = true;
+    }
+}
+
+static struct lease_timer *pop_timer(struct list *timers)
+{
+    struct list *first = list_pop_front(timers);
+
+    return first == NULL ? NULL : container_of(first, struct lease_timer, link);
+}
+
+/* --- leases to examine --- */
+
+void lease_schedule_at(struct lease_schedule *s, struct lease_timer *t,
+                       uint64_t at)
+{
+    uint64_t slot = max_u64(at, s->now) / SLOT_MS;
+
+    list_move_back(&lists_of(s)->wheel[slot % SLOTS], &t->link);
+}
+
+/* We empty the current slot, too, although its time is not over. The leader
+ * puts the timers back that have come too early, so the next call begins with
+ * the same slot. */
+void lease_schedule_advance(struct lease_schedule *s, uint64_t now)
+{
+    uint64_t first = s->now / SLOT_MS;
+    uint64_t end = min_u64(now / SLOT_MS + 1, first + SLOTS);
+
+    for (uint64_t slot = first; s->lists != NULL && slot < end; slot++) {
+        list_splice(&s->due, &s->lists->wheel[slot % SLOTS]);
+    }
+    s->now = now;
+}
+
+struct lease_timer *lease_schedule_next(struct lease_schedule *s)
+{
+    struct lease_timer *t = pop_timer(&s->added);
+
+    t = t != NULL ? t : pop_timer(&s->due);
+    t = t != NULL ? t : pop_timer(&s->inherited);
+    if (t != NULL) {
+        lease_schedule_refresh(s, t);
+    }
+    return t;
+}
+
+bool lease_schedule_is_behind(const struct lease_schedule *s)
+{
+    return !list_is_empty(&s->due) || !list_is_empty(&s->inherited);
+}
+
+/* --- leases that wait for the log --- */
+
+void lease_schedule_queue(struct lease_schedule *s, struct lease_timer *t,
+                          enum lease_task task, uint64_t ttl)
+{
+    size_t rank = 0;
+
+    ASSERT(task < LEASE_TASK_NONE);
+    while (rank + 1 < RANKS && ttl >> (rank + 1) != 0) {
+        rank++;
+    }
+    list_move_back(&lists_of(s)->queues[task][rank], &t->link);
+}
+
+struct lease_timer *lease_schedule_take(struct lease_schedule *s,
+                                        enum lease_task task)
+{
+    struct lease_timer *t = NULL;
+
+    ASSERT(task < LEASE_TASK_NONE);
+    for (size_t rank = 0; s->lists != NULL && t == NULL && rank < RANKS;
+         rank++) {
+        t = pop_timer(&s->lists->queues[task][rank]);
+    }
+    return t;
+}
+
+void lease_schedule_retire(struct lease_schedule *s, struct lease_timer *t)
+{
+    list_move_back(&s->ending, &t->link);
+}
+
+bool lease_schedule_has_tasks(const struct lease_schedule *s)
+{
+    for (size_t task = 0; s->lists != NULL && task < LEASE_TASK_NONE; task++) {
+        for (size_t rank = 0; rank < RANKS; rank++) {
+            if (!list_is_empty(&s->lists->queues[task][rank])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
