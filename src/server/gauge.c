@@ -63,7 +63,8 @@ static void set_limits(struct gauge *g, struct gauge_counts counts)
     uint64_t others = counts.log + g->uncounted;
     uint64_t for_clients =
         rest_of(GAUGE_CLIENTS_PERCENT * percent, others + counts.store);
-    uint64_t headroom = min_u64(HEADROOM_BYTES, b->memory / HEADROOM_SHARE);
+    uint64_t headroom =
+        min_u64(HEADROOM_BYTES, b->memory / HEADROOM_SHARE) + b->large_values;
     uint64_t below_headroom =
         rest_of(b->memory - headroom, others + counts.store);
     /* What clients hold beyond their minimum, they must yield to the store. */

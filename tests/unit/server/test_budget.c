@@ -61,6 +61,29 @@ TEST(test_given_limit)
     assert_true(make(GiB, UINT64_MAX).max_data < UINT64_C(1000000000000000000));
 }
 
+TEST(test_large_values_take_from_the_store)
+{
+    struct options o = {.max_value_size = VALUE_SIZE_DEFAULT};
+
+    assert_int_equal(budget_least_memory(&o), 0);
+    for (o.max_value_size = 2 * MiB; o.max_value_size <= VALUE_SIZE_LIMIT;
+         o.max_value_size *= 2) {
+        uint64_t memory = budget_least_memory(&o);
+
+        o.max_data = 0;
+        struct budget b = budget_make(&o, memory);
+
+        assert_true(b.max_data >= 2 * o.max_value_size);
+        assert_int_equal(b.store + b.large_values, make(memory, 0).store);
+        assert_true(b.store + b.clients + b.requests < memory);
+        /* A container may shrink while the node runs. */
+        assert_true(budget_make(&o, memory / 2).store > MiB);
+        o.max_data = UINT64_MAX;
+        assert_int_equal(budget_make(&o, memory).store,
+                         memory - b.large_values);
+    }
+}
+
 struct share_case {
     uint64_t limit;
     size_t clients;
