@@ -3,6 +3,7 @@
 
 #include "src/archive/replayer.h"
 
+#include "src/base/alloc.h"
 #include "src/kv/users.h"
 
 enum line_order line_order(const struct line *l, const struct archive_moment *m)
@@ -248,6 +249,8 @@ bool replayer_line(struct replayer *r, uint64_t limit)
         apply_other(r, l);
     }
     r->point = r->chain.at;
+    alloc_progress(r->point.revision,
+                   r->at.revision != 0 ? r->at.revision : r->run->tip.revision);
     return true;
 }
 

@@ -56,14 +56,15 @@ static int parse_destination(struct backup_target *out, const char *name,
 
 /* Try to create a temporary file for a backup that goes to a pipe or a bucket.
  * This is better than streaming, because the content can be checked first, and
- * the member does not have to wait for a slow destination. */
+ * the member does not have to wait for a slow destination. But a file in
+ * memory would take from a node in the same container. */
 static void maybe_open_temporary(struct backup_target *t)
 {
-    const char *dir = getenv("TMPDIR");
-    int rc =
-        part_file_open(dir != NULL ? dir : "/tmp", &t->part, &t->file, NULL);
+    const char *given = getenv("TMPDIR");
+    const char *dir = given != NULL ? given : "/tmp";
 
-    if (rc == 0) {
+    if (!vfs_takes_memory(vfs_posix(), dir) &&
+        part_file_open(dir, &t->part, &t->file, NULL) == 0) {
         (void)vfs_unlink(vfs_posix(), t->part); /* the open file remains */
     }
 }

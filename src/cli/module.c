@@ -12,6 +12,7 @@
 #include "src/cli/service_dirs.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/health.h"
+#include "src/os/memory_guard.h"
 #include "src/server/environment.h"
 #include "src/server/secrets.h"
 #include "src/server/typo.h"
@@ -185,6 +186,10 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
 {
     struct command_line line;
     struct errmsg em = {{0}};
+    char title[64];
+
+    (void)snprintf(title, sizeof(title), "raftexample %s", c->name);
+    memory_guard_start(title);
     int rc = command_line_parse(c, argc, argv, options_environment, NULL, &line,
                                 &em);
 
@@ -192,9 +197,6 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
     rc = rc < 0 ? ERR_USAGE : env_file_export(&line.credentials.env_file, &em);
     rc = rc < 0 ? rc : run_parsed(&line, &em);
     if (rc < 0 && em.text[0] != '\0') {
-        char title[64];
-
-        (void)snprintf(title, sizeof(title), "raftexample %s", c->name);
         cluster_print_error(&line.to, title,
                             rc == ERR_USAGE ? secrets_hide_logins(&em)
                                             : em.text);

@@ -15,6 +15,7 @@
 #include "src/kv/point.h"
 #include "src/kv/users.h"
 #include "src/os/memory.h"
+#include "src/os/memory_guard.h"
 #include "src/server/module.h"
 #include "src/server/server_fixed.h"
 
@@ -83,7 +84,7 @@ static bool read_timeline(struct server_fixed *node, struct fixed_data *out)
         .now = v->source.query.now,
         .revision = v->source.state.revision,
         .sum = v->source.state.sum,
-        .bytes_max = memory_available("") / 2,
+        .bytes_max = min_u64(memory_available(""), memory_guard_left()) / 2,
     };
 
     timeline_read(&q, &v->timeline);

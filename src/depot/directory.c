@@ -9,6 +9,7 @@
 #include <inttypes.h>
 
 #include "src/base/alloc.h"
+#include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/depot/depot_ops.h"
 
@@ -102,10 +103,29 @@ static struct depot_upload *create_part(struct depot *d, const char *name)
     return &p->upload;
 }
 
+/* A volume in memory accepts files until the kernel kills us, so we have to
+ * look for ourselves whether it is full. We do that at the beginning of a file,
+ * and after each MiB. */
+static bool is_out_of_memory(const struct part *p, size_t len)
+{
+    uint64_t size = p->upload.size;
+    struct vfs_space space = {0};
+
+    return (size == 0 || size / MiB != (size + len) / MiB) &&
+           vfs_space(fs_of(p->upload.depot), p->part_path, &space) &&
+           space.takes_memory && space.free < len + MiB;
+}
+
 static int append_part(struct depot_upload *u, struct bytes piece)
 {
     struct part *p = container_of(u, struct part, upload);
 
+    if (is_out_of_memory(p, piece.len)) {
+        return errmsg_text(&u->why, -ENOSPC,
+                           "write %s: files on a tmpfs have used up their half "
+                           "of the container's memory: use a disk",
+                           p->path);
+    }
     return part_result(p, vfs_pwrite(p->file, piece.data, piece.len, u->size),
                        "write");
 }

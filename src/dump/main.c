@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "src/dump/dump.h"
+#include "src/os/memory_guard.h"
 #include "src/os/vfs.h"
 
 static void print(void *ctx, struct bytes text)
@@ -20,6 +21,8 @@ static int usage_error(const char *arg, const char *what)
 static int run(const struct dump_options *o)
 {
     struct errmsg em = {{0}};
+
+    memory_guard_start("raftexample-dump");
     int rc = dump_run(o, &em);
 
     /* An incomplete dump, for example on a full disk, must not look

@@ -196,3 +196,17 @@ int vfs_unlink_paced(struct vfs *fs, const char *path, struct pacer *pace)
     (void)vfs_close(f);
     return rc;
 }
+
+bool vfs_takes_memory(struct vfs *fs, const char *path)
+{
+    struct vfs_space space = {0};
+
+    if (vfs_exists(fs, path)) {
+        return vfs_space(fs, path, &space) && space.takes_memory;
+    }
+    char *parent = vfs_parent(path);
+    bool takes = strcmp(parent, path) != 0 && vfs_takes_memory(fs, parent);
+
+    xfree(parent);
+    return takes;
+}

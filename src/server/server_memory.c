@@ -3,12 +3,14 @@
 
 #include "src/base/account.h"
 #include "src/base/bounds.h"
+#include "src/base/flag_names.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
 #include "src/machine/resize.h"
 #include "src/net/http.h"
 #include "src/node/policy/flow.h"
 #include "src/os/platform.h"
+#include "src/os/vfs.h"
 #include "src/server/server.h"
 
 /* If the process has less memory than this, save memory, not time. */
@@ -37,9 +39,61 @@ static void return_free_pages(void *ctx)
     platform_trim_heap();
 }
 
+/* Return a directory of the node whose files take its memory, or NULL. */
+static const char *find_dir_in_memory(const struct options *o)
+{
+    const char *dirs[] = {o->wal_dir, o->snap_dir, o->archive};
+
+    for (size_t i = 0; i < ARRAY_LEN(dirs) && o->fixed == NULL; i++) {
+        bool is_local = dirs[i] != NULL && strstr(dirs[i], "://") == NULL;
+
+        if (is_local && vfs_takes_memory(vfs_posix(), dirs[i])) {
+            return dirs[i];
+        }
+    }
+    return NULL;
+}
+
+/* Find the memory that is left for the process. Fails as memory_find_limit. */
+static bool find_limit(const char *dir_in_memory, struct memory_limit *out)
+{
+    bool is_found = memory_find_limit("", out);
+
+    if (dir_in_memory != NULL) {
+        memory_set_aside_files(out);
+    }
+    return is_found;
+}
+
+int server_memory_check(const struct options *o, struct errmsg *em)
+{
+    uint64_t least = budget_least_memory(o);
+    struct memory_limit limit;
+
+    (void)find_limit(find_dir_in_memory(o), &limit);
+    if (limit.bytes >= least) {
+        return 0;
+    }
+    return errmsg_text(em, ERR_INVALID,
+                       "%s: values of %" PRIu64 " bytes need %" PRIu64
+                       " MiB of memory, but this node has %" PRIu64
+                       " MiB%s: lower the flag, or give the node more memory",
+                       flag_names_in("--max-value-size").text,
+                       o->max_value_size, least / MiB, limit.bytes / MiB,
+                       limit.files > 0 ? " beside its files on a tmpfs" : "");
+}
+
 static void make_budget(struct server *s)
 {
+    uint64_t files = s->memory_limit.files;
+
     s->budget = budget_make(s->o, s->memory_limit.bytes);
+    /* After a restart, our files may be charged to the previous container. The
+     * volume then seems to have more room than it will have when we have
+     * replaced them, so we do not rely on its plan alone. */
+    if (files > 0 && s->dir_in_memory != s->o->archive) {
+        s->budget.max_data = min_u64(s->budget.max_data, files / 8 * 3);
+    }
     if (s->budget.memory < LITTLE_MEMORY) {
         platform_return_large_blocks();
     }
@@ -47,8 +101,16 @@ static void make_budget(struct server *s)
 
 void server_memory_init(struct server *s)
 {
-    (void)memory_find_limit("", &s->memory_limit);
+    s->dir_in_memory = find_dir_in_memory(s->o);
+    (void)find_limit(s->dir_in_memory, &s->memory_limit);
     make_budget(s);
+    if (s->dir_in_memory != NULL) {
+        log_info(s->lg,
+                 "%s is on a tmpfs or ramfs, whose files count as memory of "
+                 "the container: they get %" PRIu64
+                 " bytes of it, and the node the other half",
+                 s->dir_in_memory, s->memory_limit.files);
+    }
     s->gauge = (struct gauge){
         .system = {.ctx = s, .resident = resident, .trim = return_free_pages},
         .budget = &s->budget,
@@ -79,7 +141,7 @@ static void follow_limit(struct server *s)
 {
     struct memory_limit limit;
 
-    if (!memory_find_limit("", &limit)) {
+    if (!find_limit(s->dir_in_memory, &limit)) {
         return;
     }
     s->memory_limit = limit;

@@ -7,6 +7,7 @@ import resource
 import signal
 import subprocess
 import sys
+import tempfile
 import unittest
 from contextlib import closing, contextmanager
 
@@ -27,9 +28,11 @@ def metric(node, name):
 
 @contextmanager
 def small_node(memory, may_group=True):
-    with Cluster(1, start=False) as c, \
+    with tempfile.TemporaryDirectory(dir=os.environ.get("TMPDIR", "/var/tmp")) as disk, \
+            Cluster(1, start=False) as c, \
             closing(Member(c[1], memory, may_group, may_mount=False)) as member:
-        c[1].spawn(member.limiter() + c[1].command(), env=preloading(prepare(), {}))
+        # On a tmpfs, the files would get half of the memory.
+        c[1].spawn(member.limiter() + c[1].command(data_dir=disk), env=preloading(prepare(), {}))
         c.wait_ready()
         yield c[1]
 
