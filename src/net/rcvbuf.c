@@ -20,6 +20,11 @@
 #define GROWN_MIN (256 * KiB)
 #define GROWN_MAX (32 * MiB)
 
+/* A buffer of this size, which is Linux's default, holds any first burst of a
+ * sender. In a smaller one, packets may be lost before we can enlarge it, and
+ * the sender then speeds up only slowly. */
+#define READY_BYTES (128 * KiB)
+
 /* --- the socket --- */
 
 static void set_option(int fd, int level, int name, size_t value)
@@ -151,29 +156,58 @@ static size_t busy_share_of(const struct rcvbuf_pool *p, size_t n_busy)
                     min_size(share_of(p->limit / 2, n_busy), GROWN_MIN));
 }
 
-/* Compute the shares anew. If the pool is overdrawn, cut all buffers to their
- * shares. That frees a quarter of the pool, so it does not happen often. */
-static void review(struct rcvbuf_pool *p, uint64_t now_ms)
+static bool is_busy(const struct rcvbuf *r, uint64_t now_ms)
 {
-    size_t idle_share = share_of(p->limit / 4, p->n_sockets);
-    size_t n_busy = 0;
+    return now_ms < r->busy_until_ms;
+}
 
-    list_for_each (it, &p->large) {
-        n_busy += now_ms < container_of(it, struct rcvbuf, node)->busy_until_ms;
-    }
-    p->busy_share = busy_share_of(p, n_busy);
-    p->review_ms = now_ms + BUSY_MS;
-    if (p->used <= p->limit) {
-        return;
-    }
+static void cut_to_shares(struct rcvbuf_pool *p, uint64_t now_ms)
+{
+    size_t idle_share =
+        max_size(share_of(p->limit / 4, p->n_sockets), READY_BYTES);
+
     for (struct list *it = p->large.next; it != &p->large;) {
         struct rcvbuf *r = container_of(it, struct rcvbuf, node);
-        size_t share = now_ms < r->busy_until_ms ? p->busy_share : idle_share;
+        size_t share = is_busy(r, now_ms) ? p->busy_share : idle_share;
 
         it = it->next; /* the cut may take `r` off the list */
         if (r->size > share) {
             resize(r, share);
         }
+    }
+}
+
+/* If there are too many sockets to keep them all ready, we take from those that
+ * have been silent for the longest time. We free a quarter of the pool, so that
+ * it is not overdrawn again at once. */
+static void cut_longest_idle(struct rcvbuf_pool *p, uint64_t now_ms)
+{
+    struct list *it = p->large.next;
+
+    while (it != &p->large && p->used > p->limit / 4 * 3) {
+        struct rcvbuf *r = container_of(it, struct rcvbuf, node);
+
+        it = it->next;
+        if (!is_busy(r, now_ms)) {
+            resize(r, RCVBUF_MIN);
+        }
+    }
+}
+
+/* Compute the share of busy sockets anew, and cut buffers if the pool is
+ * overdrawn. */
+static void review(struct rcvbuf_pool *p, uint64_t now_ms)
+{
+    size_t n_busy = 0;
+
+    list_for_each (it, &p->large) {
+        n_busy += is_busy(container_of(it, struct rcvbuf, node), now_ms);
+    }
+    p->busy_share = busy_share_of(p, n_busy);
+    p->review_ms = now_ms + BUSY_MS;
+    if (p->used > p->limit) {
+        cut_to_shares(p, now_ms);
+        cut_longest_idle(p, now_ms);
     }
 }
 
@@ -250,6 +284,9 @@ void rcvbuf_on_read(struct rcvbuf *r, size_t n, uint64_t now_ms)
     }
     r->excess = rest_of(r->excess, n);
     r->received += n;
+    if (r->pooled > 0) {
+        list_move_back(&r->pool->large, &r->node);
+    }
     if (r->received >= min_size(r->size / 2, CHECK_BYTES)) {
         adapt(r, now_ms);
     }

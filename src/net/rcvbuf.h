@@ -29,8 +29,9 @@
 #include "src/base/bounds.h"
 #include "src/base/list.h"
 
-/* Every socket may have a buffer of this size without using the pool. */
-#define RCVBUF_MIN (16 * KiB)
+/* Every socket may have a buffer of this size without using the pool. It holds
+ * the first ten segments of a sender on Ethernet, with their overhead. */
+#define RCVBUF_MIN (24 * KiB)
 
 /* Sizes are in bytes, and include the kernel's overhead, as SO_RCVBUF reports
  * them. */
@@ -41,7 +42,8 @@ struct rcvbuf_pool {
     size_t n_paused;
     size_t busy_share;  /* the size that a busy socket may have */
     uint64_t review_ms; /* when busy_share is out of date */
-    struct list large;  /* the rcvbufs that take a part of `used` */
+    /* The rcvbufs that take a part of `used`, the longest silent one first. */
+    struct list large;
 };
 
 /* The receive buffer of one TCP socket. A zeroed struct is in no pool, and the

@@ -137,6 +137,17 @@ TEST(test_busy_socket_grows_among_idle_ones)
     assert_int_equal(size_of(&links[1]), RCVBUF_MIN);
 }
 
+TEST(test_longest_silent_sockets_are_cut_first)
+{
+    size_t usual = size_of(&links[0]);
+
+    transfer(&links[0], 100, 0);
+    rcvbuf_pool_limit(&pool, pool.used / 2, 0);
+    assert_int_equal(size_of(&links[1]), RCVBUF_MIN);
+    assert_int_equal(size_of(&links[0]), usual);
+    assert_int_equal(size_of(&links[N_LINKS - 1]), usual);
+}
+
 TEST(test_paused_socket_is_counted_instead_of_cut)
 {
     struct link *l = &links[0];
