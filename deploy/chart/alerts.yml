@@ -188,6 +188,16 @@ groups:
           summary: "{{ $labels.instance }}: clients use {{ $value | humanizePercentage }} of the connections"
           description: "At the limit, new connections wait, or replace those of the client that has most. Run raftexample status with the URL of this member to see that client. Fix its leak, or raise the member's limit of open files (ulimit -n)."
 
+      # The pressure can fall to 0 for a moment during a shortage, so we use its average.
+      - alert: RaftexampleMemoryShort
+        expr: avg_over_time(raftexample_memory_pressure{job="raftexample"}[2m]) > 0.5
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: the member is short of memory"
+          description: "The member makes its largest clients wait, and may refuse writes that add data. The cluster drops old versions early, so you cannot undo as far back as usual. The warning 'memory is short' in the member's log says what takes the memory. Give the member more memory, move other processes out of its container, or delete keys."
+
       - alert: RaftexampleClientHoldsTooMuchMemory
         expr: >-
           increase(raftexample_client_memory_refused_total{job="raftexample"}[10m])

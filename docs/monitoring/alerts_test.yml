@@ -408,6 +408,24 @@ tests:
           - labels: ALERTS{alertname="RaftexampleConnectionsNearLimit", alertstate="firing", severity="warning", job="raftexample", instance="a"}
             value: 1
 
+  - name: a follower that is short of memory, one that is so most of the time, and one that was so for a moment
+    interval: 15s
+    input_series:
+      - series: raftexample_memory_pressure{job="raftexample", instance="a"}
+        values: 2x20
+      - series: raftexample_memory_pressure{job="raftexample", instance="b"}
+        values: 1 1 1 0 1 1 1 0 1 1 1 0 1 1 1 0 1 1 1 0 1
+      - series: raftexample_memory_pressure{job="raftexample", instance="c"}
+        values: 0x9 2 2 0x8
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - labels: ALERTS{alertname="RaftexampleMemoryShort", alertstate="firing", severity="warning", job="raftexample", instance="a"}
+            value: 1
+          - labels: ALERTS{alertname="RaftexampleMemoryShort", alertstate="firing", severity="warning", job="raftexample", instance="b"}
+            value: 1
+
   - name: a client that leaks watches
     interval: 1m
     input_series:

@@ -57,6 +57,15 @@ static void do_nothing(void *ctx)
     (void)ctx;
 }
 
+static uint64_t charge_nothing(void *ctx, const struct raft_entry *e,
+                               uint64_t backlog)
+{
+    (void)ctx;
+    (void)e;
+    (void)backlog;
+    return 0;
+}
+
 static void describe_nothing(void *ctx, struct raft_snapshot *snap)
 {
     (void)ctx;
@@ -114,6 +123,7 @@ void machine_fill_in(struct machine *m)
     DEFAULT(begin_level_3, ignore_new_level);
     DEFAULT(check, accept_request);
     DEFAULT(can_apply, accept_entry);
+    DEFAULT(surcharge, charge_nothing);
     DEFAULT(answer, answer_nothing);
     DEFAULT(stamp, add_no_time);
     DEFAULT(lead, lead_at_once);

@@ -93,7 +93,7 @@ bool raftnode_is_replaying(const struct raftnode *rn)
 
 bool raftnode_has_applied_much(const struct raftnode *rn, uint64_t since)
 {
-    return rn->applying.bytes - since > rn->flow.window / 2;
+    return raftnode_applied_bytes(rn) - since > rn->flow.window / 2;
 }
 
 bool raftnode_may_log_commands(const struct raftnode *rn)

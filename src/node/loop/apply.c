@@ -207,6 +207,9 @@ bool apply_progress(struct raftnode *rn)
     if (p->after > rn->writer.durable_seq) {
         return false;
     }
+    if (flow_holds_applying(rn)) {
+        return false;
+    }
     observe(&rn->cfg.observer, NODE_APPLY_BEGINS, 0);
     e = &p->m.entries;
     p->n_done += apply_entries(rn, e->items + p->n_done, e->len - p->n_done);

@@ -106,16 +106,19 @@ struct parked {
     struct list link;
     uint64_t deadline; /* tick at which the proposal is dropped */
     struct raft_message m;
+    size_t n_done;  /* entries of `m` that were proposed already */
+    uint64_t bytes; /* share of parked.write_bytes */
 };
 
-static void park(struct raftnode *rn, struct list *queue,
-                 const struct raft_message *m)
+static struct parked *park(struct raftnode *rn, struct list *queue,
+                           const struct raft_message *m)
 {
     struct parked *p = xcalloc(1, sizeof(*p));
 
     raft_message_copy(&p->m, m);
     p->deadline = rn->now + rn->cfg.request_timeout_ticks;
     list_push_back(queue, &p->link);
+    return p;
 }
 
 static void free_one_parked(struct parked *p)
@@ -137,7 +140,7 @@ static void park_change(struct raftnode *rn, const struct raft_message *m)
 {
     /* Drop a change that does not fit, because raft allows lost messages. */
     if (rn->parked.n < PARKED_CONF_CHANGES_MAX) {
-        park(rn, &rn->parked.changes, m);
+        (void)park(rn, &rn->parked.changes, m);
         rn->parked.n++;
     }
 }
@@ -180,25 +183,45 @@ void peer_messages_step_parked(struct raftnode *rn)
 
 /* --- writes from other members --- */
 
-static int step_write(struct raftnode *rn, const struct raft_message *m)
+/* Return how many of the entries this leader has room for. The first one always
+ * fits. */
+static size_t charge_entries(struct raftnode *rn, const struct raft_entries *v)
 {
+    size_t n = 0;
+    bool has_room = true;
+
+    while (n < v->len && has_room) {
+        has_room = flow_charge(rn, v->items[n++]);
+    }
+    return n;
+}
+
+/* Propose the entries of `m` from *n_done on, as far as there is room for their
+ * surcharges, and advance *n_done. */
+static int step_write(struct raftnode *rn, const struct raft_message *m,
+                      size_t *n_done)
+{
+    struct raft_message part = *m; /* borrows the content */
     bool is_stamped = m->entries.len > 0 && raftnode_is_leader(rn);
     int rc;
 
-    if (is_stamped) {
-        rn->machine.stamp(rn->machine.ctx, m->entries.items, m->entries.len);
+    if (*n_done > 0) {
+        part.entries.items += *n_done;
+        part.entries.len -= *n_done;
     }
-    rc = rawnode_step(rn->raw, m);
+    if (is_stamped) {
+        part.entries.len = charge_entries(rn, &part.entries);
+        rn->machine.stamp(rn->machine.ctx, part.entries.items,
+                          part.entries.len);
+    }
+    rc = rawnode_step(rn->raw, &part);
     if (is_stamped && rc < 0) {
         rn->machine.stamp(rn->machine.ctx, NULL, 0);
     }
-    rn->flow.arrived += rc < 0 ? 0 : flow_size(&m->entries);
+    flow_on_proposed(rn);
+    rn->flow.arrived += rc < 0 ? 0 : flow_size(&part.entries);
+    *n_done += part.entries.len;
     return rc;
-}
-
-static uint64_t parked_size(const struct raft_message *m)
-{
-    return sizeof(struct parked) + flow_size(&m->entries);
 }
 
 /* Propose the writes, or queue them until the log takes them. Only followers
@@ -207,15 +230,23 @@ static int take_write(struct raftnode *rn, const struct raft_message *m)
 {
     uint64_t most = 2 * rn->cfg.window_bytes +
                     roster_size(&rn->roster) * RAFT_MAX_SIZE_PER_MSG;
+    size_t n_done = 0;
 
     if (rn->parked.write_bytes == 0 && !write_wait_holds_forwarded(rn)) {
-        return step_write(rn, m);
+        int rc = step_write(rn, m, &n_done);
+
+        if (rc < 0 || n_done == m->entries.len) {
+            return rc;
+        }
     }
     if (rn->parked.write_bytes >= most) {
         return ERR_PROPOSAL_DROPPED;
     }
-    park(rn, &rn->parked.writes, m);
-    rn->parked.write_bytes += parked_size(m);
+    struct parked *p = park(rn, &rn->parked.writes, m);
+
+    p->n_done = n_done;
+    p->bytes = sizeof(*p) + flow_size(&m->entries);
+    rn->parked.write_bytes += p->bytes;
     return 0;
 }
 
@@ -231,10 +262,11 @@ bool peer_messages_step_write(struct raftnode *rn)
     if (is_wanted && write_wait_holds_forwarded(rn)) {
         return false;
     }
-    rn->parked.write_bytes -= parked_size(&p->m);
-    if (is_wanted) {
-        (void)step_write(rn, &p->m);
+    if (is_wanted && step_write(rn, &p->m, &p->n_done) == 0 &&
+        p->n_done < p->m.entries.len) {
+        return true;
     }
+    rn->parked.write_bytes -= p->bytes;
     free_one_parked(p);
     return true;
 }

@@ -149,6 +149,10 @@ static size_t fill_batch(struct proposals *p)
         size += req->entry->len;
         p->batch[n++] = req->entry;
         req->entry = NULL;
+        if (p->charge != NULL && !p->charge(p->charge_ctx, p->batch[n - 1])) {
+            p->room = 0;
+            break;
+        }
     }
     p->room -= min_u64(p->room, size);
     return n;

@@ -22,6 +22,7 @@
 #include "src/node/request.h"
 
 struct machine;
+struct raft_entry;
 struct rawnode;
 
 struct proposals {
@@ -36,6 +37,10 @@ struct proposals {
     /* The state machine whose stamp() adds the time to entries. NULL unless
      * this node leads. */
     const struct machine *stamps;
+    /* Called with each write before it is proposed. If it returns false, the
+     * following writes have to wait. NULL unless this node leads. */
+    bool (*charge)(void *ctx, const struct raft_entry *e);
+    void *charge_ctx;
     size_t n;     /* number of requests in all lists */
     size_t bytes; /* payload bytes of the waiting writes */
     /* Limit of `bytes`, by default PENDING_PROPOSAL_BYTES_MAX. */

@@ -208,7 +208,10 @@ static void propose_queued(struct raftnode *rn)
     }
     rn->proposals.room = write_wait_holds_writes(wait) ? 0 : flow_own_room(rn);
     rn->proposals.stamps = raftnode_is_leader(rn) ? &rn->machine : NULL;
+    rn->proposals.charge = raftnode_is_leader(rn) ? flow_charge : NULL;
+    rn->proposals.charge_ctx = rn;
     proposals_flush(&rn->proposals, rn->raw, rn->term, &out);
+    flow_on_proposed(rn);
     finish_all(rn, &out.refused, ERR_PROPOSAL_DROPPED);
     finish_all(rn, &out.handed, 0);
 }

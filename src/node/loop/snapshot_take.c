@@ -126,6 +126,7 @@ static bool maybe_begin_take(struct raftnode *rn)
     snapshot_due_pace(rn);
     /* A failed snapshot also delays the next one. */
     rn->take.begun_at_bytes = rn->applying.bytes;
+    rn->take.begun_at_surcharge = rn->report.surcharged;
     log_debug(rn->lg, "snapshot at index %" PRIu64 " begins",
               take->snap->index);
     rn->disk.save_snapshot(

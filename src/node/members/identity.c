@@ -323,6 +323,7 @@ void members_hello(const struct raftnode *rn, struct hello *out)
         .room = rn->report.room,
         .release = HELLO_RELEASE,
         .disk = rn->report.disk,
+        .history = rn->report.history,
         .delay_us = rn->placement.own.stall_us + rn->placement.own.sync_us,
         .offer_us = rn->placement.offer_us,
         .turn = rn->take.ticket,

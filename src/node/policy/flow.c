@@ -40,6 +40,7 @@ void flow_on_ready(struct raftnode *rn, const struct raft_message *to_write)
     uint64_t bytes = 0;
 
     f->arrived = 0;
+    f->charged = 0;
     if (to_write != NULL && to_write->entries.len > 0) {
         const struct raft_entries *v = &to_write->entries;
 
@@ -67,6 +68,47 @@ uint64_t raftnode_held_bytes(const struct raftnode *rn)
 {
     return rn->log.bytes + rn->flow.unstored + rn->proposals.bytes +
            rn->parked.write_bytes;
+}
+
+/* --- counting the surcharges --- */
+
+static uint64_t unapplied_surcharge(const struct raftnode *rn)
+{
+    const struct flow_surcharge *s = &rn->flow.surcharge;
+
+    return s->term == rn->term && rn->applied < s->until ? s->bytes : 0;
+}
+
+static bool has_room_for_surcharge(const struct raftnode *rn)
+{
+    uint64_t bytes = unapplied_surcharge(rn) + rn->flow.charging;
+
+    return bytes == 0 || bytes < rn->flow.least_window;
+}
+
+bool flow_charge(void *node, const struct raft_entry *e)
+{
+    struct raftnode *rn = node;
+    struct flow *f = &rn->flow;
+
+    f->charging +=
+        rn->machine.surcharge(rn->machine.ctx, e, backlog(rn) + f->charged);
+    f->charged += e->len;
+    return has_room_for_surcharge(rn);
+}
+
+void flow_on_proposed(struct raftnode *rn)
+{
+    struct flow *f = &rn->flow;
+
+    if (f->charging > 0) {
+        f->surcharge = (struct flow_surcharge){
+            .bytes = unapplied_surcharge(rn) + f->charging,
+            .term = rn->term,
+            .until = rawnode_last_entry_id(rn->raw).index,
+        };
+        f->charging = 0;
+    }
 }
 
 /* --- limits that depend on the members and on the free memory --- */
@@ -111,19 +153,26 @@ void flow_adapt(struct raftnode *rn)
 
     rn->flow.window = min_u64(rn->cfg.window_bytes,
                               rn->disk.volume->plan.log_max / WINDOWS_PER_LOG);
+    rn->flow.least_window = rn->flow.window;
     for (size_t i = 0; raftnode_is_leader(rn) && i < n; i++) {
         uint64_t id = roster_at(&rn->roster, i).id;
+        uint64_t window = window_with(rn, id);
 
+        rn->flow.least_window = min_u64(rn->flow.least_window, window);
         /* If the transport's queue overflowed, raft would repeat all of it. */
-        rawnode_limit_inflight(
-            rn->raw, id,
-            min_u64(window_with(rn, id), PEER_QUEUE_BYTES_MAX / 2));
+        rawnode_limit_inflight(rn->raw, id,
+                               min_u64(window, PEER_QUEUE_BYTES_MAX / 2));
     }
     rn->flow.share = window_with(rn, rn->soft.lead) / (max_size(n, 2) - 1) + 1;
     rn->proposals.bytes_max = (size_t)flow_borrow(rn, rn->cfg.proposal_bytes);
 }
 
 /* --- deciding whether there is room for entries --- */
+
+static uint64_t surcharge_since_snapshot(const struct raftnode *rn)
+{
+    return rn->report.surcharged - rn->take.begun_at_surcharge;
+}
 
 bool flow_awaits_snapshot(const struct raftnode *rn)
 {
@@ -136,12 +185,19 @@ bool flow_awaits_snapshot(const struct raftnode *rn)
     }
     return rn->take.state == TAKE_SAVING &&
            (rn->report.is_short ||
-            rn->applying.bytes - rn->take.begun_at_bytes > rn->cfg.log_bytes);
+            unsaved_bytes(rn) + surcharge_since_snapshot(rn) >
+                rn->cfg.log_bytes);
+}
+
+bool flow_holds_applying(const struct raftnode *rn)
+{
+    return rn->take.state == TAKE_SAVING && rn->report.is_short &&
+           surcharge_since_snapshot(rn) > rn->flow.window;
 }
 
 uint64_t flow_room(const struct raftnode *rn)
 {
-    return minus(rn->flow.window, backlog(rn));
+    return has_room_for_surcharge(rn) ? minus(rn->flow.window, backlog(rn)) : 0;
 }
 
 uint64_t flow_own_room(const struct raftnode *rn)

@@ -10,12 +10,19 @@
  *   backlog of a leader         its window              proposals wait
  *   appends in flight           smaller window, 32 MiB  the leader waits
  *   proposals of all followers  the smaller window      their writes wait
+ *   surcharges of a leader      the smallest window     proposals wait
  *   log of a leader             compaction.c            proposals wait
  *   backlog of a follower       twice its window        appends are dropped
  *
  * The last row is for leaders that ignore the window, such as Go nodes, and for
  * followers that apply slowly. Each limit may be exceeded by one message, so
  * that an entry of any size can pass. Messages without entries never wait.
+ *
+ * Applying a short entry can take much memory, for example if it copies a
+ * value. We call the memory beyond the entry's own size its surcharge
+ * (machine.surcharge). The leader has to limit the surcharges for all members,
+ * because its log decides how much they apply between two compactions of the
+ * history.
  *
  * Counterpart: etcd limits the number of appends in flight, and refuses writes
  * while 5000 entries are not applied. */
@@ -26,6 +33,15 @@
 #include "proto/raftpb.h"
 
 struct raftnode;
+
+/* The surcharges of the entries that a leader has appended. We keep only their
+ * sum, and clear it when the last of these entries is applied. Few entries have
+ * a surcharge, so the pauses that this causes are rare. */
+struct flow_surcharge {
+    uint64_t bytes;
+    uint64_t term;  /* term of the entries */
+    uint64_t until; /* index of the last one */
+};
 
 struct flow {
     uint64_t window; /* window_bytes, or less on a small volume */
@@ -38,6 +54,11 @@ struct flow {
     uint64_t share;    /* limit of this node's proposals in flight */
     /* Tick from which a full follower responds to an append again. */
     uint64_t respond_at;
+
+    uint64_t least_window; /* on a leader, the smallest window of a member */
+    struct flow_surcharge surcharge;
+    uint64_t charging; /* surcharges since the last flow_on_proposed */
+    uint64_t charged;  /* size of the entries charged since the last Ready */
 };
 
 /* Return the memory that the entries take, in bytes. */
@@ -59,6 +80,18 @@ uint64_t flow_borrow(const struct raftnode *rn, uint64_t most);
  * read all entries since the previous snapshot. Entries also wait if the log
  * has used up its share of the volume, and a snapshot will soon shorten it. */
 bool flow_awaits_snapshot(const struct raftnode *rn);
+
+/* Return whether committed entries must wait for a snapshot of this node. A
+ * follower has accepted them by their size alone, but their surcharges would
+ * fill its memory with old versions that the snapshot keeps. */
+bool flow_holds_applying(const struct raftnode *rn);
+
+/* Count the surcharge of an entry that this leader is about to propose. Returns
+ * whether there is room for another entry. `node` is a struct raftnode. */
+bool flow_charge(void *node, const struct raft_entry *e);
+
+/* Call this after raft has appended or refused the charged entries. */
+void flow_on_proposed(struct raftnode *rn);
 
 /* Return how many more bytes fit into the window of this leader. */
 uint64_t flow_room(const struct raftnode *rn);

@@ -247,3 +247,45 @@ TEST(test_watches_that_are_never_cancelled)
     rig_cancel(leaking);
     assert_true(rig->account.used < 4 * KiB);
 }
+
+/* Call Txn with 30 inner transactions of `n` inner transactions each. The
+ * innermost ones have 10 conditions. */
+static struct rig_call *call_nested(size_t n)
+{
+    Etcd__Compare compare = ETCD__COMPARE__INIT;
+    Etcd__TxnRequest txns[3];
+    Etcd__RequestOp ops[2];
+    Etcd__Compare *compares[10];
+    Etcd__RequestOp *lists[2][64];
+
+    compare.key = rig_bytes("k");
+    for (size_t i = 0; i < ARRAY_LEN(compares); i++) {
+        compares[i] = &compare;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(txns); i++) {
+        txns[i] = (Etcd__TxnRequest)ETCD__TXN_REQUEST__INIT;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(ops); i++) {
+        ops[i] = (Etcd__RequestOp)ETCD__REQUEST_OP__INIT;
+        ops[i].request_case = ETCD__REQUEST_OP__REQUEST_REQUEST_TXN;
+        ops[i].request_txn = &txns[i + 1];
+        for (size_t k = 0; k < ARRAY_LEN(lists[i]); k++) {
+            lists[i][k] = &ops[i];
+        }
+        txns[i].success = lists[i];
+    }
+    txns[0].n_success = 30;
+    txns[1].n_success = n;
+    txns[2].compare = compares;
+    txns[2].n_compare = ARRAY_LEN(compares);
+    return rig_call(rig, 1, "KV", "Txn", &txns[0].base);
+}
+
+/* Each list is within --max-txn-ops, but only 10,922 elements fit in all. */
+TEST(test_inner_operations_are_limited_by_memory)
+{
+    rig = RIG(.n = 1, .max_data = {[1] = 64 * MiB});
+    (void)rig_answer(call_nested(33));
+    rig_expect_error(call_nested(34), RPC_INVALID_ARGUMENT,
+                     "etcdserver: too many operations in txn request");
+}
