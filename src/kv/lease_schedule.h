@@ -1,6 +1,7 @@
 /* Tells the leader which lease needs its attention next
  * (src/machine/lease_clock.c). This is not part of the replicated state, and
- * times are only numbers here.
+ * times are only numbers here. A node restarts the schedule when it begins to
+ * lead.
  *
  * Each lease has a timer, which is in exactly one list. So the schedule needs
  * no memory for a lease but the timer, and forgets a lease as soon as it ends.
