@@ -78,6 +78,12 @@ static void check_lease(struct checker *k, const struct sim_node *n,
     const struct kv_machine *m = machine_of(n->node);
     uint64_t now_ms = clocks_steady_ms(m);
     const struct lease_timer *timer = kvstore_lease_timer(m->store, lease->id);
+
+    if (timer == NULL) {
+        checker_fail(k, "I35", "leader %d has lost the lease %" PRIi64,
+                     (int)n->id, lease->id);
+        return;
+    }
     uint64_t end_ms = timer->end;
 
     if (end_ms == UINT64_MAX) {
