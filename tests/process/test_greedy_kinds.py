@@ -61,7 +61,7 @@ class GreedyKinds(unittest.TestCase):
     def test_each_request_of_the_proto_file_has_a_method(self):
         """This fails if we overlook a table of methods in the sources."""
         reached = {field.message for field in WAYS}
-        requests = {name for name, fields in MESSAGES.items() if name.endswith("Request") and fields}
+        requests = {name for name in MESSAGES if name.endswith("Request") and MESSAGES[name]}
         self.assertEqual(requests - reached, set())
 
     def test_each_header_with_a_value_is_found_in_the_sources(self):

@@ -32,6 +32,7 @@ class Ballast:
 
     def __init__(self, loop: Loop, node: Node, size: int, seed: int) -> None:
         self.loop, self.node, self.size = loop, node, size
+        self.depth = max(IN_FLIGHT // size, 1)  # writes that we send at once
         self.random = random.Random(f"ballast {seed}")
         self.value = self.random.randbytes(size)
         self.large_value = self.random.randbytes(self.LARGE_SIZE)
@@ -67,9 +68,8 @@ class Ballast:
 
     def write(self, crowd: Crowd) -> Steps:
         """Send the writes that the store needs to be 98 % full."""
-        port, depth = self.node.port, max(IN_FLIGHT // self.size, 1)
+        port, depth = self.node.port, self.depth
         self.known_keys = []
-        yield from crowd.write(port, "grpc", [calls.grant(LEASE, LEASE_TTL)], 1, ANSWER_S)
         if self.count("large/") < len(self.LARGE_KEYS):
             large = [calls.put(key, self.large_value) for key in self.LARGE_KEYS]
             yield from crowd.write(port, "http", large, 1, ANSWER_S)
@@ -81,6 +81,8 @@ class Ballast:
         it may need a moment to free their memory, so we try again."""
         crowd, is_new, deadline = Crowd(self.loop), self.n_folders == 0, 0.0
         least_room = math.inf
+        # When this write is answered, the node has also applied those of clients that have left.
+        yield from crowd.write(self.node.port, "grpc", [calls.grant(LEASE, LEASE_TTL)], 1, ANSWER_S)
         while (room := self.room()) > 0:
             if room < least_room:
                 least_room, deadline = room, time.monotonic() + ANSWER_S * PATIENCE

@@ -1,6 +1,7 @@
 """A crowd of clients that all send one kind of generated request (generated.py) to a full store."""
 
 import itertools
+import math
 import random
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
@@ -20,6 +21,7 @@ LEASES = range(LEASE + 1, LEASE + 1 + N_CLIENTS)
 OPS_MAX = 20000  # in all requests of a crowd
 BYTES_MAX = 160 * MB  # likewise; this is more than a node has free
 DISTINCT_BYTES_MAX = 20 * MB  # beyond this, the clients repeat their requests
+OVERWRITTEN = 400 * KB  # before the crowd comes, and again while it is there
 LARGE = 300 * KB  # a request of this size overflows the buffer of a new connection
 N_STALLED_TURNS = 5  # of our loop; enough for the clients to send a small request
 
@@ -36,8 +38,8 @@ def kinds_of(seed: int) -> list[str]:
 
 def overwrite_some(g: Greedy, ballast: Ballast, keys: list[str]) -> Steps:
     """Make changes for watches to report, and old versions for requests to read or restore."""
-    puts = [calls.put(key, ballast.value) for key in keys[:min(MB // ballast.size, 100)]]
-    yield from Crowd(g.crowd.loop).write(g.write_port, "http", puts, len(puts))
+    puts = [calls.put(key, ballast.value) for key in keys[:math.ceil(OVERWRITTEN / ballast.size)]]
+    yield from Crowd(g.crowd.loop).write(g.write_port, "http", puts, ballast.depth)
 
 
 def leader_revision(node: Node) -> int:
@@ -52,14 +54,16 @@ def size_of(call: Call, api: str) -> int:
 
 
 def use_before(clients: list[Client]) -> Steps:
-    """Send a large request on each connection in turn, as in a pool that has been in use for a
-    while. The node reads these quickly, so its kernel enlarges the buffers of the connections."""
-    call = calls.padded_read(MB)
-    for client in clients:
-        pace, client.pace = client.pace, "writer"
-        client.request(call)
-        while client.n_waiting:
+    """Send a burst of requests on each connection, as in a pool that has been in use for a while.
+    Only ten send at a time, so the node reads quickly, and its kernel enlarges their buffers."""
+    call, pace = calls.padded_read(30 * KB), clients[0].pace
+    for i, client in enumerate(clients):
+        client.pace = "writer"
+        for _ in range(16):
+            client.request(call)
+        while sum(c.n_waiting > 0 for c in clients) >= min(10, len(clients) - i):
             yield
+    for client in clients:
         client.pace = pace
 
 

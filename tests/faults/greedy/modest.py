@@ -21,7 +21,6 @@ from cluster import Closed, Node
 # Longest wait for an answer. It is shorter than the 30 s after which a node ends a stalled
 # client, so an answer that has to wait for this counts as missing.
 ANSWER_S = 20
-PAUSE_S = 0.15
 LEASE_TTL = 3600
 LOCKS_BYTES = 2000  # what the keys of all modest clients' locks count as data
 
@@ -166,9 +165,9 @@ class Grpc:
 class Modest(threading.Thread):
     """Uses one member in rounds, until it is stopped or an answer is wrong."""
 
-    def __init__(self, node: Node, lease: int) -> None:
+    def __init__(self, node: Node, lease: int, pause_s: float) -> None:
         super().__init__(daemon=True)
-        self.node, self.lease = node, lease
+        self.node, self.lease, self.pause_s = node, lease, pause_s
         self.member = member = node.id
         self.key = f"/modest/{member}"
         self.value = b"%08d" % 0
@@ -253,7 +252,7 @@ class Modest(threading.Thread):
 
     def run(self) -> None:
         try:
-            while not self.halt.wait(PAUSE_S):
+            while not self.halt.wait(self.pause_s):
                 self.round()
         except Exception as e:  # an answer that cannot be decoded is a fault, too
             self.fault = (f"the modest client of member {self.member}: "
