@@ -139,6 +139,15 @@ class Container(unittest.TestCase):
         node.kill()
         self.assertEqual(self.start(node, **flags).get("/large").body, value)
 
+    def test_flags_that_exceed_the_memory(self):
+        flags = {"max_data": "10GiB", "history_bytes": "10GiB", "history": "24h",
+                 "snapshot_count": 10 ** 9, "snapshot_catchup_entries": 10 ** 9}
+        node = self.start(self.new_node(), **flags)
+        self.assertEqual(write_keys(node, 60 * MiB), 1)
+        self.assertLess(write_keys(node, 2 * MEMORY), 0.5)
+        node.kill()
+        self.assertEqual(len(self.start(node, **flags).get("/k/0").body), VALUE_BYTES)
+
     def test_commands_beside_the_node(self):
         archive, backup = self.disk + "/archive", self.disk + "/backup"
         node = self.start(self.new_node(), archive=archive)
