@@ -79,8 +79,7 @@ TEST(test_large_values_take_from_the_store)
         /* A container may shrink while the node runs. */
         assert_true(budget_make(&o, memory / 2).store > MiB);
         o.max_data = UINT64_MAX;
-        assert_int_equal(budget_make(&o, memory).store,
-                         memory - b.large_values);
+        assert_int_equal(budget_make(&o, memory).store, b.store + memory / 8);
     }
 }
 
