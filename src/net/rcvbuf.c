@@ -25,6 +25,12 @@
  * the sender then speeds up only slowly. */
 #define READY_BYTES (128 * KiB)
 
+/* Older C libraries lack this option of Linux 5.14. */
+#ifndef SO_BUF_LOCK
+#define SO_BUF_LOCK 72
+#endif
+#define LOCK_RECEIVE_BUFFER 2
+
 /* --- the socket --- */
 
 static void set_option(int fd, int level, int name, size_t value)
@@ -49,20 +55,13 @@ static size_t unread_bytes(int fd)
     return ioctl(fd, FIONREAD, &n) == 0 ? (size_t)n : 0;
 }
 
-#ifdef __linux__
-
-/* Older C libraries lack this option of Linux 5.14. */
-#ifndef SO_BUF_LOCK
-#define SO_BUF_LOCK 72
-#endif
-#define LOCK_RECEIVE_BUFFER 2
-
 /* Linux doubles the value of SO_RCVBUF, after limiting it to net.core.rmem_max.
  * That is often only 208 KiB, far less than the kernel's own tuning reaches.
  * But it also enlarges an unlocked buffer so that SO_RCVLOWAT bytes fit, and we
  * use that for larger sizes. Before Linux 5.14, the lower limit remains. */
 static void set_kernel_size(int fd, size_t size)
 {
+#ifdef __linux__
     set_option(fd, SOL_SOCKET, SO_RCVBUF, size / 2);
     if (kernel_size(fd) < size) {
         set_option(fd, SOL_SOCKET, SO_BUF_LOCK, 0);
@@ -72,37 +71,29 @@ static void set_kernel_size(int fd, size_t size)
     }
     /* The largest window does not follow the buffer by itself. */
     set_option(fd, IPPROTO_TCP, TCP_WINDOW_CLAMP, size);
+#else
+    set_option(fd, SOL_SOCKET, SO_RCVBUF, size);
+#endif
 }
 
 /* Return an upper bound for the window that the sender has been offered. */
 static size_t offered_window(int fd, size_t size)
 {
+#ifdef __linux__
     struct tcp_info info;
     socklen_t len = sizeof(info);
 
-    return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0
-               ? min_size(info.tcpi_rcv_ssthresh, size)
-               : size;
-}
-
-#else
-
-static void set_kernel_size(int fd, size_t size)
-{
-    set_option(fd, SOL_SOCKET, SO_RCVBUF, size);
-}
-
-static size_t offered_window(int fd, size_t size)
-{
+    if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0) {
+        return min_size(info.tcpi_rcv_ssthresh, size);
+    }
+#endif
     (void)fd;
     return size;
 }
 
-#endif
-
 /* --- one buffer --- */
 
-static size_t rest_of(size_t a, size_t b)
+static size_t bytes_beyond(size_t a, size_t b)
 {
     return a - min_size(a, b);
 }
@@ -110,7 +101,7 @@ static size_t rest_of(size_t a, size_t b)
 static void record_size(struct rcvbuf *r, size_t size)
 {
     struct rcvbuf_pool *p = r->pool;
-    size_t pooled = r->held > 0 ? 0 : rest_of(size, RCVBUF_MIN);
+    size_t pooled = r->held > 0 ? 0 : bytes_beyond(size, RCVBUF_MIN);
 
     p->used = p->used - r->pooled + pooled;
     r->pooled = pooled;
@@ -123,15 +114,15 @@ static void record_size(struct rcvbuf *r, size_t size)
 }
 
 /* Only about half of a buffer holds data. The rest is the kernel's overhead. */
-static void resize(struct rcvbuf *r, size_t size)
+static void resize_buffer(struct rcvbuf *r, size_t size)
 {
     if (size < r->size) {
         size_t coming = unread_bytes(r->fd) + offered_window(r->fd, r->size);
 
-        r->excess =
-            max_size(r->excess, rest_of(min_size(coming, r->size), size / 2));
+        r->excess = max_size(r->excess,
+                             bytes_beyond(min_size(coming, r->size), size / 2));
     } else {
-        r->excess = rest_of(r->excess, (size - r->size) / 2);
+        r->excess = bytes_beyond(r->excess, (size - r->size) / 2);
     }
     set_kernel_size(r->fd, size);
     r->is_fixed = true;
@@ -156,7 +147,7 @@ static size_t busy_share_of(const struct rcvbuf_pool *p, size_t n_busy)
                     min_size(share_of(p->limit / 2, n_busy), GROWN_MIN));
 }
 
-static bool is_busy(const struct rcvbuf *r, uint64_t now_ms)
+static bool is_receiving(const struct rcvbuf *r, uint64_t now_ms)
 {
     return now_ms < r->busy_until_ms;
 }
@@ -168,11 +159,11 @@ static void cut_to_shares(struct rcvbuf_pool *p, uint64_t now_ms)
 
     for (struct list *it = p->large.next; it != &p->large;) {
         struct rcvbuf *r = container_of(it, struct rcvbuf, node);
-        size_t share = is_busy(r, now_ms) ? p->busy_share : idle_share;
+        size_t share = is_receiving(r, now_ms) ? p->busy_share : idle_share;
 
         it = it->next; /* the cut may take `r` off the list */
         if (r->size > share) {
-            resize(r, share);
+            resize_buffer(r, share);
         }
     }
 }
@@ -188,8 +179,8 @@ static void cut_longest_idle(struct rcvbuf_pool *p, uint64_t now_ms)
         struct rcvbuf *r = container_of(it, struct rcvbuf, node);
 
         it = it->next;
-        if (!is_busy(r, now_ms)) {
-            resize(r, RCVBUF_MIN);
+        if (!is_receiving(r, now_ms)) {
+            resize_buffer(r, RCVBUF_MIN);
         }
     }
 }
@@ -201,7 +192,7 @@ static void review(struct rcvbuf_pool *p, uint64_t now_ms)
     size_t n_busy = 0;
 
     list_for_each (it, &p->large) {
-        n_busy += is_busy(container_of(it, struct rcvbuf, node), now_ms);
+        n_busy += is_receiving(container_of(it, struct rcvbuf, node), now_ms);
     }
     p->busy_share = busy_share_of(p, n_busy);
     p->review_ms = now_ms + BUSY_MS;
@@ -271,9 +262,9 @@ static void adapt(struct rcvbuf *r, uint64_t now_ms)
                             min_size(p->busy_share, GROWN_MAX));
 
     if (r->size / 3 * 2 > p->busy_share) {
-        resize(r, p->busy_share);
+        resize_buffer(r, p->busy_share);
     } else if (r->is_fixed && grown / 3 * 2 > r->size) {
-        resize(r, grown);
+        resize_buffer(r, grown);
     }
 }
 
@@ -282,7 +273,7 @@ void rcvbuf_on_read(struct rcvbuf *r, size_t n, uint64_t now_ms)
     if (r->pool == NULL) {
         return;
     }
-    r->excess = rest_of(r->excess, n);
+    r->excess = bytes_beyond(r->excess, n);
     r->received += n;
     if (r->pooled > 0) {
         list_move_back(&r->pool->large, &r->node);

@@ -47,23 +47,23 @@ struct reading {
     uint64_t allowed; /* the most that it may take */
 };
 
-static uint64_t rest_of(uint64_t a, uint64_t b)
+static uint64_t excess_over(uint64_t a, uint64_t b)
 {
     return a - min_u64(a, b);
 }
 
-static struct reading measure(const struct guard *g)
+static struct reading measure_container(const struct guard *g)
 {
     struct memory_use use = memory_use_of("", &g->limit);
-    uint64_t taken = use.own + rest_of(use.files, g->files_at_start);
-    uint64_t others = rest_of(use.processes + use.files, taken);
+    uint64_t taken = use.own + excess_over(use.files, g->files_at_start);
+    uint64_t others = excess_over(use.processes + use.files, taken);
     uint64_t spare = max_u64(g->limit.bytes / SPARE_ALONE,
                              min_u64(others, g->limit.bytes / SPARE_SHARED));
 
     return (struct reading){
         .taken = taken,
         .allowed =
-            max_u64(rest_of(g->limit.bytes, others + spare), SMALL_BYTES),
+            max_u64(excess_over(g->limit.bytes, others + spare), SMALL_BYTES),
     };
 }
 
@@ -78,11 +78,11 @@ static uint64_t estimate_need(const struct guard *g, uint64_t taken)
         (double)(g->total - g->first_done) / (double)(g->done - g->first_done);
 
     return g->first_taken +
-           (uint64_t)((double)rest_of(taken, g->first_taken) * factor);
+           (uint64_t)((double)excess_over(taken, g->first_taken) * factor);
 }
 
-NORETURN static void refuse(const struct guard *g, struct reading r,
-                            size_t wanted)
+NORETURN static void refuse_command(const struct guard *g, struct reading r,
+                                    size_t wanted)
 {
     uint64_t least = r.taken + wanted;
     uint64_t estimate = estimate_need(g, r.taken);
@@ -108,10 +108,10 @@ static void on_growth(size_t bytes)
         guard.credit -= bytes;
         return;
     }
-    struct reading r = measure(&guard);
+    struct reading r = measure_container(&guard);
 
-    if (bytes > rest_of(r.allowed, r.taken)) {
-        refuse(&guard, r, bytes);
+    if (bytes > excess_over(r.allowed, r.taken)) {
+        refuse_command(&guard, r, bytes);
     }
     guard.credit = max_u64((r.allowed - r.taken - bytes) / STEPS, STEP_MIN);
 }
@@ -124,7 +124,7 @@ static void on_progress(uint64_t done, uint64_t total)
     if (total != guard.total || done < guard.done) { /* another load begins */
         guard.total = total;
         guard.first_done = done;
-        guard.first_taken = measure(&guard).taken;
+        guard.first_taken = measure_container(&guard).taken;
     }
     guard.done = done;
 }
@@ -149,7 +149,7 @@ uint64_t memory_guard_left(void)
     if (guard.limit.group[0] == '\0') {
         return UINT64_MAX;
     }
-    struct reading r = measure(&guard);
+    struct reading r = measure_container(&guard);
 
-    return rest_of(r.allowed, r.taken);
+    return excess_over(r.allowed, r.taken);
 }

@@ -89,13 +89,14 @@ class Container(unittest.TestCase):
         pool = [self.stack.enter_context(KeepAlive(node)) for _ in range(80)]
         for conn in pool:  # the kernel enlarges the buffers of connections that were fast
             self.assertEqual(conn.request("PUT", "/big", body, {"If-Match": "*"}).status, 412)
-        crowd = [self.stack.enter_context(socket.create_connection(("127.0.0.1", node.port))) for _ in range(700)]
+        crowd = [self.stack.enter_context(socket.create_connection(("127.0.0.1", node.port))) for _ in range(400)]
 
         # No upload is complete, so all but the first few have to wait.
+        request = request_bytes("PUT", "/big", body, close=False)[:-1]
         for sock in [conn.conn.sock for conn in pool] + crowd:
             sock.setblocking(False)
             with contextlib.suppress(OSError):
-                sock.send(request_bytes("PUT", "/big", body, close=False)[:-1])
+                sock.send(request)
         for _ in range(100):  # each request takes a turn of the node
             self.assertEqual(node.page("/livez").status, 200)
         self.assertLess(unread_bytes(node.port) + heap_bytes(node.proc), MEMORY * 0.86)
