@@ -1,0 +1,111 @@
+"""Rows for many users, roles, rights and tokens."""
+
+from calls import batches
+from stage import end_of, permission, token_line
+from table import REPEATS, count_keys, key, row
+
+WITH_USERS = ("users", "election")
+
+
+def names(n):
+    return [key(i)[5:] for i in range(n)]
+
+
+def add_users(stage, n):
+    stage.root.many("Auth/UserAdd", ({1: name, 3: {1: True}} for name in names(n)))
+
+
+def add_roles(stage, n):
+    stage.root.many("Auth/RoleAdd", ({1: name} for name in names(n)))
+
+
+def folder(i):
+    return b"/tenant/%d/" % i
+
+
+def write_in_folders(stage, n):
+    written = stage.etcd.many("KV/Put", ({1: folder(i) + b"a"} for i in range(n)))
+    assert len(written) == n
+
+
+@row("open", *WITH_USERS)
+def users_added_and_deleted(stage, n):
+    with stage.measured():
+        add_users(stage, n)
+        stage.root.many("Auth/UserGet", ({1: name} for name in names(n)))
+        lists = stage.root.many("Auth/UserList", [{}] * REPEATS)
+        stage.root.many("Auth/UserDelete", ({1: name} for name in names(n)))
+    assert len(lists[-1].strings[2]) >= n
+
+
+@row("users", size=30)
+def users_that_log_in(stage, n):
+    logins = [{1: name, 2: b"password"} for name in names(n)]
+    stage.root.many("Auth/UserAdd", logins, at_once=10)
+    with stage.measured():
+        stage.root.many("Auth/UserChangePassword", logins, at_once=10)
+        tokens = stage.root.many("Auth/Authenticate", logins, at_once=10)
+    assert len({a.strings[2][0] for a in tokens}) == n
+
+
+@row("open", size=2000)
+def users_enabled_and_disabled(stage, n):
+    add_users(stage, n)
+    with stage.measured():
+        stage.enable_users()
+        stage.root.one("Auth/AuthDisable", {})
+        assert len(stage.etcd.many("Auth/UserGet", ({1: name} for name in names(n)))) == n
+
+
+@row("open", *WITH_USERS)
+def roles_of_different_users(stage, n):
+    add_users(stage, n)
+    with stage.measured():
+        add_roles(stage, n)
+        stage.root.many("Auth/UserGrantRole", ({1: name, 2: name} for name in names(n)))
+        lists = stage.root.many("Auth/RoleList", [{}] * REPEATS)
+        stage.root.many("Auth/RoleDelete", ({1: name} for name in names(n)))
+    assert len(lists[-1].strings[2]) >= n
+
+
+@row(*WITH_USERS)
+def roles_of_one_user(stage, n):
+    add_roles(stage, n)
+    stage.root.many("Auth/RoleGrantPermission",
+                    (permission(name, folder(i)) for i, name in enumerate(names(n))))
+    with stage.measured():
+        stage.root.many("Auth/UserGrantRole", ({1: b"app", 2: name} for name in names(n)))
+        write_in_folders(stage, n)
+        stage.root.many("Auth/UserRevokeRole", ({1: b"app", 2: name} for name in names(n)))
+
+
+@row(*WITH_USERS)
+def rights_of_one_role(stage, n):
+    with stage.measured():
+        stage.root.many("Auth/RoleGrantPermission",
+                        (permission(b"app", folder(i)) for i in range(n)))
+        write_in_folders(stage, n)
+        roles = stage.root.many("Auth/RoleGet", [{1: b"app"}] * REPEATS)
+        stage.root.many("Auth/RoleRevokePermission",
+                        ({1: b"app", 2: folder(i), 3: end_of(folder(i))} for i in range(n)))
+    assert len(roles[-1].strings[2]) >= n
+
+
+@row("tokens")
+def tokens_of_different_clients(stage, n):
+    tokens = [name.decode() for name in names(n)]
+    stage.write_tokens([token_line(token, "read,write", [b"/app/"]) for token in tokens])
+    stage.restart()
+    with stage.measured():
+        for batch in batches(enumerate(tokens)):
+            stage.etcd.finish([stage.etcd.start("KV/Put", {1: key(i)}, token)
+                               for i, token in batch])
+    assert count_keys(stage) == n
+
+
+@row("tokens")
+def rights_of_one_token(stage, n):
+    stage.write_tokens([token_line("app", "read,write", map(folder, range(n)))])
+    stage.restart()
+    with stage.measured():
+        write_in_folders(stage, n)

@@ -1,0 +1,148 @@
+"""The nodes on which one row runs at one size, and the clock of their processor time."""
+
+import contextlib
+import ctypes
+import hashlib
+import os
+import time
+from typing import NamedTuple
+
+from calls import Grpc, Http
+from cluster import Cluster, wait_for
+
+
+class Setting(NamedTuple):
+    access: str | None  # "tokens" or "users"
+    event: str | None  # "restart" or "election", which comes just before the measured requests
+
+
+SETTINGS = {
+    "open": Setting(None, None),
+    "tokens": Setting("tokens", None),
+    "users": Setting("users", None),
+    "restart": Setting("tokens", "restart"),
+    "election": Setting("users", "election"),
+}
+
+# With access control, the ordinary client has rights only for these prefixes. There are two,
+# so that no single right covers all keys of a lease.
+PREFIXES = (b"/app/", b"/lib/")
+
+FLAGS = {"tick_ms": 100, "election_ticks": 100, "request_timeout": "100s", "max_txn_ops": 10000,
+         "bcrypt_cost": 4, "max_data": "1GiB"}
+
+READ_AND_WRITE = 2
+
+
+def end_of(prefix):
+    return prefix[:-1] + bytes([prefix[-1] + 1])
+
+
+def token_line(token, rights, prefixes=()):
+    return " ".join([token + ":" + hashlib.sha256(token.encode()).hexdigest(), rights,
+                     *(prefix.decode() for prefix in prefixes)]) + "\n"
+
+
+def permission(role, prefix):
+    return {1: role, 2: {1: READ_AND_WRITE, 2: prefix, 3: end_of(prefix)}}
+
+
+def processor_s(node):
+    """Return the processor time of all threads of a node. /proc has it only in steps of 10 ms."""
+    clock = ctypes.c_int()
+    assert ctypes.CDLL(None).clock_getcpuclockid(node.proc.pid, ctypes.byref(clock)) == 0
+    return time.clock_gettime(clock.value)
+
+
+class Stage(contextlib.ExitStack):
+    """A row prepares its data, and then sends its requests inside `with stage.measured()`.
+
+    `etcd` and `http` are the ordinary client, and `root` may do everything. They get new
+    connections at the start of the measurement, because the leader may have changed."""
+
+    def __init__(self, setting):
+        super().__init__()
+        self.setting = setting
+        self.kinds = set()
+        self.cost_s = None
+        self.measured_kinds = set()
+        self.tokens = {}
+
+    def start(self):
+        n_nodes = 3 if self.setting.event == "election" else 1
+        self.cluster = self.enter_context(Cluster(n_nodes, FLAGS, start=False))
+        self.callback(self.kill_nodes)
+        if self.setting.access == "tokens":
+            self.cluster.flags["tokens"] = os.path.join(self.cluster.dir, "tokens")
+            self.write_tokens([])
+            self.tokens = {"root": "root", "app": "app"}
+        self.cluster.start()
+        self.cluster.wait_level(3)
+        self.connect(self.cluster.wait_leader())
+        if self.setting.access == "users":
+            self.enable_users()
+
+    def kill_nodes(self):
+        for node in self.cluster.running():
+            node.kill()
+
+    def write_tokens(self, lines):
+        """Write the file of tokens, with `lines` before those of our two clients."""
+        path = self.cluster.flags["tokens"]
+        with open(path + ".new", "w") as f:
+            f.writelines([*lines, token_line("root", "read,write,members,admin"),
+                          token_line("app", "read,write", PREFIXES)])
+        os.replace(path + ".new", path)
+
+    def enable_users(self):
+        for name in (b"root", b"app"):
+            self.root.one("Auth/UserAdd", {1: name, 2: name})
+            self.root.one("Auth/RoleAdd", {1: name})
+            self.root.one("Auth/UserGrantRole", {1: name, 2: name})
+        self.root.many("Auth/RoleGrantPermission", (permission(b"app", p) for p in PREFIXES))
+        self.root.one("Auth/AuthEnable", {})
+        for name in (b"root", b"app"):
+            answer = self.root.one("Auth/Authenticate", {1: name, 2: name})
+            self.tokens[name.decode()] = answer.strings[2][0].decode()
+        self.connect(self.leader)
+
+    def client(self, kind, name="app"):
+        """Return a further connection to the leader. `kind` is Grpc or Http."""
+        return self.enter_context(
+            contextlib.closing(kind(self.leader.port, self.tokens.get(name), self.kinds)))
+
+    def connect(self, leader):
+        self.leader = leader
+        self.etcd, self.http = self.client(Grpc), self.client(Http)
+        self.root = self.client(Grpc, "root")
+
+    def restart(self):
+        """Restart the only node. A backup makes it save a snapshot first."""
+        self.root.many("Maintenance/Snapshot", [{}])
+        self.leader.stop()
+        self.leader.start()
+        self.cluster.wait_ready()
+        self.connect(self.leader)
+
+    def elect(self):
+        """Let another member lead."""
+        successor = self.cluster.others(self.leader)[0]
+        self.root.one("Maintenance/MoveLeader", {1: successor.id})
+        wait_for(lambda: self.cluster.leader() is successor, "the new leader")
+        self.connect(successor)
+
+    @contextlib.contextmanager
+    def measured(self):
+        """Measure the processor time of all nodes. It includes an election, but not a start,
+        whose fixed costs would hide those of the requests."""
+        if self.setting.event == "restart":
+            self.restart()
+        self.cluster.wait_caught_up()
+        self.kinds.clear()
+        before = {node.proc.pid: processor_s(node) for node in self.cluster.nodes}
+        if self.setting.event == "election":
+            self.elect()
+        yield
+        self.cost_s = sum(processor_s(node) - before.get(node.proc.pid, 0)
+                          for node in self.cluster.nodes)
+        self.measured_kinds = set(self.kinds)
