@@ -21,7 +21,7 @@
 
 /* How the last test of one name has ended for one lease. */
 struct result {
-    struct bytes id; /* from put_id; owned */
+    struct bytes id; /* from put_result_id; owned */
     /* The value of lease.n_attached when all keys last passed, or 0. */
     uint64_t n_passed;
     /* A key that has failed since then, or empty. We try it first, so that a
@@ -66,8 +66,8 @@ void lease_rights_reset(struct lease_rights *l)
 /* Append everything that a result depends on, apart from the keys. After a user
  * has lost a right, all tests get new ids, and the old results stay unused
  * until the next reset. */
-static void put_id(struct buf *b, const struct users *u,
-                   const struct lease *lease, const struct key_test *t)
+static void put_result_id(struct buf *b, const struct users *u,
+                          const struct lease *lease, const struct key_test *t)
 {
     uint64_t numbers[] = {
         lease->serial,
@@ -90,7 +90,7 @@ static struct result *result_for(struct kv_state *st, const struct lease *lease,
     if (l->bytes > BYTES_MIN + BYTES_PER_KEY * st->keys.len) {
         lease_rights_reset(l);
     }
-    put_id(&id, st->users, lease, t);
+    put_result_id(&id, st->users, lease, t);
     r = map_find(&l->results, buf_bytes(&id));
     if (r == NULL) {
         r = xcalloc(1, sizeof(*r));
