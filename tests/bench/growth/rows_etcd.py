@@ -168,12 +168,9 @@ def leases_granted_and_revoked(stage, n):
     assert count_keys(stage) == 0
 
 
-@row("open", "tokens", "users", "election", size=2000)
-@row("restart", size=500)
+@row(size=2000)
 def leases_renewed_at_once(stage, n):
-    """The client does not wait for answers, so all renewals are at the node together. After a
-    restart, each renewal of a burst costs up to twice as much from about 10,000 on, but no more
-    at 50,000. That step would use up the margin, so both sizes are below it."""
+    """The client does not wait for answers, so all renewals are at the node together."""
     leases = grant(stage, n)
     with stage.measured():
         call = stage.etcd.begin("Lease/LeaseKeepAlive")
