@@ -86,9 +86,10 @@ class Container(unittest.TestCase):
         node = self.start(self.new_node())
         write_keys(node, 50 * MiB)
         body = bytes(1400000)
-        pool = [self.stack.enter_context(KeepAlive(node)) for _ in range(80)]
-        for conn in pool:  # the kernel enlarges the buffers of connections that were fast
-            self.assertEqual(conn.request("PUT", "/big", body, {"If-Match": "*"}).status, 412)
+        pool = []
+        for _ in range(80):  # the kernel enlarges the buffers of connections that were fast
+            pool.append(self.stack.enter_context(KeepAlive(node)))
+            self.assertEqual(pool[-1].request("PUT", "/big", body, {"If-Match": "*"}).status, 412)
         crowd = [self.stack.enter_context(socket.create_connection(("127.0.0.1", node.port))) for _ in range(400)]
 
         # No upload is complete, so all but the first few have to wait.
