@@ -289,3 +289,21 @@ TEST(test_inner_operations_are_limited_by_memory)
     rig_expect_error(call_nested(34), RPC_INVALID_ARGUMENT,
                      "etcdserver: too many operations in txn request");
 }
+
+/* --- renewals of leases --- */
+
+TEST(test_renewals_that_are_sent_at_once)
+{
+    Etcd__LeaseKeepAliveRequest m = ETCD__LEASE_KEEP_ALIVE_REQUEST__INIT;
+    struct rig_call *call;
+
+    m.id = rig_grant(rig, 1, 600);
+    call = rig_call(rig, 1, "Lease", "LeaseKeepAlive", NULL);
+    for (size_t i = 0; i < 100000 && !call->is_over; i++) {
+        rig_send(call, &m.base);
+        assert_true(rig->account.used < LIMIT);
+    }
+    assert_true(call->is_over);
+    assert_int_equal(call->status, RPC_RESOURCE_EXHAUSTED);
+    assert_int_equal(rig->account.used, 0);
+}
