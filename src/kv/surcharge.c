@@ -39,8 +39,8 @@ struct extent {
     uint64_t largest; /* size of the largest of them */
 };
 
-static void add_put(const struct kv_state *st, const struct txn_put *p,
-                    struct extent *e)
+static void measure_put(const struct kv_state *st, const struct txn_put *p,
+                        struct extent *e)
 {
     e->n_writes++;
     if (p->ignore_value) {
@@ -69,7 +69,7 @@ static struct extent measure_branch(const struct kv_state *st,
             e.n_reads++;
             break;
         case TXN_OP_PUT:
-            add_put(st, &op->put, &e);
+            measure_put(st, &op->put, &e);
             break;
         case TXN_OP_DELETE:
             e.n_reads += op->delete.prev_kv;
