@@ -3,6 +3,8 @@
 
 #include "src/archive/chain.h"
 
+#include <errno.h>
+
 #include "src/base/alloc.h"
 
 /* Number of files that are announced to the depot at a time. */
@@ -191,6 +193,9 @@ static void end_of_file(struct chain *c)
 
     if (!is_usual && c->damage.text[0] == '\0') {
         c->damage = c->lines.why;
+    }
+    if (rc == -EIO) {
+        c->unread_to = max_u64(c->unread_to, c->file->f.to.revision);
     }
     c->is_wrong |= rc == ERR_CHANGED && c->is_joined;
     leave_file(c);

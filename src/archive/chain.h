@@ -23,6 +23,8 @@ struct chain {
     struct legacy_users users;
 
     struct errmsg damage; /* about the first file that was damaged, or empty */
+    /* The last revision in any file that the disk has failed to read, or 0. */
+    uint64_t unread_to;
     /* The lines contradict a checksum or the store, and no other file has
      * continued them. */
     bool is_wrong;

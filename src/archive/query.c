@@ -198,6 +198,15 @@ static void prepare_replay(struct reading *r, const struct run *run)
                                   .notes = &r->out->notes};
 }
 
+/* Return whether the requested time falls among changes whose first copy we
+ * could not read. Another file may have given us the same changes. But if a
+ * machine was set back and repeated them, that file has other times. */
+static bool has_unread_times(const struct replayer *p)
+{
+    return p->at.second != 0 && p->chain.unread_to != 0 &&
+           p->chain.unread_to >= p->point.revision;
+}
+
 static enum replay_result replay_run(struct reading *r, const struct run *run)
 {
     prepare_replay(r, run);
@@ -207,6 +216,7 @@ static enum replay_result replay_run(struct reading *r, const struct run *run)
         r->lacks_base = true;
     } else {
         r->lacks_lines |= !replayer_is_complete(&r->replay);
+        r->lacks_times |= has_unread_times(&r->replay);
     }
     return result;
 }
@@ -422,8 +432,8 @@ static int check_replay(const struct reading *r, size_t n_skipped,
     const struct catalog *c = r->all->catalog;
     bool lacks = r->lacks_lines || r->lacks_base || r->out->is_damaged;
 
-    if (r->replay.is_unproven || (lacks && c->n_skipped > n_skipped) ||
-        (lacks && c->is_unsure)) {
+    if (r->replay.is_unproven || r->lacks_times ||
+        (lacks && c->n_skipped > n_skipped) || (lacks && c->is_unsure)) {
         return catalog_error(c, em);
     }
     if (c->has_missed && (r->lacks_lines || r->out->is_damaged)) {

@@ -23,6 +23,7 @@ struct reading {
 
     bool has_passed;  /* q->cb has received a change */
     bool lacks_lines; /* a replay has ended before its moment */
+    bool lacks_times; /* a file that decides the moment could not be read */
     bool lacks_base;  /* a run had no state to begin with */
 };
 

@@ -192,6 +192,28 @@ TEST(test_another_member_replaces_a_file_on_a_bad_sector)
     sim_vfs_heal(disk);
 }
 
+/* A machine that was set back repeats a change, and its file has a later time
+ * for it. That file must not decide what the state was between the two. */
+TEST(test_a_bad_sector_does_not_move_the_time_of_a_change)
+{
+    struct process *p = found();
+    struct process *set_back = start(SHOP, p);
+
+    put(p, 20, "2");
+    finish(p, 22);
+    put(set_back, 30, "2");
+    finish(set_back, 32);
+    expect("ar", 25, "2");
+    for (uint64_t k = 1; k == 1 || sim_vfs_has_failed(disk); k++) {
+        test_row("call %d", (int)k);
+        sim_vfs_fail_once(disk, k, -EIO);
+        if (read_query((struct archive_query){.dir = "ar"}, 25) == 0) {
+            expect_value("2");
+        }
+    }
+    sim_vfs_heal(disk);
+}
+
 /* `view` shows as much of the history as it can. */
 TEST(test_a_short_timeline_names_the_error)
 {
