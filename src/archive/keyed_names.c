@@ -31,7 +31,8 @@ static_assert(sizeof(label_start) + LABEL_MAC_BYTES + sizeof(label_end) ==
 static void sign(const struct age_key *key, const char *purpose,
                  const char *path, uint8_t out[AGE_KEY_BYTES])
 {
-    const char *slash = memrchr(path, '/', archive_folder_len(path));
+    struct bytes folder = {(const uint8_t *)path, archive_folder_len(path)};
+    const char *slash = (const char *)text_find_last(folder, '/');
     char *text = xasprintf("raftexample %s %s", purpose,
                            slash == NULL ? path : slash + 1);
 

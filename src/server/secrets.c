@@ -2,6 +2,8 @@
 
 #include "src/server/secrets.h"
 
+#include "src/base/text.h"
+
 #define LONG_PASSWORD 64 /* longer than any mistyped port */
 
 bool secrets_has_key(const char *value)
@@ -26,7 +28,8 @@ bool secrets_has_key(const char *value)
  * an @ has only digits or a path after its last colon. */
 static bool may_be_login(const char *word, size_t len)
 {
-    const char *rest = (const char *)memrchr(word, ':', len) + 1;
+    struct bytes text = {(const uint8_t *)word, len};
+    const char *rest = (const char *)text_find_last(text, ':') + 1;
 
     rest += strspn(rest, "0123456789");
     return memchr(word, '@', len) != NULL ||
