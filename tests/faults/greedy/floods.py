@@ -55,15 +55,14 @@ def size_of(call: Call, api: str) -> int:
 
 def use_before(clients: list[Client]) -> Steps:
     """Send a burst of requests on each connection, as in a pool that has been in use for a while.
-    Only ten send at a time, so the node reads quickly, and its kernel enlarges their buffers."""
-    call, pace = calls.padded_read(30 * KB), clients[0].pace
-    for i, client in enumerate(clients):
-        client.pace = "writer"
+    The kernel enlarges a buffer only if the node reads it quickly, so the clients take turns."""
+    call = calls.padded_read(30 * KB)
+    for client in clients:
+        pace, client.pace = client.pace, "writer"
         for _ in range(16):
             client.request(call)
-        while sum(c.n_waiting > 0 for c in clients) >= min(10, len(clients) - i):
+        while client.n_waiting:
             yield
-    for client in clients:
         client.pace = pace
 
 
