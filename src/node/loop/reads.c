@@ -45,6 +45,7 @@ void reads_init(struct reads *r, uint64_t node_id, uint64_t first_seq)
 {
     *r = (struct reads){.node_id = node_id, .next_seq = first_seq};
     list_init(&r->queued);
+    list_init(&r->deferred);
     list_init(&r->asked);
     list_init(&r->confirmed);
     r->passed = &r->confirmed;
@@ -66,6 +67,7 @@ void reads_release(struct reads *r)
 {
     ASSERT(r->n == 0);
     ASSERT(list_is_empty(&r->queued));
+    ASSERT(list_is_empty(&r->deferred));
     free_batches(&r->asked);
     free_batches(&r->confirmed);
 }
@@ -95,7 +97,15 @@ static struct read_batch *new_batch(struct reads *r, uint64_t now)
     *b = (struct read_batch){.seq = r->next_seq, .asked_at = now};
     list_init(&b->requests);
     list_push_back(&r->asked, &b->link);
+    r->n_asked++;
     return b;
+}
+
+static void remove_asked(struct reads *r, struct read_batch *b)
+{
+    ASSERT(r->n_asked > 0);
+    list_remove(&b->link);
+    r->n_asked--;
 }
 
 /* Return the question that a batch has for another member, or NULL. */
@@ -138,7 +148,7 @@ static bool repeat_overdue(struct reads *r, struct rawnode *raw, uint64_t now)
         }
         b->asked_at = now;
         if (list_is_empty(&b->requests)) {
-            list_remove(it);
+            remove_asked(r, b);
             xfree(b);
         } else if (question_of(r, b) != NULL) {
             request_read_index(r, raw, question_of(r, b));
@@ -150,6 +160,35 @@ static bool repeat_overdue(struct reads *r, struct rawnode *raw, uint64_t now)
     return has_plain;
 }
 
+/* Return how many more questions we may send now. A leader answers its own
+ * questions, so they need no messages. */
+static size_t room_for_questions(const struct reads *r)
+{
+    return r->is_leader
+               ? SIZE_MAX
+               : READS_ASKED_MAX - min_size(r->n_asked, READS_ASKED_MAX);
+}
+
+/* Move as many deferred questions as have room to the front of the queue. */
+static void queue_deferred(struct reads *r)
+{
+    size_t room = room_for_questions(r);
+    struct list first;
+
+    list_init(&first);
+    for (; room > 0 && !list_is_empty(&r->deferred); room--) {
+        list_push_back(&first, list_pop_front(&r->deferred));
+    }
+    list_splice(&first, &r->queued);
+    list_splice(&r->queued, &first);
+}
+
+bool reads_need_flush(const struct reads *r)
+{
+    return !list_is_empty(&r->queued) || r->overdue_before != 0 ||
+           (!list_is_empty(&r->deferred) && room_for_questions(r) > 0);
+}
+
 void reads_flush(struct reads *r, struct rawnode *raw, uint64_t now)
 {
     bool has_plain = r->overdue_before != 0 && repeat_overdue(r, raw, now);
@@ -159,10 +198,15 @@ void reads_flush(struct reads *r, struct rawnode *raw, uint64_t now)
     struct read_batch *asking = NULL;
     struct list *it;
 
+    queue_deferred(r);
     while ((it = list_pop_front(&r->queued)) != NULL) {
         struct request *req = container_of(it, struct request, link);
         struct read_batch **b = req->asks ? &asking : &plain;
 
+        if (req->asks && room_for_questions(r) == 0) {
+            list_push_back(&r->deferred, it);
+            continue;
+        }
         if (*b == NULL) {
             *b = new_batch(r, now);
         }
@@ -201,8 +245,9 @@ void reads_restart(struct reads *r)
         list_splice(&again, &b->requests);
         xfree(b);
     }
-    /* Put the restarted reads first, because they are older than the queued
-     * ones. */
+    r->n_asked = 0;
+    /* Put the restarted reads first, because they are the oldest. */
+    list_splice(&again, &r->deferred);
     list_splice(&again, &r->queued);
     list_splice(&r->queued, &again);
 }
@@ -228,7 +273,7 @@ void reads_wait(struct reads *r, struct request *req, uint64_t index)
     b->index = index;
     req->stage = REQUEST_READ_CONFIRMED;
     list_push_back(&b->requests, &req->link);
-    list_remove(&b->link);
+    remove_asked(r, b);
     list_push_back(&r->confirmed, &b->link);
     r->n++;
 }
@@ -270,7 +315,7 @@ void reads_confirmed(struct reads *r, const struct read_state *rs)
                 take_answer(b, rs->ctx);
             }
             set_stage(&b->requests, REQUEST_READ_CONFIRMED);
-            list_remove(it);
+            remove_asked(r, b);
             list_push_back(&r->confirmed, it);
         }
     }

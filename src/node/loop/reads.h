@@ -17,6 +17,10 @@
  *   25  8  the answer
  *   33  8  index to apply before the answer is used
  *
+ * A client can send thousands of such questions in a few packets, and raft's
+ * messages for them take more memory than the client has paid for. So a
+ * follower lets questions wait while READS_ASKED_MAX batches are in flight.
+ *
  * In a cluster of three, the leader and the member that sends a ReadIndex are
  * already a majority. The leader therefore answers without contacting the third
  * member (rawnode_confirm_by_read).
@@ -30,6 +34,8 @@
 #include "src/node/machine.h"
 #include "src/node/request.h"
 
+#define READS_ASKED_MAX 4096
+
 struct read_state;
 struct rawnode;
 
@@ -37,9 +43,11 @@ struct reads {
     uint64_t node_id;
     uint64_t next_seq;     /* sequence number of the next ReadIndex request */
     struct list queued;    /* requests in stage READ_QUEUED */
+    struct list deferred;  /* likewise: questions that wait for room */
     struct list asked;     /* batches without a response, oldest first */
     struct list confirmed; /* batches that wait until their index is applied */
-    size_t n;              /* number of requests in all three lists */
+    size_t n;              /* number of requests in all four lists */
+    size_t n_asked;        /* number of batches in `asked` */
     /* reads_applied is called once for each request, so it must not pass the
      * same waiting batches again and again. Those up to `passed` cannot finish
      * while the applied index is `passed_at` and holds_questions stays
@@ -59,6 +67,9 @@ void reads_release(struct reads *r); /* no requests may be left */
 
 /* Queue a request. Returns ERR_OVERLOADED if too many requests are waiting. */
 MUST_CHECK int reads_add(struct reads *r, struct request *req);
+
+/* Return whether reads_flush has something to send. */
+bool reads_need_flush(const struct reads *r);
 
 /* Request a ReadIndex for the queued requests, if there are any. A leader must
  * be known. `now` is the current tick. */

@@ -173,11 +173,6 @@ static void finish_all(struct raftnode *rn, struct list *requests, int rc)
     }
 }
 
-static bool has_queued_reads(const struct raftnode *rn)
-{
-    return !list_is_empty(&rn->reads.queued) || rn->reads.overdue_before != 0;
-}
-
 static bool has_queued_proposals(const struct raftnode *rn)
 {
     return !list_is_empty(&rn->proposals.writes) ||
@@ -218,7 +213,7 @@ static void propose_queued(struct raftnode *rn)
 
 void requests_flush(struct raftnode *rn)
 {
-    bool has_queued = has_queued_reads(rn) || has_queued_proposals(rn);
+    bool has_queued = reads_need_flush(&rn->reads) || has_queued_proposals(rn);
 
     if (!has_queued || write_wait_holds_reads(rn)) {
         return;
