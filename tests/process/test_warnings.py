@@ -49,6 +49,7 @@ COUNTERPARTS = {
     "DataNearLimit": warning("the data uses"),
     "ConnectionsNearLimit": warning("of the connections"),
     "ClientHoldsTooMuchMemory": warning("held too much memory"),
+    "MemoryShort": warning("memory is short"),
     "DiskFull": warning("the disk is full"),
     "SnapshotFails": warning("snapshots could not be saved"),
     "SlowFsync": warning("syncs of the log were slow"),

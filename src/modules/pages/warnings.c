@@ -80,6 +80,11 @@ static void put_lasting(const struct warning_facts *before,
             ": start it, or check the network between the peer ports\n",
             now->disconnected);
     }
+    if (now->is_memory_short && before->is_memory_short) {
+        (void)buf_append_str(
+            lines, "memory is short: give the member more, move other "
+                   "processes out of its container, or delete some keys\n");
+    }
     if (min_u64(now->pending_writes, before->pending_writes) >
         PENDING_WRITES_MAX) {
         (void)buf_printf(

@@ -35,6 +35,7 @@ struct warning_facts {
     uint64_t pending_writes;
     uint64_t disconnected; /* id of a member without a connection, or 0 */
     bool is_disk_full;
+    bool is_memory_short;
     bool has_space_alarm; /* NOSPACE, for any member */
     bool is_corrupt;      /* this member has the alarm CORRUPT */
 };

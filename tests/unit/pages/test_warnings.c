@@ -36,6 +36,7 @@ TEST(test_thresholds)
         {{.has_space_alarm = true}, "NOSPACE"},
         {{.is_corrupt = true}, "CORRUPT"},
         {{.is_disk_full = true}, "the disk is full"},
+        {{.is_memory_short = true}, "memory is short"},
         {{.disconnected = 2}, "no connection with member 2"},
         {{.pending_writes = 1000}, NULL},
         {{.pending_writes = 1001}, "1001 writes are waiting"},
@@ -62,7 +63,8 @@ TEST(test_thresholds)
 
 TEST(test_brief_states_are_harmless)
 {
-    struct warning_facts now = {.disconnected = 2, .pending_writes = 5000};
+    struct warning_facts now = {
+        .disconnected = 2, .pending_writes = 5000, .is_memory_short = true};
     struct warnings w = {0};
 
     warnings_sample(&w, &now, 1);
