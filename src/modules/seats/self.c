@@ -6,6 +6,7 @@
 #include <netdb.h>
 #include <unistd.h>
 
+#include "src/base/alloc.h"
 #include "src/os/vfs.h"
 #include "src/seats/directory.h"
 #include "src/server/notify.h"
@@ -18,8 +19,7 @@
 
 enum way {
     BY_NAME,
-    BY_HOST,
-    BY_ADDRESS
+    BY_HOST
 };
 
 /* Return whether one of the two names is the other one, or its first label. */
@@ -76,33 +76,99 @@ static bool is_local(const struct addrinfo *a)
     return found;
 }
 
-/* Return whether `host` has an address of this machine. */
-static bool is_here(const char *host, bool *is_unresolved)
-{
-    struct addrinfo *all = NULL;
-    bool found = false;
+/* The question whether the host of a seat has an address of this machine. */
+struct inquiry {
+    struct addr addr;
+    uv_thread_t thread;
+    bool has_thread;
+    bool is_here;
+    bool is_unresolved;
+};
 
-    *is_unresolved |= getaddrinfo(host, NULL, NULL, &all) != 0;
-    for (const struct addrinfo *a = all; a != NULL && !found; a = a->ai_next) {
-        found = is_local(a);
+static void inquire(void *arg)
+{
+    struct inquiry *q = arg;
+    struct addrinfo *all = NULL;
+
+    q->is_unresolved = getaddrinfo(q->addr.host, NULL, NULL, &all) != 0;
+    for (const struct addrinfo *a = all; a != NULL && !q->is_here;
+         a = a->ai_next) {
+        q->is_here = is_local(a);
     }
     uv_freeaddrinfo(all);
-    return found;
+}
+
+/* Return an inquiry for each seat, with its result. The caller frees them. If a
+ * name server is down, each lookup takes seconds, so we run them side by side.
+ */
+static struct inquiry *inquire_all(const struct seat_list *list)
+{
+    struct inquiry *all = xcalloc(list->n, sizeof(*all));
+
+    for (size_t i = 0; i < list->n; i++) {
+        struct inquiry *q = &all[i];
+
+        if (addr_parse_url(text_bytes(list->items[i].url), &q->addr, NULL) <
+            0) {
+            continue;
+        }
+        q->has_thread = uv_thread_create(&q->thread, inquire, q) == 0;
+        if (!q->has_thread) {
+            inquire(q);
+        }
+    }
+    for (size_t i = 0; i < list->n; i++) {
+        if (all[i].has_thread) {
+            (void)uv_thread_join(&all[i].thread);
+        }
+    }
+    return all;
 }
 
 /* --- the seat of this node --- */
 
-static bool is_like(const struct seat *s, enum way way, const char *name,
-                    bool *is_unresolved)
+/* Return how many seats have an address of this machine, and set `url` to the
+ * last of them. */
+static size_t count_by_address(const struct seat_list *list,
+                               char url[ADDR_URL_MAX], bool *is_unresolved)
+{
+    struct inquiry *all = inquire_all(list);
+    size_t n = 0;
+
+    for (size_t i = 0; i < list->n; i++) {
+        *is_unresolved |= all[i].is_unresolved;
+        if (all[i].is_here) {
+            (void)snprintf(url, ADDR_URL_MAX, "%s", list->items[i].url);
+            n++;
+        }
+    }
+    xfree(all);
+    return n;
+}
+
+static bool is_like(const struct seat *s, enum way way, const char *name)
 {
     struct addr a;
 
     if (way == BY_NAME || addr_parse_url(text_bytes(s->url), &a, NULL) < 0) {
         return strcmp(s->name, name) == 0;
     }
-    return way == BY_HOST
-               ? is_same_host(a.host, name) || is_same_host(s->name, name)
-               : is_here(a.host, is_unresolved);
+    return is_same_host(a.host, name) || is_same_host(s->name, name);
+}
+
+/* Return how many seats go by `name`, and set `url` to the last of them. */
+static size_t count_by_name(const struct seat_list *list, enum way way,
+                            const char *name, char url[ADDR_URL_MAX])
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < list->n; i++) {
+        if (is_like(&list->items[i], way, name)) {
+            (void)snprintf(url, ADDR_URL_MAX, "%s", list->items[i].url);
+            n++;
+        }
+    }
+    return n;
 }
 
 /* Set `url` to the only seat with this node's name, or else its host name, or
@@ -115,20 +181,15 @@ static int look(const struct seating *g, char url[ADDR_URL_MAX],
     char host[ADDR_HOST_MAX] = "";
     const char *name = g->o->name[0] != '\0' ? g->o->name : host;
     bool is_unresolved = false;
-    size_t n = 0;
 
     (void)gethostname(host, sizeof(host) - 1);
-    for (int way = BY_NAME;
-         n != 1 && way <= (name == host ? BY_ADDRESS : BY_HOST); way++) {
-        n = 0;
-        for (size_t i = 0; i < g->list.n; i++) {
-            const struct seat *s = &g->list.items[i];
+    size_t n = count_by_name(&g->list, BY_NAME, name, url);
 
-            if (is_like(s, (enum way)way, name, &is_unresolved)) {
-                (void)snprintf(url, ADDR_URL_MAX, "%s", s->url);
-                n++;
-            }
-        }
+    if (n != 1) {
+        n = count_by_name(&g->list, BY_HOST, name, url);
+    }
+    if (n != 1 && name == host) {
+        n = count_by_address(&g->list, url, &is_unresolved);
     }
     if (n == 1 || seat_dir_read_url(vfs_posix(), g->o->given.data_dir, url)) {
         return 0;
