@@ -90,6 +90,7 @@ int credentials_find(struct credentials *c, struct endpoint *to,
     int rc = 0;
 
     to->loaded = &c->tls;
+    to->names = &c->names;
     to->long_text = &c->long_text;
     if (c->env_path != NULL) {
         rc = env_file_read(c->env_path, c->env_kind, &c->env_file, em);
@@ -105,5 +106,6 @@ void credentials_release(struct credentials *c)
     env_file_release(&c->env_file);
     login_release(&c->login);
     tls_free(c->tls);
+    known_names_release(&c->names);
     buf_release(&c->long_text);
 }

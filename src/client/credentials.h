@@ -8,16 +8,18 @@
 
 #include "src/client/env_file.h"
 #include "src/client/http_call.h"
+#include "src/net/lookups.h"
 
 struct credentials {
     const char *env_path;        /* --env-file, or NULL; set by the caller */
     enum env_file_kind env_kind; /* what it may be; set by the caller */
     struct env_file env_file;    /* its content */
-    struct login login;   /* user and password, if endpoint.login is set */
-    const char *url;      /* RAFTEXAMPLE_URL, or NULL */
-    bool has_empty_url;   /* RAFTEXAMPLE_URL is set, but empty */
-    struct tls *tls;      /* see endpoint.loaded */
-    struct buf long_text; /* see endpoint.long_text */
+    struct login login;       /* user and password, if endpoint.login is set */
+    const char *url;          /* RAFTEXAMPLE_URL, or NULL */
+    bool has_empty_url;       /* RAFTEXAMPLE_URL is set, but empty */
+    struct tls *tls;          /* see endpoint.loaded */
+    struct known_names names; /* see endpoint.names */
+    struct buf long_text;     /* see endpoint.long_text */
 };
 
 /* Set the credentials and files of TLS that *to lacks. *to then points into *c,

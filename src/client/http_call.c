@@ -203,6 +203,9 @@ static int run_request(struct running_call *r, const struct addr *addr,
     r->prepare.data = r;
     (void)uv_prepare_start(&r->prepare, on_prepare);
     r->net = http_net_new(&r->loop, &silent);
+    if (r->to->names != NULL) {
+        http_net_share_names(r->net, r->to->names);
+    }
     line_splitter_init(&r->lines, r->c->on_line, r->c->ctx);
     send_request(r, addr, tls);
     (void)uv_run(&r->loop, UV_RUN_DEFAULT);

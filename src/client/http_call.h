@@ -11,6 +11,7 @@
 #include "src/client/refusal.h"
 #include "src/server/options.h"
 
+struct known_names;
 struct tls;
 
 /* Destination and credentials of requests. All texts are borrowed. */
@@ -25,6 +26,9 @@ struct endpoint {
     /* Where the first call keeps the loaded files of `tls` for later ones. NULL
      * if each call loads them. */
     struct tls **loaded;
+    /* Where calls keep the late answers of the resolver for later ones. NULL if
+     * each call looks up the host. */
+    struct known_names *names;
     struct buf *long_text; /* see cluster_quote; may be NULL */
     /* If the member at `chosen` refuses the connection, http_call tries the
      * spare URLs. A copy of the endpoint with another `url` does not. */

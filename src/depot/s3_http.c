@@ -93,7 +93,8 @@ static void check_exchange(struct channel *c)
     uint64_t now_ms = uv_now(&c->h->loop);
     bool is_download = strcmp(c->x->method, "GET") == 0;
 
-    if (c->x->answer.len >= c->progress_len + PROGRESS_BYTES) {
+    if (c->x->answer.len >= c->progress_len + PROGRESS_BYTES ||
+        http_client_is_warming_up(c->client)) {
         c->progress_len = c->x->answer.len;
         c->progress_ms = now_ms;
     }

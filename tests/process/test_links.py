@@ -176,10 +176,12 @@ class Links(unittest.TestCase):
             node.urls[1] = "http://silent.test:%d" % c[2].peer_port
             node.start(env=preloading(prepare(), {})).stop()
             node.start(env=preloading(prepare(), {"TEST_SILENT": "1"}))
+            node.wait_said("a lookup hangs")
+            c.pass_time(90)
             c.hurry_until(lambda: node.said("resolve: the name server does not answer"),
                           "the warning")
             c.pass_time(30)
             self.assertFalse(node.said("connect: timed out"), node.log())
-            # Each connection has tried once, which leaves threads for other names.
-            self.assertIn(node.log().count("a lookup hangs"), range(2, 6))
+            # The connections share one lookup, which leaves threads for other names.
+            self.assertEqual(node.log().count("a lookup hangs"), 1)
             self.assertEqual(node.stop(), 0)

@@ -285,8 +285,8 @@ etcdraft_member_open(const struct etcdraft_member_options *o);
  * same file or another one.
  *
  * Without the option `force`, this fails and changes nothing if a member of any
- * group may be running at another address in `members`. The check takes up to
- * 3 s, or longer if the lookup of a name hangs. */
+ * group may be running at another address in `members`. The check takes about
+ * 3 s, or longer if a name server or a link is slow. */
 struct etcdraft_member *
 etcdraft_member_restore(const struct etcdraft_member_options *o,
                         const char *path);

@@ -13,7 +13,12 @@
 #include "src/lib/member/state.h"
 #include "transport/headers.h"
 
+/* Time that a member gets to accept the connection, and then to respond. We
+ * also wait for the lookup of its name, however slow that is, because a member
+ * that we miss could go on in the old group. */
 #define ROLL_CALL_MS 3000
+
+#define CHECK_EVERY_MS 100
 
 enum presence {
     PRESENCE_PENDING,
@@ -26,12 +31,13 @@ struct probe {
     const char *url;
     struct http_client *client;
     enum presence presence;
+    uint64_t waited_ms; /* for the response, on a connection that is open */
 };
 
 struct roll_call {
     const struct etcdraft_member *m;
     uv_loop_t loop;
-    uv_timer_t deadline;
+    uv_timer_t check;
     struct http_net *net;
     struct probe *probes;
     size_t n_probes;
@@ -69,27 +75,29 @@ static void on_end(void *probe, int rc, const char *why)
     struct probe *p = probe;
     bool is_unreachable = rc == UV_ECONNREFUSED || rc == UV_EHOSTUNREACH ||
                           rc == UV_EHOSTDOWN || rc == UV_ENETUNREACH ||
-                          rc == UV_EADDRNOTAVAIL ||
+                          rc == UV_EADDRNOTAVAIL || rc == ERR_TIMED_OUT ||
                           http_client_is_unresolved(p->client);
 
     (void)why;
     conclude(p, is_unreachable ? PRESENCE_NONE : PRESENCE_UNCLEAR);
 }
 
-static void on_deadline(uv_timer_t *timer)
+/* Give up on the members that have accepted a connection, but do not respond.
+ * The client's own timeout only ends the probes that get no connection. */
+static void on_check(uv_timer_t *timer)
 {
     struct roll_call *c = timer->data;
 
     for (size_t i = 0; i < c->n_probes; i++) {
-        struct sockaddr_storage peer;
+        struct probe *p = &c->probes[i];
 
-        http_client_where(c->probes[i].client, &peer);
-        bool is_connected = peer.ss_family != 0;
-
-        conclude(&c->probes[i],
-                 is_connected ? PRESENCE_UNCLEAR : PRESENCE_NONE);
+        if (!http_client_is_warming_up(p->client)) {
+            p->waited_ms += CHECK_EVERY_MS;
+        }
+        if (p->waited_ms >= ROLL_CALL_MS) {
+            conclude(p, PRESENCE_UNCLEAR);
+        }
     }
-    uv_stop(&c->loop);
 }
 
 static bool needs_probe(const struct roll_call *c, const char *url)
@@ -122,7 +130,9 @@ static void send_probe(struct http_client *client)
 static void maybe_send_probe(struct roll_call *c, const char *url)
 {
     static const struct http_client_ops ops = {on_response, on_body, on_end};
-    struct http_client_options o = {.head_max = HTTP_HEADERS_MAX, .ops = &ops};
+    struct http_client_options o = {.connect_timeout_ms = ROLL_CALL_MS,
+                                    .head_max = HTTP_HEADERS_MAX,
+                                    .ops = &ops};
 
     if (!needs_probe(c, url) ||
         addr_parse_url(text_bytes(url), &o.addr, NULL) < 0) {
@@ -154,14 +164,14 @@ static const char *find_address(const struct roll_call *c,
 
 static void await_responses(struct roll_call *c)
 {
-    (void)uv_timer_init(&c->loop, &c->deadline);
-    c->deadline.data = c;
-    (void)uv_timer_start(&c->deadline, on_deadline, ROLL_CALL_MS, 0);
+    (void)uv_timer_init(&c->loop, &c->check);
+    c->check.data = c;
+    (void)uv_timer_start(&c->check, on_check, CHECK_EVERY_MS, CHECK_EVERY_MS);
     while (find_address(c, PRESENCE_PENDING) != NULL) {
         http_net_flush(c->net);
         (void)uv_run(&c->loop, UV_RUN_ONCE);
     }
-    uv_close((uv_handle_t *)&c->deadline, NULL);
+    uv_close((uv_handle_t *)&c->check, NULL);
 }
 
 static int check_responses(const struct roll_call *c, struct errmsg *em)

@@ -24,9 +24,10 @@
  * polls. */
 #define PATIENCE 4
 
-/* Time limit for connecting to a member, and for its response. All members of a
- * new cluster may be down, and this node asks one after the other. */
-#define ANSWER_MS 1000
+/* Time limit for connecting to a member, and for its response. It is short,
+ * because all members of a new cluster may be down, and we ask one after the
+ * other. But TCP must be able to repeat a lost SYN, which it does after 1 s. */
+#define ANSWER_MS 2000
 
 /* What the status of a member says about its cluster. */
 struct other_cluster {

@@ -52,7 +52,7 @@ static const char *failure_of(const struct call *c, int rc, const char *why)
     if (c->client != NULL && http_client_is_unresolved(c->client)) {
         return "its name does not resolve";
     }
-    return why;
+    return rc == ERR_TIMED_OUT ? "it does not answer" : why;
 }
 
 static void on_end(void *ctx, int rc, const char *why)
@@ -71,7 +71,8 @@ static void on_end(void *ctx, int rc, const char *why)
     xfree(c);
 }
 
-/* Send a request. If we cannot, the call fails at the next tick. */
+/* Send a request. The other node gets `ticks` to accept the connection, and as
+ * many to respond. If we cannot send, the call fails at the next tick. */
 static struct call *send_request(struct seating *g, const char *url,
                                  const struct http_request *r, uint64_t ticks)
 {
@@ -87,6 +88,7 @@ static struct call *send_request(struct seating *g, const char *url,
         addr_parse_url(text_bytes(url), &co.addr, NULL) == 0 &&
         !co.addr.is_unix) {
         co.filter = g->peer_port->filter;
+        co.connect_timeout_ms = ticks * g->o->tick_ms;
         c->client = http_client_new(g->net, &co);
         http_client_request(c->client, r);
     }
@@ -129,8 +131,11 @@ void calls_tick(struct seating *g)
     list_for_each_safe (it, &g->calls) {
         struct call *c = container_of(it, struct call, link);
 
+        if (c->client != NULL && http_client_is_warming_up(c->client)) {
+            continue;
+        }
         if (c->client == NULL || c->ticks_left-- <= 1) {
-            on_end(c, ERR_TIMED_OUT, "it does not answer");
+            on_end(c, ERR_TIMED_OUT, err_str(ERR_TIMED_OUT));
         }
     }
 }

@@ -1,0 +1,247 @@
+/* Each lookup is a job of net->lookup_pool that calls getaddrinfo. It stays in
+ * net->lookups until on_looked_up has passed the result to its waiters. */
+
+#include "src/net/lookups.h"
+
+#include <errno.h>
+#include <netdb.h>
+
+#include "src/base/alloc.h"
+#include "src/net/http_net.h"
+#include "src/net/job_pool.h"
+
+/* An answer is late if it took LATE_MS or longer, and we then remember it for
+ * REMEMBER_MS. A quick resolver is asked for each connection, so that we notice
+ * at once when a host has moved. */
+#define LATE_MS     1000
+#define REMEMBER_MS 30000
+
+/* The resolver gives up by itself, so this limit only matters if it hangs. It
+ * leaves time for six search domains behind two silent name servers. */
+#define HANGS_MS 90000
+
+struct known_name {
+    struct known_name *older;
+    char host[ADDR_HOST_MAX];
+    struct address_list addresses;
+    uint64_t until_ms;
+};
+
+struct lookup {
+    struct http_net *net; /* we hold a reference */
+    struct list link;     /* in net->lookups */
+    struct list waiters;
+    struct pool_job job;
+    char host[ADDR_HOST_MAX];
+    uint64_t begun_ms;
+
+    /* The results, which only the job writes. */
+    int rc;
+    struct address_list found;
+};
+
+/* We do not use uv_now, because its time is too old while a node starts. */
+static uint64_t precise_ms(void)
+{
+    return uv_hrtime() / 1000000;
+}
+
+/* --- late answers --- */
+
+/* Forget the answer at *at, and all older ones. */
+static void forget_names_from(struct known_name **at)
+{
+    while (*at != NULL) {
+        struct known_name *name = *at;
+
+        *at = name->older;
+        xfree(name);
+    }
+}
+
+void known_names_release(struct known_names *names)
+{
+    forget_names_from(&names->newest);
+}
+
+static void remember_answer(struct known_names *names, const struct lookup *l)
+{
+    struct known_name *name = xcalloc(1, sizeof(*name));
+    struct known_name **expired = &names->newest;
+    uint64_t now = precise_ms();
+
+    while (*expired != NULL && (*expired)->until_ms > now) {
+        expired = &(*expired)->older;
+    }
+    forget_names_from(expired);
+
+    memcpy(name->host, l->host, sizeof(name->host));
+    name->addresses = l->found;
+    name->until_ms = now + REMEMBER_MS;
+    name->older = names->newest;
+    names->newest = name;
+}
+
+const struct address_list *lookup_recall(const struct http_net *net,
+                                         const char *host)
+{
+    uint64_t now = precise_ms();
+
+    for (const struct known_name *name = net->names->newest;
+         name != NULL && name->until_ms > now; name = name->older) {
+        if (strcmp(name->host, host) == 0) {
+            return &name->addresses;
+        }
+    }
+    return NULL;
+}
+
+/* --- work of a thread --- */
+
+/* Translate a result of getaddrinfo into an error code of libuv. */
+static int lookup_error(int result)
+{
+    switch (result) {
+    case EAI_AGAIN:
+        return UV_EAI_AGAIN;
+    case EAI_FAIL:
+        return UV_EAI_FAIL;
+    case EAI_MEMORY:
+        return UV_EAI_MEMORY;
+    case EAI_SYSTEM:
+        return errno != 0 ? -errno : UV_EAI_FAIL;
+    default:
+        return UV_EAI_NONAME;
+    }
+}
+
+/* Add the next address of this family to `out`, searching from `ai` on. Returns
+ * where the next search begins, or NULL if there is nothing more to add. */
+static const struct addrinfo *add_next_of_family(struct address_list *out,
+                                                 const struct addrinfo *ai,
+                                                 int family)
+{
+    while (ai != NULL && ai->ai_family != family) {
+        ai = ai->ai_next;
+    }
+    if (ai == NULL || out->n == ADDRESSES_MAX) {
+        return NULL;
+    }
+    ASSERT(ai->ai_addrlen <= sizeof(out->items[0]));
+    memcpy(&out->items[out->n++], ai->ai_addr, ai->ai_addrlen);
+    return ai->ai_next;
+}
+
+/* Often a whole family of addresses cannot be reached. So we begin with the
+ * address that the resolver prefers, and then alternate between IPv4 and IPv6
+ * [RFC 8305 4]. */
+static void interleave_families(const struct addrinfo *all,
+                                struct address_list *out)
+{
+    int first_family = all->ai_family == AF_INET6 ? AF_INET6 : AF_INET;
+    int second_family = first_family == AF_INET6 ? AF_INET : AF_INET6;
+    const struct addrinfo *first = all;
+    const struct addrinfo *second = all;
+
+    while (first != NULL || second != NULL) {
+        first = add_next_of_family(out, first, first_family);
+        second = add_next_of_family(out, second, second_family);
+    }
+}
+
+static void look_up(void *arg)
+{
+    struct lookup *l = arg;
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    struct addrinfo *all;
+    int result = getaddrinfo(l->host, NULL, &hints, &all);
+
+    if (result != 0) {
+        l->rc = lookup_error(result);
+        return;
+    }
+    interleave_families(all, &l->found);
+    freeaddrinfo(all);
+    l->rc = l->found.n > 0 ? 0 : UV_EAI_NODATA;
+}
+
+/* --- work of the event loop --- */
+
+static void free_lookup(struct lookup *l)
+{
+    struct http_net *net = l->net;
+
+    ASSERT(list_is_empty(&l->waiters));
+    list_remove(&l->link);
+    xfree(l);
+    http_net_unref(net);
+}
+
+static void on_looked_up(void *arg)
+{
+    struct lookup *l = arg;
+    uint64_t took_ms = precise_ms() - l->begun_ms;
+    struct list *it;
+
+    if (l->rc == 0 && took_ms >= LATE_MS) {
+        remember_answer(l->net->names, l);
+        http_net_warn(l->net, &l->net->late_answer_limit,
+                      "looking up %s took %.1f s: check that the first name "
+                      "server in /etc/resolv.conf answers",
+                      l->host, (double)took_ms / 1000);
+    }
+    while ((it = list_pop_front(&l->waiters)) != NULL) {
+        struct lookup_waiter *w = container_of(it, struct lookup_waiter, link);
+
+        w->lookup = NULL;
+        w->on_answer(w, l->rc, &l->found);
+    }
+    free_lookup(l);
+}
+
+static struct lookup *find_or_begin_lookup(struct http_net *net,
+                                           const char *host)
+{
+    struct lookup *l;
+
+    list_for_each (it, &net->lookups) {
+        l = container_of(it, struct lookup, link);
+        if (strcmp(l->host, host) == 0) {
+            return l;
+        }
+    }
+    l = xcalloc(1, sizeof(*l));
+    l->net = net;
+    http_net_ref(net);
+    list_push_back(&net->lookups, &l->link);
+    list_init(&l->waiters);
+    (void)snprintf(l->host, sizeof(l->host), "%s", host);
+    l->begun_ms = precise_ms();
+    l->job = (struct pool_job){.work = look_up, .done = on_looked_up, .arg = l};
+    job_pool_add(net->lookup_pool, &l->job);
+    return l;
+}
+
+uint64_t lookup_join(struct http_net *net, const char *host,
+                     struct lookup_waiter *w)
+{
+    ASSERT(w->lookup == NULL);
+    w->lookup = find_or_begin_lookup(net, host);
+    list_push_back(&w->lookup->waiters, &w->link);
+    return w->lookup->begun_ms + HANGS_MS;
+}
+
+void lookup_leave(struct lookup_waiter *w)
+{
+    struct lookup *l = w->lookup;
+
+    if (l == NULL) {
+        return;
+    }
+    w->lookup = NULL;
+    list_remove(&w->link);
+    if (list_is_empty(&l->waiters) &&
+        job_pool_cancel(l->net->lookup_pool, &l->job)) {
+        free_lookup(l);
+    }
+}
