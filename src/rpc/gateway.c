@@ -4,8 +4,9 @@
  *
  * If the client has sent a password, the body is held until that is checked.
  *
- * Methods with `sends_many` respond with a stream. A single response has a
- * Content-Length, unless its first pieces exceed rpc_piece. */
+ * Methods with `sends_many` respond with a stream, in which each message is one
+ * chunk. A single response has a Content-Length, unless its first pieces exceed
+ * rpc_piece. */
 
 #include "src/rpc/gateway.h"
 
@@ -19,13 +20,18 @@
 
 #define JSON "application/json"
 
+/* The text around each message of a stream. */
+#define LINE_BEGIN "{\"result\":"
+#define LINE_END   "}\n"
+
 struct gateway_call {
     struct rpc_call call;
     struct http_exchange *x;
     struct json_writer writer;
     struct buf out;
-    struct buf held; /* the body, while the password is being checked */
-    size_t left;     /* bytes of the current message still to be written */
+    struct buf held;    /* the body, while the password is being checked */
+    size_t left;        /* bytes of the current message still to be written */
+    bool may_send_part; /* the current message can leave in several parts */
     bool is_streaming;
     bool is_taking; /* take_requests is running: do not free the call */
     bool is_over;
@@ -69,7 +75,7 @@ static void end_message(struct gateway_call *gc)
 {
     json_end(&gc->writer);
     if (gc->call.method->sends_many) {
-        (void)buf_append_str(&gc->out, "}\n");
+        (void)buf_append_str(&gc->out, LINE_END);
         send_out(gc);
     }
 }
@@ -79,13 +85,23 @@ static void gateway_begin_message(struct rpc_call *call, size_t len)
     struct gateway_call *gc = gateway_of_call(call);
 
     gc->left = len;
+    gc->may_send_part = !call->method->sends_many;
     if (call->method->sends_many) {
-        (void)buf_append_str(&gc->out, "{\"result\":");
+        (void)buf_append_str(&gc->out, LINE_BEGIN);
     }
     json_begin(&gc->writer, call->method->answer, &gc->out);
     if (len == 0) {
         end_message(gc);
     }
+}
+
+static void gateway_announce_json(struct rpc_call *call, size_t json_len)
+{
+    struct gateway_call *gc = gateway_of_call(call);
+
+    begin_stream(gc);
+    http_stream_begin_chunk(gc->x, strlen(LINE_BEGIN LINE_END) + json_len);
+    gc->may_send_part = true;
 }
 
 static void gateway_write_data(struct rpc_call *call, struct bytes data)
@@ -100,7 +116,7 @@ static void gateway_write_data(struct rpc_call *call, struct bytes data)
     gc->left -= data.len;
     if (gc->left == 0) {
         end_message(gc);
-    } else if (gc->out.len > rpc_piece(call)) {
+    } else if (gc->may_send_part && gc->out.len > rpc_piece(call)) {
         send_out(gc);
     } else {
         count_call(gc);
@@ -221,6 +237,7 @@ static void gateway_resume(struct rpc_call *call);
 
 static const struct rpc_carrier carrier = {
     .begin_message = gateway_begin_message,
+    .announce_json = gateway_announce_json,
     .write = gateway_write_data,
     .has_room = gateway_has_room,
     .end = gateway_end_call,

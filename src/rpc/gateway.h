@@ -2,7 +2,8 @@
  * /v3/...
  *
  * Request and response are JSON objects. A method with many responses writes a
- * line {"result":...} for each, as long as the client is connected.
+ * line {"result":...} for each, as long as the client is connected. With
+ * HTTP/1.1, each line is one chunk.
  *
  * Counterpart: github.com/grpc-ecosystem/grpc-gateway in etcd. */
 

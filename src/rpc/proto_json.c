@@ -442,7 +442,11 @@ static void write_bytes(struct json_writer *w, struct pb_reader *r)
 {
     size_t n = (size_t)min_u64(w->bytes_left, (uint64_t)(r->end - r->p));
 
-    text_put_base64(w->out, (struct bytes){r->p, n});
+    if (w->skipped != NULL) {
+        *w->skipped += (n + 2) / 3 * 4;
+    } else {
+        text_put_base64(w->out, (struct bytes){r->p, n});
+    }
     r->p += n;
     w->bytes_left -= n;
     ASSERT(w->bytes_left == 0 || n % 3 == 0);
@@ -482,19 +486,25 @@ static void write_field(struct json_writer *w, struct pb_reader *r)
     put_value(w->out, f, &v);
 }
 
+/* Write the next field, or the next part of one that has begun. */
+static void write_next(struct json_writer *w, struct pb_reader *r)
+{
+    if (w->bytes_left > 0) {
+        write_bytes(w, r);
+    } else {
+        write_field(w, r);
+    }
+    if (w->bytes_left == 0) {
+        close_complete(w);
+    }
+}
+
 void json_write_fields(struct json_writer *w, struct bytes fields)
 {
     struct pb_reader r = pb_reader_of(fields);
 
     while (r.p < r.end) {
-        if (w->bytes_left > 0) {
-            write_bytes(w, &r);
-        } else {
-            write_field(w, &r);
-        }
-        if (w->bytes_left == 0) {
-            close_complete(w);
-        }
+        write_next(w, &r);
     }
 }
 
@@ -512,4 +522,38 @@ void json_abandon(struct json_writer *w)
         w->in = l->outer;
         xfree(l);
     }
+}
+
+/* --- measuring JSON --- */
+
+void json_meter_begin(struct json_meter *m, const ProtobufCMessageDescriptor *d)
+{
+    *m = (struct json_meter){.len = 0};
+    json_begin(&m->writer, d, &m->out);
+    m->writer.skipped = &m->len;
+}
+
+void json_meter_add(struct json_meter *m, struct bytes fields)
+{
+    struct pb_reader r = pb_reader_of(fields);
+
+    while (r.p < r.end) {
+        m->len += m->out.len;
+        buf_reset(&m->out);
+        write_next(&m->writer, &r);
+    }
+}
+
+size_t json_meter_end(struct json_meter *m)
+{
+    json_end(&m->writer);
+    m->len += m->out.len;
+    buf_release(&m->out);
+    return m->len;
+}
+
+void json_meter_abandon(struct json_meter *m)
+{
+    json_abandon(&m->writer);
+    buf_release(&m->out);
 }

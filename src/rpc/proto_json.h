@@ -46,6 +46,9 @@ struct json_writer {
     struct json_level message;
     struct json_level *in; /* innermost message that is not complete */
     uint64_t bytes_left;   /* of a field of the type bytes that has begun */
+    /* If this is set, we do not write the base64 of such fields, but only add
+     * its length to *skipped. */
+    size_t *skipped;
 };
 
 void json_begin(struct json_writer *w, const ProtobufCMessageDescriptor *d,
@@ -60,5 +63,20 @@ void json_end(struct json_writer *w);
 
 /* Free the writer of an incomplete message. Call this instead of json_end. */
 void json_abandon(struct json_writer *w);
+
+/* Finds out how long a message is in JSON, without keeping the text. */
+struct json_meter {
+    struct json_writer writer;
+    struct buf out; /* text of the last field */
+    size_t len;     /* length of the text before it */
+};
+
+/* These work like the functions of a writer. json_meter_end returns the length
+ * in bytes. json_meter_abandon may also be called after it. */
+void json_meter_begin(struct json_meter *m,
+                      const ProtobufCMessageDescriptor *d);
+void json_meter_add(struct json_meter *m, struct bytes fields);
+size_t json_meter_end(struct json_meter *m);
+void json_meter_abandon(struct json_meter *m);
 
 #endif /* SRC_RPC_PROTO_JSON_H */

@@ -5,6 +5,27 @@
 #include "proto/pb_wire.h"
 #include "src/base/rope.h"
 #include "src/base/text.h"
+#include "src/rpc/proto_json.h"
+
+static size_t json_len_of(const ProtobufCMessageDescriptor *d,
+                          const struct rope *r)
+{
+    struct rope rest = *r; /* rope_take only moves on in this copy */
+    struct json_meter meter;
+
+    json_meter_begin(&meter, d);
+    while (!rope_is_done(&rest)) {
+        json_meter_add(&meter, rope_take(&rest, SIZE_MAX, NULL));
+    }
+    return json_meter_end(&meter);
+}
+
+void rpc_begin_rope(struct rpc_call *call, const struct rope *r)
+{
+    rpc_begin_measured(
+        call, rope_len(r),
+        rpc_needs_json_len(call) ? json_len_of(call->method->answer, r) : 0);
+}
 
 bool rpc_write_rope(struct rpc_call *call, struct rope *r)
 {

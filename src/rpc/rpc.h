@@ -122,6 +122,9 @@ struct rpc_services {
  * JSON. */
 struct rpc_carrier {
     void (*begin_message)(struct rpc_call *call, size_t len);
+    /* Announce that the message that has just begun is `json_len` bytes long in
+     * JSON. NULL if the protocol does not send JSON. */
+    void (*announce_json)(struct rpc_call *call, size_t json_len);
     void (*write)(struct rpc_call *call, struct bytes data);
     bool (*has_room)(struct rpc_call *call);
     void (*end)(struct rpc_call *call, enum rpc_status status,
@@ -200,7 +203,8 @@ static inline void rpc_release(struct rpc_call *call)
 }
 
 /* Begin a message of `len` bytes. Then send its fields with rpc_write, in one
- * or more pieces. json_write_fields describes where a piece may end. */
+ * or more pieces. json_write_fields describes where a piece may end. In a
+ * stream, a message of several pieces needs rpc_begin_measured instead. */
 static inline void rpc_begin_message(struct rpc_call *call, size_t len)
 {
     const struct rpc_services *s = call->services;
@@ -214,6 +218,29 @@ static inline void rpc_begin_message(struct rpc_call *call, size_t len)
     }
     call->carrier->begin_message(call, len);
 }
+
+/* Return whether the call is a stream of JSON. Clients parse each HTTP chunk or
+ * WebSocket frame of such a stream by itself, so a message must be exactly one
+ * of them. Both begin with their length. Unless the carrier knows it in
+ * advance, it has to keep the whole message in memory. */
+static inline bool rpc_needs_json_len(const struct rpc_call *call)
+{
+    return call->carrier->announce_json != NULL && call->method->sends_many;
+}
+
+/* Like rpc_begin_message, for a message that is not empty. If
+ * rpc_needs_json_len returns true, `json_len` must come from a json_meter. */
+static inline void rpc_begin_measured(struct rpc_call *call, size_t len,
+                                      size_t json_len)
+{
+    rpc_begin_message(call, len);
+    if (rpc_needs_json_len(call)) {
+        call->carrier->announce_json(call, json_len);
+    }
+}
+
+/* Measure and begin the message that is in `r`. Send it with rpc_write_rope. */
+void rpc_begin_rope(struct rpc_call *call, const struct rope *r);
 
 static inline void rpc_write(struct rpc_call *call, struct bytes data)
 {

@@ -37,6 +37,10 @@ enum opcode {
 
 #define FIN 0x80
 
+/* The text around each response. */
+#define RESULT_BEGIN "{\"result\":"
+#define RESULT_END   "}"
+
 /* Status codes of close frames [RFC 6455 7.4.1]. */
 enum close_code {
     CLOSE_NORMAL = 1000,
@@ -57,8 +61,12 @@ struct websocket {
     /* The response that is being written. */
     struct json_writer writer;
     struct buf out;
-    size_t left;      /* bytes of the protobuf message still to be written */
-    bool has_started; /* the first frame of the response was sent */
+    size_t left; /* bytes of the protobuf message still to be written */
+    /* If we have sent the head of its frame, this many bytes must follow before
+     * any other frame. */
+    size_t unsent;
+    bool has_ping;   /* a ping arrived meanwhile, and waits for its pong */
+    struct buf ping; /* payload of the last such ping */
 
     /* The frame that is being read. */
     bool in_frame;
@@ -87,30 +95,57 @@ static void count_websocket(struct websocket *ws)
 
 /* --- frames to the client of a WebSocket --- */
 
-/* Send a frame. `first` is the opcode, plus FIN if the frame ends a message. */
-static void put_frame(struct websocket *ws, uint8_t first, struct bytes payload)
+/* Send the head of a frame that is a whole message. */
+static void put_frame_head(struct websocket *ws, enum opcode opcode, size_t len)
 {
-    struct buf *out = http_conn_out(ws->c);
-    uint8_t head[10] = {first};
-    unsigned n = payload.len > UINT16_MAX ? 8 : payload.len > 125 ? 2 : 0;
+    uint8_t head[10] = {(uint8_t)(FIN | opcode)};
+    unsigned n = len > UINT16_MAX ? 8 : len > 125 ? 2 : 0;
 
-    head[1] = n == 8 ? 127 : n == 2 ? 126 : (uint8_t)payload.len;
-    put_be(head + 2, payload.len, n);
-    (void)buf_append(out, head, 2 + n);
-    (void)buf_append(out, payload.data, payload.len);
+    ASSERT(ws->unsent == 0);
+    head[1] = n == 8 ? 127 : n == 2 ? 126 : (uint8_t)len;
+    put_be(head + 2, len, n);
+    (void)buf_append(http_conn_out(ws->c), head, 2 + n);
+    ws->unsent = len;
+}
+
+static void put_payload(struct websocket *ws, struct bytes part)
+{
+    ASSERT(part.len <= ws->unsent);
+    (void)buf_append(http_conn_out(ws->c), part.data, part.len);
+    ws->unsent -= part.len;
     http_conn_dirty(ws->c);
 }
 
-/* Send what is in ws->out. */
-static void send_text(struct websocket *ws, bool is_last)
+static void put_frame(struct websocket *ws, enum opcode opcode,
+                      struct bytes payload)
 {
-    put_frame(ws,
-              (uint8_t)((ws->has_started ? WS_CONTINUATION : WS_TEXT) |
-                        (is_last ? FIN : 0)),
-              buf_bytes(&ws->out));
-    ws->has_started = !is_last;
+    put_frame_head(ws, opcode, payload.len);
+    put_payload(ws, payload);
+}
+
+/* Send what is in ws->out: as a part of the frame that has begun, or else as a
+ * whole frame. */
+static void send_text(struct websocket *ws)
+{
+    if (ws->unsent == 0) {
+        put_frame_head(ws, WS_TEXT, ws->out.len);
+    }
+    put_payload(ws, buf_bytes(&ws->out));
     gateway_reset_buf(&ws->out);
     count_websocket(ws);
+}
+
+/* Answer a ping. A pong cannot interrupt a frame, so it may have to wait. If
+ * several pings arrive meanwhile, we answer the last one [RFC 6455 5.5.3]. */
+static void answer_ping(struct websocket *ws, struct bytes payload)
+{
+    if (ws->unsent == 0) {
+        put_frame(ws, WS_PONG, payload);
+        return;
+    }
+    ws->has_ping = true;
+    buf_reset(&ws->ping);
+    (void)buf_append(&ws->ping, payload.data, payload.len);
 }
 
 /* Send a close frame, and close the connection after the client has read it. */
@@ -119,7 +154,7 @@ static void close_with(struct websocket *ws, enum close_code code)
     uint8_t payload[2];
 
     put_be(payload, code, 2);
-    put_frame(ws, WS_CLOSE | FIN,
+    put_frame(ws, WS_CLOSE,
               (struct bytes){payload, code == CLOSE_NO_CODE ? 0 : 2});
     http_conn_finish(ws->c);
 }
@@ -127,8 +162,13 @@ static void close_with(struct websocket *ws, enum close_code code)
 static void end_message(struct websocket *ws)
 {
     json_end(&ws->writer);
-    (void)buf_append_byte(&ws->out, '}');
-    send_text(ws, true);
+    (void)buf_append_str(&ws->out, RESULT_END);
+    send_text(ws);
+    ASSERT(ws->unsent == 0);
+    if (ws->has_ping) {
+        ws->has_ping = false;
+        put_frame(ws, WS_PONG, buf_bytes(&ws->ping));
+    }
 }
 
 static void ws_begin_message(struct rpc_call *call, size_t len)
@@ -136,11 +176,17 @@ static void ws_begin_message(struct rpc_call *call, size_t len)
     struct websocket *ws = websocket_of(call);
 
     ws->left = len;
-    (void)buf_append_str(&ws->out, "{\"result\":");
+    (void)buf_append_str(&ws->out, RESULT_BEGIN);
     json_begin(&ws->writer, call->method->answer, &ws->out);
     if (len == 0) {
         end_message(ws);
     }
+}
+
+static void ws_announce_json(struct rpc_call *call, size_t json_len)
+{
+    put_frame_head(websocket_of(call), WS_TEXT,
+                   strlen(RESULT_BEGIN RESULT_END) + json_len);
 }
 
 static void ws_write_data(struct rpc_call *call, struct bytes data)
@@ -155,8 +201,8 @@ static void ws_write_data(struct rpc_call *call, struct bytes data)
     ws->left -= data.len;
     if (ws->left == 0) {
         end_message(ws);
-    } else if (ws->out.len > rpc_piece(call)) {
-        send_text(ws, false);
+    } else if (ws->unsent > 0 && ws->out.len > rpc_piece(call)) {
+        send_text(ws);
     } else {
         count_websocket(ws);
     }
@@ -186,7 +232,7 @@ static void ws_end_call(struct rpc_call *call, enum rpc_status status,
     }
     if (status != RPC_OK) {
         gateway_put_stream_error(&ws->out, status, text);
-        send_text(ws, true);
+        send_text(ws);
     }
     close_with(ws, status == RPC_OK            ? CLOSE_NORMAL
                    : status == RPC_UNAVAILABLE ? CLOSE_GOING_AWAY
@@ -200,6 +246,7 @@ static void ws_resume(struct rpc_call *call)
 
 static const struct rpc_carrier carrier = {
     .begin_message = ws_begin_message,
+    .announce_json = ws_announce_json,
     .write = ws_write_data,
     .has_room = ws_has_room,
     .end = ws_end_call,
@@ -216,8 +263,8 @@ static void cancel_call(struct websocket *ws, enum close_code code)
         rpc_report_end(&ws->call, RPC_CANCELLED);
         rpc_cancel(&ws->call);
     }
-    if (ws->has_started) {
-        http_conn_close(ws->c); /* a close frame cannot follow half a message */
+    if (ws->unsent > 0) {
+        http_conn_close(ws->c); /* a close frame cannot follow half a frame */
     } else {
         close_with(ws, code);
     }
@@ -269,7 +316,7 @@ static void take_frame(struct websocket *ws)
         cancel_call(ws, check_close(buf_bytes(&ws->control)));
         return;
     case WS_PING:
-        put_frame(ws, WS_PONG | FIN, buf_bytes(&ws->control));
+        answer_ping(ws, buf_bytes(&ws->control));
         return;
     case WS_PONG:
         return;
@@ -439,6 +486,7 @@ static void ws_on_gone(struct http_conn *c)
     payer_count(c->payer, &ws->counted, 0);
     json_abandon(&ws->writer);
     buf_release(&ws->out);
+    buf_release(&ws->ping);
     buf_release(&ws->control);
     buf_release(&ws->message);
     xfree(ws);

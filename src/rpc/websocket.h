@@ -2,7 +2,8 @@
  * requests and receives responses on the same connection.
  *
  * Each message of the client contains JSON objects. Each response is a message
- * {"result":...}. The last message after a failure is {"error":...}.
+ * {"result":...} in a single frame. The last message after a failure is
+ * {"error":...}.
  *
  * Counterpart: github.com/tmc/grpc-websocket-proxy in etcd. Differs: only
  * methods that take many requests have WebSockets, and web pages of other sites

@@ -77,6 +77,7 @@ TEST(test_pieces)
     size_t n = find_ends(d, buf_bytes(&message), 0, message.len, ends, 0);
     assert_true(n > 20);
     for (size_t i = 0; i < n; i++) {
+        struct json_meter meter;
         struct json_writer w;
         size_t at = ends[i];
 
@@ -87,6 +88,12 @@ TEST(test_pieces)
                           (struct bytes){message.data + at, message.len - at});
         json_end(&w);
         assert_string_equal(buf_cstr(&out), text);
+
+        json_meter_begin(&meter, d);
+        json_meter_add(&meter, (struct bytes){message.data, at});
+        json_meter_add(&meter,
+                       (struct bytes){message.data + at, message.len - at});
+        assert_int_equal(json_meter_end(&meter), strlen(text));
     }
     buf_release(&message);
     buf_release(&out);

@@ -8,8 +8,10 @@
 
 #include "proto/etcd.pb-c.h"
 #include "proto/pb_append.h"
+#include "proto/pb_wire.h"
 #include "src/base/alloc.h"
 #include "src/base/endian.h"
+#include "src/base/rope.h"
 #include "src/base/text.h"
 #include "src/net/http_server.h"
 #include "tests/lib/http_site.h"
@@ -17,6 +19,7 @@
 
 static unsigned n_cancelled;
 static struct rpc_call *held;
+static struct rope response; /* the large response that is being sent */
 
 /* --- services --- */
 
@@ -30,34 +33,47 @@ static void on_watch(struct rpc_call *call, struct bytes message)
 static void on_cancel(struct rpc_call *call)
 {
     (void)call;
+    rope_release(&response);
     n_cancelled++;
     held = NULL;
 }
 
-static uint8_t value[200000];
-#define RESPONSES 30 /* more than the sockets hold */
+#define VALUE_BYTES 600000
+#define RESPONSES   30 /* more than the sockets hold */
 
-static unsigned left; /* responses that are still to be sent */
+static unsigned left; /* responses that have not begun */
+
+static void keep_zeros(void *owner)
+{
+    (void)owner;
+}
+
+static void begin_response(struct rpc_call *call)
+{
+    static const uint8_t zeros[VALUE_BYTES];
+    struct shared_value *value = shared_value_new(
+        (struct bytes){zeros, sizeof(zeros)}, NULL, keep_zeros);
+
+    rope_reset(&response);
+    pb_append_head(&response.text, 2, pb_bytes_size(VALUE_BYTES)); /* kvs */
+    pb_append_head(&response.text, 5, VALUE_BYTES);
+    rope_lend(&response, value, NULL);
+    shared_value_drop(value);
+    rpc_begin_rope(call, &response);
+    left--;
+}
 
 /* Send large responses, in pieces, as long as there is room. */
 static void send_more(struct rpc_call *call)
 {
-    while (left > 0 && rpc_has_room(call)) {
-        struct buf b = {0};
-
-        size_t at = pb_begin_message(&b, 2); /* kvs */
-        pb_append_bytes(&b, 5, (struct bytes){value, sizeof(value)});
-        pb_end_message(&b, at);
-        rpc_begin_message(call, 3 * b.len);
-        for (int i = 0; i < 3; i++) {
-            rpc_write(call, buf_bytes(&b));
+    while (rpc_write_rope(call, &response)) {
+        if (left == 0) {
+            rope_release(&response);
+            call->data = NULL;
+            rpc_end(call, RPC_OK, NULL);
+            return;
         }
-        buf_release(&b);
-        left--;
-    }
-    if (left == 0) {
-        call->data = NULL;
-        rpc_end(call, RPC_OK, NULL);
+        begin_response(call);
     }
 }
 
@@ -334,29 +350,67 @@ TEST(test_client_that_disconnects)
     assert_int_equal(n_cancelled, 1);
 }
 
-/* Responses that are larger than the queue are sent in several frames. */
-TEST(test_large_responses)
+/* Open a WebSocket whose large responses get stuck in the middle of a frame,
+ * because we do not read them yet. The memory for clients is hardly more than
+ * one response needs in JSON. */
+static int open_stuck_client(void)
 {
+    site.l->o.is_counted = true;
+    http_net_account(site.f.net)->limit = 1000000;
     int fd = open_client("many");
-    size_t n_messages = 0;
-    size_t n_frames = 0;
-    size_t at = 0;
 
     send_frame(fd, 0x81, "{}");
-    http_fixture_turns(&site.f, 20);
-    assert_true(left > 0); /* the client reads nothing yet */
+    http_fixture_turns(&site.f, 200);
+    assert_true(left > 0);
+    assert_false(rope_is_done(&response));
+    return fd;
+}
+
+/* A response is one frame, even if it is larger than the queue. A pong waits
+ * for the end of that frame. */
+TEST(test_large_responses)
+{
+    int fd = open_stuck_client();
+    size_t n_responses = 0;
+    size_t n_pongs = 0;
+    size_t at = 0;
+
+    send_frame(fd, 0x89, "first");
+    send_frame(fd, 0x89, "last");
+    http_fixture_turns(&site.f, 5);
     (void)site_read_all(fd);
     while (site.got.len - at > 4) {
         const uint8_t *p = site.got.data + at;
         unsigned n = p[1] == 127 ? 8 : p[1] == 126 ? 2 : 0;
+        size_t len = n == 0 ? p[1] : (size_t)get_be(p + 2, n);
+        struct bytes payload = {p + 2 + n, len};
 
-        assert_int_equal(p[0] & 0xf, n_frames == 0 ? 1 : 0);
-        n_frames = (p[0] & 0x80) != 0 ? 0 : n_frames + 1;
-        n_messages += (p[0] & 0x80) != 0;
-        at += 2 + n + (n == 0 ? p[1] : get_be(p + 2, n));
+        if (p[0] == 0x8a) {
+            assert_true(text_is(payload, "last"));
+            n_pongs++;
+        } else {
+            assert_int_equal(p[0], 0x81);
+            assert_true(text_starts_with(payload, "{\"result\":"));
+            assert_memory_equal(payload.data + len - 6, "A\"}]}}", 6);
+            n_responses++;
+        }
+        at += 2 + n + len;
     }
-    assert_int_equal(n_messages, RESPONSES);
+    assert_int_equal(n_responses, RESPONSES);
+    assert_int_equal(n_pongs, 1);
     assert_memory_equal(site.got.data + at, "\x88\x02\x03\xe8", 4);
+}
+
+/* A close frame would become a part of the response, so we send none. */
+TEST(test_close_inside_a_frame)
+{
+    int fd = open_stuck_client();
+
+    send_frame(fd, 0x88, "\x03\xe8");
+    site_until_empty();
+    assert_int_equal(n_cancelled, 1);
+    (void)site_read_all(fd);
+    assert_int_not_equal(site.got.data[site.got.len - 4], 0x88);
 }
 
 /* Frames that break a rule of RFC 6455. */
