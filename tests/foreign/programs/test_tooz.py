@@ -1,5 +1,6 @@
 """Run the tests of tooz, which coordinates the services of OpenStack with groups, locks
-and leader elections, on a node. It uses the JSON gateway."""
+and leader elections, on a node. It uses the JSON gateway through the client
+etcd3gw, whose watch we also try with large events."""
 
 import functools
 import os
@@ -31,10 +32,17 @@ def prepare():
 
 
 class Tooz(unittest.TestCase):
-    def test_coordinator(self):
+    def setUp(self):
         why = prepare()
         if why:
             self.skipTest(why)
+
+    def test_watch_of_etcd3gw(self):
+        program = os.path.join(os.path.dirname(os.path.abspath(__file__)), "etcd3gw_watch.py")
+        with tempfile.TemporaryDirectory() as d, etcd.Member([BINARY, "etcd"], d) as member:
+            etcd.run(PYTHON, program, member.port)
+
+    def test_coordinator(self):
         with tempfile.TemporaryDirectory() as d, etcd.Member([BINARY, "etcd"], d) as member:
             r = subprocess.run([PYTHON, "-m", "unittest", "tooz.tests.test_coordination.TestAPI"],
                                capture_output=True, text=True, cwd=d, timeout=400 * PATIENCE,
