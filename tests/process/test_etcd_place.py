@@ -84,6 +84,32 @@ class EtcdPlace(unittest.TestCase):
         self.assertIn(name + "/", m.log())
         self.assertNotIn("kept.", m.log().replace(name, ""))
 
+    def test_lowered_limit_gets_a_warning_and_the_error_of_etcd(self):
+        m = Member(self, "one")
+        m.start(m.flags([m], "--max-txn-ops=100000"))
+        m.wait_ready()
+        self.assertRegex(m.log(), '"warn".*--max-txn-ops=100000 is not in force: .* uses 10000"')
+        read = {"request_range": {"key": "aw=="}}
+        self.assertEqual(len(m.call("kv/txn", success=[read] * 10000)["responses"]), 10000)
+        for txn in ({"success": [read] * 10001}, {"compare": [{"key": "aw=="}] * 12000},
+                    {"failure": [{"request_txn": {"success": [read] * 12000}}]}):
+            r = http(m.port, "POST", "/v3/kv/txn", json.dumps(txn))
+            self.assertEqual((r.status, json.loads(r.body)["message"]),
+                             (400, "etcdserver: too many operations in txn request"))
+
+    def test_revision_mode_does_not_compact_at_once(self):
+        m = Member(self, "one")
+        m.start(m.flags([m], "--auto-compaction-mode=revision", "--auto-compaction-retention=10",
+                        "--election-timeout=100"))
+        m.wait_ready()
+        first = m.call("kv/put", key="aw==")["header"]["revision"]
+        for _ in range(50):
+            m.call("kv/put", key="aw==")
+        # The lease expires only after many ticks, each of which could have compacted.
+        lease = m.call("lease/grant", TTL=1)["ID"]
+        wait_for(lambda: m.call("lease/timetolive", ID=lease).get("TTL") == "-1", "the lease")
+        self.assertEqual(m.call("kv/range", key="aw==", revision=first)["count"], "1")
+
     def test_errors_name_the_flags_of_etcd(self):
         m = Member(self, "one")
         m.port = m.peer_port
