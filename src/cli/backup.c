@@ -21,6 +21,7 @@
 #include "src/cli/size_text.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/health.h"
+#include "src/client/real_etcd.h"
 
 /* Maximum time without data. The member first takes a snapshot, which can take
  * a minute. */
@@ -297,6 +298,14 @@ int backup_run(const struct command_line *c, struct errmsg *em)
     }
     if (rc == 0) {
         rc = finish_backup(&b, em);
+    }
+    /* No snapshot of etcd names its cluster, so the directory would grow for
+     * ever. We fail only now, because a backup is still better than none. */
+    if (rc == 0 && c->keep > 0 && real_etcd_is_at(&b.from)) {
+        rc = errmsg_text(em, ERR_REFUSED,
+                         "the backup is stored, but --keep does not work with "
+                         "etcd: leave it out, and delete old files with find "
+                         "-mtime or a rule of the bucket");
     }
     if (rc == 0 || b.to.is_named) {
         report_stored(&b.from);

@@ -110,8 +110,7 @@ static bool is_named_after(const char *name,
 
     cluster_id_print(cluster, id);
     *o = (struct backup_origin){.cluster = *cluster};
-    return cluster_identity_has_id(cluster) &&
-           strncmp(id_in_name, id, ID_LEN) == 0 &&
+    return strncmp(id_in_name, id, ID_LEN) == 0 &&
            text_get_u64(text_cut(&last_part, '.'), UINT64_MAX, &o->revision);
 }
 
@@ -153,8 +152,7 @@ static bool is_backup_of(struct depot *d, const char *name,
         (void)fprintf(stderr, "raftexample backup: --keep skips a file: %s\n",
                       em.text);
     }
-    return rc == 0 && cluster_identity_has_id(cluster) &&
-           cluster_identity_same_id(&o->cluster, cluster);
+    return rc == 0 && cluster_identity_same_id(&o->cluster, cluster);
 }
 
 /* List the names in the depot. A directory may be large and have other uses, so
@@ -181,6 +179,12 @@ int backup_keep_last(const char *dir, const char *path,
                      const struct backup_origin *o, uint64_t n,
                      const struct age_keys *keys, struct errmsg *em)
 {
+    if (!cluster_identity_has_id(&o->cluster)) {
+        (void)fputs("raftexample backup: --keep has deleted no backup, because "
+                    "the new one does not name its cluster\n",
+                    stderr);
+        return 0;
+    }
     struct vfs_names names = {0};
     struct depot *d = NULL;
     struct kept *others;

@@ -134,6 +134,10 @@ struct cli_command {
     const char *other_names;  /* what people type in its place, or NULL */
     const struct flag *flags; /* ends with a row without a name; or NULL */
 
+    /* If with_url cannot work on a server that runs etcd itself: what to use
+     * there. NULL if it works. */
+    const char *on_etcd;
+
     /* Only the first word decides which function runs. Either may be NULL. */
     command_run *with_url;
     command_run *without_url;

@@ -13,6 +13,7 @@
 #include "src/cli/key_prefix.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
+#include "src/client/real_etcd.h"
 
 /* Limits of a transaction. By default, members accept 128 operations and
  * 1.5 MiB. */
@@ -309,7 +310,8 @@ static int write_alone(struct import_batch *b, const struct import_op *op,
     if (op->when.kind == IMPORT_IF_EQUAL ? last != op->when.revision
                                          : last > op->when.revision) {
         b->n_refused++;
-    } else if (fits_put && is_path_of(key_put_path(&path, key), key)) {
+    } else if (fits_put && is_path_of(key_put_path(&path, key), key) &&
+               !real_etcd_is_at(b->to)) {
         rc = put_to_path(b, op, buf_cstr(&path), last, em);
     } else if (op->when.kind == IMPORT_ALWAYS) {
         rc = put_with_api(b, op, em);
@@ -342,9 +344,9 @@ static int send_alone(struct import_batch *b, struct import_op *op,
     }
     text_put_shown(&key, buf_bytes(&op->line.key));
     (void)errmsg_prefix(
-        em, rc,
-        "%.200s, with a value of %zu bytes, needs a larger --max-value-size",
-        buf_cstr(&key), op->line.value.len);
+        em, rc, "%.200s, with a value of %zu bytes, needs a larger %s",
+        buf_cstr(&key), op->line.value.len,
+        real_etcd_is_at(b->to) ? "--max-request-bytes" : "--max-value-size");
     buf_release(&key);
     return rc;
 }

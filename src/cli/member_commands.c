@@ -30,6 +30,27 @@
  * without the old member. */
 #define RETRY_MS 60000
 
+/* etcd's ids are random, and have about 16 digits. A short word such as "b" is
+ * more likely a mistyped name than the id 11. */
+#define HEX_ID_MIN 8
+
+/* etcdctl prints ids in hexadecimal. Return whether `word` is such an id of a
+ * member, and set *id if so. */
+static bool find_hex_id(const Etcd__MemberListResponse *list, const char *word,
+                        uint64_t *id)
+{
+    for (size_t i = 0; i < list->n_members; i++) {
+        char hex[24];
+
+        (void)snprintf(hex, sizeof(hex), "%" PRIx64, list->members[i]->id);
+        if (strlen(hex) >= HEX_ID_MIN && strcmp(hex, word) == 0) {
+            *id = list->members[i]->id;
+            return true;
+        }
+    }
+    return false;
+}
+
 int member_find_id(const struct endpoint *to, const char *word, uint64_t *id,
                    struct errmsg *em)
 {
@@ -46,6 +67,9 @@ int member_find_id(const struct endpoint *to, const char *word, uint64_t *id,
             *id = list->members[i]->id;
             n++;
         }
+    }
+    if (rc == 0 && n == 0) {
+        n = find_hex_id(list, word, id);
     }
     cluster_free(list);
     return rc < 0 || n == 1

@@ -12,6 +12,7 @@
 #include "src/cli/service_dirs.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/health.h"
+#include "src/client/real_etcd.h"
 #include "src/os/memory_guard.h"
 #include "src/server/environment.h"
 #include "src/server/secrets.h"
@@ -134,6 +135,25 @@ static int read_keys(struct command_line *line, struct errmsg *em)
     return age_keys_read(path, &line->keys, em);
 }
 
+/* Run a command that has a URL. Some need our HTTP API. On etcd they fail in
+ * many ways, with errors that blame the URL or the key, so we replace these. */
+static int run_with_url(struct command_line *line, struct errmsg *em)
+{
+    const struct cli_command *c = line->command;
+    int rc = line->has_name
+                 ? member_find_id(&line->to, line->words[1], &line->ids[1], em)
+                 : 0;
+
+    rc = rc < 0 ? rc : c->with_url(line, em);
+    if (c->on_etcd != NULL && real_etcd_has_refused(&line->to, rc)) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "%s runs etcd, and this command works only with "
+                           "raftexample: %s",
+                           line->to.url, c->on_etcd);
+    }
+    return rc;
+}
+
 static int run_parsed(struct command_line *line, struct errmsg *em)
 {
     const struct cli_command *c = line->command;
@@ -149,12 +169,8 @@ static int run_parsed(struct command_line *line, struct errmsg *em)
     if (c->names_cluster) {
         name_cluster(line);
     }
-    if (line->has_name && (rc = member_find_id(&line->to, line->words[1],
-                                               &line->ids[1], em)) < 0) {
-        return rc;
-    }
     ASSERT(line->n_urls == 0 || c->with_url != NULL);
-    return (line->n_urls > 0 ? c->with_url : c->without_url)(line, em);
+    return line->n_urls > 0 ? run_with_url(line, em) : c->without_url(line, em);
 }
 
 static void print_warnings(const struct buf *lines)

@@ -6,6 +6,7 @@
 #include "src/base/text.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
+#include "src/client/real_etcd.h"
 
 /* Time limits if there are other members to ask. A limit starts again once
  * after the request was sent, so a member that hangs costs twice this time. */
@@ -59,6 +60,8 @@ static int check_within(const struct endpoint *to, bool alive,
                                  "%s; if the member has --listen-metrics, use "
                                  "that address, which needs no certificate",
                                  why.text);
+    } else if (rc == 0 && status == 404 && alive && real_etcd_is_at(to)) {
+        rc = 0; /* etcd 3.4 has no /livez, but it has just responded */
     } else if (rc == 0 && status != 200) {
         rc = find_reason(to, &a.body, &why)
                  ? errmsg_text(em, ERR_REFUSED, "%s: %s", to->url, why.text)

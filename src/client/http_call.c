@@ -152,6 +152,23 @@ static void on_prepare(uv_prepare_t *h)
     http_net_flush(((struct running_call *)h->data)->net);
 }
 
+/* Append the header field with the token, if there is one. etcd's API takes the
+ * token alone, and etcd 3.4 refuses it after the word "Bearer". */
+static void put_authorization(struct buf *fields, const struct endpoint *to,
+                              const char *target)
+{
+    bool is_etcd_api = text_starts_with(text_bytes(target), "/v3/");
+    const char *token = to->token;
+
+    if (token == NULL && to->login != NULL && to->login->token.len > 0) {
+        token = buf_cstr(&to->login->token);
+    }
+    if (token != NULL) {
+        (void)buf_printf(fields, "Authorization: %s%s\r\n",
+                         is_etcd_api ? "" : "Bearer ", token);
+    }
+}
+
 static void send_request(struct running_call *r, const struct addr *addr,
                          struct tls *tls)
 {
@@ -170,12 +187,7 @@ static void send_request(struct running_call *r, const struct addr *addr,
                     .head_max = HEAD_MAX,
                     .ops = &ops,
                     .ctx = r});
-    if (r->to->token != NULL) {
-        (void)buf_printf(&fields, "Authorization: Bearer %s\r\n", r->to->token);
-    } else if (r->to->login != NULL && r->to->login->token.len > 0) {
-        (void)buf_printf(&fields, "Authorization: Bearer %s\r\n",
-                         buf_cstr(&r->to->login->token));
-    }
+    put_authorization(&fields, r->to, r->c->target);
     if (r->c->fields != NULL) {
         (void)buf_append_str(&fields, r->c->fields);
     }

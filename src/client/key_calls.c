@@ -7,6 +7,7 @@
 #include "httpapi/spellings.h"
 #include "src/base/text.h"
 #include "src/client/json_field.h"
+#include "src/client/real_etcd.h"
 #include "src/kv/kvstore.h"
 
 /* Longest key that is sent as a path. The request line has up to 8 KiB. */
@@ -44,6 +45,17 @@ static void names_init(struct names *s, struct bytes typed)
         } else {
             s->items[s->n++] = s->all.items[i];
         }
+    }
+}
+
+/* Like names_init, for requests that also work on etcd. There, another spelling
+ * is another key, which we must neither show nor change. */
+static void names_init_for(struct names *s, const struct endpoint *to,
+                           struct bytes typed)
+{
+    names_init(s, typed);
+    if (s->n > 1 && real_etcd_is_at(to)) {
+        s->n = 1;
     }
 }
 
@@ -101,7 +113,7 @@ int key_get(const struct endpoint *to, struct bytes key,
     int rc = 0;
 
     *out = NULL;
-    names_init(&s, key);
+    names_init_for(&s, to, key);
     for (size_t i = 0; i < s.n && rc == 0 && *out == NULL; i++) {
         rc = read_spelling(to, &s, i, false, out, em);
     }
@@ -155,6 +167,9 @@ int key_revision(const struct endpoint *to, struct bytes prefix,
 }
 
 /* --- writing a key --- */
+
+/* Go's HTTP server skips a shorter body that it has no use for. */
+#define LARGE_BODY_BYTES (256 * KiB)
 
 /* Return `rc`, the result of a write. If the member may have made the change in
  * spite of an error, add this to `em`. */
@@ -309,6 +324,17 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
     return rc;
 }
 
+/* Return whether to try a PUT, which needs no separate request for the lease of
+ * a TTL. etcd has no such route, and we usually learn that from its refusal.
+ * But it cuts off a large body, which looks like a write that may have
+ * happened, so then we ask first. */
+static bool should_try_path(const struct endpoint *to,
+                            const struct key_write *w)
+{
+    return !w->is_deletion && is_own_path(w->key) &&
+           (w->value.len < LARGE_BODY_BYTES || !real_etcd_is_at(to));
+}
+
 int key_write(const struct endpoint *to, const struct key_write *w,
               struct key_change *out, struct errmsg *em)
 {
@@ -317,9 +343,11 @@ int key_write(const struct endpoint *to, const struct key_write *w,
     int rc;
 
     *out = (struct key_change){0};
-    if (!w->is_deletion && is_own_path(key)) {
-        /* A PUT needs no separate request for the lease of a TTL. */
-        return key_write_to_path(to, w, out, em);
+    if (should_try_path(to, w)) {
+        rc = key_write_to_path(to, w, out, em);
+        return rc != ERR_CHANGED && real_etcd_has_refused(to, rc)
+                   ? write_exact(to, w, key, out, em)
+                   : rc;
     }
     rc = key_get(to, key, &found, em);
     if (found != NULL) {
@@ -353,7 +381,7 @@ int key_count(const struct endpoint *to, struct bytes prefix,
     int rc = 0;
 
     *out = (struct key_count){.revision = UINT64_MAX};
-    names_init(&s, prefix);
+    names_init_for(&s, to, prefix);
     for (size_t i = 0; i < (s.has_path ? s.n : 1) && rc == 0; i++) {
         Etcd__RangeResponse *r = NULL;
 

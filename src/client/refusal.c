@@ -17,6 +17,7 @@ static const struct {
     {"revision of auth store is old", REFUSAL_OLD_TOKEN},
     {"required revision has been compacted", REFUSAL_COMPACTED},
     {"request is too large", REFUSAL_TOO_LARGE},
+    {"message larger than max", REFUSAL_TOO_LARGE},
     {"too many operations in txn request", REFUSAL_TOO_LARGE},
     {"etcdserver: request timed out", REFUSAL_TIMED_OUT},
     {"bad leader transferee", REFUSAL_BAD_SUCCESSOR},

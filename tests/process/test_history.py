@@ -167,6 +167,8 @@ class OtherClock(EarlierRelease):
             self.answer(200, json.dumps(dict(self.times, revision=1, oldest=0, rows=[[1, 2]])))
         elif self.headers["X-Revision"] == "10m":
             self.answer(409, "a clock was wrong\n")
+        elif self.path == "/debug/vars":  # a command that has failed checks whether this is etcd
+            self.answer(200, '{"raft.status":{}}')
         else:
             self.do_POST()
 

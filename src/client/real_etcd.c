@@ -1,0 +1,31 @@
+/* Our own nodes imitate etcd's /version and its API, so these tell us nothing.
+ * But only in etcd does /debug/vars have the statistics of Go's runtime beside
+ * the state of raft. The page needs no login. */
+
+#include "src/client/real_etcd.h"
+
+#include "src/client/cluster_calls.h"
+#include "src/client/json_field.h"
+
+bool real_etcd_is_at(const struct endpoint *to)
+{
+    const struct http_call c = {.method = "GET", .target = "/debug/vars"};
+    struct endpoint anonymous = *to;
+    struct http_answer a;
+    struct errmsg ignored;
+
+    anonymous.login = NULL;
+    bool is_etcd = http_call(&anonymous, &c, &a, &ignored) == 0 &&
+                   a.status == 200 &&
+                   json_field(buf_bytes(&a.body), "memstats").len > 0 &&
+                   json_field(buf_bytes(&a.body), "raft.status").len > 0;
+
+    http_answer_release(&a);
+    return is_etcd;
+}
+
+bool real_etcd_has_refused(const struct endpoint *to, int rc)
+{
+    return rc < 0 && !cluster_may_answer_later(rc) &&
+           !cluster_was_interrupted(rc) && real_etcd_is_at(to);
+}
