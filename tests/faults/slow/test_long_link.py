@@ -1,0 +1,12 @@
+"""Round trips take 600 ms, and each name has several addresses, of which some do not work."""
+
+import unittest
+
+import life
+from network import Network
+
+
+class LongLink(unittest.TestCase):
+    def test_life_of_a_cluster(self):
+        with Network(life.NAMES, round_trip_s=0.6):
+            life.live(self)
