@@ -146,6 +146,7 @@ void lease_schedule_queue(struct lease_schedule *s, struct lease_timer *t,
         rank++;
     }
     list_move_back(&lists_of(s)->queues[task][rank], &t->link);
+    s->may_have_tasks = true;
 }
 
 struct lease_timer *lease_schedule_take(struct lease_schedule *s,
@@ -166,8 +167,11 @@ void lease_schedule_retire(struct lease_schedule *s, struct lease_timer *t)
     list_move_back(&s->ending, &t->link);
 }
 
-bool lease_schedule_has_tasks(const struct lease_schedule *s)
+bool lease_schedule_has_tasks(struct lease_schedule *s)
 {
+    if (!s->may_have_tasks) {
+        return false;
+    }
     for (size_t task = 0; s->lists != NULL && task < LEASE_TASK_NONE; task++) {
         for (size_t rank = 0; rank < RANKS; rank++) {
             if (!list_is_empty(&s->lists->queues[task][rank])) {
@@ -175,5 +179,6 @@ bool lease_schedule_has_tasks(const struct lease_schedule *s)
             }
         }
     }
+    s->may_have_tasks = false;
     return false;
 }

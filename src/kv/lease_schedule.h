@@ -59,6 +59,9 @@ struct lease_schedule {
     struct lease_lists *lists;
     uint64_t now;   /* time of the last lease_schedule_advance */
     uint32_t epoch; /* number of restarts */
+    /* A timer was queued since we last found all queues empty. The leader asks
+     * in each turn, and there are many queues. */
+    bool may_have_tasks;
 };
 
 void lease_schedule_init(struct lease_schedule *s);
@@ -106,6 +109,6 @@ struct lease_timer *lease_schedule_take(struct lease_schedule *s,
  * entry is lost, the next restart brings the timer back. */
 void lease_schedule_retire(struct lease_schedule *s, struct lease_timer *t);
 
-bool lease_schedule_has_tasks(const struct lease_schedule *s);
+bool lease_schedule_has_tasks(struct lease_schedule *s);
 
 #endif /* SRC_KV_LEASE_SCHEDULE_H */

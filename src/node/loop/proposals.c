@@ -147,9 +147,11 @@ static size_t fill_batch(struct proposals *p)
         uncount_waiting(p, req);
         req->proposed_len = req->entry->len;
         size += req->entry->len;
+        bool has_room = p->charge == NULL || p->charge(p->charge_ctx, req);
+
         p->batch[n++] = req->entry;
         req->entry = NULL;
-        if (p->charge != NULL && !p->charge(p->charge_ctx, p->batch[n - 1])) {
+        if (!has_room) {
             p->room = 0;
             break;
         }

@@ -22,7 +22,6 @@
 #include "src/node/request.h"
 
 struct machine;
-struct raft_entry;
 struct rawnode;
 
 struct proposals {
@@ -39,7 +38,7 @@ struct proposals {
     const struct machine *stamps;
     /* Called with each write before it is proposed. If it returns false, the
      * following writes have to wait. NULL unless this node leads. */
-    bool (*charge)(void *ctx, const struct raft_entry *e);
+    bool (*charge)(void *ctx, const struct request *req);
     void *charge_ctx;
     size_t n;     /* number of requests in all lists */
     size_t bytes; /* payload bytes of the waiting writes */

@@ -203,7 +203,7 @@ static void propose_queued(struct raftnode *rn)
     }
     rn->proposals.room = write_wait_holds_writes(wait) ? 0 : flow_own_room(rn);
     rn->proposals.stamps = raftnode_is_leader(rn) ? &rn->machine : NULL;
-    rn->proposals.charge = raftnode_is_leader(rn) ? flow_charge : NULL;
+    rn->proposals.charge = raftnode_is_leader(rn) ? flow_charge_own : NULL;
     rn->proposals.charge_ctx = rn;
     proposals_flush(&rn->proposals, rn->raw, rn->term, &out);
     flow_on_proposed(rn);
@@ -270,7 +270,8 @@ void requests_finish_reads(struct raftnode *rn)
     /* Reads that need the leader's answer must not see a partly applied
      * entry. */
     rn->reads.holds_questions = rn->applying.is_half_done;
-    while ((req = reads_applied(&rn->reads, rn->applied)) != NULL) {
+    while (!list_is_empty(&rn->reads.confirmed) &&
+           (req = reads_applied(&rn->reads, rn->applied)) != NULL) {
         finish_read(rn, req);
     }
     if (rn->answers.n > 0) {

@@ -86,14 +86,24 @@ static bool has_room_for_surcharge(const struct raftnode *rn)
     return bytes == 0 || bytes < rn->flow.least_window;
 }
 
-bool flow_charge(void *node, const struct raft_entry *e)
+bool flow_charge(struct raftnode *rn, const struct raft_entry *e)
 {
-    struct raftnode *rn = node;
     struct flow *f = &rn->flow;
 
     f->charging +=
         rn->machine.surcharge(rn->machine.ctx, e, backlog(rn) + f->charged);
     f->charged += e->len;
+    return has_room_for_surcharge(rn);
+}
+
+bool flow_charge_own(void *node, const struct request *req)
+{
+    struct raftnode *rn = node;
+
+    if (!req->has_no_surcharge) {
+        return flow_charge(rn, req->entry);
+    }
+    rn->flow.charged += req->entry->len;
     return has_room_for_surcharge(rn);
 }
 

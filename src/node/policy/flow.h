@@ -33,6 +33,7 @@
 #include "proto/raftpb.h"
 
 struct raftnode;
+struct request;
 
 /* The surcharges of the entries that a leader has appended. We keep only their
  * sum, and clear it when the last of these entries is applied. Few entries have
@@ -87,8 +88,11 @@ bool flow_awaits_snapshot(const struct raftnode *rn);
 bool flow_holds_applying(const struct raftnode *rn);
 
 /* Count the surcharge of an entry that this leader is about to propose. Returns
- * whether there is room for another entry. `node` is a struct raftnode. */
-bool flow_charge(void *node, const struct raft_entry *e);
+ * whether there is room for another entry. */
+bool flow_charge(struct raftnode *rn, const struct raft_entry *e);
+
+/* Likewise for a write of this node's clients. `node` is a struct raftnode. */
+bool flow_charge_own(void *node, const struct request *req);
 
 /* Call this after raft has appended or refused the charged entries. */
 void flow_on_proposed(struct raftnode *rn);
