@@ -55,7 +55,7 @@ static void handle_signals(void (*handler)(int))
 static void end_by_signal(void)
 {
     (void)fflush(stdout);
-    (void)raise(caught_signal);
+    (void)raise((int)caught_signal);
 }
 
 void import_batch_init(struct import_batch *b, const struct endpoint *to,

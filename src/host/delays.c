@@ -32,7 +32,7 @@ void host_measure_delays(struct host *h, struct host_delays *d)
         (void)uv_timer_start(&d->timer, on_stall_timer, d->due_ms - now, 0);
     }
     if (now - d->began_ms >= PLACEMENT_PERIOD_MS) {
-        uint64_t cpu = (uint64_t)clock() / (CLOCKS_PER_SEC / 1000);
+        uint64_t cpu = (uint64_t)clock() * 1000 / CLOCKS_PER_SEC;
 
         s.sync_us = syncs->n == 0 ? 0 : syncs->sum_ns / syncs->n / 1000 + 1;
         s.stall_us = d->stall_us / max_u64(d->n_stalls, 1);

@@ -3,6 +3,7 @@
 #include "tests/lib/vfs_dir.h"
 
 #include <sys/statvfs.h>
+#include <unistd.h> /* mkdtemp, on macOS */
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"

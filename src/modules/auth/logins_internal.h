@@ -3,7 +3,11 @@
 #ifndef SRC_MODULES_AUTH_LOGINS_INTERNAL_H
 #define SRC_MODULES_AUTH_LOGINS_INTERNAL_H
 
+#ifdef __FreeBSD__ /* which has no crypt.h, and declares crypt_r here */
+#include <unistd.h>
+#else
 #include <crypt.h>
+#endif
 
 #include "src/base/map.h"
 #include "src/machine/machine.h"

@@ -114,7 +114,8 @@ static size_t bytes_cached(const char *dir)
     unsigned char *is_cached = xcalloc(LARGE_BYTES / page, 1);
     size_t n = 0;
 
-    assert_int_equal(mincore(map, LARGE_BYTES, is_cached), 0);
+    /* Systems differ in the sign of these bytes. */
+    assert_int_equal(mincore(map, LARGE_BYTES, (void *)is_cached), 0);
     for (size_t i = 0; i < LARGE_BYTES / page; i++) {
         n += (is_cached[i] & 1) * page;
     }
