@@ -4,6 +4,11 @@
  *
  *   tla SEED [EVENTS]
  *
+ * A vote depends on the terms in the logs only after several leaders have each
+ * left entries that the others lack. A short trace rarely gets there by chance.
+ * So every fourth seed has "brief leaders", which crash soon after their
+ * election, and most of whose entries reach nobody.
+ *
  * The traces avoid cases in which the specification differs from the core.
  * README.md lists them. */
 
@@ -38,6 +43,7 @@ static uint64_t n_nodes;          /* founders, and nodes that may be added */
 static uint64_t n_added;          /* nodes that have ever been members */
 static struct raft_config config; /* without id, storage and seed */
 static struct message_queue wire;
+static bool has_brief_leaders;
 static bool has_cuts;    /* in this run, leaders are sometimes cut off */
 static uint64_t cut_off; /* id of the node that is cut off; 0: none */
 
@@ -186,6 +192,9 @@ static bool is_lost(const struct node *n, const struct raft_message *m)
 
     if (n->raw == NULL || m->from == cut_off || m->to == cut_off ||
         one_in(30)) {
+        return true;
+    }
+    if (has_brief_leaders && m->type == RAFT_MSG_APP && !one_in(8)) {
         return true;
     }
     r = &n->raw->raft;
@@ -379,7 +388,25 @@ static void transfer(struct node *n)
 
 /* --- the run --- */
 
-static void draw_run(void)
+/* Restart a new leader, and let its rival campaign. Nodes 1 and 2 take turns in
+ * this way. Only node 1 gets a proposal first, so its log is the longer one,
+ * even when that of node 2 ends in a later term. */
+static void end_brief_term(struct node *leader)
+{
+    struct node *rival = &nodes[leader->id == 1 ? 2 : 1];
+
+    if (leader->id == 1) {
+        propose(leader);
+    }
+    take_ready(leader);
+    crash(leader);
+    start(leader);
+    if (rival->raw != NULL) {
+        campaign(rival);
+    }
+}
+
+static void draw_run(uint64_t seed)
 {
     n_founders = one_in(2) ? 3 : 1 + rng_below(&rng, FOUNDERS_MAX);
     n_added = n_founders;
@@ -396,6 +423,16 @@ static void draw_run(void)
         .pre_vote = one_in(3),
         .step_down_on_removal = one_in(2),
     };
+    has_brief_leaders = seed % 4 == 0;
+    if (has_brief_leaders) {
+        /* Three nodes need the fewest events for an election. A pre-vote or a
+         * leader's lease would stop a candidate before the specification sees
+         * its request. */
+        n_nodes = n_added = n_founders = 3;
+        has_cuts = false;
+        config.pre_vote = false;
+        config.check_quorum = false;
+    }
 }
 
 static void act(struct node *n)
@@ -433,13 +470,18 @@ int main(int argc, char **argv)
     size_t events = argc > 2 ? strtoull(argv[2], NULL, 10) : 120;
 
     rng_seed(&rng, seed);
-    draw_run();
+    draw_run(seed);
     events_begin();
     for (uint64_t id = 1; id <= n_nodes; id++) {
         found(&nodes[id], id);
     }
+    if (has_brief_leaders) {
+        campaign(&nodes[1]);
+    }
     while (events_count() < events) {
-        if (one_in(2)) {
+        if (has_brief_leaders && a_leader() != 0) {
+            end_brief_term(&nodes[a_leader()]);
+        } else if (one_in(2)) {
             deliver();
         } else if (one_in(30)) {
             pass_time();
