@@ -30,6 +30,7 @@ const (
 	roundTime  = 5 * time.Second  // short, so that its history can be checked in time
 	settleTime = 30 * time.Second // for a start, and for the recovery after a disturbance
 	judgeTime  = 60 * time.Second // time limit for checking a history
+	attempts   = 3                // rounds that we try, even after -seconds, until one is judged
 )
 
 var (
@@ -62,36 +63,50 @@ func main() {
 	defer cancel()
 	out := os.Stdout // etcd's packages also print to os.Stdout, which is the log of the round
 
-	rounds, faults, unknown := 0, 0, 0
-	for start := time.Now(); time.Since(start) < time.Duration(*seconds)*time.Second; *seed++ {
+	var sum tally
+	for start := time.Now(); time.Since(start) < time.Duration(*seconds)*time.Second || sum.needsAttempt(); *seed++ {
 		dir := filepath.Join(os.TempDir(), fmt.Sprintf("robustness-%d-seed-%d", os.Getpid(), *seed))
 		what, err := round(ctx, dir, disturbances)
 		if ctx.Err() != nil {
 			os.RemoveAll(dir)
 			break
 		}
-		rounds++
 		verdict := "ok"
 		if err != nil {
 			verdict = strings.ReplaceAll(err.Error(), "\n", "; ")
 		}
 		switch {
 		case errors.Is(err, errNotJudged):
-			unknown++
+			sum.notJudged++
 			os.RemoveAll(dir)
 		case err != nil:
-			faults++
+			sum.faults++
 			verdict = fmt.Sprintf("FAULT: %s; see %s", verdict, dir)
 		default:
+			sum.ok++
 			os.RemoveAll(dir)
 		}
 		fmt.Fprintf(out, "seed %d: %s: %s\n", *seed, what, verdict)
 	}
-	fmt.Fprintf(out, "%d rounds, %d faults, %d not judged\n", rounds, faults, unknown)
-	if faults > 0 {
+	fmt.Fprintf(out, "%d rounds, %d faults, %d not judged\n", sum.judged()+sum.notJudged, sum.faults, sum.notJudged)
+	if sum.judged() == 0 {
+		fmt.Fprintln(out, "FAILED: no round was judged")
+	}
+	if !sum.passes() {
 		os.Exit(1)
 	}
 }
+
+// tally counts rounds by their verdicts.
+type tally struct{ ok, faults, notJudged int }
+
+func (t tally) judged() int { return t.ok + t.faults }
+
+// needsAttempt reports whether we should go on although the time is up. One history that is too hard to check can use all of it.
+func (t tally) needsAttempt() bool { return t.judged() == 0 && t.notJudged < attempts }
+
+// passes reports whether the run succeeds. A run that has judged nothing has shown nothing, so it fails.
+func (t tally) passes() bool { return t.ok > 0 && t.faults == 0 }
 
 // round starts a cluster, uses and disturbs it, and checks the history. All files are in dir.
 func round(ctx context.Context, dir string, disturbances []disturbance) (what string, err error) {
