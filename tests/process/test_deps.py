@@ -16,9 +16,13 @@ PROGRAMS = "make protoc-c curl bash openssl patch ps python3".split()
 # These two stand-ins fail for the headers and libraries in the file "lacks".
 COMPILER = '#!/bin/sh\n! grep -qFf "${0%/*}/lacks"\n'
 PKG_CONFIG = '#!/bin/sh\n! echo "$@" | grep -qFf "${0%/*}/lacks"\n'
+# A compiler that has crypt.h only in Homebrew's folder for libxcrypt.
+COMPILER_OF_MACOS = """#!/bin/sh
+! grep -q crypt.h || echo "$@" | grep -q -- '-I/brew/opt/libxcrypt/include.*-L/brew/opt/libxcrypt/lib'
+"""
 RECORDER = '#!/bin/sh\necho "${0##*/} $*" >>"${0%/*}/asked"\n'
 # Stand-in for a package manager, after which nothing is lacking.
-MANAGER = RECORDER + ': >"${0%/*}/lacks"\n'
+MANAGER = RECORDER + '[ "$1" = --prefix ] || : >"${0%/*}/lacks"\n'
 SUDO = '#!/bin/sh\n[ "$1" = true ] && exit\nprintf "sudo " >>"${0%/*}/asked"\nexec "$@"\n'
 # Stand-in for dpkg-query, according to which only make is installed.
 DPKG_QUERY = """#!/bin/sh
@@ -123,12 +127,17 @@ class Deps(unittest.TestCase):
             self.assertRegex(self.asked(), r"install .* libsqlite3-dev\n")
 
     def test_fails_if_the_packages_do_not_help(self):
-        """Homebrew installs libxcrypt where the compiler does not look."""
-        self.stand_in("brew", RECORDER)
+        self.stand_in("dnf", RECORDER)
         self.lack("crypt.h")
+        p = self.run_as(0, "scripts/deps")
+        self.assertEqual((p.returncode, self.asked()), (1, "dnf install -y libxcrypt-devel\n"))
+        self.assertRegex(p.stderr, r"still missing: libxcrypt\. .*CPPFLAGS, LDFLAGS")
+
+    def test_libxcrypt_is_found_where_homebrew_hides_it(self):
+        self.stand_in("brew", '#!/bin/sh\n[ "$1" = --prefix ] && echo /brew\n')
+        self.stand_in("cc", COMPILER_OF_MACOS)
         p = self.run_as(1000, "scripts/deps")
-        self.assertEqual((p.returncode, self.asked()), (1, "brew install libxcrypt\n"))
-        self.assertRegex(p.stderr, r"still missing: libxcrypt\. .*CPPFLAGS=.*LDFLAGS=")
+        self.assertEqual((p.returncode, p.stdout, p.stderr), (0, "", ""))
 
     def test_unknown_system_gets_the_names(self):
         os.remove(self.path("protoc-c"))
