@@ -1,9 +1,11 @@
 """Test which tests scripts/test selects, the summaries that it and the test runners print,
 and the verdicts of .ci/run."""
 
+import contextlib
 import glob
 import importlib.machinery
 import importlib.util
+import io
 import os
 import pathlib
 import re
@@ -61,6 +63,17 @@ class Choice(unittest.TestCase):
         self.assertEqual(everyday.units, chosen.units)
         self.assertCountEqual([*everyday.real, *nightly.real], chosen.real)
 
+    def test_other_systems_run_only_unit_tests(self):
+        chosen = self.run.by_words(["wal"])
+        self.run.keep_possible(chosen, "linux")
+        self.assertTrue(chosen.real)
+        with contextlib.redirect_stdout(io.StringIO()) as said:
+            self.run.keep_possible(chosen, "darwin")
+        self.assertEqual((folders(chosen), chosen.real), ({"wal"}, set()))
+        self.assertIn("need Linux", said.getvalue())
+        with self.assertRaisesRegex(SystemExit, "need Linux"):
+            self.run.keep_possible(self.run.by_words(["nightly"]), "darwin")
+
 
 FILE = """import os, unittest
 class A(unittest.TestCase):
@@ -109,6 +122,36 @@ class LastLines(unittest.TestCase):
         lines = self.last_lines(2, *command, "test_d")
         self.assertRegex(lines[0], r"FAILED setUpClass \(test_it.B\), again: .* test_it$")
         self.assertEqual(lines[1], "0 passed, 1 failed")
+
+    def test_of_a_file_that_cannot_be_imported(self):
+        """scripts/test selects each file by its name and a dot."""
+        self.write("test_it.py", FILE)
+        self.write("test_broken.py", "import nothing_like_it\n")
+        lines = self.last_lines(2, sys.executable, "tests/process/run", "-d", self.dir.name, BINARY,
+                                "test_it.test_b", "test_broken.")
+        self.assertRegex(lines[0], r"FAILED test_broken.\(import\), again: .* test_broken$")
+        self.assertEqual(lines[1], "1 passed, 1 failed")
+
+    def test_checks_fail_if_they_have_nothing_to_check(self):
+        self.write("test_it.py", FILE)
+        self.write("verdicts.txt", "")
+        empty = self.enterContext(tempfile.TemporaryDirectory())
+        runner = (sys.executable, "tests/process/run", "-d")
+        for says, *command in (
+                ("no test has test_z", *runner, self.dir.name, BINARY, "test_b", "test_z"),
+                ("there is no test", *runner, empty, BINARY),
+                ("0 passed", "scripts/run-tests"),
+                ("0 passed", "tests/fuzz/run", "--replay", empty),
+                ("missing or empty", "scripts/check-histories", "/bin/true", empty),
+                ("missing or empty", "scripts/check-histories", "/bin/true", self.dir.name),
+                ("no such tool", "scripts/analyze", empty, "tidi"),
+                ("no mutant has", "scripts/mutants", "--list", "", "nothing-like-it"),
+                ("cannot be read", "scripts/lint/purity", empty),
+                ("there is no", "scripts/lint/citations", "nothing-like-it")):
+            with self.subTest(command):
+                p = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=300)
+                self.assertEqual(p.returncode, 1, p)
+                self.assertIn(says, p.stdout + p.stderr)
 
     def test_of_a_test_without_an_end(self):
         """The runner shows where the test waits, and also ends a cleanup that hangs."""
@@ -203,10 +246,11 @@ class Ci(unittest.TestCase):
             self.assertEqual(self.stages_of(self.ci(*words)), stages)
 
     def test_each_real_stage_has_a_run_and_a_kind(self):
-        """A stage with a misspelt word would never run."""
+        """A stage with a misspelt word would never run, and one without a command would
+        always pass."""
         for line in pathlib.Path(ROOT, ".ci/stages").read_text().splitlines():
             self.assertRegex(line, r"^$|^#|^[\w-]+ +\| (gate|nightly|release) +"
-                                   r"\| (build|nodes|compute|idle|alone) +\|")
+                                   r"\| (build|nodes|compute|idle|alone) +\|[^|]*\| [^ |]")
 
     def test_continued_run_repeats_only_what_failed(self):
         totals = self.ci("nightly").stdout.splitlines()[-1]
@@ -256,7 +300,7 @@ class Ci(unittest.TestCase):
                 ("5 passed, 0 failed\n0 passed, 0 failed\n", 0, "8 passed, 1 failed"),
                 ("t skipped: no moon\n5 passed, 0 failed, 1 skipped\n", 0, "8 passed, 0 failed, 1 skipped"),
                 ("t skipped: no sun\n5 passed, 0 failed, 1 skipped\n", 0, "8 passed, 1 failed, 1 skipped"),
-                ("musl: skipped, it is missing\n", 0, "4 passed, 1 failed, 1 skipped"),
+                ("systems: skipped, it is missing\n", 0, "4 passed, 1 failed, 1 skipped"),
                 ("redis is left out: it is missing\n", 0, "4 passed, 1 failed, 1 skipped"),
                 ("killed: an entry is left out, and lost\n", 0, "4 passed, 0 failed"),
                 ("5 passed, 0 failed, 1 skipped\n", 0, "8 passed, 1 failed")):

@@ -197,7 +197,7 @@ static bool parse(struct args *a, int argc, char **argv)
             return false;
         }
     }
-    return optind == argc && a->jobs > 0;
+    return optind == argc && a->jobs > 0 && a->seeds > 0;
 }
 
 static int usage(void)

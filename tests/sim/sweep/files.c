@@ -72,9 +72,12 @@ static void each_sample(const struct sweep_job *j, dir_cb *use,
 {
     struct vfs_names outer;
 
-    if (j->samples == NULL ||
-        vfs_list_sorted(vfs_posix(), j->samples, &outer) < 0) {
+    if (j->samples == NULL) {
         return;
+    }
+    if (vfs_list_sorted(vfs_posix(), j->samples, &outer) < 0 || outer.n == 0) {
+        (void)fprintf(stderr, "sweep: %s has no samples\n", j->samples);
+        exit(1);
     }
     for (size_t i = 0; i < outer.n; i++) {
         char *above = vfs_join(j->samples, outer.names[i]);

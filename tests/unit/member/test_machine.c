@@ -184,6 +184,7 @@ TEST(test_groups_with_faults)
     uint64_t seed = from_environment("SEED", 1);
     uint64_t cases = from_environment("CASES", CASES_DEFAULT);
 
+    assert_true(cases > 0);
     for (uint64_t i = 0; i < cases; i++) {
         (void)snprintf(test_environment, sizeof(test_environment),
                        "SEED=%" PRIu64 " CASES=1 ", seed + i);

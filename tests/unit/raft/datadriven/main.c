@@ -307,7 +307,13 @@ int main(int argc, char **argv)
     /* Buffer by line, so that no output is lost if an assertion aborts. */
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     for (int i = 1; i < argc; i++) {
+        size_t n_before = n_files;
+
         failed += run_path(argv[i], &n_files);
+        if (n_files == n_before) {
+            (void)fprintf(stderr, "%s has no scripts\n", argv[i]);
+            return 1;
+        }
     }
     printf("%zu passed, %d failed\n", n_files - (size_t)failed, failed);
     return failed == 0 ? 0 : 1;
