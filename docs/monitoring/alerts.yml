@@ -1,6 +1,9 @@
 # Alert rules for Prometheus. They expect that the scrape job of the members is
 # named raftexample. ../monitoring.md shows how to use them.
 #
+# Alerts are routed by the labels of their targets, such as `namespace`. We cannot
+# know all of these, so we aggregate with `without` and never with `by`.
+#
 # `raftexample status` and the web pages report the same troubles.
 # tests/process/test_warnings.py names the counterpart of each rule.
 groups:
@@ -127,7 +130,7 @@ groups:
           description: "If all machines fail now, you lose all later writes. Run raftexample backup, and find out why the regular backups have stopped. With the Debian package, run: systemctl status raftexample-backup.timer raftexample-backup"
 
       - alert: RaftexampleClocksDiffer
-        expr: max by (job, instance) (abs(raftexample_clock_difference_seconds{job="raftexample"})) > 1
+        expr: max without (To) (abs(raftexample_clock_difference_seconds{job="raftexample"})) > 1
         for: 1m
         labels:
           severity: warning
@@ -160,6 +163,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is down"
           description: "Start this member again. If its machine is lost, replace the member while the others still have a majority."
+
+      # On Kubernetes, a pod without an address is not scraped, so its `up` disappears
+      # instead of becoming 0. The other members report such a pod, if any are left.
+      - alert: RaftexampleAllMembersGone
+        expr: absent(up{job="raftexample"})
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Prometheus finds no member of raftexample"
+          description: "On Kubernetes, run kubectl describe statefulset and kubectl describe pod to see why no pod is running. If the members are running, check the scrape job or the ServiceMonitor, because no other alert can fire without it."
 
       - alert: RaftexampleMemberDisconnected
         expr: etcd_network_active_peers{job="raftexample"} == 0
@@ -245,7 +259,7 @@ groups:
 
       - alert: RaftexampleSlowCommit
         expr: >-
-          histogram_quantile(0.99, sum by (job, instance, le) (
+          histogram_quantile(0.99, sum without (kind, code) (
             rate(raftexample_request_duration_seconds_bucket{job="raftexample", kind=~"put|delete|txn", code=~"ok|changed|not_found"}[5m])
           )) > 0.25
         for: 10m
@@ -275,7 +289,7 @@ groups:
 
       - alert: RaftexampleCertificateEndsSoon
         expr: >-
-          min by (job, instance, source, subject) (raftexample_certificate_expiry_timestamp_seconds{job="raftexample"}) - time() < 30 * 86400
+          min without (kind, port) (raftexample_certificate_expiry_timestamp_seconds{job="raftexample"}) - time() < 30 * 86400
         for: 1d
         labels:
           severity: warning
@@ -285,7 +299,7 @@ groups:
 
       - alert: RaftexampleCertificateEndsThisWeek
         expr: >-
-          min by (job, instance, source, subject) (raftexample_certificate_expiry_timestamp_seconds{job="raftexample"}) - time() < 7 * 86400
+          min without (kind, port) (raftexample_certificate_expiry_timestamp_seconds{job="raftexample"}) - time() < 7 * 86400
         for: 1h
         labels:
           severity: critical

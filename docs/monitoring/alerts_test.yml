@@ -8,8 +8,9 @@ tests:
   - name: a healthy cluster
     interval: 1m
     input_series:
-      - series: up{job="raftexample", instance="a"}
-        values: 1x30
+      - &up
+        series: up{job="raftexample", instance="a"}
+        values: 1x3000
       - series: etcd_server_has_leader{job="raftexample", instance="a"}
         values: 1x30
       - series: etcd_server_healthcheck{job="raftexample", instance="a", type="health", name="health"}
@@ -55,6 +56,7 @@ tests:
   - name: a disk that hangs for a minute
     interval: 15s
     input_series:
+      - *up
       - series: raftexample_disk_wait_seconds{job="raftexample", instance="a"}
         values: 0 0.001 12 27 42 57 0 0 0
     promql_expr_test:
@@ -67,6 +69,7 @@ tests:
   - name: no leader
     interval: 1m
     input_series:
+      - *up
       - series: etcd_server_has_leader{job="raftexample", instance="a"}
         values: 1 0x30
     promql_expr_test:
@@ -79,6 +82,7 @@ tests:
   - name: a member whose data is corrupt
     interval: 1m
     input_series:
+      - *up
       - series: etcd_server_has_leader{job="raftexample", instance="a"}
         values: 1x30
       - series: etcd_server_healthcheck{job="raftexample", instance="a", type="health", name="health"}
@@ -97,6 +101,7 @@ tests:
   - name: a new member that gets no vote
     interval: 1m
     input_series:
+      - *up
       - series: etcd_server_healthcheck{job="raftexample", instance="a", type="health", name="health"}
         values: 1x90
       - series: etcd_server_healthcheck{job="raftexample", instance="a", type="readyz", name="non_learner", reason="this member is a learner and does not vote yet"}
@@ -113,6 +118,7 @@ tests:
   - name: a snapshot that cannot be saved
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_log_errors_total{job="raftexample", instance="a"}
         values: 0x10 1x90
     promql_expr_test:
@@ -129,6 +135,7 @@ tests:
   - name: an error of each start
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_log_errors_total{job="raftexample", instance="a"}
         values: 1x200
       - series: process_start_time_seconds{job="raftexample", instance="a"}
@@ -145,6 +152,7 @@ tests:
   - name: a member that loses its disk, and waits for changing reasons
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_waiting{job="raftexample", instance="a", for="leader"}
         values: 1x5 stale
       - series: raftexample_waiting{job="raftexample", instance="a", for="seat"}
@@ -170,6 +178,7 @@ tests:
   - name: a node that has met another history
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_waiting{job="raftexample", instance="a", for="cluster"}
         values: 1x5
     promql_expr_test:
@@ -182,6 +191,7 @@ tests:
   - name: a change of the list that was not completed
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_lists_differ{job="raftexample", instance="a"}
         values: 1x70
     promql_expr_test:
@@ -196,6 +206,7 @@ tests:
   - name: an archive whose disk is full
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_archive_ok{job="raftexample", instance="a"}
         values: 1x10 0x10 1x10
     promql_expr_test:
@@ -212,6 +223,7 @@ tests:
   - name: an archive that falls behind and loses changes
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_archive_delay_seconds{job="raftexample", instance="a"}
         values: 0x5 2x5 100x5 1x80
       - series: raftexample_archive_lost_revisions_total{job="raftexample", instance="a"}
@@ -235,6 +247,7 @@ tests:
   - name: the daily backups stop, and a cluster that has never had one
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_newest_copy_age_seconds{job="raftexample", instance="a"}
         values: 172200+60x60
       - series: raftexample_newest_copy_age_seconds{job="raftexample", instance="b"}
@@ -251,6 +264,7 @@ tests:
   - name: a member that ends again and again
     interval: 1m
     input_series:
+      - *up
       - series: process_start_time_seconds{job="raftexample", instance="a"}
         values: 0 60 60 180 180 300 300 420 420
     promql_expr_test:
@@ -263,6 +277,7 @@ tests:
   - name: a leader change every three minutes
     interval: 1m
     input_series:
+      - *up
       - series: etcd_server_leader_changes_seen_total{job="raftexample", instance="a"}
         values: 1 1 1 2 2 2 3 3 3 4 4 4 5 5 5 6 6 6 7 7 7 8 8 8 9 9 9 10 10 10 11
     promql_expr_test:
@@ -284,9 +299,22 @@ tests:
           - labels: ALERTS{alertname="RaftexampleMemberDown", alertstate="firing", severity="critical", job="raftexample", instance="a"}
             value: 1
 
+  - name: all pods are gone
+    interval: 1m
+    input_series:
+      - series: up{job="raftexample", instance="a"}
+        values: 1x10 stale
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 120m
+        exp_samples:
+          - labels: ALERTS{alertname="RaftexampleAllMembersGone", alertstate="firing", severity="critical", job="raftexample"}
+            value: 1
+
   - name: a link that is cut
     interval: 1m
     input_series:
+      - *up
       - series: etcd_network_active_peers{job="raftexample", instance="a", Local="1", Remote="2"}
         values: 1 0x30
     promql_expr_test:
@@ -299,6 +327,7 @@ tests:
   - name: syncs of one second
     interval: 1m
     input_series:
+      - *up
       - series: etcd_disk_wal_fsync_duration_seconds_bucket{job="raftexample", instance="a", le="0.512"}
         values: 0x30
       - series: etcd_disk_wal_fsync_duration_seconds_bucket{job="raftexample", instance="a", le="1.024"}
@@ -315,6 +344,7 @@ tests:
   - name: writes that take 0.4 s
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_request_duration_seconds_bucket{job="raftexample", instance="a", kind="put", code="ok", le="0.2048"}
         values: 0x30
       - series: raftexample_request_duration_seconds_bucket{job="raftexample", instance="a", kind="put", code="ok", le="0.4096"}
@@ -331,6 +361,7 @@ tests:
   - name: writes that pile up
     interval: 1m
     input_series:
+      - *up
       - series: etcd_server_proposals_pending{job="raftexample", instance="a"}
         values: 0+500x30
     promql_expr_test:
@@ -343,6 +374,7 @@ tests:
   - name: a failed write each minute
     interval: 1m
     input_series:
+      - *up
       - series: etcd_server_proposals_failed_total{job="raftexample", instance="a"}
         values: 0+1x30
     promql_expr_test:
@@ -355,6 +387,7 @@ tests:
   - name: a certificate of both ports that ends after 29 days, and is not replaced for a day
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_certificate_expiry_timestamp_seconds{job="raftexample", instance="a", kind="own", port="client", source="/a/node.pem", subject="CN=a"}
         values: 2505600x1500
       - series: raftexample_certificate_expiry_timestamp_seconds{job="raftexample", instance="a", kind="own", port="peer", source="/a/node.pem", subject="CN=a"}
@@ -369,6 +402,7 @@ tests:
   - name: a certificate that ends after 6 days
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_certificate_expiry_timestamp_seconds{job="raftexample", instance="a", kind="member", port="peer", source="https://b:2380", subject="CN=b"}
         values: 518400x70
     promql_expr_test:
@@ -381,6 +415,7 @@ tests:
   - name: the clock of one member is 30 s behind, and that of another one is right
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_clock_difference_seconds{job="raftexample", instance="a", To="2"}
         values: -30x10
       - series: raftexample_clock_difference_seconds{job="raftexample", instance="a", To="3"}
@@ -397,6 +432,7 @@ tests:
   - name: a client that holds all connections
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_client_connections{job="raftexample", instance="a"}
         values: 100x5
       - series: raftexample_client_connections_limit{job="raftexample", instance="a"}
@@ -411,6 +447,7 @@ tests:
   - name: a follower that is short of memory, one that is so most of the time, and one that was so for a moment
     interval: 15s
     input_series:
+      - *up
       - series: raftexample_memory_pressure{job="raftexample", instance="a"}
         values: 2x20
       - series: raftexample_memory_pressure{job="raftexample", instance="b"}
@@ -429,6 +466,7 @@ tests:
   - name: a client that leaks watches
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_client_memory_refused_total{job="raftexample", instance="a"}
         values: 0+50x5
       - series: raftexample_client_memory_closed_total{job="raftexample", instance="a"}
@@ -443,6 +481,7 @@ tests:
   - name: a full disk, on which snapshots fail
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_disk_full{job="raftexample", instance="a"}
         values: 1x30
       - series: raftexample_snapshot_failures_total{job="raftexample", instance="a"}
@@ -459,6 +498,7 @@ tests:
   - name: keys that have nearly reached their limit
     interval: 1m
     input_series:
+      - *up
       - series: raftexample_data_bytes{job="raftexample", instance="a"}
         values: 90x30
       - series: raftexample_data_limit_bytes{job="raftexample", instance="a"}

@@ -159,7 +159,8 @@ class Metrics(unittest.TestCase):
         labels = 'job="raftexample", instance="a", '
         tests = [{"interval": "1m",
                   "input_series": [{"series": "etcd_server_healthcheck{%s%s}" % (labels, check),
-                                    "values": "0x90"}],
+                                    "values": "0x90"},
+                                   {"series": "up{%s}" % labels, "values": "1x90"}],
                   "promql_expr_test": [{"expr": 'count(ALERTS{alertstate="firing"})',
                                         "eval_time": "90m",
                                         "exp_samples": [{"labels": "{}", "value": 1}]}]}
@@ -169,6 +170,16 @@ class Metrics(unittest.TestCase):
                        "evaluation_interval": "1m", "tests": tests}, f)
             f.flush()
             self.promtool("test", "rules", f.name)
+
+    def test_alerts_keep_the_labels_of_their_targets(self):
+        """Alertmanager finds the owner of an alert by such labels. We add them to the rules as the chart
+        does, and to all series and expected alerts in the tests of the rules, in which each alert fires."""
+        job = 'job="raftexample"'
+        with tempfile.TemporaryDirectory() as directory:
+            for name in ("alerts.yml", "alerts_test.yml"):
+                with open(os.path.join(MONITORING, name)) as old, open(os.path.join(directory, name), "w") as new:
+                    new.write(old.read().replace(job, job + ', namespace="shop", service="db-members"'))
+            self.promtool("test", "rules", os.path.join(directory, "alerts_test.yml"))
 
     def test_rules_and_dashboard(self):
         """The alerts and the dashboard use only metrics that exist."""

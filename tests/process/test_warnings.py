@@ -61,6 +61,7 @@ COUNTERPARTS = {
 }
 
 ONLY_IN_PROMETHEUS = {
+    "AllMembersGone",  # no node is left to report it
     "Replaced",  # the cluster has already healed
     "Restarts",  # a process keeps no record of earlier ones
     "SlowCommit",  # stops nothing, and is normal between distant members

@@ -100,6 +100,7 @@ class Year(unittest.TestCase):
         for node in self.c.nodes:
             page = node.page("/metrics").body.decode()
             self.assertIn("etcd_server_has_leader", page)
+            page += "up 1\n"  # Prometheus adds this to each scrape
             for name, labels, value in re.findall(r"^(\w+)(?:\{(.*)\})? (\S+)$", page, re.M):
                 if name not in used:
                     continue
