@@ -49,7 +49,7 @@ static struct kv_surcharge weigh_entry(const struct kv_machine *m,
 
 int surcharge_check(const struct kv_machine *m, const struct request *req)
 {
-    if (req->kind != REQUEST_WRITE || req->has_no_surcharge) {
+    if (req->kind != REQUEST_WRITE || req->surcharge == 0) {
         return 0;
     }
     struct kv_surcharge s = weigh_entry(m, req->entry, 0);

@@ -41,18 +41,23 @@ void proposals_release(struct proposals *p)
 }
 
 /* Return whether a write may wait although the queue is full. */
-static bool fits_reserve(const struct proposals *p, size_t len)
+static bool fits_reserve(const struct proposals *p, uint64_t len)
 {
     return len <= QUEUE_SMALL_BYTES &&
            len <= (QUEUE_RESERVE_BYTES - p->reserve_used) / RESERVE_SHARE;
 }
 
+/* A small write has to wait for all earlier ones, so the queue must be short in
+ * work, too. We therefore count surcharges as if they were bytes of entries. */
 int proposals_add(struct proposals *p, struct request *req)
 {
     size_t len = req->entry == NULL ? 0 : req->entry->len;
-    bool is_full = p->bytes > 0 && p->bytes + len > p->bytes_max;
+    uint64_t weight = len + req->surcharge;
+    bool is_full =
+        p->bytes > 0 && p->bytes + p->surcharges + weight > p->bytes_max;
 
-    if (p->n >= PENDING_PROPOSALS_MAX || (is_full && !fits_reserve(p, len))) {
+    if (p->n >= PENDING_PROPOSALS_MAX ||
+        (is_full && !fits_reserve(p, weight))) {
         return ERR_OVERLOADED;
     }
     req->stage = REQUEST_WAITING;
@@ -60,8 +65,9 @@ int proposals_add(struct proposals *p, struct request *req)
                    &req->link);
     p->n++;
     p->bytes += len;
+    p->surcharges += req->surcharge;
     req->uses_reserve = is_full;
-    p->reserve_used += is_full ? len : 0;
+    p->reserve_used += is_full ? (size_t)weight : 0;
     return 0;
 }
 
@@ -72,7 +78,8 @@ static void uncount_waiting(struct proposals *p, const struct request *req)
 
     ASSERT(p->bytes >= len);
     p->bytes -= len;
-    p->reserve_used -= req->uses_reserve ? len : 0;
+    p->surcharges -= req->surcharge;
+    p->reserve_used -= req->uses_reserve ? len + (size_t)req->surcharge : 0;
 }
 
 static void forget_entry(struct proposals *p, struct request *req)
@@ -111,7 +118,7 @@ static void mark_sent(struct proposals *p, struct request *req, uint64_t term)
     list_push_back(&p->sent, &req->link);
     req->stage = REQUEST_PROPOSED;
     req->term = term;
-    p->sent_bytes += req->proposed_len;
+    p->sent_bytes += req->proposed_len + req->surcharge;
     req->is_bound = p->are_bound;
     other = map_put(&p->by_id, req);
     ASSERT(other == NULL);
@@ -130,13 +137,13 @@ static size_t fill_batch(struct proposals *p)
 {
     uint64_t most = min_u64(p->room, RAFT_MAX_SIZE_PER_MSG);
     size_t n = 0;
-    size_t size = 0;
+    uint64_t size = 0;
 
     list_for_each (it, &p->writes) {
         struct request *req = container_of(it, struct request, link);
 
         ASSERT(req->entry != NULL);
-        if (n > 0 && size + req->entry->len > most) {
+        if (n > 0 && size + req->entry->len + req->surcharge > most) {
             break;
         }
         if (n == p->batch_cap) {
@@ -146,7 +153,7 @@ static size_t fill_batch(struct proposals *p)
         }
         uncount_waiting(p, req);
         req->proposed_len = req->entry->len;
-        size += req->entry->len;
+        size += req->entry->len + req->surcharge;
         bool has_room = p->charge == NULL || p->charge(p->charge_ctx, req);
 
         p->batch[n++] = req->entry;
@@ -332,7 +339,7 @@ void proposals_remove(struct proposals *p, struct request *req)
         void *item = map_take(&p->by_id, request_key(req));
 
         ASSERT(item == req);
-        p->sent_bytes -= req->proposed_len;
+        p->sent_bytes -= req->proposed_len + req->surcharge;
     }
     forget_entry(p, req);
     list_remove(&req->link);

@@ -40,14 +40,15 @@ struct proposals {
      * following writes have to wait. NULL unless this node leads. */
     bool (*charge)(void *ctx, const struct request *req);
     void *charge_ctx;
-    size_t n;     /* number of requests in all lists */
-    size_t bytes; /* payload bytes of the waiting writes */
-    /* Limit of `bytes`, by default PENDING_PROPOSAL_BYTES_MAX. */
+    size_t n;            /* number of requests in all lists */
+    size_t bytes;        /* payload bytes of the waiting writes */
+    uint64_t surcharges; /* of the waiting writes */
+    /* Limit of their sum, by default PENDING_PROPOSAL_BYTES_MAX. */
     size_t bytes_max;
     /* The part of `bytes` that small writes have added beyond the limit. It is
      * counted apart, because the limit may fall below what already waits. */
     size_t reserve_used;
-    uint64_t sent_bytes; /* payload bytes of the requests in `sent` */
+    uint64_t sent_bytes; /* payloads and surcharges of the requests in `sent` */
     /* Payload bytes kept to repeat lost proposals, at most bytes_max / 4. */
     size_t kept_bytes;
     struct raft_entry **batch; /* scratch space of proposals_flush */

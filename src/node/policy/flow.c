@@ -100,7 +100,7 @@ bool flow_charge_own(void *node, const struct request *req)
 {
     struct raftnode *rn = node;
 
-    if (!req->has_no_surcharge) {
+    if (req->surcharge > 0) {
         return flow_charge(rn, req->entry);
     }
     rn->flow.charged += req->entry->len;

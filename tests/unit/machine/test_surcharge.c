@@ -59,6 +59,9 @@ static void put_keys(struct sim_cluster *c, size_t len)
     xfree(value);
 }
 
+/* Followers of release 0.7 forward writes without knowing their surcharges. */
+static bool are_followers_old;
+
 static void on_done(struct request *req, int rc)
 {
     container_of(kv_request_of(req), struct sim_op, req)->rc = rc;
@@ -80,14 +83,19 @@ static void copy_keys(struct sim_cluster *c, uint64_t at, size_t n,
     }
     *op = (struct sim_op){.rc = ERR_PENDING};
     kv_request_command(node_of(c, at), &op->req, &command, on_done);
+    if (are_followers_old && !raftnode_is_leader(node_of(c, at))) {
+        op->req.base.surcharge = 0;
+    }
     raftnode_submit(node_of(c, at), &op->req.base);
 }
 
 static void copy_keys_often(struct sim_cluster *c, uint64_t at)
 {
+    are_followers_old = true;
     for (size_t i = 0; i < N_TXNS; i++) {
         copy_keys(c, at, N_KEYS, &ops[i]);
     }
+    are_followers_old = false;
 }
 
 /* Run the cluster until it rests. Returns the most memory that the store of
@@ -251,4 +259,31 @@ TEST(test_short_follower_gets_room_and_history_grows_again)
     machine_limit_store(node_of(c, 2), GiB);
     overwrite(c, 50);
     assert_in_range(kvstore_history_bytes(store), 4 * MiB, 6 * MiB);
+}
+
+/* Otherwise the small write would wait until 16 MB have been copied. */
+TEST(test_a_follower_does_not_queue_all_copies_at_the_leader)
+{
+    struct sim_cluster *c =
+        led_by_1(CLUSTER(SMALL_MEMBER, .window_bytes[1] = 2 * WINDOW));
+    size_t n_earlier = 0;
+
+    put_keys(c, VALUE_BYTES);
+    sim_settle(c);
+    for (size_t i = 0; i < N_TXNS; i++) {
+        copy_keys(c, 3, N_KEYS, &ops[i]);
+    }
+    for (int i = 0; i < 3; i++) {
+        (void)sim_round(c);
+    }
+    const struct sim_op *small = sim_put(c, 2, "small", "v");
+
+    while (small->rc == ERR_PENDING && sim_round(c)) {
+    }
+    assert_int_equal(small->rc, 0);
+    for (size_t i = 0; i < N_TXNS; i++) {
+        n_earlier += ops[i].rc == 0;
+    }
+    assert_in_range(n_earlier, 0, N_TXNS / 10);
+    expect_all_applied(c);
 }
