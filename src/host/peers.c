@@ -5,6 +5,7 @@
 #include "src/base/text.h"
 #include "src/host/host.h"
 #include "src/node/members/members.h"
+#include "src/node/services.h"
 
 /* --- functions that the transport calls --- */
 
@@ -102,6 +103,16 @@ static const char *own_url(void *ctx)
     return url != NULL ? url : h->url;
 }
 
+static struct member_name name_of_peer(void *ctx, uint64_t id)
+{
+    const struct host *h = ctx;
+
+    if (h->node == NULL || h->is_broken) {
+        return member_name_of_id(id);
+    }
+    return raftnode_name(h->node, id);
+}
+
 static void on_hello(void *ctx, struct hello *out)
 {
     struct host *h = ctx;
@@ -134,6 +145,7 @@ struct transport_handler host_handler(struct host *h)
         .report = on_report,
         .is_id_removed = is_id_removed,
         .own_url = own_url,
+        .name = name_of_peer,
         .hello = on_hello,
         .report_hello = on_peer_hello,
     };
@@ -162,8 +174,8 @@ static void peers_update(void *ctx, uint64_t id, const char *url)
     int rc = transport_update_peer(h->transport, id, dialed_url(h, id, url));
 
     if (rc < 0) {
-        log_warn(h->lg, "member %" PRI_MEMBER " is not reachable at %s: %s", id,
-                 url, err_str(rc));
+        log_warn(h->lg, "member %s is not reachable at %s: %s",
+                 name_of_peer(h, id).text, url, err_str(rc));
     }
 }
 

@@ -75,16 +75,15 @@ static void log_difference(struct kv_machine *m, struct member_clock *c,
         c->differs = true;
         log_warn(
             raftnode_logger(m->rn),
-            "the clock of member %" PRI_MEMBER " is %" PRIi64 ".%" PRIi64
+            "the clock of member %s is %" PRIi64 ".%" PRIi64
             " s %s the clock of this member: check the time on both machines",
-            c->id, ms / 1000, ms % 1000 / 100,
+            raftnode_name(m->rn, c->id).text, ms / 1000, ms % 1000 / 100,
             ahead > 0 ? "ahead of" : "behind");
     } else if (c->differs && ms < CLOCKS_AGREE_MS / 2) {
         c->differs = false;
         log_info(raftnode_logger(m->rn),
-                 "the clocks of member %" PRI_MEMBER
-                 " and this member agree again",
-                 c->id);
+                 "the clocks of member %s and this member agree again",
+                 raftnode_name(m->rn, c->id).text);
     }
 }
 

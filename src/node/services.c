@@ -162,3 +162,12 @@ const char *raftnode_why_failed(const struct raftnode *rn)
 {
     return rn->condition == RAFTNODE_FAILED ? rn->why.text : NULL;
 }
+
+enum log_level log_level_of_change(const struct raftnode *rn)
+{
+    bool is_before_joining =
+        rn->cfg.seat.list != 0 && rn->membership.is_joining;
+
+    return raftnode_is_replaying(rn) || is_before_joining ? LOG_DEBUG
+                                                          : LOG_INFO;
+}

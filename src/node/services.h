@@ -8,6 +8,7 @@
 #define SRC_NODE_SERVICES_H
 
 #include "src/base/log.h"
+#include "src/base/member_name.h"
 #include "src/node/raftnode.h"
 #include "src/raft/rawnode.h"
 
@@ -38,6 +39,10 @@ bool raftnode_peer_hello(const struct raftnode *rn, uint64_t id,
 
 /* Return whether the member `id` is this node, or is connected to it. */
 bool raftnode_is_connected(const struct raftnode *rn, uint64_t id);
+
+/* Return what messages call the member `id`, whether it runs or not. An id that
+ * is no member has no name, so get the name before a removal. */
+struct member_name raftnode_name(const struct raftnode *rn, uint64_t id);
 
 /* Return the current term if this node leads, otherwise 0. */
 uint64_t raftnode_leading_term(const struct raftnode *rn);
@@ -157,11 +162,9 @@ void raftnode_end_note(struct raftnode *rn, const char *name);
 /* --- log lines and failures --- */
 
 /* Return the level at which to log the effect of an entry. It is debug for
- * entries that are applied again after a restart. */
-static inline enum log_level log_level_of_change(const struct raftnode *rn)
-{
-    return raftnode_is_replaying(rn) ? LOG_DEBUG : LOG_INFO;
-}
+ * entries of the past: those that we apply again after a restart, and with
+ * --members those from before this node has joined. */
+enum log_level log_level_of_change(const struct raftnode *rn);
 
 #define log_change(rn, ...)                                                    \
     LOG_IF(raftnode_logger(rn), log_level_of_change(rn), __VA_ARGS__)

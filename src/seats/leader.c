@@ -273,8 +273,10 @@ static void remove_holder(struct raftnode *rn, struct claim *c,
                           const struct roster_member *m)
 {
     ASSERT(m->id != raftnode_id(rn));
-    log_info(raftnode_logger(rn), "replacing member %" PRI_MEMBER " at %s",
-             m->id, c->url);
+    log_info(raftnode_logger(rn),
+             "replacing member %s at %s, because a node without its data has "
+             "asked to take its place",
+             raftnode_name(rn, m->id).text, c->url);
     c->was_copy = is_plain_copy(rn, m->id);
     if (!raftnode_is_copy(rn, m->id) && strcmp(m->url, c->url) == 0) {
         c->keeps_vote_until =
@@ -620,8 +622,8 @@ static void remove_unlisted(struct raftnode *rn, const struct id_list *listed)
         (void)raftnode_hand_over(rn, HANDOVER_UNLISTED);
         return;
     }
-    log_info(raftnode_logger(rn),
-             "no voter lists member %" PRI_MEMBER " any more", id);
+    log_info(raftnode_logger(rn), "no voter lists member %s any more",
+             raftnode_name(rn, id).text);
     propose_change(rn, CONF_CHANGE_REMOVE_NODE, id, NULL);
 }
 

@@ -77,9 +77,8 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
 
     if (is_unknown && !has_nothing_to_lose(w->self, r)) {
         waiting_say(w, "cluster",
-                    "the others do not know member %" PRI_MEMBER
-                    ": were they set back?",
-                    w->self->id);
+                    "the others do not know member %s: were they set back?",
+                    w->all.self->name);
     } else if (w->rn == NULL && !report_may_yield(w->self, r)) {
         conflict_say(w, w->all.self, leader);
     } else if (w->rn == NULL) {

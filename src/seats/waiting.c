@@ -34,9 +34,10 @@
 #include "src/seats/leader.h"
 #include "src/seats/waiting_internal.h"
 
-#define STUCK_TIMEOUTS  10    /* election timeouts without a commit */
-#define REREAD_TIMEOUTS 60    /* between attempts to read a bad sector */
-#define LOG_AGAIN_MS    60000 /* between two equal lines in the log */
+#define STUCK_TIMEOUTS   10    /* election timeouts without a commit */
+#define REREAD_TIMEOUTS  60    /* between attempts to read a bad sector */
+#define LOG_AGAIN_MS     60000 /* between two equal lines in the log */
+#define LASTING_TIMEOUTS 30    /* after which any wait is a warning */
 
 /* --- phases --- */
 
@@ -85,6 +86,9 @@ static void set_reason(struct waiting *w, const char *word, const char *text)
 {
     buf_reset(&w->reason);
     (void)buf_append_str(&w->reason, text);
+    if (word[0] == '\0') {
+        w->waits_since = w->all.now;
+    }
     w->st.word = word;
     w->st.reason = buf_cstr(&w->reason);
 }
@@ -134,6 +138,24 @@ static void maybe_log_restart_hint(const struct waiting *w)
     }
 }
 
+/* Return the level for a line about a wait. Some waits are part of each start,
+ * election or change of the members. Nobody has to act unless they last. */
+static enum log_level level_of_wait(const struct waiting *w, const char *word)
+{
+    static const char *const passing[] = {
+        "members", "founder", "leader", "seat", "data", "vote", "left"};
+
+    if (w->all.now - w->waits_since >= waiting_timeouts(w, LASTING_TIMEOUTS)) {
+        return LOG_WARN;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(passing); i++) {
+        if (strcmp(word, passing[i]) == 0) {
+            return LOG_INFO;
+        }
+    }
+    return LOG_WARN;
+}
+
 void waiting_say(struct waiting *w, const char *word, const char *fmt, ...)
 {
     va_list ap;
@@ -146,12 +168,15 @@ void waiting_say(struct waiting *w, const char *word, const char *fmt, ...)
     va_start(ap, fmt);
     (void)flag_names_format(text, size, fmt, ap);
     va_end(ap);
-    bool must_log = w->all.now >= w->log_at || is_news(w, word, text);
+    enum log_level level = level_of_wait(w, word);
+    bool must_log = w->all.now >= w->log_at || level > w->logged_level ||
+                    is_news(w, word, text);
 
     set_reason(w, word, text);
     xfree(text);
     if (must_log) {
-        log_warn(w->cfg.lg, "%s", w->st.reason);
+        log_at(w->cfg.lg, level, "%s", w->st.reason);
+        w->logged_level = level;
         maybe_log_restart_hint(w);
         w->log_at = w->all.now + LOG_AGAIN_MS / w->cfg.tick_ms;
     }
@@ -168,14 +193,16 @@ bool waiting_check(struct waiting *w, int rc, const struct errmsg *em)
     return rc >= 0;
 }
 
-/* Record why our node does not run, and log that if it is new. */
+/* Record why our node does not run, and log that if it is new. A node that
+ * its own --members leaves out is meant to end, so that is no warning. */
 static void set_problem(struct waiting *w, const char *why, const char *detail)
 {
     struct errmsg old = w->problem;
 
     (void)errmsg_text(&w->problem, 0, "%s%s", why, detail);
     if (strcmp(old.text, w->problem.text) != 0) {
-        log_warn(w->cfg.lg, "%s", w->problem.text);
+        log_at(w->cfg.lg, w->all.self->seat == NULL ? LOG_INFO : LOG_WARN, "%s",
+               w->problem.text);
     }
 }
 
@@ -215,7 +242,8 @@ static void use_own_files(struct waiting *w)
     waiting_enter(w, PHASE_OPENING);
     reset_status(w, "data", "loading the data");
     w->replaced = 0;
-    log_info(w->cfg.lg, "%s is member %" PRI_MEMBER, w->all.self->name, d->id);
+    log_info(w->cfg.lg, "%s has the member id %" PRI_MEMBER, w->all.self->name,
+             d->id);
 }
 
 void waiting_use_directory(struct waiting *w)
@@ -272,17 +300,19 @@ static bool record_cluster(struct waiting *w)
     return waiting_check(w, seat_dir_set_url(d, d->url, &em), &em);
 }
 
+/* We heal an empty directory by ourselves. But if our URL had another member
+ * before, a disk has lost its data, and somebody should know why. */
 static void log_new_seat(const struct waiting *w, uint64_t id)
 {
-    if (w->replaced == 0 || w->replaced == id) {
-        log_info(w->cfg.lg, "%s; it joins as member %" PRI_MEMBER,
-                 w->problem.text, id);
-    } else {
-        log_info(w->cfg.lg,
-                 "%s; it joins as member %" PRI_MEMBER
-                 " in place of member %" PRI_MEMBER,
-                 w->problem.text, id, w->replaced);
+    if (w->phase != PHASE_EMPTY || w->replaced == 0 || w->replaced == id) {
+        log_info(w->cfg.lg, "%s; it joins as a new member", w->problem.text);
+        return;
     }
+    log_warn(w->cfg.lg,
+             "%s, although it was a member before: it joins again, and gets "
+             "all data from the leader. Unless you have emptied or replaced "
+             "its disk, check that the right volume is mounted at %s",
+             w->problem.text, w->cfg.dir->cfg.data_dir);
 }
 
 /* Create the directories for the id that a leader has sent in w->reply. */
@@ -460,8 +490,10 @@ static void tick_running(struct waiting *w, enum seat_recover request)
     w->st.awaits_later = w->st.is_leaderless = false;
     if (raftnode_is_forming(w->rn) ||
         (raftnode_is_learner(w->rn, id) && !raftnode_is_copy(w->rn, id))) {
-        waiting_say(w, "vote",
-                    "waiting until the new members have caught up and vote");
+        waiting_say(w, "vote", "waiting until %s",
+                    id_list_contains(raftnode_voters(w->rn), id)
+                        ? "the new members have caught up and vote"
+                        : "this node has caught up and votes");
     } else {
         set_reason(w, "", "");
     }
@@ -641,6 +673,11 @@ int waiting_post(struct waiting *w, struct bytes body, bool may_be_guest,
     return 0;
 }
 
+static const char *name_in_list(const void *list, const char *url)
+{
+    return seat_list_name(list, url);
+}
+
 void waiting_configure(struct waiting *w, struct raftnode_config *cfg)
 {
     const struct seat_dir *d = w->cfg.dir;
@@ -666,7 +703,9 @@ void waiting_configure(struct waiting *w, struct raftnode_config *cfg)
     cfg->goes_by_data = cfg->can_be_dialed = true;
     cfg->seat = (struct raftnode_seat){.list = seat_list_hash(w->cfg.list),
                                        .is_listed = w->all.self->seat != NULL,
-                                       .cluster = d->cluster};
+                                       .cluster = d->cluster,
+                                       .name_at = name_in_list,
+                                       .names = w->cfg.list};
 }
 
 void waiting_started(struct waiting *w, struct raftnode *rn)
@@ -740,7 +779,8 @@ void waiting_ended(struct waiting *w, int rc, const char *why)
     enum raftnode_condition end = raftnode_get_condition(rn, &why);
 
     if (end == RAFTNODE_REMOVED) {
-        waiting_give_up(w, "this directory is out of date: ", why);
+        waiting_give_up(
+            w, "this directory is out of date: its member was removed", "");
     } else if (end == RAFTNODE_FAILED) {
         fail_node(w, raftnode_get_failure(rn), why);
     } else if (end != RAFTNODE_RUNNING) {

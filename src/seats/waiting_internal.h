@@ -86,9 +86,11 @@ struct waiting {
     struct waiting_config cfg;
     enum phase phase;
     struct waiting_status st;
-    struct buf reason;     /* has the text of st.reason */
-    uint64_t log_at;       /* tick at which to log the reason again */
-    struct errmsg problem; /* why our node does not run */
+    struct buf reason;           /* has the text of st.reason */
+    uint64_t waits_since;        /* last tick without a reason to wait */
+    uint64_t log_at;             /* tick at which to log the reason again */
+    enum log_level logged_level; /* of the last line with a reason */
+    struct errmsg problem;       /* why our node does not run */
 
     struct contacts all;
     struct seat_report *self; /* report of all.self */
@@ -133,7 +135,8 @@ static inline uint64_t waiting_timeouts(const struct waiting *w, uint64_t n)
  * report. */
 void waiting_enter(struct waiting *w, enum phase phase);
 
-/* Set what the process waits for. Logs it if it is new, and once a minute. */
+/* Set what the process waits for. Logs it if it is new, when it becomes a
+ * warning, and once a minute. */
 PRINTF_LIKE(3, 4)
 void waiting_say(struct waiting *w, const char *word, const char *fmt, ...);
 

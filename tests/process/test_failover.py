@@ -155,7 +155,7 @@ class Failover(unittest.TestCase):
             c[1].peer_port = free_port()
             self.assertEqual(c[2].http("POST", "/1", c[1].url).status, 204)
             for node in c.nodes[1:]:
-                node.wait_said("peer 1: message stream cannot be opened")
+                node.wait_said("peer 1: no connection to " + c[1].url)
             self.assertEqual(c[3].put("/a", "1").status, 204)
             self.assertEqual(c[2].status()["term"], term)
             c[1].stop()

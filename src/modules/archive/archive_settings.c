@@ -114,20 +114,19 @@ static int compare_without_key(struct archive *a, struct errmsg *em)
         return 0;
     }
     return errmsg_text(em, ERR_ARCHIVE_KEY,
-                       "member %" PRI_MEMBER
-                       " encrypts %s, so this member no longer writes to it: "
-                       "restart this member with the same --archive-key",
-                       a->encrypter, a->o.dir);
+                       "member %s encrypts %s, so this member no longer writes "
+                       "to it: restart this member with the same --archive-key",
+                       raftnode_name(a->o.node, a->encrypter).text, a->o.dir);
 }
 
 void archive_put_warnings(const struct archive *a, struct buf *lines)
 {
     if (a->encrypter_elsewhere != 0 && a->encrypter == 0) {
-        (void)buf_printf(lines,
-                         "the archive of this member is not encrypted, but "
-                         "that of member %" PRI_MEMBER
-                         " is: restart this member with --archive-key\n",
-                         a->encrypter_elsewhere);
+        (void)buf_printf(
+            lines,
+            "the archive of this member is not encrypted, but that of member "
+            "%s is: restart this member with --archive-key\n",
+            raftnode_name(a->o.node, a->encrypter_elsewhere).text);
     }
 }
 
@@ -147,18 +146,16 @@ static int compare_with_key(const struct archive *a, struct errmsg *em)
         /* A member that announces its settings stops by itself. */
         if (h.archive.place == 0 && uploads_plain_here(a, &h)) {
             return errmsg_text(em, ERR_ARCHIVE_KEY,
-                               "member %" PRI_MEMBER
-                               " uploads unencrypted files to %s: upgrade it, "
-                               "and give it the same --archive-key",
-                               id, a->o.dir);
+                               "member %s uploads unencrypted files to %s: "
+                               "upgrade it, and give it the same --archive-key",
+                               raftnode_name(a->o.node, id).text, a->o.dir);
         }
         if (a->is_bucket && encrypts_here(a, &h) && has_unknown_key(a, &h)) {
-            return errmsg_text(em, ERR_ARCHIVE_KEY,
-                               "member %" PRI_MEMBER
-                               " encrypts %s with a key that this member "
-                               "lacks: add that key to --archive-key %s, and "
-                               "restart this member",
-                               id, a->o.dir, a->o.keys->path);
+            return errmsg_text(
+                em, ERR_ARCHIVE_KEY,
+                "member %s encrypts %s with a key that this member lacks: add "
+                "that key to --archive-key %s, and restart this member",
+                raftnode_name(a->o.node, id).text, a->o.dir, a->o.keys->path);
         }
     }
     return 0;

@@ -78,8 +78,8 @@ static bool yields_to(const struct archive *a, uint64_t id,
 
 static void stand_by(struct archive *a, uint64_t id)
 {
-    log_info(a->o.lg, "archive: member %" PRI_MEMBER " uploads to %s now", id,
-             a->o.dir);
+    log_info(a->o.lg, "archive: member %s uploads to %s now",
+             raftnode_name(a->o.node, id).text, a->o.dir);
     a->stands_by = true;
     a->needs_base = false;
     a->must_list = archive_has(a, ARCHIVE_CHANGES); /* may end the alarm */

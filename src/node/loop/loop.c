@@ -101,11 +101,8 @@ static void update_leadership(struct raftnode *rn)
         followers_begin_term(rn);
     }
     policies_on_election(rn, leader_changed);
-    if (leader_changed && rn->soft.lead == RAFT_NONE) {
-        log_info(rn->lg, "no leader is known at term %" PRIu64, rn->term);
-    } else if (leader_changed) {
-        log_info(rn->lg, "leader is %" PRI_MEMBER " at term %" PRIu64,
-                 rn->soft.lead, rn->term);
+    if (leader_changed) {
+        leader_log_change(rn);
     }
 }
 

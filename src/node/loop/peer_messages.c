@@ -23,9 +23,8 @@ static int screen_proposal(struct raftnode *rn, const struct raft_message *m)
     for (size_t i = 0; i < m->entries.len; i++) {
         if (!apply_is_possible(rn, m->entries.items[i])) {
             log_warn(rn->lg,
-                     "proposal of member %" PRI_MEMBER
-                     " refused: it could not be applied",
-                     m->from);
+                     "proposal of member %s refused: it could not be applied",
+                     raftnode_name(rn, m->from).text);
             return ERR_REFUSED;
         }
     }

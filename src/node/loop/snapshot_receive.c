@@ -93,8 +93,8 @@ static int pass_to_raft(struct raftnode *rn)
         in->rc = rawnode_check_log(rn->raw, &in->m, &in->em);
     }
     if (in->rc < 0) {
-        log_warn(rn->lg, "snapshot of member %" PRI_MEMBER " refused: %s",
-                 in->m.from, in->em.text);
+        log_warn(rn->lg, "snapshot of member %s refused: %s",
+                 raftnode_name(rn, in->m.from).text, in->em.text);
         forget_received(rn);
         return ERR_REFUSED;
     }

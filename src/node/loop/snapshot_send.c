@@ -79,8 +79,8 @@ static int send_newest(struct raftnode *rn, struct raft_message *m)
     if (rc < 0) {
         log_error(rn->lg,
                   "snapshot at index %" PRIu64
-                  " cannot be sent to member %" PRI_MEMBER ": %s",
-                  newest->index, m->to, em.text);
+                  " cannot be sent to member %s: %s",
+                  newest->index, raftnode_name(rn, m->to).text, em.text);
         return rc;
     }
     send_with(rn, m, snap);

@@ -184,20 +184,19 @@ static void warn_of_differences(const struct raftnode *rn)
         const char *listed = raftnode_listed_url(rn, m.id);
 
         if (m.url == NULL && listed == NULL) {
-            log_warn(rn->lg,
-                     "this node has no URL of member %" PRI_MEMBER
-                     ", because its data has none yet: start it with the list "
-                     "of members of its first start",
-                     m.id);
+            log_warn(
+                rn->lg,
+                "this node has no URL of member %s, because its data has none "
+                "yet: start it with the list of members of its first start",
+                raftnode_name(rn, m.id).text);
         } else if (m.url != NULL && listed != NULL &&
                    relation_of_urls(rn, m.url, listed) != URLS_SAME) {
             struct errmsg em;
 
             (void)errmsg_text(&em, 0,
-                              "member %" PRI_MEMBER
-                              " is recorded at %s, but this node was started "
-                              "with %s",
-                              m.id, m.url, listed);
+                              "member %s is recorded at %s, but this node was "
+                              "started with %s",
+                              raftnode_name(rn, m.id).text, m.url, listed);
             (void)advise(&rn->cfg.advisor, SITUATION_URL_DIFFERS, 0, &em);
             log_warn(rn->lg, "%s", em.text);
         }

@@ -60,8 +60,8 @@ bool members_can(const struct raftnode *rn, enum feature f, char *why)
         }
         if (why != NULL) {
             (void)snprintf(why, LEVEL_TEXT_MAX,
-                           "%s need all members, and member %" PRI_MEMBER " %s",
-                           feature->text, id, reason);
+                           "%s need all members, and member %.64s %s",
+                           feature->text, raftnode_name(rn, id).text, reason);
         }
         return false;
     }

@@ -93,9 +93,8 @@ void members_report_removed(struct raftnode *rn, uint64_t from)
     if (!id_list_contains(&own->removal_reporters, from) &&
         own->removal_reporters.n < MEMBERS_MAX) {
         id_list_push(&own->removal_reporters, from);
-        log_info(rn->lg,
-                 "member %" PRI_MEMBER " reports that this node was removed",
-                 from);
+        log_info(rn->lg, "member %s reports that this node was removed",
+                 raftnode_name(rn, from).text);
     }
     /* With --members, a single reporter may be a stray with another history. It
      * must not disable us. If we were really removed, src/seats also learns

@@ -161,14 +161,13 @@ void levels_log_waiting(struct raftnode *rn,
         rn->now - max_u64(w->since, rn->members->followed_at) >=
             PATIENCE * rn->cfg.election_ticks) {
         w->is_logged = true;
-        (void)errmsg_text(&em, 0,
-                          "feature level %" PRIu64
-                          "%s waits for member %" PRI_MEMBER ": it %s",
-                          level,
-                          level == CLUSTER_LEVEL_IDENTITY
-                              ? ", which keeps other clusters out,"
-                              : "",
-                          w->member, w->why);
+        (void)errmsg_text(
+            &em, 0, "feature level %" PRIu64 "%s waits for member %s: it %s",
+            level,
+            level == CLUSTER_LEVEL_IDENTITY
+                ? ", which keeps other clusters out,"
+                : "",
+            raftnode_name(rn, w->member).text, w->why);
         advise_level(rn, w->why, &em);
         log_info(rn->lg, "%s", em.text);
     }
@@ -211,10 +210,9 @@ void members_explain_level(const struct raftnode *rn, char out[LEVEL_TEXT_MAX])
                        "yet");
         return;
     }
-    (void)errmsg_text(
-        &em, 0,
-        "this needs level 3 of the cluster, and member %" PRI_MEMBER " %s",
-        announced.member, announced.why);
+    (void)errmsg_text(&em, 0,
+                      "this needs level 3 of the cluster, and member %s %s",
+                      raftnode_name(rn, announced.member).text, announced.why);
     advise_level(rn, announced.why, &em);
     (void)snprintf(out, LEVEL_TEXT_MAX, "%.*s", LEVEL_TEXT_MAX - 1, em.text);
 }

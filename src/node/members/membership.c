@@ -182,10 +182,9 @@ static bool would_return(struct raftnode *rn, uint64_t id)
         return false;
     }
     (void)errmsg_text(&em, 0,
-                      "member %" PRI_MEMBER
-                      " runs, and would return with fresh "
-                      "data. Take it out of the list on all members",
-                      id);
+                      "member %s runs, and would return with fresh data. Take "
+                      "it out of the list on all members",
+                      raftnode_name(rn, id).text);
     (void)advise(&rn->cfg.advisor, SITUATION_CHANGE_NEEDS_FORCE, 0, &em);
     (void)snprintf(rn->members->refusal, REFUSAL_SIZE, "%.*s", REFUSAL_SIZE - 1,
                    em.text);
@@ -341,6 +340,22 @@ static void set_learner(struct raftnode *rn, const struct conf_change *cc,
     }
 }
 
+/* With --members, a node that has lost its data is removed, and added again
+ * under a new id. Both lines have the same name, so we say what they mean. */
+static void log_replacement(struct raftnode *rn, uint64_t id)
+{
+    struct member_name name = raftnode_name(rn, id);
+
+    if (strcmp(name.text, rn->members->last_removed.text) == 0 &&
+        rn->cfg.seat.list != 0) {
+        log_change(rn,
+                   "member %s has come back without usable data, and gets all "
+                   "data from the leader: if you did not expect this, look at "
+                   "its log and its disk",
+                   name.text);
+    }
+}
+
 static void member_added(struct raftnode *rn, uint64_t id, const char *url,
                          const struct raft_entry *e)
 {
@@ -349,7 +364,7 @@ static void member_added(struct raftnode *rn, uint64_t id, const char *url,
     bool stays = conf_change_stays_learner(raft_entry_data(e));
 
     if (known != NULL) {
-        log_change(rn, "member %" PRI_MEMBER " %s", id,
+        log_change(rn, "member %s %s", raftnode_name(rn, id).text,
                    votes   ? "votes now"
                    : stays ? "is a copy now, without a vote"
                            : "is a learner now");
@@ -365,21 +380,23 @@ static void member_added(struct raftnode *rn, uint64_t id, const char *url,
     /* The founders have term 1, and the operator has listed them. */
     LOG_IF(
         rn->lg, e->term == 1 ? LOG_DEBUG : log_level_of_change(rn),
-        "member %" PRI_MEMBER " added at %s%s", id,
+        "member %s added at %s%s", raftnode_name(rn, id).text,
         known == NULL ? "an unknown address" : known,
         votes ? ""
         : conf_change_marks(raft_entry_data(e)).is_guest
             ? " as a guest, without a vote until the leader's settings list it"
         : stays ? " as a copy, without a vote until it is promoted"
                 : "; it votes once it is connected and has caught up");
+    log_replacement(rn, id);
     addresses_dial(rn, id);
 }
 
 static void member_removed(struct raftnode *rn, uint64_t id)
 {
+    rn->members->last_removed = raftnode_name(rn, id);
+    log_change(rn, "member %s removed", rn->members->last_removed.text);
     roster_remove(&rn->roster, id);
     (void)id_set_remove(&rn->members->awaited, id);
-    log_change(rn, "member %" PRI_MEMBER " removed", id);
     if (id == rn->id) {
         leaving_begin(rn);
         return;
@@ -395,7 +412,7 @@ static void member_moved(struct raftnode *rn, uint64_t id, const char *url,
     }
     roster_set(&rn->roster, id, url);
     addresses_recorded(rn, id, index);
-    log_change(rn, "member %" PRI_MEMBER " is at %s now", id, url);
+    log_change(rn, "member %s is at %s now", raftnode_name(rn, id).text, url);
     addresses_dial(rn, id);
 }
 
@@ -478,10 +495,10 @@ int membership_apply(struct raftnode *rn, const struct raft_entry *e,
     outcome = change_outcome(rn, &cc, applies, url);
     if (!applies) {
         log_warn(rn->lg,
-                 "entry %" PRIu64 ": change of member %" PRI_MEMBER
-                 " ignored: there is no such member, its URL is malformed, or "
-                 "no voter would be left",
-                 e->index, cc.node_id);
+                 "entry %" PRIu64
+                 ": change of member %s ignored: there is no such member, its "
+                 "URL is malformed, or no voter would be left",
+                 e->index, raftnode_name(rn, cc.node_id).text);
     } else {
         update_sole_member(rn, cc.node_id);
         conf_state_release(&rn->conf_state);

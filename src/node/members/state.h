@@ -121,6 +121,8 @@ struct members {
     uint64_t there_retry_at;
     uint64_t identity_missed_since; /* a member has lacked the id since then */
     uint64_t names_missed_since;    /* a member has lacked names since then */
+
+    struct member_name last_removed; /* for the log */
 };
 
 /* --- membership.c: adding and removing members --- */

@@ -153,10 +153,10 @@ void raftnode_report_gone(struct raftnode *rn, uint64_t id)
 {
     ASSERT(id != RAFT_NONE && id != rn->id);
     if (rn->cfg.timer.start != NULL && awaited_member(rn) == id) {
-        log_info(rn->lg,
-                 "member %" PRI_MEMBER
-                 " has closed its connections: electing another leader",
-                 id);
+        log_info(
+            rn->lg,
+            "member %s has closed its connections: electing another leader",
+            raftnode_name(rn, id).text);
         replace_leader(rn, id);
     }
 }
@@ -247,10 +247,10 @@ bool failover_tick(struct raftnode *rn)
 {
     redial_silent(rn);
     if (rn->cfg.timer.start != NULL && rawnode_leader_is_silent(rn->raw)) {
-        log_info(rn->lg,
-                 "the leader, member %" PRI_MEMBER
-                 ", does not respond: electing another leader",
-                 awaited_member(rn));
+        log_info(
+            rn->lg,
+            "the leader, member %s, does not respond: electing another leader",
+            raftnode_name(rn, awaited_member(rn)).text);
         replace_leader(rn, awaited_member(rn));
     }
     if (has_slots(rn) || stall_stays_away(rn)) {

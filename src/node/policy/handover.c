@@ -219,8 +219,8 @@ static void set_successor(struct raftnode *rn, uint64_t id)
     ASSERT(has_transfer(rn));
     ASSERT(id != rn->id);
     if (id != RAFT_NONE && id != t->successor) {
-        log_info(rn->lg, "handing leadership to %" PRI_MEMBER ", because %s",
-                 id, rules[t->reason].because);
+        log_info(rn->lg, "handing leadership to %s, because %s",
+                 raftnode_name(rn, id).text, rules[t->reason].because);
     }
     t->successor = id;
     if (id == RAFT_NONE) {

@@ -140,14 +140,14 @@ static void yield_to_candidate(struct raftnode *rn, const struct commit_time *t,
 
     ASSERT(offer_us != NO_OFFER);
     log_info(rn->lg,
-             "%s %" PRI_MEMBER ", which would commit in %.1f ms instead of "
+             "%s %s, which would commit in %.1f ms instead of "
              "%.1f ms: this member waits %.1f ms for its disk, %.1f ms for "
              "its processor, and %.1f ms for a majority",
              is_chosen ? "move-leader prevents a handover to"
                        : "choosing member",
-             p->candidate, (double)offer_us / 1e3, (double)t->total_us / 1e3,
-             (double)p->own.sync_us / 1e3, (double)p->own.stall_us / 1e3,
-             (double)t->quorum_us / 1e3);
+             raftnode_name(rn, p->candidate).text, (double)offer_us / 1e3,
+             (double)t->total_us / 1e3, (double)p->own.sync_us / 1e3,
+             (double)p->own.stall_us / 1e3, (double)t->quorum_us / 1e3);
     p->score = 0;
     p->n_tries++;
     if (!is_chosen) {

@@ -133,6 +133,11 @@ void policies_after_message(struct raftnode *rn, const struct raft_message *m)
         failover_on_vote_request(rn, m);
         break;
     case RAFT_MSG_HEARTBEAT:
+        if (m->from == rn->soft.lead) {
+            rn->leader_log.heard_at = rn->now;
+        }
+        stall_on_message(rn, m);
+        break;
     case RAFT_MSG_HEARTBEAT_RESP:
         stall_on_message(rn, m);
         break;

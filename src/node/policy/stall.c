@@ -164,9 +164,8 @@ static void watch_member(void *ctx, const struct raft_progress_status *pr)
         is_answering(rn, s) && s->is_ready && s->mark == STALL_MARK_NETWORK;
     if (s->is_starved && !was_starved) {
         log_warn(rn->lg,
-                 "member %" PRI_MEMBER
-                 " gets heartbeats, but no entries: " LIKELY_CAUSE,
-                 pr->id);
+                 "member %s gets heartbeats, but no entries: " LIKELY_CAUSE,
+                 raftnode_name(rn, pr->id).text);
     }
 }
 

@@ -84,14 +84,15 @@ class TimedCluster(Cluster):
         return second
 
     @contextlib.contextmanager
-    def hurried(self, pause_s=0):
+    def hurried(self, pause_s=0, unless=lambda: False):
         """Let time pass as quickly as the nodes can follow, during a with statement.
-        `pause_s` is real time between two ticks."""
+        `pause_s` is real time between two ticks. No tick is added while `unless` holds."""
         end = threading.Event()
 
         def move():
             while not end.wait(pause_s):
-                self._step(self.flags["tick_ms"], end.is_set)
+                if not unless():
+                    self._step(self.flags["tick_ms"], end.is_set)
         mover = threading.Thread(target=move)
         self.shared[IS_MOVING] = True
         mover.start()

@@ -363,7 +363,7 @@ TEST(test_files_of_an_unknown_member_stay)
     assert_int_equal(seat_dir_mark_set_back(&dir, "bad", &em), 0);
     set_running(1, 1);
     start();
-    expect_waiting("cluster", "do not know member 8");
+    expect_waiting("cluster", "do not know member db2");
     assert_int_equal(n_posts, 0);
 }
 

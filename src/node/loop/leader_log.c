@@ -1,0 +1,49 @@
+/* The lines about a change of the leader. Programs search for their beginnings,
+ * up to the term. */
+
+#include "src/node/loop/leader_log.h"
+
+#include "src/node/events.h"
+#include "src/node/state.h"
+
+/* Return for how many seconds this node could not get writes committed. We only
+ * count ticks, so a shorter wait counts as one tick. */
+static double seconds_without_leader(const struct raftnode *rn)
+{
+    const struct leader_log *l = &rn->leader_log;
+    uint64_t since = l->leader == rn->id ? rn->last.led : l->heard_at;
+
+    return (double)(max_u64(rn->now - since, 1) * rn->cfg.tick_ms) / 1e3;
+}
+
+static void log_successor(struct raftnode *rn, const char *name)
+{
+    const struct leader_log *l = &rn->leader_log;
+    bool is_same = l->leader == rn->soft.lead;
+    double waited = seconds_without_leader(rn);
+
+    log_info(rn->lg,
+             "leader is %s at term %" PRIu64
+             ", %s%s; writes at this node waited about %.1f s",
+             name, rn->term, is_same ? "as before" : "in place of ",
+             is_same ? "" : l->name.text, waited);
+    events_record(rn, EVENT_WRITES, "writes waited about %.1f s for a leader",
+                  waited);
+}
+
+void leader_log_change(struct raftnode *rn)
+{
+    if (rn->soft.lead == RAFT_NONE) {
+        log_info(rn->lg, "no leader is known at term %" PRIu64, rn->term);
+        return;
+    }
+    struct member_name name = raftnode_name(rn, rn->soft.lead);
+
+    if (rn->leader_log.leader == RAFT_NONE) {
+        log_info(rn->lg, "leader is %s at term %" PRIu64, name.text, rn->term);
+    } else {
+        log_successor(rn, name.text);
+    }
+    rn->leader_log = (struct leader_log){
+        .leader = rn->soft.lead, .name = name, .heard_at = rn->now};
+}
