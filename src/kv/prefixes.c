@@ -133,6 +133,18 @@ static bool next_subfolder(const struct folder *f, struct folder *sub)
     return true;
 }
 
+/* Return the folder as we report it. A folder of a single key is named by that
+ * key, because "/my-" would only be a riddle for "/my-key". */
+static struct kv_prefix prefix_of_folder(const struct folder *f)
+{
+    struct kv_prefix p = f->sum;
+
+    if (p.n_keys == 1 && p.name.data[p.name.len - 1] != '/') {
+        p.name = first_bytes(f->begin->name, NAME_BYTES);
+    }
+    return p;
+}
+
 static void insert_prefix(struct kv_prefixes *out, struct kv_prefix p)
 {
     for (size_t i = 0; i < out->n; i++) {
@@ -166,7 +178,7 @@ static void choose_prefixes(const struct folder *f, bool is_top,
     }
     bool is_named = f->sum.name.len > 0 && explained <= bytes / 2;
     if (is_named) {
-        insert_prefix(out, f->sum);
+        insert_prefix(out, prefix_of_folder(f));
     }
     for (sub.end = f->begin; next_subfolder(f, &sub);) {
         if (sub.sum.bytes >= (is_top && !is_named ? bytes / 100 : large)) {

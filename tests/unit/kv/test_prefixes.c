@@ -72,7 +72,9 @@ TEST(test_useful_names)
          "/a/b/c/d/ /a/f/"},
         /* Keys that are in no folder. */
         {{{"session:", "", 90, 99}, {"/job", "", 50, 99}, {"/big", "", 1, 999}},
-         "session: /job /big"},
+         "session: /job /big0"},
+        {{{"/my-key", "", 1, 9}}, "/my-key0"},
+        {{{"/my-key", "", 2, 9}, {"/dir/key", "", 1, 1}}, "/my- /dir/"},
     };
 
     for_each_row (i, cases) {
