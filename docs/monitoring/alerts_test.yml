@@ -104,7 +104,7 @@ tests:
       - *up
       - series: etcd_server_healthcheck{job="raftexample", instance="a", type="health", name="health"}
         values: 1x90
-      - series: etcd_server_healthcheck{job="raftexample", instance="a", type="readyz", name="non_learner", reason="this member is a learner and does not vote yet"}
+      - series: etcd_server_healthcheck{job="raftexample", instance="a", type="readyz", name="non_learner", reason="this member is a copy and does not vote yet"}
         values: 0x90
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
@@ -112,7 +112,7 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 90m
         exp_samples:
-          - labels: ALERTS{alertname="RaftexampleNotReady", alertstate="firing", severity="warning", job="raftexample", instance="a", type="readyz", name="non_learner", reason="this member is a learner and does not vote yet"}
+          - labels: ALERTS{alertname="RaftexampleNotReady", alertstate="firing", severity="warning", job="raftexample", instance="a", type="readyz", name="non_learner", reason="this member is a copy and does not vote yet"}
             value: 1
 
   - name: a snapshot that cannot be saved

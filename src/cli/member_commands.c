@@ -137,16 +137,17 @@ static int print_list(const struct command_line *c,
         const Etcd__Member *m = list->members[i];
         const struct survey_member *seen =
             rc == 0 ? survey_find(&s, m->id) : NULL;
+        const char *role = seen != NULL      ? seen->role
+                           : m->id == leader ? "leader"
+                           : m->islearner    ? "learner"
+                                             : "voter";
         char id[24];
 
         (void)snprintf(id, sizeof(id), "%" PRI_MEMBER, m->id);
         put_member(&b, c->json, has_seats,
                    (const char *[]){
                        id,
-                       seen != NULL      ? seen->role
-                       : m->id == leader ? "leader"
-                       : m->islearner    ? "learner"
-                                         : "voter",
+                       c->json ? role : survey_role_word(role),
                        m->n_peerurls > 0 ? m->peerurls[0] : NULL,
                        m->n_clienturls > 0 ? m->clienturls[0] : NULL,
                        seen != NULL ? survey_state_name(seen->state) : NULL,

@@ -14,6 +14,11 @@
 
 #define POLL_MS 100
 
+const char *survey_role_word(const char *role)
+{
+    return strcmp(role, "learner") == 0 ? "copy" : role;
+}
+
 const char *survey_state_name(enum survey_state state)
 {
     static const char *const names[] = {

@@ -24,6 +24,10 @@ enum survey_state {
 /* Return the word for a state, such as "catching-up". */
 const char *survey_state_name(enum survey_state state);
 
+/* Return what people read for a role. JSON has "learner" for a copy that is
+ * catching up. */
+const char *survey_role_word(const char *role);
+
 struct survey_member {
     struct listed_member listed; /* as the leader sees it, if that responds */
     const struct node_status *status; /* its own; NULL if it does not respond */

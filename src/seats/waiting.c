@@ -502,7 +502,7 @@ static void tick_running(struct waiting *w, enum seat_recover request)
 
     if (is_guest && !w->is_guest_logged) {
         log_info(w->cfg.lg,
-                 "%s is a guest: it has no vote until it is in the leader's "
+                 "%s is a copy: it has no vote until it is in the leader's "
                  "--members",
                  w->all.self->name);
     }

@@ -213,7 +213,7 @@ class Guide(unittest.TestCase):
     def switch_to(self, standby):
         for computer in self.three:
             computer.switch_off()
-        recover, start, connect = blocks("sites.md", "Switch to the standby")
+        recover, start, connect = blocks("sites.md", "Switch to the second site")
         standby.type(recover)
         standby.type(start)
         self.you.type(connect)

@@ -125,7 +125,7 @@ class Guides(Guide):
         wait_for(lambda: printed.fits(self.you.type(command), shown), command)
         self.you.type(*blocks("monitoring.md", "Probes"))
 
-    @follows("sites.md", "Two sites", "Switch to the standby")
+    @follows("sites.md", "Two sites", "Switch to the second site")
     def test_standby(self):
         standby = self.set_up_standby()
         self.switch_to(standby)

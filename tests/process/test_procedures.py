@@ -34,7 +34,7 @@ class Procedures(procedures.Procedure):
         with self.hurried():
             self.assertRegex(self.type(replace), "--members on db[12], db[12] lacks member db4")
             self.machine(3).start()
-            self.machine(3).wait_said("is a guest")
+            self.machine(3).wait_said("is a copy: ")
             self.assertIn("no old member db3", self.type(REPLACE))
             self.assertIn("db3 is a guest", self.type("raftexample status --wait"))
             self.type_for_each(update, (1, 2))

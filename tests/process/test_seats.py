@@ -288,7 +288,7 @@ class Guests(unittest.TestCase):
     def test_former_guest_does_not_call_itself_one(self):
         with SeatedCluster(1) as c:
             guest = self.refused_until(c, {})
-            guest.wait_said("is a guest")
+            guest.wait_said("is a copy: ")
             c.nodes[0].listing = guest.listing
             self.assertEqual(c.nodes[0].stop(), 0)
             c.nodes[0].start()
@@ -298,7 +298,7 @@ class Guests(unittest.TestCase):
             guest.kill()
             guest.start()
             c.wait_ready()
-            self.assertEqual((guest.stop(), guest.said("is a guest")), (0, []))
+            self.assertEqual((guest.stop(), guest.said("is a copy: ")), (0, []))
 
     def test_users(self):
         with SeatedCluster(1, {"bcrypt_cost": 4}) as c:

@@ -367,7 +367,7 @@ static void member_added(struct raftnode *rn, uint64_t id, const char *url,
         log_change(rn, "member %s %s", raftnode_name(rn, id).text,
                    votes   ? "votes now"
                    : stays ? "is a copy now, without a vote"
-                           : "is a learner now");
+                           : "is a copy that is catching up");
         return; /* AddNode never changes the URL of a member */
     }
     roster_set(&rn->roster, id,
@@ -384,7 +384,7 @@ static void member_added(struct raftnode *rn, uint64_t id, const char *url,
         known == NULL ? "an unknown address" : known,
         votes ? ""
         : conf_change_marks(raft_entry_data(e)).is_guest
-            ? " as a guest, without a vote until the leader's settings list it"
+            ? " as a copy, without a vote until the leader's settings list it"
         : stays ? " as a copy, without a vote until it is promoted"
                 : "; it votes once it is connected and has caught up");
     log_replacement(rn, id);

@@ -31,14 +31,14 @@ class Members(Guide):
         for computer in voters:
             self.you.type("$ raftexample get %s:12380 /greeting\nhello" % computer.address)
 
-    @follows("members.md", "Grow", "Shrink", "Guests")
+    @follows("members.md", "Grow", "Shrink", "Copies that are not listed")
     def test_grow_and_shrink(self):
         self.set_up_three()
         members, start, update, wait = blocks(PAGE, "Grow")
         new = self.new_machines((4, 5), members)
         self.you.type(start)
         self.expect(self.three, new)
-        self.you.type(*blocks(PAGE, "Guests"))
+        self.you.type(*blocks(PAGE, "Copies that are not listed"))
         self.expect(self.three + new[:1], new[1:])
         self.update(update, members, self.three)
         self.you.type(wait)
@@ -68,10 +68,10 @@ class Members(Guide):
         self.you.type(connect)
         self.expect(new)
 
-    @follows("members.md", "Remove a standby")
+    @follows("members.md", "Remove a copy")
     def test_remove_a_standby(self):
         self.set_up_standby()
-        self.you.type(*blocks(PAGE, "Remove a standby"))
+        self.you.type(*blocks(PAGE, "Remove a copy"))
         members, update, _ = blocks(PAGE, "Shrink")
         self.update(update, members, self.three)
         self.you.type("raftexample status --wait")
