@@ -5,7 +5,7 @@
 # know all of these, so we aggregate with `without` and never with `by`.
 #
 # `raftexample status` and the web pages report the same troubles.
-# tests/process/test_warnings.py names the counterpart of each rule.
+# tests/unit/base/test_warning.c names the counterpart of each rule.
 groups:
   - name: raftexample
     rules:
@@ -191,7 +191,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: the data uses {{ $value | humanizePercentage }} of its limit"
-          description: "When the limit is reached, the cluster refuses writes that add data. raftexample status names the largest prefixes. Delete keys, or raise --max-data on all members. A higher limit needs more memory, and a disk three times its size."
+          description: "When the limit is reached, the cluster refuses writes that add data. raftexample status names the largest prefixes, and says whether --max-data or a disk sets the limit. Delete keys, or raise that limit. A higher limit needs more memory, and a disk three times its size."
 
       - alert: RaftexampleConnectionsNearLimit
         expr: raftexample_client_connections{job="raftexample"} / raftexample_client_connections_limit{job="raftexample"} > 0.9

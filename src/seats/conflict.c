@@ -343,7 +343,7 @@ void conflict_say(struct waiting *w, const struct contact *own,
 
 /* --- nodes that we ignore --- */
 
-void waiting_put_warnings(const struct waiting *w, struct buf *lines)
+void waiting_add_warnings(const struct waiting *w, struct warning_list *list)
 {
     for_each_contact (c, &w->all) {
         if (c->seat == NULL || c == w->all.self || c->r.state == 0) {
@@ -354,13 +354,14 @@ void waiting_put_warnings(const struct waiting *w, struct buf *lines)
         if (sides_is_stranger(&w->all, &c->r) ||
             (is_deaf && report_has_history(w->self) &&
              sides_is_rival(&w->all, c, w->self))) {
-            (void)buf_printf(lines,
-                             "%s runs a node of another cluster, with "
-                             "--members ",
-                             c->name);
-            seat_list_print(&c->r.list, lines);
-            (void)buf_append_str(lines, ", which is ignored: correct its "
-                                        "settings, or replace this member\n");
+            struct buf members = {0};
+
+            seat_list_print(&c->r.list, &members);
+            warning_add(list, WARNING_OTHER_CLUSTER,
+                        "%s runs a node of another cluster, with --members %s, "
+                        "which is ignored",
+                        c->name, buf_cstr(&members));
+            buf_release(&members);
         }
     }
 }

@@ -11,6 +11,7 @@
 #ifndef SRC_SEATS_WAITING_H
 #define SRC_SEATS_WAITING_H
 
+#include "src/base/warning.h"
 #include "src/seats/report.h"
 
 struct logger;
@@ -80,9 +81,9 @@ void waiting_tick(struct waiting *w);
 /* Return how many listed seats have no member now, or 0 if no node runs. */
 size_t waiting_vacant(const struct waiting *w);
 
-/* Append a line for each listed node that our running node ignores, and that
+/* Add a warning for each listed node that our running node ignores, and that
  * may not notice this itself. */
-void waiting_put_warnings(const struct waiting *w, struct buf *lines);
+void waiting_add_warnings(const struct waiting *w, struct warning_list *list);
 
 /* Return seat_leader_replacements, or 0 if no node runs. */
 uint64_t waiting_replacements(const struct waiting *w, const char *url);

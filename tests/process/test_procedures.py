@@ -36,7 +36,7 @@ class Procedures(procedures.Procedure):
             self.machine(3).start()
             self.machine(3).wait_said("is a copy: ")
             self.assertIn("no old member db3", self.type(REPLACE))
-            self.assertIn("db3 is a guest", self.type("raftexample status --wait"))
+            self.assertIn("db3 is a copy without a vote", self.type("raftexample status --wait"))
             self.type_for_each(update, (1, 2))
         self.expect_voters(self.listing)
 
@@ -47,6 +47,17 @@ class Replace(procedures.Procedure):
             got = self.terminal.run(self.localize("raftexample member replace %s 2>&1" % words))
         self.assertIn(text, got[1])
         self.assertEqual(got[0], status)
+
+    def test_status_names_the_command(self):
+        """New lists would need restarts, which stop the writes while a voter is dead."""
+        self.begin(3)
+        self.lose(3)
+        self.read("Replace a member")
+        self.type("ssh 10.0.0.4 systemctl start raftexample")
+        command = self.localize(REPLACE)
+        with self.hurried():
+            wait_for(lambda: command in self.terminal.run("raftexample status")[1], "the advice")
+            self.assertNotIn("--members", self.terminal.run("raftexample status")[1])
 
     def test_mistakes_change_nothing(self):
         self.begin(3)

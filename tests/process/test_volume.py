@@ -16,6 +16,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster import BINARY, Cluster, KeepAlive, request_bytes, wait_for
+from test_key_commands import url_of
+from test_status_command import status
 
 MB = 1000000
 UNSHARE = ["unshare", "--mount"] + ([] if os.geteuid() == 0 else ["--map-root-user"])
@@ -126,14 +128,23 @@ class Volume(unittest.TestCase):
             c.start()
             self.assertEqual(node.get("/k9").body, value)
 
+    def assert_blames_the_disk(self, node, code):
+        (warning,) = node.status()["warning_details"]
+        self.assertEqual((warning["code"], warning["remedy"]), (code, "delete keys, or enlarge the disk"))
+        report = status(url_of(node))[1]
+        self.assertEqual(report["warnings"], ["member 1: %(cause)s: %(remedy)s" % warning])
+
     def test_data_grows_until_the_disk_limits_it(self):
         with SmallCluster(32 * MB) as c:
             c.start()
             node = c[1]
-            answers = [node.put("/k%d" % i, bytes(MB // 2)) for i in range(24)]
+            answers = [node.put("/k%d" % i, bytes(MB // 2)) for i in range(16)]
+            self.assert_blames_the_disk(node, "data_near_limit")
+            answers += [node.put("/k%d" % i, bytes(MB // 2)) for i in range(16, 24)]
             self.assertEqual([a.status for a in answers], [204] * 17 + [507] * 7)
             self.assertIn(b"by the disk of member 1", answers[-1].body)
             node.wait_said("enlarge the disk")
+            self.assert_blames_the_disk(node, "store_full")
             put = {"key": base64.b64encode(b"/e").decode(),
                    "value": base64.b64encode(bytes(MB // 2)).decode()}
             self.assertIn(b"database space exceeded",

@@ -1,83 +1,32 @@
-"""What the alert rules report is also in `raftexample status` and on the web pages."""
+"""A node produces each warning once, and `raftexample status` shows it as it is. The node also
+keeps its last events. tests/unit/base/test_warning.c compares the warnings with the alert rules."""
 
+import json
 import os
-import pathlib
-import re
 import subprocess
 import threading
 import unittest
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-from cluster import ROOT, Cluster
+from cluster import Cluster, wait_for
 from test_key_commands import run, url_of
+from test_status_command import status
 
 
-def reported(path, text):
-    """A text in /status, which the command and the pages both show."""
-    return [(path, text)]
+def details_of(node):
+    """Return the warnings of a node by their codes."""
+    return {warning["code"]: warning for warning in node.status()["warning_details"]}
 
 
-def warning(text):
-    return reported("modules/pages/warnings.c", text)
+def line_of(warning):
+    return "%(cause)s: %(remedy)s" % warning
 
 
-def derived(command, page):
-    """Texts that the command and the pages each derive from /status."""
-    return [("cli/*.c", command), ("modules/pages/*.js", page)]
-
-
-WAITING = derived("says: ", "says: ")
-ARCHIVE = derived("has an incomplete archive", "the archive is incomplete")
-CERTIFICATE = reported("modules/tls/cert_watch.c", "expires on")
-
-COUNTERPARTS = {
-    "NoLeader": derived("No leader answers", "Electing a leader"),
-    "Unhealthy": derived("is not healthy", "is not healthy") + warning("the alarm "),
-    "NotReady": derived("members are not up", "does not vote yet"),
-    "Waiting": WAITING,
-    "TwoHistories": WAITING,
-    "ListsDiffer": derived("the lists differ", "The lists differ"),
-    "Errors": warning("errors were logged"),
-    "Archive": ARCHIVE,
-    "ArchiveBehind": ARCHIVE,
-    "ArchiveGap": ARCHIVE,
-    "BackupOld": reported("modules/protection/module.c", "the newest backup or archived state is"),
-    "ClocksDiffer": derived("the clock of member", "the clock differs"),
-    "ManyLeaderChanges": warning("leader changes are frequent"),
-    "MemberDown": derived("not all members are up", "does not answer"),
-    "MemberDisconnected": warning("no connection with member"),
-    "DataNearLimit": warning("the data uses"),
-    "ConnectionsNearLimit": warning("of the connections"),
-    "ClientHoldsTooMuchMemory": warning("held too much memory"),
-    "MemoryShort": warning("memory is short"),
-    "DiskFull": warning("the disk is full"),
-    "SnapshotFails": warning("snapshots could not be saved"),
-    "SlowFsync": warning("syncs of the log were slow"),
-    "DiskHangs": reported("node/health.c", "the disk does not answer"),
-    "PendingProposals": warning("writes are waiting"),
-    "FailedProposals": warning("writes have failed"),
-    "CertificateEndsSoon": CERTIFICATE,
-    "CertificateEndsThisWeek": CERTIFICATE,
-}
-
-ONLY_IN_PROMETHEUS = {
-    "AllMembersGone",  # no node is left to report it
-    "Replaced",  # the cluster has already healed
-    "Restarts",  # a process keeps no record of earlier ones
-    "SlowCommit",  # stops nothing, and is normal between distant members
-}
+def events_of(node):
+    return [(event["kind"], event["text"]) for event in node.status()["events"]]
 
 
 class Warnings(unittest.TestCase):
-    def test_each_alert_rule_has_a_counterpart(self):
-        root = pathlib.Path(ROOT)
-        rules = re.findall(r"alert: Raftexample(\w+)", (root / "docs/monitoring/alerts.yml").read_text())
-        self.assertCountEqual(rules, [*COUNTERPARTS, *ONLY_IN_PROMETHEUS])
-        for rule, texts in COUNTERPARTS.items():
-            for files, text in texts:
-                with self.subTest(rule):
-                    self.assertTrue(any(text in f.read_text() for f in root.glob("src/" + files)), text)
-
     def test_certificate_of_another_member_expires(self):
         with Cluster(2, start=False) as c:
             cert, key = (os.path.join(c.dir, name) for name in ("short.pem", "short.key"))
@@ -90,21 +39,57 @@ class Warnings(unittest.TestCase):
             self.assertIn("\nwarning: member 2: the certificate in %s expires on 20" % cert, report)
             self.assertEqual(report.count("expires on"), 1)
 
-    def test_data_near_its_limit(self):
-        with Cluster(1, flags={"max_data": 4 << 20}) as c:
+    def test_store_fills_up(self):
+        with Cluster(3, flags={"max_data": 4 << 20}) as c:
             url = url_of(c[1])
             self.assertNotIn(b"warning", run("status", url, "--wait"))
-            limit = c[1].status()["data_limit"]
+            value = b"x" * (c[1].status()["data_limit"] // 20)
             for i in range(17):
-                c[1].put("/%d" % i, b"x" * (limit // 20))
-            self.assertRegex(run("status", url).decode(), r"warning: member 1: the data uses \d+ % of its limit")
+                c[1].put("/%d" % i, value)
+            c.wait_caught_up()
+            near = details_of(c[1])["data_near_limit"]
+            self.assertRegex(near["cause"], r"take 85 % of the \d+ bytes that --max-data of member 1 allows")
+            self.assertEqual(near["remedy"], "delete keys, or raise --max-data")
+            self.assertEqual(c[1].status()["warnings"], [line_of(near)])
+            self.assertEqual(json.loads(run("status", url, "--json"))["warnings"],
+                             ["members 1, 2, 3: " + line_of(near)])
+            c[1].wait_said(near["remedy"])
+
+            refused = [c[1].put("/%d" % i, value) for i in range(17, 22)][-1]
+            full = details_of(c[1])
+            self.assertEqual(list(full), ["store_full"])
+            self.assertIn("%(cause)s; %(remedy)s" % full["store_full"], refused.body.decode())
 
 
-class StartingNode(BaseHTTPRequestHandler):
-    """Responds as a new node does until it has applied the entries that add its members."""
+class Events(unittest.TestCase):
+    def test_failover(self):
+        with Cluster(3) as c:
+            old = c.wait_leader()
+            witness = c.others(old)[0]
+            wait_for(lambda: ("leader", "member %d leads now" % old.id) in events_of(witness), "the first leader")
+            # The node only tells of a loss if it has seen the connection at one of its ticks.
+            uptime = witness.status()["uptime_seconds"]
+            wait_for(lambda: witness.status()["uptime_seconds"] > uptime + 0.3, "a few ticks")
+            old.kill()
+            new = c.wait_leader()
+            lost = ("lost", "lost the connection with member %d" % old.id)
+            leads = ("leader", "member %d leads now" % new.id)
+            wait_for(lambda: {lost, leads} <= set(events_of(witness)), "the events of the failover")
+            old.start()
+            wait_for(lambda: ("back", "member %d is back" % old.id) in events_of(witness), "its return")
+            self.assertEqual(events_of(witness)[0][0], "start")
+
+            accept = {"Accept": "application/vnd.raftexample.cluster+json"}
+            page = json.loads(witness.get("/", headers=accept).body)
+            self.assertIn(lost[1], [event["text"] for event in page["events"]])
+            self.assertIsInstance(json.loads(witness.page("/status?minutes").body)["minutes"], list)
+
+
+class FakeNode(BaseHTTPRequestHandler):
+    """Responds to each GET with the page about the cluster that its server has."""
 
     def do_GET(self):
-        body = b'{"id":"1","members":[],"asking":false}\n'
+        body = json.dumps(self.server.page).encode()
         self.send_response(200)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
@@ -114,13 +99,30 @@ class StartingNode(BaseHTTPRequestHandler):
         pass
 
 
-class Start(unittest.TestCase):
-    def test_status_waits_for_a_node_without_members(self):
-        server = self.enterContext(HTTPServer(("127.0.0.1", 0), StartingNode))
+class OtherNodes(unittest.TestCase):
+    def serve(self, members):
+        server = self.enterContext(HTTPServer(("127.0.0.1", 0), FakeNode))
+        server.page = {"id": "1", "members": members, "asking": False}
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.shutdown)
-        url = "http://127.0.0.1:%d" % server.server_port
+        return "http://127.0.0.1:%d" % server.server_port
+
+    def test_status_waits_for_a_node_without_members(self):
+        """A new node has none until it has applied the entries that add them."""
+        url = self.serve([])
         self.assertIn("waiting: %s is starting" % url, run("status", url, "--wait", "--timeout", "2s", status=1))
+
+    def test_member_without_warning_details(self):
+        """Up to release 0.7, some troubles are only in other fields of /status."""
+        old = {"id": 1, "name": "old", "version": "0.7.0", "role": "leader", "leader": 1, "term": 2,
+               "healthy": True, "full": True, "warning": "no room: enlarge the disk",
+               "warnings": ["memory is short"], "archive": {"ok": False, "reason": "it is behind"},
+               "members": [{"id": 1, "url": "http://127.0.0.1:1", "role": "voter"}]}
+        code, report, _ = status(self.serve([{"id": "1", "status": json.dumps(old)}]))
+        self.assertEqual(code, 1)
+        self.assertEqual(report["warnings"][:3], ["member 1 refuses writes: no room: enlarge the disk",
+                                                  "member 1 has an incomplete archive: it is behind",
+                                                  "member 1: memory is short"])
 
 
 if __name__ == "__main__":

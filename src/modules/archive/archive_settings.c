@@ -119,14 +119,13 @@ static int compare_without_key(struct archive *a, struct errmsg *em)
                        raftnode_name(a->o.node, a->encrypter).text, a->o.dir);
 }
 
-void archive_put_warnings(const struct archive *a, struct buf *lines)
+void archive_add_warnings(const struct archive *a, struct warning_list *list)
 {
     if (a->encrypter_elsewhere != 0 && a->encrypter == 0) {
-        (void)buf_printf(
-            lines,
-            "the archive of this member is not encrypted, but that of member "
-            "%s is: restart this member with --archive-key\n",
-            raftnode_name(a->o.node, a->encrypter_elsewhere).text);
+        warning_add(list, WARNING_ARCHIVE_NOT_ENCRYPTED,
+                    "the archive of this member is not encrypted, but that of "
+                    "member %s is",
+                    raftnode_name(a->o.node, a->encrypter_elsewhere).text);
     }
 }
 

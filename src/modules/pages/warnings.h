@@ -1,14 +1,12 @@
-/* The field `warnings` of /status: what an operator should change before the
- * cluster fails. `raftexample status` and the web pages show these lines, so
- * that they reach operators without Prometheus.
- *
- * The thresholds are those of docs/monitoring/alerts.yml. Modules add their own
- * lines (module.warnings). Does no I/O. */
+/* The warnings (src/base/warning.h) that come from the figures of this node: a
+ * limit that is nearly reached, a state that lasts, or an event that repeats.
+ * Does no I/O. */
 
 #ifndef SRC_MODULES_PAGES_WARNINGS_H
 #define SRC_MODULES_PAGES_WARNINGS_H
 
-#include "src/base/buf.h"
+#include "src/base/member_name.h"
+#include "src/base/warning.h"
 
 /* Time for which an event causes a warning. */
 #define WARNING_MINUTES 15
@@ -28,16 +26,13 @@ struct warning_counts {
 /* The present state of a node. A limit is 0 if there is none. */
 struct warning_facts {
     struct warning_counts counts;
-    uint64_t data_bytes;
-    uint64_t data_limit;
     uint64_t connections;
     uint64_t connection_limit;
     uint64_t pending_writes;
     uint64_t disconnected; /* id of a member without a connection, or 0 */
-    bool is_disk_full;
+    struct member_name disconnected_name;
     bool is_memory_short;
-    bool has_space_alarm; /* NOSPACE, for any member */
-    bool is_corrupt;      /* this member has the alarm CORRUPT */
+    bool is_corrupt; /* this member has the alarm CORRUPT */
 };
 
 /* The facts of the last minutes. Initialize this with {0}. */
@@ -50,8 +45,9 @@ struct warnings {
 void warnings_sample(struct warnings *w, const struct warning_facts *now,
                      uint64_t minute);
 
-/* Append a line for each warning. */
-void warnings_put(const struct warnings *w, const struct warning_facts *now,
-                  struct buf *lines);
+/* Add the warnings that apply now. */
+void warnings_from_facts(const struct warnings *w,
+                         const struct warning_facts *now,
+                         struct warning_list *list);
 
 #endif /* SRC_MODULES_PAGES_WARNINGS_H */

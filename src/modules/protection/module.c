@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "src/base/alloc.h"
+#include "src/base/warning.h"
 #include "src/modules/protection/protection.h"
 #include "src/os/vfs.h"
 #include "src/server/metric_text.h"
@@ -80,17 +81,15 @@ static void put_status(void *arg, struct buf *body)
                      server_wall_s(), p->known.backup, p->known.archive);
 }
 
-static void put_warnings(void *arg, struct buf *lines)
+static void add_warnings(void *arg, struct warning_list *list)
 {
     uint64_t age_s = protection_age_s(current(arg), server_wall_s());
 
     if (age_s > PROTECTION_AGE_MAX_S) {
-        (void)buf_printf(lines,
-                         "the newest backup or archived state is %" PRIu64
-                         " days old: run raftexample backup, and check the job "
-                         "that should do so, for example with systemctl status "
-                         "raftexample-backup.timer raftexample-backup\n",
-                         age_s / 86400);
+        warning_add(list, WARNING_BACKUP_OLD,
+                    "the newest backup or archived state is %" PRIu64
+                    " days old",
+                    age_s / 86400);
     }
 }
 
@@ -99,7 +98,7 @@ const struct module protection_module = {
     .start = start,
     .metrics = put_metrics,
     .status = put_status,
-    .warnings = put_warnings,
+    .warnings = add_warnings,
     .tick = tick,
     .stop = tick, /* stores a backup of the last moment */
     .free = xfree,

@@ -307,9 +307,9 @@ static void close_seat(void *own)
     }
 }
 
-static void put_warnings(void *own, struct buf *lines)
+static void add_warnings(void *own, struct warning_list *list)
 {
-    waiting_put_warnings(((struct seating *)own)->waiting, lines);
+    waiting_add_warnings(((struct seating *)own)->waiting, list);
 }
 
 const struct module seats_module = {
@@ -324,7 +324,7 @@ const struct module seats_module = {
     .page = seating_readyz,
     .metrics = seating_put_metrics,
     .status = seating_put_status,
-    .warnings = put_warnings,
+    .warnings = add_warnings,
     .close = close_seat,
     .free = end_loading,
 };

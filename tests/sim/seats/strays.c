@@ -52,13 +52,13 @@ static void expect_stopped(struct world *w, unsigned machines)
 
 static bool warns(const struct computer *c)
 {
-    struct buf lines = {0};
+    struct warning_list list = {0};
 
-    waiting_put_warnings(c->waiting, &lines);
-    bool has_lines = lines.len > 0;
+    waiting_add_warnings(c->waiting, &list);
+    bool has_warning = list.n > 0;
 
-    buf_release(&lines);
-    return has_lines;
+    warning_list_release(&list);
+    return has_warning;
 }
 
 static void maybe_restart(struct world *w, unsigned machines)

@@ -366,7 +366,7 @@ TEST(test_an_encrypted_archive_in_another_place_causes_only_a_warning)
 {
     uint64_t leader = begin(0);
     uint64_t keyed = leader % N + 1;
-    struct buf lines = {0};
+    struct warning_list list = {0};
 
     rng_seed(&w.rng, 1);
     w.key_files[0] = test_keys_new(KEY_A, &w.rng);
@@ -374,11 +374,11 @@ TEST(test_an_encrypted_archive_in_another_place_causes_only_a_warning)
     restart_with_keys(keyed, w.key_files[0]);
     pass(30, leader);
     expect_all();
-    archive_put_warnings(&w.archives[keyed], &lines);
-    assert_int_equal(lines.len, 0);
-    archive_put_warnings(&w.archives[leader], &lines);
-    assert_contains(buf_cstr(&lines), "is not encrypted, but that of member");
-    buf_release(&lines);
+    archive_add_warnings(&w.archives[keyed], &list);
+    assert_int_equal(list.n, 0);
+    archive_add_warnings(&w.archives[leader], &list);
+    assert_non_null(warning_find(&list, WARNING_ARCHIVE_NOT_ENCRYPTED));
+    warning_list_release(&list);
 }
 
 /* --- members that fail --- */

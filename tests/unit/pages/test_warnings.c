@@ -9,16 +9,14 @@
 static void expect(const struct warnings *w, const struct warning_facts *now,
                    const char *text)
 {
-    struct buf lines = {0};
+    struct warning_list list = {0};
 
-    warnings_put(w, now, &lines);
-    if (text == NULL) {
-        assert_string_equal(buf_cstr(&lines), "");
-    } else {
-        assert_non_null(strstr(buf_cstr(&lines), text));
-        assert_string_equal(strchr(buf_cstr(&lines), '\n'), "\n");
+    warnings_from_facts(w, now, &list);
+    assert_int_equal(list.n, text != NULL);
+    if (text != NULL) {
+        assert_contains(list.items[0].cause, text);
     }
-    buf_release(&lines);
+    warning_list_release(&list);
 }
 
 TEST(test_thresholds)
@@ -27,17 +25,14 @@ TEST(test_thresholds)
         struct warning_facts facts;
         const char *text;
     } cases[] = {
-        {{.data_bytes = 81}, NULL},
-        {{.data_bytes = 80, .data_limit = 100}, NULL},
-        {{.data_bytes = 81, .data_limit = 100}, "81 % of its limit"},
+        {{.connections = 91}, NULL},
         {{.connections = 90, .connection_limit = 100}, NULL},
         {{.connections = 91, .connection_limit = 100},
          "91 % of the connections"},
-        {{.has_space_alarm = true}, "NOSPACE"},
         {{.is_corrupt = true}, "CORRUPT"},
-        {{.is_disk_full = true}, "the disk is full"},
         {{.is_memory_short = true}, "memory is short"},
-        {{.disconnected = 2}, "no connection with member 2"},
+        {{.disconnected = 2, .disconnected_name = {"db2"}},
+         "no connection with member db2"},
         {{.pending_writes = 1000}, NULL},
         {{.pending_writes = 1001}, "1001 writes are waiting"},
         {{.counts.errors = 1}, "errors were logged"},

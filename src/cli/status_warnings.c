@@ -1,0 +1,208 @@
+/* The members produce their own warnings (src/base/warning.h), and we show them
+ * as they are. We only add what takes a look at several members, and what
+ * members up to release 0.7 report without a warning. */
+
+#include "src/cli/status_warnings.h"
+
+#include "src/base/json.h"
+#include "src/base/text.h"
+#include "src/base/warning.h"
+#include "src/cli/member_lists.h"
+#include "src/client/json_field.h"
+
+static void warn_of(struct buf *lines, const struct survey_member *m,
+                    const char *what, const char *why)
+{
+    (void)buf_printf(lines, "member %s %s%s\n", m->listed.label, what, why);
+}
+
+/* --- the warnings that the members report --- */
+
+/* Return a field of a status. It is empty if `st` is NULL. */
+static struct bytes status_field(const struct node_status *st, const char *name)
+{
+    return json_field(st != NULL ? buf_bytes(&st->json) : text_bytes(""), name);
+}
+
+/* Return whether the member has this JSON string among its warnings. */
+static bool reports_warning(const struct survey_member *m, struct bytes warning)
+{
+    struct bytes all = status_field(m->status, "warnings");
+    struct bytes item;
+
+    while (json_field_take_item(&all, &item)) {
+        if (bytes_equal(item, warning)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool reports_code(const struct node_status *st, enum warning_code code)
+{
+    struct bytes all = status_field(st, "warning_details");
+    struct bytes item;
+    char text[64];
+
+    while (json_field_take_item(&all, &item)) {
+        json_field_shown(item, "code", text, sizeof(text));
+        if (strcmp(text, warning_kind_of(code)->code) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Append a warning of the member `m`. Several members can report the same one.
+ * We then show it only for the first of them, with the names of all. */
+static void relay_warning(struct buf *lines, const struct survey *s,
+                          const struct survey_member *m, struct bytes warning)
+{
+    struct buf others = {0};
+    struct json_reader reader;
+    struct errmsg ignored;
+
+    for (const struct survey_member *o = s->members; o < m; o++) {
+        if (reports_warning(o, warning)) {
+            return;
+        }
+    }
+    for (const struct survey_member *o = m + 1; o < s->members + s->n_members;
+         o++) {
+        if (reports_warning(o, warning)) {
+            (void)buf_printf(&others, ", %s", o->listed.label);
+        }
+    }
+    json_init(&reader, warning, &ignored);
+    if (json_take_string(&reader) == 0) {
+        (void)buf_printf(lines, "member%s %s%s: ", others.len > 0 ? "s" : "",
+                         m->listed.label, buf_cstr(&others));
+        text_put_shown(lines, buf_bytes(&reader.text));
+        (void)buf_append_byte(lines, '\n');
+    }
+    json_release(&reader);
+    buf_release(&others);
+}
+
+static void relay_warnings(struct buf *lines, const struct survey *s,
+                           const struct survey_member *m)
+{
+    struct bytes all = status_field(m->status, "warnings");
+    struct bytes item;
+
+    while (json_field_take_item(&all, &item)) {
+        relay_warning(lines, s, m, item);
+    }
+}
+
+/* --- members up to release 0.7 --- */
+
+bool status_has_few_warnings(const struct node_status *st)
+{
+    return st != NULL && status_field(st, "warning_details").len == 0;
+}
+
+/* Append the warnings that such a member would have about itself. */
+static void warn_for_old_member(struct buf *lines, const struct survey *s,
+                                const struct survey_member *m)
+{
+    const struct node_status *st = m->status;
+    const struct listed_member *here = node_status_find(s->own, st->id);
+    double ahead = here != NULL ? here->clock_ahead_s : 0;
+
+    if (st->is_full) {
+        warn_of(lines, m, "refuses writes: ", st->warning);
+    }
+    if (st->archive_fault[0] != '\0') {
+        warn_of(lines, m, "has an incomplete archive: ", st->archive_fault);
+    }
+    /* A newer member reports the clocks of all others itself. */
+    if (status_has_few_warnings(s->own) && (ahead > 1 || ahead < -1)) {
+        (void)buf_printf(lines,
+                         "the clock of member %s is %.0f s %s that of "
+                         "member %s: changes may get a wrong time\n",
+                         m->listed.label, ahead > 0 ? ahead : -ahead,
+                         ahead > 0 ? "ahead of" : "behind", s->own->label);
+    }
+}
+
+/* Append the warnings that such a leader would have about the member `m`. */
+static void warn_for_old_leader(struct buf *lines,
+                                const struct survey_member *m)
+{
+    if (m->listed.is_too_small) {
+        warn_of(lines, m, "has too little memory for the data: ",
+                warning_kind_of(WARNING_COPY_TOO_SMALL)->remedy);
+    }
+    if (m->listed.is_guest) {
+        warn_of(lines, m, "is a copy without a vote: ",
+                warning_kind_of(WARNING_COPY_NOT_LISTED)->remedy);
+    }
+}
+
+/* --- what the survey shows --- */
+
+static void suggest_replacement(struct buf *lines, const struct survey *s,
+                                const struct survey_member *m, const char *url)
+{
+    struct buf words = {0};
+
+    (void)buf_append_str(&words, "raftexample member replace");
+    text_put_shell_word(&words, url);
+    text_put_shell_word(&words, m->listed.label);
+    (void)buf_append_str(&words, s->own->has_seat ? " NEW-PEER-URL"
+                                                  : " NEW-ID NEW-PEER-URL");
+    warn_of(lines, m,
+            "has been down for a long time. If its machine is lost, run: ",
+            buf_cstr(&words));
+    buf_release(&words);
+}
+
+static void warn_of_answer(struct buf *lines, const struct survey *s,
+                           const struct survey_member *m)
+{
+    const struct node_status *st = m->status;
+
+    if (!st->is_healthy) {
+        warn_of(lines, m, "is not healthy: ", st->reason);
+    }
+    if (s->leader != NULL && strcmp(st->version, s->leader->version) != 0) {
+        warn_of(lines, m, "runs another version than the leader", "");
+    }
+    if (status_has_few_warnings(st)) {
+        warn_for_old_member(lines, s, m);
+    }
+    relay_warnings(lines, s, m);
+}
+
+void status_put_warnings(struct buf *lines, const struct survey *s,
+                         const char *url)
+{
+    /* If a new machine waits to replace a voter, the leader names the command.
+     * The lists then differ on purpose, and their turn comes after it. */
+    bool has_successor = reports_code(s->leader, WARNING_REPLACEMENT_WAITS);
+
+    if (!s->own->is_full && s->own->warning[0] != '\0') {
+        (void)buf_printf(lines, "%s\n", s->own->warning);
+    }
+    for (size_t i = 0; i < s->n_members; i++) {
+        const struct survey_member *m = &s->members[i];
+
+        if (m->status != NULL) {
+            warn_of_answer(lines, s, m);
+        }
+        if (m->waits_for[0] != '\0') {
+            warn_of(lines, m, "says: ", m->waits_for);
+        }
+        if (status_has_few_warnings(s->leader)) {
+            warn_for_old_leader(lines, m);
+        }
+        if (m->state == SURVEY_DOWN && m->listed.is_long_silent &&
+            !m->listed.is_guest && !has_successor) {
+            suggest_replacement(lines, s, m, url);
+        }
+    }
+    if (!has_successor) {
+        member_lists_put_warnings(lines, s);
+    }
+}

@@ -1,0 +1,196 @@
+/* Puts the state of space.c into words. The log, /status and the response to a
+ * refused write all get their texts from the same warnings. */
+
+#include "src/machine/space_warnings.h"
+
+#include "src/base/flag_names.h"
+#include "src/kv/alarms.h"
+#include "src/machine/state.h"
+
+/* After we have logged that the data is near its limit, we log it again only
+ * if the data has taken less than this share in between. */
+#define AGAIN_SHARE 0.7
+
+static double share_of_limit(const struct machine_data *d)
+{
+    return d->limit == 0 ? 0 : (double)d->bytes / (double)d->limit;
+}
+
+static bool is_near_limit(const struct machine_data *d)
+{
+    return share_of_limit(d) >
+           warning_kind_of(WARNING_DATA_NEAR_LIMIT)->harmless;
+}
+
+/* Return whether leases are so large a part of the data that the operator
+ * should look at them. */
+static bool has_many_leases(const struct machine_data *d)
+{
+    return d->lease_bytes > d->bytes / 8;
+}
+
+struct errmsg space_way_to_room(const struct raftnode *rn)
+{
+    return flag_names_in(machine_of(rn)->space.is_by_disk ? "enlarge the disk"
+                                                          : "raise --max-data");
+}
+
+/* Return what sets the limit, such as "the disk of member db2". */
+static struct errmsg source_of_limit(const struct raftnode *rn)
+{
+    const struct space_watch *space = &machine_of(rn)->space;
+    struct errmsg source;
+
+    (void)errmsg_text(&source, 0,
+                      space->is_by_disk ? "the disk of member %s"
+                                        : "--max-data of member %s",
+                      raftnode_name(rn, space->member).text);
+    return source;
+}
+
+static struct errmsg remedy_for_limit(const struct raftnode *rn,
+                                      const struct machine_data *d)
+{
+    struct errmsg remedy;
+
+    (void)errmsg_text(&remedy, 0, "%s, or %s",
+                      has_many_leases(d) ? "revoke leases" : "delete keys",
+                      space_way_to_room(rn).text);
+    return remedy;
+}
+
+static void add_near_limit(const struct raftnode *rn,
+                           const struct machine_data *d,
+                           struct warning_list *list)
+{
+    warning_add_with_remedy(
+        list, WARNING_DATA_NEAR_LIMIT, remedy_for_limit(rn, d).text,
+        "the keys%s take %.0f %% of the %" PRIu64 " bytes that %s allows, and "
+        "writes that add data are refused beyond this limit",
+        has_many_leases(d) ? " and leases" : "", 100 * share_of_limit(d),
+        d->limit, source_of_limit(rn).text);
+}
+
+static void add_store_full(const struct raftnode *rn,
+                           const struct machine_data *d,
+                           struct warning_list *list)
+{
+    struct errmsg remedy = remedy_for_limit(rn, d);
+
+    if (has_many_leases(d)) {
+        warning_add_with_remedy(
+            list, WARNING_STORE_FULL, remedy.text,
+            "no room: %zu leases take %" PRIu64 " of %" PRIu64 " bytes, by %s",
+            kvstore_n_leases(machine_of(rn)->store), d->lease_bytes, d->limit,
+            source_of_limit(rn).text);
+    } else {
+        warning_add_with_remedy(list, WARNING_STORE_FULL, remedy.text,
+                                "no room: the keys take %" PRIu64 " of %" PRIu64
+                                " bytes, by %s",
+                                d->bytes, d->limit, source_of_limit(rn).text);
+    }
+}
+
+static void add_memory_full(const struct raftnode *rn,
+                            struct warning_list *list)
+{
+    warning_add(list, WARNING_MEMORY_FULL,
+                "no room now: the memory of member %s is full",
+                raftnode_name(rn, raftnode_id(rn)).text);
+}
+
+/* Add the reasons to refuse writes that do not depend on the size of the data.
+ * Returns whether there is one. */
+static bool add_alarm_and_disk(const struct raftnode *rn,
+                               struct warning_list *list)
+{
+    size_t n_before = list->n;
+
+    if (alarms_have(kvstore_alarms(machine_of(rn)->store), ALARM_NOSPACE)) {
+        warning_add(list, WARNING_ALARM_NOSPACE,
+                    "an operator has activated the alarm NOSPACE, so writes "
+                    "that add data are refused");
+    }
+    if (raftnode_volume(rn)->plan.is_full) {
+        warning_add(list, WARNING_DISK_FULL,
+                    "no room: the disk of member %s is full",
+                    raftnode_name(rn, raftnode_id(rn)).text);
+    }
+    return list->n > n_before;
+}
+
+void space_add_warnings(const struct raftnode *rn, struct warning_list *list)
+{
+    bool is_explained = add_alarm_and_disk(rn, list);
+    struct machine_data d;
+
+    machine_get_data(rn, &d);
+    if (d.is_full && !is_explained) {
+        add_store_full(rn, &d, list);
+    } else if (is_near_limit(&d)) {
+        add_near_limit(rn, &d, list);
+    }
+    if (d.is_short) {
+        add_memory_full(rn, list);
+    }
+}
+
+void machine_explain_space(const struct raftnode *rn, char out[LEVEL_TEXT_MAX])
+{
+    struct warning_list list = {0};
+    struct machine_data d;
+
+    /* A large write can be refused although no warning applies, so we do not
+     * look at the thresholds here. */
+    machine_get_data(rn, &d);
+    if (!add_alarm_and_disk(rn, &list)) {
+        if (!d.is_full && space_is_short(machine_of(rn))) {
+            add_memory_full(rn, &list);
+        } else {
+            add_store_full(rn, &d, &list);
+        }
+    }
+    (void)snprintf(out, LEVEL_TEXT_MAX, "%s; %s", list.items[0].cause,
+                   list.items[0].remedy);
+    warning_list_release(&list);
+}
+
+/* Log a warning together with who uses the store. Only the log may name
+ * prefixes and clients, because the pages have no login. */
+static void log_with_use(const struct kv_machine *m, const struct warning *w)
+{
+    struct buf line = {0};
+
+    (void)warning_put(w, &line);
+    if (m->put_use != NULL) {
+        m->put_use(m->use_ctx, &line);
+    }
+    log_warn(raftnode_logger(m->rn), "%s", buf_cstr(&line));
+    buf_release(&line);
+}
+
+void space_log_warnings(struct raftnode *rn)
+{
+    struct kv_machine *m = machine_of(rn);
+    struct warning_list begun = {0};
+    struct machine_data d;
+
+    machine_get_data(rn, &d);
+    if (share_of_limit(&d) < AGAIN_SHARE) {
+        m->space.is_warned = m->space.are_leases_named = false;
+        return;
+    }
+    if (is_near_limit(&d) && !m->space.is_warned) {
+        m->space.is_warned = true;
+        add_near_limit(rn, &d, &begun);
+    }
+    if (d.is_full && !raftnode_volume(rn)->plan.is_full &&
+        has_many_leases(&d) && !m->space.are_leases_named) {
+        m->space.are_leases_named = true;
+        add_store_full(rn, &d, &begun);
+    }
+    for (size_t i = 0; i < begun.n; i++) {
+        log_with_use(m, &begun.items[i]);
+    }
+    warning_list_release(&begun);
+}

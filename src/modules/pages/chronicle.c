@@ -1,0 +1,165 @@
+/* Compares the node with what we saw last. See chronicle.h. */
+
+#include "src/modules/pages/chronicle.h"
+
+#include "src/base/alloc.h"
+#include "src/base/buf.h"
+#include "src/base/member_name.h"
+#include "src/node/events.h"
+#include "src/node/roster.h"
+#include "src/node/services.h"
+
+/* --- the leader and the members --- */
+
+enum seen_contact {
+    SEEN_NEVER, /* not connected since this node has started */
+    SEEN_CONNECTED,
+    SEEN_LOST,
+};
+
+struct seen_member {
+    uint64_t id;
+    /* We keep the name, because the node forgets it with a removed member. */
+    struct member_name name;
+    bool votes;
+    enum seen_contact contact;
+};
+
+static void tell_of_leader(struct chronicle *c, const struct raftnode *rn)
+{
+    uint64_t leader = raftnode_leader(rn);
+
+    if (leader == c->leader) {
+        return;
+    }
+    c->leader = leader;
+    if (leader == RAFT_NONE) {
+        events_record(rn, EVENT_LEADER, "no leader is known");
+    } else {
+        events_record(rn, EVENT_LEADER, "member %s leads now",
+                      raftnode_name(rn, leader).text);
+    }
+}
+
+static void tell_of_removals(struct chronicle *c, const struct raftnode *rn)
+{
+    for (size_t i = c->n_members; i > 0; i--) {
+        struct seen_member *m = &c->members[i - 1];
+
+        if (roster_has(raftnode_roster(rn), m->id)) {
+            continue;
+        }
+        if (c->is_settled) {
+            events_record(rn, EVENT_MEMBERS, "member %s was removed",
+                          m->name.text);
+        }
+        *m = c->members[--c->n_members];
+    }
+}
+
+/* Return our record of a member. If it is new to us, we tell so first. */
+static struct seen_member *meet_member(struct chronicle *c,
+                                       const struct raftnode *rn, uint64_t id)
+{
+    for (size_t i = 0; i < c->n_members; i++) {
+        if (c->members[i].id == id) {
+            return &c->members[i];
+        }
+    }
+    if (c->is_settled) {
+        events_record(rn, EVENT_MEMBERS, "member %s was added",
+                      raftnode_name(rn, id).text);
+    }
+    c->members = xgrow(c->members, &c->members_cap, c->n_members + 1,
+                       sizeof(*c->members));
+    c->members[c->n_members] =
+        (struct seen_member){.id = id, .name = raftnode_name(rn, id)};
+    return &c->members[c->n_members++];
+}
+
+static void tell_of_member(struct chronicle *c, const struct raftnode *rn,
+                           uint64_t id)
+{
+    struct seen_member *m = meet_member(c, rn, id);
+    bool votes = id_list_contains(raftnode_voters(rn), id);
+    bool is_connected = raftnode_is_connected(rn, id);
+
+    if (votes == m->votes && is_connected == (m->contact == SEEN_CONNECTED)) {
+        return;
+    }
+    m->name = raftnode_name(rn, id);
+    if (votes != m->votes && c->is_settled) {
+        events_record(rn, EVENT_MEMBERS, "member %s %s", m->name.text,
+                      votes ? "votes now" : "is a copy now, without a vote");
+    }
+    m->votes = votes;
+    if (is_connected) {
+        if (m->contact == SEEN_LOST) {
+            events_record(rn, EVENT_BACK, "member %s is back", m->name.text);
+        }
+        m->contact = SEEN_CONNECTED;
+    } else if (m->contact == SEEN_CONNECTED) {
+        events_record(rn, EVENT_LOST, "lost the connection with member %s",
+                      m->name.text);
+        m->contact = SEEN_LOST;
+    }
+}
+
+void chronicle_look_at_members(struct chronicle *c, const struct raftnode *rn)
+{
+    const struct roster *roster = raftnode_roster(rn);
+    const char *why;
+
+    tell_of_removals(c, rn);
+    for (size_t i = 0; i < roster_size(roster); i++) {
+        tell_of_member(c, rn, roster_at(roster, i).id);
+    }
+    tell_of_leader(c, rn);
+    c->is_settled = c->is_settled || raftnode_healthy(rn, &why);
+}
+
+/* --- the warnings --- */
+
+/* Most warnings are logged where they arise, or sum up lines of the log. These
+ * ones only show when we look for them. */
+static bool is_news_to_the_log(enum warning_code code)
+{
+    return code == WARNING_BACKUP_OLD ||
+           code == WARNING_CONNECTIONS_NEAR_LIMIT ||
+           code == WARNING_WRITES_PENDING;
+}
+
+static void tell_of_warning(const struct raftnode *rn, const struct warning *w)
+{
+    struct buf line = {0};
+
+    events_record(rn, EVENT_WARNING, "%s", w->cause);
+    if (is_news_to_the_log(w->code)) {
+        log_warn(raftnode_logger(rn), "%s", warning_put(w, &line));
+    }
+    buf_release(&line);
+}
+
+void chronicle_look_at_warnings(struct chronicle *c, const struct raftnode *rn,
+                                struct warning_list now)
+{
+    for (enum warning_code code = 0; code < N_WARNING_CODES; code++) {
+        const struct warning *was = warning_find(&c->warnings, code);
+        const struct warning *is = warning_find(&now, code);
+
+        if (is != NULL && was == NULL) {
+            tell_of_warning(rn, is);
+        } else if (is == NULL && was != NULL) {
+            events_record(rn, EVENT_RESOLVED, "no longer reported: %s",
+                          was->cause);
+        }
+    }
+    warning_list_release(&c->warnings);
+    c->warnings = now;
+}
+
+void chronicle_release(struct chronicle *c)
+{
+    xfree(c->members);
+    warning_list_release(&c->warnings);
+}

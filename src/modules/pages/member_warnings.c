@@ -1,0 +1,103 @@
+/* Goes through the roster. Only the leader warns of copies, because it decides
+ * what they get. */
+
+#include "src/modules/pages/member_warnings.h"
+
+#include "src/base/buf.h"
+#include "src/base/text.h"
+#include "src/machine/clocks.h"
+#include "src/machine/machine.h"
+#include "src/node/members/members.h"
+#include "src/node/roster.h"
+#include "src/node/services.h"
+
+/* Both members notice that their clocks differ. We name them in the order of
+ * their ids, so that both say the same, and readers can show it once. */
+static void warn_of_clock(const struct raftnode *rn, uint64_t id,
+                          struct warning_list *list)
+{
+    uint64_t own = raftnode_id(rn);
+    int64_t ms;
+
+    if (!machine_clock_ahead(rn, id, &ms)) {
+        return;
+    }
+    double seconds = (double)(ms < 0 ? -ms : ms) / 1000;
+    bool is_first_ahead = (id < own) == (ms > 0);
+
+    if (seconds > warning_kind_of(WARNING_CLOCK_DIFFERS)->harmless) {
+        warning_add(list, WARNING_CLOCK_DIFFERS,
+                    "the clock of member %s is %.0f s %s that of member %s, so "
+                    "changes may get a wrong time",
+                    raftnode_name(rn, min_u64(id, own)).text, seconds,
+                    is_first_ahead ? "ahead of" : "behind",
+                    raftnode_name(rn, max_u64(id, own)).text);
+    }
+}
+
+/* Return the first voter that is not connected, or 0. */
+static uint64_t find_absent_voter(const struct raftnode *rn)
+{
+    const struct id_list *voters = raftnode_voters(rn);
+
+    for (size_t i = 0; i < voters->n; i++) {
+        if (!raftnode_is_connected(rn, voters->ids[i])) {
+            return voters->ids[i];
+        }
+    }
+    return 0;
+}
+
+/* A copy that the leader's --members does not list usually waits for the new
+ * list. But that takes a restart of each voter, which could stop the writes if
+ * one of them is down already. So we then advise to replace that voter. */
+static void warn_of_unlisted(const struct raftnode *rn,
+                             struct roster_member copy,
+                             struct warning_list *list)
+{
+    uint64_t absent = find_absent_voter(rn);
+    struct buf remedy = {0};
+
+    if (absent == 0 || copy.url == NULL ||
+        !raftnode_is_connected(rn, copy.id)) {
+        warning_add(list, WARNING_COPY_NOT_LISTED,
+                    "%s is a copy without a vote, because the leader's "
+                    "--members does not give it one",
+                    raftnode_name(rn, copy.id).text);
+        return;
+    }
+    (void)buf_printf(&remedy,
+                     "start %s or, if its machine is lost, run raftexample "
+                     "member replace",
+                     raftnode_name(rn, absent).text);
+    text_put_shell_word(&remedy, raftnode_name(rn, absent).text);
+    text_put_shell_word(&remedy, copy.url);
+    warning_add_with_remedy(list, WARNING_REPLACEMENT_WAITS, buf_cstr(&remedy),
+                            "the voter %s is not connected, and %s is a copy "
+                            "that waits for a vote",
+                            raftnode_name(rn, absent).text,
+                            raftnode_name(rn, copy.id).text);
+    buf_release(&remedy);
+}
+
+void member_warnings_add(const struct raftnode *rn, struct warning_list *list)
+{
+    const struct roster *roster = raftnode_roster(rn);
+
+    for (size_t i = 0; i < roster_size(roster); i++) {
+        struct roster_member m = roster_at(roster, i);
+
+        warn_of_clock(rn, m.id, list);
+        if (!raftnode_is_leader(rn)) {
+            continue;
+        }
+        if (machine_lacks_room(rn, m.id)) {
+            warning_add(list, WARNING_COPY_TOO_SMALL,
+                        "member %s has too little memory for the data",
+                        raftnode_name(rn, m.id).text);
+        }
+        if (raftnode_is_guest(rn, m.id)) {
+            warn_of_unlisted(rn, m, list);
+        }
+    }
+}
