@@ -136,6 +136,15 @@ static const char *take_prefix(char **rest, const char **out)
     return NULL;
 }
 
+/* Return whether the author probably expects us to expand a prefix: as a
+ * wildcard, a regular expression, a variable, a list or a URL. Some keys really
+ * have such characters, and quotes tell us so. They do not excuse a star,
+ * because people quote wildcards out of habit. */
+static bool looks_like_pattern(const char *prefix, bool is_quoted)
+{
+    return strpbrk(prefix, is_quoted ? "*" : "*?[{^$,%\\") != NULL;
+}
+
 /* Parse the prefixes of a rule, up to a comment. "read #/web/" is an error,
  * because "read" alone would grant access to all keys. */
 static const char *parse_prefixes(char *rest, struct rule *rule)
@@ -155,6 +164,9 @@ static const char *parse_prefixes(char *rest, struct rule *rule)
         why = take_prefix(&rest, &prefix);
         if (why == NULL && !text_is_utf8(text_bytes(prefix))) {
             why = "it is not in UTF-8";
+        }
+        if (rule->pattern.len == 0 && looks_like_pattern(prefix, is_quoted)) {
+            rule->pattern = text_bytes(prefix);
         }
         has_path |= !is_quoted && prefix[0] == '/';
         has_word |= !is_quoted && prefix[0] != '/';
@@ -299,6 +311,21 @@ void rule_explain_ignored(struct buf *b, const struct rule *r)
     }
     (void)buf_append_str(b, r->is_for_all ? "- " : "HASH ");
     put_rights(b, r->ignored_rights, ",");
+}
+
+void rule_explain_pattern(struct buf *b, const struct rule *r)
+{
+    bool has_star = memchr(r->pattern.data, '*', r->pattern.len) != NULL;
+
+    (void)buf_append_str(b, "the prefix ");
+    text_put_quoted(b, r->pattern);
+    (void)buf_append_str(b, " is taken literally");
+    (void)buf_append_str(
+        b, has_star ? ", because * is no wildcard here: write only the "
+                      "beginning of the keys, such as /web/"
+                    : ": write the beginning of the keys as plain text, with "
+                      "blanks between prefixes. If the keys do begin like "
+                      "this, put the prefix in quotes");
 }
 
 void rule_describe(struct buf *b, const struct rule *r)

@@ -15,6 +15,7 @@ struct rule {
     unsigned ignored_rights; /* listed, but in conflict with the prefixes */
     struct bytes *prefixes;  /* each borrows rules.text */
     size_t n_prefixes;       /* 0 for all keys */
+    struct bytes pattern;    /* a prefix that looks like a pattern, or empty */
 };
 
 struct rules {
@@ -37,6 +38,9 @@ void rule_describe(struct buf *b, const struct rule *r);
 /* Append why r->ignored_rights have no effect, and the line that would grant
  * them. As in rule_describe, the hash is left out. */
 void rule_explain_ignored(struct buf *b, const struct rule *r);
+
+/* Append that r->pattern is taken literally, and what to write instead. */
+void rule_explain_pattern(struct buf *b, const struct rule *r);
 
 /* Log the rules of `r` that `other` does not have. Returns whether there are
  * any. */
