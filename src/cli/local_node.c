@@ -6,7 +6,7 @@
 
 int local_node_read(struct local_node *n, struct errmsg *em)
 {
-    return env_file_read(n->path, ENV_FILE_OF_NODE, &n->settings, em);
+    return env_file_read(n->path, ENV_FILE_OF_RUNNING_NODE, &n->settings, em);
 }
 
 const char *local_node_archive_key(const struct local_node *n)

@@ -290,7 +290,7 @@ static int maybe_read_settings(struct env_file *f, const char *path,
     int rc = systemd_env_parse(path, buf_bytes(&f->text), &e, em);
 
     f->is_of_node =
-        kind == ENV_FILE_OF_NODE || has_variable_of_node(buf_bytes(&e.pairs));
+        kind != ENV_FILE_OF_EITHER || has_variable_of_node(buf_bytes(&e.pairs));
     if (f->is_of_node) {
         take_settings(f, &e);
     }
@@ -324,6 +324,37 @@ static void unset_rivals(const struct env_file *f)
 
 /* --- both kinds --- */
 
+/* Return whether a text has only white space, or a byte order mark. */
+static bool has_no_words(struct bytes text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] > ' ' && text.data[i] <= '~') {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool sets_variables(const struct env_file *f)
+{
+    for (size_t i = 0; i < CLIENT_N_VARIABLES; i++) {
+        if (f->values[i] != NULL) {
+            return true;
+        }
+    }
+    return f->others.len > 0;
+}
+
+/* A file is often empty because the program that should fill it has failed. If
+ * we went on, the command would use the cluster of the environment instead. */
+static int refuse_empty(const char *path, struct errmsg *em)
+{
+    return errmsg_text(em, ERR_INVALID,
+                       "%s is empty, or sets no variable: add lines of the "
+                       "form NAME=VALUE, or leave out --env-file",
+                       path);
+}
+
 int env_file_read(const char *path, enum env_file_kind kind,
                   struct env_file *out, struct errmsg *em)
 {
@@ -338,6 +369,10 @@ int env_file_read(const char *path, enum env_file_kind kind,
     }
     int rc = text_file_read_raw(path, FILE_MAX, &out->text, em);
 
+    if (rc == 0 && kind != ENV_FILE_OF_RUNNING_NODE &&
+        has_no_words(buf_bytes(&out->text))) {
+        return refuse_empty(path, em);
+    }
     if (rc == 0 && kind != ENV_FILE_OF_CLIENT) {
         rc = maybe_read_settings(out, path, kind, em);
     }
@@ -346,7 +381,8 @@ int env_file_read(const char *path, enum env_file_kind kind,
     }
     rc = check_mode(path, st.st_mode, em);
     rc = rc < 0 ? rc : text_file_decode(path, &out->text, em);
-    return rc < 0 ? rc : env_file_parse(out, path, em);
+    rc = rc < 0 ? rc : env_file_parse(out, path, em);
+    return rc < 0 || sets_variables(out) ? rc : refuse_empty(path, em);
 }
 
 const char *env_file_get(const struct env_file *f, const char *name)

@@ -47,6 +47,8 @@ extern const char *const client_variables[CLIENT_N_VARIABLES];
 enum env_file_kind {
     ENV_FILE_OF_CLIENT,
     ENV_FILE_OF_NODE,
+    /* A node's settings that may be empty, as a running node's can be. */
+    ENV_FILE_OF_RUNNING_NODE,
     /* The file is a node's if it has a variable that only nodes read. */
     ENV_FILE_OF_EITHER,
 };
@@ -63,7 +65,7 @@ struct env_file {
 };
 
 /* Read the file at `path`, which may be a pipe. Release *out even after an
- * error.
+ * error. We refuse an empty file, and a client's file that has only comments.
  *
  * A client's file can have a password, so we refuse it if other users can open
  * it, unless it is read-only like a mounted secret. A node's settings may have

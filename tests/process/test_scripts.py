@@ -101,7 +101,7 @@ class Scripts(unittest.TestCase):
                     self.assertEqual(run("get", self.url, "--", key + "later").stdout, name)
 
     def test_printed_command_keeps_the_connection(self):
-        loss = run("put", self.url + "/a", "", "--env-file", self.env_file())
+        loss = run("put", self.url + "/a", "", "--env-file", self.env_file(TZ="UTC0"))
         self.assertIn("--env-file", loss.stderr)
         self.follow_advice(loss)
         self.assertEqual(stored(self.node), {b"/a": b"1"})

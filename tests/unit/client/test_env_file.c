@@ -100,7 +100,7 @@ TEST(test_read_only_files)
     struct env_file f;
 
     for_each_row (i, modes) {
-        assert_int_equal(read_once("", modes[i], &f, NULL), 0);
+        assert_int_equal(read_once("A=1", modes[i], &f, NULL), 0);
         env_file_release(&f);
     }
 }
@@ -112,10 +112,13 @@ TEST(test_refused_files)
         mode_t mode;
         const char *says;
     } cases[] = {
-        {"", 0640, "chmod 600"},
-        {"", 0604, "chmod 600"},
-        {"", 0460, "chmod 600"},
-        {"", 0442, "chmod 600"},
+        {"A=1", 0640, "chmod 600"},
+        {"A=1", 0604, "chmod 600"},
+        {"A=1", 0460, "chmod 600"},
+        {"A=1", 0442, "chmod 600"},
+        {"", 0644, "is empty"},
+        {"\xef\xbb\xbf \r\n", 0600, "is empty"},
+        {"# RAFTEXAMPLE_URL=secret\n", 0600, "sets no variable"},
         {"\nsecret\n", 0600, "line 2 is not of the form"},
         {"set RAFTEXAMPLE_URL=secret", 0600, "line 1 is not of the form"},
         {"$env:RAFTEXAMPLE_URL=secret", 0600, "line 1 is not of the form"},
@@ -145,6 +148,32 @@ TEST(test_refused_files)
     assert_int_equal(env_file_read("/nonexistent", ENV_FILE_OF_CLIENT, &f, &em),
                      -ENOENT);
     env_file_release(&f);
+}
+
+/* The package's file has only comments. The daily backups must not stop if
+ * somebody deletes these, too. */
+TEST(test_settings_without_variables)
+{
+    static const struct {
+        const char *text;
+        enum env_file_kind kind;
+        int rc;
+    } cases[] = {
+        {"# comment\n", ENV_FILE_OF_NODE, 0},
+        {"\n", ENV_FILE_OF_NODE, ERR_INVALID},
+        {"", ENV_FILE_OF_EITHER, ERR_INVALID},
+        {"", ENV_FILE_OF_RUNNING_NODE, 0},
+    };
+
+    for_each_row (i, cases) {
+        struct test_file file = make(cases[i].text, 0640);
+        struct env_file f;
+
+        assert_int_equal(env_file_read(file.path, cases[i].kind, &f, NULL),
+                         cases[i].rc);
+        env_file_release(&f);
+        assert_int_equal(unlink(file.path), 0);
+    }
 }
 
 /* --- the choice between flags, the file, and the environment --- */
@@ -204,13 +233,13 @@ TEST(test_sources)
                                         "RAFTEXAMPLE_PASSWORD=c", NULL};
     struct client c;
 
-    assert_int_equal(parse("", NULL, env, &c, NULL), 0);
+    assert_int_equal(parse("TZ=UTC", NULL, env, &c, NULL), 0);
     assert_login(&c, "a", "b:c");
     assert_string_equal(c.to.tls.ca, "ca");
     assert_null(c.to.tls.cert);
     credentials_release(&c.found);
 
-    assert_int_equal(parse("", NULL, parts, &c, NULL), 0);
+    assert_int_equal(parse("TZ=UTC", NULL, parts, &c, NULL), 0);
     assert_login(&c, "a:b", "c");
     credentials_release(&c.found);
 
