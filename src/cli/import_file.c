@@ -8,6 +8,7 @@
 #include "src/backup/packer.h"
 #include "src/base/text.h"
 #include "src/cli/change_text.h"
+#include "src/server/text_file.h"
 
 #define BYTE_ORDER_MARK "\xef\xbb\xbf" /* written by programs on Windows */
 
@@ -164,6 +165,17 @@ static int take_value(struct json_reader *r, void *reading)
     return take_object(g, (struct bytes){at, (size_t)(r->p - at)});
 }
 
+/* Skip white space and byte order marks. Joined files have several marks. */
+static void skip_between_values(struct json_reader *r)
+{
+    json_skip_space(r);
+    while (text_starts_with((struct bytes){r->p, (size_t)(r->end - r->p)},
+                            BYTE_ORDER_MARK)) {
+        r->p += strlen(BYTE_ORDER_MARK);
+        json_skip_space(r);
+    }
+}
+
 static int read_values(struct reading *g, struct bytes text)
 {
     struct json_reader r;
@@ -171,7 +183,8 @@ static int read_values(struct reading *g, struct bytes text)
 
     json_init(&r, text, NULL);
     r.is_strict = true;
-    for (json_skip_space(&r); rc == 0 && r.p < r.end; json_skip_space(&r)) {
+    for (skip_between_values(&r); rc == 0 && r.p < r.end;
+         skip_between_values(&r)) {
         rc = *r.p == '[' ? json_take_items(&r, "[]", take_value, g)
                          : take_value(&r, g);
         g->n_items = 0;
@@ -183,12 +196,39 @@ static int read_values(struct reading *g, struct bytes text)
     return rc;
 }
 
+/* PowerShell writes UTF-16 when you redirect output to a file. We convert such
+ * a text into `utf8`, and read that instead. JSON begins with an ASCII
+ * character, so a 0 byte shows the byte order even if there is no mark. */
+static int convert_if_utf16(struct reading *g, struct buf *utf8)
+{
+    struct bytes text = g->text;
+
+    if (text.len < 2) {
+        return 0;
+    }
+    bool is_little = text_starts_with(text, "\xff\xfe") || text.data[1] == 0;
+    bool is_big = text_starts_with(text, "\xfe\xff") || text.data[0] == 0;
+
+    if (!is_little && !is_big) {
+        return 0;
+    }
+    if (!text_file_from_utf16(text, is_little, utf8) ||
+        memchr(utf8->data, 0, utf8->len) != NULL) {
+        return refuse(g, text.data, "save the file in UTF-8: ",
+                      "it begins like UTF-16, but is damaged or has another "
+                      "encoding");
+    }
+    g->text = buf_bytes(utf8);
+    return 0;
+}
+
 int import_file_read(struct bytes text, import_key_cb *cb, void *ctx,
                      struct import_notes *notes, struct errmsg *em)
 {
     struct reading g = {
         .text = text, .cb = cb, .ctx = ctx, .notes = notes, .em = em};
     const char *packer = packer_of(text);
+    struct buf utf8 = {0};
     int rc;
 
     *notes = (struct import_notes){0};
@@ -199,12 +239,11 @@ int import_file_read(struct bytes text, import_key_cb *cb, void *ctx,
         return refuse(&g, text.data,
                       "unpack this file first: it is packed with ", packer);
     }
-    if (text_starts_with(text, BYTE_ORDER_MARK)) {
-        text = (struct bytes){text.data + 3, text.len - 3};
-    }
     change_line_init(&g.line);
-    rc = read_values(&g, text);
+    rc = convert_if_utf16(&g, &utf8);
+    rc = rc < 0 ? rc : read_values(&g, g.text);
     change_line_release(&g.line);
+    buf_release(&utf8);
     notes->lacks_values = g.n_pairs > 0 && !g.has_pair_values;
     return rc;
 }

@@ -108,6 +108,27 @@ class Formats(WithNode):
             ctl("put", "--lease", ctl("lease", "grant", 500).split()[1], "/lock", "me")
             self.check(export(), {**expected, b"/lock": b"me"}, "1 keys had a lease")
 
+    def test_encodings(self):
+        line = '{"key":"/stra\u00dfe","value":"\U0001f600"}\r\n'
+        marked = "\ufeff" + line
+
+        def load(data):
+            delete_all(self.node)
+            with open(self.path, "wb") as f:
+                f.write(data)
+            return run("import", self.url, self.path)
+
+        for encoding in ("utf-8", "utf-16-le", "utf-16-be"):
+            for text in (line, marked, marked + marked):
+                with self.subTest(encoding, text=text):
+                    self.assertEqual(load(text.encode(encoding)).returncode, 0)
+                    self.assertEqual(stored(self.node), {"/stra\u00dfe".encode(): "\U0001f600".encode()})
+        halves = [marked.replace("\U0001f600", half).encode("utf-16-le", "surrogatepass") for half in "\ud83d\ude00"]
+        for data in (*halves, marked.encode("utf-16-le")[:-1], marked.encode("utf-32-le"), marked.encode("utf-32-be")):
+            with self.subTest(data):
+                self.assertIn("save the file in UTF-8", load(data).stderr)
+                self.assertEqual(stored(self.node), {})
+
     def test_own_lines(self):
         """Values are text, even if they look like base64."""
         objects = [{"key": "/a", "value": "abcd"}, {"key_base64": "/w==", "value_base64": "AA=="}]
