@@ -149,6 +149,106 @@ static char *setting(const char *value, const struct buf *profile,
                                       : s3_field(buf_bytes(profile), key));
 }
 
+/* --- values in quotes --- */
+
+/* Like the AWS CLI, we do not remove quotes from a value. The server would only
+ * say that a key or a region is wrong, so we refuse such values ourselves. */
+
+static bool is_in_quotes(struct bytes value)
+{
+    static const char *const pairs[][2] = {
+        {"\"", "\""},
+        {"'", "'"},
+        {"\xe2\x80\x9c", "\xe2\x80\x9d"}, /* typographic quotes */
+        {"\xe2\x80\x98", "\xe2\x80\x99"},
+    };
+    char *text = copy_trimmed(value);
+    bool is = false;
+
+    for (size_t i = 0; text != NULL && i < ARRAY_LEN(pairs); i++) {
+        is |= text_starts_with(text_bytes(text), pairs[i][0]) &&
+              text_ends_in(text, pairs[i][1]);
+    }
+    xfree(text);
+    return is;
+}
+
+static int check_variable_quotes(const struct s3 *s, const char *name,
+                                 struct errmsg *em)
+{
+    if (!is_in_quotes(text_bytes(either(variable(s, name), "")))) {
+        return 0;
+    }
+    return errmsg_text(em, ERR_INVALID,
+                       "the value of %s has quotes around it: remove them",
+                       name);
+}
+
+static int check_profile_quotes(const struct s3 *s, const struct buf *profile,
+                                const char *key, struct errmsg *em)
+{
+    if (!is_in_quotes(s3_field(buf_bytes(profile), key))) {
+        return 0;
+    }
+    return errmsg_text(
+        em, ERR_INVALID,
+        "the value of %s has quotes around it: remove them from the profile %s "
+        "in %s or %s",
+        key, profile_name(s),
+        either(variable(s, "AWS_SHARED_CREDENTIALS_FILE"),
+               "~/.aws/credentials"),
+        either(variable(s, "AWS_CONFIG_FILE"), "~/.aws/config"));
+}
+
+/* Check the settings of the endpoint. We look only at the values that we will
+ * use, because other programs share the files. */
+static int check_endpoint_quotes(const struct s3 *s, const struct buf *profile,
+                                 struct errmsg *em)
+{
+    static const struct {
+        const char *variable;
+        const char *fallback; /* another variable */
+        const char *key;
+    } settings[] = {
+        {"AWS_REGION", "AWS_DEFAULT_REGION", "region"},
+        {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "endpoint_url"},
+        {"AWS_S3_ADDRESSING_STYLE", NULL, "addressing_style"},
+        {"AWS_CA_BUNDLE", NULL, "ca_bundle"},
+    };
+    int rc = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(settings) && rc == 0; i++) {
+        const char *name = settings[i].variable;
+
+        if (variable(s, name) == NULL) {
+            name = either(settings[i].fallback, name);
+        }
+        rc = variable(s, name) != NULL
+                 ? check_variable_quotes(s, name, em)
+                 : check_profile_quotes(s, profile, settings[i].key, em);
+    }
+    return rc;
+}
+
+/* Check the credentials in a profile, or in the variables if it is NULL. */
+static int check_key_quotes(const struct s3 *s, const struct buf *profile,
+                            struct errmsg *em)
+{
+    static const char *const names[][2] = {
+        {"AWS_ACCESS_KEY_ID", "aws_access_key_id"},
+        {"AWS_SECRET_ACCESS_KEY", "aws_secret_access_key"},
+        {"AWS_SESSION_TOKEN", "aws_session_token"},
+    };
+    int rc = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(names) && rc == 0; i++) {
+        rc = profile == NULL
+                 ? check_variable_quotes(s, names[i][0], em)
+                 : check_profile_quotes(s, profile, names[i][1], em);
+    }
+    return rc;
+}
+
 /* --- endpoints --- */
 
 bool s3_parse_url(struct bytes url, struct addr *out, struct bytes *path)
@@ -244,6 +344,7 @@ int s3_configure(struct s3 *s, const char *url, struct errmsg *em)
     char *bucket = xasprintf("%.*s", len, name);
     int rc = read_profiles(s, &profile, em);
 
+    rc = rc < 0 ? rc : check_endpoint_quotes(s, &profile, em);
     (void)buf_append_str(&profile, "region: us-east-1\n"); /* the default */
     s->region = setting(
         either(variable(s, "AWS_REGION"), variable(s, "AWS_DEFAULT_REGION")),
@@ -473,6 +574,9 @@ int s3_find_keys(struct s3 *s, struct errmsg *em)
     struct s3_keys k;
 
     if (variable(s, "AWS_ACCESS_KEY_ID") != NULL) {
+        if (check_key_quotes(s, NULL, em) < 0) {
+            return -EACCES;
+        }
         k = (struct s3_keys){copy_variable(s, "AWS_ACCESS_KEY_ID"),
                              copy_variable(s, "AWS_SECRET_ACCESS_KEY"),
                              copy_variable(s, "AWS_SESSION_TOKEN")};
@@ -482,7 +586,8 @@ int s3_find_keys(struct s3 *s, struct errmsg *em)
         return maybe_log_in(s, assume_role, em);
     }
     /* Read the files each time, because other programs renew the keys. */
-    if (read_profiles(s, &profile, em) < 0) {
+    if (read_profiles(s, &profile, em) < 0 ||
+        check_key_quotes(s, &profile, em) < 0) {
         buf_release(&profile);
         return -EACCES;
     }

@@ -781,6 +781,41 @@ TEST(test_shared_file_is_read_again_after_its_keys_were_replaced)
     assert_int_equal(put("f"), 0);
 }
 
+TEST(test_quoted_values_are_named)
+{
+    static const char *const cases[][3] = {
+        {"AWS_ACCESS_KEY_ID=", "aws_access_key_id = \"KEY\"\r\n",
+         "aws_access_key_id has quotes"},
+        {"AWS_ACCESS_KEY_ID=", "aws_secret_access_key='SECRET'",
+         "aws_secret_access_key has quotes"},
+        {"AWS_ACCESS_KEY_ID=", "aws_session_token=\342\200\234T\342\200\235",
+         "aws_session_token has quotes"},
+        {"AWS_ENDPOINT_URL=", "endpoint_url=\"https://localhost\"",
+         "endpoint_url has quotes"},
+        {"AWS_REGION=", "region='far'", "region has quotes"},
+        {"AWS_DEFAULT_REGION='far'", "", "AWS_DEFAULT_REGION has quotes"},
+        {"AWS_SECRET_ACCESS_KEY=\"SECRET\"", "",
+         "AWS_SECRET_ACCESS_KEY has quotes"},
+    };
+    char text[100];
+
+    for_each_row (i, cases) {
+        (void)snprintf(text, sizeof(text), "[default]\n%s", cases[i][1]);
+        sim_vfs_put(disk, "config", text_bytes(text));
+        way.variables = VARIABLES(cases[i][0], "AWS_CONFIG_FILE=config");
+        assert_true(reopen("s3://b") < 0 || put("f") < 0);
+        expect_message(cases[i][2]);
+        assert_int_equal(way.n_requests, 0);
+        sim_vfs_remove(disk, "config");
+    }
+
+    /* The variables have the keys, so those in the file do not matter. */
+    sim_vfs_put(disk, "config", text_bytes("[default]\naws_access_key_id='K'"));
+    way.variables = VARIABLES("AWS_CONFIG_FILE=config");
+    assert_int_equal(reopen("s3://b"), 0);
+    assert_int_equal(put("f"), 0);
+}
+
 TEST(test_keys_of_web_identity_are_renewed)
 {
     way.variables = VARIABLES("AWS_ACCESS_KEY_ID=", "AWS_ROLE_ARN=arn:role/a",
