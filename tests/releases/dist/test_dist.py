@@ -163,6 +163,16 @@ class Static(Case):
     def test_arm64(self):
         self.check_programs("arm64")
 
+    def test_units_start_the_programs_of_the_archive(self):
+        for arch in PROCESSORS:
+            top = OWN / arch
+            for name in ("raftexample", "raftexample-backup"):
+                unit = (top / "lib/systemd/system" / (name + ".service")).read_text()
+                self.assertRegex(unit, r"\nExecStart=/usr/local/bin/raftexample\s")
+            self.assertTrue((top / "lib/systemd/system/raftexample-backup.timer").exists())
+            self.assertRegex((top / "lib/sysusers.d/raftexample.conf").read_text(), "^u raftexample ")
+            self.assertIn("RAFTEXAMPLE_MEMBERS", (top / "share/raftexample/settings").read_text())
+
     def test_list_has_what_the_programs_contain(self):
         for arch in PROCESSORS:
             file = DIST / ("%s-linux-%s.tar.gz" % (NAME, arch))
