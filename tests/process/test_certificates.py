@@ -124,6 +124,19 @@ class Certificates(unittest.TestCase):
         verify("certs/node.pem")
         verify("certs/a b/client.pem")
 
+    def test_file_for_browsers(self):
+        """It has the newest certificate, a password, and algorithms that older systems can read."""
+        for _ in range(2):
+            self.run_in_dir(SCRIPT, "certs", "--client", "a b")
+        own = "certs/a b/client."
+        unpack = ("openssl", "pkcs12", "-in", own + "p12", "-info", "-nodes", "-passin")
+        shown = self.run_in_dir(*unpack, "file:" + own + "password")
+        for ending in ("pem", "key"):
+            self.assertIn(self.run_in_dir("cat", own + ending), shown)
+        self.assertIn("MAC: sha1", shown)
+        self.assertEqual(shown.count("pbeWithSHA1And3-KeyTripleDES-CBC"), 2)
+        self.run_in_dir(*unpack, "pass:", status=1)
+
     def test_client(self):
         self.run_in_dir(SCRIPT, "certs")
         member = self.read("certs/node.pem")

@@ -42,8 +42,9 @@ def high_pipe():
 
 
 class Browser:
-    def __init__(self, width=1200, height=900, flags=()):
-        self.profile = tempfile.mkdtemp(prefix="raftexample-browser-")
+    def __init__(self, width=1200, height=900, flags=(), profile=None):
+        """`profile` is a directory that you have prepared. It is also HOME, and is deleted at the end."""
+        self.profile = profile or tempfile.mkdtemp(prefix="raftexample-browser-")
         their_in, self.out = high_pipe()
         self.input, their_out = high_pipe()
         self.data = b""
