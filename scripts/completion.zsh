@@ -1,10 +1,14 @@
 #compdef raftexample raftexample-dump
-# Completion for zsh. Commands and flags, with their descriptions, are taken from --help.
+# Completion for zsh. Commands and flags, with their descriptions, are taken from the help.
 
 local -a command lines choices
 (( CURRENT > 2 )) && [[ $words[2] == [a-z]* ]] && command=($words[2])
 (( CURRENT > 3 )) && [[ $command == member ]] && command+=($words[3])
-lines=(${(f)"$($words[1] $command --help 2>&1)"})
+if (( $#command == 0 )) && [[ $words[1] != *-dump ]]; then
+    lines=(${(f)"$($words[1] help commands 2>/dev/null; $words[1] help flags)"})
+else
+    lines=(${(f)"$($words[1] $command --help 2>&1)"})
+fi
 if [[ $PREFIX == -* ]]; then
     choices=(${(f)"$(print -l -- $lines | sed -nE 's/^  (--[a-z-]+)( [^ ]+)?  +/\1:/p')"})
 elif (( CURRENT == 2 )); then

@@ -5,13 +5,39 @@
 /* Column at which the descriptions of commands and of their flags begin. */
 #define HELP_COLUMN 20
 
+#define SCREEN_WIDTH 80
+
+void help_put_names(struct buf *out)
+{
+    size_t line = 0; /* where the current line begins in `out` */
+
+    for (const struct cli_command *c = cli_commands; c->name != NULL; c++) {
+        bool is_last = c[1].name == NULL || c[1].heading != NULL;
+        size_t width = out->len - line + strlen(" ,") + strlen(c->name);
+
+        if (c->heading != NULL) {
+            (void)buf_printf(out, "%s:", c->heading);
+        }
+        if (c->heading != NULL || width > SCREEN_WIDTH) {
+            line = out->len + 1;
+            (void)buf_append_str(out, "\n ");
+        }
+        (void)buf_printf(out, " %s%s", c->name, is_last ? "\n" : ",");
+    }
+    (void)buf_append_str(
+        out, "\nraftexample help commands    says what each command does\n"
+             "raftexample COMMAND --help   shows an example and the flags of a "
+             "command\n");
+}
+
 void help_put_list(struct buf *out, const char *group)
 {
     size_t len = group == NULL ? 0 : strlen(group);
 
     for (const struct cli_command *c = cli_commands; c->name != NULL; c++) {
         if (group == NULL && c->heading != NULL) {
-            (void)buf_printf(out, "\n%s:\n", c->heading);
+            (void)buf_printf(out, "%s%s:\n", c == cli_commands ? "" : "\n",
+                             c->heading);
         }
         if (group == NULL ||
             (strncmp(c->name, group, len) == 0 && c->name[len] == ' ')) {

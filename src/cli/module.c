@@ -316,6 +316,8 @@ static int run(int argc, char **argv)
         status = run_command(c, argc, argv, &help);
     } else if (is_group && (argc == 2 || argv[2][0] == '-')) {
         help_put_list(&help, argv[1]);
+    } else if (wants_help && strcmp(argv[1], "commands") == 0) {
+        help_put_list(&help, NULL);
     } else {
         report_unknown(argc, argv, is_group);
         status = 2;
@@ -325,9 +327,4 @@ static int run(int argc, char **argv)
     return status;
 }
 
-static void put_usage(struct buf *out)
-{
-    help_put_list(out, NULL);
-}
-
-const struct module cli_module = {.usage = put_usage, .run = run};
+const struct module cli_module = {.usage = help_put_names, .run = run};

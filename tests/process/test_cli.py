@@ -20,8 +20,9 @@ def run(*args, env=None, cwd=None):
 
 class Usage(unittest.TestCase):
     def test_help_and_version(self):
-        for flag in ("--help", "-help"):
-            p = run(flag)
+        self.assertEqual(run("-help").stdout, run("--help").stdout)
+        for words in (("help", "flags"), ("flags", "--help")):
+            p = run(*words)
             self.assertEqual(p.returncode, 0)
             for name in ("id", "cluster", "port", "join", "host", "data-dir",
                          "snapshot-count", "snapshot-catchup-entries", "tick-ms",

@@ -1,4 +1,4 @@
-"""What holds for every command. The tests loop over the list in --help, so they also
+"""What holds for every command. The tests loop over `help commands`, so they also
 cover a command that is added later."""
 
 import json
@@ -17,7 +17,7 @@ FLAG = re.compile(r"^  (--[a-z-]+)", re.M)
 
 
 def names():
-    sections = re.findall(r"^Commands.*:\n((?:  .*\n)+)", command("--help"), re.M)
+    sections = re.findall(r"^Commands.*:\n((?:  .*\n)+)", command("help", "commands"), re.M)
     return re.findall(r"^  (\S+(?: \S+)?)  +\w", "".join(sections), re.M)
 
 
@@ -46,7 +46,17 @@ class Help(unittest.TestCase):
                 if name != "etcd":
                     self.assertEqual([line for line in text.splitlines()[1:] if len(line) > 80], [])
                     self.assertEqual(command(*name.split(), "--at", "1", "x", "-h"), text)
-        self.assertEqual([line for line in command("--help").splitlines() if len(line) > 80], [])
+        for topic in ("commands", "flags"):
+            self.assertEqual([line for line in command("help", topic).splitlines() if len(line) > 80], [])
+
+    def test_overview_fits_on_one_screen(self):
+        text = command("--help")
+        self.assertLess(len(text.splitlines()), 24)  # the prompt needs a line, too
+        self.assertLessEqual(max(map(len, text.splitlines())), 80)
+        listed = "".join(re.findall(r"^Commands.*:\n((?:  .*\n)+)", text, re.M))
+        self.assertEqual(re.split(r"[,\s]\s+", listed.strip()), names())
+        for words in ("--members http", "--cluster http", "help commands", "help flags"):
+            self.assertIn(words, text)
 
     def test_man_page(self):
         """The entry of each command names all its own flags, and there is no other entry."""

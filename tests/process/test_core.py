@@ -47,7 +47,7 @@ class Core(unittest.TestCase):
     def test_a_module_that_is_missing_is_named(self):
         """A flag of a missing module must be refused, because it may protect the
         node."""
-        if "--cert " in run("--help").stdout:
+        if "--cert " in run("help", "flags").stdout:
             self.skipTest("this build has all modules")
         for args in (["--cert", "f"], ["--tokens=f"], ["backup", "http://127.0.0.1:1", "f"],
                      ["etcd"]):

@@ -1,14 +1,17 @@
 """A node does not wait for the process that reads its stderr. If that is slow, lines
-are dropped and counted."""
+are dropped and counted. In a log in JSON, every line is an object."""
 
 import fcntl
+import json
 import os
 import re
 import signal
 import subprocess
+import tempfile
 import unittest
 
-from cluster import Cluster, wait_for
+import machines
+from cluster import BINARY, PATIENCE, Cluster, Process, wait_for
 
 F_SETPIPE_SZ = 1031  # the fcntl module has this constant since Python 3.10
 
@@ -143,3 +146,55 @@ class LogOutput(unittest.TestCase):
                     os.readlink("/proc/%d/fd/%d" % (node.proc.pid, fd))
                     .split(":")[0], "pipe" if fd == 2 else "/dev/null")
             self.assertEqual(node.stop(), 0)
+
+
+class JsonLines(unittest.TestCase):
+    def entries(self, text):
+        """Return the level and the message of each line."""
+        return [(line["level"], line["msg"]) for line in map(json.loads, text.splitlines())]
+
+    def test_failed_starts(self):
+        as_json = {"RAFTEXAMPLE_LOG_FORMAT": "json"}
+        with Cluster(1, start=False) as c:
+            for command, env, status, says in (
+                    ([BINARY, "--log-format", "json", "--nonsense"], {}, 2, "no such flag"),
+                    ([BINARY, "--nonsense", "-log-format=json"], {}, 2, "no such flag"),
+                    ([BINARY, "--port", b'"\xff\n\xc3\xa4\xc3'], as_json, 2, '"??\u00e4?" is not a port'),
+                    ([BINARY], {**as_json, "RAFTEXAMPLE_ID": "x", "RAFTEXAMPLE_PROT": "1"}, 2, "RAFTEXAMPLE_ID"),
+                    ([BINARY, "--if-empty", "wait"], as_json, 2, "needs --members"),
+                    (c[1].command(tokens="/none"), as_json, 1, "/none: ")):
+                with self.subTest(command):
+                    p = subprocess.run(command, capture_output=True, text=True, timeout=60 * PATIENCE,
+                                       cwd=c.dir, env=dict(os.environ, **env), check=False)
+                    self.assertEqual((p.returncode, p.stdout), (status, ""))
+                    errors = [text for level, text in self.entries(p.stderr) if level == "error"]
+                    self.assertIn(says, errors[0])
+
+    @unittest.skipIf(machines.missing(("unshare", "nsenter", "ip")), "needs network namespaces")
+    def test_waiting_for_an_address(self):
+        """Without a name, the node cannot find its seat. With one, it cannot listen."""
+        network = machines.Namespace()
+        self.addCleanup(network.close)
+        for flags in ((), ("--name", "a")):
+            with self.subTest(flags), tempfile.TemporaryDirectory() as directory:
+                node = Process(directory + "/log")
+                node.spawn(network.command(BINARY, "--log-format", "json", "--data-dir", directory + "/data",
+                                           "--members", "a=http://192.0.2.1:1,b=http://192.0.2.2:1", *flags))
+                try:
+                    node.wait_said("waiting: ")
+                finally:
+                    node.kill()
+                self.assertIn("info", [level for level, text in self.entries(node.log()) if "waiting: " in text])
+
+    @unittest.skipUnless(os.path.isdir("/proc/self/fd"), "needs /proc")
+    def test_last_words_before_an_abort(self):
+        """We write to the node's stderr as a failed assertion does. Before that comes a line that
+        a full pipe has cut short."""
+        words = 'a.c:1:\tthe "last" words'
+        with Cluster(1, flags={"log_format": "json"}) as c:
+            with open("/proc/%d/fd/2" % c[1].proc.pid, "w") as stderr:
+                stderr.write('{"time":"20\n' + "x" * 5000 + "\n" + words + "\n")
+            c[1].signal(signal.SIGABRT)
+            self.assertEqual(c[1].wait_exit(), -signal.SIGABRT)
+            errors = [text for level, text in self.entries(c[1].log()) if level == "error"]
+            self.assertEqual(errors, ["x" * 2048, words])

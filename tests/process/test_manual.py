@@ -1,4 +1,4 @@
-"""The manual pages and the completion contain exactly the flags of --help. The Debian
+"""The manual pages and the completion contain exactly the flags of the help. The Debian
 package has the version of the program."""
 
 import os
@@ -18,7 +18,8 @@ def output(*command, **kw):
 
 
 def flags_of(program):
-    return set(re.findall(r"--[a-z][a-z-]*", output(program, "--help")))
+    words = ("help", "flags") if program == BINARY else ("--help",)
+    return set(re.findall(r"--[a-z][a-z-]*", output(program, *words)))
 
 
 def described(page):

@@ -1,5 +1,5 @@
 """An error about a setting goes to a log, so it must not repeat a secret in that setting.
-The tests take the flags from --help, so they also cover one that is added later."""
+The tests take the flags from the help, so they also cover one that is added later."""
 
 import base64
 import os
@@ -32,7 +32,7 @@ class MisplacedSecrets(unittest.TestCase):
 
     def refused_by_all(self, kind, value, why):
         """Give the value to each flag that takes this kind, and to its variable."""
-        flags = re.findall(r"^  --([a-z-]+) \S*%s" % kind, run("--help").stdout, re.M)
+        flags = re.findall(r"^  --([a-z-]+) \S*%s" % kind, run("help", "flags").stdout, re.M)
         self.assertTrue(flags)
         for flag in flags:
             self.refused(why, "--%s=%s" % (flag, value))
@@ -66,7 +66,7 @@ class MisplacedSecrets(unittest.TestCase):
     def test_password_that_is_split_or_cut(self):
         for rest in (",more", "x" * 300, "x" * 900):
             url = URL.replace("@", rest + "@")
-            self.refused_by_all("URL", url, "--help")
+            self.refused_by_all("URL", url, "help flags")
             self.refused("***", "ls", url)
             self.refused("***", "etcd", "--listen-client-urls", url)
             self.refused("***", "etcd", "--name=a", "--initial-cluster", "a=" + url)

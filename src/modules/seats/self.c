@@ -9,6 +9,7 @@
 #include "src/base/alloc.h"
 #include "src/os/vfs.h"
 #include "src/seats/directory.h"
+#include "src/server/log_output.h"
 #include "src/server/notify.h"
 
 /* The address of a machine's own names in /etc/hosts of Debian and Ubuntu. */
@@ -205,13 +206,19 @@ static int look(const struct seating *g, char url[ADDR_URL_MAX],
         g->list.items[0].name);
 }
 
+/* Sleep, and say why once a minute. Names and addresses are often a little late
+ * while a machine boots, so the first line is no warning. */
 static void wait_a_second(const struct errmsg *em)
 {
     static unsigned n_seconds;
 
     server_begin_start();
+    if (n_seconds == 0) {
+        log_info(log_output_logger(), "waiting: %s", em->text);
+    } else if (n_seconds % 60 == 0) {
+        log_warn(log_output_logger(), "still waiting: %s", em->text);
+    }
     if (n_seconds++ % 60 == 0) {
-        (void)fprintf(stderr, "raftexample: waiting: %s\n", em->text);
         notify_status(em->text);
         notify_ready();
     }
