@@ -337,7 +337,13 @@ function withoutChange(before, after, present) {
  * is still as in `present`, so it does what the label of the button states. */
 async function undoShown() {
     const {key, compared: {before, after, present}} = chosen;
-    const write = (value) => change(key, () => writeIf(key, present, value), present, value === undefined ? 'Deleted.' : 'Restored only this key.');
+    const write = (value) => change(key, async () => {
+        const revision = await writeIf(key, present, value);
+        if (revision > 0 && past !== null && chosen?.key === key) {
+            await backToNow(); /* the past does not show the result */
+        }
+        return revision;
+    }, present, value === undefined ? 'Deleted.' : 'Restored only this key.');
 
     if (present?.value === after?.value) {
         await write(before?.value);
@@ -346,7 +352,7 @@ async function undoShown() {
     const texts = [before, after, present].map((pair) => (pair === undefined ? null : textOf(pair.value)));
     const value = texts.includes(null) ? null : withoutChange(...texts);
     if (value === null) {
-        confirmFirst('The same lines have changed again since. Restore the whole value from before this change?',
+        confirmFirst('Restore the whole value?', 'The same lines have changed again since, so the later changes will be lost, too.',
                      previewList([{key, then: before?.value, today: present?.value}]),
                      capital(effectText([{then: before, today: present}])), () => write(before?.value));
     } else {

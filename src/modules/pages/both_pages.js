@@ -6,6 +6,22 @@ const sleep = (ms) => new Promise((done) => { setTimeout(done, ms); });
 const count = (n) => Math.round(n).toLocaleString('en');
 const rounded = (n) => (n < 10 ? n.toFixed(1) : count(n));
 const plural = (n, word) => `${count(n)} ${word}${n === 1 ? '' : 's'}`;
+const capital = (text) => text.replace(/^./, (first) => first.toUpperCase());
+
+/* Returns a size such as "25.7 MiB", as `raftexample status` prints it (size_text.c). */
+function sizeText(bytes) {
+    const units = ['KiB', 'MiB', 'GiB', 'TiB'];
+    let amount = bytes / 1024;
+
+    if (bytes < 1024) {
+        return `${bytes} ${bytes === 1 ? 'byte' : 'bytes'}`;
+    }
+    while (amount >= 1000 && units.length > 1) {
+        amount /= 1024;
+        units.shift();
+    }
+    return `${amount.toFixed(1)} ${units[0]}`;
+}
 
 function make(name, className = '', ...content) {
     const element = document.createElement(name);
@@ -30,6 +46,13 @@ function setText(element, text) {
     }
 }
 
+/* Replaces the children only if they differ, so that the focus and the selection remain. */
+function setChildren(parent, children) {
+    if (parent.innerHTML !== children.map((child) => child.outerHTML).join('')) {
+        parent.replaceChildren(...children);
+    }
+}
+
 /* Makes these elements the children of `parent`. Those that are in their place keep the focus. */
 function placeChildren(parent, elements) {
     const kept = new Set(elements);
@@ -42,8 +65,11 @@ function placeChildren(parent, elements) {
     });
 }
 
-const names = new Map(); /* of the members, by id */
-const nameOf = (id) => names.get(id) ?? `Node ${id}`;
+/* We name members as `raftexample status` does: by their names with --members, and otherwise by their
+ * ids. Each node knows the names of all members, so a member keeps its name while it is down. */
+const names = new Map();
+const nameOf = (id) => names.get(id) ?? `Member ${id}`;
+const learnNames = ({members}) => members.filter(({name}) => name).forEach(({id, name}) => names.set(id, name));
 
 /* JavaScript has no numbers for ids up to 2^64 - 1, so large ones are quoted and remain text. The pattern
  * also matches strings, in order to skip the digits in them. */
@@ -53,6 +79,9 @@ const parseStatus = (text) => JSON.parse(text?.replace(/"(?:[^"\\]|\\.)*"|[-\d][
 /* Returns whether a member answers the leader, whose status is `leader`. `recent_active` alone remains
  * true for up to an election timeout after the connection has ended. */
 const answersLeader = (leader, id) => leader?.progress[id]?.recent_active === true && leader.restart?.[id]?.waits_for !== 'connection';
+
+/* Our words for a member that is behind, by its `waits_for` in the field `restart` of the leader. */
+const CATCHING_UP = {snapshot: 'needs a snapshot', entries: 'catching up', vote: 'does not vote yet'};
 
 /* Returns the URL, or null if the text is not a URL for browsers. Texts come from users. */
 function urlOf(text) {
@@ -81,18 +110,28 @@ function clusterName({cluster_name: name}, members) {
 
 /* --- what to change before something fails --- */
 
-/* Returns the warnings in the status of a member. Releases up to 0.5 lack some of the fields. */
-function warningsOf({warnings = [], archive, clocks = {}}) {
-    const lines = [...warnings];
+/* Releases up to 0.7 have each warning as one text, and report some troubles only in other fields. */
+function oldWarningsOf({warnings = [], warning, archive, clocks = {}}) {
+    const causes = [...warning ? [warning] : [], ...warnings];
 
     if (archive?.reason) {
-        lines.push(`the archive is incomplete: ${archive.reason}`);
+        causes.push(`the archive is incomplete: ${archive.reason}`);
     }
     if (Object.values(clocks).some((ahead) => Math.abs(ahead) > 1)) {
-        lines.push('the clock differs from that of another member: check it with timedatectl');
+        causes.push('the clock differs from that of another member');
     }
-    return lines;
+    return causes.map((cause) => ({cause}));
 }
+
+/* Returns the warnings of a member as {code, cause, remedy}. Only the node knows the cause, so we add
+ * no advice of our own. Unless the store is full, the field `warning` has the advice for two voters. */
+function warningsOf(status) {
+    const {warning_details: details, warning, full: isFull} = status;
+
+    return details === undefined ? oldWarningsOf(status) : [...warning && !isFull ? [{cause: warning}] : [], ...details];
+}
+
+const hasWarning = (status, wanted) => status?.warning_details?.some(({code}) => code === wanted) === true;
 
 /* Returns a line for each node of --members that waits, unless one of `members` has its message. */
 const linesOfWaiting = (listed = [], members = []) => listed
@@ -105,17 +144,22 @@ function showWarnings(statuses, more = []) {
     const lists = new Set(statuses.flatMap(({list}) => list?.split(',').sort().join() ?? []));
 
     for (const status of statuses) {
-        for (const text of warningsOf(status)) {
+        for (const {cause, remedy} of warningsOf(status)) {
+            const text = JSON.stringify({cause, remedy});
             reporters.set(text, [...reporters.get(text) ?? [], nameOf(status.id)]);
         }
     }
-    const lines = [...reporters].map(([text, members]) => `${members.join(', ')}: ${text}.`);
-    if (lists.size > 1) {
-        lines.push('The lists differ: give all machines the same --members, and restart them one at a time.');
+    const items = [...reporters].map(([text, members]) => {
+        const {cause, remedy} = JSON.parse(text);
+        return make('li', '', `${members.join(', ')}: ${cause}.`, ...remedy ? [' ', make('span', 'remedy', `What to do: ${remedy}.`)] : []);
+    });
+    /* While a voter waits for its replacement, a restart of another one would stop the writes. */
+    if (lists.size > 1 && !statuses.some((status) => hasWarning(status, 'replacement_waits'))) {
+        items.push(make('li', '', 'The lists differ: give all machines the same --members, and restart them one at a time.'));
     }
-    lines.push(...more);
-    setText($('warnings'), lines.join('\n'));
-    $('warnings').hidden = lines.length === 0;
+    items.push(...more.map((line) => make('li', '', line)));
+    setChildren($('warnings'), items);
+    $('warnings').hidden = items.length === 0;
 }
 
 /* --- requests to the client port of the node that served the page --- */

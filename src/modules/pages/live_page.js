@@ -1,16 +1,11 @@
-/* The script of live_page.html. */
+/* The last part of the script of live_page.html: asking the members for their status, and showing who
+ * is up. */
 
 const PERIOD_MS = 1000;
 const ANSWER_MS = 2500;   /* time limit for the answer of a member */
 const TURN_MS = 400;      /* how long an update of the page waits for answers */
 const ACTIVE_MS = 2500;   /* longer than the time between two resets of recent_active */
 const ELECTION_MS = 5000; /* by then the followers know whether the leader is down */
-const WINDOW_MS = 120000; /* period that the plots show */
-const ANNOUNCE_MS = 5000; /* between announcements to screen readers */
-const RETRY_MS = 30000;   /* pause after a member had no /metrics */
-const EVENTS_MAX = 100;
-
-const highest = (list, key) => list.reduce((a, b) => (a && a[key] >= b[key] ? a : b), null);
 
 /* --- requests to the members --- */
 
@@ -29,7 +24,7 @@ function newMember(id) {
         url: null,
         role: null,          /* voter, learner or leaving */
         isAwaited: false,    /* a founder that has never run */
-        isCopy: false,       /* a learner that stays without a vote */
+        isCopy: false,       /* it is meant to stay without a vote */
         status: null,        /* its last status */
         answers: false,      /* it answered the last request */
         answeredAt: 0,
@@ -39,9 +34,8 @@ function newMember(id) {
         progress: null,      /* its entry in the leader's status */
         activeAt: -Infinity, /* when the leader last reported it as active */
         condition: null,     /* see conditionOf */
-        histograms: null,    /* from the last /metrics */
-        metricsAfter: 0,     /* when to read /metrics next */
         row: $('member-template').content.firstElementChild.cloneNode(true),
+        raftRow: $('replica-template').content.firstElementChild.cloneNode(true),
     };
 }
 
@@ -67,8 +61,8 @@ async function poll(member) {
     member.isPolled = true;
     try {
         takeStatus(member, parseStatus(await read(base, '/status')));
-        if (member.answers) {
-            await readMetrics(member, base);
+        if (member.answers && member.id === servedBy) {
+            await readMetrics(base);
         }
     } catch {
         member.answers = false;
@@ -79,52 +73,36 @@ async function poll(member) {
 
 /* Takes the answer from the URL of a member. It may be missing, or come from another node. */
 function takeStatus(member, status) {
-    const last = member.status;
-
     member.answers = status?.id === member.id;
-    if (!member.answers) {
-        return;
-    }
-    if (last !== null && status.uptime_seconds < last.uptime_seconds) {
-        member.histograms = null;
-        member.metricsAfter = 0;
-        if (member.condition === 'up') {
-            report('warn', `${nameOf(member.id)} was restarted`);
-        }
-    }
-    member.status = status;
-    member.answeredAt = performance.now();
-    if (status.name) {
-        names.set(member.id, status.name);
+    if (member.answers) {
+        member.status = status;
+        member.answeredAt = performance.now();
     }
 }
 
-async function readMetrics(member, base) {
-    if (performance.now() < member.metricsAfter) {
-        return;
-    }
+async function readMetrics(base) {
     try {
         /* At the client port, /metrics without a query may be a key. */
-        takeMetrics(member, await read(base, '/metrics?page'));
+        takeMetrics(await read(base, '/metrics?page'), performance.now());
     } catch {
-        member.histograms = null;
-        member.metricsAfter = performance.now() + RETRY_MS;
+        /* The plots get a gap. */
     }
 }
 
-/* Takes the members from the status of the node that served the page. No member is
- * known before that. */
-function findMembers(status) {
+/* Takes the first answer of the node that served the page. No member is known before
+ * that. */
+function begin(status) {
     servedBy = status.id;
     members.set(servedBy, newMember(servedBy));
     takeStatus(members.get(servedBy), status);
-    followMembership(status, false);
+    followMembership(status);
+    takeMinutes(status.minutes ?? [], performance.now());
 }
 
 /* Requests the status from each member. Returns whether there is a state to show. */
 async function pollEach() {
     if (members.size === 0) {
-        findMembers(parseStatus(await read(location.origin, '/status')));
+        begin(parseStatus(await read(location.origin, '/status?minutes')));
     }
     await Promise.race([Promise.all([...members.values()].map(poll)), sleep(TURN_MS)]);
     /* Members on this machine answer without a network, too. */
@@ -151,41 +129,30 @@ async function pollRelay() {
     if (cluster === null) {
         return false;
     }
+    /* At the peer port, these two fields are part of the status. */
+    Object.assign(cluster.own, {minutes: cluster.minutes, events: cluster.events});
     if (members.size === 0) {
-        findMembers(cluster.own);
+        begin(cluster.own);
     }
     for (const member of members.values()) {
         takeStatus(member, cluster.statuses.get(String(member.id)));
         member.waitsFor = cluster.waits.get(String(member.id)) ?? '';
     }
     listedNodes = cluster.listed;
-    await readMetrics(members.get(servedBy), root);
+    await readMetrics(root);
     return true;
 }
 
 /* --- evaluating the status of the members --- */
 
-function followMembership(status, isNews) {
+function followMembership(status) {
     const listed = new Set(status.members.map((m) => m.id));
 
-    for (const {id, url, role, name, awaited: isAwaited = false, copy: isCopy = false} of status.members) {
-        const member = members.get(id) ?? newMember(id);
-
-        names.set(id, name ?? nameOf(id));
-        if (isNews && !members.has(id)) {
-            report('change', `${nameOf(id)} was added as a ${isCopy ? 'copy without a vote' : role}`);
-        } else if (isNews && member.role === 'learner' && role === 'voter') {
-            report('change', `${nameOf(id)} became a voter`);
-        }
-        Object.assign(member, {url, role, isAwaited, isCopy});
-        members.set(id, member);
+    learnNames(status);
+    for (const {id, url, role, awaited: isAwaited = false, copy: isCopy = false} of status.members) {
+        members.set(id, Object.assign(members.get(id) ?? newMember(id), {url, role, isAwaited, isCopy}));
     }
-    for (const id of [...members.keys()].filter((known) => !listed.has(known))) {
-        members.delete(id);
-        if (isNews) {
-            report('change', `${nameOf(id)} was removed`);
-        }
-    }
+    [...members.keys()].filter((id) => !listed.has(id)).forEach((id) => members.delete(id));
 }
 
 /* Returns the member that reports itself as leader. If there is none, returns the
@@ -247,185 +214,21 @@ function clusterState(now) {
     const latest = highest(answers, 'applied');
 
     if (latest !== null) {
-        followMembership(latest, true);
+        followMembership(latest);
     }
     const leader = findLeader(answers, now);
     takeProgress(leader, now);
     const all = [...members.values()].sort((a, b) => a.id - b.id);
     for (const member of all) {
-        followCondition(member, conditionOf(member, leader, now));
+        member.condition = conditionOf(member, leader, now);
     }
     const voters = all.filter((m) => m.role === 'voter');
     const nLive = voters.filter(isLive).length;
     const majority = Math.floor(voters.length / 2) + 1;
     const down = all.filter((m) => m.condition === 'down');
     const isPartial = leader !== null && all.some((m) => m.condition === 'unknown');
-    return {all, leader, latest, down, voters, nLive, majority, isPartial,
+    return {all, answers, leader, latest, down, voters, nLive, majority, isPartial,
             hasMajority: nLive >= majority || isPartial};
-}
-
-/* --- list of events in the cluster --- */
-
-let announced = -Infinity;
-let unannounced = [];
-let leaderSeen = null; /* {id, term} */
-let hadMajority = null;
-
-function report(icon, text) {
-    const now = new Date();
-    const time = Object.assign(make('time', 'muted', now.toLocaleTimeString('en-GB')), {dateTime: now.toISOString()});
-    const image = svg('svg', {class: `icon ${icon}`, 'aria-hidden': true}, svg('use', {href: `#${icon}`}));
-
-    $('events').prepend(make('li', '', time, image, text));
-    $('no-events').hidden = true;
-    $('events').children[EVENTS_MAX]?.remove();
-    unannounced.push(text);
-}
-
-/* Events of a few seconds are read out together, but only the newest ones if there
- * are many. */
-function announce(now) {
-    if (unannounced.length > 0 && now - announced >= ANNOUNCE_MS) {
-        $('announcement').textContent = unannounced.slice(-3).join('. ');
-        unannounced = [];
-        announced = now;
-    }
-}
-
-function followCondition(member, condition) {
-    if (condition === 'down' && member.condition !== null && member.condition !== 'down') {
-        report('bad', `${nameOf(member.id)} does not answer`);
-    } else if (condition === 'up' && member.condition === 'down') {
-        report('good', `${nameOf(member.id)} answers again`);
-    }
-    member.condition = condition;
-}
-
-function followLeader(state, now) {
-    const {leader, latest, hasMajority} = state;
-
-    if (leader !== null && latest !== null) {
-        const term = leader.status?.term ?? latest.term;
-
-        if (leaderSeen !== null && (leaderSeen.id !== leader.id || leaderSeen.term !== term)) {
-            report('leader', `${nameOf(leader.id)} became leader in term ${term}`);
-            marks.push({at: now});
-        }
-        leaderSeen = {id: leader.id, term};
-    }
-    if (hadMajority !== null && hasMajority !== hadMajority) {
-        report(hasMajority ? 'good' : 'bad',
-               hasMajority ? 'A majority answers again' : 'No majority answers');
-    }
-    hadMajority = hasMajority;
-}
-
-/* --- throughput and latency of the cluster --- */
-
-const samples = []; /* from takeSample; null where nothing is known */
-const marks = [];   /* {at}: changes of the leader */
-/* Patterns of their lines in the text format of Prometheus. Streams of etcd's API
- * are left out, because their duration depends on the client. */
-const HISTOGRAMS = {
-    requests: /^(?:raftexample_request_duration|grpc_server_handling)_seconds_bucket\{(?!.*_stream")/,
-    syncs: /^etcd_disk_wal_fsync_duration_seconds_bucket\{/,
-};
-let lastCommit = null; /* {index, at} */
-let recent = {requests: new Map(), syncs: new Map()}; /* since the last sample */
-
-/* Returns the buckets of a histogram: how many values are at most each limit in
- * seconds, added up over all other labels. */
-function parseHistogram(text, lines) {
-    const counts = new Map();
-
-    for (const line of text.split('\n')) {
-        const match = lines.test(line) && line.match(/[{,]le="([^"]+)".*\} (\S+)/);
-
-        if (match) {
-            const limit = match[1] === '+Inf' ? Infinity : Number(match[1]);
-            counts.set(limit, (counts.get(limit) ?? 0) + Number(match[2]));
-        }
-    }
-    return counts;
-}
-
-function takeMetrics(member, text) {
-    const last = member.histograms;
-
-    member.histograms = {};
-    for (const [key, lines] of Object.entries(HISTOGRAMS)) {
-        const counts = parseHistogram(text, lines);
-
-        member.histograms[key] = counts;
-        for (const [limit, n] of last === null ? [] : counts) {
-            const grown = n - (last[key].get(limit) ?? 0);
-            recent[key].set(limit, (recent[key].get(limit) ?? 0) + grown);
-        }
-    }
-}
-
-/* Returns a quantile in ms, interpolated within its bucket, or null if there are no
- * values. */
-function quantile(counts, q) {
-    const buckets = [...counts].sort((a, b) => a[0] - b[0]);
-    const wanted = q * (buckets.at(-1)?.[1] ?? 0);
-    let [low, below] = [0, 0];
-
-    if (wanted === 0) {
-        return null;
-    }
-    for (const [limit, n] of buckets) {
-        if (n >= wanted) {
-            const part = (wanted - below) / (n - below);
-            return 1000 * (limit === Infinity ? low : low + part * (limit - low));
-        }
-        [low, below] = [limit, n];
-    }
-    return null;
-}
-
-function commitRate() {
-    const answering = [...members.values()].filter((m) => m.answers);
-    const commits = answering.map((m) => ({index: m.status.commit, at: m.answeredAt}));
-    const commit = highest(commits, 'index');
-    const last = lastCommit;
-
-    lastCommit = commit;
-    if (commit === null || last === null || commit.at <= last.at) {
-        return null;
-    }
-    return Math.max(0, commit.index - last.index) * 1000 / (commit.at - last.at);
-}
-
-function requestRate(ms) {
-    const n = recent.requests.get(Infinity);
-
-    return n === undefined ? null : n * 1000 / ms;
-}
-
-function takeSample(now) {
-    const last = samples.at(-1);
-
-    /* Leave a gap in the plots after a pause. */
-    if (last !== undefined && now - last.at > 4 * PERIOD_MS) {
-        samples.push({at: now - PERIOD_MS, rate: null, requests: null, median: null, slow: null, sync: null});
-        lastCommit = null;
-        recent = {requests: new Map(), syncs: new Map()};
-    }
-    samples.push({
-        at: now,
-        rate: commitRate(),
-        requests: requestRate(now - (samples.at(-1)?.at ?? 0)),
-        median: quantile(recent.requests, 0.5),
-        slow: quantile(recent.requests, 0.99),
-        sync: quantile(recent.syncs, 0.99),
-    });
-    recent = {requests: new Map(), syncs: new Map()};
-    for (const list of [samples, marks]) {
-        while (list.length > 0 && now - list[0].at > WINDOW_MS) {
-            list.shift();
-        }
-    }
 }
 
 /* --- summary of the state of the cluster --- */
@@ -470,7 +273,7 @@ function verdictOf(state) {
                 `${leads}Open its page, which shows all members, at its ${isApart ? 'port of --listen-metrics' : 'URL'}.`];
     }
     const isFull = all.some((m) => m.answers && m.status.full);
-    const safety = safetyOf(state) + (isFull ? ' Writes that need memory are refused: delete some keys, or raise --max-data.' : '');
+    const safety = safetyOf(state) + (isFull ? ' Writes that need memory are refused.' : '');
     if (down.length > 0) {
         return ['warn', down.length === 1 ? `${nameOf(down[0].id)} ${down[0].waitsFor ? 'is waiting' : 'does not answer'}`
                                           : `${down.length} of ${all.length} members do not answer`,
@@ -485,7 +288,7 @@ function verdictOf(state) {
         return ['warn', `${nameOf(ill.id)} is not healthy`, `${leads}${nameOf(ill.id)}: ${ill.status.reason}.`];
     }
     if (latest.warning && !latest.full) {
-        return ['warn', 'Only two voters', `${leads}Writes stop if either of the two fails: add a third member, or keep one as a copy without a vote.`];
+        return ['warn', 'Only two voters', `${leads}Writes stop if either of the two fails.`];
     }
     const up = all.length === 1 ? 'The only member is up' : `All ${all.length} members are up`;
     return isFull ? ['bad', `${up}, with no room for more keys`, leads + safety] : ['good', up, leads + safety];
@@ -511,7 +314,7 @@ function showSummary(state) {
     if (latest !== null) {
         setText($('name'), clusterName(latest, state.all));
         const build = latest.build ? ` (${latest.build})` : '';
-        setText($('cluster'), `${latest.version}${build} · ${plural(latest.keys, 'key')}` +
+        setText($('cluster'), `${latest.version}${build}` +
                 (latest.cluster === '' ? '' : ` · cluster ${latest.cluster.slice(0, 8)}`));
     }
     if (latest !== null && !isRelayed) {
@@ -521,24 +324,10 @@ function showSummary(state) {
         $('keys').href = url ?? '';
     }
     showVerdict(verdictOf(state));
-    showWarnings(state.all.filter((m) => m.answers).map((m) => m.status), linesOfWaiting(listedNodes, state.all));
+    showWarnings(state.answers, linesOfWaiting(listedNodes, state.all));
 }
 
 /* --- table of the members --- */
-
-/* Returns the ends of a member's log. The last index comes from the leader if
- * possible, so that both are from the same moment, and load does not look like lag.
- * `match` is 0 until a new leader has an answer from the member. */
-function logOf(member, leader) {
-    const {first_index: first = 1, snapshot_index: snapshot = 0, commit, last_index: own} = member.status ?? {};
-    const isFromLeader = member !== leader && leader?.answers;
-    const last = (isFromLeader && member.progress?.match) || own;
-
-    if (last === undefined) {
-        return null;
-    }
-    return {first, snapshot, commit: Math.min(commit ?? last, last), last};
-}
 
 function roleOf(member, leader) {
     const {condition, status, role} = member;
@@ -553,68 +342,42 @@ function roleOf(member, leader) {
         return ['unknown', condition === 'unknown' ? 'Unknown' : 'Not started'];
     }
     if (role === 'learner') {
-        return ['learner', member.isCopy ? 'Copy without a vote' : 'Learner'];
+        return ['learner', 'Copy'];
     }
     if (condition === 'hidden' || role === 'leaving') {
         return ['unknown', role === 'leaving' ? 'Leaving' : 'Up'];
     }
-    return status.role === 'follower' ? ['follower', 'Follower'] : ['candidate', 'Candidate'];
+    return [status.role === 'follower' ? 'follower' : 'candidate', 'Voter'];
+}
+
+/* Returns what a healthy member lacks, or whether it may be restarted. Only the leader knows that. */
+function readinessOf({id, role, isCopy}, leader) {
+    const {safe, waits_for: lacks} = (leader?.answers && leader.status.restart?.[id]) || {};
+
+    if (role === 'learner') {
+        return CATCHING_UP[lacks] ?? (isCopy ? 'up, without a vote' : 'catching up');
+    }
+    return CATCHING_UP[lacks] ?? (safe === true ? 'up, safe to restart' : safe === false ? 'up, do not restart' : 'up');
 }
 
 function noteOf(member, leader) {
     switch (member.condition) {
     case 'up':
-        return `term ${member.status.term}` +
-               (member.status.healthy === false ? `, ${member.status.reason}` : '');
+        return member.status.healthy === false ? member.status.reason : readinessOf(member, leader);
     case 'hidden':
         return member === leader ? 'reported by other members' : 'answers only the leader';
     case 'awaited':
         return 'has not started yet';
     case 'down':
         return member.status === null ? 'does not answer the leader'
-                                      : `for ${duration(performance.now() - member.answeredAt)}`;
+                                      : `for ${ageText((performance.now() - member.answeredAt) / 1000)}`;
     }
     return 'not reached yet';
 }
 
-function duration(ms) {
-    const s = Math.round(ms / 1000);
-
-    return s < 120 ? `${s} s` : s < 7200 ? `${Math.floor(s / 60)} min` : `${Math.floor(s / 3600)} h`;
-}
-
-function behindOf(member, leader) {
-    const log = logOf(member, leader);
-
-    if (member === leader || !leader?.answers || log === null) {
-        return '';
-    }
-    const lag = Math.max(0, leader.status.last_index - log.last);
-    if (log.last + 1 < leader.status.first_index) {
-        return 'needs a snapshot';
-    }
-    return lag > 0 ? `${count(lag)} behind` : isLive(member) ? 'up to date' : '';
-}
-
-function showLog({row, status}, log, {low, high}) {
-    const place = (index) => 100 * Math.min(1, Math.max(0, (index - low) / (high - low || 1)));
-    const {first, snapshot, commit, last} = log;
-    const ends = [first - 1, snapshot, commit, last].map(place);
-
-    row.querySelectorAll('.bar i').forEach((part, i) => {
-        part.hidden = ends[i] >= ends[i + 1];
-        part.style.right = `${100 - ends[i + 1]}%`;
-        part.style.width = `${ends[i + 1] - ends[i]}%`;
-    });
-    row.querySelectorAll('.indexes b').forEach((b, i) => {
-        setText(b, status === null && i < 2 ? '–' : count([snapshot, commit, last][i]));
-    });
-}
-
-function showMember(member, leader, scale) {
+function showMember(member, leader) {
     const {row} = member;
     const [icon, role] = roleOf(member, leader);
-    const log = logOf(member, leader);
     const link = row.querySelector('a');
 
     setText(row.querySelector('h3'), nameOf(member.id));
@@ -626,129 +389,39 @@ function showMember(member, leader, scale) {
         part.classList.toggle('bad', icon === 'down');
     }
     setText(row.querySelector('.role'), role);
-    setText(row.querySelector('.term'), member.waitsFor || noteOf(member, leader));
-    setText(row.querySelector('.behind'), behindOf(member, leader));
+    setText(row.querySelector('.note'), member.waitsFor || noteOf(member, leader));
     setText(link, member.url?.replace(/^http:\/\//, '') ?? 'no URL');
     if (urlOf(member.url) !== null && !isRelayed) {
         link.href = member.url;
     }
-    row.querySelector('.log').hidden = log === null;
-    if (log !== null) {
-        showLog(member, log, scale);
-    }
 }
 
-/* Use one scale for all bars, which makes a lag visible. */
 function showMembers({all, leader}) {
-    const live = all.filter((m) => m.answers);
-    const logs = (live.length > 0 ? live : all).map((m) => logOf(m, leader)).filter(Boolean);
-    const scale = {
-        low: Math.min(...logs.map((l) => l.first - 1)),
-        high: Math.max(...logs.map((l) => l.last)),
-    };
-
-    all.forEach((member) => showMember(member, leader, scale));
+    all.forEach((member) => showMember(member, leader));
     placeChildren($('members'), all.map(({row}) => row));
 }
-
-/* --- plots of activity --- */
-
-/* A scale has the values of its grid, and a function that returns the place of a
- * value, from 0 to 1. */
-
-/* Returns a scale from 0 to the next of 10, 20, 50, 100, ... */
-function linearScale(most) {
-    const power = 10 ** Math.floor(Math.log10(Math.max(most, 10)));
-    const top = power * [1, 2, 5, 10].find((step) => step * power >= most);
-
-    return {grid: [0, top / 2, top], place: (value) => value / top};
-}
-
-/* Returns a scale from 0.1 up with one step for each power of ten, because the
- * slowest requests take many times as long as most. */
-function powerScale(most) {
-    const n = Math.max(2, 1 + Math.ceil(Math.log10(most)));
-    const grid = Array.from({length: n + 1}, (_, i) => 10 ** i / 10);
-
-    return {grid, place: (value) => Math.max(0, 1 + Math.log10(value)) / n};
-}
-
-/* Returns the path of the samples. It begins anew after each gap. */
-const pathOf = (key, x, y) => samples.map((sample, i) => (sample[key] === null ? ''
-    : `${i === 0 || samples[i - 1][key] === null ? 'M' : 'L'}${x(sample.at).toFixed(1)},${y(sample[key]).toFixed(1)}`)).join('');
-
-/* Draws a plot. `lines` are pairs of a key and a class. Returns the highest value. */
-function plot(element, lines, scaleOf, now) {
-    const [width, height] = [element.clientWidth, element.clientHeight - 16];
-    const most = Math.max(...samples.flatMap((s) => lines.map(([key]) => s[key] ?? 0)));
-    const {grid, place} = scaleOf(most);
-    const x = (at) => width * (1 - (now - at) / WINDOW_MS);
-    const y = (value) => height * (1 - place(value));
-    const drawn = lines.filter(([key]) => samples.some((s) => s[key] !== null));
-
-    element.replaceChildren(
-        ...grid.map((value) => svg('line', {class: 'grid', x1: 0, x2: width, y1: y(value), y2: y(value)})),
-        ...grid.slice(1).map((value) => svg('text', {x: 0, y: y(value) - 4}, value.toLocaleString('en'))),
-        svg('text', {x: 0, y: height + 14}, '2 minutes ago'),
-        svg('text', {x: width, y: height + 14, 'text-anchor': 'end'}, 'now'),
-        ...marks.map(({at}) => svg('line', {class: 'mark', x1: x(at), x2: x(at), y1: 0, y2: height})),
-        ...drawn.map(([key, style]) => svg('path', {class: style, d: pathOf(key, x, y)})));
-    return most;
-}
-
-const milliseconds = (ms) => (ms === null ? '–' : rounded(ms));
-
-function showRate(now) {
-    const {rate, requests} = samples.at(-1);
-    const most = plot($('rate-plot'), [['requests', 'second'], ['rate', 'first']], linearScale, now);
-    const text = rate === null ? '–' : count(rate);
-
-    setText($('rate'), text);
-    $('marks-key').hidden = marks.length === 0;
-    $('requests-key').hidden = samples.every((s) => s.requests === null);
-    $('rate-plot').setAttribute('aria-label',
-        `Per second: ${text} log entries` + (requests === null ? '' : `, ${count(requests)} requests`) +
-        `; at most ${count(most)} in the last two minutes`);
-}
-
-function showLatency(now) {
-    const {median, slow} = samples.at(-1);
-    const hasAny = samples.some((s) => s.median !== null || s.sync !== null);
-
-    $('has-latency').hidden = !hasAny;
-    $('no-latency').hidden = hasAny;
-    if (!hasAny) {
-        return;
-    }
-    const most = plot($('latency-plot'), [['sync', 'third'], ['slow', 'second'], ['median', 'first']],
-                      powerScale, now);
-    setText($('latency'), milliseconds(median));
-    $('latency-plot').setAttribute('aria-label',
-        `Latency in milliseconds: median ${milliseconds(median)}, 99th percentile ${milliseconds(slow)}; ` +
-        `at most ${milliseconds(most)} in the last two minutes`);
-}
-
-/* Adapt the plots to the size of the window, also while the page is paused. */
-new ResizeObserver(() => {
-    if (samples.length > 0) {
-        showRate(samples.at(-1).at);
-        showLatency(samples.at(-1).at);
-    }
-}).observe(document.querySelector('.plots'));
 
 /* --- loop that updates the page --- */
 
 function show() {
     const now = performance.now();
     const state = clusterState(now);
+    /* A node forgets its events when it restarts, so we ask the one that has run longest. */
+    const witness = highest(state.answers.filter(({events}) => events !== undefined), 'uptime_seconds');
 
-    followLeader(state, now);
-    takeSample(now);
     showSummary(state);
     showMembers(state);
-    showRate(now);
-    showLatency(now);
-    announce(now);
+    if (state.latest !== null) {
+        showStore(state.latest);
+        showProtection(state.answers, state.all.length);
+    }
+    if (witness !== null) {
+        showEvents(witness, now);
+        markLeaders(witness.events, now);
+    }
+    document.querySelectorAll('.whose').forEach((part) => setText(part, nameOf(servedBy)));
+    showPlots(now);
+    showRaft(state);
     shownAt = new Date();
 }
 
@@ -769,7 +442,6 @@ async function update() {
 
 if (isRelayed) {
     Object.assign($('keys'), {hidden: false, href: `./${location.hash}`});
-    document.querySelectorAll('.whose').forEach((part) => setText(part, ' to this node'));
 }
 $('pause').addEventListener('click', () => {
     isPaused = !isPaused;
@@ -777,7 +449,6 @@ $('pause').addEventListener('click', () => {
     followActivity();
 });
 document.addEventListener('visibilitychange', followActivity);
-setText($('no-events'), `Nothing has changed since ${new Date().toLocaleTimeString('en-GB')}, when this page was opened.`);
 for (;;) {
     const begun = performance.now();
 

@@ -29,6 +29,8 @@ class Proxy(http.server.BaseHTTPRequestHandler):
         self.send_response(answer.status)
         self.send_header("Content-Type", answer.getheader("Content-Type"))
         self.send_header("X-Revision", answer.getheader("X-Revision", ""))
+        if answer.status == 401:
+            self.send_header("WWW-Authenticate", answer.getheader("WWW-Authenticate"))
         self.send_header("Connection", "close")
         for name, value in fields:
             self.send_header(name, value)

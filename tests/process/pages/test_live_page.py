@@ -11,9 +11,10 @@ import unittest
 import browser
 import clock
 from clock import TimedCluster
-from cluster import Cluster, free_port, http, wait_for
+from cluster import BINARY, Cluster, free_port, http, wait_for
 from keys_page import Page
 from test_commands import client_url, command
+from test_lost_disks import data_of, start, wait_ready
 
 prepare = clock.prepare
 
@@ -104,17 +105,17 @@ class Shown(unittest.TestCase):
         first = c.wait_leader()
         others = c.followers()
         self.browser.open(first.url + "/")
-        self.wait_roles({first.id: "Leader", others[0].id: "Follower",
-                         others[1].id: "Follower"})
+        self.wait_roles({first.id: "Leader", others[0].id: "Voter",
+                         others[1].id: "Voter"})
         self.wait_text("#verdict", "All 3 members are up")
 
         # Kill the node that served the page. The page continues with the other nodes.
         first.kill()
         second = c.wait_leader()
         third = next(n for n in others if n is not second)
-        self.wait_roles({first.id: "Down", second.id: "Leader", third.id: "Follower"})
-        self.wait_text("#verdict", "raftexample%d does not answer" % first.id)
-        self.wait_text("#events", "raftexample%d became leader" % second.id)
+        self.wait_roles({first.id: "Down", second.id: "Leader", third.id: "Voter"})
+        self.wait_text("#verdict", "Member %d does not answer" % first.id)
+        self.wait_text("#events", "Member %d leads" % second.id)
 
         third.kill()
         with c.hurried():
@@ -122,7 +123,7 @@ class Shown(unittest.TestCase):
         first.start()
         third.start()
         self.wait_text("#verdict", "All 3 members are up")
-        self.wait_text("#events", "raftexample%d answers again" % first.id)
+        self.wait_text("#events", "Member %d is back" % first.id)
 
     def test_members_come_and_go(self):
         c = self.cluster
@@ -132,7 +133,7 @@ class Shown(unittest.TestCase):
         self.assertEqual(c[1].http("POST", "/4", new.url).status, 204)
         new.start()
         self.wait_text("#verdict", "All 4 members are up")
-        self.wait_text("#events", "Node 4 was added")
+        self.wait_text("#events", "Member 4 was added")
         self.assertEqual(c[1].http("DELETE", "/4").status, 204)
         self.wait_text("#events", "4 was removed")
         self.assertNotIn(4, self.roles())
@@ -146,8 +147,8 @@ class Shown(unittest.TestCase):
         self.wait_text("#verdict", "All 3 members are up")
         self.assertEqual(c[1].http("POST", "/%d" % big,
                                    "http://127.0.0.1:%d" % free_port()).status, 204)
-        self.wait_text("#verdict", "Node %d has not started yet" % big)
-        self.assertEqual(self.roles()[big], "Learner")
+        self.wait_text("#verdict", "Member %d has not started yet" % big)
+        self.assertEqual(self.roles()[big], "Copy")
 
     def test_paused(self):
         self.browser.open(self.cluster[1].url + "/")
@@ -174,19 +175,22 @@ class Shown(unittest.TestCase):
         self.wait_text("title", "All 3 members are up")
 
     def test_browser_without_a_network(self):
-        """A browser without a network is not reported as an event of the cluster, even if
+        """A browser without a network is not reported as a fault of the cluster, even if
         the first answers afterwards come too late for an update of the page."""
         def set_offline(is_offline):
             self.browser.call("Network.emulateNetworkConditions", offline=is_offline,
                               latency=500, downloadThroughput=-1, uploadThroughput=-1)
         self.browser.open(self.cluster[1].url + "/")
         self.wait_text("#verdict", "All 3 members are up")
+        self.browser.run("""window.verdicts = [];
+            new MutationObserver(([{target}]) => verdicts.push(target.textContent))
+                .observe(document.querySelector('#verdict'), {childList: true})""")
         self.browser.call("Network.enable")
         set_offline(True)
         self.wait_text("#verdict", "This browser is offline")
         set_offline(False)
         self.wait_text("#verdict", "All 3 members are up")
-        self.assertEqual(self.browser.run("document.querySelector('#events').textContent"), "")
+        self.assertEqual(self.browser.run("window.verdicts.filter((text) => !/All 3|offline/.test(text))"), [])
 
 
 @unittest.skipIf(browser.PROGRAM is None, "what a browser shows: there is no Chromium")
@@ -198,7 +202,7 @@ class Sentences(unittest.TestCase):
             b.before_page("""
                 const ask = window.fetch;
                 window.fetch = (url, options) => {
-                    return String(url).endsWith('/status') ? Promise.resolve(new Response(JSON.stringify(window.own)))
+                    return String(url).includes('/status') ? Promise.resolve(new Response(JSON.stringify(window.own)))
                         : ask(url, options);
                 };
                 window.own = {id: 1, role: 'leader', leader: 1, term: 2, commit: 9, applied: 9, first_index: 1, last_index: 9,
@@ -210,23 +214,36 @@ class Sentences(unittest.TestCase):
                     ({"spare_voters": 2}, "The only member is up", "Writes continue if 2 voters fail."),
                     ({"spare_voters": 0}, "The only member is up", "Writes stop if a voter fails now."),
                     ({"full": True}, "The only member is up, with no room for more keys",
-                     "Writes stop if a voter fails now. Writes that need memory are refused: delete some keys, "
-                     "or raise --max-data."),
-                    ({"full": False, "healthy": False, "reason": "the disk is slow"}, "Node 1 is not healthy",
-                     "Node 1: the disk is slow."),
+                     "Writes stop if a voter fails now. Writes that need memory are refused."),
+                    ({"full": False, "healthy": False, "reason": "the disk is slow"}, "Member 1 is not healthy",
+                     "Member 1: the disk is slow."),
                     ({"healthy": True, "warning": "two voters"}, "Only two voters",
-                     "Writes stop if either of the two fails: add a third member, or keep one as a copy without "
-                     "a vote.")):
+                     "Writes stop if either of the two fails.")):
                 with self.subTest(detail):
                     b.run("Object.assign(window.own, %s)" % json.dumps(status))
                     wait_for(lambda: (b.run("document.querySelector('#verdict')?.textContent"),
                                       b.run("document.querySelector('#detail')?.textContent"))
-                             == (verdict, "Node 1 leads. " + detail), detail)
-            for status, text in (({"warnings": ["the disk is full"]}, "Node 1: the disk is full."),
+                             == (verdict, "Member 1 leads. " + detail), detail)
+            for status, text in (({"warnings": ["the disk is full"]}, "Member 1: the disk is full."),
                                  ({"archive": {"reason": "no space"}}, "is incomplete: no space."),
                                  ({"clocks": {"2": -5}}, "the clock differs")):
                 b.run("Object.assign(window.own, %s)" % json.dumps(status))
                 wait_for(lambda t=text: t in b.run("document.querySelector('#warnings').innerText"), text)
+            # A node that explains its warnings gets no additions from us.
+            b.run("Object.assign(window.own, {warning: '', warning_details: "
+                  "[{code: 'disk_full', cause: 'the disk is full', remedy: 'enlarge it'}]})")
+            wait_for(lambda: b.run("document.querySelector('#warnings').textContent")
+                     == "Member 1: the disk is full. What to do: enlarge it.", "only the warning of the node")
+            times = {"now": 100000, "last_backup": 100000 - 3 * 3600, "archived_until": 99995}
+            for status, selector, text in (
+                    ({"protection": {"now": 9, "last_backup": 0}}, "#protection", "No archive No backup"),
+                    ({"protection": times, "archive": {"ok": True, "encrypted": True}}, "#protection",
+                     "An encrypted archive, complete until 5 seconds ago The last backup was made 3.0 hours ago"),
+                    ({"archive": {"ok": False, "encrypted": False}}, "#archive", "An unencrypted archive that has a problem"),
+                    ({"data_bytes": 900 << 10, "data_limit": 1 << 20}, "#store",
+                     "900.0 KiB of 1.0 MiB 5 keys, 88 % of the limit.")):
+                b.run("delete window.own.archive; Object.assign(window.own, %s)" % json.dumps(status))
+                wait_for(lambda s=selector, t=text: t in " ".join(b.run("document.querySelector('%s').innerText" % s).split()), text)
             # Another member replaces the node that served the page.
             b.run("Object.assign(window.own, {warning: '', members: [...window.own.members,"
                   "{id: 2, url: 'http://10.0.0.2:2380', role: 'voter'}]})")
@@ -248,7 +265,7 @@ class Metrics(unittest.TestCase):
                 node.start(listen_metrics="127.0.0.1:%d" % ports[node.id])
             leader = c.wait_leader()
             for node, selector, text in (
-                    (c.followers()[0], "#detail", "Node %d leads. Open its page, which "
+                    (c.followers()[0], "#detail", "Member %d leads. Open its page, which "
                      "shows all members, at its port of --listen-metrics." % leader.id),
                     (leader, "#verdict", "All 3 members are up")):
                 b.open("http://127.0.0.1:%d/" % ports[node.id])
@@ -270,13 +287,13 @@ class ClientPort(Page):
         self.wait_value("a key")
         self.wait_text("#verdict", "All 3 members are up")
         self.browser.follow("#members-page")
-        self.wait_text(".member[data-role=leader] h3", "raftexample%d" % c.leader().id)
+        self.wait_text(".member[data-role=leader] h3", "Member %d" % c.leader().id)
         self.wait_text("#verdict", "All 3 members are up")
         wait_for(lambda: self.node.put("/k", "v") and self.text("#latency") != "\u2013", "a latency")
         other.kill()
-        self.wait_text("#verdict", "raftexample%d does not answer" % other.id)
+        self.wait_text("#verdict", "Member %d does not answer" % other.id)
         self.assertEqual(self.text(".gone .role"), "Down")
-        self.assertNotIn("up to date", self.text(".gone"))
+        self.assertNotIn("up to date", self.text(".replica.gone"))
         self.assertEqual(self.browser.run(
             "[...performance.getEntriesByType('resource').map(({name}) => name), ...[...document.links].map(({href}) => href)]"
             ".filter((url) => new URL(url).origin !== location.origin)"), [])
@@ -291,15 +308,53 @@ class ClientPort(Page):
         self.wait_value("a key")
 
 
+class OpenedLater(Page):
+    """The page shows what happened before it was opened."""
+
+    def make_cluster(self):
+        return TimedCluster(3, start=False)
+
+    @staticmethod
+    def leader_among(nodes):
+        return next((node for node in nodes if json.loads(node.page("/status").body).get("role") == "leader"), None)
+
+    def test_after_a_failover(self):
+        c = self.cluster
+        start(c.nodes)
+        wait_ready(c.nodes)
+        lost = wait_for(lambda: self.leader_among(c.nodes), "a leader")
+        others = [node for node in c.nodes if node is not lost]
+        self.node = others[0]
+        for _ in range(3):
+            c.pass_time(61, step_ms=61000)
+            c.pass_time(1)
+        lost.kill()
+        leader = wait_for(lambda: self.leader_among(others), "another leader")
+        for url in ("http://127.0.0.1:%d/?cluster" % self.node.port, self.node.url + "/"):
+            with self.subTest(url):
+                self.browser.leave("location = '%s'" % url)
+                self.wait_text("#verdict", "n%d does not answer" % lost.id)
+                self.wait_text("#events", "Member n%d leads" % leader.id)
+                self.assertEqual(self.text(".member.gone h3"), "n%d" % lost.id)
+                self.assertRegex(self.text("#rate-plot"), "[3-9] minutes ago")
+                self.assertFalse(self.browser.run("document.querySelector('#replicas').checkVisibility()"))
+                self.click("#raft summary")
+                self.assertTrue(self.browser.run("document.querySelector('#replicas').checkVisibility()"))
+                self.wait_text("#replicas", "leader, term")
+
+
 class Labels(Page):
     # Returns the texts that cover each other, or extend beyond the window.
     COLLISIONS = """(() => {
         const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
         const boxes = [];
+        // The list of events scrolls, so some of its items are out of sight.
+        const isUnseen = (element) => element.closest('.unseen') || !element.checkVisibility() ||
+            element.closest('#events li')?.getBoundingClientRect().bottom > element.closest('#events')?.getBoundingClientRect().bottom;
         while (walker.nextNode()) {
             const range = new Range();
             range.selectNode(walker.currentNode);
-            if (walker.currentNode.data.trim() !== '' && !walker.currentNode.parentElement.closest('.unseen')) {
+            if (walker.currentNode.data.trim() !== '' && !isUnseen(walker.currentNode.parentElement)) {
                 boxes.push(...[...range.getClientRects()].map((box) => [box, walker.currentNode.data]));
             }
         }
@@ -318,14 +373,19 @@ class Labels(Page):
 
     def test_long_names_and_quick_changes_of_the_leader(self):
         c = self.cluster
-        for node in c.nodes:
-            node.start(name="etcd_production_eu_central_1b_kubernetes_events_node_%d" % node.id)
-        c.wait_ready()
+        names = {node: "etcdproductioneucentral1bkuberneteseventsnode%d" % node.id for node in c.nodes}
+        members = ",".join("%s=%s" % (name, node.url) for node, name in names.items())
+        for node, name in names.items():
+            node.command = lambda node=node, name=name: [
+                BINARY, "--members", members, "--name", name, "--port", str(node.port), "--data-dir", data_of(node)]
+            node.start()
+        wait_ready(c.nodes)
         self.browser.open(self.node.url + "/")
         self.wait_text("#verdict", "All 3 members are up")
-        for node in c.followers():
-            command("move-leader", client_url(node), node.id)
-            self.wait_text("#events li", "node_%d became leader" % node.id)
+        for node in c.nodes:
+            command("move-leader", client_url(node), names[node])
+            self.wait_text("#detail", names[node] + " leads")
+        self.click("#raft summary")
         self.check()
         self.open()
         self.wait_text("#members", "leads, safe to restart")

@@ -82,7 +82,71 @@ class LoginProxy(Proxy):
     do_POST = do_GET
 
 
+class PasswordProxy(Proxy):
+    """A proxy with a password of its own. The server has it as `login`, and `passes_on`
+    says whether the node gets the header Authorization, too."""
+
+    def do_GET(self):
+        body = self.read_body()
+        if self.headers.get("Authorization") != "Basic " + encoded(self.server.login):
+            self.send_response(401)
+            self.send_header("WWW-Authenticate", 'Basic realm="office"')
+            self.end_headers()
+            return
+        if not self.server.passes_on:
+            del self.headers["Authorization"]
+        self.forward(self.path, body)
+
+    do_POST = do_GET
+
+
+class DroppingProxy(Proxy):
+    """A proxy that keeps the header Authorization from the node."""
+
+    def do_GET(self):
+        del self.headers["Authorization"]
+        self.forward(self.path, self.read_body())
+
+    do_POST = do_GET
+
+
 class Access(Page):
+    def log_in(self, user, password="secret"):
+        wait_for(lambda: self.browser.run("document.querySelector('#login')?.hidden === false"), "the login")
+        self.fill("#user", user)
+        self.fill("#password", password)
+        self.click("#login button")
+
+    def open_behind_password(self, login, passes_on=True):
+        """Log in at a new proxy, as the dialog of the browser would, and open the page."""
+        server = self.start_proxy(PasswordProxy)
+        server.login, server.passes_on = login, passes_on
+        self.browser.leave("location = 'http://%s@127.0.0.1:%d/livez'" % (login, server.server_port))
+        self.browser.leave("location = 'http://127.0.0.1:%d/'" % server.server_port)
+
+    def test_proxy_with_a_password(self):
+        self.node.put("/k", "v")
+        self.open_behind_password("office:word")
+        self.wait_rows("/k")
+        enable_users(self.node)
+        self.open_behind_password("office:word")
+        self.wait_text("#refused", "A proxy seems to be in the way")
+        # If the node does not see the password of the proxy, only the login shows the conflict.
+        self.open_behind_password("office:word", passes_on=False)
+        self.log_in("root", "wrong")
+        self.wait_text("#refused", "invalid user ID or password")
+        self.log_in("root")
+        self.wait_text("#refused", "A proxy seems to be in the way")
+        # The message recommends this.
+        self.open_behind_password("root:secret")
+        self.wait_rows("/k")
+
+    def test_proxy_that_drops_the_token(self):
+        enable_users(self.node)
+        self.browser.open("http://127.0.0.1:%d/" % self.start_proxy(DroppingProxy).server_port)
+        self.log_in("root")
+        self.wait_text("#refused", "A proxy seems to be in the way")
+
     def test_proxy_with_cookies(self):
         server = self.start_proxy(LoginProxy)
         server.has_ended = False
@@ -99,10 +163,7 @@ class Access(Page):
         add_user(self.node, "ann", "/jobs/", "/single", "/web/")
         enable_users(self.node)
         self.open()
-        wait_for(lambda: self.browser.run("document.querySelector('#login')?.hidden === false"), "the login")
-        self.fill("#user", "ann")
-        self.fill("#password", "secret")
-        self.click("#login button")
+        self.log_in("ann")
         self.wait_rows("/jobs/", "/single", "/web/")
         self.wait_text("#latest", "/web/a")
         self.choose("/web/")
@@ -127,6 +188,22 @@ class Access(Page):
         self.browser.new_tab()
         self.browser.open(url)
         self.wait_value("of /app/")
+
+    def test_names_that_look_alike(self):
+        names = {"/a b": "/a b", "/a b ": "/a b\u2423", " /a b": "\u2423/", "/a  b": "/a\u2423\u2423b",
+                 "/a b\u2423": r"/a b\u{2423}", "/a\u00a0b": r"/a\u{a0}b", "/a\u3000b": r"/a\u{3000}b",
+                 "/a b\n": r"/a b\u{a}", r"/a b\u{a}": r"/a b\u{5c}u{a}", "/a b\u00ad": r"/a b\u{ad}",
+                 "/a b\ufe0f": r"/a b\u{fe0f}", "/a b\U000e0041": r"/a b\u{e0041}",
+                 "/a b\x01": r"/a b\x01", r"/a b\x01": r"/a b\u{5c}x01", r"/a\b": r"/a\b",
+                 "/caf\u00e9": "/caf\u00e9", "/cafe\u0301": r"/cafe\u{301}"}
+        for key in names:
+            put_key(self.node, key)
+        self.open()
+        self.wait_rows(*(names[key] for key in sorted(names, key=str.encode)))
+        self.node.put("/value", "80 ")
+        self.wait_text("#tree li:last-child .note", "80\u2423")
+        self.choose("/a b\u2423")
+        self.wait_text("#title", "/a b\u2423")
 
     def test_search(self):
         """While a search runs, the page does not show the result of the last one."""
@@ -215,7 +292,7 @@ class Access(Page):
 
     def test_node_has_ended(self):
         """The page leads to the pages of the other members, with the same key."""
-        members = [{"id": i, "url": "http://127.0.0.1:%d" % i, "role": "voter"} for i in (1, 2, 3)]
+        members = [{"id": i, "name": "kv%d" % i, "url": "http://127.0.0.1:%d" % i, "role": "voter"} for i in (1, 2, 3)]
         own = {"id": 1, "leader": 1, "term": 2, "keys": 1, "data_bytes": 1, "data_limit": 0, "healthy": True,
                "progress": {}, "members": members}
         answer = {"id": "1", "asking": False, "minutes": [], "members": [

@@ -19,7 +19,7 @@ class Sentences(Page):
     def say(self, statuses, n_members=3, url="http://10.0.0.%d:2380"):
         """Replace the responses of the node from now on. The first status is its own,
         and it is the leader."""
-        members = [{"id": i, "url": url % i, "role": "voter"} for i in range(1, n_members + 1)]
+        members = [{"id": i, "name": "db%d" % i, "url": url % i, "role": "voter"} for i in range(1, n_members + 1)]
         own = {"id": 1, "leader": 1, "term": 2, "keys": 100263, "data_bytes": 27e6, "data_limit": 1.8e9,
                "healthy": True, "reason": "", "warning": "", "progress": {}, "members": members}
         texts = [None if status is None else json.dumps({**own, "id": i, "name": "db%d" % i, **status})
@@ -76,8 +76,7 @@ class Sentences(Page):
                  "db2 is not healthy: the disk is slow", "db1 leads. Writes continue if 1 voter fails.",
                  "db1 leads, safe to restart", "db2 the disk is slow", "db3 safe to restart"),
                 ({"restart": safe, "spare_voters": 1, "full": True}, [{}, {}], "No room for more keys",
-                 "Writes that need memory are refused: the keys take 27 MB of 1.8 GB. Delete some keys, "
-                 "or raise --max-data. db1 leads. Writes continue if 1 voter fails.",
+                 "Writes that need memory are refused. db1 leads. Writes continue if 1 voter fails.",
                  "db1 leads, safe to restart", "db2 safe to restart", "db3 safe to restart"),
                 ({"leader": 0}, [{"leader": 0}, {"leader": 0}], "Electing a leader",
                  "Requests wait until there is one.", "db1 follows", "db2 follows", "db3 follows"),
@@ -91,10 +90,18 @@ class Sentences(Page):
     def test_headline(self):
         self.say([{}, {}, {}])
         self.wait_text("#cluster", "10.0.0.1, 10.0.0.2, 10.0.0.3")
-        self.wait_text("#summary", "3 members \u00b7 100,263 keys \u00b7 27 MB of 1.8 GB")
+        self.wait_text("#summary", "3 members \u00b7 100,263 keys \u00b7 25.7 MiB of 1.7 GiB")
         self.wait_text("title", "10.0.0.1, 10.0.0.2, 10.0.0.3")
         self.say([{}, {}, {}], url="http://kv%d.prod-eu.example:2380")
         wait_for(lambda: self.text("#cluster") == "prod-eu.example", "what their hosts have in common")
+
+    def test_advice_of_a_node_replaces_ours(self):
+        self.say([{}, {}, None])
+        self.wait_text("#steps", "member replace")
+        lost = {"warning_details": [{"code": "member_disconnected", "cause": "db3 is lost", "remedy": "start it"}]}
+        self.say([lost, lost, None])
+        self.wait_text("#warnings", "db3 is lost")
+        self.assertEqual((self.text("#warnings"), self.text("#steps")), ("db1, db2: db3 is lost. What to do: start it.", ""))
 
     def test_port_that_browsers_refuse(self):
         self.say([{}, {"client_url": "http://10.0.0.2:6000"}, {"client_url": "http://10.0.0.3:2379"}])
@@ -126,8 +133,8 @@ class Members(Page):
         wait_for(lambda: self.browser.run(n_asked) > before + 2, "more answers")
         self.assertIn("safe to restart", self.browser.run("getSelection().toString()"))
         other.kill()
-        self.wait_text("#verdict", "raftexample%d does not answer" % other.id)
-        self.wait_text("#members", "raftexample%d leads, do not restart yet" % lead.id)
+        self.wait_text("#verdict", "Member %d does not answer" % other.id)
+        self.wait_text("#members", "Member %d leads, do not restart yet" % lead.id)
         self.assertEqual(self.text("#members .good"), "")
         self.wait_text("#steps", "member replace http://127.0.0.1:%d %d 4 " % (self.node.port, other.id))
         lead.kill()
@@ -152,7 +159,7 @@ class LostMajority(Page):
         self.assertEqual(self.text("#steps"), "", "nobody needs to be started")
         self.browser.follow("#members-page")
         self.wait_text(".gone .role", "Waiting")
-        self.wait_text(".gone .term", "--in-place")
+        self.wait_text(".gone .note", "--in-place")
 
     def test_all_nodes_wait(self):
         """The page stays open while its process has no node, and so no members."""
@@ -184,7 +191,7 @@ class NewMember(Page):
         """The page shows the command that `member add` prints."""
         printed = command("member", "add", url, 16, "%s://127.0.0.1:%d" % (peer_scheme, free_port()), *flags)
         self.browser.open(page)
-        self.wait_text("#verdict", "Node 16 has not started yet")
+        self.wait_text("#verdict", "Member 16 has not started yet")
         self.assertEqual([self.text("#steps")], [line.strip() for line in printed.splitlines() if " --join " in line])
 
     def test_plain(self):

@@ -102,6 +102,7 @@ class Time(Page):
 
     def test_key_is_put_back(self):
         self.go_back()
+        moment = self.browser.run("location.hash")
         for key, then, now, effect, reverse in (("/k", b"old", b"new", "changes", "changes"), ("/gone", b"v", None, "creates", "deletes"),
                                                 ("/later", None, b"v", "deletes", "creates")):
             with self.subTest(key):
@@ -115,9 +116,12 @@ class Time(Page):
                 self.click("#save")
                 self.wait_text("#message", "Undo (%s 1 key)" % reverse)
                 wait_key(then)
+                self.assertEqual((self.text("#moment"), self.value()), ("Now", (then or b"").decode()))
                 self.click("#message button")
                 self.wait_text("#message", "Undone.")
                 wait_key(now)
+                self.browser.run("location.hash = %s" % json.dumps(moment))
+                self.wait_text("#heading", "What has changed since")
 
     def test_lock_is_left_to_its_client(self):
         self.next_second()
@@ -143,6 +147,7 @@ class Time(Page):
         self.click("#question button")
         self.wait_text("#message", "Changed 1 key, deleted 1 key.")
         self.assertEqual((self.node.get("/config/a").body, self.node.get("/config/c").status), (b"1", 404))
+        self.wait_rows("/config/", "a", "b", "/k", "/later")
         self.click("#message button")
         self.wait_text("#question", "will be as they were before. This changes 1 key, creates 1 key.")
         self.click("#question button")
@@ -158,11 +163,22 @@ class Time(Page):
         self.click("#question button")
         self.wait_text("#message", "Changed 2 keys, created 1 key, deleted 2 keys.")
 
+        # The page is back in the present, and shows the result until a key is chosen.
+        self.assertEqual([self.text(part) for part in ("#moment", "#title", "#message button")],
+                         ["Now", "Restored", "Take this back"])
+        self.assertIn("/knew\u00a0\u2192 old", self.text("#undone:not([hidden])"))
+        self.assertIsNone(self.browser.run("document.querySelector('#undo').offsetParent"))
+        self.wait_rows("/config/", "/gone", "/k")
+        self.choose("/k")
+        self.wait_value("old")
+        wait_for(lambda: self.text("#undone") == "", "the result to go")
+
     def test_question_is_a_dialog_with_the_values(self):
         self.go_back()
         self.wait_text("#changes", "/gone")
         self.click("#undo")
         self.wait_text("#question:modal", "one\u00a0\u2192 1")
+        self.assertEqual(self.text("#question h2"), "Undo these changes?")
         self.wait_text("#question:modal", "3\u00a0\u2192 deleted")
         self.browser.call("Input.dispatchKeyEvent", type="keyDown", key="Escape", windowsVirtualKeyCode=27)
         self.wait_text("#message", "Nothing was changed.")

@@ -92,6 +92,7 @@ class Stretch(Page):
         self.press("ben")
         self.wait_changes("/new|ben|new: x", "/a|ben|2 → 3", "/a|ben|1 → 2")
         self.press("Undo the changes of ben")
+        self.wait_text("#question h2", "Undo the changes of ben?")
         self.wait_text("#question", "1 key that was written later will stay as it is.")
         self.press("Delete 1 key")
         self.wait_text("#message", "Deleted 1 key.")
@@ -99,7 +100,8 @@ class Stretch(Page):
         self.assertEqual(self.node.get("/a").body, b"4")
 
         # A click on a change shows this one, not later changes of the key.
-        self.press("ben")
+        self.browser.run("history.back()")
+        self.wait_changes("/new|ben|new: x", "/a|ben|2 → 3", "/a|ben|1 → 2")
         self.browser.run("document.querySelector('#changes li:last-child button').click()")
         self.wait_text("#difference .plus .text", "2")
         self.assertEqual(self.text("#difference .minus .text"), "1")

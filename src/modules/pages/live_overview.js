@@ -1,0 +1,100 @@
+/* What an operator asks besides who is up: how full the store is, how the data is protected, and what
+ * has happened lately. A part of the script of live_page.html. */
+
+const ANNOUNCE_MS = 5000; /* between announcements to screen readers */
+
+const highest = (list, key) => list.reduce((a, b) => (a && a[key] >= b[key] ? a : b), null);
+
+/* Returns a time span in the words of `raftexample status`. */
+function ageText(seconds) {
+    return seconds < 120 ? plural(Math.max(0, Math.floor(seconds)), 'second') : seconds < 7200 ? `${Math.floor(seconds / 60)} minutes`
+        : seconds < 48 * 3600 ? `${(seconds / 3600).toFixed(1)} hours` : `${(seconds / 86400).toFixed(1)} days`;
+}
+
+/* --- the store --- */
+
+function showStore({keys, data_bytes: bytes = 0, data_limit: limit = 0, full: isFull}) {
+    const percent = limit > 0 ? 100 * bytes / limit : 0;
+    const share = percent > 0 && percent < 1 ? 'less than 1' : Math.round(percent);
+
+    setText($('used'), sizeText(bytes));
+    setText($('limit'), limit > 0 ? `of ${sizeText(limit)}` : '');
+    setText($('share'), `${plural(keys, 'key')}${limit > 0 ? `, ${share} % of the limit` : ''}.${isFull ? ' Writes that add data are refused.' : ''}`);
+    $('filled').style.width = `${Math.min(100, percent)}%`;
+    $('filled').classList.toggle('full', isFull === true);
+}
+
+/* --- archives and backups ---
+ *
+ * We combine the reports of the members as `raftexample status` does (status_protection.c). */
+
+/* Returns how long ago the newest time in this field of `protection` was, or null if no member reports
+ * one. We use the clock of the member, because that of the browser may be wrong. */
+function agoText(statuses, field) {
+    const ages = statuses.flatMap(({protection: times}) => (times?.[field] > 0 ? [times.now - times[field]] : []));
+    const [age] = ages.sort((a, b) => Math.abs(a) - Math.abs(b));
+
+    return age === undefined ? null : age < -60 ? 'at a future time, by a wrong clock' : `${ageText(age)} ago`;
+}
+
+function archiveText(archives, statuses) {
+    const [nEncrypted, nPlain] = [true, false].map((wanted) => archives.filter(({encrypted}) => encrypted === wanted).length);
+    const name = nEncrypted === archives.length ? 'An encrypted archive' : nPlain === archives.length ? 'An unencrypted archive'
+        : nEncrypted > 0 && nPlain > 0 ? 'A partly encrypted archive' : 'An archive';
+    const until = agoText(statuses, 'archived_until');
+
+    return archives.some(({ok}) => !ok) ? `${name} that has a problem` : until === null ? name : `${name}, complete until ${until}`;
+}
+
+function showProtection(statuses, nMembers) {
+    const archives = statuses.flatMap(({archive}) => archive ?? []);
+    const backup = agoText(statuses, 'last_backup');
+
+    setText($('archive'), archives.length > 0 ? archiveText(archives, statuses) : 'No archive');
+    $('archive').classList.toggle('warn', archives.some(({ok}) => !ok));
+    setText($('backup'), backup !== null ? `The last backup was made ${backup}`
+        : statuses.some(({protection}) => protection) ? 'No backup' : 'This release does not record backups');
+    $('unsure').hidden = archives.length > 0 || statuses.length === nMembers;
+}
+
+/* --- events, which the nodes keep --- */
+
+const EVENT_ICONS = {leader: 'leader', lost: 'bad', back: 'good', warning: 'warn', resolved: 'good'};
+
+let eventItems = new Map(); /* the elements of the list, by the time and the text of their event */
+let announced = -Infinity;
+let unannounced = [];
+
+function eventItem({age_seconds: age, kind, text}) {
+    const date = new Date(Date.now() - 1000 * age);
+    const label = age < 12 * 3600 ? date.toLocaleTimeString('en-GB')
+        : date.toLocaleString('en-GB', {day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit'});
+    const icon = EVENT_ICONS[kind] ?? 'change';
+
+    if (1000 * age < ANNOUNCE_MS) {
+        unannounced.push(text);
+    }
+    return make('li', '', Object.assign(make('time', 'muted', label), {dateTime: date.toISOString()}),
+        svg('svg', {class: `icon ${icon}`, 'aria-hidden': true}, svg('use', {href: `#${icon}`})), capital(text));
+}
+
+/* Events of a few seconds are read out together, but only the newest ones if there
+ * are many. */
+function announce(now) {
+    if (unannounced.length > 0 && now - announced >= ANNOUNCE_MS) {
+        $('announcement').textContent = unannounced.slice(-3).join('. ');
+        unannounced = [];
+        announced = now;
+    }
+}
+
+/* Shows the events in the status of a member, the newest first. */
+function showEvents({id, uptime_seconds: uptime, events}, now) {
+    eventItems = new Map(events.map((event) => {
+        const key = `${event.time} ${event.text}`;
+        return [key, eventItems.get(key) ?? eventItem(event)];
+    }));
+    placeChildren($('events'), [...eventItems.values()].reverse());
+    setText($('witness'), `As seen by ${nameOf(id)}, which has been running for ${ageText(uptime)}.`);
+    announce(now);
+}
