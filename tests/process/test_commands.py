@@ -66,6 +66,12 @@ def members(node):
     return {int(line.split()[0]): line for line in lines}
 
 
+def roles(node):
+    """Return the roles by id. Only the JSON tells a copy for good from one that is catching up."""
+    lines = command("member", "list", "--json", client_url(node)).splitlines()
+    return {int(m["id"]): m["role"] for m in map(json.loads, lines)}
+
+
 def put_all(node, pairs):
     with KeepAlive(node) as c:
         assert c.put_many(pairs.items()) == len(pairs)
@@ -347,7 +353,7 @@ class Members(unittest.TestCase):
             self.assertIn("--id 4 --cluster 4=%s" % peer, said)
             self.assertEqual(list(members(c[1])), [1, 2, 3, 4])
             self.assertEqual([line.split()[1] for line in members(c[2]).values()].count("voter"), 2)
-            self.assertEqual(members(c[2])[4].split()[1], "copy")
+            self.assertEqual((members(c[2])[4].split()[1], roles(c[2])[4]), ("copy", "learner"))
             command("member", "remove", url, 4)
             self.assertEqual(list(members(c[1])), [1, 2, 3])
             said = command("member", "add", url, 4, peer, status=1)
@@ -425,8 +431,7 @@ class Members(unittest.TestCase):
                 if copy:
                     command("member", "add", "--copy", url, id, new.url)
                 new.start(join=url)
-            wait_for(lambda: [line.split()[1] for line in members(c[1]).values()]
-                     == ["leader", "copy", "copy", "voter"], "the roles")
+            wait_for(lambda: list(roles(c[1]).values()) == ["leader", "copy", "copy", "voter"], "the roles")
             c[2].kill()
             new = c.add_node(5)
             new.urls = ["5=" + new.url]
@@ -435,11 +440,10 @@ class Members(unittest.TestCase):
             wait_for(lambda: 5 in members(c[1]), "member 5")
             new.start(join=url)
             self.assertIn("member 5 has all data", finish(proc))
-            self.assertEqual(members(c[1])[5].split()[1], "copy")
+            self.assertEqual(roles(c[1])[5], "copy")
             urls = "http://127.0.0.1:1," + url  # the first healthy one is used
             self.assertIn("member 3 votes", command("member", "replace", urls, 4, 3, c[3].url))
-            self.assertEqual([members(c[1])[id].split()[1] for id in (1, 3, 5)],
-                             ["leader", "voter", "copy"])
+            self.assertEqual([roles(c[1])[id] for id in (1, 3, 5)], ["leader", "voter", "copy"])
 
     def test_replace_a_disk(self):
         """The old member has lost its data. The new one uses its URL."""
@@ -482,7 +486,7 @@ class Members(unittest.TestCase):
                 self.assertIn(says, command("member", "replace", url, old_id, new_id, peer_url, status=1))
             listed = members(other)
             self.assertEqual(sorted(listed), [1, 2, 3, 4])
-            self.assertEqual(listed[4].split()[1], "copy")
+            self.assertEqual(roles(other)[4], "copy")
 
             # An empty directory under an old id would forget the votes of that member.
             said = command("member", "add", url, old.id, old.url)
