@@ -7,13 +7,16 @@
 #include "src/node/state.h"
 
 /* Return for how many seconds this node could not get writes committed. We only
- * count ticks, so a shorter wait counts as one tick. */
+ * count ticks, so a shorter wait counts as one tick. The result is rounded up
+ * to tenths. */
 static double seconds_without_leader(const struct raftnode *rn)
 {
     const struct leader_log *l = &rn->leader_log;
     uint64_t since = l->leader == rn->id ? rn->last.led : l->heard_at;
+    uint64_t ms = max_u64(rn->now - since, 1) * rn->cfg.tick_ms;
+    uint64_t tenths = (ms + 99) / 100;
 
-    return (double)(max_u64(rn->now - since, 1) * rn->cfg.tick_ms) / 1e3;
+    return (double)tenths / 10;
 }
 
 static void log_successor(struct raftnode *rn, const char *name)
