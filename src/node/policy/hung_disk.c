@@ -135,7 +135,7 @@ static void log_full_disk(struct raftnode *rn)
         log_error(rn->lg,
                   "the disk is full, so writes are refused or wait: the log "
                   "takes %" PRIu64 " bytes, and the snapshots %" PRIu64
-                  "; free space on the volume, or delete data",
+                  "; free space on the volume, or delete keys",
                   use->log, use->snapshots);
     } else {
         log_info(rn->lg, "the disk has space again, and writes continue");
