@@ -391,7 +391,15 @@ struct bytes call_author(const struct httpapi_call *call)
 
 bool httpapi_covers_key(const struct httpapi_lines *l, struct bytes key)
 {
-    return call_covers_key(l->call, key);
+    if (!l->is_of_key) {
+        return call_covers_key(l->call, key);
+    }
+    for (size_t i = 0; i < call_n_spellings(l->call); i++) {
+        if (bytes_equal(key, call_spelling(l->call, i))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 struct bytes httpapi_spelling(const struct httpapi_lines *l, size_t i)

@@ -50,6 +50,7 @@ static const struct header {
     {"X-Sizes", READ, true, NULL},
     {"X-TTL", PUT, false, NULL},
     {"X-Undo-By", UNDO, false, "POST"},
+    {"X-Undo-Key-To", UNDO, false, "POST"},
     {"X-Undo-To", UNDO, false, "POST"},
     {"X-Until", READ | UNDO, false, NULL},
     {"X-Versions", READ, false, NULL},
@@ -81,6 +82,7 @@ bool api_header_is_on(const struct http_head *h, const char *name)
 bool api_headers_select_undo(const struct http_head *h)
 {
     return http_head_count(h, "X-Undo-To") > 0 ||
+           http_head_count(h, "X-Undo-Key-To") > 0 ||
            http_head_count(h, "X-Undo-By") > 0 ||
            http_head_count(h, "X-Until") > 0;
 }

@@ -16,7 +16,6 @@
 #include "src/cli/archive_moment.h"
 #include "src/cli/commands.h"
 #include "src/cli/import_batch.h"
-#include "src/cli/key_prefix.h"
 #include "src/cli/undo.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
@@ -57,7 +56,6 @@ struct changed_key {
 
 struct archive_undo {
     struct undo undo;
-    struct key_prefix prefix;
     struct map map;
     struct changed_key **keys; /* sorted */
     size_t n;
@@ -130,7 +128,7 @@ static void take_change(void *arg, const struct kv_change *c, int64_t second,
     struct archive_undo *u = arg;
     struct changed_key *k;
 
-    if (!key_prefix_covers(&u->prefix, c->pair.key)) {
+    if (!undo_covers(&u->undo, c->pair.key)) {
         return;
     }
     /* The first changes of an archive may be older than its first base. */
@@ -416,12 +414,10 @@ int undo_from_archive(const struct command_line *c, struct errmsg *em)
     struct archive_undo u = {.undo = {.c = c, .request = request}};
     int rc;
 
-    key_prefix_init(&u.prefix, history_prefix(c));
     map_init(&u.map, key_of, 0);
     rc = undo_execute(&u.undo, em);
     forget(&u);
     map_release(&u.map);
     xfree(u.keys);
-    key_prefix_release(&u.prefix);
     return rc;
 }

@@ -15,7 +15,6 @@
 #include "src/base/map.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
-#include "src/cli/key_prefix.h"
 #include "src/cli/source.h"
 #include "src/cli/undo.h"
 #include "src/client/cluster_calls.h"
@@ -36,7 +35,6 @@ struct listed_key {
 struct backup_undo {
     struct undo undo;
     const struct kvstore *old; /* the state in the backup */
-    struct key_prefix prefix;
     struct change_line line;
 
     /* The keys with the prefix that are in the cluster, the backup, or both. */
@@ -87,6 +85,9 @@ static int take_line(void *ctx, struct bytes text, struct errmsg *em)
         return errmsg_text(em, ERR_DAMAGED, CLUSTER_NOT_A_MEMBER,
                            u->undo.c->to.url);
     }
+    if (u->undo.c->is_exact && !undo_covers(&u->undo, buf_bytes(&l->key))) {
+        return 0; /* the member also lists the longer keys */
+    }
     struct listed_key *k = find_or_add(u, buf_bytes(&l->key));
 
     k->exists = true;
@@ -101,7 +102,7 @@ static bool take_old_key(void *arg, const struct kv_pair *pair)
 {
     struct backup_undo *u = arg;
 
-    if (key_prefix_covers(&u->prefix, pair->key)) {
+    if (undo_covers(&u->undo, pair->key)) {
         (void)find_or_add(u, pair->key);
     }
     return true;
@@ -116,6 +117,9 @@ static int list_keys(struct backup_undo *u, struct errmsg *em)
         .on_line = take_line,
         .ctx = u,
     };
+    struct bytes common = u->undo.c->is_exact
+                              ? buf_bytes(&u->undo.key)
+                              : key_prefix_common(&u->undo.prefix);
     struct bytes after = {0};
     struct http_answer a;
     int rc = history_check_prefix(u->undo.c, em);
@@ -129,8 +133,8 @@ static int list_keys(struct backup_undo *u, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    (void)kvstore_list(u->old, key_prefix_common(&u->prefix), &after,
-                       kvstore_revision(u->old), SIZE_MAX, take_old_key, u);
+    (void)kvstore_list(u->old, common, &after, kvstore_revision(u->old),
+                       SIZE_MAX, take_old_key, u);
     if (u->n > 0) {
         qsort(u->keys, u->n, sizeof(struct listed_key *), compare_keys);
     }
@@ -238,7 +242,6 @@ static void release(struct backup_undo *u)
     xfree(u->keys);
     map_release(&u->map);
     change_line_release(&u->line);
-    key_prefix_release(&u->prefix);
 }
 
 int undo_from_backup(struct source *s, struct errmsg *em)
@@ -258,7 +261,6 @@ int undo_from_backup(struct source *s, struct errmsg *em)
         return rc;
     }
     u.old = s->state.store;
-    key_prefix_init(&u.prefix, history_prefix(s->c));
     change_line_init(&u.line);
     map_init(&u.map, key_of, 0);
     rc = undo_execute(&u.undo, em);

@@ -50,8 +50,10 @@ const char *history_prefix(const struct command_line *c);
 MUST_CHECK int history_check_prefix(const struct command_line *c,
                                     struct errmsg *em);
 
-/* Send `call` for the keys that begin with c->prefix. A response that is not a
- * list of JSON objects is an error. */
+/* Send `call` for the keys that begin with c->prefix. With --exact, we send the
+ * name byte for byte, so that it stands for no other spelling. A list then
+ * still has the longer keys. A response that is not a list of JSON objects is
+ * an error. */
 MUST_CHECK int history_call(const struct command_line *c,
                             const struct http_call *call, struct http_answer *a,
                             struct errmsg *em);
@@ -67,6 +69,11 @@ void history_explain_empty(const struct change_filter *f, const char *prefix,
 struct history_printer {
     const char *heading;          /* title of the text, or NULL */
     struct change_filter *filter; /* NULL selects all lines */
+    /* Unless this is empty, the filter sees only the lines of this key. */
+    struct bytes only_key;
+    /* Unless it is NULL, this is called for each key that counts in `n`. */
+    void (*on_key)(void *ctx, struct bytes key);
+    void *ctx;
     struct change_line line;
     struct buf out;
     uint64_t n;         /* lines selected */

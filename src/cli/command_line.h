@@ -82,6 +82,7 @@ struct command_line {
     bool exit_code;
     bool if_missing;
     bool is_prefix; /* --prefix */
+    bool is_exact;  /* --exact */
     bool folders;
     bool wait;
     bool json;

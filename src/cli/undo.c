@@ -8,23 +8,40 @@
 
 #include "src/base/text.h"
 #include "src/cli/commands.h"
+#include "src/cli/key_text.h"
 #include "src/cli/local_time.h"
 #include "src/cli/source.h"
+#include "src/cli/undo_overlap.h"
+#include "src/client/key_calls.h"
 
 bool undo_is_partial(const struct undo *u)
 {
     return u->c->by != NULL || u->c->until != NULL;
 }
 
-/* Append the header fields that select the changes to undo. With X-Undo-To,
- * release 0.4 would ignore X-Undo-By and X-Until. */
+bool undo_covers(const struct undo *u, struct bytes key)
+{
+    return u->c->is_exact ? bytes_equal(key, buf_bytes(&u->key))
+                          : key_prefix_covers(&u->prefix, key);
+}
+
+/* Return the header for the moment of --to. Each kind of undo has its own, so
+ * that an earlier release refuses a kind that it does not know. It would
+ * otherwise undo too much. */
+static const char *header_of_moment(const struct undo *u)
+{
+    if (u->c->is_exact) {
+        return "X-Undo-Key-To";
+    }
+    return undo_is_partial(u) ? "X-Since" : "X-Undo-To";
+}
+
+/* Append the header fields that select the changes to undo. */
 static void put_scope(struct buf *b, const struct undo *u)
 {
     const char *by = u->c->by;
 
-    (void)buf_printf(b, "%s: %s\r\n",
-                     undo_is_partial(u) ? "X-Since" : "X-Undo-To",
-                     u->period.since);
+    (void)buf_printf(b, "%s: %s\r\n", header_of_moment(u), u->period.since);
     if (u->c->until != NULL) {
         (void)buf_printf(b, "X-Until: %s\r\n", u->period.until);
     }
@@ -43,6 +60,7 @@ static int count_changes(struct undo *u, struct errmsg *em)
     int rc;
 
     history_printer_init(&p, false, 0);
+    p.only_key = buf_bytes(&u->key);
     rc = history_list(u->c, &u->period, &p, &revision, em);
     history_printer_release(&p);
     return rc;
@@ -166,8 +184,42 @@ static void put_result(struct buf *b, const struct undo *u,
         put_state(b, u, p->n);
     }
     (void)buf_printf(
-        b, "; to revert this, run raftexample undo with --to %" PRIu64,
-        u->revision - 1);
+        b, "; to revert this, run raftexample undo with %s--to %" PRIu64,
+        u->c->is_exact ? "--exact " : "", u->revision - 1);
+}
+
+/* Return false if it is certain that the key of --exact does not exist. */
+static bool has_exact_key(const struct undo *u)
+{
+    Etcd__RangeResponse *r;
+    struct errmsg em;
+
+    if (key_get(&u->c->to, buf_bytes(&u->key), &r, &em) < 0) {
+        return true;
+    }
+    bool has_key =
+        r != NULL &&
+        undo_covers(u, (struct bytes){r->kvs[0]->key.data, r->kvs[0]->key.len});
+
+    cluster_free(r);
+    return has_key;
+}
+
+/* There is nothing to undo. Return an error if the reason may be a mistyped
+ * name or author. */
+static int check_for_typo(const struct undo *u, struct errmsg *em)
+{
+    const struct command_line *c = u->c;
+    const struct change_filter *f = &u->period.filter;
+
+    if (c->is_exact && f->n_seen == 0 && !has_exact_key(u)) {
+        return errmsg_text(em, ERR_NOT_FOUND,
+                           "there is no key %s: with --exact, type the whole "
+                           "name as raftexample changes prints it",
+                           c->prefix);
+    }
+    return change_filter_check(f, history_prefix(c),
+                               c->is_exact || history_has_keys(c), em);
 }
 
 /* --- the steps of an undo --- */
@@ -184,7 +236,9 @@ enum step {
 static int run_step(struct undo *u, enum step step, struct errmsg *em)
 {
     const struct command_line *c = u->c;
+    bool is_dry = step == DRY_RUN || step == ASK;
     struct history_printer p;
+    struct undo_overlap overlap;
     struct buf text = {0};
     int rc;
 
@@ -194,11 +248,15 @@ static int run_step(struct undo *u, enum step step, struct errmsg *em)
                                            : HISTORY_SHOWN_MAX);
     p.heading = "last changed         by      what the undo writes";
     p.kept_after = step == CONFIRMED ? u->revision : 0;
-    rc = u->request(u, step == DRY_RUN || step == ASK, &p, em);
+    undo_overlap_init(&overlap, u, &p);
+    rc = u->request(u, is_dry, &p, em);
     history_print_rest(&p);
+    if (rc == 0 && is_dry) {
+        undo_overlap_report(&overlap);
+    }
+    undo_overlap_release(&overlap);
     if (rc == 0 && p.n == 0) {
-        rc = change_filter_check(&u->period.filter, history_prefix(c),
-                                 history_has_keys(c), em);
+        rc = check_for_typo(u, em);
         (void)buf_append_str(&text, "there is nothing to undo");
     } else if (rc == 0 && step == ASK) {
         put_question(&text, u, &p);
@@ -238,7 +296,7 @@ static int read_period(struct undo *u, struct errmsg *em)
     return 0;
 }
 
-int undo_execute(struct undo *u, struct errmsg *em)
+static int run_steps(struct undo *u, struct errmsg *em)
 {
     const struct command_line *c = u->c;
     int rc = u->is_from_backup ? 0 : read_period(u, em);
@@ -246,8 +304,12 @@ int undo_execute(struct undo *u, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    if (c->dry_run || c->yes) {
-        return run_step(u, c->dry_run ? DRY_RUN : WRITE, em);
+    if (c->dry_run) {
+        return run_step(u, DRY_RUN, em);
+    }
+    if (c->yes) {
+        rc = undo_overlap_look_ahead(u, em);
+        return rc < 0 ? rc : run_step(u, WRITE, em);
     }
     if (uv_guess_handle(0) != UV_TTY) {
         return errmsg_text(
@@ -257,6 +319,24 @@ int undo_execute(struct undo *u, struct errmsg *em)
     }
     rc = run_step(u, ASK, em);
     return rc > 0 ? run_step(u, CONFIRMED, em) : rc;
+}
+
+int undo_execute(struct undo *u, struct errmsg *em)
+{
+    const char *name = history_prefix(u->c);
+    int rc;
+
+    if (u->c->is_exact) {
+        key_text_get(&u->key, name);
+    } else {
+        key_prefix_init(&u->prefix, name);
+    }
+    rc = u->c->is_exact && u->key.len == 0
+             ? errmsg_text(em, ERR_USAGE, "the key is empty")
+             : run_steps(u, em);
+    buf_release(&u->key);
+    key_prefix_release(&u->prefix);
+    return rc;
 }
 
 int undo_run(const struct command_line *c, struct errmsg *em)

@@ -7,12 +7,18 @@
 
 #include "src/cli/changes.h"
 #include "src/cli/import_batch.h"
+#include "src/cli/key_prefix.h"
 
 struct source;
 
 struct undo {
     const struct command_line *c;
     bool is_from_backup; /* then there is no period */
+
+    /* The name that the user has typed. With --exact, it is `key`, and
+     * otherwise `prefix`. undo_execute sets and releases both. */
+    struct buf key;
+    struct key_prefix prefix;
 
     /* If there is nothing to undo, `request` must have passed all changes of
      * the period to its filter. */
@@ -31,6 +37,9 @@ struct undo {
 
 /* Return whether only some of the changes since --to are undone. */
 bool undo_is_partial(const struct undo *u);
+
+/* Return whether `key` is one of the keys that the user has named. */
+bool undo_covers(const struct undo *u, struct bytes key);
 
 /* Run the command. The caller has set u->c and u->request. */
 MUST_CHECK int undo_execute(struct undo *u, struct errmsg *em);

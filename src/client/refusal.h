@@ -26,6 +26,9 @@ enum refusal {
     REFUSAL_UNKNOWN_PATH,
     REFUSAL_BAD_MEMBER_ID,
     REFUSAL_BAD_NEW_MEMBER,
+    /* Releases 0.5 to 0.7 don't know X-Undo-Key-To, so they complain about the
+     * other headers of such an undo. */
+    REFUSAL_INCOMPLETE_UNDO,
 };
 
 /* Return the reason in the body of an error response, or in the line that ends

@@ -95,10 +95,16 @@ class Scripts(unittest.TestCase):
                 with self.subTest(name, key=key):
                     run("put", self.url, "--", key, "good")
                     loss = run(name, self.url, *flags, "--", key)
+                    self.assertEqual("--exact" in loss.stderr, name == "put")
                     run("put", self.url, "--", key + "later", name)
                     self.follow_advice(loss)
                     self.assertEqual(run("get", self.url, "--", key).stdout, "good")
                     self.assertEqual(run("get", self.url, "--", key + "later").stdout, name)
+
+    def test_printed_command_has_the_stored_spelling(self):
+        run("put", self.url, "/my key", "good")
+        self.follow_advice(run("put", self.url, "/my%20key", ""))
+        self.assertEqual(stored(self.node)[b"/my key"], b"good")
 
     def test_printed_command_keeps_the_connection(self):
         loss = run("put", self.url + "/a", "", "--env-file", self.env_file(TZ="UTC0"))

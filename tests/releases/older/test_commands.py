@@ -5,7 +5,7 @@ import unittest
 
 import clock
 from cluster import BINARY, PATIENCE
-from released import RELEASED, Releases, cluster_of
+from released import RELEASED, Releases, cluster_of, since
 
 prepare = clock.prepare
 
@@ -42,6 +42,23 @@ class Commands(Releases):
                     self.assertIn("has no undo of one author", r.stderr)
             for key in ("/a", "/3"):
                 self.assertEqual(c[1].get(key).body, b"2")
+
+    def test_undo_of_one_key(self):
+        """Releases that know only prefixes must refuse --exact, and not undo longer keys."""
+        for release, program in since("0.4").items():
+            with self.subTest(release), cluster_of(program) as c:
+                c.start()
+                c.wait_level(3)
+                url = "http://127.0.0.1:%d" % c[1].port
+                for key, value in (("/3", "1"), ("/3", "2"), ("/30", "2")):
+                    self.assertEqual(c[1].put(key, value).status, 204)
+                for flags in (["--yes"], ["--dry-run"], ["--yes", "--until", "4"], ["--yes", "--by", "-"]):
+                    r = subprocess.run([BINARY, "undo", url, "/3", "--exact", "--to", "2", *flags],
+                                       capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
+                    self.assertEqual(r.returncode, 1)
+                    self.assertIn("has no undo with --exact", r.stderr)
+                for key in ("/3", "/30"):
+                    self.assertEqual(c[1].get(key).body, b"2")
 
 
 if __name__ == "__main__":

@@ -71,6 +71,36 @@ TEST(test_folder_with_aliases)
     expect_pair("/%c4%81/3", "c", 0);
 }
 
+TEST(test_undo_of_one_key)
+{
+    put("/p", "a");
+    put("/p", "b");
+    put("/pot", "c");
+    put("/p/1", "d"); /* revision 5 */
+    expect(
+        UNDO "X-Undo-Key-To: 2\r\nX-Until: 5\r\n" DRY_RUN E, 200,
+        "{\"revision\":3,\"key\":\"/p\",\"before\":\"b\",\"value\":\"a\"}\n");
+    expect(
+        UNDO "X-Undo-Key-To: 2\r\n" E, 200,
+        "{\"revision\":3,\"key\":\"/p\",\"before\":\"b\",\"value\":\"a\"}\n");
+    expect(UNDO "X-Undo-Key-To: 2\r\nX-Prefix: {\"key\":\"\"}\r\n" E, 200, "");
+    expect_pair("/p", "a", 0);
+    expect_pair("/pot", "c", 0);
+    expect_pair("/p/1", "d", 0);
+}
+
+/* A path finds its key in any spelling, but X-Prefix is taken literally. */
+TEST(test_undo_of_one_key_with_aliases)
+{
+    put("/\xc3\x9f", "a");
+    put("/\xc3\x9fx", "b");
+    expect(UNDO "X-Undo-Key-To: 1\r\nX-Prefix: {\"key\":\"/%C3%9F\"}\r\n" E,
+           200, "");
+    expect("POST /%C3%9F HTTP/1.1\r\n" H "X-Undo-Key-To: 1\r\n" E, 200,
+           "{\"revision\":2,\"key\":\"/\xc3\x9f\",\"before\":\"a\"}\n");
+    expect_pair("/\xc3\x9fx", "b", 0);
+}
+
 /* The prefix could also be the id of a member. */
 TEST(test_undo_of_a_number)
 {

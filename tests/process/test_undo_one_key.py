@@ -1,0 +1,132 @@
+"""A key is not a prefix: undo --exact leaves longer keys alone, and undo without it warns.
+The node has TLS, and the commands have a token for only one prefix."""
+
+import hashlib
+import json
+import os
+import subprocess
+import unittest
+
+from cluster import PATIENCE, Cluster
+from test_changes import keys_in, run
+from test_history import answer
+from test_key_commands import url_of
+
+NOTE = "/tea is a key, but also a prefix, so this undo includes %s/teapot"
+
+
+class OneKey(unittest.TestCase):
+    """The tests share a node, and each has its own folder."""
+
+    @classmethod
+    def setUpClass(cls):
+        c = Cluster(1, start=False, certs="certs")
+        cls.addClassCleanup(c.__exit__, None, None, None)
+        tokens = os.path.join(c.dir, "tokens")
+        with open(tokens, "w", encoding="utf-8") as f:
+            f.write("root:%s read,write,admin\n" % hashlib.sha256(b"root").hexdigest())
+            f.write("shop:%s read,write /shop/\n" % hashlib.sha256(b"shop").hexdigest())
+        cls.archive = os.path.join(c.dir, "archive")
+        cls.backup = os.path.join(c.dir, "backup")
+        c.nodes[0].start(tokens=tokens, archive=cls.archive)
+        c.wait_ready()
+        cls.url = url_of(c[1])
+        cls.ca = c.certs + "/ca.pem"
+        cls.env = dict(os.environ, RAFTEXAMPLE_TOKEN="shop", RAFTEXAMPLE_CACERT=cls.ca)
+
+    def setUp(self):
+        self.folder = "/shop/" + self._testMethodName
+        self.tea = self.folder + "/tea"
+
+    def command(self, name, *args, status=0):
+        r = run(name, self.url, *args, env=self.env)
+        self.assertEqual(r.returncode, status, r)
+        return r
+
+    def put(self, name, value):
+        """Write a key of the test's folder, and return the revision."""
+        return self.command("put", self.folder + name, value).stdout.split()[-1]
+
+    def values(self):
+        lines = map(json.loads, self.command("export", self.folder + "/").stdout.splitlines())
+        return {line["key"].removeprefix(self.folder): line["value"] for line in lines}
+
+    def spoil_tea(self):
+        """Write a good and then a wrong price. Returns the flags for each way back."""
+        good = self.put("/tea", "9.90")
+        backup = self.backup + good
+        self.command("backup", backup, "--token", "root")
+        self.put("/teapot", "24.00")
+        self.put("/tea", "0.00")
+        return (("--to", good), ("--to", good, "--by", "shop"), ("--from", backup),
+                ("--to", good, "--from", self.archive))
+
+    def test_each_source(self):
+        for source in self.spoil_tea():
+            with self.subTest(source):
+                self.put("/tea", "0.00")
+                undo = ("undo", self.tea, *source)
+                plain = self.command(*undo, "--dry-run", "--json")
+                self.assertEqual(keys_in(plain), [self.tea, self.tea + "pot"])
+                self.assertIn(NOTE % self.folder, plain.stderr)
+                done = self.command(*undo, "--exact", "--yes")
+                self.assertIn("undo with --exact --to", done.stdout)
+                self.assertNotIn("note:", done.stderr)
+                self.assertEqual(self.values(), {"/tea": "9.90", "/teapot": "24.00"})
+
+    def test_commands_in_the_note(self):
+        """With --yes, the undo warns and goes on, because programs rely on the prefix."""
+        cluster, *_ = self.spoil_tea()
+        note = self.command("undo", self.tea, *cluster, "--yes").stderr
+        self.assertIn(NOTE % self.folder, note)
+        self.assertEqual(self.values(), {"/tea": "9.90"})
+        for_key, for_prefix = [line for line in note.splitlines() if line.startswith("  ")]
+        for line, left in ((for_key, {"/teapot": "24.00"}), (for_prefix, {})):
+            self.put("/teapot", "24.00")
+            self.put("/tea", "0.00")
+            subprocess.run(["bash", "-c", line], env=self.env, capture_output=True, check=True,
+                           timeout=60 * PATIENCE)
+            self.assertEqual(self.values(), {"/tea": "9.90", **left})
+
+    def test_note_precedes_the_question(self):
+        cluster, *_ = self.spoil_tea()
+        said = answer("n\n", None, "undo", self.url, self.tea, *cluster, "--token", "shop", "--cacert", self.ca)
+        self.assertIn(NOTE % self.folder, said.split("[y/N]")[0])
+        self.assertIn("--token TOKEN ", said)
+        self.assertEqual(self.values(), {"/tea": "0.00", "/teapot": "24.00"})
+
+    def test_when_there_is_a_note(self):
+        def has_note(name, revision):
+            return "note:" in self.command("undo", self.folder + name, "--to", revision, "--dry-run").stderr
+
+        with_tea = self.put("/tea", "9.90")
+        with_pot = self.put("/teapot", "24.00")
+        self.assertTrue(has_note("/tea", with_tea), "the key itself is unchanged")
+        self.command("del", self.tea)
+        self.assertTrue(has_note("/tea", with_tea), "the key itself is deleted")
+        self.assertFalse(has_note("/tea", with_pot), "no longer key would change")
+        self.assertFalse(has_note("/te", with_tea), "the name is no key")
+
+    def test_name_is_taken_literally(self):
+        names = ("/a b", "/a%20b", "/q?r s", "/e#f", "/", "/d\n")
+        old = self.put("/first", "1")
+        for name in names:
+            line = json.dumps({"key": self.folder + name, "value": "new"})
+            self.assertEqual(run("import", self.url, "-", input=line + "\n", env=self.env).returncode, 0)
+        for name in names:
+            undo = self.command("undo", self.folder + name, "--exact", "--to", old, "--yes", "--json")
+            self.assertEqual(keys_in(undo), [self.folder + name])
+
+    def test_name_that_is_no_key(self):
+        for source in self.spoil_tea():
+            with self.subTest(source):
+                r = self.command("undo", self.folder + "/te", "--exact", *source, "--yes", status=1)
+                self.assertIn("there is no key", r.stderr)
+        everything = ("--exact", "--to", "1", "--yes", "--token", "root")
+        self.assertIn("there is no key /:", self.command("undo", "/", *everything, status=1).stderr)
+        self.command("undo", "", *everything, status=2)
+        self.assertEqual(self.values(), {"/tea": "0.00", "/teapot": "24.00"})
+
+
+if __name__ == "__main__":
+    unittest.main()
