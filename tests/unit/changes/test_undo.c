@@ -592,6 +592,43 @@ TEST(test_part_is_repeated_after_a_timeout)
     assert_int_equal(count("\r\n0\r\n\r\n"), 1);
 }
 
+/* Let the next part wait in the node, and deny it. The leader does that if a
+ * lease of the part has got a key of another user in the meantime. */
+static void deny_next_part(void)
+{
+    struct raftnode *node = r->c->nodes[1].node;
+
+    node->holds_clients = true;
+    read_all();
+    raftnode_refuse_queued(node, ERR_PERMISSION_DENIED);
+}
+
+/* The undo could not plan again, because the history no longer has its
+ * moment. */
+TEST(test_denied_part_outlasts_the_history)
+{
+    write_first_part(UNDO "X-Undo-To: 21\r\n" E);
+    compact_all();
+    deny_next_part();
+    r->c->nodes[1].node->holds_clients = false;
+    pass_ticks(10);
+    read_all();
+    assert_int_equal(kvstore_len(store_of()), 20);
+    assert_int_equal(count("\r\n0\r\n\r\n"), 1);
+}
+
+TEST(test_part_that_is_denied_all_the_time)
+{
+    write_first_part(UNDO "X-Undo-To: 21\r\n" E);
+    compact_all();
+    for (int i = 0; i < 30; i++) {
+        deny_next_part();
+        api_pass(0);
+    }
+    assert_int_equal(kvstore_len(store_of()), 9);
+    assert_false(machine_of(r->c->nodes[1].node)->has_large_undo);
+}
+
 TEST(test_node_stops_during_an_undo_without_client)
 {
     write_first_part(UNDO "X-Undo-To: 21\r\n" E);
