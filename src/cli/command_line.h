@@ -73,6 +73,7 @@ struct command_line {
     const char *host;
     const char *port;
     const char *may_restart;
+    const char *prune;
     const char *etcd_snapshot;
     const char *archive_key; /* also from its variable */
     uint64_t keep;

@@ -3,7 +3,12 @@
  * The input is read up to three times. The first pass checks all lines. The
  * second one finds keys that were written after the export. At a terminal, the
  * operator must confirm that they are overwritten. The last pass sets the keys
- * (import_batch.h). */
+ * (import_batch.h), except those that are unchanged.
+ *
+ * With --prune, we find the keys to delete after the first pass, and ask about
+ * them before we write anything. We delete them last, and only if all writes
+ * have succeeded. A key that the file has renamed is thus never missing under
+ * both names (import_prune.h). */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -19,6 +24,7 @@
 #include "src/cli/commands.h"
 #include "src/cli/import_batch.h"
 #include "src/cli/import_file.h"
+#include "src/cli/import_prune.h"
 #include "src/cli/key_prefix.h"
 
 #define SHOWN_MAX 50 /* maximum number of changes that are printed */
@@ -33,7 +39,8 @@ struct import {
     const struct command_line *c;
     struct bytes input;
     struct key_prefix from;
-    bool asks; /* newer values are only overwritten after a confirmation */
+    struct import_prune *prune; /* NULL without --prune */
+    bool asks; /* there is a terminal for a confirmation, and no --yes */
 
     enum pass pass;
     struct progress_bar bar;
@@ -47,6 +54,7 @@ struct import {
     uint64_t compared_at; /* revision of the first comparison, or 0 */
     uint64_t n_new;
     uint64_t n_same;
+    uint64_t n_timed; /* of n_same: is written all the same, for its TTL */
     uint64_t n_older; /* another value, not newer than the input */
     uint64_t n_newer;
     struct buf shown;
@@ -70,9 +78,9 @@ static void show(struct import *im, const struct change_line *l, bool is_newer)
 }
 
 /* Count a key of the export as new, unchanged, older or newer. l->before is the
- * key's current value in the cluster, which was written at `revision`. */
+ * key's current value in the cluster. */
 static void on_compared(void *import, const struct change_line *l,
-                        uint64_t revision)
+                        struct import_current current)
 {
     struct import *im = import;
 
@@ -81,8 +89,9 @@ static void on_compared(void *import, const struct change_line *l,
     } else if (im->c->missing ||
                bytes_equal(buf_bytes(&l->before), buf_bytes(&l->value))) {
         im->n_same++;
+        im->n_timed += !current.is_unchanged;
         return;
-    } else if (l->revision > 0 && revision > l->revision) {
+    } else if (l->revision > 0 && current.revision > l->revision) {
         im->n_newer++;
         show(im, l, true);
         return;
@@ -129,6 +138,9 @@ static int take_key(void *import, struct change_line *l, struct errmsg *em)
         return 0;
     }
     progress_bar_count(&im->bar, im->n_read++, im->n_keys, "keys");
+    if (im->pass == CHECKING && im->prune != NULL) {
+        import_prune_keep(im->prune, buf_bytes(&l->key));
+    }
     /* Without a revision, as in lines written by hand, no value is newer. */
     if (im->pass == CHECKING ||
         (im->pass == COMPARING && !im->c->dry_run && l->revision == 0)) {
@@ -142,6 +154,16 @@ static int take_key(void *import, struct change_line *l, struct errmsg *em)
     return import_batch_add(&im->batch, l, when, (struct import_lease){0}, em);
 }
 
+/* Implements import_written_cb. */
+static void on_written(void *import, uint64_t revision)
+{
+    struct import *im = import;
+
+    if (im->prune != NULL) {
+        import_prune_note_write(im->prune, revision);
+    }
+}
+
 static int run_pass(struct import *im, enum pass pass, struct errmsg *em)
 {
     static const char *const names[] = {"reading", "comparing", "importing"};
@@ -151,6 +173,9 @@ static int run_pass(struct import *im, enum pass pass, struct errmsg *em)
     im->n_read = 0;
     import_batch_init(&im->batch, &im->c->to,
                       pass == COMPARING ? on_compared : NULL, im);
+    /* With --missing, the condition of each write skips these keys. */
+    im->batch.skips_unchanged = pass == WRITING && !im->c->missing;
+    im->batch.written_cb = on_written;
     progress_bar_begin(&im->bar, names[pass]);
     rc = import_file_read(im->input, take_key, im, &im->notes, em);
     rc = rc < 0 ? rc : import_batch_send(&im->batch, em);
@@ -215,11 +240,31 @@ static void print_plan(const struct import *im)
         (void)printf("%" PRIu64 " of them were written after the export\n",
                      im->n_newer);
     }
+    if (im->n_timed > 0) {
+        (void)printf("%" PRIu64 " of the unchanged keys would be written, "
+                     "because they have a TTL in the file or in the cluster\n",
+                     im->n_timed);
+    }
 }
 
+/* Return how many keys are known to have the value of the file. */
+static uint64_t count_set(const struct import *im)
+{
+    return im->batch.n_set + im->batch.n_unchanged;
+}
+
+/* Scripts compare the number of keys that "are set" with their file. So that
+ * number includes the unchanged keys, and we mention these only on stderr. */
 static void print_result(const struct import *im)
 {
-    (void)printf("%" PRIu64 " keys are set\n", im->batch.n_set);
+    (void)printf("%" PRIu64 " keys are set\n", count_set(im));
+    if (im->batch.n_unchanged > 0) {
+        (void)fflush(stdout);
+        (void)fprintf(stderr,
+                      "%" PRIu64 " of them were unchanged, and were not "
+                      "written again\n",
+                      im->batch.n_unchanged);
+    }
     if (im->c->missing) {
         (void)printf("skipped, because they already exist: %" PRIu64 "\n",
                      im->batch.n_refused);
@@ -232,11 +277,10 @@ static void print_result(const struct import *im)
 
 /* --- the command "import" --- */
 
-/* List the keys with newer values. Ask whether to overwrite them if there is a
- * terminal. Otherwise overwrite them as release 0.4 did, for scripts. */
+/* List the keys with newer values. Without a terminal, we only warn that they
+ * are overwritten, because scripts rely on that since release 0.4. */
 static int review_newer(struct import *im, struct errmsg *em)
 {
-    char question[80];
     int rc = run_pass(im, COMPARING, em);
 
     if (rc < 0 && rc != ERR_STOPPED && !im->asks) {
@@ -263,14 +307,87 @@ static int review_newer(struct import *im, struct errmsg *em)
                       " shows their previous values\n",
                       im->n_newer, im->compared_at);
     }
-    (void)snprintf(question, sizeof(question),
-                   "overwrite %" PRIu64
-                   " keys that were written after the export",
-                   im->n_newer);
-    return im->n_newer == 0 || !im->asks || terminal_confirm(question)
-               ? 0
-               : errmsg_text(em, ERR_REFUSED,
-                             "import cancelled: no keys were set");
+    return 0;
+}
+
+static uint64_t count_deletions(const struct import *im)
+{
+    return im->prune != NULL ? import_prune_count(im->prune) : 0;
+}
+
+/* Ask one question about all that the import would destroy. */
+static int confirm(const struct import *im, struct errmsg *em)
+{
+    struct buf question = {0};
+    bool is_confirmed;
+
+    if (im->n_newer > 0) {
+        (void)buf_printf(&question,
+                         "overwrite %" PRIu64
+                         " keys that were written after the export",
+                         im->n_newer);
+    }
+    if (count_deletions(im) > 0) {
+        import_prune_list(im->prune, SHOWN_MAX);
+        (void)buf_append_str(&question, im->n_newer > 0 ? ", and " : "");
+        import_prune_put_question(&question, im->prune);
+    }
+    is_confirmed = question.len == 0 || terminal_confirm(buf_cstr(&question));
+    buf_release(&question);
+    return is_confirmed ? 0
+                        : errmsg_text(em, ERR_REFUSED,
+                                      "import cancelled: no keys were set");
+}
+
+/* Refuse to delete keys if nobody can confirm it. */
+static int refuse_unconfirmed(const struct import *im, struct errmsg *em)
+{
+    struct buf question = {0};
+
+    import_prune_put_question(&question, im->prune);
+    (void)errmsg_text(em, ERR_REFUSED,
+                      "there is no terminal to ask for confirmation, so "
+                      "nothing was changed: add --dry-run to see the changes, "
+                      "or --yes to %s",
+                      buf_cstr(&question));
+    buf_release(&question);
+    return ERR_REFUSED;
+}
+
+static int show_plan(struct import *im, struct errmsg *em)
+{
+    int rc = run_pass(im, COMPARING, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    print_plan(im);
+    if (im->prune != NULL) {
+        import_prune_print_plan(im->prune);
+    }
+    return 0;
+}
+
+static int review_and_set(struct import *im, struct errmsg *em)
+{
+    const struct command_line *c = im->c;
+    int rc;
+
+    if (count_deletions(im) > 0 && !c->yes && !im->asks) {
+        return refuse_unconfirmed(im, em);
+    }
+    rc = c->yes || c->missing ? 0 : review_newer(im, em);
+    if (rc == 0 && im->asks) {
+        rc = confirm(im, em);
+    }
+    rc = rc < 0 ? rc : run_pass(im, WRITING, em);
+    if (rc == 0 && !c->missing) {
+        rc = import_batch_check(&im->batch, em);
+    }
+    if (rc == 0) {
+        print_result(im);
+    }
+    return rc;
 }
 
 static int check_and_set(struct import *im, struct errmsg *em)
@@ -288,17 +405,13 @@ static int check_and_set(struct import *im, struct errmsg *em)
     }
     print_notes(&im->notes);
     im->n_keys = im->n_read;
-    if (c->dry_run) {
-        rc = run_pass(im, COMPARING, em);
-    } else {
-        rc = c->yes || c->missing ? 0 : review_newer(im, em);
-        rc = rc < 0 ? rc : run_pass(im, WRITING, em);
-        rc = rc < 0 || c->missing ? rc : import_batch_check(&im->batch, em);
+    if (im->prune != NULL) {
+        rc = import_prune_survey(im->prune, &im->notes, em);
     }
-    if (rc == 0) {
-        (c->dry_run ? print_plan : print_result)(im);
+    if (rc < 0) {
+        return rc;
     }
-    return rc;
+    return c->dry_run ? show_plan(im, em) : review_and_set(im, em);
 }
 
 static int run_import(struct import *im, struct errmsg *em)
@@ -306,6 +419,7 @@ static int run_import(struct import *im, struct errmsg *em)
     int rc;
 
     key_prefix_init(&im->from, im->c->from == NULL ? "" : im->c->from);
+    im->prune = im->c->prune != NULL ? import_prune_new(im->c) : NULL;
     rc = check_and_set(im, em);
     if (rc == ERR_STOPPED && im->pass != WRITING) {
         (void)errmsg_text(em, rc, "interrupted: 0 keys were set");
@@ -313,14 +427,17 @@ static int run_import(struct import *im, struct errmsg *em)
         (void)errmsg_text(em, rc,
                           "interrupted: %" PRIu64 " of %" PRIu64
                           " keys were set; the import can be repeated",
-                          im->batch.n_set, im->n_keys);
+                          count_set(im), im->n_keys);
     } else if (rc < 0 && im->batch.n_set > 0) {
         (void)errmsg_prefix(
             em, rc,
             "%" PRIu64
             " keys were set before this error; the import can be repeated",
-            im->batch.n_set);
+            count_set(im));
+    } else if (rc == 0 && im->prune != NULL && !im->c->dry_run) {
+        rc = import_prune_delete(im->prune, em);
     }
+    import_prune_free(im->prune);
     key_prefix_release(&im->from);
     buf_release(&im->shown);
     return rc;

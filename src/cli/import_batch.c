@@ -24,6 +24,7 @@ struct import_op {
     struct change_line line;
     struct import_condition when;
     struct import_lease lease; /* a new one if line.ttl is not 0 */
+    bool is_unchanged;         /* is set by a comparison */
 };
 
 /* --- signals that stop a batch --- */
@@ -61,7 +62,8 @@ static void end_by_signal(void)
 void import_batch_init(struct import_batch *b, const struct endpoint *to,
                        import_compared_cb *cb, void *arg)
 {
-    *b = (struct import_batch){.to = to, .cb = cb, .arg = arg};
+    *b = (struct import_batch){
+        .to = to, .is_comparison = cb != NULL, .cb = cb, .arg = arg};
     b->ops = xcalloc(BATCH_KEYS, sizeof(*b->ops));
     for (size_t i = 0; i < BATCH_KEYS; i++) {
         change_line_init(&b->ops[i].line);
@@ -181,16 +183,57 @@ static uint64_t revision_of(const Etcd__RangeResponse *r)
     return r->n_kvs == 0 ? 0 : (uint64_t)r->kvs[0]->mod_revision;
 }
 
-static void take_comparison(struct import_batch *b, struct change_line *l,
+static void take_comparison(struct import_batch *b, struct import_op *op,
                             const Etcd__RangeResponse *r)
 {
+    struct change_line *l = &op->line;
+    struct import_current current = {.revision = revision_of(r)};
+
     buf_reset(&l->before);
     l->has_before = r->n_kvs > 0;
     if (l->has_before) {
         (void)buf_append(&l->before, r->kvs[0]->value.data,
                          r->kvs[0]->value.len);
+        current.has_lease = r->kvs[0]->lease != 0;
+        current.is_unchanged =
+            l->has_value && l->ttl == 0 && op->lease.id == 0 &&
+            !current.has_lease &&
+            bytes_equal(buf_bytes(&l->before), buf_bytes(&l->value));
     }
-    b->cb(b->arg, l, revision_of(r));
+    op->is_unchanged = current.is_unchanged;
+    if (b->cb != NULL) {
+        b->cb(b->arg, l, current);
+    }
+}
+
+/* Return whether a transaction has changed any key. If it has not, the revision
+ * in its response is that of an earlier write, perhaps by another client. */
+static bool has_written(const Etcd__TxnResponse *r)
+{
+    for (size_t i = 0; i < r->n_responses; i++) {
+        const Etcd__ResponseOp *op = r->responses[i];
+
+        if (op->response_case == ETCD__RESPONSE_OP__RESPONSE_RESPONSE_PUT) {
+            return true;
+        }
+        if (op->response_case ==
+                ETCD__RESPONSE_OP__RESPONSE_RESPONSE_DELETE_RANGE &&
+            op->response_delete_range->deleted > 0) {
+            return true;
+        }
+        if (op->response_case == ETCD__RESPONSE_OP__RESPONSE_RESPONSE_TXN &&
+            has_written(op->response_txn)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void report_write(const struct import_batch *b, uint64_t revision)
+{
+    if (b->written_cb != NULL) {
+        b->written_cb(b->arg, revision);
+    }
 }
 
 static int send_txn(struct import_batch *b, struct import_op *ops, size_t n,
@@ -200,13 +243,16 @@ static int send_txn(struct import_batch *b, struct import_op *ops, size_t n,
     struct buf body = {0};
     int rc;
 
-    put_txn(&body, b->cb != NULL, ops, n);
+    put_txn(&body, b->is_comparison, ops, n);
     rc = post(b, "/v3/kv/txn", &body, &etcd__txn_response__descriptor, &r, em);
     if (rc < 0) {
         return rc;
     }
     note_revision(b, r->header);
-    if (!r->succeeded && n == 1 && b->cb == NULL) {
+    if (r->header != NULL && has_written(r)) {
+        report_write(b, (uint64_t)r->header->revision);
+    }
+    if (!r->succeeded && n == 1 && !b->is_comparison) {
         b->n_refused++;
     } else if (r->n_responses != n) {
         rc = errmsg_text(em, ERR_MALFORMED,
@@ -216,8 +262,8 @@ static int send_txn(struct import_batch *b, struct import_op *ops, size_t n,
         const Etcd__ResponseOp *op = r->responses[i];
 
         if (op->response_case == ETCD__RESPONSE_OP__RESPONSE_RESPONSE_RANGE &&
-            b->cb != NULL) {
-            take_comparison(b, &ops[i].line, op->response_range);
+            b->is_comparison) {
+            take_comparison(b, &ops[i], op->response_range);
         } else if (op->response_case ==
                        ETCD__RESPONSE_OP__RESPONSE_RESPONSE_TXN &&
                    !op->response_txn->succeeded) {
@@ -275,6 +321,9 @@ static int put_to_path(struct import_batch *b, const struct import_op *op,
     if (rc == 0 && b->revision == 0) {
         b->revision = change.revision;
     }
+    if (rc == 0) {
+        report_write(b, change.revision);
+    }
     return rc == ERR_CHANGED ? 0 : rc;
 }
 
@@ -291,6 +340,9 @@ static int put_with_api(struct import_batch *b, const struct import_op *op,
     if (rc == 0) {
         note_revision(b, r->header);
         b->n_set++;
+    }
+    if (rc == 0 && r->header != NULL) {
+        report_write(b, (uint64_t)r->header->revision);
     }
     cluster_free(r);
     return rc;
@@ -328,13 +380,13 @@ static int send_alone(struct import_batch *b, struct import_op *op,
 {
     Etcd__RangeResponse *r = NULL;
     struct buf key = {0};
-    int rc = b->cb != NULL || op->when.kind != IMPORT_ALWAYS
+    int rc = b->is_comparison || op->when.kind != IMPORT_ALWAYS
                  ? read_alone(b, op, &r, em)
                  : 0;
 
-    if (r != NULL && b->cb != NULL) {
+    if (r != NULL && b->is_comparison) {
         note_revision(b, r->header);
-        take_comparison(b, &op->line, r);
+        take_comparison(b, op, r);
     } else if (rc == 0) {
         rc = write_alone(b, op, r == NULL ? 0 : revision_of(r), em);
     }
@@ -370,12 +422,43 @@ static int send_ops(struct import_batch *b, struct import_op *ops, size_t n,
     return rc < 0 ? rc : send_ops(b, ops + n / 2, n - n / 2, em);
 }
 
+/* Read the keys of the current transaction, and remove the unchanged ones from
+ * it. Another client may write such a key right after we have read it. That is
+ * harmless, because it could as well have done so right after our write.
+ *
+ * A member may refuse the read and still accept the write, for example if the
+ * client has only the right to write. We then keep all keys that we could not
+ * compare. */
+static int drop_unchanged(struct import_batch *b, struct errmsg *em)
+{
+    struct import_batch reader = {.to = b->to, .is_comparison = true};
+    size_t n_kept = 0;
+    int rc = send_ops(&reader, b->ops, b->n, em);
+
+    if (rc < 0 && rc != ERR_PERMISSION_DENIED && rc != ERR_REFUSED) {
+        return rc;
+    }
+    for (size_t i = 0; i < b->n; i++) {
+        /* We swap the operations, because each of them owns its buffers. */
+        struct import_op op = b->ops[i];
+
+        if (!op.is_unchanged) {
+            b->ops[i] = b->ops[n_kept];
+            b->ops[n_kept++] = op;
+        }
+    }
+    b->n_unchanged += b->n - n_kept;
+    b->n = n_kept;
+    return 0;
+}
+
 int import_batch_send(struct import_batch *b, struct errmsg *em)
 {
+    int rc = b->skips_unchanged ? drop_unchanged(b, em) : 0;
     size_t n = b->n;
 
     b->n = b->bytes = 0;
-    return send_ops(b, b->ops, n, em);
+    return rc < 0 ? rc : send_ops(b, b->ops, n, em);
 }
 
 /* Return whether the transaction has this key. It cannot set a key twice. */
@@ -429,7 +512,8 @@ int import_batch_add(struct import_batch *b, const struct change_line *l,
     op->line.ttl = lease.id == 0 ? l->ttl : 0;
     op->when = when;
     op->lease = lease;
-    return op->line.ttl > 0 && b->cb == NULL ? find_lease(b, op, em) : 0;
+    op->is_unchanged = false;
+    return op->line.ttl > 0 && !b->is_comparison ? find_lease(b, op, em) : 0;
 }
 
 int import_batch_check(const struct import_batch *b, struct errmsg *em)

@@ -35,18 +35,39 @@ struct import_lease {
     bool is_attached;
 };
 
+/* What a comparison has found out about a key, besides its value. */
+struct import_current {
+    uint64_t revision; /* of the last write, or 0 if the key does not exist */
+    bool has_lease;
+    /* The key has the value of the line, and neither of them has a TTL. A write
+     * would change nothing but the revision. */
+    bool is_unchanged;
+};
+
 /* Receives a line of the import. l->before is the key's value in the cluster.
- * `revision` is the key's last revision, or 0 for a new key. */
+ */
 typedef void import_compared_cb(void *arg, const struct change_line *l,
-                                uint64_t revision);
+                                struct import_current current);
+
+/* Receives a revision that the batch has made. */
+typedef void import_written_cb(void *arg, uint64_t revision);
 
 struct import_batch {
     const struct endpoint *to;
-    import_compared_cb *cb; /* NULL if the keys are written */
+    bool is_comparison;
+    import_compared_cb *cb; /* may be NULL */
     void *arg;
+
+    /* The caller may set these before it adds keys to write. With
+     * `skips_unchanged`, we read the keys of each transaction first, and leave
+     * out those that are unchanged (import_current). */
+    bool skips_unchanged;
+    import_written_cb *written_cb; /* gets `arg` */
+
     uint64_t revision; /* of the first response, or 0 */
     uint64_t n_set;
-    uint64_t n_refused; /* keys whose condition was false */
+    uint64_t n_unchanged; /* keys that were left out; not counted in n_set */
+    uint64_t n_refused;   /* keys whose condition was false */
 
     struct import_op *ops; /* keys that are not sent yet */
     size_t n;

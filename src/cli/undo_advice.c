@@ -45,3 +45,13 @@ void undo_advice_put_prefix(struct buf *b, struct bytes prefix)
 {
     put_name(b, prefix);
 }
+
+struct bytes undo_advice_prefix_for(struct bytes key)
+{
+    const uint8_t *mark = text_find(key, '?');
+
+    if (mark != NULL) {
+        key.len = (size_t)(mark - key.data) + 1;
+    }
+    return key;
+}

@@ -17,4 +17,9 @@ void undo_advice_put_key(struct buf *b, struct bytes key);
 /* End the command so that it undoes the keys that begin with `prefix`. */
 void undo_advice_put_prefix(struct buf *b, struct bytes prefix);
 
+/* Return a prefix with which an undo selects all keys that begin with `key`. An
+ * undo sends its prefix as a path, which cannot spell every text after a
+ * question mark, so the prefix ends there. */
+struct bytes undo_advice_prefix_for(struct bytes key);
+
 #endif /* SRC_CLI_UNDO_ADVICE_H */

@@ -139,6 +139,21 @@ class OnEtcd(unittest.TestCase):
             line = json.dumps({"key": "/large", "value": "x" * size})
             self.assertIn("larger --max-request-bytes", self.typed("import", "-", stdin=line, status=1))
 
+    def test_prune(self):
+        """On etcd, another spelling is another folder, and there is no undo."""
+        def lines(keys):
+            return "".join(json.dumps({"key": key, "value": "1"}) + "\n" for key in keys)
+
+        self.typed("import", "-", stdin=lines(["/c d/%d" % i for i in range(300)] + ["/c%20d/1"]))
+        self.typed("put", "/c d/lock", "me", "--ttl", "1h")
+        prune = ("import", "-", "--prune", "/c d/", "--yes")
+        self.assertIn("no key below", self.typed(*prune, stdin=lines(["/c%20d/1"]), status=1))
+        self.assertNotIn("undo", self.typed(*prune, stdin=lines(["/c d/7"])))
+        self.assertEqual(self.pairs(), {"/c d/7": "1", "/c d/lock": "me", "/c%20d/1": "1"})
+        before = self.call("kv/range", key="AA==")["header"]["revision"]
+        self.typed(*prune, stdin=lines(["/c d/7"]))
+        self.assertEqual(self.call("kv/range", key="AA==")["header"]["revision"], before)
+
     def test_backup(self):
         self.typed("put", "/a", "saved")
         self.assertIn("checksum verified", self.typed("backup", "state.db"))

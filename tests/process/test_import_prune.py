@@ -1,0 +1,260 @@
+"""raftexample import keeps a folder equal to a file: it skips unchanged keys, and --prune
+deletes the keys that the file lacks. The tests compare the keys and the revision of a real
+node before and after the command."""
+
+import hashlib
+import json
+import os
+import subprocess
+import unittest
+
+from cluster import PATIENCE, Cluster
+from test_changes import run
+from test_commands import start_command
+from test_history import answer, revision_of
+from test_import import WithNode, as_lines, b64, stored
+
+TTL = {"X-TTL": "1h"}
+
+
+def lines_of(pairs):
+    return as_lines({"key": key, "value": value} for key, value in pairs.items())
+
+
+def undo_commands(text):
+    """Return the commands that an import has printed for its undo."""
+    return [line for line in text.splitlines() if " --until " in line]
+
+
+def undo(text, **variables):
+    """Paste these commands into a shell."""
+    commands = undo_commands(text)
+    assert commands, text
+    r = subprocess.run(["bash", "-ec", "\n".join(commands)], env=dict(os.environ, **variables),
+                       capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
+    assert r.returncode == 0, r
+
+
+class WithFolder(WithNode):
+    def setUp(self):
+        self.start()
+
+    def fill(self, pairs):
+        self.load(lines_of(pairs))
+
+    def pairs(self):
+        return {key.decode(): value.decode() for key, value in stored(self.node).items()}
+
+    def prune(self, pairs, prefix, *flags, status=0):
+        return self.load(lines_of(pairs), "--prune", prefix, *flags, status=status)
+
+    def check_refused(self, text, reason, *flags):
+        before = revision_of(self.node)
+        self.assertIn(reason, self.load(text, *flags, status=1).stderr)
+        self.assertEqual(revision_of(self.node), before)
+
+
+class Unchanged(WithFolder):
+    def exported(self):
+        return {p["key"]: p for p in map(json.loads, run("export", self.url).stdout.splitlines())}
+
+    def test_ten_thousand_keys_make_no_revision(self):
+        pairs = {"/app/%d" % i: str(i) for i in range(10000)}
+        self.fill(pairs)
+        before = revision_of(self.node)
+        for text, flags in ((lines_of(pairs), ["--yes"]), (run("export", self.url).stdout, [])):
+            r = self.load(text, *flags)
+            self.assertEqual(r.stdout, "10000 keys are set\n")
+            self.assertIn("10000 of them were unchanged", r.stderr)
+        r = self.prune(pairs, "/app/")
+        self.assertEqual(r.stdout, "10000 keys are set\n0 keys are deleted\n")
+        self.assertEqual(undo_commands(r.stderr), [])
+        self.assertEqual(revision_of(self.node), before)
+
+    def test_only_changes_and_ttls_are_written(self):
+        self.fill({"/same": "1", "/empty": "", "/other": "0", "/gains": "1"})
+        for key in ("/loses", "/keeps"):
+            self.node.put(key, b"1", headers=TTL)
+        text = lines_of({"/same": "1", "/other": "1", "/empty": "", "/new": "", "/loses": "1"})
+        text += as_lines({"key": key, "value": "1", "ttl": 3600} for key in ("/gains", "/keeps"))
+        self.assertIn("3 of the unchanged keys would be written", self.load(text, "--dry-run").stdout)
+        self.assertEqual(self.load(text).stdout, "7 keys are set\n")
+        now = self.exported()
+        self.assertEqual({key: (p["version"], "ttl" in p) for key, p in now.items()},
+                         {"/same": (1, False), "/empty": (1, False), "/new": (1, False), "/other": (2, False),
+                          "/loses": (2, False), "/gains": (2, True), "/keeps": (2, True)})
+
+    def test_last_line_of_a_key_wins(self):
+        self.fill({"/a": "last"})
+        self.load(lines_of({"/a": "first"}) + lines_of({"/a": "last"}))
+        self.assertEqual(self.pairs(), {"/a": "last"})
+
+
+class Prune(WithFolder):
+    def test_dry_run_deletion_and_undo(self):
+        """There are more keys than fit into a transaction, or into a page of the list."""
+        old = {"/app/%04d" % i: "old" for i in range(1300)}
+        outside = {"/app": "1", "/application": "1", "/app0": "1"}
+        new = {"/app/0001": "old", "/app/1200": "new", "/app/more": "new"}
+        self.fill({**old, **outside})
+        before = revision_of(self.node)
+        plan = self.prune(new, "/app/", "--dry-run").stdout.splitlines()
+        self.assertEqual([line for line in plan if line.startswith("delete: ")],
+                         ["delete: " + key for key in old if key not in new])
+        self.assertEqual(plan[-1], "1298 keys would be deleted")
+        self.check_refused(lines_of(new), "--yes to delete 1298 keys below /app/", "--prune", "/app/")
+        self.assertEqual(revision_of(self.node), before)
+
+        r = self.prune(new, "/app/", "--yes")
+        self.assertEqual(r.stdout, "3 keys are set\n1298 keys are deleted\n")
+        self.assertEqual(self.pairs(), {**new, **outside})
+        self.assertEqual(len(undo_commands(r.stderr)), 1)
+        self.node.put("/app/later", b"1")
+        undo(r.stderr)
+        self.assertEqual(self.pairs(), {**old, **outside, "/app/later": "1"})
+
+    def test_wrong_files(self):
+        self.fill({"/app/a": "1", "/app/b": "1"})
+        good = lines_of({"/app/a": "2"})
+        limited = json.dumps({"header": {}, "more": True,
+                              "kvs": [{"key": b64(b"/app/a"), "mod_revision": 2, "value": b64(b"2")}]})
+        for text, reason in (("", "the file is empty"), ("\n", "the file is empty"), ("[]", "the file is empty"),
+                             (lines_of({"/other/a": "1"}), "no key below /app/"),
+                             (good + good[:-5], "line 2"), (good + '{"key":"/app/b"}', "line 2"),
+                             (limited, "needs a complete file")):
+            for flag in ("--yes", "--dry-run"):
+                with self.subTest(text, flag=flag):
+                    self.check_refused(text, reason, "--prune", "/app/", flag)
+        self.assertIn("the file is empty", run("import", self.url, "-", "--prune", "/app/", "--yes").stderr)
+        self.load(good, "--prune", "", "--yes", status=2)
+
+    def test_failed_write_deletes_nothing(self):
+        self.fill({"/app/old": "1"})
+        self.check_refused(lines_of({"/app/big": "x" * 5000000}), "--max-value-size", "--prune", "/app/", "--yes")
+
+    def test_prefix_without_a_slash(self):
+        self.fill({"/app/a": "1", "/app/b": "1", "app.a": "1", "app.b": "1"})
+        self.prune({"/app/a": "1"}, "/app", "--yes")
+        self.prune({"app.a": "1"}, "app.", "--yes")
+        self.assertEqual(self.pairs(), {"/app/a": "1", "app.a": "1"})
+        self.fill({"/application": "1"})
+        for key in ("/app/a", "/app"):
+            self.check_refused(lines_of({key: "2"}), "would also delete /application", "--prune", "/app", "--yes")
+
+    def test_renamed_and_missing_keys(self):
+        self.fill({"/a/x": "source", "/b/x": "mine", "/b/old": "1"})
+        pairs = {"/a/x": "1", "/a/y": "1"}
+        rename = ("--from", "/a/", "--to", "/b/", "--yes")
+        self.check_refused(lines_of(pairs), "applies to the names after --to", "--prune", "/a/", *rename)
+        self.prune(pairs, "/b/", "--missing", *rename)
+        self.assertEqual(self.pairs(), {"/a/x": "source", "/b/x": "mine", "/b/y": "1"})
+
+    def test_spellings(self):
+        old = {"/ö 5%/a": "1", "/%C3%B6%205%25/a": "1", "/ö 5%25/b": "1", "/ö 6/a": "1"}
+        for prefix in ("/ö 5%/", "/ö 5%", "/%C3%B6%205%25/"):
+            with self.subTest(prefix):
+                self.fill(old)
+                r = self.prune({"/ö 5%/a": "1"}, prefix, "--yes")
+                self.assertIn("2 keys are deleted", r.stdout)
+                self.assertEqual(self.pairs(), {"/ö 5%/a": "1", "/ö 6/a": "1"})
+                undo(r.stderr)
+                self.assertEqual(self.pairs(), old)
+
+    def test_undo_of_a_prefix_that_is_no_path(self):
+        for prefix in ("/q?a b/", "-app/", "/a#b/"):
+            with self.subTest(prefix):
+                self.fill({prefix + "a": "1", prefix + "b": "1"})
+                old = self.pairs()
+                r = self.load(lines_of({prefix + "a": "2"}), "--prune=" + prefix, "--yes")
+                self.assertNotIn(prefix + "b", self.pairs())
+                undo(r.stderr)
+                self.assertEqual(self.pairs(), old)
+
+    def test_locks_stay(self):
+        self.fill({"/app/old": "1"})
+        self.node.put("/app/lock", b"me", headers=TTL)
+        for flag in ("--dry-run", "--yes"):
+            self.assertIn("because they have a TTL: 1", self.prune({"/app/a": "1"}, "/app/", flag).stdout)
+        self.assertEqual(self.pairs(), {"/app/a": "1", "/app/lock": "me"})
+
+    def test_question(self):
+        """One question covers newer values and deletions. Later writes of others survive."""
+        self.fill({"/app/a": "exported"})
+        self.save(run("export", self.url).stdout)
+        for key in "abcd":
+            self.node.put("/app/" + key, b"1")
+        args = ("import", self.url, self.path, "--prune", "/app/")
+        before = revision_of(self.node)
+        out = answer("n\n", None, *args)
+        self.assertIn("delete: /app/b\n", out)
+        self.assertIn("written after the export, and delete 3 keys below /app/", out)
+        self.assertEqual(revision_of(self.node), before)
+
+        def others_write():
+            self.node.put("/app/b", b"theirs")
+            self.node.put("/app/new", b"theirs")
+            self.node.http("DELETE", "/app/c")
+
+        out = answer("y\n", others_write, *args)
+        self.assertIn("1 keys were changed by others during this command, and were not deleted", out)
+        theirs = {"/app/b": "theirs", "/app/new": "theirs"}
+        self.assertEqual(self.pairs(), {"/app/a": "exported", **theirs})
+        undo(out)
+        self.assertEqual(self.pairs(), {"/app/a": "1", "/app/d": "1", **theirs})
+
+    def test_undo_leaves_out_other_writers(self):
+        self.start(max_txn_ops=1)  # each deletion gets a revision of its own
+        old = {"/app/%d" % i: "1" for i in range(100)}
+        self.fill(old)
+        self.save(lines_of({"/app/0": "1"}))
+        theirs = {}
+        with start_command("import", self.url, self.path, "--prune", "/app/", "--yes") as p:
+            while p.poll() is None:
+                # The file lacks these keys, so we wait until the survey is over.
+                if self.node.get("/app/1").status == 404:
+                    key = "/app/theirs/%d" % len(theirs)
+                    self.assertEqual(self.node.put(key, b"1").status, 204)
+                    theirs[key] = "1"
+            text = p.stderr.read()
+        self.assertEqual(p.returncode, 0, text)
+        undo(text)
+        self.assertEqual(self.pairs(), {**old, **theirs})
+
+
+class Rights(unittest.TestCase):
+    def test_tls_and_a_token_with_a_prefix(self):
+        with Cluster(1, start=False, certs="certs") as c:
+            tokens = os.path.join(c.dir, "tokens")
+            with open(tokens, "w", encoding="utf-8") as f:
+                for token, rights in ((b"deploy", "read,write /app/"), (b"writer", "write /app/")):
+                    f.write("%s %s\n" % (hashlib.sha256(token).hexdigest(), rights))
+                f.write("- write /inbox/\n")
+            c.nodes[0].start(tokens=tokens)
+            c.wait_ready()
+            connection = ("https://127.0.0.1:%d" % c[1].port, "--cacert", os.path.join(c.certs, "ca.pem"))
+
+            def typed(*args, token="deploy", text="", status=0):
+                r = run(*args, input=text, env=dict(os.environ, RAFTEXAMPLE_TOKEN=token))
+                self.assertEqual(r.returncode, status, r.stderr)
+                return r
+
+            # A visitor who may only write is asked for a token when the import tries to read.
+            r = run("import", *connection, "-", input=lines_of({"/inbox/a": "1"}))
+            self.assertEqual(r.stdout, "1 keys are set\n", r.stderr)
+
+            typed("import", *connection, "-", text=lines_of({"/app/a": "1", "/app/b": "1"}))
+            before = typed("export", *connection, "/app/").stdout
+            prune = ("import", *connection, "-", "--yes", "--prune")
+            text = lines_of({"/app/a": "1"})
+            for token, prefix in (("writer", "/app/"), ("deploy", "/")):
+                self.assertIn("could not be listed", typed(*prune, prefix, token=token, text=text, status=1).stderr)
+            self.assertEqual(typed("export", *connection, "/app/").stdout, before)
+
+            r = typed(*prune, "/app/", text=text)
+            self.assertEqual(typed("export", *connection, "/app/").stdout, before.splitlines(True)[0])
+            undo(r.stderr, RAFTEXAMPLE_TOKEN="deploy")
+            self.assertEqual(typed("ls", *connection, "/app/").stdout, "/app/a\n/app/b\n")
+
+
+if __name__ == "__main__":
+    unittest.main()
