@@ -3,6 +3,9 @@
 #
 #   . ./recipes.sh
 #   nodes='http://10.0.0.1:12380 http://10.0.0.2:12380'
+#
+# The functions also work under `set -euo pipefail`. That is why a command that may fail
+# is followed by `|| :`.
 
 nodes='http://127.0.0.1:12380 http://127.0.0.1:22380 http://127.0.0.1:32380'
 newline='
@@ -21,7 +24,10 @@ curl_key()
 # status (empty if there is no answer), revision (of the key or the list) and body.
 ask_node()
 {
-    answer=$(curl_key "$@" -i -m "${seconds:-10}" -H 'Expect:' | tr -d '\r')
+    answer=$(curl_key "$@" -i -m "${seconds:-10}" -H 'Expect:') || case $? in
+        18 | 28 | 56) answer='' ;; # half an answer is no answer
+    esac
+    answer=$(printf %s "$answer" | tr -d '\r')
     status=${answer#* } revision='' body=''
     status=${status%% *}
     case $answer in
@@ -57,15 +63,95 @@ new_word()
     od -An -N8 -tx8 /dev/urandom | tr -d ' '
 }
 
+# --- jobs ---
+
+# A job is a command with all the processes that it starts. We cannot give it a process
+# group, because dash and ash create none without a terminal. So we follow the parents
+# that ps shows. A process can outlive its parent, so on Linux we also look for a random
+# tag, which all processes of the job inherit.
+
+# Choose the tag for the next job. job_pids will hold those of its processes that we know.
+new_job()
+{
+    job_pids='' job_tag=job_$(new_word | cut -c 1-11) # the name of a process has 15 bytes
+}
+
+# as_job COMMAND...: tag this subshell, and run COMMAND in it. Programs inherit the tag
+# in their environment. Further subshells inherit it as the name of their process.
+as_job()
+{
+    export "$job_tag=1"
+    printf %s "$job_tag" 2>/dev/null >/proc/self/comm || :
+    "$@"
+}
+
+# start_job COMMAND...: run COMMAND in the background. It ignores Ctrl-C, so that all
+# parents are still there when end_job looks for their children.
+start_job()
+{
+    new_job
+    (trap '' INT; as_job "$@") &
+    job_pids=$!
+}
+
+# job_processes PIDS: print the processes that have the tag or are among PIDS, and all
+# their descendants. Zombies have already ended, so we leave them out.
+job_processes()
+{
+    {
+        grep -l -e "$job_tag=" -e "($job_tag) [^Z]" /proc/[0-9]*/environ /proc/[0-9]*/stat |
+            cut -d / -f 3 || :
+        ps -A -o pid= -o ppid= -o stat= || :
+    } 2>/dev/null | pids=$1 awk '
+        BEGIN { split(ENVIRON["pids"], pids); for (i in pids) known[pids[i]] = 1 }
+        NF == 1 { known[$1] = found[$1] = 1 }
+        NF >= 3 && $3 !~ /^Z/ { parent[$1] = $2 }
+        END {
+            for (pid in parent)
+                for (p = pid; (p in parent) && p + 0 > 1; p = parent[p])
+                    if (p in known) found[pid] = 1
+            for (pid in found) print pid
+        }'
+}
+
+# Send SIGTERM to the whole job, and SIGKILL to what is left after 5 s. Return when all
+# of it has ended.
+end_job()
+{
+    waited=0
+    while job_pids=$(job_processes "$job_pids") && [ -n "$job_pids" ]; do
+        [ $waited != 0 ] || kill $job_pids 2>/dev/null || :
+        [ $waited -lt 5 ] || kill -KILL $job_pids 2>/dev/null || :
+        sleep 1 || :
+        waited=$((waited + 1))
+    done
+    wait
+}
+
+# From now on, a signal ends the job, and then this subshell.
+end_job_on_signal()
+{
+    new_job
+    trap 'trap "" HUP INT TERM; end_job; exit 1' HUP INT TERM
+}
+
+# run_as_job COMMAND...: run COMMAND as a job, until a signal ends it.
+run_as_job()
+{
+    end_job_on_signal
+    start_job "$@"
+    wait "$job_pids"
+}
+
 # until_killed COMMAND...: run COMMAND until Ctrl-C or `kill` ends it. Then end the
 # script, too, but not an interactive shell.
 until_killed()
 {
     child='' killed=''
-    trap 'killed=yes; kill $child 2>/dev/null' INT TERM
+    trap 'killed=yes; kill $child 2>/dev/null || :' INT TERM
     "$@" &
     child=$!
-    [ -n "$killed" ] || wait $child
+    [ -n "$killed" ] || wait $child || :
     trap - INT TERM
     # Repeat the signal, because bash 5.2 can lose one that arrives during $(...).
     while kill $child 2>/dev/null; do
@@ -87,7 +173,8 @@ update()
     shift
     while ask "$key" && [ "$status" = 200 ]; do
         since=$revision
-        new=$(printf '%s\n' "$body" | without_mark | "$@") || return 1
+        # COMMAND need not read the value, so a broken pipe is no error.
+        new=$({ printf '%s\n' "$body" | without_mark || :; } | "$@") || return 1
         mark=$(new_mark "$new")
         ask "$key" -X PUT -H "If-Match: \"$since\"" --data-raw "$new$newline$mark" || break
         case $status in
@@ -136,7 +223,7 @@ was_written()
 {
     escaped=$(printf '%s\n' "$3" | tr '\t' T | sed 's/T/\\t/g') # as in the JSON of a watch
     for node in $nodes $nodes $nodes; do
-        changes=$(curl_key "$node" "$1" -m 2 -H 'Accept: text/event-stream' -H "Last-Event-ID: $2")
+        changes=$(curl_key "$node" "$1" -m 2 -H 'Accept: text/event-stream' -H "Last-Event-ID: $2") || :
         case $changes in
         *"$escaped"*) return 0 ;;
         *'event: reset'*) break ;;
@@ -167,47 +254,62 @@ with_lock()
     done
     fence=$revision
     export fence
-    ("$@")
-    result=$?
-    ask "$lock" -X DELETE -H "If-Match: \"$fence\""
-    exit $result
+    end_job_on_signal
+    trap leave_lock EXIT # this also runs if `set -e` ends us because COMMAND has failed
+    (as_job "$@")
+    exit $?
 )
+
+# If COMMAND has left processes behind, they may still need the lock, so we let it expire.
+# We do not end them, because it may have been the purpose of COMMAND to start a service.
+leave_lock()
+{
+    if [ -n "$(job_processes '')" ]; then
+        echo "with_lock $lock: the command has left processes, so the lock stays until it expires" >&2
+        return 0
+    fi
+    ask "$lock" -X DELETE -H "If-Match: \"$fence\"" || :
+}
 
 # --- leader election ---
 
 # while_leader KEY COMMAND...: run COMMAND while this process is the leader, and start
-# it again if it ends by itself. End COMMAND when another process may be the leader.
-# Does not return.
+# it again if it ends by itself. End the whole job before that, and before another process
+# can be the leader. Does not return.
 while_leader()
 {
     until_killed lead "$@"
 }
 
+# The key lasts for 30 s. We give up if we could not renew it for 15 s. Noticing that can
+# take another 6 s, and ending the job 5 s.
 lead()
 {
-    seat=$1 me=$(new_word) seconds=2 held='' job=''
+    seat=$1 me=$(new_word) seconds=2 held=''
     shift
-    trap 'trap "" TERM; kill $job 2>/dev/null; wait $job; exit' TERM
+    end_job_on_signal
     while :; do
+        if [ -n "$job_pids" ] && kill -0 $! 2>/dev/null; then
+            job_pids="$! $(job_processes "$job_pids")" # remember children, in case their parent ends
+        elif [ -n "$job_pids" ]; then
+            end_job
+        fi
         now=$(date +%s)
         if keep_seat; then
             confirmed=$now
-            [ -n "$job" ] && kill -0 "$job" 2>/dev/null || start_job "$@"
-        elif [ -n "$job" ] && { [ -z "$held" ] || [ $(($(date +%s) - confirmed)) -ge 15 ]; }; then
-            kill "$job"
-            wait "$job"
-            job=
+            [ -n "$job_pids" ] || start_job with_fence "$@"
+        elif [ -n "$job_pids" ] && { [ -z "$held" ] || [ $(($(date +%s) - confirmed)) -ge 15 ]; }; then
+            end_job
         fi
         sleep 2
     done
 }
 
-start_job()
+with_fence()
 {
     fence=$held seconds=10
     export fence
-    "$@" &
-    job=$! seconds=2
+    "$@"
 }
 
 # Try once, at the next node, to become the leader for 30 s, or to remain the leader.
@@ -238,22 +340,22 @@ keep_seat()
 # that begins with KEY. Does not return.
 on_change()
 {
-    until_killed watch_key "$@"
+    until_killed run_as_job watch_key "$@"
 }
 
 watch_key()
 {
-    watched=$1 job=''
+    watched=$1
     shift
-    trap 'kill $job 2>/dev/null; exit' TERM
     while :; do
         for node in $nodes; do
             # The node sends an event at least every 15 s. After 40 s without any, use
-            # the next node.
+            # the next node. Under `set -e`, a failure of COMMAND leads there, too. We
+            # put `|| :` after a wait, because after the pipe it would turn `set -e` off
+            # inside COMMAND.
             curl_key "$node" "$watched" -N -Y 1 -y 40 -H 'Accept: text/event-stream' |
                 run_on_events "$@" &
-            job=$!
-            wait $job
+            wait $! || :
             sleep 1
         done
     done
@@ -281,13 +383,13 @@ run_on_events()
 # register KEY ADDRESS: write the key, and renew it every 5 s. Does not return.
 register()
 {
-    until_killed keep_registered "$@"
+    until_killed run_as_job keep_registered "$@"
 }
 
 keep_registered()
 {
     while :; do
-        ask "$1" -X PUT -H 'X-TTL: 15s' --data-raw "$2"
+        ask "$1" -X PUT -H 'X-TTL: 15s' --data-raw "$2" || :
         sleep 5
     done
 }
@@ -295,8 +397,11 @@ keep_registered()
 # services PREFIX: print the addresses, one per line.
 services()
 {
-    ask "$1" -H 'Accept: application/x-ndjson' && [ "$status" = 200 ] &&
-        printf '%s\n' "$body" |
+    if ! ask "$1" -H 'Accept: application/x-ndjson' || [ "$status" != 200 ]; then
+        echo "services $1: ${status:-no answer} $body" >&2
+        return 1
+    fi
+    printf '%s\n' "$body" |
         sed -n '/.*,"value":"\(.*\)","revision":.*/ { s//\1/; s/\\\(["\\]\)/\1/g; p; }'
 }
 
@@ -323,7 +428,7 @@ list_pages()
 # delete_below DIR: delete all keys that begin with DIR/, 1000 at a time.
 delete_below()
 {
-    [ -n "$1" ] || { echo "delete_below: no directory" >&2; return 1; }
+    [ -n "${1-}" ] || { echo "delete_below: no directory" >&2; return 1; }
     first=$(printf %s "${1%/}/" | base64 | tr -d '\n')
     end=$(printf %s "${1%/}0" | base64 | tr -d '\n') # 0 is the character after /
     while ask /v3/kv/range -d "{\"key\":\"$first\",\"range_end\":\"$end\",\"limit\":1000,\"keys_only\":true}" &&

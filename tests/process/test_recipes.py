@@ -36,6 +36,9 @@ FUNCTIONS, EXAMPLES = read_docs("recipes.sh"), examples()
 # The recipes pause for 1 to 5 s between their attempts. Here they pause for a tenth of that.
 QUICK_SLEEP = 'sleep() { command sleep "0.$1"; }'
 
+# Older releases of dash have no pipefail.
+STRICT = "set -eu; if (set -o pipefail) 2>/dev/null; then set -o pipefail; fi"
+
 
 class Forgetful(threading.Thread):
     """Forwards connections to a node. Every fifth one with a write is closed when the
@@ -94,7 +97,9 @@ class Forgetful(threading.Thread):
         self.listener.close()
 
 
-class Recipes(unittest.TestCase):
+class Scripts(unittest.TestCase):
+    """Runs strict scripts that use the recipes, beside a cluster of three nodes."""
+
     shell = ["sh"]
 
     def setUp(self):
@@ -106,6 +111,13 @@ class Recipes(unittest.TestCase):
         self.addCleanup(self.cluster.__exit__, None, None, None)
         self.ports = [n.port for n in self.cluster.nodes]
 
+    def use_applets(self):
+        """Let the commands of BusyBox replace those of the system."""
+        applets = os.path.join(self.dir, "applets")
+        os.mkdir(applets)
+        subprocess.run(["busybox", "--install", "-s", applets], check=True)
+        self.env["PATH"] = applets + ":" + self.env["PATH"]
+
     def forget_answers(self):
         """Put relays that lose responses between the clients and the nodes."""
         relays = [Forgetful(n) for n in self.cluster.nodes]
@@ -115,7 +127,7 @@ class Recipes(unittest.TestCase):
         return relays
 
     def script(self, text):
-        text = "set -u\n%s\n%s\n%s\n" % (QUICK_SLEEP, FUNCTIONS, text)
+        text = "%s\n%s\n%s\n%s\n" % (STRICT, QUICK_SLEEP, FUNCTIONS, text)
         for i, port in enumerate(self.ports):
             text = text.replace("127.0.0.1:%d2380" % (i + 1), "127.0.0.1:%d" % port)
         return text
@@ -167,6 +179,8 @@ class Recipes(unittest.TestCase):
         body = {"key": base64.b64encode(key).decode(), "value": base64.b64encode(value).decode()}
         self.assertEqual(self.cluster[1].http("POST", "/v3/kv/put", json.dumps(body)).status, 200)
 
+
+class Recipes(Scripts):
     # --- ask ---
 
     def test_keys_that_mean_something_to_curl(self):
@@ -180,7 +194,7 @@ class Recipes(unittest.TestCase):
         # Keys that cannot be part of a request line are not sent, and above all not as
         # two requests.
         for key in ("/a b", "/a HTTP/1.1\r\nHost: a\r\n\r\nDELETE /*"):
-            self.run_script("ask '%s' -X PUT -d x; [ \"$status\" != 204 ]" % key)
+            self.run_script("ask '%s' -X PUT -d x || :; [ \"$status\" != 204 ]" % key)
         self.assertEqual(self.value("/*"), "x")
         self.assertEqual(self.value("/a"), "")
 
@@ -304,9 +318,16 @@ class Recipes(unittest.TestCase):
                 return True
         wait_for(is_quiet, "the end of its work")
 
+    def test_the_child_of_a_start_script_ends_too(self):
+        p = self.start("""while_leader /l sh -c '
+            (trap "" TERM; echo > started; sleep 600); echo ended'""")
+        wait_for(lambda: self.read("started"), "the job")
+        p.terminate()
+        self.assertEqual(p.wait(60 * PATIENCE), 1)
+        wait_for(lambda: not self.has_processes(p), "the end of its processes")
+
     def test_kill_ends_all_of_it(self):
-        """If a recipe runs in the background and is killed, no process is left. The
-        curl of a watch ends only when the node sends the next event or sign of life."""
+        """If a recipe runs in the background and is killed, no process is left."""
         run, leader, _, kill = EXAMPLES["Leader election"][1].splitlines()
         watch = EXAMPLES["Configuration watcher"][0].rstrip() + " &"
         self.cluster[1].put("/config", "a=1")
@@ -315,8 +336,7 @@ class Recipes(unittest.TestCase):
                 p = self.start("\n".join([
                     background, leader, "until [ -s %s ]; do sleep 1; done" % sign, kill]))
                 self.assertEqual(p.wait(120 * PATIENCE), 0)
-                wait_for(lambda: self.cluster[1].put("/config", "a=1") and not self.has_processes(p),
-                         "the end of its processes")
+                wait_for(lambda: not self.has_processes(p), "the end of its processes")
                 os.unlink(os.path.join(self.dir, sign))
                 self.cluster[1].http("DELETE", "/leaders/mailer")
 
@@ -329,7 +349,7 @@ class Recipes(unittest.TestCase):
                           ("register /services/web/1 x", None)):
             with self.subTest(run):
                 with open(os.path.join(self.dir, "recipe"), "w", encoding="utf-8") as f:
-                    f.write(self.script("set +u\n" + run))
+                    f.write(self.script("set +eu\n" + run))
                 pid, terminal = pty.fork()
                 if pid == 0:
                     os.chdir(self.dir)
@@ -347,9 +367,7 @@ class Recipes(unittest.TestCase):
                 os.close(terminal)
 
     def is_alone(self, pid):
-        """Return whether no other process belongs to the session. An event is sent
-        first, because a watch ends with the next event."""
-        self.cluster[1].put("/config", "a=1")
+        """Return whether no other process belongs to the session."""
         n = 0
         for name in os.listdir("/proc"):
             try:
@@ -394,6 +412,21 @@ class Recipes(unittest.TestCase):
             return False
 
     # --- other recipes ---
+
+    def test_a_strict_script_goes_on_without_a_node(self):
+        if self.shell == ["sh"]:
+            self.shell = ["bash"]  # the gate runs only this class, and dash may lack pipefail
+        self.cluster.nodes[0].kill()
+        self.assertEqual(self.run_script("""
+            ask /s/a -X PUT -d 1
+            update /s/a sed s/1/2/
+            with_lock /l 600 echo locked
+            list_pages /s/ 1 | wc -l
+            delete_below /s
+            register /s/b address &
+            until [ -n "$(services /s/)" ]; do sleep 1; done
+            kill $!
+            services /s/""").split(), ["locked", "1", "address"])
 
     def test_configuration_watcher(self):
         self.cluster[1].put("/config", "a=1")

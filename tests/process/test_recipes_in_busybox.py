@@ -1,9 +1,7 @@
 """Run the recipes in the shell of BusyBox, with its sed, od and other commands, as on
 Alpine and OpenWrt."""
 
-import os
 import shutil
-import subprocess
 import unittest
 
 import test_recipes_in_bash
@@ -15,7 +13,4 @@ class Recipes(test_recipes_in_bash.Recipes):
 
     def setUp(self):
         super().setUp()
-        applets = os.path.join(self.dir, "applets")
-        os.mkdir(applets)
-        subprocess.run(["busybox", "--install", "-s", applets], check=True)
-        self.env["PATH"] = applets + ":" + self.env["PATH"]
+        self.use_applets()
