@@ -1,0 +1,368 @@
+"""Run the programs of examples/clients against three nodes with TLS, while leaders are killed.
+The programs log in with rights for /app/ only. They reach each node through a relay, so that a
+test can act after a request has taken effect, and before the program gets the response."""
+
+import base64
+import contextlib
+import functools
+import hashlib
+import os
+import socket
+import subprocess
+import sys
+import threading
+import unittest
+
+import etcd
+import golang
+from cluster import ROOT, Cluster, Process, free_port, wait_for
+
+EXAMPLES = os.path.join(ROOT, "examples", "clients")
+GO_PROGRAM = os.path.join(etcd.BUILT, "client-example")
+PYTHON_PACKAGES = os.path.join(os.path.dirname(etcd.BUILT), "etcd3gw")
+ETCD3GW = "etcd3gw==2.8.0"
+LOCK_TTL = 20  # as in the programs
+ADMIN = {"Authorization": "Basic " + base64.b64encode(b"root:root").decode()}
+JOB = ["took the lock", "finished step 1", "finished step 2", "finished step 3",
+       "released the lock"]
+
+
+@functools.cache
+def build_go():
+    """Build the program with the client of tests/foreign/etcd/go.mod. Returns None, or the reason
+    why Go or the client is missing."""
+    source = os.path.join(EXAMPLES, "client.go")
+    if why := golang.missing("go.etcd.io/etcd/client/v3/concurrency"):
+        return why
+    why = golang.build(GO_PROGRAM, source) or golang.run(["vet", source], GOTOOLCHAIN="local")
+    assert why is None, why
+    return None
+
+
+@functools.cache
+def install_etcd3gw():
+    """Returns None, or the reason why the package cannot be installed."""
+    if os.path.isdir(os.path.join(PYTHON_PACKAGES, ETCD3GW.replace("==", "-") + ".dist-info")):
+        return None
+    r = subprocess.run([sys.executable, "-m", "pip", "install", "-q", "--upgrade", "--target",
+                        PYTHON_PACKAGES, ETCD3GW], capture_output=True, text=True, check=False)
+    return "no etcd3gw: " + r.stderr[-500:] if r.returncode != 0 else None
+
+
+def prepare():
+    build_go()
+    install_etcd3gw()
+
+
+class Relays:
+    """Passes the encrypted bytes between programs and nodes. Before it passes on bytes from a
+    node, it calls `before_response`. If that returns true, all connections break instead."""
+
+    def __init__(self, cluster):
+        self.before_response = lambda: False
+        self.turn = threading.Lock()  # While a test holds this, no response gets through.
+        self.errors = []
+        self.sockets = []
+        self.silent = set()
+        self.listeners = [socket.create_server(("127.0.0.1", free_port())) for _ in cluster.nodes]
+        self.urls = ",".join("127.0.0.1:%d" % s.getsockname()[1] for s in self.listeners)
+        for listener, node in zip(self.listeners, cluster.nodes):
+            threading.Thread(target=self.accept, args=(listener, node), daemon=True).start()
+
+    def accept(self, listener, node):
+        with contextlib.suppress(OSError):  # close() ends the loop
+            while True:
+                near, _ = listener.accept()
+                try:
+                    far = socket.create_connection(("127.0.0.1", node.port))
+                except OSError:
+                    near.close()
+                    continue
+                self.sockets += [near, far]
+                for args in ((near, far, False), (far, near, True)):
+                    threading.Thread(target=self.copy, args=args, daemon=True).start()
+
+    def copy(self, source, target, is_response):
+        with contextlib.suppress(OSError):
+            while data := source.recv(65536):
+                if is_response:
+                    self.call_test()
+                if source not in self.silent:
+                    target.sendall(data)
+        if source not in self.silent:
+            self.shut_down([source, target])
+
+    def call_test(self):
+        with self.turn:
+            try:
+                if self.before_response():
+                    self.break_connections()
+            except Exception as error:  # close() raises it in the thread of the test
+                self.errors.append(error)
+
+    @staticmethod
+    def shut_down(sockets):
+        for s in sockets:
+            with contextlib.suppress(OSError):
+                s.shutdown(socket.SHUT_RDWR)
+
+    def break_connections(self):
+        self.shut_down(list(self.sockets))
+
+    def silence_connections(self):
+        """Let the open connections lose all bytes, as if a machine had lost its power."""
+        self.silent.update(self.sockets)
+
+    def close(self):
+        with self.turn:
+            self.before_response = lambda: False
+        self.shut_down(self.listeners + self.sockets)
+        for s in self.listeners + self.sockets:
+            s.close()
+        if self.errors:
+            raise self.errors[0]
+
+
+class Program(Process):
+    def lines(self):
+        """Return what the program has reported about its steps, without warnings."""
+        return [line for line in self.log().splitlines()
+                if line.startswith(("wrote ", "this is ", "took ", "finished ", "released ",
+                                    "the greeting "))]
+
+    def wait_line(self, line):
+        self.wait(lambda: line in self.lines(), "%s to say: %s" % (self, line))
+
+    def greetings(self):
+        return [line.split("'")[1] for line in self.lines() if line.startswith("the greeting")]
+
+
+class Example:
+    """The tests for both programs. A subclass has the `command` that runs its program."""
+
+    def setUp(self):
+        if why := self.why_missing():
+            self.skipTest(why)
+        self.cluster = self.enterContext(
+            Cluster(3, {"tick_ms": 100, "election_ticks": 10}, start=False, certs="certs"))
+        tokens = os.path.join(self.cluster.dir, "tokens")
+        with open(tokens, "w", encoding="ascii") as f:
+            print(hashlib.sha256(b"root").hexdigest(), "read,write,members,admin", file=f)
+            print(hashlib.sha256(b"app-token").hexdigest(), "read,write /app/", file=f)
+        self.cluster.flags.update(tokens=tokens, client_ca=self.cluster.flags["peer_ca"])
+        self.cluster.start()
+        self.login = {"RAFTEXAMPLE_TOKEN": "app-token"}
+        self.relays = Relays(self.cluster)
+        self.addCleanup(self.relays.close)
+
+    def start_program(self):
+        flags = self.cluster.flags
+        program = Program(os.path.join(self.cluster.dir, "program.log")).spawn(self.command, env={
+            "RAFTEXAMPLE_URL": self.relays.urls, "RAFTEXAMPLE_CACERT": flags["client_ca"],
+            "RAFTEXAMPLE_CLIENT_CERT": flags["cert"], "RAFTEXAMPLE_CLIENT_KEY": flags["key"],
+            "PYTHONPATH": PYTHON_PACKAGES, "no_proxy": "127.0.0.1", **self.login})
+        self.addCleanup(program.kill)
+        return program
+
+    def call(self, method, **fields):
+        return self.cluster.wait_leader().call(method, ADMIN, **fields)
+
+    def put(self, key, value, **fields):
+        return self.call("kv/put", key=key.encode(), value=value.encode(), **fields)
+
+    def find(self, prefix):
+        return self.call("kv/range", key=prefix.encode(), range_end=prefix.encode() + b"\xff",
+                         sort_target="CREATE", sort_order="ASCEND").get("kvs", [])
+
+    def counter(self):
+        found = self.call("kv/range", key=b"/app/counter").get("kvs")
+        return int(base64.b64decode(found[0]["value"])) if found else 0
+
+    def count_as_rival(self):
+        self.put("/app/counter", str(self.counter() + 1))
+
+    def kill_leader(self):
+        """Kill the leader. The previous victim returns first, so that a majority remains."""
+        for node in self.cluster.nodes:
+            if not node.is_running():
+                node.start()
+        self.cluster.wait_caught_up()
+        self.cluster.wait_leader().kill()
+
+    def use_a_user(self):
+        self.call("auth/role/add", name="app")
+        self.call("auth/role/grant", name="app",
+                  perm={"permType": "READWRITE", "key": b"/app/", "range_end": b"/app0"})
+        for name, password in (("root", "root"), ("app", "pass:word")):
+            self.call("auth/user/add", name=name, password=password)
+            self.call("auth/user/grant", user=name, role=name)
+        self.call("auth/enable")
+        self.login = {"RAFTEXAMPLE_USER": "app:pass:word"}
+
+    def lose_each_response(self):
+        """After each write of the program, kill the leader and drop the response."""
+        points = [lambda: self.find("/app/greeting"),
+                  self.counter,
+                  lambda: not self.find("/app/counter-receipts/"),
+                  lambda: self.call("lease/leases").get("leases"),
+                  lambda: self.find("/app/lock/"),
+                  lambda: self.find("/app/job/2"),
+                  lambda: not self.find("/app/lock/")]
+
+        def kill_at_next_point():
+            if not points or not points[0]():
+                return False
+            # A rival hides our swap, so that the counter's value does not show who wrote it.
+            if points.pop(0) == self.counter:
+                self.count_as_rival()
+            self.kill_leader()
+            return True
+
+        self.relays.before_response = kill_at_next_point
+        program = self.start_program()
+        program.wait_line("the greeting is 'hello'")
+        self.assertEqual(points, [])
+        self.assertEqual(program.lines(),
+                         ["wrote the greeting", "this is run 1", *JOB, "the greeting is 'hello'"])
+        self.assertEqual(self.counter(), 2)
+
+    def test_lost_responses_with_a_token(self):
+        self.lose_each_response()
+
+    def test_lost_responses_with_a_user(self):
+        self.use_a_user()
+        self.lose_each_response()
+
+    def test_swap_that_a_rival_wins(self):
+        """A rival counts before each of the first responses, so that the program's reads are
+        outdated. The program must not take the rival's write for its own."""
+        rivals = []
+
+        def count():
+            if len(rivals) < 12 and self.find("/app/greeting"):
+                self.count_as_rival()
+                rivals.append(self.counter())
+
+        self.relays.before_response = count
+        program = self.start_program()
+        program.wait_line("took the lock")
+        self.assertEqual(program.lines()[1], "this is run 13")
+        self.assertEqual(rivals, list(range(1, 13)))
+
+    def wait_for_lock_through(self, fault):
+        """The program must keep its lease through a fault of its connections, and the loss of
+        the leader."""
+        holder = self.call("lease/grant", TTL=600)["ID"]
+        self.call("lock/lock", name=b"/app/lock", lease=holder)
+        program = self.start_program()
+        program.wait(lambda: len(self.find("/app/lock/")) == 2, "the program to join the queue")
+        lease = self.find("/app/lock/")[1]["lease"]
+
+        # Nobody renews this lease, so it shows when the program's would have expired.
+        self.put("/unrenewed", "", lease=self.call("lease/grant", TTL=LOCK_TTL + 2)["ID"])
+        fault()
+        self.kill_leader()
+        program.wait(lambda: not self.find("/unrenewed"), "a lease to expire")
+        self.assertNotIn("took the lock", program.lines())
+        self.assertEqual([kv["lease"] for kv in self.find("/app/lock/")], [holder, lease])
+
+        self.call("lease/revoke", ID=holder)
+        program.wait_line("released the lock")
+        self.assertEqual(self.find("/app/lock/"), [])
+
+    def test_lock_through_broken_connections(self):
+        self.wait_for_lock_through(self.relays.break_connections)
+
+    def test_lock_through_silent_connections(self):
+        self.wait_for_lock_through(self.relays.silence_connections)
+
+    def test_no_write_after_the_lock_is_lost(self):
+        def revoke():
+            if self.find("/app/job/1") and (queue := self.find("/app/lock/")):
+                self.call("lease/revoke", ID=queue[0]["lease"])
+
+        self.relays.before_response = revoke
+        program = self.start_program()
+        self.assertEqual(program.wait_exit(), 1)
+        self.assertTrue(program.said("lost the lock"))
+        self.assertEqual(len(self.find("/app/job/")), 1)
+
+    def test_watch_resumes(self):
+        program = self.start_program()
+        program.wait_line("the greeting is 'hello'")
+        values = ["hello"]
+
+        def write_some():
+            for _ in range(3):
+                values.append("v%d" % len(values))
+                revision = self.put("/app/greeting", values[-1])["header"]["revision"]
+            return revision
+
+        for _ in range(3):
+            with self.relays.turn:
+                write_some()
+                self.kill_leader()
+                write_some()
+                self.relays.break_connections()
+            program.wait_line("the greeting is '%s'" % values[-1])
+        self.assertEqual(program.greetings(), values)
+
+        # If the changes that it has missed are gone, the program reads the current value.
+        seen = list(values)
+        with self.relays.turn:
+            self.call("kv/compaction", revision=write_some())
+            self.cluster.wait_caught_up()
+            self.relays.break_connections()
+        program.wait_line("the greeting is '%s'" % values[-1])
+        self.call("kv/deleterange", key=b"/app/greeting")
+        program.wait_line("the greeting is ''")
+        self.assertEqual(program.greetings(), [*seen, values[-1], ""])
+
+    def test_watch_leaves_a_node_without_a_leader(self):
+        program = self.start_program()
+        program.wait_line("the greeting is 'hello'")
+        self.put("/app/greeting", "before")
+        program.wait_line("the greeting is 'before'")
+        paused = self.cluster.nodes[1:]
+        for node in paused:
+            node.pause()
+        wait_for(lambda: self.cluster.nodes[0].status()["leader"] == 0, "the loss of the leader")
+        program.wait(lambda: program.said(" again: ") or program.said("the next node"),
+                     "the watch to end")
+        for node in paused:
+            node.resume()
+        self.put("/app/greeting", "after")
+        program.wait_line("the greeting is 'after'")
+        self.assertEqual(program.greetings(), ["hello", "before", "after"])
+
+    def test_wrong_token_ends_the_program(self):
+        self.login = {"RAFTEXAMPLE_TOKEN": "wrong"}
+        program = self.start_program()
+        self.assertEqual(program.wait_exit(), 1)
+        self.assertTrue(program.said("etcdserver: "))
+
+    def test_two_programs_without_tls_or_login(self):
+        with Cluster(3) as plain:
+            env = {"RAFTEXAMPLE_URL": ",".join("http://127.0.0.1:%d" % n.port for n in plain.nodes),
+                   "PYTHONPATH": PYTHON_PACKAGES, "no_proxy": "127.0.0.1"}
+            programs = [Program(os.path.join(plain.dir, name)) for name in ("a.log", "b.log")]
+            for program in programs:
+                self.addCleanup(program.spawn(self.command, env=env).kill)
+            for program in programs:
+                program.wait_line("released the lock")
+            self.assertCountEqual([program.lines()[1] for program in programs],
+                                  ["this is run 1", "this is run 2"])
+            # If the jobs have not overlapped, the second began after the first had ended.
+            first = plain[1].call("kv/range", key=b"/app/job/1")["kvs"][0]
+            last = plain[1].call("kv/range", key=b"/app/job/3")["kvs"][0]
+            self.assertGreater(int(first["mod_revision"]), int(last["create_revision"]))
+
+
+class Go(Example, unittest.TestCase):
+    command = [GO_PROGRAM]
+    why_missing = staticmethod(build_go)
+
+
+class Python(Example, unittest.TestCase):
+    command = [sys.executable, "-u", os.path.join(EXAMPLES, "client.py")]
+    why_missing = staticmethod(install_etcd3gw)
