@@ -61,6 +61,23 @@ bool command_line_set_ttl(const struct flag *f, const char *v, void *field)
            *seconds >= f->min;
 }
 
+bool command_line_set_patience(const struct flag *f, const char *v, void *field)
+{
+    struct patience *p = field;
+    uint64_t seconds = 0;
+
+    (void)f;
+    p->is_limited = true;
+    if (options_parse_duration(v, &p->ms) == 0) {
+        return true;
+    }
+    /* We also take zero, and a plain number of seconds as flock(1) does. */
+    bool is_valid = text_get_seconds(text_bytes(v), UINT32_MAX, &seconds);
+
+    p->ms = seconds * 1000;
+    return is_valid;
+}
+
 /* Return the flag of `flags` with the name t->typed, or NULL. *t then has the
  * most similar name. */
 static const struct flag *find_flag(const struct flag *flags, struct typo *t)
@@ -94,7 +111,8 @@ static int refuse_flag(const struct parser *p, const char *arg,
     struct errmsg why;
     int rc = flag_report_unknown(arg, meant, &why);
 
-    if (!words_include_key(p->c->command)) {
+    if (!words_include_key(p->c->command) ||
+        words_need_program(p->c->command)) {
         return errmsg_text(p->em, rc, "%s", why.text);
     }
     return errmsg_text(p->em, rc,
@@ -165,22 +183,36 @@ static int check_typography(const char *arg, struct errmsg *em)
     return why == NULL ? 0 : errmsg_text(em, ERR_USAGE, "%s: %s", arg, why);
 }
 
-/* Read the flags, and collect the words. "-" and negative numbers are words,
- * and so is everything after "--". */
+static int refuse_without_program(struct errmsg *em)
+{
+    return errmsg_text(em, ERR_USAGE,
+                       "COMMAND is missing: write it at the end, after --");
+}
+
+/* Read the flags, and collect the words. "-" and negative numbers are words.
+ * So is everything after "--", unless that is a program to run. */
 static int read_arguments(struct parser *p)
 {
-    const struct command_line *c = p->c;
+    struct command_line *c = p->c;
     bool has_flags = true;
+    int dashes = 2;
     int rc = 0;
 
-    for (int i = 2; rc == 0 && i < c->argc && strcmp(c->argv[i], "--") != 0;
-         i++) {
-        rc = check_typography(c->argv[i], p->em);
+    while (rc == 0 && dashes < c->argc && strcmp(c->argv[dashes], "--") != 0) {
+        rc = check_typography(c->argv[dashes++], p->em);
+    }
+    if (rc == 0 && dashes == c->argc && words_need_program(c->command)) {
+        return refuse_without_program(p->em);
     }
     for (size_t i = strchr(c->command->name, ' ') == NULL ? 2 : 3;
          rc == 0 && i < (size_t)c->argc; i++) {
         const char *arg = c->argv[i];
 
+        if (strcmp(arg, "--") == 0 && i + 1 < (size_t)c->argc &&
+            words_precede_program(c->command, p->words, p->n_words)) {
+            c->program = c->argv + i + 1;
+            break;
+        }
         if (has_flags && strcmp(arg, "--") == 0) {
             has_flags = false;
         } else if (has_flags && arg[0] == '-' && arg[1] != '\0' &&
@@ -189,6 +221,9 @@ static int read_arguments(struct parser *p)
         } else {
             p->words[p->n_words++] = arg;
         }
+    }
+    if (rc == 0 && c->program == NULL && words_need_program(c->command)) {
+        return refuse_without_program(p->em);
     }
     return rc;
 }

@@ -34,6 +34,12 @@ enum url_source {
     URL_DEFAULT,
 };
 
+/* How long a command may wait, where 0 is a choice of its own. */
+struct patience {
+    bool is_limited;
+    uint64_t ms;
+};
+
 /* A parsed command. Strings are borrowed from the arguments, the environment
  * and the file of --env-file, unless they are marked as owned. */
 struct command_line {
@@ -47,6 +53,9 @@ struct command_line {
     uint64_t ids[COMMAND_WORDS_MAX]; /* the words whose names end in ID */
     bool has_name;      /* words[1] is a name, from which ids[1] is looked up */
     const char *prefix; /* /PREFIX or /KEY, from a word or the URL; or NULL */
+    /* The COMMAND after "--" and its arguments, ended by NULL. It is NULL if
+     * there is no program to run. */
+    char *const *program;
 
     char *urls[COMMAND_URLS_MAX]; /* those in words[0], with schemes; owned */
     size_t n_urls;                /* 0 if words[0] is a path, or is missing */
@@ -80,6 +89,7 @@ struct command_line {
     uint64_t ttl_s;
     uint64_t if_revision;
     uint64_t timeout_ms;
+    struct patience patience; /* --timeout of lock */
     bool exit_code;
     bool if_missing;
     bool is_prefix; /* --prefix */
@@ -126,7 +136,8 @@ struct cli_command {
     const char *heading; /* begins a section of --help; usually NULL */
     const char *name;    /* one word or two */
     /* Names from cli_arguments, optional ones in brackets, and then the
-     * required flags. */
+     * required flags. "-- COMMAND..." at the end stands for a program to run.
+     */
     const char *arguments;
     /* A second form, which applies if exactly its words are given; or NULL. */
     const char *short_arguments;
@@ -177,10 +188,12 @@ struct cli_command {
          "read the node's settings, or other variables, from this file")
 
 /* Store a text that is not empty; one that is a time or a revision; the seconds
- * of a TTL. */
+ * of a TTL; a struct patience. */
 bool command_line_set_word(const struct flag *f, const char *v, void *field);
 bool command_line_set_moment(const struct flag *f, const char *v, void *field);
 bool command_line_set_ttl(const struct flag *f, const char *v, void *field);
+bool command_line_set_patience(const struct flag *f, const char *v,
+                               void *field);
 
 /* The flags of all commands that take a URL. */
 extern const struct flag connection_flags[];

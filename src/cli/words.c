@@ -99,6 +99,41 @@ bool words_may_be_url(const char *word)
             (is_plainly_host(word) || strchr(word, '/') != NULL));
 }
 
+static bool ends_with_program(const char *arguments)
+{
+    return arguments != NULL && strstr(arguments, " -- COMMAND") != NULL;
+}
+
+bool words_need_program(const struct cli_command *command)
+{
+    return ends_with_program(command->arguments);
+}
+
+/* Return whether `word` looks like URLs that select no keys by their path. */
+static bool is_bare_url(const char *word)
+{
+    const char *last = strrchr(word, ',');
+
+    last = last == NULL ? word : last + 1;
+    if (has_scheme(last)) {
+        return strlen(endpoint_path(last)) <= 1;
+    }
+    return is_address(last) && strlen(last + strcspn(last, "/")) <= 1;
+}
+
+/* If the program is optional, scripts may use "--" to protect a prefix that
+ * begins with a dash, as in `watch URL -- "$prefix"`. So a program can only
+ * follow once we have the prefix. */
+bool words_precede_program(const struct cli_command *command,
+                           const char *const *typed, size_t n)
+{
+    if (words_need_program(command)) {
+        return true;
+    }
+    return ends_with_program(command->short_arguments) &&
+           (n > 1 || (n == 1 && !is_bare_url(typed[0])));
+}
+
 /* Return the length of the first URL in a list. A comma can also be a part of a
  * path. */
 static size_t first_url_len(const char *list)

@@ -30,6 +30,9 @@ struct running_call {
     struct line_splitter lines; /* for c->on_line */
     uv_loop_t loop;
     uv_prepare_t prepare;
+    uv_timer_t timer; /* for to->limit->time_ms */
+    uv_poll_t waker;  /* for to->limit->wake_fd, if has_waker is set */
+    bool has_waker;
     struct http_net *net;
     struct http_client *client;
 };
@@ -42,6 +45,50 @@ static void finish_call(struct running_call *r, int rc)
     http_client_close(r->client);
     r->client = NULL;
     uv_close((uv_handle_t *)&r->prepare, NULL);
+    uv_close((uv_handle_t *)&r->timer, NULL);
+    if (r->has_waker) {
+        uv_close((uv_handle_t *)&r->waker, NULL);
+    }
+}
+
+static void on_time_over(uv_timer_t *h)
+{
+    struct running_call *r = h->data;
+    const struct call_limit *limit = r->to->limit;
+    uint64_t more_ms = limit->extend == NULL ? 0 : limit->extend(limit->ctx);
+
+    if (more_ms == 0) {
+        finish_call(r, errmsg_text(r->em, ERR_TIMED_OUT,
+                                   "%s has not answered in time", r->to->url));
+        return;
+    }
+    uv_update_time(&r->loop); /* `extend` may have taken long */
+    (void)uv_timer_start(&r->timer, on_time_over, more_ms, 0);
+}
+
+static void on_woken(uv_poll_t *h, int status, int events)
+{
+    struct running_call *r = h->data;
+
+    (void)status;
+    (void)events;
+    finish_call(r, errmsg_text(r->em, ERR_STOPPED,
+                               "the request to %s was cancelled", r->to->url));
+}
+
+static void apply_limit(struct running_call *r, const struct call_limit *limit)
+{
+    if (limit->time_ms > 0) {
+        (void)uv_timer_start(&r->timer, on_time_over, limit->time_ms, 0);
+    }
+    if (limit->wake_fd >= 0) {
+        int rc = uv_poll_init(&r->loop, &r->waker, limit->wake_fd);
+
+        ASSERT(rc == 0);
+        r->has_waker = true;
+        r->waker.data = r;
+        (void)uv_poll_start(&r->waker, UV_READABLE, on_woken);
+    }
 }
 
 static void on_response(void *ctx, const struct http_head *head)
@@ -214,6 +261,11 @@ static int run_request(struct running_call *r, const struct addr *addr,
     (void)uv_prepare_init(&r->loop, &r->prepare);
     r->prepare.data = r;
     (void)uv_prepare_start(&r->prepare, on_prepare);
+    (void)uv_timer_init(&r->loop, &r->timer);
+    r->timer.data = r;
+    if (r->to->limit != NULL) {
+        apply_limit(r, r->to->limit);
+    }
     r->net = http_net_new(&r->loop, &silent);
     if (r->to->names != NULL) {
         http_net_share_names(r->net, r->to->names);

@@ -14,6 +14,21 @@
 struct known_names;
 struct tls;
 
+/* Lets a caller that has other duties take control back from a call. */
+struct call_limit {
+    /* The call ends with ERR_TIMED_OUT after this time, even if data still
+     * arrives. With 0, only http_call.silence_ms applies. */
+    uint64_t time_ms;
+    /* The call ends with ERR_STOPPED as soon as this file is readable. -1 means
+     * that there is no such file. */
+    int wake_fd;
+    /* If this is set, we call it when the time is over. It returns how many
+     * more milliseconds the call may take, or 0 to end it. It may make calls of
+     * its own. */
+    uint64_t (*extend)(void *ctx);
+    void *ctx;
+};
+
 /* Destination and credentials of requests. All texts are borrowed. */
 struct endpoint {
     const char *url;      /* http://host:port or https://host:port */
@@ -29,7 +44,8 @@ struct endpoint {
     /* Where calls keep the late answers of the resolver for later ones. NULL if
      * each call looks up the host. */
     struct known_names *names;
-    struct buf *long_text; /* see cluster_quote; may be NULL */
+    struct buf *long_text;          /* see cluster_quote; may be NULL */
+    const struct call_limit *limit; /* applies to each call; may be NULL */
     /* If the member at `chosen` refuses the connection, http_call tries the
      * spare URLs. A copy of the endpoint with another `url` does not. */
     const char *chosen;

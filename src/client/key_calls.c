@@ -65,6 +65,17 @@ static void names_release(struct names *s)
     buf_release(&s->path);
 }
 
+void key_put_name_for_curl(struct buf *b, struct bytes typed)
+{
+    struct names s;
+
+    names_init(&s, typed);
+    struct bytes name = s.all.n > 0 ? s.all.items[s.all.plain] : typed;
+
+    (void)buf_append(b, name.data, name.len);
+    names_release(&s);
+}
+
 /* --- reading keys --- */
 
 /* Append `before`, and the fields that select a key, or all keys that begin

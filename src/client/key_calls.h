@@ -15,6 +15,9 @@
 
 #include "src/client/cluster_calls.h"
 
+/* Append the name under which a PUT with curl creates the key `typed`. */
+void key_put_name_for_curl(struct buf *b, struct bytes typed);
+
 /* Read a key into (*out)->kvs[0]. *out is NULL if the key does not exist. Free
  * it with cluster_free. */
 MUST_CHECK int key_get(const struct endpoint *to, struct bytes key,

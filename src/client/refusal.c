@@ -20,6 +20,7 @@ static const struct {
     {"message larger than max", REFUSAL_TOO_LARGE},
     {"too many operations in txn request", REFUSAL_TOO_LARGE},
     {"etcdserver: request timed out", REFUSAL_TIMED_OUT},
+    {"requested lease not found", REFUSAL_NO_LEASE},
     {"bad leader transferee", REFUSAL_BAD_SUCCESSOR},
     /* raftexample */
     {"which has not begun yet", REFUSAL_LEVEL_PENDING},

@@ -18,6 +18,7 @@ READ_BY = {"tutorial.md": "tests/process/test_readme.py",
            "keys.md": "tests/process/test_docs.py",
            "history.md": "tests/process/test_docs.py",
            "etcd-clients.md": "tests/process/test_docs.py",
+           "locks.md": "tests/process/test_lock.py",
            "recipes.md": "tests/process/test_recipes.py",
            "kubernetes.md": "tests/foreign/kubelet/test_kubernetes_page.py"}
 

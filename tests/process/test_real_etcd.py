@@ -18,7 +18,7 @@ PEER = "http://127.0.0.1:9"
 # The commands that cannot work on etcd, with arguments after the URL. The member is called n1.
 REFUSED = {
     "ls": ["", "/a", "/health --exit-code", "--folders", "--json"],
-    "watch": ["", "/a --json"],
+    "watch": ["", "/a --json", "/a -- true"],
     "changes": ["", "/a --since 1h", "--follow", "/version --since 1"],
     "blame": ["/a", "/a --at 2", "/missing"],
     "undo": ["/a --to 1 --yes", "/ --to 10m --dry-run", "/a --from state.db --yes"],
@@ -37,7 +37,7 @@ REFUSED = {
 WORKING = {
     "put": "test_keys", "get": "test_keys", "del": "test_keys", "import": "test_import",
     "backup": "test_backup", "health": "test_members", "member list": "test_members",
-    "move-leader": "test_members",
+    "move-leader": "test_members", "lock": "test_lock",
 }
 
 
@@ -100,6 +100,13 @@ class OnEtcd(unittest.TestCase):
                     self.assertNotRegex(text, "peer URL|no key|404|upgrade it")
         self.assertEqual(self.pairs(), {"/a": "new"})
         self.assertEqual(len(self.call("cluster/member/list")["members"]), 1)
+
+    def test_lock(self):
+        """The inner command finds the lock taken, and the outer one passes on its status."""
+        text = self.typed("lock", "/l", "--", os.path.abspath(BINARY), "lock", self.url, "/l",
+                          "--timeout", "100ms", "--", "true", status=124)
+        self.assertIn("/l is taken", text)
+        self.assertEqual(self.pairs(), {})
 
     def test_keys(self):
         # etcd has pages at some of these paths. The last two are one key only for us.

@@ -1,0 +1,64 @@
+/* The single requests of which a lock is made. cluster_lock.h explains the
+ * keys, and decides when to send which request.
+ *
+ * Each request is safe to repeat. Errors are those of cluster_call, and
+ * ERR_LEASE_NOT_FOUND if our lease has ended. */
+
+#ifndef SRC_CLIENT_LOCK_CALLS_H
+#define SRC_CLIENT_LOCK_CALLS_H
+
+#include "src/client/cluster_calls.h"
+
+/* The names in the store, and what we write there. */
+struct lock_keys {
+    struct buf name;    /* the key that the holder has */
+    struct buf queue;   /* "NAME/", with which all tickets begin */
+    struct buf ticket;  /* our own key in the queue, once we have a lease */
+    struct bytes owner; /* the value of both keys, for people; borrowed */
+    int64_t lease;      /* 0 if we have none */
+};
+
+/* The state of a lock at one revision. */
+struct lock_view {
+    uint64_t revision;
+    bool has_ticket; /* our ticket is in the queue */
+    /* If the key `name` is ours, this is the revision at which we wrote it.
+     * Otherwise it is 0. */
+    uint64_t fence;
+    /* The key that must go before it is our turn: the ticket just before ours,
+     * or else somebody else's `name`. It is empty if nothing is in our way. */
+    struct buf obstacle;
+    struct buf holder;  /* who has the lock, safe for a terminal */
+    bool is_incomplete; /* the queue has too many keys to read them all */
+};
+
+enum lock_write {
+    LOCK_WRITE_NOTHING,
+    LOCK_WRITE_TICKET, /* unless it exists */
+    LOCK_WRITE_NAME,   /* unless it exists, or our ticket is gone */
+};
+
+/* Get a lease, and set k->lease and k->ticket. The cluster may raise *ttl_s. */
+MUST_CHECK int lock_call_grant(const struct endpoint *to, struct lock_keys *k,
+                               uint64_t *ttl_s, struct errmsg *em);
+
+MUST_CHECK int lock_call_renew(const struct endpoint *to,
+                               const struct lock_keys *k, struct errmsg *em);
+
+/* End the lease, which deletes our keys. */
+MUST_CHECK int lock_call_revoke(const struct endpoint *to,
+                                const struct lock_keys *k, struct errmsg *em);
+
+/* Write one of our keys, and read the resulting state into *view, in one
+ * transaction. The buffers of *view are reused. */
+MUST_CHECK int lock_call_look(const struct endpoint *to,
+                              const struct lock_keys *k, enum lock_write write,
+                              struct lock_view *view, struct errmsg *em);
+
+/* Wait until `view` is out of date: our ticket changes, or the obstacle does,
+ * or `name` if there is no obstacle. */
+MUST_CHECK int lock_call_watch(const struct endpoint *to,
+                               const struct lock_keys *k,
+                               const struct lock_view *view, struct errmsg *em);
+
+#endif /* SRC_CLIENT_LOCK_CALLS_H */
