@@ -1,5 +1,5 @@
 /* The nodes that a process asks for their reports: all that are in --members,
- * and for a while those that it hears of in other ways. sides.h and survey.h
+ * and for a while those that it hears of in other ways. sides.h and census.h
  * draw conclusions from the responses. */
 
 #ifndef SRC_SEATS_CONTACTS_H
@@ -29,7 +29,7 @@ struct contacts {
     const struct waiting_config *cfg;
     struct contact *self; /* the first contact, which is never asked */
     uint64_t now;         /* in ticks */
-    uint64_t counted_at;  /* tick of the last survey_count */
+    uint64_t counted_at;  /* tick of the last census_count */
     uint64_t n_calls;
     /* The members to which our node is connected, and listens. Their reports
      * are not kept up to date, but they count as present. */

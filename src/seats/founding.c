@@ -204,7 +204,7 @@ static void explain_founder(struct waiting *w, const struct contact *founder)
 }
 
 /* Wait for `founder`. If that is this node, begin after the second round. */
-static void await_founder(struct waiting *w, const struct survey *s,
+static void await_founder(struct waiting *w, const struct census *s,
                           const struct contact *founder)
 {
     bool had_second_round =
@@ -269,7 +269,7 @@ static void explain_unable(struct waiting *w, const struct contact *newest,
     buf_release(&command);
 }
 
-static void decide_restore(struct waiting *w, const struct survey *s,
+static void decide_restore(struct waiting *w, const struct census *s,
                            const struct restorer *r)
 {
     ASSERT(r->newest != NULL);
@@ -308,7 +308,7 @@ static bool goes_by_archives(const struct seat_report *first,
     return first->restores && first->archived.point.revision != 0;
 }
 
-void founding_decide(struct waiting *w, const struct survey *s)
+void founding_decide(struct waiting *w, const struct census *s)
 {
     struct restorer r = restorer_find(&w->all);
 

@@ -171,10 +171,10 @@ static bool check_rivals(const struct waiting *w, enum seat_recover request,
 
 /* A cluster that can elect a leader needs no recovery. Files that cannot run
  * here are usually just on the wrong machine. */
-static bool check_need(const struct waiting *w, const struct survey *s,
+static bool check_need(const struct waiting *w, const struct census *s,
                        bool overrules, struct buf *why)
 {
-    bool can_elect = survey_can_elect(s) && s->rival == NULL;
+    bool can_elect = census_can_elect(s) && s->rival == NULL;
 
     if (s->leader != NULL || (can_elect && !overrules)) {
         (void)buf_append_str(why, "enough voters have data to elect a leader");
@@ -194,7 +194,7 @@ static bool is_ahead(const struct waiting *w, const struct contact *c)
 
 /* Only the newest log of our history may be recovered. Among equal logs, all
  * nodes pick the same one, so that two operators cannot create two clusters. */
-static bool check_log(const struct waiting *w, const struct survey *s,
+static bool check_log(const struct waiting *w, const struct census *s,
                       bool overrules, struct buf *why)
 {
     bool has_better = s->best != w->all.self;
@@ -221,12 +221,12 @@ static bool check_log(const struct waiting *w, const struct survey *s,
     return true;
 }
 
-static const struct contact *find_unknown(const struct survey *s)
+static const struct contact *find_unknown(const struct census *s)
 {
     return s->silent != NULL ? s->silent : s->closed;
 }
 
-static bool check_all_known(const struct survey *s, enum seat_recover request,
+static bool check_all_known(const struct census *s, enum seat_recover request,
                             struct buf *why)
 {
     if (find_unknown(s) != NULL && !forces(request)) {
@@ -239,7 +239,7 @@ static bool check_all_known(const struct survey *s, enum seat_recover request,
     return true;
 }
 
-static bool check_request(const struct waiting *w, const struct survey *s,
+static bool check_request(const struct waiting *w, const struct census *s,
                           enum seat_recover request, struct buf *why)
 {
     bool overrules = chooses(request) && (w->rn == NULL || has_rival(w));
@@ -268,7 +268,7 @@ static void mark_others(struct waiting *w)
 }
 
 /* Describe and log what the recovery gives up, before it changes anything. */
-static void announce_losses(struct waiting *w, const struct survey *s)
+static void announce_losses(struct waiting *w, const struct census *s)
 {
     struct buf *out = &w->recovery.losses;
     struct buf losses = {0};
@@ -298,7 +298,7 @@ void in_place_decide(struct waiting *w, enum seat_recover request)
 {
     uint64_t waited_ms =
         (w->all.now - w->recovery.requested_at) * w->cfg.tick_ms;
-    struct survey s = survey_count_own(&w->all);
+    struct census s = census_count_own(&w->all);
     struct buf why = {0};
 
     ASSERT(w->recovery.requested_at != 0);

@@ -102,7 +102,7 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
 
 /* Return a rival that has writes which the line lacks, or NULL. */
 static const struct contact *find_loser(const struct waiting *w,
-                                        const struct survey *s)
+                                        const struct census *s)
 {
     for_each_contact (c, &w->all) {
         if (s->line != NULL && report_has_history(contact_shown(s->line)) &&
@@ -115,7 +115,7 @@ static const struct contact *find_loser(const struct waiting *w,
 
 /* Return whether the line cannot elect a leader, even if the silent nodes
  * return. */
-static bool needs_recovery(const struct survey *s)
+static bool needs_recovery(const struct census *s)
 {
     if (s->n_voters == 0) {
         return false;
@@ -126,7 +126,7 @@ static bool needs_recovery(const struct survey *s)
     return s->silent == NULL && s->closed == NULL && !s->has_candidate;
 }
 
-static void advise_recovery(struct waiting *w, const struct survey *s)
+static void advise_recovery(struct waiting *w, const struct census *s)
 {
     const struct contact *survivor = s->best;
     struct buf text = {0};
@@ -164,7 +164,7 @@ static void advise_recovery(struct waiting *w, const struct survey *s)
 
 /* Say which two histories a person has to choose between. Returns false if
  * there is no such choice. */
-static bool explain_conflict(struct waiting *w, const struct survey *s)
+static bool explain_conflict(struct waiting *w, const struct census *s)
 {
     const struct contact *original = NULL;
 
@@ -188,7 +188,7 @@ static bool explain_conflict(struct waiting *w, const struct survey *s)
 }
 
 /* Explain why no node with data answers. `own` is our problem, after "; ". */
-static void explain_no_data(struct waiting *w, const struct survey *s,
+static void explain_no_data(struct waiting *w, const struct census *s,
                             const char *own)
 {
     if (s->unseated != NULL) {
@@ -209,13 +209,13 @@ static void explain_no_data(struct waiting *w, const struct survey *s,
     }
 }
 
-static bool has_data(const struct survey *s)
+static bool has_data(const struct census *s)
 {
     return s->best != NULL &&
            (s->n_voters > 0 || s->closed != NULL || s->best->r.commit != 0);
 }
 
-static void explain_no_leader(struct waiting *w, const struct survey *s)
+static void explain_no_leader(struct waiting *w, const struct census *s)
 {
     char own[sizeof(w->problem.text) + 2] = "";
 
@@ -259,14 +259,14 @@ static void explain_no_leader(struct waiting *w, const struct survey *s)
 
 /* Besides the listed nodes, we ask all members, and the URL at which our files
  * were written. */
-static struct survey look_around(struct waiting *w)
+static struct census look_around(struct waiting *w)
 {
     describe_node(w);
     for (size_t i = 0; i < w->self->members.n; i++) {
         (void)contacts_meet(&w->all, text_bytes(w->self->members.items[i].url));
     }
     (void)contacts_meet(&w->all, text_bytes(w->cfg.dir->url));
-    return survey_count(&w->all);
+    return census_count(&w->all);
 }
 
 void leaderless_follow_move(struct waiting *w)
@@ -277,13 +277,13 @@ void leaderless_follow_move(struct waiting *w)
 
 /* Return whether all nodes are empty, or are left from a founding that cannot
  * finish, because too many of its voters have lost their disks. */
-static bool may_found(const struct survey *s)
+static bool may_found(const struct census *s)
 {
     return s->silent == NULL && s->used == NULL &&
            2 * s->n_with_data <= s->n_voters;
 }
 
-static bool may_have_moved(const struct waiting *w, const struct survey *s)
+static bool may_have_moved(const struct waiting *w, const struct census *s)
 {
     if (w->rn == NULL && w->phase != PHASE_AWAY) {
         return false;
@@ -293,7 +293,7 @@ static bool may_have_moved(const struct waiting *w, const struct survey *s)
 
 void leaderless_decide(struct waiting *w, enum seat_recover request)
 {
-    struct survey s = look_around(w);
+    struct census s = look_around(w);
 
     w->st.is_leaderless = s.known_at > 0 && !s.is_led;
     w->st.awaits_later = s.is_later_silent && w->st.is_leaderless;

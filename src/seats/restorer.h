@@ -5,7 +5,7 @@
 #ifndef SRC_SEATS_RESTORER_H
 #define SRC_SEATS_RESTORER_H
 
-#include "src/seats/survey.h"
+#include "src/seats/census.h"
 
 /* Each field is NULL if there is no such node. A restore needs `chosen`, and
  * neither `unknown` nor `rival`. */

@@ -93,7 +93,7 @@ static void set_reason(struct waiting *w, const char *word, const char *text)
     w->st.reason = buf_cstr(&w->reason);
 }
 
-/* Begin a new status, without what the last survey has found. */
+/* Begin a new status, without what the last census has found. */
 static void reset_status(struct waiting *w, const char *word, const char *text)
 {
     w->st = (struct waiting_status){.order = phases[w->phase].order};
@@ -327,7 +327,7 @@ static void take_seat(struct waiting *w)
     if (own == NULL || own->id != r->granted) {
         return;
     }
-    /* Another process may have answered than the one that we have surveyed. */
+    /* Another process may have answered than the one that we have counted. */
     if (sides_is_stranger(&w->all, r) || !report_may_yield(w->self, r)) {
         return;
     }

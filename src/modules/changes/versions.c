@@ -16,7 +16,7 @@ struct versions {
     const struct raftnode *rn;
     struct moment at;
     uint64_t n_left;
-    struct key_versions *chain; /* NULL until it is opened */
+    struct key_versions *reader; /* NULL until it is opened */
     char why[MOMENT_ERROR_SIZE];
 };
 
@@ -25,7 +25,7 @@ struct versions {
 static struct bytes choose_key(const struct versions *v,
                                const struct kvstore *store)
 {
-    struct key_versions *chain;
+    struct key_versions *reader;
     struct bytes value;
     struct bytes key;
 
@@ -35,8 +35,8 @@ static struct bytes choose_key(const struct versions *v,
         }
     }
     for (size_t i = 0; (key = httpapi_spelling(&v->lines, i)).len > 0; i++) {
-        if (key_versions_open(store, key, 0, &chain) == 0) {
-            key_versions_close(chain);
+        if (key_versions_open(store, key, 0, &reader) == 0) {
+            key_versions_close(reader);
             return key;
         }
     }
@@ -50,8 +50,8 @@ static int begin(struct versions *v)
     int rc = moment_find_state(&v->at, v->rn, &revision);
 
     if (rc == 0) {
-        rc =
-            key_versions_open(store, choose_key(v, store), revision, &v->chain);
+        rc = key_versions_open(store, choose_key(v, store), revision,
+                               &v->reader);
     }
     if (rc < 0) {
         v->lines.why = moment_error(&v->at, v->rn, rc, v->why);
@@ -59,7 +59,7 @@ static int begin(struct versions *v)
     }
     (void)snprintf(v->lines.fields, sizeof(v->lines.fields),
                    "X-Revision: %" PRIu64 "\r\n",
-                   key_versions_revision(v->chain));
+                   key_versions_revision(v->reader));
     return 0;
 }
 
@@ -86,7 +86,7 @@ static int versions_next(struct httpapi_lines *l, size_t *n, struct buf *out)
 {
     struct versions *v = container_of(l, struct versions, lines);
     struct kv_change c;
-    int rc = v->chain == NULL ? begin(v) : 0;
+    int rc = v->reader == NULL ? begin(v) : 0;
 
     if (rc < 0) {
         return rc;
@@ -95,7 +95,7 @@ static int versions_next(struct httpapi_lines *l, size_t *n, struct buf *out)
         if (httpapi_piece_is_full(l->rope)) {
             return 1;
         }
-        rc = key_versions_next(v->chain, n, &c);
+        rc = key_versions_next(v->reader, n, &c);
         if (rc <= 0) {
             return rc == ERR_PENDING ? 1 : rc;
         }
@@ -109,7 +109,7 @@ static void versions_free(struct httpapi_lines *l)
 {
     struct versions *v = container_of(l, struct versions, lines);
 
-    key_versions_close(v->chain);
+    key_versions_close(v->reader);
     xfree(v);
 }
 

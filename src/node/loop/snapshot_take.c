@@ -43,7 +43,7 @@
 #include "src/node/policy/compaction.h"
 #include "src/node/policy/hung_disk.h"
 #include "src/node/policy/snapshot_due.h"
-#include "src/node/policy/snapshot_turn.h"
+#include "src/node/policy/snapshot_slot.h"
 #include "src/node/state.h"
 
 /* The pause after a failed snapshot doubles up to this number of times. */
@@ -111,7 +111,7 @@ static bool maybe_begin_take(struct raftnode *rn)
 {
     struct snapshot_take *take = &rn->take;
 
-    if (!snapshot_due_take_turn(rn)) {
+    if (!snapshot_due_take_slot(rn)) {
         return false;
     }
     take->snap = snapshot_take_head(rn);
@@ -330,8 +330,8 @@ bool snapshot_take_progress(struct raftnode *rn)
 
 void snapshot_take_stop(struct raftnode *rn)
 {
-    rn->take.turn_bytes = 0;
-    snapshot_turn_pace(rn, true);
+    rn->take.slot_bytes = 0;
+    snapshot_slot_pace(rn, true);
     if (rn->take.image != NULL) {
         rn->machine.stop(rn->take.image);
     }

@@ -326,7 +326,7 @@ void members_hello(const struct raftnode *rn, struct hello *out)
         .history = rn->report.history,
         .delay_us = rn->placement.own.stall_us + rn->placement.own.sync_us,
         .offer_us = rn->placement.offer_us,
-        .turn = rn->take.ticket,
+        .ticket = rn->take.ticket,
         .list = rn->cfg.seat.list,
         .is_listed = rn->cfg.seat.is_listed,
         .kept = min_u64(rn->log.hard_state.commit,

@@ -5,7 +5,7 @@
 #include "src/base/bounds.h"
 #include "src/node/loop/early_snapshot.h"
 #include "src/node/loop/snapshot_take.h"
-#include "src/node/policy/snapshot_turn.h"
+#include "src/node/policy/snapshot_slot.h"
 #include "src/node/state.h"
 
 /* Periodic snapshots are delayed, to reduce the wear of flash:
@@ -118,13 +118,13 @@ static bool has_log_grown(const struct raftnode *rn)
 {
     bool has_enough_entries =
         rn->applied - rn->newest.index > rn->cfg.snapshot_count;
-    bool waits_for_turn = rn->take.ticket > TICKET_SAVING;
+    bool waits_for_slot = rn->take.ticket > TICKET_SAVING;
 
     /* First apply the whole log after a restart, and more after a failure. */
     if (rn->applied < max_u64(rn->applying.recovered, rn->take.next_at)) {
         return false;
     }
-    return waits_for_turn || is_log_too_long(rn) ||
+    return waits_for_slot || is_log_too_long(rn) ||
            (has_enough_entries && (is_pause_over(rn) || is_replay_slow(rn)));
 }
 
@@ -266,7 +266,7 @@ static bool is_urgent(const struct raftnode *rn)
     return is_small || is_awaited || snapshot_makes_room(rn);
 }
 
-bool snapshot_due_take_turn(struct raftnode *rn)
+bool snapshot_due_take_slot(struct raftnode *rn)
 {
     uint64_t between = rn->disk.volume->plan.log_between;
     uint64_t most = min_u64(log_bytes_max(rn, 2 * rn->newest.bytes), between);
@@ -276,7 +276,7 @@ bool snapshot_due_take_turn(struct raftnode *rn)
     uint64_t next =
         min_u64(log_bytes_max(rn, rn->report.memory / weight), between);
 
-    return snapshot_turn_begin(rn, is_urgent(rn) ? 0 : most + most / 2,
+    return snapshot_slot_begin(rn, is_urgent(rn) ? 0 : most + most / 2,
                                max_u64(next, unsaved_bytes(rn)));
 }
 
@@ -285,7 +285,7 @@ void snapshot_due_pace(struct raftnode *rn)
     /* Haste would only slow down a member that gets the frozen state. */
     bool has_time = is_idle(rn) && !early_snapshot_is_in_use(rn);
 
-    snapshot_turn_pace(rn, is_urgent(rn) || has_time);
+    snapshot_slot_pace(rn, is_urgent(rn) || has_time);
 }
 
 void snapshot_due_begin_pause(struct raftnode *rn)

@@ -22,8 +22,8 @@ bool snapshot_due_delays_writes(const struct raftnode *rn);
 bool snapshot_makes_room(const struct raftnode *rn);
 
 /* Return whether the snapshot that is due may begin. A large one that is not
- * urgent waits for those of other members (snapshot_turn.h). */
-bool snapshot_due_take_turn(struct raftnode *rn);
+ * urgent waits for those of other members (snapshot_slot.h). */
+bool snapshot_due_take_slot(struct raftnode *rn);
 
 /* Set how fast the worker saves the snapshot, or deletes old files. */
 void snapshot_due_pace(struct raftnode *rn);

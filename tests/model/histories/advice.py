@@ -22,7 +22,7 @@ def find_best(reports: list[Report]) -> Optional[Report]:
     return min(reports, key=lambda r: (-n_entries(r), r.url == STANDBY, r.url))
 
 
-class Survey:
+class Census:
     """The nodes that answer on one line."""
 
     def __init__(self, view: View, line: Report) -> None:
@@ -62,16 +62,16 @@ def accepts_recovery(view: View, chooses: bool, forces: bool, is_running: bool, 
             return False
         if not forces and view.is_serving(rival) and hears(view, rival, own):
             return False
-    survey = Survey(view, own)
-    if survey.leader is not None:
+    census = Census(view, own)
+    if census.leader is not None:
         return False
-    if any(r is not None and n_entries(r) > n_entries(own) for r in (survey.best, survey.unseated)):
+    if any(r is not None and n_entries(r) > n_entries(own) for r in (census.best, census.unseated)):
         return False
     if chooses and (rivals or not is_running):
         return True
-    if survey.can_elect and not view.obstacles_of(own):
+    if census.can_elect and not view.obstacles_of(own):
         return False
-    return (is_running or is_stopped) and survey.best == own
+    return (is_running or is_stopped) and census.best == own
 
 
 def loss_of_recovery(view: View, kept: Report) -> int:
@@ -125,17 +125,17 @@ def advice_of(view: View) -> list[Way]:
     obstacles = view.obstacles_of(line)
     if obstacles:
         return both_ways(view, line, obstacles[0])
-    survey = Survey(view, line)
-    if survey.leader is not None:
-        is_in_conflict = view.own is not None and not may_yield(view.own, survey.leader)
-        return both_ways(view, line, survey.leader) if is_in_conflict else []
-    if survey.can_elect:
+    census = Census(view, line)
+    if census.leader is not None:
+        is_in_conflict = view.own is not None and not may_yield(view.own, census.leader)
+        return both_ways(view, line, census.leader) if is_in_conflict else []
+    if census.can_elect:
         return []
     losers = view.losers_to(line)
-    if losers and survey.has_voters:
+    if losers and census.has_voters:
         return both_ways(view, line, losers[0])
-    best, unseated = survey.best, survey.unseated
-    if best is not None and survey.has_voters and not (unseated and n_entries(unseated) > n_entries(best)):
+    best, unseated = census.best, census.unseated
+    if best is not None and census.has_voters and not (unseated and n_entries(unseated) > n_entries(best)):
         return [Way(f"recover {best.url}", 0, best.url)]
     survivor = unseated or best
     return [Way(f"recover {survivor.url} --choose", 0, survivor.url)] if survivor else []

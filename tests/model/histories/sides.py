@@ -78,7 +78,7 @@ class View:
         return winner
 
     def choose_line(self) -> Optional[Report]:
-        """Return the history that the node should follow (src/seats/survey.c). That is its own,
+        """Return the history that the node should follow (src/seats/census.c). That is its own,
         unless it has none, or may give it up for a winner."""
         if self.own is not None and not self.obstacles_of(self.own):
             return self.own

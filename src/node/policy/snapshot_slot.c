@@ -1,6 +1,6 @@
 /* The order of large snapshots, and their pace. */
 
-#include "src/node/policy/snapshot_turn.h"
+#include "src/node/policy/snapshot_slot.h"
 
 #include "proto/hello.h"
 #include "src/base/pace.h"
@@ -21,15 +21,15 @@ static bool is_first_in_line(struct raftnode *rn)
     for (size_t i = 0; i < rn->conf_state.voters.n; i++) {
         uint64_t id = rn->conf_state.voters.ids[i];
 
-        if (rn->peers.hello(rn->peers.ctx, id, &h) && h.turn != 0 &&
-            (h.turn == t->ticket ? id < rn->id : h.turn < t->ticket)) {
+        if (rn->peers.hello(rn->peers.ctx, id, &h) && h.ticket != 0 &&
+            (h.ticket == t->ticket ? id < rn->id : h.ticket < t->ticket)) {
             return false;
         }
     }
     return rn->now >= t->announced_at;
 }
 
-bool snapshot_turn_begin(struct raftnode *rn, uint64_t log_max,
+bool snapshot_slot_begin(struct raftnode *rn, uint64_t log_max,
                          uint64_t round_bytes)
 {
     size_t n = max_size(rn->conf_state.voters.n, 1);
@@ -40,19 +40,19 @@ bool snapshot_turn_begin(struct raftnode *rn, uint64_t log_max,
     }
     rn->take.ticket =
         rn->newest.bytes >= LARGE_SNAPSHOT_BYTES ? TICKET_SAVING : 0;
-    rn->take.turn_bytes = min_u64(round_bytes / n, rn->cfg.log_bytes) / 2;
+    rn->take.slot_bytes = min_u64(round_bytes / n, rn->cfg.log_bytes) / 2;
     return true;
 }
 
-void snapshot_turn_pace(struct raftnode *rn, bool is_urgent)
+void snapshot_slot_pace(struct raftnode *rn, bool is_urgent)
 {
     uint64_t grown = rn->applying.bytes - rn->take.job_at_bytes;
     uint64_t total = max_u64(rn->report.memory, rn->newest.bytes);
     /* Writes wait if the log grows by cfg.log_bytes in a turn (flow.c). */
     bool is_late = grown > rn->cfg.log_bytes / 4 * 3;
-    uint64_t due = is_urgent || is_late || rn->take.turn_bytes == 0
+    uint64_t due = is_urgent || is_late || rn->take.slot_bytes == 0
                        ? PACE_ALL
-                       : total / KiB * (grown * KiB / rn->take.turn_bytes);
+                       : total / KiB * (grown * KiB / rn->take.slot_bytes);
 
     if (rn->disk.pace != NULL) {
         __atomic_store_n(&rn->disk.pace->due, due, __ATOMIC_RELAXED);

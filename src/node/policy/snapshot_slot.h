@@ -5,8 +5,8 @@
  * (proto/hello.h), and the connected voter with the lowest ticket goes first.
  * Nobody waits longer than its log may grow, so no member can block another. */
 
-#ifndef SRC_NODE_POLICY_SNAPSHOT_TURN_H
-#define SRC_NODE_POLICY_SNAPSHOT_TURN_H
+#ifndef SRC_NODE_POLICY_SNAPSHOT_SLOT_H
+#define SRC_NODE_POLICY_SNAPSHOT_SLOT_H
 
 #include "src/base/common.h"
 
@@ -15,10 +15,10 @@ struct raftnode;
 /* Return whether it is this node's turn to save a snapshot. It stops waiting
  * for the others when its log has grown by `log_max` bytes. The turns are short
  * enough for all voters to get one while the log grows by `round_bytes`. */
-bool snapshot_turn_begin(struct raftnode *rn, uint64_t log_max,
+bool snapshot_slot_begin(struct raftnode *rn, uint64_t log_max,
                          uint64_t round_bytes);
 
 /* Spread the worker's job over this node's turn, unless the job is urgent. */
-void snapshot_turn_pace(struct raftnode *rn, bool is_urgent);
+void snapshot_slot_pace(struct raftnode *rn, bool is_urgent);
 
-#endif /* SRC_NODE_POLICY_SNAPSHOT_TURN_H */
+#endif /* SRC_NODE_POLICY_SNAPSHOT_SLOT_H */

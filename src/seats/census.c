@@ -1,6 +1,6 @@
 /* First chooses the line, and then looks at each contact once. */
 
-#include "src/seats/survey.h"
+#include "src/seats/census.h"
 
 #include "src/base/text.h"
 
@@ -26,7 +26,7 @@ bool report_is_better(const struct seat_report *a, const struct seat_report *b)
     return strcmp(a->url, b->url) < 0;
 }
 
-bool survey_can_elect(const struct survey *s)
+bool census_can_elect(const struct census *s)
 {
     return 2 * s->n_with_data > s->n_voters && s->has_candidate;
 }
@@ -44,7 +44,7 @@ static const struct contact *find_any_history(const struct contacts *all)
     return NULL;
 }
 
-static void choose_own_line(struct survey *s, const struct contacts *all)
+static void choose_own_line(struct census *s, const struct contacts *all)
 {
     s->line = all->self;
     if (report_has_history(&all->self->r)) {
@@ -53,7 +53,7 @@ static void choose_own_line(struct survey *s, const struct contacts *all)
 }
 
 /* We stay with our history unless it loses, and we may give it up. */
-static void choose_with_history(struct survey *s, const struct contacts *all)
+static void choose_with_history(struct census *s, const struct contacts *all)
 {
     const struct seat_report *own = &all->self->r;
 
@@ -72,7 +72,7 @@ static void choose_with_history(struct survey *s, const struct contacts *all)
 }
 
 /* We have nothing to defend, and follow the history that wins. */
-static void choose_without_history(struct survey *s, const struct contacts *all)
+static void choose_without_history(struct census *s, const struct contacts *all)
 {
     const struct contact *winner = sides_find_winner(all);
 
@@ -93,7 +93,7 @@ static void choose_without_history(struct survey *s, const struct contacts *all)
 
 /* --- looking at one contact --- */
 
-static void add_silent(struct survey *s, const struct contact *self,
+static void add_silent(struct census *s, const struct contact *self,
                        const struct contact *c)
 {
     const struct seat *member = seat_list_find(&self->r.members, c->url);
@@ -110,7 +110,7 @@ static void add_silent(struct survey *s, const struct contact *self,
     }
 }
 
-static bool is_on_line(const struct survey *s, const struct contact *c)
+static bool is_on_line(const struct census *s, const struct contact *c)
 {
     if (s->line == NULL || s->line == c) {
         return true;
@@ -125,7 +125,7 @@ static void keep_better(const struct contact **best, const struct contact *c)
     }
 }
 
-static void add_with_files(struct survey *s, const struct contact *c)
+static void add_with_files(struct census *s, const struct contact *c)
 {
     bool leads = c->r.leader != 0 && c->r.leader == c->r.id;
 
@@ -144,7 +144,7 @@ static void add_with_files(struct survey *s, const struct contact *c)
     }
 }
 
-static void add_listed(struct survey *s, const struct seat_report *own,
+static void add_listed(struct census *s, const struct seat_report *own,
                        const struct contact *c)
 {
     if (seat_list_hash(&c->r.list) != seat_list_hash(&own->list) ||
@@ -167,7 +167,7 @@ static bool prevents_founding(const struct seat_report *r)
     return r->state > SEAT_EMPTY && (!r->is_founding || r->leader != 0);
 }
 
-static void add_responding(struct survey *s, struct contacts *all,
+static void add_responding(struct census *s, struct contacts *all,
                            const struct contact *c)
 {
     const struct seat *leader = seat_list_find_id(&c->r.members, c->r.leader);
@@ -196,7 +196,7 @@ static bool has_empty_log(const struct seat_report *r)
 
 /* Return the contact that has the data of the member `id`, or NULL. */
 static const struct contact *
-find_member(const struct survey *s, const struct contacts *all, uint64_t id)
+find_member(const struct census *s, const struct contacts *all, uint64_t id)
 {
     for_each_contact (c, all) {
         if (c->r.id == id && report_has_data_of(&c->r, &s->best->r) &&
@@ -207,7 +207,7 @@ find_member(const struct survey *s, const struct contacts *all, uint64_t id)
     return NULL;
 }
 
-static bool has_all_writes(const struct survey *s, const struct contact *c)
+static bool has_all_writes(const struct census *s, const struct contact *c)
 {
     if (s->unseated != NULL && report_lacks_writes(&c->r, &s->unseated->r)) {
         return false;
@@ -215,7 +215,7 @@ static bool has_all_writes(const struct survey *s, const struct contact *c)
     return !report_lacks_writes(&c->r, &s->best->r);
 }
 
-static void count_voters(struct survey *s, const struct contacts *all)
+static void count_voters(struct census *s, const struct contacts *all)
 {
     for (size_t i = 0; i < s->best->r.members.n; i++) {
         const struct seat *m = &s->best->r.members.items[i];
@@ -231,7 +231,7 @@ static void count_voters(struct survey *s, const struct contacts *all)
 
 /* --- all contacts --- */
 
-static void count(struct survey *s, struct contacts *all)
+static void count(struct census *s, struct contacts *all)
 {
     s->known_at = all->counted_at = all->now;
     for_each_contact (c, all) {
@@ -253,9 +253,9 @@ static void count(struct survey *s, struct contacts *all)
     }
 }
 
-struct survey survey_count(struct contacts *all)
+struct census census_count(struct contacts *all)
 {
-    struct survey s = {0};
+    struct census s = {0};
 
     if (report_has_history(&all->self->r)) {
         choose_with_history(&s, all);
@@ -266,9 +266,9 @@ struct survey survey_count(struct contacts *all)
     return s;
 }
 
-struct survey survey_count_own(struct contacts *all)
+struct census census_count_own(struct contacts *all)
 {
-    struct survey s = {0};
+    struct census s = {0};
 
     choose_own_line(&s, all);
     count(&s, all);

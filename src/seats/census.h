@@ -1,16 +1,16 @@
 /* Sums up the last responses of all contacts, for a process that has no leader.
  *
- * The contacts may show several histories. A survey counts only the nodes of
+ * The contacts may show several histories. A census counts only the nodes of
  * one of them, which we call its *line*. Usually that is our own history. If we
  * have none, or may give ours up, it is the history that wins (sides.h). */
 
-#ifndef SRC_SEATS_SURVEY_H
-#define SRC_SEATS_SURVEY_H
+#ifndef SRC_SEATS_CENSUS_H
+#define SRC_SEATS_CENSUS_H
 
 #include "src/seats/sides.h"
 
 /* Each contact is NULL if there is none of its kind. */
-struct survey {
+struct census {
     /* A node of the line. It is NULL if nobody shows a history yet. */
     const struct contact *line;
     /* A node of another history. Only a person can choose between the two. */
@@ -39,13 +39,13 @@ struct survey {
 };
 
 /* Sum up the last responses, and ask each contact again that is due. */
-struct survey survey_count(struct contacts *all);
+struct census census_count(struct contacts *all);
 
-/* Like survey_count, but the line is our own history even if that loses. */
-struct survey survey_count_own(struct contacts *all);
+/* Like census_count, but the line is our own history even if that loses. */
+struct census census_count_own(struct contacts *all);
 
 /* Return whether the nodes of the line can elect a leader by themselves. */
-bool survey_can_elect(const struct survey *s);
+bool census_can_elect(const struct census *s);
 
 /* Return whether `r` has usable data of the cluster of `other`. */
 bool report_has_data_of(const struct seat_report *r,
@@ -55,4 +55,4 @@ bool report_has_data_of(const struct seat_report *r,
  * on one line. All nodes arrive at the same order. */
 bool report_is_better(const struct seat_report *a, const struct seat_report *b);
 
-#endif /* SRC_SEATS_SURVEY_H */
+#endif /* SRC_SEATS_CENSUS_H */
