@@ -97,8 +97,8 @@ class Relay:
 
 
 class TortureCluster(Cluster):
-    def __init__(self, n=3, flags=None):
-        super().__init__(0, flags, start=False)
+    def __init__(self, n=3, flags=None, certs=None):
+        super().__init__(0, flags, start=False, certs=certs)
         self.relay = Relay()
         for i in range(1, n + 1):
             self.new_node(i)
@@ -137,7 +137,7 @@ class TortureCluster(Cluster):
             if node.busy or not node.is_running():
                 continue
             try:
-                r = http(node.peer_port, "GET", "/status", timeout=1)
+                r = http(node.peer_port, "GET", "/status", timeout=1, tls=self.tls)
                 if r.status == 200 and json.loads(r.body)["role"] == "leader":
                     return node
             except (OSError, Closed):

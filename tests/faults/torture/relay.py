@@ -11,6 +11,7 @@ response "ok" means that the command is in effect:
     split SRC DST           data arrives in pieces of 1 to 50 bytes
     refuse SRC DST          close connections from SRC to DST, including new ones
     reset SRC DST           close connections between the two; new ones work
+    mend SRC DST            undo block and refuse for this pair only
     heal                    remove all rules
 
 A new connection waits while either direction is blocked, because its first packets would
@@ -129,6 +130,10 @@ async def obey(net, words):
         net.cut(lambda p: p == pair)
     elif words[0] == "reset":
         net.cut(lambda p: set(p) == set(pair))
+    elif words[0] == "mend":
+        net.blocked.discard(pair)
+        net.refused.discard(pair)
+        net.change()
     elif words[0] == "heal":
         for rules in (net.blocked, net.delays, net.split, net.refused):
             rules.clear()

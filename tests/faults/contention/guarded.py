@@ -1,0 +1,147 @@
+"""A cluster with TLS and tokens, and clients that can be cut off from it.
+
+A command learns the URLs of all members by itself, so giving it the URL of a relay would
+not cut it off. We load the shim of tests/faults/torture into it instead, which redirects
+each connection to a member through a relay.
+"""
+
+import collections
+import contextlib
+import hashlib
+import os
+import sys
+import threading
+
+from cluster import (BINARY, NO_SYSTEM_CAS, ROOT, Closed, Process, free_port, preloaded_library,
+                     preloading, wait_for)
+
+sys.path.append(os.path.join(ROOT, "tests", "faults", "torture"))
+from nodes import Control, TortureCluster  # noqa: E402
+
+# The clients may use only the keys below PREFIX. The test itself may do everything.
+PREFIX = "/app/"
+CLIENT_TOKEN = "token-of-the-clients"
+ADMIN_TOKEN = "token-of-the-test"
+AS_ADMIN = {"Authorization": "Bearer " + ADMIN_TOKEN}
+
+# The timers that the program has without flags.
+USUAL_TIMERS = {"tick_ms": 100, "election_ticks": 10}
+
+
+def shim():
+    return preloaded_library("tests/faults/torture/shim.c")
+
+
+def client_urls(nodes):
+    return ",".join("https://127.0.0.1:%d" % node.port for node in nodes)
+
+
+class GuardedCluster(TortureCluster):
+    """Three nodes, for a with statement, which starts them."""
+
+    def __init__(self, flags):
+        super().__init__(3, flags, certs="certs")
+        self.clients = []
+        self.n_cuts = collections.Counter()  # how many faults cut each link at the moment
+        self.cuts_mutex = threading.Lock()
+        self.flags["tokens"] = self.path("tokens")
+        with open(self.flags["tokens"], "w") as f:
+            for token, rights in ((CLIENT_TOKEN, "read,write " + PREFIX),
+                                  (ADMIN_TOKEN, "read,write,members,admin")):
+                print(hashlib.sha256(token.encode()).hexdigest(), rights, file=f)
+
+    def __enter__(self):
+        with contextlib.ExitStack() as on_failure:
+            on_failure.push(self)
+            self.start()
+            on_failure.pop_all()
+        return self
+
+    def __exit__(self, *why):
+        for client in self.clients:
+            if client.is_running():
+                client.kill()
+        super().__exit__(*why)
+
+    def path(self, name):
+        return os.path.join(self.dir, name)
+
+    def lines_of(self, name):
+        """Return the complete lines of a file that other processes append to."""
+        try:
+            with open(self.path(name)) as f:
+                return f.read().split("\n")[:-1]
+        except FileNotFoundError:
+            return []
+
+    def env_of(self, _, env):
+        return {**env, **preloading(shim(), {})}
+
+    def insist(self, method, key, value=None, headers=None):
+        """Send a request to one member after the other until it has been carried out,
+        and return the response. Paused members are left out."""
+        def attempt():
+            for node in self.running():
+                if node.is_paused:
+                    continue
+                with contextlib.suppress(OSError, Closed):
+                    r = node.http(method, key, value, {**AS_ADMIN, **(headers or {})})
+                    if r.status < 500:
+                        assert r.status < 300 or r.status == 404, r
+                        return r
+            return None
+        return wait_for(attempt, "an answer to %s %s" % (method, key))
+
+    @contextlib.contextmanager
+    def cut_off(self, party, rule="block"):
+        """Cut a node or a client off from all nodes during a with statement. With the
+        rule "block" its data waits, and with "refuse" its connections are closed. Cuts
+        may overlap, so a link works again only after the last one has ended."""
+        links = [link for node in self.nodes if node is not party
+                 for link in ((party.id, node.id), (node.id, party.id))]
+        if party in self.nodes:
+            links += [link for client in self.clients
+                      for link in ((party.id, client.id), (client.id, party.id))
+                      if client.shares_partitions]
+        with self.cuts_mutex:
+            for link in links:
+                self.n_cuts[link] += 1
+                self.relay.tell(rule, *link)
+        try:
+            yield
+        finally:
+            with self.cuts_mutex:
+                for link in links:
+                    self.n_cuts[link] -= 1
+                    if self.n_cuts[link] == 0:
+                        self.relay.tell("mend", *link)
+
+
+class Client(Process):
+    """A machine that runs one command of the program at a time, in the directory of the
+    cluster. It is given the URLs of `nodes`.
+
+    When a node is cut off from the other nodes, a client with `shares_partitions` loses
+    that node, too. Other clients still reach it, and must notice that it is of no use."""
+
+    def __init__(self, cluster, name, nodes, shares_partitions=False):
+        super().__init__(cluster.path(name + ".log"))
+        self.cluster = cluster
+        self.name = name
+        self.id = 100 + len(cluster.clients)
+        self.shares_partitions = shares_partitions
+        control = Control(cluster.path(name + ".control"))
+        for node in cluster.nodes:
+            port = free_port()
+            cluster.relay.tell("link", self.id, node.id, port, node.port)
+            control.route(node.port, port)
+        self.env = {**NO_SYSTEM_CAS, **preloading(shim(), {}),
+                    "TORTURE_CONTROL": control.path,
+                    "PATH": os.path.dirname(BINARY) + os.pathsep + os.environ["PATH"],
+                    "RAFTEXAMPLE_URL": client_urls(nodes),
+                    "RAFTEXAMPLE_CACERT": os.path.join(cluster.certs, "ca.pem"),
+                    "RAFTEXAMPLE_TOKEN": CLIENT_TOKEN}
+        cluster.clients.append(self)
+
+    def start(self, *words):
+        return self.spawn([BINARY, *map(str, words)], self.cluster.dir, self.env)
