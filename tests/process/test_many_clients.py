@@ -1,5 +1,6 @@
 """Many clients, slow clients and few file descriptors, at both ports. CONNECTS is the
-number of connections that are opened and closed (default: 3000)."""
+number of connections that are opened and closed (default: 3000). From 20000 on, this also
+tests timeouts of half a minute."""
 
 import contextlib
 import glob

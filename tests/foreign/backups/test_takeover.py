@@ -208,7 +208,7 @@ class Takeover(unittest.TestCase):
         stale.wait_ready()
         self.assertEqual(all_keys(stale)["kvs"], keys)
 
-    @unittest.skipUnless(EARLIER, "no program of release 0.5: make check-backups builds it")
+    @unittest.skipUnless(EARLIER, "no program of release 0.5: make check-release-5 builds it")
     @each_release
     def test_takeover_that_an_earlier_release_began(self, release):
         members, _, held = self.found(release, ["a", "b", "c"])

@@ -16,7 +16,7 @@ from cluster import BINARY, Process, wait_for, with_hosts
 CLONE_NEWNET = 0x40000000
 
 
-def missing(programs=("unshare", "nsenter", "ip", "tc", "nft", "curl")):
+def missing(programs=("unshare", "nsenter", "ip", "nft", "curl")):
     """Return the reason why machines cannot be created here, or None."""
     if not hasattr(os, "geteuid") or os.geteuid() != 0:
         return "only root makes network namespaces"
@@ -96,13 +96,6 @@ class Machine(Namespace, Process):
         if rule is not None:
             self.run("nft", "add table inet f; add chain inet f in "
                      "{ type filter hook input priority 0; }; add rule inet f in " + rule)
-
-    def delay(self, ms):
-        """Delay outgoing packets by `ms`, plus or minus a tenth. Returns None if the
-        kernel has no netem."""
-        self.run("tc", "qdisc", "del", "dev", "eth0", "root", check=False)
-        return ms == 0 or self.run("tc", "qdisc", "add", "dev", "eth0", "root", "netem",
-                                   "delay", "%gms" % ms, "%gms" % (ms / 10), check=False)
 
     def close(self):
         if self.is_running():

@@ -30,7 +30,7 @@ class Counter(Process):
             return os.path.realpath(os.path.join(library, SONAME)) in maps.read()
 
 
-@unittest.skipUnless(EARLIER, "no library of release 0.5: make check-old-library builds it in "
+@unittest.skipUnless(EARLIER, "no library of release 0.5: make check-release-5 builds it in "
                      "a clone with history")
 class Library(unittest.TestCase):
     def setUp(self):

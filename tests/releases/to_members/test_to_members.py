@@ -25,7 +25,7 @@ class EarlierSeat(Seat):
         return args
 
 
-@unittest.skipUnless(EARLIER, "no program of release 0.5: make check-to-members builds it in "
+@unittest.skipUnless(EARLIER, "no program of release 0.5: make check-release-5 builds it in "
                      "a clone with history")
 class ToMembers(unittest.TestCase):
     def go_on(self, c, writers):
