@@ -1,5 +1,6 @@
-/* Applies corrections oldest first, but skips those that a recorded time
- * includes already (find_missing), so that none counts twice. */
+/* Implements corrections.h. We apply corrections from oldest to newest. A
+ * recorded time may already include some of them, so we skip those (see
+ * find_missing). */
 
 #include "src/kv/corrections.h"
 
@@ -7,16 +8,20 @@
 
 /* --- making room in a full list ---
  *
- * A step of the clock affects the day before it. Two steps add up only where
- * their periods overlap, but a correction has one width for its whole period.
- * So we first add up the steps of about a day, and then join periods that do
- * not overlap, which need only the larger width. The widths then depend on the
- * steps of the worst days, and not on the age of the cluster. */
+ * When the list is full, we merge two corrections into one, and try to lose
+ * little precision.
+ *
+ * A clock jump (a "step") casts doubt on the day before it. Two steps only add
+ * up where their periods overlap, but a correction has a single width for its
+ * whole period. So we first merge steps that are about a day apart or less, and
+ * add their widths. Next we merge periods that do not overlap, where the larger
+ * width is enough. This way the widths reflect the clock's worst days, and do
+ * not keep growing as the cluster ages. */
 
 #define CLOSE_PERIOD (2 * UINT64_C(86400)) /* seconds */
 
-/* Only corrections of one size are joined, the smallest first, so that a rare
- * large step keeps its short period. */
+/* We only merge corrections of similar size, and start with the smallest. This
+ * way a rare large clock jump is not spread over a long period. */
 enum step_size {
     STEP_SECONDS,
     STEP_MINUTES,
@@ -24,11 +29,11 @@ enum step_size {
     STEP_UNKNOWN,
 };
 
-/* How the periods of two corrections lie. */
+/* Describes whether two corrections overlap in time. */
 enum pair_shape {
-    PAIR_CLOSE,    /* they overlap, and are within CLOSE_PERIOD */
+    PAIR_CLOSE,    /* they overlap, and span at most CLOSE_PERIOD */
     PAIR_DISJOINT, /* no change is affected by both */
-    PAIR_LONG,     /* their steps would add up for a long period */
+    PAIR_LONG,     /* they overlap, and span a longer time */
 };
 
 static enum step_size size_of_correction(const struct time_correction *t)
@@ -46,7 +51,7 @@ static enum pair_shape shape_of_pair(const struct time_correction *older,
 {
     uint64_t after = min_u64(older->after, newer->after);
     uint64_t until = max_u64(older->until, newer->until);
-    /* Release 0.6 recorded no end for a step back. */
+    /* Release 0.6 did not record an end time when the clock jumped back. */
     bool are_endless = older->until == UINT32_MAX && newer->until == UINT32_MAX;
 
     if (older->until <= newer->after) {
@@ -61,8 +66,9 @@ static uint32_t join_steps(uint64_t a, uint64_t b, bool overlap)
     return (uint32_t)min_u64(overlap ? a + b : max_u64(a, b), UINT32_MAX);
 }
 
-/* Return a correction that covers two of one direction. Their steps add up only
- * if both can apply to the same change. */
+/* Merge two corrections for clock jumps in the same direction. If a change can
+ * be affected by both, we add the two jumps. Otherwise the larger jump is
+ * enough. */
 static struct time_correction join_pair(const struct time_correction *older,
                                         const struct time_correction *newer)
 {
@@ -77,8 +83,8 @@ static struct time_correction join_pair(const struct time_correction *older,
     };
 }
 
-/* Join the oldest pair with this size and shape. Returns false if there is
- * none. */
+/* Find the oldest two corrections that have the given size and shape, and merge
+ * them. Returns false if there is no such pair. */
 static bool join_oldest(struct corrections *c, enum step_size size,
                         enum pair_shape shape)
 {
@@ -115,7 +121,8 @@ static void join_two(struct corrections *c)
             return;
         }
     }
-    UNREACHABLE(); /* there are more corrections than sizes and directions */
+    /* A full list always has two corrections of the same size and direction. */
+    UNREACHABLE();
 }
 
 /* --- the list of corrections --- */
@@ -149,11 +156,12 @@ static bool applies(const struct time_correction *t, uint64_t revision,
     return revision <= t->revision && second > (int64_t)t->after;
 }
 
-/* Return the index of the first correction that a time does not include yet.
+/* A recorded time already includes the corrections that were known when it was
+ * recorded. Return the index of the first correction that still has to be
+ * applied.
  *
- * Times that are recorded after a correction include it. If a correction only
- * has a width, this shows in the recorded times: `latest` is later than
- * `second` by the widths of the corrections so far. */
+ * We can tell from the gap between `second` and `latest`, because each
+ * correction with a width has widened this gap by that width. */
 static size_t find_missing(const struct corrections *c, uint64_t revision,
                            int64_t second, int64_t latest)
 {
@@ -203,8 +211,9 @@ void corrections_apply(const struct corrections *c, uint64_t revision,
         if (!applies(&t, revision, before_steps)) {
             continue;
         }
-        /* Joined steps back may have moved *second too far, and out of the
-         * period of a step forward. That step still applies. */
+        /* A merged correction for backward jumps may have moved *second too far
+         * back, to before t.after. The forward jump in `t` must still be
+         * applied, so we turn off that check. */
         if (t.width != 0) {
             t.after = 0;
         }

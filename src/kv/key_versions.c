@@ -1,5 +1,5 @@
-/* See key_versions.h. Each item of a key has a pointer to the item that it
- * replaced (item_before). */
+/* Implements key_versions.h. Each item points to the version that it replaced
+ * (item_before), so we just follow these pointers. */
 
 #include "src/kv/key_versions.h"
 
@@ -10,7 +10,7 @@ struct key_versions {
     struct kv_moment *moment; /* keeps the items in memory */
     const struct item *next;  /* NULL at the end */
     uint64_t revision;
-    uint64_t before; /* skip versions from this revision on */
+    uint64_t before; /* skip versions at this revision or later */
 };
 
 static int check_revision(const struct kv_state *st, uint64_t revision)
@@ -60,8 +60,8 @@ uint64_t key_versions_revision(const struct key_versions *c)
     return c->revision;
 }
 
-/* Go to the previous version. The one before the last compaction may have been
- * freed. */
+/* Return the version before c->next. We stop at the last compaction and return
+ * NULL, because anything older may have been freed. */
 static const struct item *older(const struct key_versions *c)
 {
     return item_mod(c->next) > c->moment->view.compacted ? item_before(c->next)
@@ -75,7 +75,8 @@ int key_versions_next(struct key_versions *c, size_t *n, struct kv_change *out)
     if (kv_view_was_ended(&c->moment->view)) {
         return ERR_LIST_ENDED;
     }
-    /* A transaction can put and delete a key. Only its last change counts. */
+    /* A transaction can put and delete the same key in one revision. We only
+     * return the last change in each revision. */
     while (c->next != NULL && item_mod(c->next) >= c->before) {
         if (*n == 0) {
             return ERR_PENDING;

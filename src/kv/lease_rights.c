@@ -1,8 +1,8 @@
-/* Checks rights for all keys of a lease. lease_rights.h has the contract.
+/* Implements lease_rights.h.
  *
- * Each put appends its key to the list of its lease, and the lease counts these
- * puts. If the count has grown by n since all keys passed a test, the keys that
- * are new are therefore among the last n of the list. */
+ * Each put appends its key to the lease's list of keys, and increments the
+ * lease's n_attached. Suppose that all keys passed a test, and n_attached has
+ * grown by n since. Then we only need to test the last n keys in the list. */
 
 #include "src/kv/lease_rights.h"
 
@@ -11,21 +11,21 @@
 #include "src/base/buf.h"
 #include "src/kv/state.h"
 
-/* We remember nothing about a lease with at most this many keys. */
+/* We do not cache results for a lease with this many keys or fewer. */
 #define FEW_KEYS 64
 
-/* The results may take this much memory. The part for each key of the store
- * grows with the number of large leases that there can be. */
+/* The cache may use BYTES_MIN, plus BYTES_PER_KEY for each key in the store,
+ * since more keys allow more large leases. */
 #define BYTES_MIN     (256 * KiB)
 #define BYTES_PER_KEY 4
 
-/* How the last test of one name has ended for one lease. */
+/* The cached result of one test for one lease. */
 struct result {
-    struct bytes id; /* from put_result_id; owned */
+    struct bytes id; /* built by put_result_id; owned */
     /* The value of lease.n_attached when all keys last passed, or 0. */
     uint64_t n_passed;
-    /* A key that has failed since then, or empty. We try it first, so that a
-     * client that keeps being refused costs little, too. Owned. */
+    /* The key that failed the last test, or empty; owned. We try this key
+     * first, so that refusing the same client again is cheap. */
     struct bytes failed;
 };
 
@@ -63,9 +63,10 @@ void lease_rights_reset(struct lease_rights *l)
     lease_rights_init(l, seed);
 }
 
-/* Append everything that a result depends on, apart from the keys. After a user
- * has lost a right, all tests get new ids, and the old results stay unused
- * until the next reset. */
+/* Build the id under which we cache a result. It includes everything that the
+ * result depends on, except the lease's keys. When a user loses a right, all
+ * ids change, so the old results are never found again. The next reset frees
+ * them. */
 static void put_result_id(struct buf *b, const struct users *u,
                           const struct lease *lease, const struct key_test *t)
 {
@@ -79,7 +80,8 @@ static void put_result_id(struct buf *b, const struct users *u,
     (void)buf_append(b, t->name.data, t->name.len);
 }
 
-/* Find the result of a test for a lease, or add one that knows nothing. */
+/* Find the cached result of a test for a lease. If there is none, add an empty
+ * result. */
 static struct result *result_for(struct kv_state *st, const struct lease *lease,
                                  const struct key_test *t)
 {
@@ -102,8 +104,8 @@ static struct result *result_for(struct kv_state *st, const struct lease *lease,
     return r;
 }
 
-/* Test the `n` keys that were attached last, or all keys if there are fewer.
- * Returns one that fails, or NULL. */
+/* Test the `n` most recently attached keys, or all keys if there are fewer.
+ * Returns the first key that fails, or NULL if they all pass. */
 static const struct item *find_failing(const struct lease *lease, uint64_t n,
                                        const struct key_test *t)
 {

@@ -1,12 +1,12 @@
-/* Checks whether a client has a right for all keys of a lease.
+/* Checks whether a client has permission for all keys of a lease.
  *
- * A client needs such a right to attach a key to a lease, to renew the lease or
- * to revoke it. If we looked at every key each time, filling a lease would cost
- * the square of its keys. So for a large lease we remember how each test has
- * ended, and the next time we test only the keys that were attached since.
+ * A client needs this permission to attach a key to the lease, to renew it or
+ * to revoke it. If we checked every key each time, attaching n keys would take
+ * O(n^2) time. So we cache the results for large leases, and next time only
+ * check the keys that were attached since.
  *
- * What we remember is only a cache. It never changes a result, so members with
- * different caches apply a command alike. */
+ * The cache never changes a result, so members with different caches still
+ * apply a command in the same way. */
 
 #ifndef SRC_KV_LEASE_RIGHTS_H
 #define SRC_KV_LEASE_RIGHTS_H
@@ -15,7 +15,8 @@
 
 struct kvstore;
 
-/* What decides whether a key passes. Each kind has its own form of names. */
+/* Says where a test's rules come from. Each kind names its tests in a different
+ * way. */
 enum key_test_kind {
     KEY_TEST_USER,   /* the roles of a user (users.h) */
     KEY_TEST_CLIENT, /* the access control of this node (src/net/gate.h) */
@@ -24,25 +25,26 @@ enum key_test_kind {
 
 struct key_test {
     enum key_test_kind kind;
-    /* Identifies the test. A key that has passed a test must pass all later
-     * ones of the same kind and name, unless a user has lost a right in
-     * between, or users were enabled or disabled. */
+    /* Identifies the test in the cache. Once a key has passed, we assume that
+     * it passes all later tests with the same kind and name. We only test it
+     * again after a user loses a right, or after users are enabled or
+     * disabled. */
     struct bytes name;
     bool (*passes)(void *arg, struct bytes key);
     void *arg;
 };
 
-/* Return whether all keys of a lease pass the test. This is true if there is no
- * such lease. If the result is false, the last call of t->passes has returned
- * false. */
+/* Return true if all keys of the lease pass the test, or if there is no such
+ * lease. If we return false, our last call to t->passes was for a key that
+ * failed. */
 bool kvstore_test_lease_keys(const struct kvstore *s, int64_t id,
                              const struct key_test *t);
 
-/* --- the results that a store remembers --- */
+/* --- the cache of results --- */
 
 struct lease_rights {
-    struct map results; /* struct result, owned */
-    size_t bytes;       /* memory of the results */
+    struct map results; /* holds struct result; owned */
+    size_t bytes;       /* memory used by the results */
 };
 
 void lease_rights_init(struct lease_rights *l, uint64_t seed);

@@ -1,16 +1,17 @@
-/* Implements the lists of lease_schedule.h. */
+/* Implements lease_schedule.h, using intrusive linked lists only. */
 
 #include "src/kv/lease_schedule.h"
 
 #include "src/base/alloc.h"
 
-/* A slot of the wheel is about as long as a tick. One revolution takes longer
- * than the five minutes after which the leader examines each lease anyway. */
+/* Each slot of the wheel covers about one tick. The leader examines every lease
+ * at least once in five minutes, so the wheel only has to cover more than
+ * that. */
 #define SLOT_MS 128
 #define SLOTS   4096
 
-/* A queue has one list for each power of two of the TTL in seconds. Leases of
- * more than half an hour share the last one. */
+/* Each queue is split into lists by TTL, with one list per power of two
+ * seconds. All TTLs over about half an hour share the last list. */
 #define RANKS 12
 
 struct lease_lists {
@@ -103,9 +104,9 @@ void lease_schedule_at(struct lease_schedule *s, struct lease_timer *t,
     list_move_back(&lists_of(s)->wheel[slot % SLOTS], &t->link);
 }
 
-/* We empty the current slot, too, although its time is not over. The leader
- * puts the timers back that have come too early, so the next call begins with
- * the same slot. */
+/* We also empty the current slot, although some of its timers may not be due
+ * yet. The leader puts those back, so the next call has to start at the same
+ * slot again. */
 void lease_schedule_advance(struct lease_schedule *s, uint64_t now)
 {
     uint64_t first = s->now / SLOT_MS;

@@ -1,10 +1,11 @@
-/* Hashes keys, values and users with CRC-32C, and mixes with SplitMix64. */
+/* Computes the checksums for point.h. We hash keys, values and users with
+ * CRC-32C, and combine the hashes with SplitMix64. */
 
 #include "src/kv/point.h"
 
 #include "src/base/crc32c.h"
 
-/* Combine two numbers, with the last steps of the generator SplitMix64. */
+/* Mix `number` into `sum`, using the output function of SplitMix64. */
 static uint64_t stir(uint64_t sum, uint64_t number)
 {
     uint64_t x = (sum ^ number) + UINT64_C(0x9e3779b97f4a7c15);

@@ -1,5 +1,6 @@
-/* See prefixes.h. The keys are first reduced to a sorted array of samples, in
- * which each folder is a run. choose_prefixes then descends into large runs. */
+/* Implements prefixes.h. We first take samples of the keys, in sorted order, so
+ * that the samples from one folder are next to each other. choose_prefixes then
+ * descends into the large folders. */
 
 #include "src/kv/prefixes.h"
 
@@ -9,13 +10,14 @@
 #include "src/base/text.h"
 #include "src/kv/state.h"
 
-/* Number of samples of a large store. */
+/* How many evenly spaced samples we take from a large store. */
 #define SAMPLES 2048
-/* Further samples are taken where folders end, up to this depth. Each depth has
- * its own limit, so that many small folders do not hide a higher one. */
+/* We take extra samples where folders end, up to DEPTHS levels deep. Each depth
+ * has a separate limit, so that many small subfolders cannot use up the samples
+ * for the folders above them. */
 #define DEPTHS            8
 #define SAMPLES_PER_DEPTH 256
-/* Only this many bytes of a key are examined. */
+/* We only look at this many bytes at the start of each key. */
 #define NAME_BYTES 128
 
 static struct bytes first_bytes(struct bytes key, size_t n)
@@ -23,9 +25,11 @@ static struct bytes first_bytes(struct bytes key, size_t n)
     return (struct bytes){key.data, min_size(key.len, n)};
 }
 
-/* Return the length of the folder of `key` that is directly below its first
- * `len` bytes, or 0 if there is none. Keys that are in no folder at all are
- * grouped by their first word, such as "session:" or "/job". */
+/* The first `len` bytes of `key` name a folder. Return the length of the prefix
+ * that names the next folder down, or 0 if there is none.
+ *
+ * If a key is not in any folder, we treat its first word as a folder, such as
+ * "session:" or "/job". */
 static size_t subfolder_len(struct bytes key, size_t len)
 {
     size_t end = min_size(key.len, NAME_BYTES);
@@ -49,9 +53,10 @@ static size_t subfolder_len(struct bytes key, size_t len)
 
 /* --- sampling the keys --- */
 
-/* Return how many of the `n` keys from position `at` on one sample stands for.
- * Stop at the end of a folder. Otherwise, a folder with a few large values
- * could be missed among a million small ones. n_ends counts these stops. */
+/* Decide how many keys the next sample represents, starting at position `at`.
+ * That is normally `n`, but we stop early where a folder ends. Otherwise we
+ * could miss a folder with a few large values among a million small values.
+ * n_ends counts these early stops for each depth. */
 static size_t keys_of_sample(const struct tree_node *root, size_t at, size_t n,
                              unsigned n_ends[DEPTHS])
 {
@@ -75,7 +80,8 @@ static size_t keys_of_sample(const struct tree_node *root, size_t at, size_t n,
     return n;
 }
 
-/* Return the samples, which the caller frees. The name of each is a key. */
+/* Sample the keys, and return an array of *n samples that the caller must free.
+ * Each sample has a whole key as its name. */
 static struct kv_prefix *take_samples(const struct tree_node *root, size_t *n)
 {
     size_t n_keys = tree_count(root);
@@ -91,7 +97,8 @@ static struct kv_prefix *take_samples(const struct tree_node *root, size_t *n)
         if (len > 1) {
             len = keys_of_sample(root, at, len, n_ends);
         }
-        /* Draw the key, because large and small values may alternate. */
+        /* Pick a key at random, because large and small values may alternate in
+         * a regular pattern. */
         const struct item *item =
             tree_item_at(root, at + (size_t)rng_below(&rng, len));
 
@@ -104,15 +111,15 @@ static struct kv_prefix *take_samples(const struct tree_node *root, size_t *n)
 
 /* --- choosing the prefixes --- */
 
-/* A folder, with its run of samples. */
+/* A folder, and the range of samples that are inside it. */
 struct folder {
     struct kv_prefix sum;
     const struct kv_prefix *begin;
     const struct kv_prefix *end;
 };
 
-/* Find the next subfolder of `f`, from sub->end on. Returns false at the
- * end. */
+/* Advance `sub` to the next subfolder of `f`. The search starts at sub->end.
+ * Returns false if there are no more subfolders. */
 static bool next_subfolder(const struct folder *f, struct folder *sub)
 {
     const struct kv_prefix *p = sub->end;
@@ -133,8 +140,9 @@ static bool next_subfolder(const struct folder *f, struct folder *sub)
     return true;
 }
 
-/* Return the folder as we report it. A folder of a single key is named by that
- * key, because "/my-" would only be a riddle for "/my-key". */
+/* Return the prefix to report for a folder. If it is just the first word of a
+ * single key, we report that key instead, because "/my-key" is clearer than
+ * "/my-". */
 static struct kv_prefix prefix_of_folder(const struct folder *f)
 {
     struct kv_prefix p = f->sum;
@@ -160,10 +168,12 @@ static void insert_prefix(struct kv_prefixes *out, struct kv_prefix p)
     }
 }
 
-/* Add `f`, its subfolders, or both. The first level at which keys differ
- * usually names kinds of data, so such a folder (`is_top`) is replaced by its
- * subfolders if the large ones take most of it. A deeper folder is replaced
- * only by a subfolder that takes nearly all of it. */
+/* Add `f`, its subfolders, or both to the result.
+ *
+ * `is_top` is true down to the first level at which the keys differ. Subfolders
+ * there usually hold different kinds of data, so we report them instead of `f`
+ * if the large ones make up most of it. Further down, we only replace `f` with
+ * a subfolder that makes up nearly all of it. */
 static void choose_prefixes(const struct folder *f, bool is_top,
                             struct kv_prefixes *out)
 {

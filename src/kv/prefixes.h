@@ -1,8 +1,9 @@
-/* Finds the prefixes that take most of the store, for operators.
+/* Finds the key prefixes that use the most space, to show operators what fills
+ * the store.
  *
- * Writes record nothing for this. Each call reads the index: all keys of a
- * small store, and a sample of a large one. So a call takes a few milliseconds
- * at most, with any number of keys. */
+ * We keep no statistics during writes. Instead, each call looks at all keys if
+ * the store is small, and at a sample if it is large. So a call takes at most a
+ * few milliseconds, however many keys there are. */
 
 #ifndef SRC_KV_PREFIXES_H
 #define SRC_KV_PREFIXES_H
@@ -10,13 +11,13 @@
 #include "src/kv/kvstore.h"
 
 #define KV_PREFIXES_MAX 5
-/* Stores with more keys than this are sampled. */
+/* If the store has more keys than this, we only look at a sample. */
 #define KV_PREFIXES_EXACT_KEYS 8192
 
 struct kv_prefix {
-    struct bytes name; /* borrowed until the next change of the store */
+    struct bytes name; /* valid until the store changes */
     uint64_t n_keys;
-    uint64_t bytes; /* as kvstore_data_bytes counts them */
+    uint64_t bytes; /* counted as in kvstore_data_bytes */
 };
 
 struct kv_prefixes {
@@ -25,8 +26,9 @@ struct kv_prefixes {
     bool is_estimate;
 };
 
-/* Find the largest prefixes. A folder is left out if a few of its subfolders
- * explain its size: /registry/events/ says more than /registry/. */
+/* Find the prefixes that use the most space. If a few subfolders account for
+ * most of a folder, we report them instead of the folder. For example,
+ * /registry/events/ tells an operator more than /registry/. */
 void kvstore_largest_prefixes(const struct kvstore *s, struct kv_prefixes *out);
 
 #endif /* SRC_KV_PREFIXES_H */
