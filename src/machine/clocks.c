@@ -1,15 +1,18 @@
-/* The time by the clocks of all members.
+/* Works out the current time from the clocks of all members (see clocks.h).
  *
- * Each clock is stored as its difference from the steady clock of this node,
- * which nobody can set. The difference changes when somebody sets the other
- * clock. If no majority agrees, the time is somewhere between the clocks that
- * are known.
+ * Our reference is the steady clock, a monotonic clock that nobody can set. We
+ * store each wall clock as an offset from it, so the offset only changes when
+ * somebody sets that wall clock. Such a jump is called a step. The steady clock
+ * keeps running while the machine is suspended, so a suspend does not look like
+ * a step.
  *
- * A node that is the only member has no other clock to compare. If its clock
- * is set, either the old or the new time may be right. The node counts on from
- * the old time, and accepts the new time after STEP_MS, unless the clock
- * returns before. The steady clock includes the time in which a machine sleeps,
- * so that a sleep is no step. */
+ * If no majority of the clocks agrees, we only know that the time lies between
+ * the slowest clock and the fastest.
+ *
+ * A single-node cluster has nothing to compare its clock with. After a step,
+ * either the old or the new time may be right. We keep counting from the old
+ * time, and accept the new time after STEP_MS unless the clock has been set
+ * back by then. */
 
 #include "src/machine/clocks.h"
 
@@ -24,10 +27,11 @@
  * time. */
 #define START_MS 30000
 
-/* The only member waits this long for its clock to return after a step. */
+/* When our clock jumps and no majority can tell us the time, we wait this long
+ * before we accept the new time. */
 #define STEP_MS 600000
 
-/* Clocks that differ by at most this much still give a certain time. */
+/* Two clocks count as agreeing if they differ by at most this much. */
 #define TOLERANCE_MS (CLOCK_TOLERANCE * INT64_C(1000))
 
 static int64_t distance(int64_t a, int64_t b)
@@ -35,7 +39,7 @@ static int64_t distance(int64_t a, int64_t b)
     return a > b ? a - b : b - a;
 }
 
-/* --- measured differences between clocks --- */
+/* --- readings of other members' clocks --- */
 
 static struct member_clock *find_clock(const struct clocks *c, uint64_t id)
 {
@@ -64,8 +68,8 @@ static bool is_fresh(const struct member_clock *c, uint64_t steady)
     return c != NULL && steady - c->at < MEASURED_MS;
 }
 
-/* Log when a member's clock begins or ceases to differ from this node's
- * clock. */
+/* Log a warning when a member's clock drifts away from ours, and a note when
+ * they agree again. */
 static void log_difference(struct kv_machine *m, struct member_clock *c,
                            int64_t ahead)
 {
@@ -140,10 +144,10 @@ bool machine_clock_ahead(const struct raftnode *rn, uint64_t id,
     return true;
 }
 
-/* --- finding the time on which a majority of clocks agrees --- */
+/* --- finding the time that a majority agrees on --- */
 
-/* Clocks of the members, as differences from the steady clock of this node in
- * ms, in ascending order. */
+/* The clocks that we can compare, sorted from slowest to fastest. Each is an
+ * offset from our steady clock, in ms. */
 struct known_clocks {
     int64_t offsets[MEMBERS_MAX + 2];
     size_t n;
@@ -159,10 +163,12 @@ static void add_clock(struct known_clocks *k, int64_t offset)
     k->offsets[i] = offset;
 }
 
-/* Find the time on which `n` clocks agree, which are more than half of the
- * known ones. This is the median, so that all leaders use the same time. The
- * time of this node is preferred if it is close, because it is not measured
- * through the network. */
+/* Return whether at least `n` of the clocks agree. `n` must be more than half
+ * of them.
+ *
+ * *out is set to the median, so that every leader picks the same time. If our
+ * own clock is close to the median, we use it instead, because it is not
+ * distorted by network delays. */
 static bool find_agreed(const struct known_clocks *k, size_t n, int64_t own,
                         int64_t *out)
 {
@@ -177,7 +183,7 @@ static bool find_agreed(const struct known_clocks *k, size_t n, int64_t own,
     return false;
 }
 
-/* --- steps of the time --- */
+/* --- handling jumps of the time --- */
 
 static uint64_t second_of(int64_t offset, uint64_t steady)
 {
@@ -186,7 +192,8 @@ static uint64_t second_of(int64_t offset, uint64_t steady)
     return ms < 1000 ? 1 : min_u64((uint64_t)ms / 1000, UINT32_MAX);
 }
 
-/* Return the step from c->base to `offset`, rounded to seconds. */
+/* Return by how many seconds the time would jump if we switched from c->base to
+ * `offset`. */
 static int64_t step_to(const struct clocks *c, int64_t offset)
 {
     return (offset - c->base + (offset > c->base ? 500 : -500)) / 1000;
@@ -201,8 +208,10 @@ static void log_step(const struct kv_machine *m, const char *whose,
              whose, step > 0 ? "forward" : "back", distance(step, 0));
 }
 
-/* Use the time of the majority. If that goes back, or contradicts a clock that
- * was alone, the times that this node has given were wrong. */
+/* Switch to the time that the majority agrees on. The timestamps that we gave
+ * out earlier were wrong if the majority's time has gone backwards, or if we
+ * relied on our own clock and the majority contradicts it. In both cases we add
+ * the error to c->moved, so that it gets written to the log. */
 static void follow_majority(struct kv_machine *m, int64_t agreed)
 {
     struct clocks *c = &m->times.clocks;
@@ -218,8 +227,12 @@ static void follow_majority(struct kv_machine *m, int64_t agreed)
     c->stepped_at = 0;
 }
 
-/* Use the clock of this node, unless it has a step that may be taken back. A
- * step from before the recorded times to after them is accepted at once. */
+/* Follow our own clock, because no majority tells us the time. If the clock has
+ * jumped, we keep the old time for STEP_MS, in case the jump is undone.
+ *
+ * There is one exception. If the old time is behind the timestamps in the log
+ * and the new time is not, the jump has fixed the clock, and we accept it at
+ * once. */
 static void follow_own(struct kv_machine *m, int64_t own, uint64_t steady)
 {
     struct clocks *c = &m->times.clocks;
@@ -248,8 +261,9 @@ static void follow_own(struct kv_machine *m, int64_t own, uint64_t steady)
     c->stepped_at = 0;
 }
 
-/* Return the period between the time by c->base, and the time `step` seconds
- * later. Its kind is `later` if `step` is positive. */
+/* Return the interval between our current time (c->base) and that time plus
+ * `step` seconds. The interval gets the kind `later` if `step` is positive, and
+ * `earlier` otherwise. */
 static struct clock_time period_of(const struct clocks *c, uint64_t steady,
                                    int64_t step, enum clock_kind later,
                                    enum clock_kind earlier)
@@ -306,7 +320,9 @@ struct clock_time clocks_read(struct kv_machine *m)
         follow_majority(m, agreed);
         return (struct clock_time){second, second, CLOCK_AGREED};
     }
-    /* A founder keeps its time while the first other members are added. */
+    /* Just after a start, we report the time as unknown while we wait to hear
+     * from a majority. A node that has already led alone does not wait, so a
+     * new cluster keeps its time while members are being added. */
     if (known.n < majority && c->source == SOURCE_NONE &&
         steady - c->began < START_MS) {
         return (struct clock_time){0, UINT32_MAX, CLOCK_USUAL};

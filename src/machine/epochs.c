@@ -1,12 +1,14 @@
-/* Keeps the lineage of the store (proto/lineage.h) while entries are applied.
+/* Keeps the store's lineage (proto/lineage.h) up to date as entries are
+ * applied.
  *
- * A leader puts the id of its epoch into its first entry. That is a revocation
- * without leases, which releases up to 0.7 skip, so the members need not agree
- * on a feature first.
+ * Each leader starts a new epoch, and writes the epoch's random id into its
+ * first entry. That entry is a COMMAND_REVOKE with no leases. Releases up to
+ * 0.7 skip such an entry, so we can write it without asking whether all members
+ * support it.
  *
- * A leader of those releases begins no epoch. If a client writes in such a
- * term, we drop all epochs, because their counts would understate what the
- * store has. The next leader of this release begins a new lineage. */
+ * A leader that runs one of those releases does not start an epoch. If a client
+ * writes during its term, we drop all epochs, because their write counts would
+ * now be too low. The next leader that supports epochs starts a new lineage. */
 
 #include "src/machine/epochs.h"
 
@@ -29,7 +31,9 @@ bool machine_store_has_data(const struct kvstore *store)
 
 /* --- the first entry of a leader --- */
 
-/* Each node has its own random number, and leads at most once in a term. */
+/* Generate the id for a new epoch. We mix our random number with our member id
+ * and the term. A node leads at most once per term, so it gets a different id
+ * each time. */
 static uint64_t draw_id(const struct kv_machine *m, uint64_t term)
 {
     struct rng rng;
@@ -81,7 +85,8 @@ void epochs_count_write(struct kv_machine *m, const struct raft_entry *e)
 bool epochs_may_be_write(const struct command *c)
 {
     if (c->kind == COMMAND_REVOKE) {
-        /* A leader that ends an expired lease names its term. */
+        /* A revocation with a term comes from the leader, because the lease
+         * expired. Only one without a term comes from a client. */
         return c->revoke.n > 0 && c->revoke.term == 0;
     }
     return c->kind == COMMAND_TXN || c->kind == COMMAND_AUTH;

@@ -1,5 +1,6 @@
-/* The lineage of the node's store, for those who compare it with another one or
- * hand it on to a new cluster. proto/lineage.h explains what it is. */
+/* Gives access to the store's lineage, which records the recent leaders and how
+ * many writes each of them accepted (proto/lineage.h). Callers use it to
+ * compare two stores, or pass it on to a new cluster. */
 
 #ifndef SRC_MACHINE_EPOCHS_H
 #define SRC_MACHINE_EPOCHS_H
@@ -9,16 +10,15 @@
 struct kvstore;
 struct raftnode;
 
-/* Return the lineage up to the last applied entry. Borrowed until the node
- * applies another one. */
+/* Return the lineage up to the last applied entry. The pointer is valid until
+ * the node applies another entry. */
 const struct lineage *machine_lineage(const struct raftnode *rn);
 
-/* Return how many entries of the log are not applied yet, and may be writes of
- * clients. This reads all those entries. */
+/* Count the log entries that are not applied yet and may be client writes. This
+ * reads every unapplied entry. */
 uint64_t machine_count_unapplied_writes(const struct raftnode *rn);
 
-/* Return whether a client has ever written to the store, as far as its content
- * shows. */
+/* Return whether the store shows any sign that a client has written to it. */
 bool machine_store_has_data(const struct kvstore *store);
 
 #endif /* SRC_MACHINE_EPOCHS_H */

@@ -1,18 +1,18 @@
-/* A machine with fixed data. See fixed.h.
+/* A read-only state machine (see fixed.h).
  *
- * The node elects itself and applies its own entries as usual, but these change
- * no keys. Periodic work, which would end leases and compact the history, is
- * left out. */
+ * The node still elects itself and applies its own entries, but none of them
+ * changes a key. We skip all periodic work, because it would expire leases and
+ * compact the history. */
 
 #include "src/machine/fixed.h"
 
 #include "src/machine/state.h"
 
-/* Number of replaced keys to free in one turn. */
+/* Maximum number of old key versions that we free in one turn. */
 #define TIDY_ITEMS 4096
 
-/* Implements machine.check. Questions about the remaining time of a lease are
- * refused, because it is unknown. */
+/* Implements machine.check. We only allow reads. We also refuse to say how long
+ * a lease has left, because we do not know. */
 static int check_fixed(void *machine, const struct request *req)
 {
     (void)machine;
@@ -31,8 +31,8 @@ static void turn_fixed(void *machine)
     kvstore_tidy(((struct kv_machine *)machine)->store, TIDY_ITEMS);
 }
 
-/* Implements machine.adopt. The snapshot has only the members, because the
- * machine already has its data. */
+/* Implements machine.adopt. There is nothing to load: we already have our data,
+ * and the snapshot only lists the members. */
 static int adopt_fixed(void *machine, const struct raft_snapshot *snap,
                        struct machine_image *image, struct errmsg *em)
 {

@@ -1,8 +1,8 @@
-/* A machine with fixed data, for a node that only answers reads. `raftexample
- * view` uses it to show an archive.
+/* A read-only state machine, whose data is supplied by the caller instead of
+ * coming from the log. `raftexample view` uses it to serve an archive.
  *
- * The data can have many revisions. By default, clients read the revision in
- * fixed_data.shown. */
+ * The data can contain many revisions. Clients that do not ask for a particular
+ * revision get fixed_data.shown. */
 
 #ifndef SRC_MACHINE_FIXED_H
 #define SRC_MACHINE_FIXED_H
@@ -21,22 +21,22 @@ struct shown_moment {
 };
 
 struct fixed_data {
-    struct kvstore *store; /* has revisions, but no users */
+    struct kvstore *store; /* must have revisions, but no users */
     struct revision_times
         origins; /* when the revisions were made, and by whom */
     struct shown_moment shown;
-    /* The clock of the machine always shows this time, in seconds since
-     * 1970. */
+    /* The machine's clock stands still at this time, in seconds since 1970. */
     int64_t second;
 };
 
-/* Create a machine with this data, for raftnode_config. The machine then owns
+/* Create a read-only machine for use in raftnode_config. It takes ownership of
  * data->store and data->origins. */
 struct machine machine_new_fixed(const struct machine_config *cfg,
                                  struct fixed_data *data);
 
-/* Replace the data, for example to add revisions. data->shown.revision must not
- * change. The machine then owns data->store and data->origins. */
+/* Replace the machine's data, for example to add revisions.
+ * data->shown.revision must stay the same. The machine takes ownership of
+ * data->store and data->origins. */
 void machine_extend_fixed(struct raftnode *rn, struct fixed_data *data);
 
 /* Return the revision that clients read by default, with its time. The revision

@@ -1,10 +1,14 @@
-/* Refuses a client of --tokens that may not write all keys of its lease.
+/* Stops a client that uses --tokens from using a lease if the lease has keys
+ * that the client may not write.
  *
- * The member that received the request has checked this, but another client can
- * attach a key before the request is in the log. So the leader checks again
- * when it appends the command (LeaseGuard in proto/command.proto). A check
- * while the command is applied would be simpler, but members of releases up to
- * 0.5 would skip it, and then have other data. */
+ * The member that receives the request checks this first, but another client
+ * can attach a key before the request reaches the log. So the command carries a
+ * guard, which lists its leases and the key prefixes that the client may write
+ * (LeaseGuard in proto/command.proto). The leader checks the guard when it
+ * appends the command.
+ *
+ * It would be simpler to check when the command is applied. But members running
+ * releases up to 0.5 would skip that check, and end up with different data. */
 
 #include "proto/pb_wire.h"
 #include "src/base/alloc.h"
@@ -12,20 +16,21 @@
 #include "src/machine/state.h"
 #include "src/node/propose.h"
 
-/* --- keys that entries before ours may attach --- */
+/* --- keys that earlier, unapplied entries may attach --- */
 
-/* The first `n_keys` keys of a struct pending begin with one of `prefixes`. */
+/* Remembers how many pending keys we have already checked for one client. The
+ * first `n_keys` keys are known to start with one of its `prefixes`. */
 struct progress {
-    struct bytes prefixes; /* owned, because we may free their entry */
+    struct bytes prefixes; /* our own copy, as the entry may be freed */
     size_t n_keys;
 };
 
-/* The keys that unapplied entries may attach to one lease. Many commands of a
- * batch can name the same lease, so we note how far we have checked the keys
- * for each client's prefixes. */
+/* The keys that unapplied entries may attach to one lease. Many commands in a
+ * batch can use the same lease. To avoid checking the same keys again for each
+ * command, we remember how far we got for each client. */
 struct pending {
     int64_t lease;
-    struct bytes *keys; /* borrowed from their entries */
+    struct bytes *keys; /* these point into the log entries */
     size_t n_keys;
     size_t keys_cap;
     struct progress *clients;
@@ -72,7 +77,8 @@ static void add_lease_put(struct map *leases, const struct txn_put *put)
     p->keys[p->n_keys++] = put->key;
 }
 
-/* Add each key that `t` may attach to a lease, whichever branch is executed. */
+/* Collect every key that the transaction may attach to a lease. We look at both
+ * branches, because we do not know yet which one will run. */
 static void add_lease_puts(struct map *leases, const struct txn *t)
 {
     for (size_t i = 0; i < t->success.n + t->failure.n; i++) {
@@ -111,8 +117,8 @@ static int add_entries(void *ctx, struct raft_entry *const *entries, size_t n)
 
 /* --- checking guards --- */
 
-/* Return whether the key begins with a prefix in `arg`, which points to the
- * encoded fields of a guard. */
+/* Return whether `key` starts with one of the prefixes in a guard. `arg` points
+ * to the encoded guard. */
 static bool has_prefix(void *arg, struct bytes key)
 {
     struct pb_reader r = pb_reader_of(*(const struct bytes *)arg);
@@ -152,8 +158,9 @@ static bool permits_pending(struct pending *p, struct bytes prefixes)
     return done->n_keys == p->n_keys;
 }
 
-/* Return the part of a guard after its leases, of which there can be one for
- * each put of a transaction. */
+/* Skip the lease ids at the start of a guard, and return the rest, which holds
+ * the prefixes. There can be many ids, up to one for each put in the
+ * transaction. */
 static struct bytes prefixes_of(struct bytes guard)
 {
     struct pb_reader r = pb_reader_of(guard);
@@ -191,7 +198,7 @@ void lease_guard_check(struct kv_machine *m, struct raft_entry **entries,
 {
     bool has_scanned = false;
     struct command c;
-    struct map leases; /* struct pending */
+    struct map leases; /* maps a lease id to its struct pending */
     int rc = 0;
 
     map_init(&leases, lease_of_pending, m->chance);

@@ -1,20 +1,21 @@
-/* Keeps the records of leases, on all members. A record is the remaining time
- * that a leader has written to the log (lease_clock.c).
+/* Stores the remaining times of leases that the leader has written to the log
+ * (lease_clock.c). We call such a time a record. Every member keeps the
+ * records.
  *
- * A record stays valid until the next one replaces it, because a leader logs
- * the full time before it renews a lease that has a record. Leaders up to
- * release 0.6 do so only for the records of their own term. Therefore a leader
- * begins its term with a promise to do so for all records, and a term without
- * the promise invalidates the records of earlier terms.
+ * A record stays valid until the next one replaces it, because the leader logs
+ * the full TTL before it renews a lease that has a record. However, leaders up
+ * to release 0.6 only do that for records from their own term. So a newer
+ * leader starts its term with a promise to do it for all records. If a term
+ * starts without that promise, all records from earlier terms become invalid.
  *
- * The promise is a COMMAND_REVOKE without leases, which has no effect in
- * releases up to 0.6. It replaces raft's empty entry, so that even the shortest
+ * The promise is a COMMAND_REVOKE with no leases, which releases up to 0.6
+ * ignore. It takes the place of raft's empty first entry, so even the shortest
  * term has it.
  *
- * The metadata of a snapshot has the valid records as pairs of varints: the id
- * of the lease, and its remaining time in ms. It has room for only some
- * thousands. With more leases, all records are also in a table in the preface
- * of the snapshot (proto/raftpb.h), which release 0.7 skips. */
+ * A snapshot stores the valid records in its metadata, as pairs of varints: the
+ * lease id and the remaining time in ms. Only some thousands fit there. If
+ * there are more leases, we also write all records to a table in the snapshot's
+ * preface (proto/raftpb.h). Release 0.7 skips that table. */
 
 #include <assert.h>
 
@@ -23,19 +24,20 @@
 #include "src/machine/state.h"
 #include "src/node/propose.h"
 
-/* Limits for the records in the metadata. Older releases refuse large metadata,
- * and the search for records blocks the node. */
+/* We stop adding records to a snapshot's metadata after this many bytes or
+ * leases. Older releases refuse large metadata, and the node is blocked while
+ * we go through the leases. */
 #define SAVED_BYTES     (256 * KiB)
 #define SEARCHED_LEASES 50000
 
-/* The metadata certainly has all records of this many leases. An id takes up to
- * 10 bytes, and a time up to 7. */
+/* Up to this many leases, all records are sure to fit into the metadata. An id
+ * takes at most 10 bytes, and a time at most 7. */
 #define FITTING_LEASES 15000
 
 static_assert(FITTING_LEASES * (10 + 7) < SAVED_BYTES, "they fit");
 static_assert(FITTING_LEASES < SEARCHED_LEASES, "they are found");
 
-/* --- the promise of a leader --- */
+/* --- the leader's promise to keep records up to date --- */
 
 static int find_revocation(void *ctx, struct raft_entry *const *entries,
                            size_t n)
@@ -61,8 +63,8 @@ bool lease_records_need_promise(const struct kv_machine *m)
            is_found;
 }
 
-/* Return the oldest term whose records are valid after the last applied
- * entry. */
+/* Return the oldest term whose records are still valid. If the current term did
+ * not start with a promise, only its own records are valid. */
 static uint64_t oldest_valid_term(const struct kv_machine *m)
 {
     const struct lease_records *r = &m->lease_records;
@@ -104,7 +106,8 @@ uint64_t lease_records_left_ms(const struct kv_machine *m,
 bool lease_records_may_shorten(const struct kv_lease *lease)
 {
     if (lease->record.term == 0) {
-        /* The snapshot may have lacked a record that other members have. */
+        /* We have no record, but the snapshot that we loaded may have left one
+         * out. Other members could still have it. */
         return lease->is_from_snapshot;
     }
     return lease->record.left_ms < lease->ttl * 1000;

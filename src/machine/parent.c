@@ -1,12 +1,12 @@
-/* Replicates the parent of the cluster, in snapshots and in a revocation
- * without leases.
+/* Replicates the cluster's parent (see parent.h). It travels in snapshots, and
+ * in a COMMAND_REVOKE with no leases.
  *
- * Releases up to 0.6 skip the parent in both places, so a member may lack it
- * after an upgrade. A member that has the parent therefore proposes it again
- * whenever another one connects with a new process.
+ * Releases up to 0.6 ignore it in both places, so a member that was just
+ * upgraded may not have it. We therefore propose it again whenever we see that
+ * another member has started or restarted.
  *
- * The encoding is the id of the cluster, preceded by its length, and then the
- * revision and the checksum as varints. */
+ * We encode it as the length-prefixed cluster id, followed by the revision and
+ * the checksum as varints. */
 
 #include "src/machine/parent.h"
 
@@ -20,7 +20,8 @@ const struct cluster_parent *machine_parent(const struct raftnode *rn)
 {
     const struct cluster_parent *p = &machine_of(rn)->parent.value;
 
-    /* Release 0.5 also recorded a former folder of the same cluster. */
+    /* Release 0.5 could record an earlier folder of this same cluster here.
+     * That is not a parent, so we ignore it. */
     if (!cluster_identity_has_id(&p->cluster) ||
         cluster_identity_same_id(&p->cluster, members_identity(rn))) {
         return NULL;
@@ -72,8 +73,8 @@ void parent_save(const struct kv_machine *m, struct raft_snapshot *snap)
 
 /* --- proposing the parent --- */
 
-/* Record the processes of the connected members. Returns whether one of them is
- * new since the last call. */
+/* Remember which process each connected member is running as. Returns true if
+ * we see a process that was not there at the last call. */
 static bool update_processes(struct kv_machine *m)
 {
     const struct roster *roster = raftnode_roster(m->rn);

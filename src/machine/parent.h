@@ -1,7 +1,8 @@
-/* The parent of a cluster: the state from which it was restored or recovered.
+/* A cluster that was restored or recovered remembers which cluster it came
+ * from, and at which point in that cluster's history. We call this its parent.
  *
- * At first, only the restored data directories record the parent. It is part of
- * the replicated state, so that any member can write it to an archive. */
+ * At first, only the restored data directories know the parent. We replicate
+ * it, so that any member can write it to an archive. */
 
 #ifndef SRC_MACHINE_PARENT_H
 #define SRC_MACHINE_PARENT_H
@@ -16,11 +17,11 @@ struct cluster_parent {
     struct point point;              /* each field is 0 if unknown */
 };
 
-/* Pass the parent that the data directory records to all members. Does nothing
- * if the node has a parent already. */
+/* Report the parent that is recorded in our data directory, so that we share it
+ * with the other members. Does nothing if we already know a parent. */
 void machine_offer_parent(struct raftnode *rn, const struct cluster_parent *p);
 
-/* Return the parent, or NULL if this member has none so far. Borrowed. */
+/* Return the cluster's parent, or NULL if we do not know of one. Borrowed. */
 const struct cluster_parent *machine_parent(const struct raftnode *rn);
 
 #endif /* SRC_MACHINE_PARENT_H */

@@ -1,12 +1,13 @@
-/* Changes the memory of a running state machine. */
+/* Changes the memory limits of a state machine while it is running. */
 
 #ifndef SRC_MACHINE_RESIZE_H
 #define SRC_MACHINE_RESIZE_H
 
 #include "src/machine/machine.h"
 
-/* Adopt history_bytes, day_bytes, max_data, store_bytes and room of `cfg`. The
- * other members receive the new limits with the next hello. */
+/* Apply the size limits from `cfg`: history_bytes, day_bytes, max_data,
+ * store_bytes and room. The other members learn the new limits from our next
+ * hello. */
 void machine_resize(struct raftnode *rn, const struct machine_config *cfg);
 
 /* Set the memory limit of the store. A store that exceeds it frees what it can,

@@ -1,5 +1,6 @@
-/* Puts the state of space.c into words. The log, /status and the response to a
- * refused write all get their texts from the same warnings. */
+/* Builds the warnings about lack of space (see space_warnings.h). We use the
+ * same texts for the log, for /status and for the response to a refused
+ * write. */
 
 #include "src/machine/space_warnings.h"
 
@@ -7,8 +8,8 @@
 #include "src/kv/alarms.h"
 #include "src/machine/state.h"
 
-/* After we have logged that the data is near its limit, we log it again only
- * if the data has taken less than this share in between. */
+/* Once we have warned that the data is near its limit, we do not warn again
+ * until it has dropped below this fraction of the limit. */
 #define AGAIN_SHARE 0.7
 
 static double share_of_limit(const struct machine_data *d)
@@ -22,8 +23,8 @@ static bool is_near_limit(const struct machine_data *d)
            warning_kind_of(WARNING_DATA_NEAR_LIMIT)->harmless;
 }
 
-/* Return whether leases are so large a part of the data that the operator
- * should look at them. */
+/* Return whether leases take up enough space to be worth mentioning in our
+ * messages to the operator. */
 static bool has_many_leases(const struct machine_data *d)
 {
     return d->lease_bytes > d->bytes / 8;
@@ -35,7 +36,8 @@ struct errmsg space_way_to_room(const struct raftnode *rn)
                                                           : "raise --max-data");
 }
 
-/* Return what sets the limit, such as "the disk of member db2". */
+/* Describe where the data limit comes from, for example "the disk of member
+ * db2". */
 static struct errmsg source_of_limit(const struct raftnode *rn)
 {
     const struct space_watch *space = &machine_of(rn)->space;
@@ -99,8 +101,9 @@ static void add_memory_full(const struct raftnode *rn,
                 raftnode_name(rn, raftnode_id(rn)).text);
 }
 
-/* Add the reasons to refuse writes that do not depend on the size of the data.
- * Returns whether there is one. */
+/* Add a warning if the NOSPACE alarm is on or our disk is full. Either one
+ * blocks writes, however little data there is. Returns whether we added a
+ * warning. */
 static bool add_alarm_and_disk(const struct raftnode *rn,
                                struct warning_list *list)
 {
@@ -140,8 +143,8 @@ void machine_explain_space(const struct raftnode *rn, char out[LEVEL_TEXT_MAX])
     struct warning_list list = {0};
     struct machine_data d;
 
-    /* A large write can be refused although no warning applies, so we do not
-     * look at the thresholds here. */
+    /* A large write can be refused even though the store is not nearly full. So
+     * we always give a reason here, whatever the warning thresholds say. */
     machine_get_data(rn, &d);
     if (!add_alarm_and_disk(rn, &list)) {
         if (!d.is_full && space_is_short(machine_of(rn))) {
@@ -155,8 +158,9 @@ void machine_explain_space(const struct raftnode *rn, char out[LEVEL_TEXT_MAX])
     warning_list_release(&list);
 }
 
-/* Log a warning together with who uses the store. Only the log may name
- * prefixes and clients, because the pages have no login. */
+/* Log a warning, followed by a summary of who is using the space. The summary
+ * names key prefixes and clients, so it only goes to the log. The status pages
+ * can be read without a login. */
 static void log_with_use(const struct kv_machine *m, const struct warning *w)
 {
     struct buf line = {0};

@@ -1,5 +1,6 @@
-/* What we tell the operator when the store runs out of room. This is the only
- * place that knows which limit is the cause, and what helps against it. */
+/* Builds the messages that the operator sees when the store runs out of room.
+ * Each message says which limit was hit and what to do about it. The limits
+ * themselves are enforced in space.c. */
 
 #ifndef SRC_MACHINE_SPACE_WARNINGS_H
 #define SRC_MACHINE_SPACE_WARNINGS_H
@@ -9,14 +10,14 @@
 
 struct raftnode;
 
-/* Add the warnings about room that apply now. */
+/* Add all current warnings about lack of space to `list`. */
 void space_add_warnings(const struct raftnode *rn, struct warning_list *list);
 
-/* Return how the operator can raise the limit for all data, such as "enlarge
- * the disk". */
+/* Return advice on how to raise the data limit, such as "enlarge the disk". */
 struct errmsg space_way_to_room(const struct raftnode *rn);
 
-/* Log the warnings about the limit for all data that have just begun. */
+/* Log a warning if the data has just come close to its limit, or if leases have
+ * just filled the store. */
 void space_log_warnings(struct raftnode *rn);
 
 #endif /* SRC_MACHINE_SPACE_WARNINGS_H */

@@ -1,13 +1,14 @@
-/* The checksum of the history, and its steps. steps.h has the contract.
+/* Keeps the history's running checksum and its recent steps (see steps.h).
  *
- * The changes are counted only when a point is needed, and at each tick, so
- * that applying a write costs nothing more. An earlier point is computed by
- * subtracting the changes since then.
+ * To keep writes cheap, we only update the checksum on each tick and when
+ * somebody asks for it. To get the checksum for an earlier revision, we
+ * subtract the changes made since then.
  *
- * A seed is a revocation without leases, which releases up to 0.5 ignore. Every
- * member applies it, even one that has a checksum, so that all have the same.
+ * A seed is sent as a COMMAND_REVOKE with no leases, which releases up to 0.5
+ * ignore. Members that already have a checksum apply the seed too, so that
+ * everyone ends up with the same value.
  *
- * In a snapshot, these varints describe the point and the newest steps:
+ * A snapshot stores the current point and the newest steps as these varints:
  *
  *   revision, sum, since
  *   for each step: revision, sum before, sum after, second, latest, and the
@@ -21,12 +22,12 @@
 #include "src/machine/state.h"
 #include "src/machine/times.h"
 
-/* Limits for the steps in memory, and in a snapshot. The newest step stays in
- * memory even if it is larger. */
+/* How many bytes of steps we keep in memory, and how many we save in a
+ * snapshot. We always keep the newest step in memory, even if it is larger. */
 #define KEPT_BYTES  (4 * MiB)
 #define SAVED_BYTES (256 * KiB)
 
-/* --- counting the changes --- */
+/* --- updating the checksum --- */
 
 /* Return the checksum of the changes after revision `from`, up to `to`. */
 static uint64_t sum_between(const struct kvstore *s, uint64_t from, uint64_t to)
@@ -67,7 +68,8 @@ static size_t size_of_step(const struct history_step *s)
     return sizeof(*s) + s->users.len;
 }
 
-/* Forget the oldest `n` steps, and thereby the points before them. */
+/* Forget the oldest `n` steps. After this, we can no longer compute checksums
+ * from before them. */
 static void drop_steps(struct step_keeper *k, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -81,7 +83,8 @@ static void drop_steps(struct step_keeper *k, size_t n)
     }
 }
 
-/* Return how many of the oldest steps exceed the limit `bytes`. */
+/* Return how many of the oldest steps we must drop so that the rest fit into
+ * `bytes`. */
 static size_t count_excess(const struct step_keeper *k, size_t bytes)
 {
     size_t left = k->bytes;
@@ -164,15 +167,16 @@ void steps_tick(struct kv_machine *m)
         return;
     }
     steps_count(m);
-    /* The store still has the changes of its oldest revision, so the steps just
-     * before these stay, too. */
+    /* Drop the steps that are older than the store's history. Steps that come
+     * directly before the oldest revision stay, because the store still has
+     * that revision's changes. */
     while (n < k->n &&
            k->items[n].from.revision + 1 < kvstore_oldest(m->store)) {
         n++;
     }
     drop_steps(k, n);
-    /* Wait for an entry of the current leader, because the entries before it
-     * may have a seed. */
+    /* Before we propose a seed, wait until we have applied an entry from the
+     * current term. An earlier entry may already contain one. */
     if (raftnode_now(rn) >= k->retry_at && raftnode_leader(rn) != RAFT_NONE &&
         raftnode_applied(rn).term == raftnode_term(rn) &&
         !raftnode_is_ending(rn)) {
@@ -205,7 +209,8 @@ static uint64_t oldest_revision(const struct kv_machine *m)
     return max_u64(m->steps.since, kvstore_oldest(m->store));
 }
 
-/* Return the first known point of `revision`. Its sum is 0 if there is none. */
+/* Return the point right after `revision` was written, before any step that
+ * followed it. Its sum is 0 if we cannot compute it. */
 static struct point first_point_of(const struct raftnode *rn, uint64_t revision)
 {
     const struct kv_machine *m = machine_of(rn);
@@ -231,8 +236,9 @@ struct point machine_point_since(const struct raftnode *rn, uint64_t revision)
                           max_u64(revision, oldest_revision(machine_of(rn))));
 }
 
-/* Return the index of the step that follows the one that has led to `p`, or
- * first_step_since if no step has led to it. */
+/* Return the index of the first step that comes after the point `p`, or k->n if
+ * there is none. Several steps can share a revision, so we use the checksum to
+ * find our place among them. */
 static size_t step_after(const struct step_keeper *k, struct point p)
 {
     size_t first = first_step_since(k, p.revision);
@@ -361,7 +367,7 @@ void steps_restore(struct kv_machine *m, const struct raft_snapshot *snap)
     while (ok && in.len > 0) {
         ok = take_step(k, &in);
     }
-    if (!ok) { /* a seed replaces the checksum */
+    if (!ok) { /* start without a checksum; a seed will give us one */
         steps_begin(m, (struct point){0});
     }
 }

@@ -1,13 +1,15 @@
-/* The points of the history (src/kv/point.h), for the archive.
+/* Keeps a running checksum of the store's history, for the archive. A revision
+ * together with its checksum is called a point (src/kv/point.h).
  *
- * A point follows from the previous one by the changes of a revision, or by a
- * step. A step is a change of users and roles, or a seed, which gives the
- * history a new checksum. All members that know the point after a log entry
- * have the same point, and the same times of steps.
+ * The checksum changes with every revision. It also changes with a step, which
+ * is an event that creates no revision. There are two kinds of step: a change
+ * to users or roles, and a seed, which starts a new checksum. After any log
+ * entry, all members that have a checksum agree on it, and on the times of the
+ * steps.
  *
- * Only a member that counts has points. If it has no checksum, for example
- * after an upgrade, it proposes a seed. The history of a restored cluster
- * begins with the point at which its revisions continue. */
+ * A member only keeps the checksum after machine_count_points. If it does not
+ * have one, for example after an upgrade, it proposes a seed. A restored
+ * cluster starts a new checksum at its first revision. */
 
 #ifndef SRC_MACHINE_STEPS_H
 #define SRC_MACHINE_STEPS_H
@@ -18,45 +20,49 @@ struct raft_snapshot;
 struct raftnode;
 
 struct history_step {
-    struct point from; /* point before the step; the revision does not change */
+    struct point from; /* revision and checksum before the step */
     uint64_t sum;      /* checksum after the step */
-    int64_t second;    /* earliest possible time, from the log; 0: unknown */
-    int64_t latest;    /* latest possible time; UINT32_MAX: unknown */
+    int64_t second;    /* earliest possible time; 0 if unknown */
+    int64_t latest;    /* latest possible time; UINT32_MAX if unknown */
     /* All users and roles after the step (kvstore_save_users). Valid until the
      * node applies another entry. */
     struct bytes users;
 };
 
-/* Let this member count. Call this before the node applies an entry. */
+/* Make this member keep the history's checksum. Call this before the node
+ * applies any entries. */
 void machine_count_points(struct raftnode *rn);
 
-/* Return the point of the current state. Its sum is 0 while the point is
+/* Return the current revision and its checksum. The checksum is 0 while it is
  * unknown. */
 struct point machine_point(const struct raftnode *rn);
 
-/* Return the point of a snapshot, of which only the metadata is read. Its sum
- * is 0 if the snapshot has none. May be called on any thread. */
+/* Return the revision and checksum from a snapshot's metadata. The checksum is
+ * 0 if the snapshot has none. May be called on any thread. */
 struct point machine_snapshot_point(const struct raft_snapshot *snap);
 
-/* Return the oldest point after which this member has all changes and steps.
- * Its sum is 0 if there is none. Reads all these changes. */
+/* Return the oldest point from which we can still replay the history. Its sum
+ * is 0 if there is none. This has to read every change since that point. */
 struct point machine_oldest_point(const struct raftnode *rn);
 
-/* Like machine_oldest_point, but return no point before `revision`. */
+/* Like machine_oldest_point, but do not go back further than `revision`. */
 struct point machine_point_since(const struct raftnode *rn, uint64_t revision);
 
-/* Return whether `p` is a point of this history, and this member has all
- * changes and steps after it. Reads the changes up to the next step. */
+/* Return whether `p` is part of our history and we can still replay everything
+ * after it. This reads the changes from `p` up to the next step. */
 bool machine_has_point(const struct raftnode *rn, struct point p);
 
-/* Return the earliest time at which this history may have reached `p`, a point
- * that machine_has_point has accepted. 0 stands for an unknown time. */
+/* Return the earliest time at which the store may have reached `p`, or 0 if
+ * unknown. machine_has_point must be true for `p`. */
 int64_t machine_point_second(const struct raftnode *rn, struct point p);
 
-/* Get the first step after `p`, a point that machine_has_point has accepted.
- * The changes up to out->from.revision come before this step. Returns 1, 0 if
- * there is none, or ERR_REVISION_COMPACTED if steps after `p` were dropped or a
- * snapshot has replaced them. Takes little time if `p` is recent. */
+/* Get the first step after `p`. machine_has_point must have been true for `p`.
+ * In the history, the step comes after all changes up to out->from.revision.
+ * This is fast if `p` is recent.
+ *
+ * Returns 1 if there is a step, and 0 if not. Returns ERR_REVISION_COMPACTED if
+ * we have since dropped steps after `p`, or loaded a snapshot that replaced
+ * them. */
 int machine_next_step(const struct raftnode *rn, struct point p,
                       struct history_step *out);
 

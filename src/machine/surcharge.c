@@ -1,21 +1,23 @@
-/* Bounds the memory that applying a transaction takes beyond its log entry
- * (src/kv/surcharge.c).
+/* Applying a transaction can take far more memory than its log entry does. We
+ * call the extra memory its surcharge (src/kv/surcharge.c), and this file
+ * limits it.
  *
- * Once an entry is in the log, every member has to apply it, and has to do so
- * again after a restart. So we act before that, in two places:
+ * Once an entry is in the log, every member has to apply it, and apply it again
+ * after a restart. So we must act before that, and do so in two places:
  *
- *   - The node that receives a transaction refuses it if its surcharge alone is
- *     too much for the smallest member.
- *   - The leader lets entries wait while the surcharges in flight fill a window
- *     (src/node/policy/flow.h). It can then compact the history in time.
+ * - The node that receives a transaction refuses it if its surcharge alone is
+ *   too much for the smallest member.
+ * - The leader holds back new entries while the surcharges in flight add up to
+ *   too much (src/node/policy/flow.h). That gives it time to compact the
+ *   history.
  *
- * Neither changes what an entry does, so members of earlier releases get the
- * same results from the log. */
+ * Neither check changes what an entry does, so members that run older releases
+ * get the same results from the log. */
 
 #include "src/machine/state.h"
 
-/* One transaction may take 1/SURCHARGE_SHARE of the limit for all data, but at
- * least SURCHARGE_MIN. */
+/* A transaction may use extra memory up to 1/SURCHARGE_SHARE of the data limit.
+ * We always allow at least SURCHARGE_MIN. */
 #define SURCHARGE_SHARE 16
 #define SURCHARGE_MIN   (4 * MiB)
 
@@ -54,8 +56,9 @@ int surcharge_check(const struct kv_machine *m, const struct request *req)
     }
     struct kv_surcharge s = weigh_entry(m, req->entry, 0);
 
-    /* Copying one value costs no more than writing it has, so every key can be
-     * moved to another lease, however large its value is. */
+    /* We leave out the largest value, because copying it costs no more than
+     * writing it did. That way any key can be moved to another lease, however
+     * large its value is. */
     return s.bytes - s.largest_value > surcharge_max(m) ? ERR_TOO_LARGE : 0;
 }
 

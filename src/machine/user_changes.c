@@ -1,5 +1,5 @@
-/* Applies changes of users and roles (src/kv/users.h), and logs them. The lines
- * contain neither passwords nor keys that sign tokens. */
+/* Applies changes to users and roles (src/kv/users.h), and writes a log message
+ * for each. The messages never contain passwords or token signing keys. */
 
 #include "src/base/text.h"
 #include "src/kv/users.h"
@@ -73,14 +73,15 @@ int user_changes_apply(struct kv_machine *m, const struct command *command,
         put_change(&line, c);
         log_change(m->rn, "%s%s", buf_cstr(&line), buf_cstr(&author));
         steps_add(m, 0, command->second != 0);
-        /* Apply the next entry in the next turn, so that the archive takes this
-         * step before later ones replace it. */
+        /* End this turn, so that the archive can record this change before
+         * later ones push it out of memory. */
         *items = 0;
     }
     buf_release(&author);
     buf_release(&line);
-    /* Take a snapshot, so that release 0.2 refuses this data, and a
-     * restarted node requires authentication at once. */
+    /* We take a snapshot in two cases. After the first user or role, it makes
+     * release 0.2 refuse this data. After authentication is enabled, it makes a
+     * restarted node require a login right away. */
     bool has_first_users = !had_users && kvstore_users(m->store) != NULL;
     bool enables_auth = rc == 0 && c->kind == AUTH_ENABLE;
 
