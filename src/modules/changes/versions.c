@@ -1,4 +1,5 @@
-/* The versions of one key, with their times and authors, but without values. */
+/* Lists the past versions of one key, for a GET with X-Versions. Each line has
+ * a version's time, author and size, but not its value. */
 
 #include <inttypes.h>
 
@@ -20,8 +21,9 @@ struct versions {
     char why[MOMENT_ERROR_SIZE];
 };
 
-/* Return the spelling of the requested key that exists now. If there is none,
- * return the first that the history still has. */
+/* A URL can stand for several keys, for example with or without
+ * percent-encoding. Return the first of them that exists now. Failing that,
+ * return the first that is still in the history. */
 static struct bytes choose_key(const struct versions *v,
                                const struct kvstore *store)
 {

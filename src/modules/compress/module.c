@@ -1,5 +1,6 @@
-/* The module `compress`: compresses snapshots on their way to other members,
- * with zlib. Implements struct transport_codec (transport/transport.h). */
+/* The `compress` module uses zlib to compress the snapshots that we send to
+ * other members. It implements struct transport_codec
+ * (transport/transport.h). */
 
 #include "src/server/module.h"
 
@@ -10,11 +11,12 @@
 #include "src/base/buf.h"
 #include "src/server/server.h"
 
-#define RAW_DEFLATE (-MAX_WBITS) /* window size that selects no header */
-#define FLUSH_BYTES 16           /* for the empty block that ends a piece */
+#define RAW_DEFLATE (-MAX_WBITS) /* a negative size omits the zlib header */
+#define FLUSH_BYTES 16           /* room for the block that a flush adds */
 
-/* The pieces are compressed separately, and end at a byte boundary. Together
- * they are one deflate stream. */
+/* Compress one piece of a snapshot. Each piece is compressed on its own and
+ * flushed to a byte boundary, so the receiver can read them all as one deflate
+ * stream. */
 static void pack(struct bytes piece, int level, struct buf *out)
 {
     z_stream z = {.next_in = piece.data, .avail_in = (uInt)piece.len};

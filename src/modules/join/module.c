@@ -1,10 +1,12 @@
-/* What a node without data asks of the running members before it starts. With
- * --join, it joins their cluster. Otherwise see older_cluster.h.
+/* The `join` module runs before a node without data starts, and talks to the
+ * members that are already running. With --join, it joins their cluster.
+ * Without --join, it makes sure that we do not create a second cluster
+ * (older_cluster.h).
  *
- * New members begin as learners (src/node/members/learners.c). A voter without
- * data has therefore lost its data, and must not join. If no other member
- * responds, src/node/members/joining.c keeps this node from voting too early.
- */
+ * New members always start as learners (src/node/members/learners.c). So if the
+ * cluster lists us as a voter although we have no data, we must have lost it,
+ * and we refuse to join. If no member responds, we cannot tell. In that case
+ * src/node/members/joining.c keeps us from voting too early. */
 
 #include <inttypes.h>
 
@@ -20,7 +22,8 @@
 #include "src/server/module.h"
 #include "wal/wal.h"
 
-/* Get the client URL of the member whose peer URL is o->join_url. */
+/* Treat o->join_url as a peer URL, and ask the member there for its client
+ * URL. */
 static int get_client_url(const struct options *o, char out[HELLO_URL_SIZE],
                           struct errmsg *em)
 {
@@ -43,8 +46,8 @@ static int get_client_url(const struct options *o, char out[HELLO_URL_SIZE],
     return rc;
 }
 
-/* Get the list of members from to->url. If this is a peer URL, replace it by
- * the client URL of that member. */
+/* Fetch the list of members from to->url. If that turns out to be a peer URL,
+ * we replace it with the same member's client URL and try again. */
 static int find_members(const struct options *o, struct endpoint *to,
                         char url[HELLO_URL_SIZE],
                         Etcd__MemberListResponse **out, struct errmsg *em)
@@ -81,9 +84,9 @@ static int add_others(struct options *o, const Etcd__MemberListResponse *list,
 
 /* --- refusing to join as a voter without data --- */
 
-/* Return whether /status lists `id` as a voter that has connected before.
- * Founding members that never connected may still join. Before level 3, the
- * result is always false. */
+/* Return whether the status lists `id` as a voter that has connected before. A
+ * founding member that has never connected does not count, because it had no
+ * data to lose. Below feature level 3, we always return false. */
 static bool is_voter(const struct node_status *st, uint64_t id)
 {
     const struct listed_member *m = node_status_find(st, id);
@@ -92,8 +95,8 @@ static bool is_voter(const struct node_status *st, uint64_t id)
            strcmp(m->role, "voter") == 0 && !m->is_awaited;
 }
 
-/* Return an error if this node is already a voter of the cluster. Uses the
- * status of the first member that responds. */
+/* Return an error if the cluster already lists us as a voter. We go by the
+ * first member that responds. */
 static int refuse_voter(const struct options *o, struct errmsg *em)
 {
     bool has_status = false;
@@ -125,7 +128,7 @@ static int refuse_voter(const struct options *o, struct errmsg *em)
 
 /* --- the flag --join URL --- */
 
-/* Let the cluster of the member at to.url add this node. */
+/* Ask the cluster at to.url to add this node as a member. */
 static int add_self(struct options *o, struct endpoint to,
                     const struct logger *lg, struct errmsg *em)
 {
@@ -157,8 +160,8 @@ static int add_self(struct options *o, struct endpoint to,
     return 0;
 }
 
-/* Set the endpoint of --join URL, with the credentials from flags, the file of
- * --env-file, or the environment. */
+/* Set up `to` for requests to the --join URL. The credentials come from the
+ * flags, the --env-file or the environment. */
 static int find_credentials(const struct options *o, struct credentials *c,
                             struct endpoint *to, struct errmsg *em)
 {
@@ -169,8 +172,8 @@ static int find_credentials(const struct options *o, struct credentials *c,
                             .token = o->token,
                             .ca_flag = "--client-ca"};
     rc = credentials_find(c, to, options_environment, NULL, em);
-    /* If no CA is set, check the other member's certificate with the CA of
-     * --peer-ca, which has probably issued it. */
+    /* If no client CA is set, fall back to --peer-ca. The same CA has probably
+     * issued the other member's client-facing certificate. */
     if (rc == 0 && to->tls.ca == NULL && o->peer_tls.ca != NULL) {
         to->tls.ca = o->peer_tls.ca;
         to->ca_flag = "--peer-ca";
@@ -178,8 +181,8 @@ static int find_credentials(const struct options *o, struct credentials *c,
     return rc;
 }
 
-/* Wait for a leader. Then add this node to the cluster, and the other members
- * to o->cluster. */
+/* Add this node to the cluster at the --join URL, and add that cluster's
+ * members to o->cluster. We keep trying until the cluster has a leader. */
 static int join_at_url(struct options *o, const struct logger *lg,
                        struct errmsg *em)
 {

@@ -1,8 +1,7 @@
-/* Looking for a cluster that is already running. older_cluster.h has the
- * contract.
+/* Looks for a cluster that is already running (see older_cluster.h).
  *
- * Members that do not respond are ignored, because a majority of the members
- * can found a cluster while the others are down. */
+ * We ignore members that do not respond, because a majority must be able to
+ * found a cluster while the others are down. */
 
 #include "src/modules/join/older_cluster.h"
 
@@ -16,29 +15,32 @@
 
 #define POLL_MS 500
 
-/* Log the reason for waiting again after this number of polls: a minute. */
+/* While we wait, we repeat the warning after this many polls, which is about a
+ * minute. */
 #define REMINDER 120
 
-/* A member that has just restarted may not have applied yet which founding
- * members are awaited. Without a leader, its status counts after this number of
- * polls. */
+/* A member that has just restarted may still be replaying its log, and not know
+ * yet which founding members have never started. So if it has no leader, we
+ * only trust its status after this many polls. */
 #define PATIENCE 4
 
-/* Time limit for connecting to a member, and for its response. It is short,
- * because all members of a new cluster may be down, and we ask one after the
- * other. But TCP must be able to repeat a lost SYN, which it does after 1 s. */
+/* Timeout for connecting to a member and for its response. We keep it short,
+ * because we ask the members one by one and they may all be down. It is still
+ * long enough for TCP to resend a lost SYN, which takes 1 s. */
 #define ANSWER_MS 2000
 
 /* What the status of a member says about its cluster. */
 struct other_cluster {
-    bool is_older; /* this node cannot have founded it */
-    bool has_self; /* it has a member with the id of this node */
+    bool is_older; /* it was founded without us */
+    bool has_self; /* it lists a member with our id */
     bool has_leader;
 };
 
-/* Get the status of a member. Returns false if it does not respond, or has no
- * status yet. A cluster without an id may be new. A founding member that has
- * not started before is marked as awaited. */
+/* Ask the member `m` about its cluster. Returns false if it does not respond,
+ * or has no status yet.
+ *
+ * We do not count the cluster as older if it has no id yet, because it may be
+ * brand new. Nor do we if it is still waiting for us as one of its founders. */
 static bool ask(const struct options *o, const struct raftnode_peer *m,
                 struct other_cluster *out)
 {
@@ -58,7 +60,8 @@ static bool ask(const struct options *o, const struct raftnode_peer *m,
     return ok;
 }
 
-/* Return an error, because the older cluster has this node as a member. */
+/* Build the error for when an existing cluster lists us as a member, but we
+ * have no data and no --join. */
 static int refuse_listed(const struct options *o, const struct raftnode_peer *m,
                          struct errmsg *em)
 {
@@ -92,8 +95,8 @@ static void log_waiting(const struct options *o, const struct logger *lg,
         m->id, m->url, how_to_join, m->url, m->id);
 }
 
-/* Wait while the member `m` belongs to an older cluster. If `m` then stops
- * responding, continue to wait, because it may be restarting. */
+/* Wait for as long as the member `m` belongs to an older cluster. If it stops
+ * responding during the wait, we keep waiting, because it may be restarting. */
 static int await_member(const struct options *o, const struct raftnode_peer *m,
                         const struct logger *lg, struct errmsg *em)
 {

@@ -1,12 +1,13 @@
 /* Keeps a node without data from founding a second, empty cluster.
  *
- * This happens if a single node with data is scaled to three at once: the two
- * new nodes are a majority of the members in --cluster.
+ * That can happen when a single node with data is scaled up to three at once.
+ * The two new nodes are a majority of --cluster, so they could elect a leader
+ * on their own.
  *
- * This check runs before the node creates any file, so that the operator only
- * has to correct the flags. It reads /status because a hello does not list the
- * members, and so cannot distinguish a lost disk from a new node. Members that
- * respond only later are left to src/node/policy/founding.h. */
+ * We check this before the node creates any files, so the operator only has to
+ * correct the flags. We ask for /status because it lists the members, which
+ * lets us tell a lost disk from a new node. A hello does not have that list.
+ * Members that only respond later are handled by src/node/policy/founding.h. */
 
 #ifndef SRC_MODULES_JOIN_OLDER_CLUSTER_H
 #define SRC_MODULES_JOIN_OLDER_CLUSTER_H
@@ -15,12 +16,12 @@
 
 struct logger;
 
-/* Before this node founds a cluster, check whether a member of --cluster
- * already has one. If so, log what the operator can do, and wait until this is
- * no longer the case.
+/* Before we found a cluster, check whether a member in --cluster already
+ * belongs to one. If so, we log advice for the operator and wait until that
+ * changes.
  *
- * Returns an error if the older cluster has this node as a member. The node
- * has then lost its data, or is new and was started without --join. */
+ * Returns an error if that cluster lists us as a member. We have then either
+ * lost our data, or we are new and were started without --join. */
 MUST_CHECK int older_cluster_check(const struct options *o,
                                    const struct logger *lg, struct errmsg *em);
 

@@ -1,6 +1,8 @@
-/* Shows how old the last backup is, and warns if the data has not been copied
- * for two days. The modules etcdapi and archive report their copies in
- * server.protection, and protection.h shares these times among the members. */
+/* The `protection` module shows how old the last backup is, and warns if there
+ * has been no backup or archiving for two days.
+ *
+ * The etcdapi and archive modules record these times in server.protection. We
+ * share them with the other members (protection.h). */
 
 #include <inttypes.h>
 
@@ -20,7 +22,7 @@ struct own {
 static int open_protection(struct server *s, void **out, struct errmsg *em)
 {
     (void)em;
-    if (s->o->fixed == NULL) { /* `raftexample view` has no data of its own */
+    if (s->o->fixed == NULL) { /* `raftexample view` needs no backups */
         struct own *own = xcalloc(1, sizeof(*own));
 
         own->s = s;
@@ -43,9 +45,9 @@ static void start(void *arg)
                     });
 }
 
-/* Return the protection, with the copies that this process has made. We do not
- * leave that to the tick, because a script may ask for the status right after
- * its backup. */
+/* Return our state, updated with any backups or archives that this process has
+ * just made. We cannot wait for the next tick, because a script may ask for the
+ * status right after its backup. */
 static struct protection *current(struct own *own)
 {
     protection_adopt(&own->protection, own->s->protection, server_wall_s());
@@ -100,6 +102,6 @@ const struct module protection_module = {
     .status = put_status,
     .warnings = add_warnings,
     .tick = tick,
-    .stop = tick, /* stores a backup of the last moment */
+    .stop = tick, /* also save a backup time that is brand new */
     .free = xfree,
 };

@@ -1,4 +1,5 @@
-/* Merges the times of all members, and stores them. See protection.h. */
+/* Merges the backup and archive times from all members, and saves them to disk.
+ * See protection.h. */
 
 #include "src/modules/protection/protection.h"
 
@@ -9,20 +10,21 @@
 #define NOTE_BACKUP  "last-backup"
 #define NOTE_ARCHIVE "last-archived"
 
-/* The time of an archive advances every second, but we compare it with a limit
- * of days. It is enough to store it at this interval. A failed write is tried
- * again after the same time. */
+/* The archive time advances every second, but we only compare it with a limit
+ * of two days. So we save it at most this often. We also wait this long before
+ * we retry a failed write. */
 #define SAVE_PAUSE_S 3600
 
-/* A member with a wrong clock may report a time that is far in the future. If
- * that counted as new, we would never warn again. So we go by the distance from
- * the present, in either direction. */
+/* A member with a wrong clock may report a time far in the future. If we took
+ * that as the newest backup, we would never warn again. So we compare times by
+ * their distance from the present, in either direction. */
 static uint64_t distance_s(uint64_t a, uint64_t b)
 {
     return a > b ? a - b : b - a;
 }
 
-/* Return the time that is closer to `now_s`. A time of 0 is none. */
+/* Return whichever of `a` and `b` is closer to `now_s`. A time of 0 means
+ * unknown, and is ignored. */
 static uint64_t closer(uint64_t a, uint64_t b, uint64_t now_s)
 {
     if (a == 0 || b == 0) {
@@ -46,10 +48,10 @@ uint64_t protection_age_s(const struct protection *p, uint64_t now_s)
     return distance_s(closer(p->known.backup, p->known.archive, now_s), now_s);
 }
 
-/* --- the notes --- */
+/* --- saving and loading the times --- */
 
-/* A note that cannot be read is no reason to stop a node. We then learn the
- * time from the other members, or from the next backup. */
+/* Read a saved time. If that fails, we only warn and return 0. We will learn
+ * the time from the other members, or from the next backup. */
 static uint64_t read_time(const struct protection *p, const char *name)
 {
     struct errmsg em;
@@ -60,7 +62,8 @@ static uint64_t read_time(const struct protection *p, const char *name)
                  "%s: the age of the last backup may be unknown", em.text);
         return 0;
     }
-    return second <= UINT32_MAX ? second : 0; /* or the note is damaged */
+    /* A larger value means that the file is damaged. */
+    return second <= UINT32_MAX ? second : 0;
 }
 
 static void write_notes(void *arg)

@@ -2,14 +2,14 @@
  * backup or by an archive.
  *
  * Backups are made by a program outside the cluster. If its timer is stopped or
- * its login is refused, nothing fails here: the backups just cease. The only
- * way to notice that is to remember the last one, and to warn when it gets old.
+ * its login is refused, we see no error. The backups just stop. The only way to
+ * notice is to remember the last one, and to warn when it gets old.
  *
- * Only the member that has sent a backup knows of it. So each member announces
- * the times in its hello, adopts the newer ones of the others, and keeps them
- * in notes for its next start. They are not in the log, because the members
- * need not agree on them, and because a backup must also count while the
- * cluster has no leader.
+ * Only the member that served a backup knows about it. So each member announces
+ * its times in its hello, and adopts newer ones from the others. It also saves
+ * them in small files (notes) for its next start. We do not put them in the
+ * log, because the members need not agree on them, and a backup must count even
+ * while there is no leader.
  *
  * module.c shows the result in /status, in the metrics and as a warning. */
 
@@ -21,44 +21,46 @@
 
 struct vfs;
 
-/* A daily backup may fail once before we warn. The alert RaftexampleBackupOld
- * has the same limit. */
+/* We warn after two days, so a daily backup may fail once. The alert
+ * RaftexampleBackupOld uses the same limit. */
 #define PROTECTION_AGE_MAX_S (2 * 86400)
 
 struct protection_options {
     struct raftnode *node; /* borrowed, like the pointers below */
     struct vfs *fs;
-    const char *dir;               /* directory of the notes */
-    struct raftnode_worker worker; /* writes the notes */
+    const char *dir;               /* where we save the times */
+    struct raftnode_worker worker; /* writes the files in the background */
 };
 
 struct protection {
     struct protection_options o;
     struct hello_protection known;
 
-    /* The worker stores `saving` in the notes, and sets `rc` and `em`. */
+    /* While is_saving is true, the worker thread writes `saving` to disk and
+     * sets `rc` and `em`. */
     bool is_saving;
     struct hello_protection saving;
     struct hello_protection saved;
     int rc;
     struct errmsg em;
-    uint64_t saved_s; /* when the last job began */
+    uint64_t saved_s; /* when we last started saving */
 };
 
-/* Begin with the times in the notes. */
+/* Initialize `p` with the times that we saved before the last restart. */
 void protection_init(struct protection *p, const struct protection_options *o);
 
-/* Take those times of `other` that are newer than ours. */
+/* Update our backup and archive times from `other`, wherever its time is more
+ * recent. */
 void protection_adopt(struct protection *p, struct hello_protection other,
                       uint64_t now_s);
 
-/* Exchange the times with the other members, and store them if that is due.
- * Call this regularly. */
+/* Exchange backup and archive times with the other members, and save them to
+ * disk when needed. Call this regularly. */
 void protection_tick(struct protection *p, uint64_t now_s);
 
-/* Return the age in seconds of the newest copy of the data, which is the last
- * backup or the end of an archive. Returns 0 if the cluster has never had a
- * backup, because we then have no reason to expect one. */
+/* Return how many seconds ago the data was last backed up or archived. Returns
+ * 0 if the cluster has never had a backup, because we then have no reason to
+ * expect one. */
 uint64_t protection_age_s(const struct protection *p, uint64_t now_s);
 
 #endif /* SRC_MODULES_PROTECTION_PROTECTION_H */
