@@ -1,4 +1,5 @@
-/* Reads a base through gzip_view, so that it needs no uncompressed copy. */
+/* Reads a full backup from an archive (see base.h). We decompress it on the fly
+ * through gzip_view, so we never need room for an uncompressed copy. */
 
 #include "src/archive/base.h"
 

@@ -1,5 +1,6 @@
-/* Bases: the backups of all keys in an archive. They are compressed backup
- * files (docs/formats.md, "Backup files"). */
+/* Reads the full backups in an archive, which we call *bases*. A restore loads
+ * a base, and then applies the later changes to it. Each base is a compressed
+ * backup file (docs/formats.md, "Backup files"). */
 
 #ifndef SRC_ARCHIVE_BASE_H
 #define SRC_ARCHIVE_BASE_H
@@ -10,12 +11,14 @@
 struct kvstore;
 struct vfs_file;
 
-/* Check the whole file, then read it into `store`, which must be empty. Returns
- * an error of reading, or ERR_DAMAGED. `path` is for messages. */
+/* Verify the whole file, and then load it into `store`, which must be empty.
+ * `path` is only used in messages. Returns ERR_DAMAGED if the content is wrong,
+ * or the I/O error if we cannot read it. */
 MUST_CHECK int base_load(struct vfs_file *file, const char *path,
                          struct kvstore *store, struct errmsg *em);
 
-/* Return whether the file begins like a base. */
+/* Return whether the file starts with a valid backup header. The rest of the
+ * file is not checked. */
 bool base_has_header(struct vfs_file *file);
 
 #endif /* SRC_ARCHIVE_BASE_H */

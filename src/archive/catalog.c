@@ -1,4 +1,8 @@
-/* Lists the named cluster and its ancestors, and reads each folder's head. */
+/* Builds the catalog of an archive (see catalog.h).
+ *
+ * We list the cluster that the user has named, and read one file header in each
+ * of its folders. If a header says that the cluster was restored from an older
+ * one, we list that cluster too. */
 
 #include "src/archive/catalog.h"
 
@@ -11,7 +15,8 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
-/* Give up on the head of a folder after this number of locked files. */
+/* When we look for a folder's header, we give up after this many files have
+ * turned out to be locked. */
 #define LOCKED_HEADS_MAX 2
 
 #define PIECE_BYTES ((size_t)65536)
@@ -30,7 +35,7 @@ char *catalog_path(const struct catalog *c, const char *name)
 
 /* --- reading files --- */
 
-/* Read a whole file, and return the error that this meets, or 0. */
+/* Read a whole file and discard the data. Returns the first error, or 0. */
 static int read_through(struct depot *d, const char *name)
 {
     struct vfs_file *file;
@@ -62,7 +67,7 @@ static int end_scan(void *ctx, const char *name, int64_t size,
     return ERR_EOF;
 }
 
-/* Return whether the depot still lists the folder of the file `name`. */
+/* Return whether we can still list the folder that contains the file `name`. */
 static bool is_reachable(struct depot *d, const char *name)
 {
     char *folder = xasprintf("%.*s", (int)archive_folder_len(name), name);
@@ -74,9 +79,10 @@ static bool is_reachable(struct depot *d, const char *name)
     return is;
 }
 
-/* Return whether the error `rc` means that a file is locked. Some codes say so.
- * The others can also come from a hiccup, or from an outage of the whole depot,
- * so we check that the depot works and that the file fails again. */
+/* Reading the file `name` has failed with `rc`. Return whether this file will
+ * keep failing while others work. Some error codes tell us so directly. Any
+ * other error could also be a brief glitch or an outage of the whole depot, so
+ * we check that the depot still responds and that the file fails again. */
 static bool is_lock(struct depot *d, const char *name, int rc)
 {
     if (rc == -EREMOTE || rc == -EACCES || rc == -EPERM ||
@@ -163,10 +169,11 @@ int catalog_read_base(struct catalog *c, const struct catalog_file *base,
     return rc;
 }
 
-/* --- heads of folders --- */
+/* --- reading the header of a folder --- */
 
-/* Read the newest head in the last folder. Its files are sorted by name, and
- * so by their numbers. */
+/* Fill f->head from the newest file of changes that we can read. The folder's
+ * files are at the end of c->files, from `first_file` on. They are sorted by
+ * their numbers, so we search backwards. */
 static void read_new_head(struct catalog *c, struct catalog_folder *f,
                           size_t first_file)
 {
@@ -196,7 +203,8 @@ static void read_new_head(struct catalog *c, struct catalog_folder *f,
     catalog_note_doubt(c, error, false);
 }
 
-/* Return whether two folders are in the same place, and of the same cluster. */
+/* Return whether two folders lie in the same directory and belong to the same
+ * cluster. */
 static bool are_neighbours(const struct catalog_folder *a,
                            const struct catalog_folder *b)
 {
@@ -207,7 +215,8 @@ static bool are_neighbours(const struct catalog_folder *a,
            strcmp(a->head.cluster, b->head.cluster) == 0;
 }
 
-/* Complete the last folder, which has the files from `first_file` on. */
+/* Finish the folder that we have just added: read its header, and work out
+ * which cluster it belongs to. Its files start at c->files[first_file]. */
 static void end_folder(struct catalog *c, size_t first_file)
 {
     struct catalog_folder *f = &c->folders[c->n_folders - 1];
@@ -233,8 +242,9 @@ static void end_folder(struct catalog *c, size_t first_file)
 
 /* --- listing an archive --- */
 
-/* Add the files of one form in the entries [first, end), which are those of one
- * folder. */
+/* Add a folder to the catalog, from the entries [first, end) of the listing. We
+ * only take the files in the old or in the new format, as `is_old` says. If
+ * there are none, nothing is added. */
 static void add_folder(struct catalog *c, size_t first, size_t end, bool is_old,
                        const char *named)
 {
@@ -273,7 +283,8 @@ static bool are_in_one_folder(const char *a, const char *b)
     return len == archive_folder_len(b) && memcmp(a, b, len) == 0;
 }
 
-/* Report a file or folder that this process may not read. */
+/* Warn about a file or folder that the listing marks as unreadable. If it is a
+ * whole cluster that the user may have asked for, remember it in c->unread. */
 static void note_forbidden(struct catalog *c, const struct depot_entry *e,
                            const char *named)
 {
@@ -321,7 +332,8 @@ static int add_listing(struct catalog *c, const char *top, const char *named,
     return rc;
 }
 
-/* Return whether the parent of the i-th folder was listed before. */
+/* Folder `i` may have been restored from a parent cluster. Return whether we
+ * have already listed that cluster, or tried to. */
 static bool is_parent_listed(const struct catalog *c, size_t i)
 {
     const char *cluster = c->folders[i].head.parent.cluster;
@@ -336,8 +348,8 @@ static bool is_parent_listed(const struct catalog *c, size_t i)
     return false;
 }
 
-/* Let folders and files point to each other, once their arrays no longer
- * move. */
+/* Set the pointers between folders and files. We do this last, because both
+ * arrays can move while they grow. */
 static void link_folders(struct catalog *c)
 {
     struct catalog_file *file = c->files;
@@ -350,7 +362,7 @@ static void link_folders(struct catalog *c)
     }
 }
 
-/* Tell a user who has given a key that it does not protect all files. */
+/* If the user gave a key, warn about any files that are not encrypted. */
 static void note_plain(struct catalog *c)
 {
     const char *example = NULL;
@@ -371,7 +383,8 @@ static void note_plain(struct catalog *c)
     }
 }
 
-/* `named` is a name in the depot, or "". */
+/* Fill the catalog. `named` is the path that the user asked for, relative to
+ * the depot. It is "" for the whole archive. */
 static int list_clusters(struct catalog *c, const char *named,
                          enum catalog_scope scope, struct errmsg *em)
 {
@@ -403,9 +416,11 @@ static int list_clusters(struct catalog *c, const char *named,
 
 /* --- opening an archive --- */
 
-/* Return where the name in the depot begins in `path`: at the id of a cluster,
- * if that is one of the last three names, or else at the name of a file.
- * Otherwise return the length of `path`. */
+/* Split `path` into the top of the archive and a name inside it, and return the
+ * offset at which that name starts. We look for a cluster's id among the last
+ * components of the path. If there is none but the path ends in an archive
+ * file, we split before the file's name. Otherwise we take the whole path as
+ * the top, and return its length. */
 static size_t find_name_in(const char *path)
 {
     const char *host = strstr(path, "://");

@@ -1,5 +1,9 @@
-/* The files and folders of an archive (docs/formats.md, "Archives"), and the
- * errors that have occurred while they were read. */
+/* A catalog lists the folders and files of an archive (docs/formats.md,
+ * "Archives"). Every reader of an archive starts by opening one, and then sorts
+ * its files into runs (runs.h).
+ *
+ * The catalog also remembers which files turned out to be damaged or
+ * unreadable, so that we can tell later whether an answer is complete. */
 
 #ifndef SRC_ARCHIVE_CATALOG_H
 #define SRC_ARCHIVE_CATALOG_H
@@ -8,16 +12,26 @@
 #include "src/archive/file_lines.h"
 
 struct catalog_folder {
-    char *name;            /* in the depot; owned */
-    struct file_head head; /* the newest one that can be read */
+    char *name; /* path relative to the depot; owned */
+    /* Describes the member that wrote this folder. We take it from the newest
+     * file that we can read. */
+    struct file_head head;
     bool has_head;
+    /* The folder has the format of releases 0.4 and 0.5 (legacy.h). */
     bool is_old;
-    bool is_named;  /* the opened path has a file of this folder */
-    bool is_locked; /* has no head, because its files are locked */
-    bool has_twins; /* two copies of one process have written it */
-    bool is_plain;  /* it is not encrypted, although we have a key */
-    size_t home;    /* index of the first folder of the same cluster */
-    struct catalog_file *files; /* a part of catalog.files */
+    /* The path that the user gave includes at least one file in this folder. */
+    bool is_named;
+    /* We have no `head`, because the files that we tried are locked (see
+     * catalog_note_error). */
+    bool is_locked;
+    /* Two files have the same number. This happens if a running machine is
+     * cloned, and both copies go on writing to this folder. */
+    bool has_twins;
+    bool is_plain; /* not encrypted, although we were given a key */
+    /* Identifies the cluster. It is the index of the cluster's first folder in
+     * catalog.folders. */
+    size_t home;
+    struct catalog_file *files; /* points into catalog.files */
     size_t n_files;
 };
 
@@ -25,118 +39,134 @@ struct catalog_file {
     struct archive_file f;
     const struct catalog_folder *folder;
     struct old_ends ends;
-    bool is_named; /* the opened path has this file */
+    bool is_named; /* the path that the user gave includes this file */
 
-    /* What reading has shown so far. */
+    /* The remaining fields record what we have learned by reading files. */
     bool is_locked; /* see catalog_note_error */
-    bool
-        is_unproven; /* only a locked file could show to which run it belongs */
-    bool is_bad;     /* a base that must not be used */
-    bool is_damaged; /* its lines end too early, at `good` */
+    /* We had to guess which run this file belongs to, because the proof would
+     * be inside a locked file. */
+    bool is_unproven;
+    bool is_bad;     /* this base must not be loaded */
+    bool is_damaged; /* we can only read it up to the point `good` */
     struct point good;
-    int64_t good_until; /* time of its last readable change, or 0 */
+    int64_t good_until; /* time of the last readable change, or 0 */
     char *problem;      /* message for the user, or NULL; owned */
 };
 
 struct catalog {
-    struct depot *depot; /* the folder of all clusters */
+    struct depot *depot; /* the top of the archive, above all clusters */
     bool owns_depot;
     struct depot_listing listing;
     struct catalog_folder *folders;
     size_t n_folders;
     size_t folders_cap;
-    struct catalog_file *files; /* in the order of their folders */
+    struct catalog_file *files; /* grouped by folder */
     size_t n_files;
-    struct archive_files unpacked; /* named files that have lost their ".gz" */
-    struct archive_files hidden;   /* see hidden.c */
-    bool is_whole; /* the opened path is that of a whole archive */
-    /* The opened path is that of a single folder or file, and not that of a
-     * cluster or of a whole archive. */
+    struct archive_files unpacked; /* files that someone has run gunzip on */
+    /* Files that we cannot use, because we lack their key or may not list their
+     * folder (hidden.c). */
+    struct archive_files hidden;
+    bool is_whole; /* the user gave the path of a whole archive */
+    /* The user gave the path of a single folder or file, rather than a cluster
+     * or a whole archive. */
     bool is_path_specific;
-    char *unread;     /* first cluster that cannot be listed, or NULL; owned */
-    struct buf notes; /* texts about problems, each with a newline */
+    /* Path of the first cluster that we could not list, or NULL; owned. */
+    char *unread;
+    struct buf notes; /* warnings for the user, one per line */
 
-    size_t n_damaged; /* files with is_damaged */
-    size_t n_skipped; /* reads that have failed for another reason */
-    bool has_missed;  /* a listed file was deleted before it was read */
+    size_t n_damaged; /* number of files that have is_damaged set */
+    size_t n_skipped; /* number of reads that failed with an I/O error */
+    bool has_missed;  /* a file was deleted after we had listed it */
     bool is_unsure;   /* see catalog_note_doubt */
-    int rc;           /* first failure of the whole depot */
-    int read_rc;      /* `rc`, or the error of the last file that was skipped */
+    /* Set if the whole depot seems to be down. We then stop reading files. */
+    int rc;
+    int read_rc; /* the last I/O error, or 0; equals `rc` if that is set */
     struct errmsg why; /* message for `read_rc` */
 };
 
-/* List `dir`, which is the path or URL of a whole archive, a cluster, a folder
- * or a file. The result has whole clusters, and those from which they were
- * restored. `fs`, `s3` and `keys` are as for archive_depot_open. Returns 0 even
- * if nothing was found, but -ENOENT for a missing directory or bucket. *out
- * must be released in all cases. */
+/* Open the catalog for `dir`, which is the path or URL of a whole archive, a
+ * cluster, a folder or a file. Even if `dir` is only part of a cluster, we list
+ * the whole cluster, and any clusters that it was restored from. `fs`, `s3` and
+ * `keys` are passed to archive_depot_open.
+ *
+ * An empty archive is not an error, but a missing directory or bucket gives
+ * -ENOENT. The caller must release *out even after an error. */
 MUST_CHECK int catalog_open(struct vfs *fs, const struct s3_system *s3,
                             const struct age_keys *keys, const char *dir,
                             struct catalog *out, struct errmsg *em);
 
 enum catalog_scope {
-    CATALOG_LINEAGE, /* the named cluster, and those from which it descends */
+    CATALOG_LINEAGE, /* one cluster, and the clusters it was restored from */
     CATALOG_ALL,     /* all clusters in the archive */
 };
 
-/* Like catalog_open, for `named`, which is "", CLUSTER or CLUSTER/FOLDER in a
- * depot that the caller keeps open. */
+/* Like catalog_open, but use a depot that the caller has opened and keeps open.
+ * `named` is the path inside the depot: "", CLUSTER or CLUSTER/FOLDER. */
 MUST_CHECK int catalog_open_in(struct depot *d, const char *named,
                                enum catalog_scope scope, struct catalog *out,
                                struct errmsg *em);
 void catalog_release(struct catalog *c);
 
-/* Return the path or URL of a name in the depot, owned by the caller. */
+/* Return the full path or URL of the file or folder `name`, as the user would
+ * see it. The caller frees the result. */
 char *catalog_path(const struct catalog *c, const char *name);
 
-/* Record the result of reading the file `name`. Returns whether the file is
- * *locked*, which means that it cannot be read for good, although other files
- * can. For example, it is in cold storage, forbidden to this process, or on a
- * bad sector. A locked file only stops a query that needs it. */
+/* Call this after reading the file `name`, to record any I/O error in `rc`.
+ *
+ * Returns true if the file is *locked*. That means that other files can be
+ * read, but this one will keep failing: for example, it is in cold storage, we
+ * lack permission, or it lies on a bad sector. A query fails because of a
+ * locked file only if it needs that file. */
 bool catalog_note_error(struct catalog *c, const char *name, int rc,
                         const struct errmsg *why);
 
-/* Record the result of a read that should have shown how runs are related. If
- * it has failed and the file is not locked, the next attempt may find other
- * runs, so this sets c->is_unsure. */
+/* Call this after reading a file to find out how runs are related. If the read
+ * failed but the file is not locked, a second attempt might find different
+ * runs. We then set c->is_unsure, because we cannot trust the runs that we
+ * found. */
 void catalog_note_doubt(struct catalog *c, int rc, bool is_locked);
 
 /* Return c->read_rc, and copy its message to `em`. */
 int catalog_error(const struct catalog *c, struct errmsg *em);
 
-/* Set file->problem, unless the file has one. */
+/* Attach a message for the user to `file`. Only the first message is kept. */
 void catalog_note_problem(struct catalog_file *file, const char *text);
 
-/* Close the lines of `file`, and record their error or damage. */
+/* Close the reader `l`. If it stopped at damage in `file` or at an I/O error,
+ * record that in the catalog. */
 void catalog_close_file(struct catalog *c, struct catalog_file *file,
                         struct file_lines *l);
 
-/* Read a base into an empty store. */
+/* Load a base (a full backup) into `store`, which must be empty. */
 MUST_CHECK int catalog_read_base(struct catalog *c,
                                  const struct catalog_file *base,
                                  struct kvstore *store, struct errmsg *em);
 
 /* --- strays.c --- */
 
-/* Fill c->unpacked, and add notes about files that are not read. */
+/* Look for files that someone has unpacked or moved into a subfolder, and warn
+ * about them in c->notes. The unpacked files are also listed in c->unpacked. */
 void catalog_find_strays(struct catalog *c, const char *named);
 
-/* Return whether an unpacked file may have changes after the point `end`. */
+/* Return whether a file in c->unpacked may hold changes after `end`. */
 bool catalog_unpacked_after(const struct catalog *c, struct point end);
 
 /* --- hidden.c --- */
 
-/* Fill c->hidden, and add a note if a key is missing. */
+/* Collect the files that we cannot use in c->hidden. If the reason is a missing
+ * key, also warn about it in c->notes. */
 void catalog_find_hidden(struct catalog *c);
 
-/* Return whether the cluster `id` has hidden files. */
+/* Return whether any entry in c->hidden belongs to the cluster `id`. */
 bool catalog_hides_part_of(const struct catalog *c, const char *id);
 
-/* Explain why `f`, one of c->hidden, cannot be read. Returns that error. */
+/* `f` is an entry in c->hidden. Describe in `em` why we cannot read it, and
+ * return the error code. */
 int catalog_refuse_hidden(const struct catalog *c, const struct archive_file *f,
                           struct errmsg *em);
 
-/* Return ERR_ARCHIVE_KEY if we lack the key of any folder. */
+/* Return ERR_ARCHIVE_KEY if a folder is encrypted with a key that we do not
+ * have. */
 MUST_CHECK int catalog_check_keys(const struct catalog *c, struct errmsg *em);
 
 #endif /* SRC_ARCHIVE_CATALOG_H */

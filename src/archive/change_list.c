@@ -1,5 +1,7 @@
-/* Passes the changes of a walk (walk.h) to archive_query.cb, from the moment
- * q->since on, and reports each gap and each restore. */
+/* Answers a query that asks for a list of changes. We walk through the history
+ * (walk.h), and pass each change after q->since to the callback q->cb. The walk
+ * comes in *legs*, which are stretches that we can replay without a break.
+ * Where a gap or a restore separates two legs, we add a note for the user. */
 
 #include <inttypes.h>
 
@@ -10,10 +12,12 @@
 struct change_list {
     struct reading *r;
     struct walk walk;
-    /* Changes that may have been made before q->since. They wait here until a
-     * later line shows whether they were. */
+    /* If a change has no exact time, we cannot tell whether it was made before
+     * q->since. We keep it here until a later line settles the question. */
     struct buf held;
-    struct doubt doubt; /* those in `held` that must not be passed */
+    /* The range of held changes that we may not simply pass on. If no later
+     * line settles their time, we refuse the query. */
+    struct doubt doubt;
 };
 
 /* --- changes --- */
@@ -31,8 +35,8 @@ static void pass(struct change_list *list, const struct kv_change *c,
     r->q->cb(r->q->arg, c, l->second, l->by);
 }
 
-/* Add a change to list->held, as two lines: the key with its new value, and the
- * key with its previous value. */
+/* Save a change in list->held. It takes two packed lines: one with the key's
+ * new value, and one with its previous value. */
 static void hold(struct change_list *list, const struct kv_change *c,
                  const struct line *l)
 {
@@ -63,7 +67,8 @@ static void pass_held(struct change_list *list)
     buf_reset(&list->held);
 }
 
-/* Forget the held changes, because a later line is from before q->since. */
+/* Discard the held changes. We have found a later line that is from before
+ * q->since, so they must be from before it too. */
 static void drop_held(struct change_list *list)
 {
     buf_reset(&list->held);
@@ -108,9 +113,10 @@ static void list_leg(struct change_list *list)
                             w->replay.point.revision < w->limit;
 }
 
-/* --- boundaries --- */
+/* --- gaps and restores --- */
 
-/* Report that lines are missing after the previous leg, up to `revision`. */
+/* Tell the user that changes are missing, from where our last replay stopped up
+ * to `revision`. */
 static void note_gap(const struct change_list *list, uint64_t revision)
 {
     struct archive_state *out = list->r->out;
@@ -125,7 +131,8 @@ static void note_gap(const struct change_list *list, uint64_t revision)
     }
 }
 
-/* Return whether no change between q->since and the leg can be missing. */
+/* Return whether the walk starts early enough to include every change after
+ * w->since. */
 static bool begins_in_time(const struct walk *w)
 {
     const struct replayer *r = &w->replay;
@@ -179,8 +186,8 @@ static void note_restore(const struct change_list *list)
     xfree(path);
 }
 
-/* Return whether the state at q->since had changes that the restore before the
- * current leg has left out. */
+/* The walk has just crossed a restore. Return whether the state at q->since
+ * included changes that this restore threw away. */
 static bool is_since_lost(const struct change_list *list)
 {
     const struct walk *w = &list->walk;
@@ -198,7 +205,8 @@ static bool is_since_lost(const struct change_list *list)
     }
     struct replayer then = {
         .all = list->r->all, .run = w->left, .at = w->since};
-    /* In a gap of the parent, or after its end, assume its last state. */
+    /* If we cannot rebuild the old cluster's state at that time, for example
+     * because it falls into a gap, we assume its last state. */
     uint64_t revision = replayer_restore(&then) == REPLAY_DONE
                             ? then.point.revision
                             : run_history_end(w->left)->tip.revision;

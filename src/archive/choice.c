@@ -1,5 +1,8 @@
-/* Narrows the runs down in steps: by the path, by the members, by the point of
- * a running cluster, and by the moment. */
+/* Picks the runs that may answer a query (see choice.h).
+ *
+ * We start with all runs, and filter them in turn by the path that the user
+ * gave, by the members' URLs, by the current point of a running cluster, and by
+ * the requested moment. */
 
 #include "src/archive/choice.h"
 
@@ -23,7 +26,9 @@ static void keep(const struct choice *c, struct run_set *set,
 
 /* --- selecting by the path --- */
 
-/* A file in which two runs fork belongs to the run that has its end. */
+/* Return whether the user's path asks for this file as part of its run. If two
+ * runs fork in the middle of a file, the file counts only for the run that
+ * contains its end. */
 static bool is_named(const struct run_file *file)
 {
     const struct catalog_file *source = file->source;
@@ -48,7 +53,8 @@ static bool has_file(const struct run *run, const struct run_file *file)
     return false;
 }
 
-/* Return whether `a` has a named file that `b` lacks. `b` may be NULL. */
+/* Return whether the user's path includes a file that is in `a` but not in `b`.
+ * If `b` is NULL, any file in `a` will do. */
 static bool has_more_named(const struct run *a, const struct run *b)
 {
     for (size_t i = a->files.n; i-- > 0;) {
@@ -61,8 +67,9 @@ static bool has_more_named(const struct run *a, const struct run *b)
     return false;
 }
 
-/* A path selects the runs of its files, except a fork that has left the
- * path. */
+/* Return whether the user's path selects `run`. The path must include one of
+ * its files. Forks share their early files, so we skip a run if another run has
+ * the same files from the path and more. */
 static bool is_on_path(const struct runs *all, const struct run *run)
 {
     if (!has_more_named(run, NULL)) {
@@ -76,8 +83,8 @@ static bool is_on_path(const struct runs *all, const struct run *run)
     return true;
 }
 
-/* Return the path of the run's cluster, or NULL if no path selects just
- * that. */
+/* Return the path of the directory that holds the run's cluster. Returns NULL
+ * if other clusters lie in that directory too. */
 static char *cluster_path(const struct runs *all, const struct run *run)
 {
     const struct catalog *c = all->catalog;
@@ -116,7 +123,8 @@ char *run_path(const struct runs *all, const struct run *run)
 
         n_files += file->source->folder == folder && !file->f.is_cut;
     }
-    /* Outside of a cluster's folder, a folder looks like a whole archive. */
+    /* If a folder does not lie in a cluster's directory, catalog_open would
+     * mistake its path for a whole archive. */
     bool is_in_cluster = archive_is_cluster((struct bytes){
         (const uint8_t *)folder->name, archive_folder_len(folder->name)});
     bool is_folder_enough =
@@ -142,7 +150,9 @@ char *run_history_path(const struct runs *all, const struct run *run)
 
 /* --- selecting by the members, or by a running cluster --- */
 
-/* A cluster whose URLs are all unknown may be that of the members, too. */
+/* Return whether the run's cluster may be the one that q->members describes.
+ * That is so if one of its peer URLs matches, or if we know none of its
+ * URLs. */
 static bool may_be_of_members(const struct choice *c, const struct run *run)
 {
     const struct runs *all = c->all;
@@ -161,8 +171,9 @@ static bool may_be_of_members(const struct choice *c, const struct run *run)
     return !has_urls;
 }
 
-/* Cold storage hides the URLs of old clusters. Such a cluster no longer matters
- * once another selected one has written a base after its end. */
+/* If an old cluster's files are in cold storage, we cannot read its URLs to
+ * rule it out. We still drop it if another selected cluster has written a full
+ * backup after it ended. */
 static bool still_matters(const struct choice *c, const struct run *run)
 {
     for (size_t i = 0; run->last->folder->is_locked && i < c->selected.n; i++) {
@@ -190,8 +201,9 @@ static bool may_get_own_point(const struct choice *c, const struct run *run)
                                   run->tip.revision <= own.revision);
 }
 
-/* Select the history that has the point of the running cluster. If none has it
- * yet, keep the runs that may still get it. */
+/* The query is about a running cluster. Select the run that contains its
+ * current point, and the runs before it. If that point has not been archived
+ * yet, keep every run that could still reach it. */
 static void select_own(struct choice *c)
 {
     struct point own = c->q->own.point;
@@ -211,8 +223,9 @@ static void select_own(struct choice *c)
     keep(c, &c->selected, may_get_own_point);
 }
 
-/* Return whether `run` may be an ancestor of a selected run, although no head
- * says so, because we cannot read the heads of a cluster between the two. */
+/* Return whether a selected run may descend from `run` through a cluster whose
+ * headers we cannot read. We cannot prove such a link, but we cannot rule it
+ * out either. */
 static bool may_be_ancestor(const struct choice *c, const struct run *run)
 {
     for (size_t i = 0; i < c->selected.n; i++) {
@@ -226,8 +239,9 @@ static bool may_be_ancestor(const struct choice *c, const struct run *run)
     return false;
 }
 
-/* The parents in locked heads are unknown, so their runs do not count here.
- * They must still precede the run that is read. */
+/* Return whether the selected runs belong to unrelated clusters. We skip a run
+ * if unreadable headers keep us from knowing its relatives. This is safe,
+ * because we check later that it ended before the run that we read. */
 static bool has_strangers(const struct choice *c)
 {
     const struct run *known = NULL;
@@ -271,7 +285,8 @@ bool choice_is_claimed(const struct choice *c, const struct run *run)
                                  at->revision <= run->tip.revision);
 }
 
-/* Return whether the moment is from before the restore of the run's cluster. */
+/* Return whether the run's cluster was created by a restore, and `at` is from
+ * before that restore. */
 static bool is_before_restore(const struct run *run,
                               const struct archive_moment *at)
 {
@@ -283,8 +298,8 @@ static bool is_before_restore(const struct run *run,
                            : at->revision < run->first.revision;
 }
 
-/* Add the runs of `from` that claim the moment, or else look at their
- * parents. */
+/* Add the runs in `from` that cover the requested moment to c->claims. If none
+ * does, try the runs that they were restored from, and so on. */
 static void find_claims(struct choice *c, const struct run_set *from)
 {
     const struct runs *all = c->all;
@@ -310,7 +325,8 @@ static void find_claims(struct choice *c, const struct run_set *from)
     run_set_release(&parents);
 }
 
-/* A trial only counts if no other run claims the moment. */
+/* A trial is a restored cluster that nobody has written to (runs.h). We ignore
+ * it if an ordinary run also covers the requested moment. */
 static bool counts(const struct choice *c, const struct run *run)
 {
     for (size_t i = 0; run->trial == RUN_TRIAL && i < c->claims.n; i++) {
@@ -341,7 +357,8 @@ void choice_init(struct choice *c, const struct runs *all,
                        (q->own.cluster == NULL || c->selected.n == 0);
     c->has_strangers = has_strangers(c);
     find_claims(c, &c->selected);
-    /* Members that have served a restored state must not take it back. */
+    /* We never ignore a trial when members restore their own cluster. They may
+     * already have served its state, and must not go back on it. */
     if (q->is_member == NULL && q->at.revision == 0) {
         keep(c, &c->claims, counts);
     }

@@ -1,4 +1,8 @@
-/* Selects the runs that may answer a query. Nothing is replayed here. */
+/* An archive can hold several runs (runs.h), and this file picks the ones that
+ * may answer a query. It does not replay them; query.c does that afterwards.
+ *
+ * We say that a run *claims* a moment if its file names cover that time or
+ * revision. */
 
 #ifndef SRC_ARCHIVE_CHOICE_H
 #define SRC_ARCHIVE_CHOICE_H
@@ -8,32 +12,43 @@
 struct choice {
     const struct runs *all;
     const struct archive_query *q;
-    /* The runs that q->dir, q->is_member and q->own select. */
+    /* The runs that match the query's filters: q->dir, q->is_member and
+     * q->own. */
     struct run_set selected;
-    /* The runs that claim q->at, among the selected ones or their parents. */
+    /* The selected runs that cover the moment q->at. If that moment is from
+     * before a restore, these are runs of the older cluster instead. */
     struct run_set claims;
-    bool has_strangers; /* the selected runs are of several families */
-    bool may_be_unread; /* the cluster catalog.unread may be meant */
-    bool has_own_point; /* a run has the point of q->own */
+    /* The selected runs belong to unrelated clusters, which were not restored
+     * from a common original. */
+    bool has_strangers;
+    /* The user may have meant the cluster that we could not list
+     * (catalog.unread). */
+    bool may_be_unread;
+    bool has_own_point; /* some run passes through q->own.point */
 };
 
 void choice_init(struct choice *c, const struct runs *all,
                  const struct archive_query *q);
 void choice_release(struct choice *c);
 
-/* Return whether the names of the run's files include the moment q->at. */
+/* Return whether the run covers the moment q->at, judging by its file names. */
 bool choice_is_claimed(const struct choice *c, const struct run *run);
 
-/* Return the current time for run_last_second, or 0 if a newer run follows
- * `run`. */
+/* Return the value to pass as `now` to run_last_second. This is the current
+ * time, or 0 if a newer run has taken over from `run`. */
 int64_t choice_now(const struct choice *c, const struct run *run);
 
-/* Return the shortest path that selects only `run`. The caller owns it. For a
- * run with a plain end (plain.c), this path names that end on purpose. */
+/* Return the shortest path that a user can give to select only `run`. The
+ * caller frees it.
+ *
+ * If the run ends with an unencrypted file although we have a key, the path
+ * names that file or its folder. Otherwise we would refuse to read the run
+ * (plain.c). */
 char *run_path(const struct runs *all, const struct run *run);
 
-/* Return the path of the run's cluster if that has only one history, and
- * otherwise run_path. The caller owns it. */
+/* Return a path that selects `run` together with the runs before and after its
+ * gaps. If the cluster has never forked, this is the cluster's path. Otherwise
+ * we fall back to run_path. The caller frees the result. */
 char *run_history_path(const struct runs *all, const struct run *run);
 
 #endif /* SRC_ARCHIVE_CHOICE_H */

@@ -1,5 +1,6 @@
-/* Wraps the depot of a directory or bucket. It does so without keys, too, in
- * order to refuse what is encrypted. */
+/* Encrypts and decrypts the files of an archive (see encryption.h). We wrap the
+ * depot even if we have no keys, so that we can refuse encrypted files with a
+ * clear error. */
 
 #include "src/archive/encryption.h"
 
@@ -26,8 +27,9 @@ static const struct age_keys *keys_of(struct depot *d)
                             : container_of(d, struct encryption, depot)->keys;
 }
 
-/* Return the path of the other form of `name`, owned by the caller. The name
- * alone may lack its folder, because the depot can be that folder. */
+/* Mask or unmask the checksums in `name`, and return it as a full path that the
+ * caller frees. We need the full path to find the key: its id is in the
+ * folder's name, and that folder may be the depot itself. */
 static char *other_path(struct depot *d, const char *name)
 {
     char *path = xasprintf("%s/%s", d->location, name);
@@ -140,7 +142,7 @@ struct download {
     struct depot *depot;
     struct vfs_file *stored;
     struct vfs_file *content; /* decrypted, or the same as `stored` */
-    int64_t skip;             /* size of the label in `content`, or 0 */
+    int64_t skip;             /* bytes to skip for the file's label, or 0 */
 };
 
 static int64_t read_download(struct vfs_file *outer, void *p, size_t len,
@@ -175,7 +177,8 @@ static int close_download(struct vfs_file *outer)
     return rc;
 }
 
-/* Open f->content, and read what stands in the place of its label. */
+/* Open the decrypted view f->content, and read its first bytes into *label. If
+ * they cannot be read, *label is all zeros. */
 static int decrypt(struct download *f, const char *path,
                    struct file_label *label, struct errmsg *em)
 {
@@ -222,7 +225,9 @@ static int open_in_encrypted_folder(struct download *f, const char *path,
                            "it out of the archive",
                            path);
     }
-    if (rc == ERR_ARCHIVE_KEY) { /* the folder shows that the key is right */
+    /* The folder's name shows that we have the right key. If the key does not
+     * work, the file must be damaged. */
+    if (rc == ERR_ARCHIVE_KEY) {
         return errmsg_set(em, ERR_DAMAGED, "decrypt %s", path);
     }
     if (rc < 0) {
@@ -236,8 +241,10 @@ static int open_in_encrypted_folder(struct download *f, const char *path,
                : refuse_renamed(path, em);
 }
 
-/* The operator may have encrypted the files of a plain folder with age. A file
- * with a label has been moved here, however, and its name is still masked. */
+/* Open a file in a folder that no member has encrypted. The operator may have
+ * encrypted it by hand with age, so we decrypt it if necessary. If it then
+ * starts with a label, it was moved here from an encrypted folder. We refuse
+ * it, because the checksums in its name are still masked. */
 static int open_in_plain_folder(struct download *f, const char *path,
                                 struct errmsg *em)
 {
@@ -304,14 +311,16 @@ static void read_stored_ahead(struct depot *d, const char *const *names,
 
 /* --- listing and deleting files --- */
 
-/* Parse the name of a file of this archive, and not of one in a subfolder. */
+/* Like archive_file_parse, but reject files that are nested too deeply to
+ * belong to this archive. */
 static bool parse_own(const char *name, struct archive_file *out)
 {
     return archive_count_folders(name) <= ARCHIVE_FOLDERS_MAX &&
            archive_file_parse(name, out);
 }
 
-/* Return whether somebody has added the usual suffix of age to a file. */
+/* Return whether this is an archive file that someone has renamed to end in
+ * ".age". */
 static bool has_added_suffix(const char *name)
 {
     struct archive_file f;
@@ -326,7 +335,8 @@ static bool has_added_suffix(const char *name)
     return has;
 }
 
-/* Return the size of a file without the encryption, or 0 if it was cut off. */
+/* Given the stored size of an encrypted file, return the size of its content.
+ * Returns 0 if the file is too short to have any. */
 static int64_t ordinary_size(int64_t stored)
 {
     int64_t size = age_content_size((uint64_t)stored);

@@ -1,16 +1,19 @@
-/* The depot of an archive, which encrypts and decrypts its files. Its users see
- * ordinary names (keyed_names.h), and the sizes and bytes of gzip files.
+/* Wraps a depot so that archive files are encrypted when written, and decrypted
+ * when read. Callers do not notice this. They see unmasked file names
+ * (keyed_names.h), and the sizes and contents of ordinary gzip files.
  *
- * It has these errors besides those of depot.h:
+ * The wrapper adds these errors to the ones in depot.h:
  *
  *   ERR_ARCHIVE_KEY  from a listing: the archive is encrypted, and we have no
  *                    key at all;
- *                    from depot_read: the file was renamed or replaced
+ *                    from depot_read: we lack the file's key, or the file was
+ *                    renamed or replaced
  *   ERR_DAMAGED      from depot_read and vfs_pread
  *
- * If we have keys, but not the key of some folder, a listing succeeds, because
- * that folder may be too old to matter. Its files then have ERR_ARCHIVE_KEY in
- * place of a size, and the checksums in their names are still masked. */
+ * If we have keys but none fits a certain folder, the listing still succeeds,
+ * because that folder may be too old to matter. Its files are listed with
+ * ERR_ARCHIVE_KEY as their size, and the checksums in their names stay
+ * masked. */
 
 #ifndef SRC_ARCHIVE_ENCRYPTION_H
 #define SRC_ARCHIVE_ENCRYPTION_H
@@ -18,22 +21,25 @@
 #include "src/depot/age_keys.h"
 #include "src/depot/depot.h"
 
-/* Like depot_open. `keys` may be NULL, and must outlive the depot. With keys,
- * files can only be written to folders from keyed_folder_name. */
+/* Like depot_open, but with encryption. `keys` may be NULL, and must outlive
+ * the depot. If there are keys, the caller may only write to folders whose name
+ * comes from keyed_folder_name. */
 MUST_CHECK int archive_depot_open(const char *location, struct vfs *fs,
                                   const struct s3_system *s3,
                                   const struct age_keys *keys,
                                   struct depot **out, struct errmsg *em);
 
-/* Turn an ordinary name into the stored one, which people see, or back. The
- * caller owns the result. */
+/* Encrypted files are stored under names with masked checksums. Convert an
+ * unmasked name to the stored name, or the other way round. The caller frees
+ * the result. */
 char *encryption_other_name(struct depot *d, const char *name);
 
-/* Return whether we have a key, but the file `name` is in a plain folder. */
+/* Return whether the file `name` is in an unencrypted folder, although we were
+ * given a key. */
 bool encryption_is_bypassed(struct depot *d, const char *name);
 
-/* Report that we lack the key of the folder that has the file `name`. Returns
- * ERR_ARCHIVE_KEY. */
+/* Explain in `em` that we lack the key for the folder that contains the file
+ * `name`. Returns ERR_ARCHIVE_KEY. */
 int encryption_refuse_folder(struct depot *d, const char *name,
                              struct errmsg *em);
 

@@ -1,4 +1,5 @@
-/* Prints and parses heads, with one callback for each kind of JSON object. */
+/* Prints and parses the first line of a file of changes (see file_head.h). The
+ * parser has one callback for each kind of JSON object in that line. */
 
 #include "src/archive/file_head.h"
 

@@ -1,5 +1,8 @@
-/* Decompresses one gzip stream at a time, and sums up the changes, so that the
- * end of a file can be compared with the point in its name. */
+/* Reads the lines of one file of changes (see file_lines.h).
+ *
+ * We decompress one gzip stream at a time, and add each change to a running
+ * checksum. At the end of the file, that checksum must match the one in the
+ * file's name. */
 
 #include "src/archive/file_lines.h"
 
@@ -54,7 +57,8 @@ bool file_lines_is_unread(int rc)
     return rc < 0 && !is_about_content(rc) && rc != -ENOENT;
 }
 
-/* Record why there are no more lines. Returns false. */
+/* Stop reading the file, and record the reason `rc` with a message. Always
+ * returns false. */
 static bool end_file(struct file_lines *l, int rc)
 {
     if (rc == ERR_EOF && !l->f->is_old && !point_equal(l->at, l->f->to)) {
@@ -99,8 +103,9 @@ bool file_lines_head(struct file_lines *l, struct file_head *out)
            file_head_parse(text, out);
 }
 
-/* Return whether a line can come after the previous ones. In the old form, a
- * restored cluster skips revisions, and users may repeat an earlier one. */
+/* Return whether `line` has a revision that can follow the lines so far. We are
+ * less strict with the old format. There, a restored cluster skips revisions,
+ * and a line with users may repeat an earlier revision. */
 static bool may_follow(const struct file_lines *l, const struct line *line)
 {
     if (l->f->is_old) {
@@ -151,12 +156,14 @@ bool file_lines_next(struct file_lines *l, struct line *out)
     return true;
 }
 
-/* --- the ends of a file of the old form --- */
+/* --- finding where an old-format file starts and ends --- */
 
-/* Return the offset of the last gzip header that begins before `end`, or 0. */
+/* Search backwards from the offset `end` for the start of a gzip stream.
+ * Returns its offset, or 0 if we find none. */
 static uint64_t find_stream(struct vfs_file *file, uint64_t end)
 {
-    /* The format, no flags, and no time. */
+    /* Our gzip headers start like this: magic number, deflate, no flags, and no
+     * timestamp. */
     static const uint8_t start[] = {0x1f, 0x8b, 8, 0, 0, 0, 0, 0};
     uint8_t *chunk = xmalloc(SEARCH_BYTES + sizeof(start));
     uint64_t found = 0;
@@ -178,7 +185,8 @@ static uint64_t find_stream(struct vfs_file *file, uint64_t end)
     return found;
 }
 
-/* Read the lines from the gzip stream at `offset` on. */
+/* Read from the gzip stream at `offset` to the end of the file. Update `f` and
+ * `out` with the last revision and time that we find. */
 static void read_last_lines(struct file_lines *l, uint64_t offset,
                             struct archive_file *f, struct old_ends *out)
 {
@@ -215,7 +223,8 @@ int file_lines_measure(struct depot *d, struct archive_file *f,
         f->since = first.second;
         out->begins = first.kind == LINE_BEGIN;
     }
-    /* Read more and more of the end, until a line has a time. */
+    /* Start near the end of the file, and go back in growing steps until we
+     * find a line with a timestamp. */
     for (uint64_t back = 1; l.file != NULL && f->until == 0 && offset > 0 &&
                             !file_lines_is_unread(l.rc);
          back *= 16) {

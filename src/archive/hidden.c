@@ -1,13 +1,13 @@
-/* Some files cannot be put into a run. If we lack the key of a folder, we
- * cannot unmask the checksums in its names. If we may not list a folder, we see
- * no names at all. We call such files *hidden*.
+/* Keeps track of the files that we cannot put into any run, which we call
+ * *hidden*. If we lack a folder's key, we cannot unmask the checksums in its
+ * file names. If we may not list a folder, we see no file names at all.
  *
- * We still know something about their age: revisions and times are not masked,
- * and the name of a folder shows when it was created. query.c uses that to
- * decide whether an answer can do without them.
+ * We can still tell roughly how old these files are. Revisions and times are
+ * not masked, and a folder's name shows when it was created. objections.c uses
+ * this to decide whether a query can do without them.
  *
- * In catalog.hidden, the size of a file is the error that hides it. A folder
- * that we may not list has one entry, with the time of its creation. */
+ * In catalog.hidden, the field `size` holds the error that hides the file. A
+ * folder that we may not list gets a single entry, with its creation time. */
 
 #include "src/archive/catalog.h"
 #include "src/base/alloc.h"

@@ -1,5 +1,7 @@
-/* Masks and labels come from the secret half of a key. Anybody can encrypt for
- * the public half, but that does not make a file which readers accept. */
+/* Masks the checksums in file names, and computes labels (see keyed_names.h).
+ *
+ * We derive both from the secret half of the key. Anybody who knows the public
+ * half can encrypt a file, but cannot give it a label that we would accept. */
 
 #include "src/archive/keyed_names.h"
 
@@ -15,8 +17,9 @@
 #define ID_MARK   "-age-"
 #define ID_DIGITS 8
 
-/* The header of a gzip member with one extra field "RX" of 16 bytes [RFC 1952
- * 2.3.1.1], and after this field, an empty deflate stream and its trailer. */
+/* A label is an empty gzip member that carries the MAC in a 16-byte extra field
+ * called "RX" [RFC 1952 2.3.1.1]. label_start is the gzip header up to the MAC.
+ * label_end is an empty deflate stream and the gzip trailer. */
 static const uint8_t label_start[] = {0x1f, 0x8b, 8,  4, 0,   0,   0,  0,
                                       0,    0xff, 20, 0, 'R', 'X', 16, 0};
 static const uint8_t label_end[] = {3, 0, 0, 0, 0, 0, 0, 0, 0, 0};
@@ -26,8 +29,8 @@ static_assert(sizeof(label_start) + LABEL_MAC_BYTES + sizeof(label_end) ==
                   sizeof(struct file_label),
               "the parts fill a label");
 
-/* Compute the MAC of the FOLDER/FILE in `path`. What is above the folder does
- * not count, so that an archive can be moved. */
+/* Compute a MAC over the last two components of `path`, FOLDER/FILE. We ignore
+ * the directories above them, so that the archive can be moved. */
 static void sign(const struct age_key *key, const char *purpose,
                  const char *path, uint8_t out[AGE_KEY_BYTES])
 {
@@ -102,7 +105,8 @@ char *keyed_other_path(const struct age_keys *keys, const char *path)
     if (key == NULL || !archive_file_parse(path, &f) || f.is_old) {
         return xstrdup(path);
     }
-    /* The rest of the name has the file's number, so no mask is used twice. */
+    /* We derive the mask from the name with both checksums set to 0. That name
+     * still contains the file's number, so each file gets a different mask. */
     struct archive_file blank = f;
 
     blank.from.sum = blank.to.sum = 0;

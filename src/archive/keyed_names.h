@@ -1,42 +1,49 @@
-/* The names in an encrypted archive (docs/formats.md, "Encrypted archives").
+/* Computes the names of folders and files in an encrypted archive
+ * (docs/formats.md, "Encrypted archives").
  *
- * All files of a folder have one key, whose id ends the folder's name. In the
- * names of these files, the checksums are masked, because they would confirm a
- * guess of a changed value. A name with the real checksums is called ordinary.
+ * All files in a folder are encrypted with the same key, and the folder's name
+ * ends with that key's id. File names contain checksums, which would let an
+ * attacker confirm a guess of a value. So we mask the checksums in the stored
+ * names. A name with the real checksums is called *ordinary*.
  *
- * `keys` may be NULL, and a `path` ends in FOLDER/FILE. */
+ * In all functions, `keys` may be NULL, and `path` must end in FOLDER/FILE. */
 
 #ifndef SRC_ARCHIVE_KEYED_NAMES_H
 #define SRC_ARCHIVE_KEYED_NAMES_H
 
 #include "src/depot/age_keys.h"
 
-/* The start of the decrypted content, which ties a file to its name. It is an
- * empty gzip member, so zcat skips it. */
+/* Each encrypted file starts with a label, which is a MAC of its name. It lets
+ * us notice a file that was renamed or forged. The label is stored as an empty
+ * gzip member, so zcat skips it. */
 struct file_label {
     uint8_t bytes[42];
 };
 
-/* Return the name of a folder for the first of `keys`. Takes ownership of
- * `folder`, and the caller owns the result. */
+/* Append the id of the first key to the name `folder`. Without keys, the name
+ * stays as it is. Takes ownership of `folder`, and the caller frees the
+ * result. */
 char *keyed_folder_name(char *folder, const struct age_keys *keys);
 
-/* Return whether the folder of `path` has the id of any key. */
+/* Return whether `path` lies in an encrypted folder, judging by the folder's
+ * name. */
 bool keyed_is_encrypted(const char *path);
 
-/* Return the key of the folder of `path`, or NULL if `keys` lacks it. */
+/* Find the key that decrypts the file at `path`. Returns NULL if it is not
+ * among `keys`. */
 const struct age_key *keyed_find_key(const struct age_keys *keys,
                                      const char *path);
 
-/* Turn an ordinary path into the stored one, or back. The result has the same
- * length, and is owned by the caller. It is a mere copy unless `path` names a
- * file of an archive whose key is among `keys`. */
+/* Mask the checksums in `path`, or unmask them if they are masked. The result
+ * has the same length, and the caller frees it. If `path` is not an archive
+ * file, or we lack its key, we return an unchanged copy. */
 char *keyed_other_path(const struct age_keys *keys, const char *path);
 
-/* Return the label of the file that is stored at `path`. */
+/* Compute the label for a file. `path` is its stored path, with masked
+ * checksums. */
 struct file_label keyed_label(const struct age_key *key, const char *path);
 
-/* Return whether `label` has the form of a label, for whichever name. */
+/* Return whether these bytes look like a label. The MAC is not checked. */
 bool keyed_is_label(const struct file_label *label);
 
 #endif /* SRC_ARCHIVE_KEYED_NAMES_H */

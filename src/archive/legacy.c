@@ -1,4 +1,4 @@
-/* The rules for archives of releases 0.4 and 0.5. See legacy.h. */
+/* Reads the archives of releases 0.4 and 0.5 (see legacy.h). */
 
 #include "src/archive/legacy.h"
 
@@ -8,7 +8,8 @@
 #include "src/base/text.h"
 #include "src/kv/users.h"
 
-#define OLD_FILE_MAX ((size_t)65536) /* size of about.json and times.json */
+/* Maximum size of about.json and times.json. */
+#define OLD_FILE_MAX ((size_t)65536)
 
 bool legacy_same_point(struct point a, struct point b)
 {
@@ -46,8 +47,8 @@ void legacy_read_head(struct catalog *c, struct catalog_folder *f)
     int rc = get_old_file(c, f, "about.json", &text);
 
     f->has_head = rc == 0 && file_head_parse(buf_bytes(&text), &f->head);
-    if (!f->has_head && !f->is_locked &&
-        rc != -ENOENT) { /* release 0.4 wrote none */
+    /* A missing about.json is not damage, because release 0.4 wrote none. */
+    if (!f->has_head && !f->is_locked && rc != -ENOENT) {
         char *path = catalog_path(c, f->name);
 
         (void)buf_printf(&c->notes, "%s/about.json is damaged\n", path);
@@ -58,7 +59,9 @@ void legacy_read_head(struct catalog *c, struct catalog_folder *f)
         rc = file_head_add_correction(text_cut(&in, '\n'), times) ? 0
                                                                   : ERR_DAMAGED;
     }
-    if (rc < 0 && rc != -ENOENT) { /* any time may be wrong */
+    /* We cannot read the clock corrections, so we must assume that any
+     * timestamp may be wrong. */
+    if (rc < 0 && rc != -ENOENT) {
         times->n = 1;
         times->items[0] = (struct time_correction){.revision = CORRECTION_OPEN,
                                                    .until = UINT32_MAX};
@@ -114,7 +117,8 @@ int64_t legacy_began(const struct run *run)
     if (head->began == 0) {
         return run->began;
     }
-    /* A folder with a parent begins with the times of changes in that one. */
+    /* A restored cluster's folder starts with timestamps that it inherited from
+     * its parent. In that case we trust the later time in about.json. */
     if (head->began > run->began) {
         return head->parent.cluster[0] != '\0' ? head->began : run->began;
     }
@@ -130,7 +134,8 @@ bool legacy_is_whole(const struct run *run)
     for (size_t i = 0; i < end; i++) {
         const struct catalog_file *file = run->files.items[i].source;
 
-        /* The first revision of a restored cluster had no time. */
+        /* In the old format, a restored cluster wrote its first revision
+         * without a timestamp. */
         if (file->ends.begins && file->f.since == 0) {
             return true;
         }
@@ -140,8 +145,8 @@ bool legacy_is_whole(const struct run *run)
 
 /* --- upgrades and downgrades --- */
 
-/* Return a checksum of the changes in a file after the revision `from` and up
- * to `to`. */
+/* Read a file, and add up the checksums of its changes after revision `from`,
+ * up to and including revision `to`. */
 static uint64_t sum_between(struct catalog *c, const struct run_file *file,
                             uint64_t from, uint64_t to)
 {
@@ -161,7 +166,8 @@ static uint64_t sum_between(struct catalog *c, const struct run_file *file,
     return sum;
 }
 
-/* Return the first file that has the change of `revision`, or NULL. */
+/* Find the first file in the run that contains the changes made in `revision`.
+ * Returns NULL if there is none. */
 static const struct run_file *file_with(const struct run *run,
                                         uint64_t revision)
 {
@@ -175,8 +181,10 @@ static const struct run_file *file_with(const struct run *run,
     return NULL;
 }
 
-/* Return whether a run of the new form meets an old one. During an upgrade,
- * members write both forms, and their last common changes must be equal. */
+/* Return whether the new-format `run` and the old-format run `old` are parts of
+ * the same history. They must touch or overlap. During an upgrade, some members
+ * write each format, and then we check that the last changes in the overlap are
+ * the same. */
 static bool meets(struct catalog *c, const struct run *run,
                   const struct run *old)
 {
@@ -220,8 +228,9 @@ static void remove_run(struct runs *all, size_t i)
             (all->n - i) * sizeof(*all->items));
 }
 
-/* Add `old`, or connect it with the runs from `first` on that it meets. Those
- * are sorted by the revisions of their tips. */
+/* Add the old-format run `old` to `all`, and merge it with any new-format run
+ * that it touches. We look at the runs from the index `first` on, which are
+ * sorted by their last revision. */
 static void connect_forms(struct runs *all, size_t first, struct run old)
 {
     bool is_continued = false;
@@ -240,7 +249,9 @@ static void connect_forms(struct runs *all, size_t first, struct run old)
         prepend(run, &old);
         is_continued = true;
         if (run->tip.revision == old.tip.revision) {
-            break; /* a further run follows this one, and is not its fork */
+            /* Stop here. Any later run comes after this one, and must not share
+             * its old files as a fork would. */
+            break;
         }
     }
     if (is_continued) {
@@ -252,8 +263,9 @@ static void connect_forms(struct runs *all, size_t first, struct run old)
 
 /* --- runs --- */
 
-/* Take the files from *next on, up to a gap. Unless `folder` is NULL, only its
- * files count. The result has no files if none is left. */
+/* Build one run from the sorted `files`, starting at the index *next and
+ * stopping at the first gap. If `folder` is not NULL, we skip files in other
+ * folders. Returns an empty run when no files are left. */
 static struct run take_run(const struct run_files *files, size_t *next,
                            const struct catalog_folder *folder)
 {

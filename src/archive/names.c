@@ -1,4 +1,6 @@
-/* Prints and parses names, and follows their points back to a base. */
+/* Prints and parses the names of archive files (see names.h). We can also
+ * follow the names backwards, to check that a state can be restored from a
+ * base. */
 
 #include "src/archive/names.h"
 
@@ -11,15 +13,16 @@
 #include "src/depot/depot.h"
 #include "src/os/time_text.h"
 
-/* Forms of times, in which 0 stands for a digit. Not every file system allows
- * colons in names. */
+/* Templates for timestamps, in which each 0 stands for a digit. File names use
+ * no colons, because some file systems do not allow them. */
 #define TIME_USUAL "0000-00-00T00:00:00Z"
 #define TIME_NEW   "00000000T000000Z"
 #define TIME_OLD   "0000-00-00T00-00-00Z"
 
 #define PRI_POINT "%" PRIu64 "-%016" PRIx64
 
-/* Copy the digits of the time `in` to those of `out`, which has a form. */
+/* Fill in a timestamp. `out` holds one of the templates above, and we replace
+ * each 0 in it with the next digit from `in`. */
 static void copy_digits(const char *in, char *out)
 {
     for (; *out != '\0'; out++) {
@@ -126,7 +129,7 @@ int64_t archive_folder_second(const char *folder)
     struct bytes in = text_bytes(folder + archive_folder_len(folder));
     int64_t second;
 
-    (void)text_cut(&in, '-'); /* the id of the member */
+    (void)text_cut(&in, '-'); /* skip the member's id */
     return get_time(text_cut(&in, '-'), TIME_NEW, &second) ? second : 0;
 }
 
@@ -233,8 +236,9 @@ static bool are_of_one_process(const struct archive_file *a,
     return strncmp(a->name, b->name, archive_folder_len(b->name) + 1) == 0;
 }
 
-/* Return whether the process of `f` may have written more lines at its last
- * revision, in a file that the search has not followed. */
+/* Return whether the process that wrote `f` may have added more lines at the
+ * same revision in a later file. We ignore files that the search has already
+ * visited. */
 static bool is_continued(const struct archive_files *sorted,
                          const struct archive_file *f)
 {
@@ -250,9 +254,13 @@ static bool is_continued(const struct archive_files *sorted,
     return is;
 }
 
-/* Return whether the process that wrote `f` also wrote a base within it. A base
- * at its first revision may be in the previous file, if there ever was one. One
- * at its last revision may be in the next file. */
+/* Return whether the process that wrote `f` also wrote a base at a point inside
+ * `f`.
+ *
+ * Changes to users create no revision, so we must be careful at both ends. A
+ * base at the first revision of `f` may belong to the previous file, and a base
+ * at the last revision may belong to the next file. Such a base only counts if
+ * there is no such file. */
 static bool has_base_within(const struct archive_files *sorted,
                             const struct archive_file *f)
 {
@@ -293,7 +301,7 @@ bool archive_files_have_base(const struct archive_files *files, struct point p)
             struct archive_file *f = &sorted.items[i];
 
             if (f->to.sum == p.sum && f->size > 0) {
-                f->size = 0; /* follow each file once */
+                f->size = 0; /* mark the file as visited */
                 has = f->is_base || has_base_within(&sorted, f);
                 todo[n_todo] = f->from;
                 n_todo += !point_equal(f->from, p);

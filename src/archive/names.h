@@ -1,9 +1,11 @@
-/* The names of the files in an archive (docs/formats.md, "Archives"):
+/* Prints and parses the names of archive files (docs/formats.md, "Archives"). A
+ * name shows which part of the history the file covers, so we can plan most
+ * work without opening any file.
  *
  *   CLUSTER/FOLDER/changes-NUMBER-REVISION-SUM-REVISION-SUM-SINCE-UNTIL.gz
  *   CLUSTER/FOLDER/base-NUMBER-REVISION-SUM-UNTIL.gz
  *
- * Earlier releases wrote the old form, which has no checksums:
+ * Releases 0.4 and 0.5 wrote the old format, which has no checksums:
  *
  *   CLUSTER/MEMBER/changes-REVISION.gz
  *   CLUSTER/MEMBER/base-REVISION-UNTIL.gz */
@@ -15,25 +17,29 @@
 
 struct depot_listing;
 
-/* Maximum revision in an archive. It leaves enough higher numbers for the
- * writes after a restore. */
+/* The highest revision that we accept from an archive. The limit ensures that a
+ * restored cluster has plenty of revisions left for new writes. */
 #define ARCHIVE_REVISION_MAX (INT64_MAX / 4)
 
-#define ARCHIVE_FOLDERS_MAX 2 /* around a file: CLUSTER and FOLDER */
+/* A file lies at most two folders deep: CLUSTER/FOLDER/FILE. */
+#define ARCHIVE_FOLDERS_MAX 2
 
-/* What its name says about a file. Unknown times are 0. */
+/* What we know about a file from its name. Unknown times are 0. */
 struct archive_file {
-    const char *name; /* with its folders; borrowed from the listing */
+    const char *name; /* includes the folders; borrowed from the listing */
     int64_t size;     /* as in struct depot_entry */
+    /* The file is a full backup, rather than a list of changes. */
     bool is_base;
-    bool is_old;       /* the file has the old form */
-    bool is_cut;       /* `to` was moved to a point within the file */
-    uint64_t number;   /* counts the files that were written to the folder */
+    bool is_old; /* it has the format of releases 0.4 and 0.5 */
+    /* We use only the first part of the file, so `to` lies before its real
+     * end. */
+    bool is_cut;
+    uint64_t number;   /* sequence number within the folder */
     struct point from; /* the point before the first line */
-    struct point to;   /* the point after the last line; `from` for a base */
-    int64_t since;     /* no change in the file is older */
-    /* All changes before this second are in this file, or before it. For a
-     * base: everything in it was written by this second. */
+    struct point to; /* the point after the last line; a base has to == from */
+    int64_t since;   /* no change in the file is older */
+    /* Every change made before this time is in this file or an earlier one. For
+     * a base, it means that all of its data had been written by this time. */
     int64_t until;
 };
 
@@ -42,39 +48,44 @@ struct archive_files {
     size_t n;
 };
 
-/* Return the name of a new folder of `member`, as CLUSTER/FOLDER. The caller
- * owns it. */
+/* Build the name CLUSTER/FOLDER for a new folder that `member` creates at the
+ * time `second`. `chance` is a random number. The caller frees the result. */
 char *archive_folder_name(const char *cluster, uint64_t member, int64_t second,
                           uint32_t chance);
 
-/* Return the name of `f` in `folder`, owned by the caller. */
+/* Build the name under which `f` is stored in `folder`. The caller frees the
+ * result. */
 char *archive_file_name(const char *folder, const struct archive_file *f);
 
-/* Parse a name, which may begin with folders. Returns false if it is not that
- * of a base or of a file of changes. */
+/* Parse a file name, which may be preceded by folders. Returns false if it is
+ * neither a base nor a file of changes. */
 bool archive_file_parse(const char *name, struct archive_file *out);
 
-/* Return the time at which the folder CLUSTER/FOLDER was created, or 0 if its
- * name does not show that. */
+/* Extract the creation time from a folder's name, CLUSTER/FOLDER. Returns 0 if
+ * the name has no time in it. */
 int64_t archive_folder_second(const char *folder);
 
-/* Return the length of the folders in `name`, without the last "/". */
+/* Return the length of the directory part of `name`, without the last "/". */
 size_t archive_folder_len(const char *name);
 size_t archive_count_folders(const char *name);
 
-/* Return whether `name` is `top` or lies in it. All names lie in "". */
+/* Return whether `name` is the folder `top`, or lies somewhere below it. If
+ * `top` is "", every name matches. */
 bool archive_is_below(const char *name, const char *top);
 
-/* Return whether `name` is that of a cluster's folder, which is its id. */
+/* Return whether `name` looks like a cluster's id. Each cluster's folder is
+ * named after its id. */
 bool archive_is_cluster(struct bytes name);
 
-/* Find the bases and the files of changes in `l`, in its order. */
+/* Parse all names in the listing `l`, in order, and skip those that are not
+ * archive files. */
 void archive_files_parse(const struct depot_listing *l,
                          struct archive_files *out);
 void archive_files_release(struct archive_files *files);
 
-/* Return whether the names prove that files lead to `p` without a gap, from a
- * base or from POINT_OF_NOTHING. */
+/* Return whether we could restore the point `p`, judging by file names alone.
+ * For that, files must lead to `p` without a gap, starting from a base or from
+ * the empty store. */
 bool archive_files_have_base(const struct archive_files *files, struct point p);
 
 #endif /* SRC_ARCHIVE_NAMES_H */

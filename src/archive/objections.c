@@ -1,25 +1,29 @@
-/* A run can be the best one that we can read, and still not be what the user
- * wants: it may be forged (plain.c), or the real end of the archive may be in
- * hidden files (hidden.c). We then refuse, instead of answering with it. */
+/* Checks the run that a query has chosen, before we answer with it.
+ *
+ * The best run that we can read may still be the wrong one. It may be forged
+ * (plain.c), or the archive may continue in files that we cannot decrypt or
+ * list (hidden.c). In both cases we refuse the query. */
 
 #include "src/archive/reading.h"
 
-/* Return whether the query could be about the cluster of a hidden file, which
- * is not the cluster that would answer. A path that names one cluster also
- * lists its ancestors, but does not ask for them. */
+/* Return whether the user could have meant a different cluster than the one we
+ * chose. That is only possible if they gave the path of the whole archive, and
+ * the query is not tied to a running cluster. */
 static bool may_mean_other_cluster(const struct reading *r)
 {
     return r->all->catalog->is_whole && r->q->own.cluster == NULL;
 }
 
-/* Return whether the hidden file `f` shows that `run` is a trial, which must
- * yield to the cluster that it was restored from. */
+/* Return whether `run` is only a trial restore, judging by the unreadable file
+ * `f`. That is so if `f` shows that the original cluster went on past the
+ * restored revision, while nobody has written to `run`. */
 static bool shows_trial(const struct reading *r, const struct archive_file *f,
                         const struct run *run)
 {
     const struct head_parent *origin = run->origin;
 
-    /* Members that have served a restored state must not take it back. */
+    /* When members restore their own cluster, we never dismiss it as a trial.
+     * They may already have served its state, and must not go back on it. */
     if (r->q->is_member != NULL || origin == NULL) {
         return false;
     }
@@ -28,7 +32,8 @@ static bool shows_trial(const struct reading *r, const struct archive_file *f,
            run_is_unwritten(r->all, run);
 }
 
-/* Return whether the hidden file `f` may be newer than a state of `run`. */
+/* We can read `run` up to `revision` and the time `until`. Return whether the
+ * unreadable file `f` may hold something newer. */
 static bool may_be_newer(const struct reading *r, const struct archive_file *f,
                          const struct run *run, uint64_t revision,
                          int64_t until)
@@ -39,14 +44,15 @@ static bool may_be_newer(const struct reading *r, const struct archive_file *f,
     if (!may_mean_other_cluster(r)) {
         return false;
     }
-    /* Unless ours is a trial, another cluster is out of the question if it had
-     * ended before ours began, or before ours wrote its last base. */
+    /* `f` belongs to another cluster. We can ignore it if it is older than the
+     * start of our run or our last full backup, unless our run is only a trial
+     * restore. */
     return (f->until >= run->began && f->until >= run->last_base) ||
            shows_trial(r, f, run);
 }
 
-/* Return whether the query asks for a moment that the files have passed, so
- * that newer files would not change the answer. */
+/* Return whether the query asks for a moment that our files already cover.
+ * Newer files could not change the answer then. */
 static bool is_about_past(const struct reading *r, int64_t until)
 {
     const struct archive_moment *at = &r->q->at;

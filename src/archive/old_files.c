@@ -10,12 +10,14 @@
 
 #define FOR_EVER UINT64_MAX
 
-/* If a shared archive has more files, we do not look for leftovers in it. */
+/* We only look for abandoned clusters if the whole archive has at most this
+ * many files. */
 #define ALL_FILES_MAX 16384
 
-/* What the runs have decided about a file. A higher value prevails. */
+/* Whether to delete a file. Several runs can share a file, and if they
+ * disagree, the higher value wins. */
 enum verdict {
-    VERDICT_NONE, /* no run has the file, so it stays */
+    VERDICT_NONE, /* the file is not in any run, so we keep it */
     VERDICT_GOES,
     VERDICT_GOES_AS_LEFTOVER,
     VERDICT_STAYS,
@@ -26,23 +28,27 @@ struct ageing {
     const struct run *own; /* the run that this process writes */
     uint64_t keep_s;
     int64_t now;
-    uint8_t *verdicts; /* for each file of the catalog */
+    uint8_t *verdicts; /* one enum verdict per file in the catalog */
 };
 
-/* The part of a run between two bases. */
+/* The part of a run between two bases (full backups). We keep or delete it as a
+ * whole. */
 struct section {
     const struct run *run;
-    const struct run_file *end; /* the second base; NULL in the last section */
-    /* For each file of the run: whether a restore from the first base, or from
-     * `end`, can do without the file. NULL where there is no such base. */
+    const struct run_file *end; /* the closing base; NULL in the last section */
+    /* Both arrays have one flag per file in the run. A flag is set if the file
+     * comes before the section's opening or closing base, so that a restore
+     * from that base does not need it. An array is NULL if the section has no
+     * such base. */
     const bool *is_before_start;
     const bool *is_before_end;
 };
 
 /* --- sections --- */
 
-/* Return for how many seconds a file is to be kept. The old form has not
- * recorded this, so only its own cluster knows it. */
+/* Return how many seconds the file must be kept. Old-format files do not record
+ * this. We use our own setting if they belong to our cluster, and otherwise
+ * keep them for ever. */
 static uint64_t period_of(const struct ageing *a, const struct catalog_file *f)
 {
     const struct catalog_folder *in = f->folder;
@@ -57,7 +63,8 @@ static bool is_before_end(struct section s, size_t i)
     return s.end == NULL || s.is_before_end[i];
 }
 
-/* A file that has a base among its changes is in two sections. */
+/* Return whether file `i` belongs to the section. If a base was taken in the
+ * middle of a file, that file belongs to the sections on both sides. */
 static bool is_in_section(struct section s, size_t i)
 {
     if (s.is_before_start != NULL && s.is_before_start[i]) {
@@ -67,10 +74,14 @@ static bool is_in_section(struct section s, size_t i)
            s.run->files.items[i].f.from.revision < s.end->f.to.revision;
 }
 
-/* Mark the files that a restore from `base` does not need, in an array that the
- * caller owns. Usually the revisions show that. But a quiet store stays at one
- * revision, while its users may change. There we follow the names back from the
- * base, and compare times only among the files that end at its very point. */
+/* Find the files that come before `base`, so that a restore from it does not
+ * need them. Returns one flag per file in the run, and the caller frees the
+ * array.
+ *
+ * Usually we only have to compare revisions. But changes to users create no
+ * revision, so many files can have the same revision as the base. To order
+ * these, we follow the checksums in their names backwards from the base. We
+ * compare times only for files that end exactly where the base is. */
 static bool *find_files_before(const struct run *run,
                                const struct archive_file *base)
 {
@@ -109,7 +120,8 @@ static bool *find_files_before(const struct run *run,
     return is_before;
 }
 
-/* Return whether the end of the section makes any of its files needless. */
+/* Return whether the section has any file that we could do without, once we
+ * keep its closing base. */
 static bool has_needless_file(struct section s)
 {
     for (size_t i = 0; i < s.run->files.n; i++) {
@@ -120,12 +132,15 @@ static bool has_needless_file(struct section s)
     return false;
 }
 
-/* Return whether the periods of a section have passed. It has lasted at least
- * until `second`, which is 0 if unknown. */
+/* Return whether the section is old enough to be deleted. `second` is the time
+ * at which it ended, as far as the caller knows. If that is 0 for unknown, we
+ * keep the section. */
 static bool has_expired(const struct ageing *a, struct section s,
                         int64_t second)
 {
-    uint64_t period = RUN_SILENCE_S; /* a quiet copy shows itself by then */
+    /* Always wait this long, so that an idle copy of a machine has time to
+     * write a file. */
+    uint64_t period = RUN_SILENCE_S;
 
     if (second == 0) {
         return false;
@@ -137,7 +152,8 @@ static bool has_expired(const struct ageing *a, struct section s,
             continue;
         }
         period = max_u64(period, period_of(a, file->source));
-        /* A copy of a machine may have stayed in this section. */
+        /* A copy of a machine may have gone on writing in this section after it
+         * ended. If so, we count from its last file. */
         if (is_before_end(s, i) && file->f.until > second) {
             second = file->f.until;
         }
@@ -160,7 +176,9 @@ static void pass_verdict(const struct ageing *a, struct section s,
 
 /* --- our own runs, and those of our ancestors --- */
 
-/* Return whether a base is certainly on its run, and its header can be read. */
+/* Return whether we can count on this base when we delete the files before it.
+ * We must be sure that it belongs to the run, and be able to read its
+ * header. */
 static bool is_reliable(const struct ageing *a, const struct run_file *base)
 {
     struct vfs_file *file;
@@ -186,7 +204,8 @@ static bool has_reliable_base(const struct ageing *a, const struct run *run)
     return false;
 }
 
-/* Return a time until which the run has certainly lasted, or 0. */
+/* Return the last time at which the run is known to have been active, or 0 if
+ * unknown. */
 static int64_t end_of(const struct run *run)
 {
     return run->seen > run->began ? run->seen : run->began;
@@ -229,7 +248,7 @@ static bool is_of_lineage(const struct ageing *a, const struct run *run)
     return run_same_cluster(run, a->own) || run_descends(a->all, a->own, run);
 }
 
-/* --- leftovers --- */
+/* --- abandoned clusters --- */
 
 static bool is_leftover(const struct ageing *a, const struct run *run)
 {
@@ -241,8 +260,8 @@ static bool is_leftover(const struct ageing *a, const struct run *run)
     return run_precedes(a->all, end, a->own) || run_is_unwritten(a->all, end);
 }
 
-/* Return whether the whole cluster of `run` has expired. If we cannot see all
- * of its files, it may still be running. */
+/* Return whether all files in the run's cluster have expired. If we cannot see
+ * some of its files, the cluster may still be running, so we return false. */
 static bool has_cluster_expired(const struct ageing *a, const struct run *run)
 {
     const struct runs *all = a->all;
@@ -266,7 +285,8 @@ enum kin {
     KIN_DESCENDANT,
 };
 
-/* Return whether such a relative of `run` keeps its last file. */
+/* Return whether any ancestor or descendant of `run` will remain after this
+ * deletion. `kin` says in which direction to look. */
 static bool has_remaining(const struct ageing *a, const struct run *run,
                           enum kin kin)
 {
@@ -284,10 +304,11 @@ static bool has_remaining(const struct ageing *a, const struct run *run,
     return false;
 }
 
-/* Each head names only the parent of its cluster. If we deleted a cluster that
- * links us to a remaining one, that one would look like a stranger, which makes
- * a restore ambiguous, and which nobody may delete. So such a link keeps its
- * last file for as long as it is needed. */
+/* Keep the family tree of clusters connected. A file's header names only the
+ * direct parent of its cluster. If we deleted a cluster that lies between us
+ * and a remaining one, the remaining cluster would look unrelated. Restores
+ * would then be ambiguous, and nobody could delete it. So we keep the last file
+ * of each cluster in between. */
 static void keep_links(const struct ageing *a, bool has_leftover)
 {
     const struct runs *all = a->all;
@@ -308,7 +329,8 @@ static void keep_links(const struct ageing *a, bool has_leftover)
 
 /* --- all files --- */
 
-/* Return the file of changes that goes furthest in a folder, or NULL. */
+/* Find the newest file of changes in a folder, by revision and then by time.
+ * Returns NULL if there is none. */
 static const struct catalog_file *last_changes(const struct catalog_folder *in)
 {
     const struct catalog_file *last = NULL;
@@ -326,9 +348,10 @@ static const struct catalog_file *last_changes(const struct catalog_folder *in)
     return last;
 }
 
-/* Only files of changes have a head. A folder that keeps a base therefore keeps
- * one of them, or nobody would know when that base expires. The folder that we
- * write keeps one, too, because an empty folder is removed. */
+/* Keep the folder's last file of changes if we still need its header. Bases
+ * have no header, so without that file nobody would know when a remaining base
+ * expires. We also keep one file in the folder that we write to, because an
+ * empty folder would be removed. */
 static void keep_head(const struct ageing *a, const struct catalog_folder *in)
 {
     const uint8_t *verdicts =
@@ -350,7 +373,8 @@ static void keep_head(const struct ageing *a, const struct catalog_folder *in)
 static void judge_all(const struct ageing *a)
 {
     const struct runs *all = a->all;
-    /* Until the own run has a base, the others have the only states. */
+    /* Until our run has a full backup, a restore depends on the other runs, so
+     * we keep them all. */
     bool needs_others = all->n > 1 && !has_reliable_base(a, a->own);
     bool has_leftover = false;
 
@@ -380,8 +404,8 @@ static void add_name(struct depot_listing *l, char *name, int64_t size)
     l->items[l->n++] = (struct depot_entry){name, size};
 }
 
-/* List the files with a verdict, the oldest first. An interrupted deletion then
- * leaves no gaps. */
+/* List the files that got the given verdict. We put the oldest first, so that
+ * an interrupted deletion leaves no gap in the archive. */
 static void list_old_files(const struct ageing *a, enum verdict verdict,
                            struct depot_listing *out)
 {
@@ -410,7 +434,8 @@ static void list_old_files(const struct ageing *a, enum verdict verdict,
     xfree(is_left);
 }
 
-/* Return the last run of the named folder, or NULL if that is uncertain. */
+/* Find the run that this process is writing. Returns NULL if we cannot be sure,
+ * for example because a read has failed. */
 static const struct run *find_own(const struct runs *all)
 {
     const struct catalog *c = all->catalog;
@@ -427,9 +452,10 @@ static const struct run *find_own(const struct runs *all)
     return own;
 }
 
-/* We need all clusters to find leftovers. If we may not list them, or there are
- * too many files, we can still delete in our own lineage. A caller that has set
- * a limit itself gets ERR_TOO_LARGE, and decides whether to go on. */
+/* Open a catalog of the whole archive, which we need in order to find abandoned
+ * clusters. If we may not list it, or it has too many files, we fall back to
+ * our own cluster and its ancestors. But if the caller has set d->list_max, we
+ * return ERR_TOO_LARGE and let the caller decide. */
 static int open_catalog(struct depot *d, const char *folder,
                         struct catalog *out, struct errmsg *em)
 {

@@ -1,34 +1,37 @@
-/* Finds the files of an archive that have been kept for long enough.
+/* Decides which files of an archive have expired and may be deleted.
  *
- * The bases divide a run into sections, even if nothing has changed between two
- * of them. A section is deleted as a whole, once its end is older than the
- * period that each of its writers has recorded. That is at least RUN_SILENCE_S,
- * in which a quiet copy writes a file. A file that several runs share stays
- * until none of them needs it.
+ * The bases (full backups) divide a run into *sections*, even if nothing has
+ * changed between two bases. We delete a section as a whole, once its end is
+ * older than the --archive-for of every member that wrote to it. We always wait
+ * at least RUN_SILENCE_S, because an idle copy of a machine needs that long to
+ * show up with a new file. If several runs share a file, it stays until none of
+ * them needs it.
  *
- * A cluster deletes in its own runs, and in those of its ancestors. It also
- * deletes *leftovers*: other clusters of its family that had ended before it
- * began, or to which no client has written. These are abandoned attempts and
- * trials of a restore, and nobody else would ever delete them. A leftover goes
- * when all of its files have expired.
+ * A cluster deletes its own files, and the files of the clusters that it was
+ * restored from. It also deletes *leftovers*, which are abandoned or trial
+ * restores that nobody else would ever clean up. A related cluster counts as a
+ * leftover if it ended before ours began, or if no client ever wrote to it. We
+ * delete a leftover only when all of its files have expired.
  *
- * Nothing is deleted on the strength of a file that cannot be read. Such a base
- * ends no section, and a folder without a readable head is kept for ever. */
+ * We never rely on a file that we cannot read. An unreadable base does not end
+ * a section, and a folder whose headers we cannot read is kept for ever. */
 
 #ifndef SRC_ARCHIVE_OLD_FILES_H
 #define SRC_ARCHIVE_OLD_FILES_H
 
 #include "src/depot/depot.h"
 
-/* Each list is to be deleted in its order, up to the first error. */
+/* The files to delete. Go through each list in order and stop at the first
+ * error, so that no gap appears in the archive. */
 struct old_files {
-    struct depot_listing own; /* of our cluster and its ancestors */
+    struct depot_listing own; /* from our cluster and its ancestors */
     struct depot_listing leftovers;
 };
 
-/* List the files that the process which writes `folder` may delete at the time
- * `now`. `folder` is CLUSTER/FOLDER, and `keep_s` is the period of this
- * process, or 0 for ever. Release *out in any case. */
+/* List the files that we may delete at the time `now`. `folder` is the
+ * CLUSTER/FOLDER that this process writes to. `keep_s` is its --archive-for, or
+ * 0 to keep files for ever. The caller must release *out even after an
+ * error. */
 MUST_CHECK int archive_old_files(struct depot *d, const char *folder,
                                  uint64_t keep_s, int64_t now,
                                  struct old_files *out, struct errmsg *em);

@@ -1,4 +1,5 @@
-/* Merges entries at the end of the listing while its pages arrive. */
+/* Builds a compressed listing of an archive (see outline.h). We merge entries
+ * while the names arrive, so the full listing is never in memory. */
 
 #include "src/archive/outline.h"
 
@@ -6,20 +7,24 @@
 #include "src/archive/names.h"
 #include "src/base/alloc.h"
 
-#define PLAIN_FILES 4096 /* nothing is merged in a shorter listing */
-#define BLOCK_FILES 1000 /* maximum number of files for one entry */
-#define TAIL_FILES  16   /* files that stay at the end of a chain */
+/* We only start merging once the listing has this many entries. */
+#define PLAIN_FILES 4096
+#define BLOCK_FILES                                                            \
+    1000 /* We merge at most this many files into one entry.                   \
+          */
+/* We leave this many files unmerged at the end of each series. */
+#define TAIL_FILES 16
 
 struct outline {
     struct outline_exempt exempt;
     struct depot_listing *out;
     size_t n_files;
-    bool is_in_chain; /* the last entry can be continued */
-    struct point end; /* the point after that entry */
-    size_t block;     /* first entry of the chain that may still be merged */
+    bool is_in_chain; /* the next file may continue the last entry */
+    struct point end; /* the point at which the last entry ends */
+    size_t block;     /* index of the first entry that we may still merge */
 };
 
-/* Replace the entries [lo, hi) of a chain with one. */
+/* Merge the entries [lo, hi), which continue each other, into one entry. */
 static void merge(struct depot_listing *l, size_t lo, size_t hi)
 {
     struct archive_file whole;
@@ -78,9 +83,9 @@ static bool continues_chain(const struct outline *o,
            memcmp(f->name, previous, len) == 0;
 }
 
-/* We cannot follow the chains of a folder whose key we lack, and only its
- * newest file is of interest. If the last entry is in the same folder as
- * `name`, let it stand for the newer one of the two, and return true. */
+/* If we lack a folder's key, we cannot tell how its files connect, and we only
+ * need the newest one. So if the last entry is in the same folder as `name`, we
+ * keep whichever of the two is newer, and return true. */
 static bool absorb_keyless(struct depot_listing *l, const char *name)
 {
     struct depot_entry *last = l->n == 0 ? NULL : &l->items[l->n - 1];
@@ -114,7 +119,7 @@ static int add_file(void *ctx, const char *name, int64_t size,
     }
     if (!is_link || !continues_chain(o, &f)) {
         end_block(o);
-        o->block = o->out->n + 1; /* the first file of a chain stays */
+        o->block = o->out->n + 1; /* never merge the first file of a series */
     } else if (o->out->n == o->block + BLOCK_FILES + TAIL_FILES) {
         end_block(o);
     }

@@ -1,10 +1,12 @@
-/* Anybody who can write to an archive can add plain files, with any content and
- * any name. So if the user has given a key, we never choose by ourselves a run
- * that ends with a plain file. The user has to name its folder.
+/* Protects an encrypted archive against forged files.
  *
- * Earlier plain files are normal, because the key may have been introduced
- * later. An encrypted file that continues them has the checksum of their
- * changes. */
+ * Anybody who can write to an archive can add unencrypted (*plain*) files, with
+ * any name and content. So if the user has given a key, we never pick a run
+ * that ends with a plain file. The user has to ask for it by naming its folder.
+ *
+ * Plain files earlier in a run are normal, because the key may have been
+ * introduced later. The encrypted file that follows them carries the checksum
+ * of their changes. */
 
 #include "src/archive/runs.h"
 
@@ -20,8 +22,9 @@ static bool goes_further(const struct run_file *file,
     return file->f.until >= than->f.until;
 }
 
-/* Return the plain file of the run that goes furthest, or NULL. If several
- * members got equally far, we prefer the one that the user has named. */
+/* Find the newest unencrypted file in the run, or return NULL if there is none.
+ * If several members got equally far, we prefer the file that the user has
+ * named. */
 static const struct run_file *last_plain_file(const struct run *run)
 {
     const struct run_file *last = NULL;
@@ -37,8 +40,8 @@ static const struct run_file *last_plain_file(const struct run *run)
     return last;
 }
 
-/* Return whether a holder of our key has written the file. Its name does not
- * prove that, so we open it, which checks its label. */
+/* Return whether the file was written by someone who has our key. Anybody can
+ * fake the name, so we open the file, which verifies the MAC at its start. */
 static bool is_authentic(const struct catalog *c, const struct run_file *file)
 {
     struct vfs_file *content;

@@ -1,5 +1,8 @@
-/* Applies changes, and checks by each key's version that none is missing.
- * Leases have no lines of their own, so they come and go with their keys. */
+/* Applies lines from an archive to a store (see playback.h).
+ *
+ * Each write raises a key's version by one, which lets us notice a missing
+ * change. The archive has no lines for leases, so we create a lease when a key
+ * first uses it, and revoke it when its last key is gone. */
 
 #include "src/archive/playback.h"
 
@@ -19,7 +22,7 @@ void playback_begin(struct playback *r, struct kvstore *store)
 
 /* --- applying archived changes to a store --- */
 
-/* Create the lease of a pair, if there is none. */
+/* If the key has a lease, make sure that this lease exists in the store. */
 static void ensure_lease(struct kvstore *s, const struct kv_pair *pair)
 {
     int64_t id = pair->numbers.lease;
@@ -27,8 +30,8 @@ static void ensure_lease(struct kvstore *s, const struct kv_pair *pair)
     uint64_t ttl;
     bool is_there = id != 0 && kvstore_lease_ttl(s, id, &ttl);
 
-    if (is_there && ttl != want &&
-        !kvstore_lease_has_many(s, id, 0)) { /* change an unused lease's TTL */
+    /* If the lease has the wrong TTL and no keys, we create it again. */
+    if (is_there && ttl != want && !kvstore_lease_has_many(s, id, 0)) {
         (void)kvstore_revoke(s, id);
         is_there = false;
     }
@@ -37,8 +40,8 @@ static void ensure_lease(struct kvstore *s, const struct kv_pair *pair)
     }
 }
 
-/* Return whether the version of the key is one higher than before. If not, a
- * change is missing. */
+/* Return whether `c` is the next change to its key, judging by the key's
+ * version. If it is not, we have missed a change. */
 static bool is_next(const struct playback *r, const struct kv_change *c)
 {
     const struct kv_numbers *n = &c->pair.numbers;
@@ -72,7 +75,9 @@ static bool apply_change(struct playback *r, const struct line *l)
     c.has_before = exists;
     if (c.is_deletion ? !c.has_before && !r->is_partial
                       : c.has_before && c.before.numbers.mod == l->revision) {
-        return true; /* after a crash, the old form may have a change twice */
+        /* We have applied this change already. After a crash, an old-format
+         * file can repeat changes. */
+        return true;
     }
     c.pair.numbers.mod = l->revision;
     if (!is_next(r, &c)) {
@@ -94,7 +99,7 @@ static bool apply_change(struct playback *r, const struct line *l)
     return true;
 }
 
-/* Apply the changes of a revision that has several. */
+/* Apply the changes that we have collected for the current revision. */
 static bool apply_pending(struct playback *r)
 {
     struct bytes lines = buf_bytes(&r->pending);
@@ -137,7 +142,7 @@ struct lease_survey {
     int64_t *unused; /* ids of leases without a key */
     size_t n;
     size_t cap;
-    bool has_lost_ttl; /* among the others */
+    bool has_lost_ttl; /* a lease that still has keys has LOST_TTL */
 };
 
 static int survey_lease(void *arg, int64_t id, uint64_t ttl)

@@ -1,4 +1,5 @@
-/* Applying archived changes to a store. */
+/* Applies lines from an archive to a store, and notices if a change is missing.
+ * The replayer (replayer.h) decides which lines to apply. */
 
 #ifndef SRC_ARCHIVE_PLAYBACK_H
 #define SRC_ARCHIVE_PLAYBACK_H
@@ -6,35 +7,40 @@
 #include "src/archive/record.h"
 #include "src/base/buf.h"
 
-/* TTL in seconds of a lease whose real TTL the archive lacks. */
+/* If the archive does not record a lease's TTL, we give it this many
+ * seconds. */
 #define LOST_TTL 600
 
-/* Receives a change before it is applied. `c` and `l` are borrowed. */
+/* Called for each change, just before it is applied. `c` and `l` are only valid
+ * during the call. */
 typedef void playback_cb(void *arg, const struct kv_change *c,
                          const struct line *l);
 
 struct playback {
     struct kvstore *store; /* borrowed */
-    /* Reading began without a base, so older keys are missing. */
+    /* We started without a full backup, so the store lacks the older keys. */
     bool is_partial;
-    bool has_guessed; /* a lease got LOST_TTL */
-    playback_cb *cb;  /* NULL if changes are not needed */
+    bool has_guessed; /* we had to give some lease LOST_TTL */
+    playback_cb *cb;  /* may be NULL */
     void *arg;
-    struct buf pending; /* lines of a revision that is not complete yet */
+    struct buf pending; /* lines that wait for the rest of their revision */
     size_t n;
 };
 
-/* Begin to apply changes to `store`, which has the state before them. */
+/* Start applying changes to `store`. It must hold the state just before the
+ * first change. */
 void playback_begin(struct playback *r, struct kvstore *store);
 
-/* Apply a line of an archive. The changes of a revision are applied together,
- * after its last line. A LINE_BEGIN drops an incomplete revision. Returns false
- * if an earlier change is missing. */
+/* Apply one line. If a revision has several changes, we collect them and apply
+ * them together after the last one. A LINE_BEGIN discards any that we have
+ * collected. Returns false if the line shows that an earlier change is missing,
+ * or if its users are invalid. */
 bool playback_line(struct playback *r, const struct line *l);
 
-/* Complete the state in the store: remove leases without a key, and records of
- * deleted keys. An incomplete last revision is not applied. Returns whether a
- * remaining lease may have LOST_TTL in place of its own. */
+/* Clean up after the last line, by removing leases that have no keys and the
+ * records of deleted keys. If the last revision is incomplete, we discard it.
+ * Returns true if a remaining lease may have got LOST_TTL instead of its real
+ * TTL. */
 bool playback_end(struct playback *r);
 
 #endif /* SRC_ARCHIVE_PLAYBACK_H */

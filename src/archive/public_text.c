@@ -1,11 +1,12 @@
-/* Finds the names by their form, because messages quote them in many ways. */
+/* Hides the checksums in a message (see public_text.h). Messages quote file
+ * names in many ways, so we search for the pattern of a name itself. */
 
 #include "src/archive/public_text.h"
 
 #include "src/base/common.h"
 
-/* Skip a decimal number and the dash after it. Returns NULL if `at` is NULL or
- * has something else. */
+/* Skip a decimal number and the dash after it. Returns NULL if `at` is NULL, or
+ * does not point to such a number. */
 static char *skip_number(char *at)
 {
     size_t len = at == NULL ? 0 : strspn(at, "0123456789");
@@ -13,8 +14,8 @@ static char *skip_number(char *at)
     return len > 0 && at[len] == '-' ? at + len + 1 : NULL;
 }
 
-/* Hide the sum in the "REVISION-SUM" at `at`. Returns where the next field of
- * the name begins, or NULL if there is none. */
+/* `at` points to "REVISION-SUM" in a file name. Replace the SUM with "*".
+ * Returns the start of the next field in the name, or NULL if there is none. */
 static char *hide_point(char *at)
 {
     char *sum = skip_number(at);
@@ -28,8 +29,8 @@ static char *hide_point(char *at)
     return sum[1] == '-' ? sum + 2 : NULL;
 }
 
-/* Hide the sums in all names that consist of `start`, a number, and then
- * `n_points` points. */
+/* Hide the checksums in every file name that begins with `start`. Such a name
+ * continues with a number, and then with `n_points` pairs of REVISION-SUM. */
 static void hide_in_names(char *text, const char *start, unsigned n_points)
 {
     for (char *name = text; (name = strstr(name, start)) != NULL; name++) {

@@ -1,16 +1,17 @@
-/* Makes a message about an archive fit for pages that need no login.
+/* Removes checksums from error messages, so that we can show them without a
+ * login.
  *
- * The names of an archive's files contain checksums of the history (names.h).
- * Whoever knows the checksums before and after a write can test guesses of the
- * written value. Errors name such files, and /status and /readyz repeat errors.
- */
+ * The names of archive files contain checksums of the history (names.h).
+ * Someone who knows the checksums before and after a write can test guesses of
+ * the written value. Error messages include these names, and /status and
+ * /readyz show them to anyone. */
 
 #ifndef SRC_ARCHIVE_PUBLIC_TEXT_H
 #define SRC_ARCHIVE_PUBLIC_TEXT_H
 
-/* Replace each checksum in the file names within `text` by "*", in place. The
- * result is a pattern that a shell still expands to the same file. This also
- * works for a name whose end was cut off. */
+/* Find the names of archive files in `text`, and replace each checksum in them
+ * with "*", in place. A shell still expands the result to the same file. This
+ * also works if the end of a name was cut off. */
 void archive_hide_sums(char *text);
 
 #endif /* SRC_ARCHIVE_PUBLIC_TEXT_H */

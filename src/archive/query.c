@@ -1,9 +1,10 @@
-/* Answers a query in four steps:
+/* Answers a query (see query.h) in four steps:
  *
- * 1. List the files (catalog.h), and find their runs (runs.h).
- * 2. Select the runs that claim the moment (choice.h).
- * 3. For the last state, take the run that all others precede. For another
- *    moment, all these runs must have the same state. Otherwise refuse.
+ * 1. List the files (catalog.h), and sort them into runs (runs.h).
+ * 2. Select the runs that cover the requested moment (choice.h).
+ * 3. If several do, decide between them. For the last state, we take the run
+ *    that comes after all the others. For any other moment, they must all give
+ *    the same state. If neither works, we refuse.
  * 4. Replay that run (replayer.h). */
 
 #include "src/archive/query.h"
@@ -17,8 +18,8 @@
 
 /* --- describing the state that was read --- */
 
-/* Record the changes of the run's history after `revision` as left out, unless
- * others are. */
+/* If the history of `run` goes on after `revision`, describe those newer
+ * changes in r->out->later. Does nothing if that field is already filled. */
 static void leave_out(const struct reading *r, const struct run *run,
                       uint64_t revision)
 {
@@ -89,7 +90,8 @@ static void note_damage(const struct reading *r)
     }
 }
 
-/* Report all that may be newer than the last state that was read. */
+/* We have read the last state that we could. Warn the user about anything in
+ * the archive that may be newer. */
 static void note_newer(const struct reading *r)
 {
     const struct run_set *selected = &r->choice.selected;
@@ -144,7 +146,8 @@ static void add_notes(const struct reading *r)
     }
 }
 
-/* Return a path that gives the same state again, by its time or revision. */
+/* Return a path with which the user can read the same state again, by giving
+ * its time or revision. */
 static char *path_of_state(const struct reading *r)
 {
     const struct run *run = r->replay.run;
@@ -185,7 +188,7 @@ static void take_state(struct reading *r)
     add_notes(r);
 }
 
-/* --- replaying the runs that claim the moment --- */
+/* --- replaying the runs that cover the requested moment --- */
 
 static void prepare_replay(struct reading *r, const struct run *run)
 {
@@ -198,9 +201,10 @@ static void prepare_replay(struct reading *r, const struct run *run)
                                   .notes = &r->out->notes};
 }
 
-/* Return whether the requested time falls among changes whose first copy we
- * could not read. Another file may have given us the same changes. But if a
- * machine was set back and repeated them, that file has other times. */
+/* Return whether an I/O error makes the answer for a requested time unreliable.
+ * We may have got the unreadable file's changes from another file. But if a
+ * machine was set back and made the same changes again, that other file has
+ * different timestamps. */
 static bool has_unread_times(const struct replayer *p)
 {
     return p->at.second != 0 && p->chain.unread_to != 0 &&
@@ -259,7 +263,9 @@ static int refuse_claims(struct reading *r, struct errmsg *em)
     return reading_refuse_choice(r, &r->choice.claims, em);
 }
 
-/* Read a moment for which all runs that claim it must have the same point. */
+/* Replay every run that covers the requested moment. If they all arrive at the
+ * same point, that is our answer. Otherwise we refuse, and let the user
+ * choose. */
 static int read_agreed(struct reading *r, struct errmsg *em)
 {
     const struct run_set *claims = &r->choice.claims;
@@ -284,9 +290,10 @@ static bool is_not_after(void *revision, const struct kv_pair *pair)
     return pair->numbers.mod <= *(const uint64_t *)revision;
 }
 
-/* Return whether the replayed run may be a trial that hides another cluster.
- * Where files are missing, only a key that a client has written rules this
- * out. */
+/* Return whether the run that we replayed may be just a trial restore, so that
+ * the user may want the original cluster instead. We get here unsure if some of
+ * the run's files are missing. If the store has a key that was written after
+ * the restore, we know that it is not a trial. */
 static bool may_be_trial(const struct reading *r)
 {
     const struct run *run = r->replay.run;
@@ -307,8 +314,9 @@ static bool may_be_trial(const struct reading *r)
                          is_not_after, &restored);
 }
 
-/* Return whether the last state of `run` is in the past of `later`. Otherwise
- * it has changes that a restore has left out on purpose. */
+/* Return whether `later` builds on the last state of `run`. It does not if it
+ * was restored from an earlier state, which dropped the last changes on
+ * purpose. */
 static bool leads_to(const struct run *run, const struct run *later)
 {
     if (run_same_cluster(run, later)) {
@@ -319,7 +327,8 @@ static bool leads_to(const struct run *run, const struct run *later)
            run->tip.revision <= later->origin->point.revision;
 }
 
-/* Read the latest run. If it has no base, fall back to the one before it. */
+/* Read the newest run. If it has no full backup to start from, fall back to the
+ * run before it. */
 static int read_latest(struct reading *r, struct errmsg *em)
 {
     struct run_set *claims = &r->choice.claims;
@@ -353,7 +362,8 @@ static int read_changes(struct reading *r, struct errmsg *em)
     if (run == NULL) {
         return refuse_claims(r, em);
     }
-    /* We cannot take changes back, so this check precedes the replay. */
+    /* We must check the run before we replay it, because we cannot take back
+     * changes that we have passed to the callback. */
     int rc = reading_check_run(r, run, run->tip.revision, run->until, em);
 
     if (rc < 0) {
@@ -364,8 +374,9 @@ static int read_changes(struct reading *r, struct errmsg *em)
     return rc < 0 ? rc : conclude(r, replayer_result(&r->replay), em);
 }
 
-/* Return whether the runs that claim a revision follow each other in one
- * cluster. Only lost steps lie between them, so they have the same keys. */
+/* Several runs can cover the same revision if a gap between them holds only
+ * changes to users. Return whether that is the case here. The runs then have
+ * the same keys, so we can take the newest. */
 static bool differ_in_steps(const struct reading *r)
 {
     const struct run_set *claims = &r->choice.claims;
@@ -378,7 +389,7 @@ static bool differ_in_steps(const struct reading *r)
     return r->q->at.second == 0 && runs_latest(r->all, claims) != NULL;
 }
 
-/* Refuse a query for which no run, or no single family, is selected. */
+/* Refuse the query if no run matches it, or if unrelated clusters do. */
 static int check_selection(const struct reading *r, struct errmsg *em)
 {
     const struct archive_query *q = r->q;
@@ -416,7 +427,8 @@ static int read_claims(struct reading *r, struct errmsg *em)
 
 /* --- errors of the depot --- */
 
-/* Fail if the runs may be wrong because a read has failed. */
+/* If a read failed while we were sorting the files into runs, the runs may be
+ * wrong. Return the read error in that case. */
 static int check_runs(const struct runs *all, struct errmsg *em)
 {
     const struct catalog *c = all->catalog;
@@ -424,8 +436,9 @@ static int check_runs(const struct runs *all, struct errmsg *em)
     return c->rc < 0 || (c->is_unsure && all->n > 1) ? catalog_error(c, em) : 0;
 }
 
-/* Fail if the result lacks something that a skipped file may have. `n_skipped`
- * is the number of files that were skipped before the replay. */
+/* If the replay came out incomplete, check whether a failed read or a deleted
+ * file may be the cause, and return that error. `n_skipped` is the number of
+ * reads that had already failed before the replay. */
 static int check_replay(const struct reading *r, size_t n_skipped,
                         struct errmsg *em)
 {
@@ -470,8 +483,9 @@ static int answer(struct reading *r, struct errmsg *em)
     return rc;
 }
 
-/* List and read the archive once. Sets *is_stale if a file has disappeared
- * meanwhile, and q->cb has not been called. */
+/* Make one attempt to list and read the archive. Sets *is_stale if the caller
+ * should try again, because a file was deleted after we listed it. We never ask
+ * for that once q->cb has received a change. */
 static int read_once(const struct archive_query *q, struct archive_state *out,
                      bool *is_stale, struct errmsg *em)
 {
@@ -498,7 +512,9 @@ int archive_read(const struct archive_query *q, struct archive_state *out,
     bool is_stale;
     int rc = read_once(q, out, &is_stale, em);
 
-    if (is_stale) { /* a member has joined the file with others */
+    /* Members merge small files and then delete them. A fresh listing will show
+     * us the merged file. */
+    if (is_stale) {
         archive_state_release(out);
         rc = read_once(q, out, &is_stale, em);
     }

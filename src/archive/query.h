@@ -1,8 +1,10 @@
-/* Reads an archive (docs/formats.md, "Archives") without a node: the state at a
- * moment, and the changes up to it.
+/* The main entry point for reading an archive (docs/formats.md, "Archives"). A
+ * query rebuilds the state at a given time or revision, and can also list the
+ * changes that led to it. No running node is needed.
  *
- * An archive may have several clusters and runs (runs.h). If a
- * request matches several, the result only lists them. */
+ * An archive may hold several clusters and runs (runs.h). If more than one
+ * matches the query, we do not guess. We fail, and list them for the user to
+ * choose from. */
 
 #ifndef SRC_ARCHIVE_QUERY_H
 #define SRC_ARCHIVE_QUERY_H
@@ -10,8 +12,9 @@
 #include "src/archive/runs.h"
 #include "src/os/time_text.h"
 
-/* A moment: the beginning of `second`, counted from 1970. If that is 0, the
- * state after `revision`. If both are 0, the last state. */
+/* The time or revision that a query asks for. If `second` is set, it means the
+ * start of that second, counted from 1970. Otherwise it means the state after
+ * `revision`. If both are 0, it means the last state in the archive. */
 struct archive_moment {
     int64_t second;
     uint64_t revision;
@@ -22,15 +25,17 @@ static inline bool moment_is_last(const struct archive_moment *m)
     return m->second == 0 && m->revision == 0;
 }
 
-/* Receives a change, which is valid only during the call. `second` is the time
- * of the change, or 0 if unknown. `by` is its author, or empty if unknown. */
+/* Called for each change. `c` is only valid during the call. `second` is the
+ * time of the change, or 0 if unknown. `by` says who made it, and is empty if
+ * unknown. */
 typedef void archive_change_cb(void *arg, const struct kv_change *c,
                                int64_t second, struct bytes by);
 
-/* A running cluster, whose history is to be read. */
+/* Ties a query to a running cluster, so that we read only its history. */
 struct archive_own {
-    const char *cluster; /* its id, or the beginning of it; NULL: any history */
-    struct point point;  /* reading ends here, unless the sum is 0 */
+    /* The cluster's id, or a prefix of it. NULL accepts any cluster. */
+    const char *cluster;
+    struct point point; /* stop reading here; ignored if point.sum is 0 */
 };
 
 struct archive_query {
@@ -39,70 +44,80 @@ struct archive_query {
     const struct age_keys *keys; /* --archive-key, or NULL */
     const char *dir;             /* as for catalog_open */
     struct archive_moment at;
-    /* `cb` receives the changes from `since` up to `at`. If the cluster was
-     * restored from an earlier one, these include the changes of the earlier
-     * one. */
+    /* To list changes, set `cb`. It is called for each change from `since` up
+     * to `at`. If the cluster was restored from an older one, we include the
+     * older cluster's changes. */
     struct archive_moment since;
     archive_change_cb *cb; /* NULL if changes are not needed */
-    /* Leave out changes that were lost when the cluster was restored. */
+    /* If the cluster was restored to an earlier state, leave out the changes
+     * that the restore threw away. */
     bool skips_lost;
-    bool refuses_lost; /* fail if the state at `since` had lost changes */
-    bool needs_times;  /* fail if a change without a time may precede `since` */
+    /* Fail if the state at `since` included changes that a restore threw
+     * away. */
+    bool refuses_lost;
+    /* Fail if a change has no timestamp, and we cannot tell whether it was made
+     * before `since`. */
+    bool needs_times;
     void *arg;
     struct archive_own own;
-    /* For --if-empty restore, and otherwise NULL. A cluster only counts if this
-     * returns true for the peer URLs of one of its members. A trial then counts
-     * like any other cluster, and a refusal need not have choices. */
+    /* Set only for --if-empty restore, where members look for their own
+     * cluster. We then consider a cluster only if this returns true for the
+     * peer URLs of one of its members. We also accept a restored cluster that
+     * nobody has written to, and may leave out the suggestions when we
+     * refuse. */
     bool (*is_member)(const void *members, const char *urls);
     const void *members;
-    int64_t now;           /* the current time for run_last_second, or 0 */
-    struct time_zone zone; /* for the times in messages */
+    int64_t now;           /* the current time, or 0; see run_last_second */
+    struct time_zone zone; /* time zone to use in messages */
 };
 
-/* A suggestion for a new request, after archive_read could not read the
- * requested state. */
+/* When archive_read refuses a query, it suggests other queries that may work.
+ * This is one such suggestion. */
 struct archive_choice {
     char *dir;                /* archive_query.dir to use instead; owned */
     struct archive_moment at; /* archive_query.at to use instead */
     char *text;               /* description for the user; owned */
-    char *refusal;            /* why it was tried in vain, or NULL; owned */
+    /* Set if we tried this suggestion and it failed too. Holds the error
+     * message; owned. */
+    char *refusal;
 };
 
-/* Changes in the archive that are later than a state, and not part of it: the
- * rest of its history, what was lost at the restore of its cluster, or the
- * changes of a cluster that replaced it. */
+/* Describes newer changes that are in the archive, but not in the state that we
+ * read. They may simply come later in the same history. They may also have been
+ * thrown away by a restore, or belong to a cluster that replaced this one. */
 struct archive_later {
     uint64_t n_revisions; /* 0 if there are none */
-    uint64_t revision;    /* the last one */
-    int64_t second;       /* all were made by this time; 0 if unknown */
+    uint64_t revision;    /* the last of these revisions */
+    int64_t second;       /* all of them were made by this time; 0 if unknown */
     char *dir;            /* path to restore them from; owned */
 };
 
 struct archive_state {
     struct kvstore *store; /* owned; freed by archive_state_release */
     uint64_t revision;
-    uint64_t sum;    /* checksum of the point; 0 in the old form */
+    uint64_t sum;    /* checksum of the history; 0 in the old format */
     int64_t second;  /* time of the last write; 0 if unknown */
-    int64_t until;   /* the state was current until then; 0 if unknown */
-    char *folder;    /* folder that was read last, owned */
+    int64_t until;   /* nothing changed until this time; 0 if unknown */
+    char *folder;    /* the folder that we read last; owned */
     bool is_damaged; /* the newest changes cannot be read */
-    /* `store` lacks keys, because there was no base. Always false if
-     * archive_query.cb is NULL. */
+    /* `store` lacks some keys, because we found no full backup to start from.
+     * This can only happen when the query lists changes. */
     bool is_partial;
-    /* The archive does not have the point of archive_query.own yet. Also set
-     * after an error. */
+    /* The running cluster is ahead of the archive, which does not contain
+     * archive_query.own.point yet. This can be set even if the query fails. */
     bool is_behind;
-    /* Valid during a call of archive_query.cb: the change is a deletion by the
-     * end of a lease. */
+    /* Only valid inside archive_query.cb. True if the current change deletes a
+     * key because its lease has ended. */
     bool is_expired;
-    /* Set instead for each deletion of a leased key in the old form, which does
-     * not record the cause. */
+    /* The old format does not record why a key was deleted. So for those files
+     * we set this flag instead of is_expired, whenever the deleted key had a
+     * lease. */
     bool may_be_expired;
-    /* Last revision whose changes archive_query.cb should have received, and
-     * that the archive lacks; or 0. */
+    /* If the archive lacks some of the changes that the query asked for, this
+     * is the last missing revision. Otherwise it is 0. */
     uint64_t missing;
     struct archive_later later;
-    uint64_t bytes; /* size of all runs that were found */
+    uint64_t bytes; /* total size of the files in all runs */
 
     char *dir; /* path to restore this state from; owned */
     char cluster[CLUSTER_ID_TEXT_SIZE]; /* id of the cluster, or empty */
@@ -111,59 +126,64 @@ struct archive_state {
      * a newline. */
     struct buf notes;
 
-    /* After ERR_NOT_FOUND: requests that the user can make instead. */
+    /* After ERR_NOT_FOUND, these are other queries that the user can try. */
     struct archive_choice *choices;
     size_t n_choices;
-    /* The cause is a run that ends with a plain file. The first choice names
-     * that run. */
+    /* We refused because the run ends with an unencrypted file, which may be
+     * forged. The first entry in `choices` selects that run anyway. */
     bool is_plain;
-    bool is_uncertain; /* the cause is a change with an uncertain time */
+    /* We refused because we cannot tell whether some changes were made before
+     * or after the requested time. */
+    bool is_uncertain;
 };
 
-/* Return whether the path or URL `dir` has an archive. Also returns true
- * without permission to read it. */
+/* Return whether there is an archive at the path or URL `dir`. If we lack the
+ * permission or the key to look, we assume that there is. */
 bool archive_exists(struct vfs *fs, const char *dir);
 
-/* Restore the data of the time or revision q->at. *out must be released in any
- * case.
+/* Rebuild the state at the time or revision q->at. The caller must release *out
+ * even after an error. `em` explains each of these errors:
  *
  *   ERR_NOT_FOUND  there is no archive, it lacks this time or revision, several
- *                  runs match the request, or the run may be forged (plain.c);
- *                  `em` has the reason
- *   ERR_CHANGED    files have disappeared that the last state or q->cb needs
- *   ERR_DAMAGED, or an error of the depot */
+ *                  runs match the query, or the run may be forged (plain.c)
+ *   ERR_CHANGED    files that we needed were deleted while we were reading
+ *   ERR_DAMAGED    the files contradict each other
+ *
+ * I/O errors from the depot are returned too. */
 MUST_CHECK int archive_read(const struct archive_query *q,
                             struct archive_state *out, struct errmsg *em);
 void archive_state_release(struct archive_state *s);
 
-/* Try the first choices in `s`, the result of a refused query without a
- * callback. One that is refused, too, is followed by what that refusal
- * suggests. Frees s->store. */
+/* Test the suggestions that a refused query has left in `s`, up to a limit. If
+ * one fails too, we record why, and insert any further suggestions after it.
+ * The query must have no callback. Frees s->store. */
 void archive_try_choices(const struct archive_query *refused,
                          struct archive_state *s);
 
-/* Like archive_read, but read the last state of `history`, a part of `all`. */
+/* Like archive_read, for a caller that has already found the runs in `all`.
+ * Reads the last state of the runs in `history`. */
 MUST_CHECK int archive_read_history(const struct archive_query *q,
                                     const struct runs *all,
                                     const struct run_set *history,
                                     struct archive_state *out,
                                     struct errmsg *em);
 
-/* The last state that archive_read would restore. */
+/* Describes the last state in an archive, which archive_read would restore. */
 struct archive_plan {
     char cluster[CLUSTER_ID_TEXT_SIZE];
-    int64_t founded; /* earliest time of the cluster in the archive, or 0 */
+    int64_t founded; /* when the cluster first appears in the archive, or 0 */
     struct point last;
-    int64_t until; /* the state was current until then; 0 if unknown */
+    int64_t until; /* nothing changed until this time; 0 if unknown */
 };
 
-/* Choose the run for the last state as archive_read does, but do not replay it.
- * Errors are those of archive_read. ERR_NOT_FOUND also stands for a state that
- * would lack the last changes. */
+/* Work out which state archive_read would restore as the last one, without
+ * replaying any changes. Returns the same errors as archive_read. It also
+ * returns ERR_NOT_FOUND if the newest changes are missing or damaged. */
 MUST_CHECK int archive_plan(const struct archive_query *q,
                             struct archive_plan *out, struct errmsg *em);
 
-/* Like archive_plan, in an open depot. q->dir is only used in messages. */
+/* Like archive_plan, but use a depot that is already open. q->dir is only used
+ * in messages. */
 MUST_CHECK int archive_plan_in(struct depot *d, const struct archive_query *q,
                                struct archive_plan *out, struct errmsg *em);
 

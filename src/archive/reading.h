@@ -1,10 +1,9 @@
-/* One call of archive_read. These files share it:
+/* The state of one call to archive_read, which these files share:
  *
- *   query.c        replays the runs that claim the moment
+ *   query.c        replays the runs that cover the requested moment
  *   change_list.c  passes the changes to archive_query.cb
- *   objections.c   reasons not to answer with the run that was chosen
- *   refusals.c     errors that list what can be read instead
- */
+ *   objections.c   checks that it is safe to answer with the chosen run
+ *   refusals.c     builds errors that suggest what to read instead */
 
 #ifndef SRC_ARCHIVE_READING_H
 #define SRC_ARCHIVE_READING_H
@@ -16,68 +15,79 @@ struct reading {
     const struct archive_query *q;
     const struct runs *all;
     struct choice choice;
-    struct replayer replay;    /* of the run that answers */
-    const struct run *skipped; /* a later run that has no base, or NULL */
+    struct replayer replay; /* replays the run that we answer with */
+    /* The newest run, if we had to skip it because it has no full backup.
+     * Otherwise NULL. */
+    const struct run *skipped;
     struct archive_state *out;
-    bool is_listing; /* `raftexample archive` reads every history in turn */
+    /* Set for `raftexample archive`, which reads every history in turn. We then
+     * skip the checks in reading_check_run. */
+    bool is_listing;
 
     bool has_passed;  /* q->cb has received a change */
-    bool lacks_lines; /* a replay has ended before its moment */
-    bool lacks_times; /* a file that decides the moment could not be read */
-    bool lacks_base;  /* a run had no state to begin with */
+    bool lacks_lines; /* a replay stopped short of the requested moment */
+    bool lacks_times; /* we could not read a file whose timestamps we need */
+    /* We found no full backup to start from, or a list of changes has a gap. */
+    bool lacks_base;
 };
 
 /* --- change_list.c --- */
 
-/* Pass the changes that lead to r->replay.run to q->cb, and leave the last
- * state in r->replay. Errors are those of archive_read. */
+/* Call q->cb for each requested change, up to the end of r->replay.run or the
+ * moment q->at. Afterwards, r->replay holds the resulting state. Returns the
+ * same errors as archive_read. */
 MUST_CHECK int reading_list_changes(struct reading *r, struct errmsg *em);
 
 /* --- objections.c --- */
 
-/* Refuse to answer with `run` if it ends with a plain file, or if hidden files
- * may have a newer state. The run leads up to `revision`, and shows that this
- * state was current until the time `until`. */
+/* Check that it is safe to answer with `run`, which we can read up to
+ * `revision` and the time `until`. We refuse if it ends with an unencrypted
+ * file that may be forged, or if files that we cannot decrypt or list may hold
+ * a newer state. */
 MUST_CHECK int reading_check_run(struct reading *r, const struct run *run,
                                  uint64_t revision, int64_t until,
                                  struct errmsg *em);
 
-/* No run has the requested moment. If hidden files may have it, return their
- * error. Otherwise return ERR_NOT_FOUND, and leave `em` as it is. */
+/* Call this if no run has the requested moment. The moment may be in files that
+ * we cannot decrypt or list, and then we return the error that hides them.
+ * Otherwise we return ERR_NOT_FOUND, and leave `em` as it is. */
 int reading_blame_hidden(const struct reading *r, struct errmsg *em);
 
 /* --- refusals.c ---
  *
- * Each adds choices to r->out, and returns ERR_NOT_FOUND unless hidden files
- * are to blame. */
+ * Each of these functions explains in `em` why we refuse the query, and adds
+ * suggestions to r->out->choices. They return ERR_NOT_FOUND, or a more specific
+ * error if the cause is a file that we cannot decrypt or list. */
 
-/* The selected runs lack the requested moment. */
+/* Refuse because the selected runs do not have the requested moment. */
 int reading_refuse_moment(const struct reading *r, struct errmsg *em);
 
-/* Any of these runs may be meant. */
+/* Refuse because the user could mean any of `runs`. */
 int reading_refuse_choice(const struct reading *r, const struct run_set *runs,
                           struct errmsg *em);
 
-/* It is unknown which changes were made before the requested time. Suggests the
- * states before and after these changes. */
+/* Refuse because we cannot tell whether the changes in `d` were made before the
+ * requested time. We suggest the revisions before and after them instead. */
 int reading_refuse_doubt(const struct reading *r, const struct doubt *d,
                          struct errmsg *em);
 
-/* The state at q->since had changes that the restore of `run` has left out. */
+/* Refuse because the state at q->since included changes that were thrown away
+ * when `run` was restored. */
 int reading_refuse_lost(const struct reading *r, const struct run *run,
                         struct errmsg *em);
 
-/* `run` ends with the file `plain`, which the user has not named. */
+/* Refuse because `run` ends with the unencrypted file `plain`, and the user has
+ * not asked for that file explicitly. */
 int reading_refuse_plain(const struct reading *r, const struct run *run,
                          const struct catalog_file *plain, struct errmsg *em);
 
-/* The hidden file `newer` may follow `revision`, the last one of `run` that we
- * can read. */
+/* Refuse because we can read `run` only up to `revision`, and the unreadable
+ * file `newer` may continue it. */
 int reading_refuse_hidden(const struct reading *r, const struct run *run,
                           uint64_t revision, const struct archive_file *newer,
                           struct errmsg *em);
 
-/* The user may have meant a cluster whose files this process cannot list. */
+/* Refuse because the user may have meant a cluster that we cannot list. */
 int reading_refuse_unread(const struct reading *r, struct errmsg *em);
 
 #endif /* SRC_ARCHIVE_READING_H */

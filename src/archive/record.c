@@ -1,4 +1,5 @@
-/* Prints and parses lines as JSON, and packs them for use within a process. */
+/* Prints and parses the lines of archive files as JSON (see record.h). We can
+ * also pack a line into a buffer, for use inside this process. */
 
 #include "src/archive/record.h"
 
@@ -12,19 +13,19 @@
 #include "src/kv/item.h"
 #include "src/os/time_text.h"
 
-/* Extra bytes that text_get_base64 reserves for a text. */
+/* text_get_base64 reserves this many bytes more than it needs. */
 #define BASE64_ROOM 3
 
-/* A key or value is text if it has at most CONTROLS_MIN control characters,
- * plus 1/CONTROLS_SHARE of its length. This bounds the memory for writing a
- * file. */
+/* JSON needs six bytes for a control character. To limit the memory for writing
+ * a file, we switch to base64 if a key or value has many of them. It may have
+ * CONTROLS_MIN, plus one for every CONTROLS_SHARE bytes. */
 #define CONTROLS_MIN   16
 #define CONTROLS_SHARE 16
 
 /* --- printing archive lines as JSON --- */
 
-/* Append the revision that created the key, its version, and its lease. The
- * first two are left out for a new key. */
+/* Append the key's creation revision, its version and its lease. For a new key
+ * we leave out the first two, because the parser can derive them. */
 static void put_numbers(struct buf *b, const struct line *l)
 {
     const struct kv_numbers *n = &l->pair.numbers;
@@ -50,8 +51,9 @@ static void put_latest(struct buf *b, const struct line *l)
     }
 }
 
-/* Return whether JSON would make `v` much longer. It needs six bytes for a
- * control character other than white space. */
+/* Return whether `v` has so many control characters that it would grow too much
+ * as a JSON string. Tabs and line breaks do not count, because they have short
+ * escapes. */
 static bool swells_as_text(struct bytes v)
 {
     size_t n_controls = 0;
@@ -115,15 +117,17 @@ void line_print(struct buf *b, const struct line *l)
                                                   : "}\n");
 }
 
-/* --- parsing of archive lines ---
+/* --- parsing archive lines ---
  *
- * A restore spends most of its time here. Strings without escapes are therefore
- * not copied. */
+ * A restore spends most of its time here, so we avoid copying strings unless
+ * they contain escapes. */
 
 struct parsing {
     struct json_reader r;
     struct line *l;
-    struct line_memory *m; /* its text has enough room, and does not move */
+    /* We reserve room in m->text for the whole line, so pointers into it stay
+     * valid while we parse. */
+    struct line_memory *m;
     bool has_key;
     bool has_value;
     bool has_by;
@@ -139,7 +143,8 @@ static inline bool take_char(struct json_reader *r, char c)
     return json_take(r, c);
 }
 
-/* Take a string. *out refers to the line, or to r->text if it has escapes. */
+/* Parse a JSON string. *out points into the input, unless the string has
+ * escapes. In that case it points to the decoded copy in r->text. */
 static bool take_string(struct json_reader *r, struct bytes *out)
 {
     if (!take_char(r, '"')) {
@@ -159,7 +164,8 @@ static bool take_string(struct json_reader *r, struct bytes *out)
     return ok;
 }
 
-/* Take a key, a value, an author or users, which may appear only once. */
+/* Parse a string field, and decode it if it is in base64. Sets *is_there. Fails
+ * if that was already set, because a field may appear only once in a line. */
 static bool take_bytes(struct parsing *p, bool is_base64, struct bytes *out,
                        bool *is_there)
 {
@@ -224,13 +230,14 @@ static bool take_flag(struct json_reader *r, bool *out)
     return *out || json_skip_value(r, NULL) == 0;
 }
 
-/* Like text_is, but the compiler compares the constants in place. */
+/* Like text_is, but for a string literal, so that the compiler can inline the
+ * comparison. */
 #define IS(name, word)                                                         \
     ((name).len == sizeof(word) - 1 &&                                         \
      memcmp((name).data, word, sizeof(word) - 1) == 0)
 
-/* Take the value of a field. Unknown fields are skipped, because later releases
- * may add some. */
+/* Parse the value of the field `name`. We skip unknown fields, because later
+ * releases may add some. */
 static bool take_field(struct parsing *p, struct bytes name)
 {
     struct json_reader *r = &p->r;
@@ -276,8 +283,8 @@ static bool take_object(struct parsing *p)
     return ok && take_char(&p->r, '}') && json_take_end(&p->r) == 0;
 }
 
-/* Set the numbers that a line leaves out, and return whether the change is
- * valid. */
+/* A line leaves out some of a key's numbers if they can be derived. Fill them
+ * in, and return whether the change is valid. */
 static bool complete_change(struct line *l)
 {
     struct kv_numbers *n = &l->pair.numbers;
@@ -300,7 +307,8 @@ bool line_parse(struct bytes text, struct line_memory *m, struct line *out)
     *out = (struct line){.kind = LINE_MARK};
     buf_reset(b);
     json_init(&p.r, text, NULL);
-    /* Text does not get longer when it is decoded. */
+    /* Decoding never makes a string longer, so this is room for all strings in
+     * the line. */
     bool ok = buf_reserve(b, text.len + BASE64_ROOM) != NULL && take_object(&p);
 
     json_release(&p.r);
@@ -314,7 +322,7 @@ bool line_parse(struct bytes text, struct line_memory *m, struct line *out)
     return ok && (!line_is_change(out) || complete_change(out));
 }
 
-/* --- archive line as bytes: the struct, then what it refers to --- */
+/* --- packing a line: first the struct, then its strings --- */
 
 void line_pack(struct buf *b, const struct line *l)
 {

@@ -1,4 +1,6 @@
-/* Refusals, and the requests that the user can make instead. See reading.h. */
+/* Builds the errors with which we refuse a query (see reading.h). Each error
+ * comes with suggestions for other queries that may work, which the code calls
+ * *choices*. */
 
 #include <inttypes.h>
 
@@ -6,9 +8,11 @@
 #include "src/archive/spans.h"
 #include "src/base/alloc.h"
 
-#define TRIES_MAX 16 /* each takes as long as a restore */
+/* We test at most this many suggestions, because each test takes as long as a
+ * restore. */
+#define TRIES_MAX 16
 
-/* Add a choice to r->out, which then owns `dir` and `text`. */
+/* Add a suggestion to r->out->choices. Takes ownership of `dir` and `text`. */
 static void add_choice(const struct reading *r, char *dir,
                        struct archive_moment at, char *text)
 {
@@ -20,7 +24,9 @@ static void add_choice(const struct reading *r, char *dir,
         (struct archive_choice){.dir = dir, .at = at, .text = text};
 }
 
-/* Offer the same request for a single run, with its number of keys. */
+/* Suggest repeating the query with the path `dir`, which selects only `run`. If
+ * the query asks for a state, we replay the run to tell the user how many keys
+ * it has. */
 static void offer_run(const struct reading *r, const struct run *run, char *dir)
 {
     const struct archive_query *q = r->q;
@@ -43,8 +49,8 @@ static void offer_run(const struct reading *r, const struct run *run, char *dir)
 
 /* --- several runs --- */
 
-/* Return whether a restored cluster with writes has taken the place of
- * `run`. */
+/* Return whether a restored cluster has taken over from `run`, and clients have
+ * written to it. */
 static bool is_replaced(const struct runs *all, const struct run *run)
 {
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
@@ -57,8 +63,9 @@ static bool is_replaced(const struct runs *all, const struct run *run)
     return false;
 }
 
-/* Return whether `run` is offered. A history is offered by its runs that claim
- * the moment, or else by its last one. */
+/* Return whether to suggest `run` to the user. If gaps split a history into
+ * several runs, we suggest only the runs that cover the requested moment. If
+ * none does, we suggest the last run. */
 static bool is_offered(const struct reading *r, const struct run_set *runs,
                        const struct run *run)
 {
@@ -76,7 +83,7 @@ static bool is_offered(const struct reading *r, const struct run_set *runs,
     return !run_set_has(runs, run->next);
 }
 
-/* Return whether any state of the runs can be restored. */
+/* Return whether at least one of the runs has a state that we can restore. */
 static bool have_states(const struct runs *all, const struct run_set *runs)
 {
     struct archive_span span;
@@ -105,7 +112,9 @@ int reading_refuse_choice(const struct reading *r, const struct run_set *runs,
             continue;
         }
         n++;
-        if (r->q->is_member == NULL) { /* a node shows no choices */
+        /* A starting node does not print suggestions, so we only build them for
+         * commands. */
+        if (r->q->is_member == NULL) {
             offer_run(r, run, run_path(r->all, run));
         }
     }
@@ -137,7 +146,9 @@ int reading_refuse_plain(const struct reading *r, const struct run *run,
 
     if (r->q->is_member == NULL) {
         offer_run(r, run, run_path(r->all, run));
-    } else { /* the node prints this command, but cannot spare a replay */
+    } else {
+        /* A starting node prints this suggestion in its error, but cannot
+         * afford the replay with which offer_run counts the keys. */
         add_choice(r, run_path(r->all, run), r->q->at,
                    xstrdup("the plain history"));
     }
@@ -163,7 +174,8 @@ int reading_refuse_plain(const struct reading *r, const struct run *run,
 
 /* --- a missing moment --- */
 
-/* Offer a revision of a run. `what` describes that state. */
+/* Suggest reading `run` at `revision`. `what` describes that state to the
+ * user. */
 static void offer_state(const struct reading *r, const struct run *run,
                         const char *what, uint64_t revision)
 {
@@ -180,8 +192,9 @@ static bool ends_before(const struct run *run, const struct archive_moment *m)
     return m->revision == 0 || run->tip.revision < m->revision;
 }
 
-/* Offer the last state before the requested moment in the history that ends
- * with `run`, or else its first state. Returns false if it has no state. */
+/* Suggest the last state before the requested moment, searching `run` and the
+ * runs before its gaps. If all states are later, suggest the first one. Returns
+ * false if there is no state to suggest. */
 static bool offer_nearest(const struct reading *r, const struct run *run)
 {
     const struct run *oldest = NULL;
@@ -219,8 +232,8 @@ static void offer_origin(const struct reading *r, const struct run *run)
     }
 }
 
-/* Offer the runs of the same family that have the moment, but that the path
- * does not select. */
+/* Suggest related runs that have the requested moment, but that lie outside the
+ * path that the user gave. */
 static void offer_unselected(const struct reading *r)
 {
     const struct choice *c = &r->choice;
@@ -237,8 +250,8 @@ static void offer_unselected(const struct reading *r)
     }
 }
 
-/* Offer the nearest state of each history of the same family that the path does
- * not select. */
+/* For each related history outside the path that the user gave, suggest the
+ * state that is closest to the requested moment. */
 static void offer_other_histories(const struct reading *r)
 {
     const struct run_set *selected = &r->choice.selected;
@@ -289,7 +302,8 @@ int reading_refuse_moment(const struct reading *r, struct errmsg *em)
     if (r->all->catalog->n_damaged == 0) {
         return refuse_moment(r, em);
     }
-    /* Find the runs again, because the replay may have met new damage. */
+    /* The replay may have found damaged files, which can split a run. So we
+     * work out the runs again before we suggest anything. */
     struct runs all;
     struct reading again = {.q = r->q, .all = &all, .out = r->out};
 
@@ -372,10 +386,10 @@ int reading_refuse_doubt(const struct reading *r, const struct doubt *d,
                        why.text, revisions[0], revisions[1]);
 }
 
-/* --- trying the choices ---
+/* --- testing the suggestions ---
  *
- * Choices are made from the names of files, so only reading shows whether they
- * work. */
+ * We base our suggestions on file names alone. To know whether one really
+ * works, we have to read the files. */
 
 static bool has_choice(const struct archive_state *s,
                        const struct archive_choice *c)
@@ -392,7 +406,8 @@ static bool has_choice(const struct archive_state *s,
     return has;
 }
 
-/* Move the new choices of `from` to `s`, before its i-th one. */
+/* Move the suggestions in `from` to `s`, and insert them at the index `i`. We
+ * skip any that `s` already has. */
 static void take_choices(struct archive_state *s, size_t i,
                          struct archive_state *from)
 {

@@ -1,11 +1,13 @@
-/* The times of each run, and how runs are related. See runs.h. */
+/* Works out how the runs of an archive are related (see runs.h). For each run,
+ * we find its cluster, when it began and ended, which run came before it, and
+ * which run it was restored from. */
 
 #include <stdlib.h>
 
 #include "src/archive/legacy.h"
 #include "src/archive/runs.h"
 
-/* A running member writes each change within this time. */
+/* A running member archives each change within this many seconds. */
 #define DELAY_S 5
 
 /* Return the earlier of two times. 0 stands for an unknown time. */
@@ -37,7 +39,9 @@ bool run_same_cluster(const struct run *a, const struct run *b)
     return a->home == b->home && a->founding == b->founding;
 }
 
-/* Return the last founding of the cluster `id` up to `revision`, or 0. */
+/* Restoring the same state twice gives two clusters with the same id, which we
+ * tell apart by their first revision. Return the highest first revision up to
+ * `revision` among the clusters called `id`, or 0 if there is none. */
 static uint64_t founding_at(const struct runs *all, const char *id,
                             uint64_t revision)
 {
@@ -52,8 +56,9 @@ static uint64_t founding_at(const struct runs *all, const char *id,
     return founding;
 }
 
-/* Return the state of another cluster from which the cluster `id` was restored,
- * or NULL. In release 0.6, only one of the members has recorded it. */
+/* Find out which state the cluster `id` was restored from. Returns NULL if no
+ * header says so. We search all of its folders, because in release 0.6 only one
+ * member recorded this. */
 static const struct head_parent *origin_of(const struct catalog *c,
                                            const char *id)
 {
@@ -89,7 +94,8 @@ static void identify(const struct runs *all, struct run *run)
     }
 }
 
-/* Return whether `run` is of the cluster that had the state `origin`. */
+/* Return whether `run` belongs to the cluster that the state `origin` was taken
+ * from. */
 static bool is_of_origin(const struct runs *all, const struct run *run,
                          const struct head_parent *origin)
 {
@@ -100,7 +106,8 @@ static bool is_of_origin(const struct runs *all, const struct run *run,
             run->founding == founding_at(all, run->cluster, revision));
 }
 
-/* Wrong heads may form a circle, so the next two loops are bounded. */
+/* The next two functions follow a cluster's parents. Wrong headers could make a
+ * cluster its own ancestor, so we limit the number of steps. */
 
 bool run_descends(const struct runs *all, const struct run *run,
                   const struct run *ancestor)
@@ -170,8 +177,9 @@ void run_correct(const struct run *run, bool is_old, uint64_t revision,
     }
 }
 
-/* Return whether `a` is an earlier version of the list `b`. A list grows until
- * it is full, and its last correction is open at first. */
+/* Return whether `a` is an older version of the list of clock corrections `b`.
+ * A shorter list is older. If they are equally long, we compare their last
+ * entries. The older entry starts earlier, or is still open-ended. */
 static bool is_older_list(const struct corrections *a,
                           const struct corrections *b)
 {
@@ -187,7 +195,9 @@ static bool is_older_list(const struct corrections *a,
     return x->revision == CORRECTION_OPEN;
 }
 
-/* Take the corrections of the folder that goes furthest, for each form. */
+/* Each member keeps its own list of clock corrections. We use the list from the
+ * folder that reaches the highest revision, separately for the old and the new
+ * format. */
 static void choose_corrections(struct run *run)
 {
     uint64_t ends[2] = {0, 0};
@@ -209,7 +219,9 @@ static void choose_corrections(struct run *run)
     }
 }
 
-/* A wrong clock may have been noticed only after a gap. */
+/* A member may have noticed a wrong clock only after a gap in the archive. So
+ * if a later run of the cluster has a newer list of corrections, we use that
+ * list. */
 static void take_later_corrections(const struct runs *all, struct run *run)
 {
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
@@ -227,7 +239,8 @@ static void take_later_corrections(const struct runs *all, struct run *run)
     }
 }
 
-/* Replace the times in a name by those that are certain. */
+/* Apply the run's clock corrections to f->since and f->until. If a correction
+ * leaves a range of possible times, we pick the end that is safe to rely on. */
 static void correct_name(const struct run *run, struct archive_file *f)
 {
     int64_t latest = f->since;
@@ -243,7 +256,8 @@ static void correct_name(const struct run *run, struct archive_file *f)
     }
 }
 
-/* Take the times from a file of changes that ends at the tip. */
+/* `file` ends at the last point of the run. If it is the newest such file so
+ * far, record how the run ends according to it. */
 static void note_end(struct run *run, const struct run_file *file)
 {
     const struct archive_file *f = &file->f;
@@ -294,22 +308,25 @@ int64_t run_last_second(const struct run *run, int64_t now)
 
 /* --- the order of runs --- */
 
-/* Revisions order the runs of one cluster, unless the times contradict them. */
+/* Return whether `a` comes before `b`, where both belong to the same cluster.
+ * We go by their revisions, unless the timestamps contradict that order. */
 static bool precedes_gap(const struct run *a, const struct run *b)
 {
     if (a->tip.revision > b->first.revision ||
         point_equal(a->first, b->first) || point_is_first(b->first)) {
         return false;
     }
-    /* If both have only steps of one revision, nothing but times is left. A
-     * base does not show that `b` is later, because its upload may be late. */
+    /* If both runs hold only changes to users at the same revision, we can only
+     * go by time. A base alone does not prove that `b` is later, because it may
+     * have been uploaded late. */
     if (a->first.revision == b->tip.revision && !point_is_first(a->first)) {
         int64_t reached = a->seen != 0 ? a->seen : a->first_base;
 
         return reached != 0 && reached < b->began && b->began <= b->seen;
     }
-    /* While clocks disagree, changes have the earliest possible time. Only the
-     * time of a base is never too early. */
+    /* While clocks disagree, changes are stamped with their earliest possible
+     * time, so `b` may seem to start too early. A base is never stamped too
+     * early, so we compare with that. */
     return b->first_base == 0 || a->until <= b->first_base + RUN_OVERLAP_S;
 }
 
@@ -376,13 +393,15 @@ const struct run *run_history_end(const struct run *run)
 
 /* --- parents --- */
 
-/* Return whether `parent` is of the cluster from which `run` was restored, and
- * began before the restored point. */
+/* Return whether `run` may have been restored from `parent`. For that, `parent`
+ * must belong to the right cluster, and must not start after the restored
+ * revision. */
 static bool may_be_parent(const struct runs *all, const struct run *parent,
                           const struct run *run)
 {
     const struct head_parent *origin = run->origin;
-    /* This rules out circles. */
+    /* A parent must be older than its child, so that we cannot go round in
+     * circles. */
     bool is_older = parent->first.revision != run->first.revision
                         ? parent->first.revision < run->first.revision
                         : parent->first.sum == 0 && parent < run;
@@ -434,16 +453,19 @@ bool run_begins_at_origin(const struct run *run, bool with_users)
     if (run->origin == NULL || run->origin->point.revision == 0) {
         return false;
     }
-    if (point_equal(run->first, run->origin->point)) { /* a folder like ID-2 */
+    /* In the old format, a member's second folder, such as ID-2, starts at the
+     * very point that it continues. */
+    if (point_equal(run->first, run->origin->point)) {
         return true;
     }
     return point_is_first(run->first) &&
            (run->origin->point.sum != 0 || !with_users);
 }
 
-/* --- trials --- */
+/* --- trial restores --- */
 
-/* Return whether the restore of the run's cluster has left out changes. */
+/* Return whether the run's cluster was restored from an earlier state than the
+ * last one that its parent reached. */
 static bool leaves_out_changes(const struct runs *all, const struct run *run)
 {
     const struct head_parent *origin = run->origin;
@@ -462,7 +484,8 @@ static bool leaves_out_changes(const struct runs *all, const struct run *run)
     return false;
 }
 
-/* Look for the write of a client in a file. */
+/* Search one file for a change that a client has made. Returns RUN_NO_TRIAL if
+ * we find one, and RUN_MAYBE_TRIAL if we cannot read the file to the end. */
 static enum run_trial trial_by_file(struct catalog *c,
                                     const struct run_file *file)
 {
@@ -484,8 +507,9 @@ static enum run_trial trial_by_file(struct catalog *c,
     return lines.rc == ERR_EOF ? RUN_TRIAL : RUN_MAYBE_TRIAL;
 }
 
-/* Look for the write of a client in the history that ends with `run`. Begins
- * with the newest file, which is the least likely to be locked. */
+/* Search `run` and the runs before its gaps for a change that a client has
+ * made. We start with the newest file, because old files are more likely to be
+ * in cold storage. */
 static enum run_trial trial_by_history(struct catalog *c, const struct run *run)
 {
     bool is_whole = point_is_first(run->first) || legacy_is_whole(run);

@@ -1,5 +1,6 @@
-/* Takes lines from a chain (chain.h), compares them with the requested moment,
- * and passes them to a playback (playback.h). */
+/* Rebuilds a state from one run (see replayer.h). We read lines through
+ * chain.h, compare each with the requested moment, and hand it to playback.h to
+ * be applied. */
 
 #include "src/archive/replayer.h"
 
@@ -43,9 +44,10 @@ static void warn(const struct replayer *r, const struct errmsg *em)
     }
 }
 
-/* --- the beginning --- */
+/* --- starting a replay --- */
 
-/* Return whether an unproven file is newer than `base`, which may be NULL. */
+/* Return whether a replay from `base` could use a file that we only guessed to
+ * be in this run. If `base` is NULL, the replay covers the whole run. */
 static bool has_unproven_after(const struct run *run,
                                const struct run_file *base)
 {
@@ -62,8 +64,8 @@ static bool has_unproven_after(const struct run *run,
     return false;
 }
 
-/* Begin to apply lines to `store`. It has the state of `base`, or that of the
- * first point if `base` is NULL. */
+/* Reset the replayer to start from `store`. The store holds the state of
+ * `base`, or the run's first state if `base` is NULL. */
 static void begin(struct replayer *r, struct kvstore *store,
                   const struct run_file *base)
 {
@@ -168,7 +170,7 @@ void replayer_begin_partial(struct replayer *r)
 
 /* --- lines --- */
 
-/* Return whether a step leaves the users as they are. */
+/* Return whether the line `l` has the same users that the store already has. */
 static bool keeps_users(const struct replayer *r, const struct line *l)
 {
     struct buf users = {0};
@@ -180,7 +182,8 @@ static bool keeps_users(const struct replayer *r, const struct line *l)
     return keeps;
 }
 
-/* Apply a change of a key, or a step. */
+/* Apply a line that moves the history forward: a change to a key, or a change
+ * to users that has a checksum. */
 static void apply_event(struct replayer *r, const struct line *l,
                         enum line_order order)
 {
@@ -188,7 +191,9 @@ static void apply_event(struct replayer *r, const struct line *l,
     bool is_doubtful =
         order == ORDER_UNCERTAIN && (is_change || !keeps_users(r, l));
 
-    if (r->users.len > 0) { /* they were from before this event */
+    /* We may have held back a change to users because it seemed too new. It
+     * came before this line, so we apply it now. */
+    if (r->users.len > 0) {
         (void)kvstore_load_users(r->store, buf_bytes(&r->users));
         buf_reset(&r->users);
     }
@@ -207,7 +212,8 @@ static void apply_event(struct replayer *r, const struct line *l,
     }
 }
 
-/* Apply the beginning of a file, or a line that only the old form has. */
+/* Apply a line that does not move the history forward. It marks the start of a
+ * file, or is a timestamp or a list of users in the old format. */
 static void apply_other(struct replayer *r, const struct line *l)
 {
     bool is_late = r->at.second != 0 && l->second >= r->at.second;
@@ -308,8 +314,10 @@ static void apply_all(struct replayer *r)
     replayer_end(r);
 }
 
-/* Names do not show the order of steps, so a base at the revision of r->stop
- * may turn out to be after that point. */
+/* Return whether we started from a base that is already past r->stop. Changes
+ * to users create no revision, so a base can have the same revision as r->stop
+ * and still be newer. We only find out when the replay never reaches
+ * r->stop. */
 static bool has_missed_stop(const struct replayer *r)
 {
     return r->stop.sum != 0 && r->base->f.to.revision == r->stop.revision &&

@@ -1,12 +1,14 @@
-/* Finds the runs of each cluster.
+/* Finds the runs of each cluster (see runs.h).
  *
- * The points of a cluster are the nodes of a graph, and its files are the
- * edges. A run is all that a walk backwards from a tip reaches, like a branch
- * in git.
+ * We treat a cluster as a graph, with points as its nodes and files as its
+ * edges. A run consists of everything that we reach by walking backwards from a
+ * tip, like a branch in git.
  *
- * Usually one file begins where another one ends, so the names are enough. But
- * each member ends its files at other points. A *loose* point, at which names
- * do not meet, may therefore lie inside a file. Only such files are opened. */
+ * Usually one file begins where another one ends, so we only need their names.
+ * But each member cuts its files at different points, so a file can also begin
+ * or end in the middle of another file. If no name matches one end of a file,
+ * we call that point *loose*. We open only the files that may contain a loose
+ * point. */
 
 #include "src/archive/runs.h"
 
@@ -18,9 +20,11 @@
 /* A point at which a file begins or ends. */
 struct joint {
     struct point at;
-    size_t edge;   /* index of the file in graph.edges */
-    bool is_end;   /* the file ends here */
-    bool is_taken; /* the point is linked, or the current walk has passed it */
+    size_t edge; /* index of the file in graph.edges */
+    bool is_end; /* the file ends here */
+    /* In graph.loose, we have found this point inside another file. In
+     * graph.ends, the current walk has already been here. */
+    bool is_taken;
 };
 
 struct joints {
@@ -31,12 +35,13 @@ struct joints {
 
 struct graph {
     struct runs *all;
-    /* The files, and then links to and from the loose points inside them. A
-     * link from a loose point has no source. */
+    /* The first n_files edges are the files. When we find a loose point inside
+     * a file, we add two more edges: one from the start of the file to that
+     * point, and one from there to the end. The second edge has no `source`. */
     struct run_files edges;
     size_t n_files;
     struct joints loose;
-    struct joints ends; /* of all edges */
+    struct joints ends; /* the end point of every edge */
 };
 
 static int compare_u64(uint64_t a, uint64_t b)
@@ -49,7 +54,8 @@ static bool has_lines(const struct archive_file *f)
     return !point_equal(f->from, f->to);
 }
 
-/* Return whether only the lines of `f` can show that it leads through `p`. */
+/* Return whether `p` may lie strictly inside `f`. We would have to read the
+ * file to be sure. */
 static bool may_have_inside(const struct archive_file *f, struct point p)
 {
     return has_lines(f) && !f->is_old && f->from.revision <= p.revision &&
@@ -257,7 +263,8 @@ bool run_has_point(const struct runs *all, const struct run *run,
 
 /* --- linking loose points --- */
 
-/* Return the part of a file up to `p`, which it had reached by `until`. */
+/* Return a copy of `file` that is cut off at the point `p`. `until` becomes its
+ * end time. */
 static struct run_file cut_at(struct run_file file, struct point p,
                               int64_t until)
 {
@@ -267,7 +274,8 @@ static struct run_file cut_at(struct run_file file, struct point p,
     return file;
 }
 
-/* Link a file with the loose point `p` inside it. */
+/* We have found the loose point `p` inside `file`. Add edges that connect it
+ * with both ends of the file. */
 static void link_point(struct graph *g, struct run_file file, struct point p)
 {
     run_files_add(&g->edges, cut_at(file, p, 0));
@@ -310,8 +318,9 @@ static void find_loose_points(struct graph *g)
     xfree(reached.items);
 }
 
-/* Link the bases that the writer of `file` has made meanwhile. One process has
- * one history, so this needs no reading. */
+/* A process may write a base while it is in the middle of `file`. Connect such
+ * bases with the file. We need not read it, because everything that one process
+ * writes belongs to the same history. */
 static void link_own_bases(struct graph *g, struct run_file file)
 {
     const struct catalog_folder *folder = file.source->folder;
@@ -361,9 +370,10 @@ static void link_by_reading(struct graph *g, struct run_file file)
     catalog_note_doubt(c, lines.rc, file.source->is_locked);
 }
 
-/* Assume that a locked file has the remaining loose ends among its revisions.
- * Otherwise each old restart would look like a fork. No answer relies on this
- * assumption: see replayer.is_unproven. */
+/* We cannot read the file `locked`, so we assume that it contains every
+ * unmatched end point within its range of revisions. Otherwise each restart in
+ * that period would look like a fork. We refuse any answer that would depend on
+ * this guess (see replayer.is_unproven). */
 static void link_unproven(struct graph *g, struct run_file locked)
 {
     size_t first = joints_from(&g->loose, locked.f.from.revision);
@@ -407,7 +417,8 @@ static void link_loose_points(struct graph *g)
 
 /* --- walking back from a tip --- */
 
-/* Add the files that end at `p` to the run, and their beginnings to `todo`. */
+/* Add the files that end at `p` to the run, and queue their starting points in
+ * `todo`. */
 static void visit(struct graph *g, struct run *run, struct point p,
                   struct joints *todo)
 {
@@ -454,8 +465,9 @@ static void add_run(struct graph *g, const struct run_file *last)
     size_t end = joints_from(&g->ends, run.tip.revision + 1);
 
     walk_back(g, &run, run.tip);
-    /* The files of a member may lead only to another fork, although its base is
-     * from before the fork. */
+    /* Pick up any bases that the walk has missed. A member may have written a
+     * base before a fork, and then followed the other branch. That base is
+     * valid for this run too. */
     for (size_t i = joints_from(&g->ends, run.first.revision); i < end; i++) {
         const struct joint *j = &g->ends.items[i];
 
@@ -488,8 +500,9 @@ static void add_runs(struct graph *g)
 
 /* --- all clusters --- */
 
-/* Add what is usable of a file. A damaged one gives two parts: its good lines,
- * and its end, which still shows how far the cluster has come. */
+/* Add a file to `files`. A damaged file becomes two entries: the part that we
+ * can read, and an empty entry at its end point. The second entry still shows
+ * how far the cluster got. */
 static void add_parts(struct run_files *files, struct catalog_file *source)
 {
     struct run_file file = {source->f, source};

@@ -1,25 +1,27 @@
-/* The runs of an archive (docs/formats.md, "Runs").
+/* Sorts the files of an archive into runs (docs/formats.md, "Runs").
  *
- * A run is a chain of files that checksums connect. It ends at a *tip*, a point
- * that no file leaves. Every answer is replayed inside one run, so it is a
+ * A *run* is a sequence of files in which each one continues an earlier one, as
+ * their checksums prove. It ends at its *tip*, a point from which no file
+ * continues. We answer every query from inside one run, so the result is a
  * state that really existed. A healthy cluster has one run, however often its
- * members restart. Another run begins in three ways:
+ * members restart. A second run can arise in three ways:
  *
  *   a gap      A-----   B-----    files are lost
  *
- *   a restore  A--+--             B is a new cluster, and its heads name the
- *                 :   B-----      point of A from which it was made
+ *   a restore  A--+--             B is a new cluster, and its headers name the
+ *                 :   B-----      point in A that it was restored from
  *
  *   a fork     ---+----A          a machine was copied or set back; both runs
- *                 +------B        have the earlier files
+ *                 +------B        share the earlier files
  *
- * Runs are never joined. They are only put in order (run_precedes), and forks
- * have no order. The runs that follow each other across gaps are a *history*.
+ * We never join runs. We only put them in order (run_precedes), and two forks
+ * have no order. Runs that follow each other across gaps form a *history*.
+ * Clusters that were restored from the same original form a *family* with it.
  *
  *   runs.c       finds the runs
- *   relations.c  their times, their order and their parents
- *   legacy.c     the runs of releases 0.4 and 0.5, which wrote no checksums
- *   plain.c      runs that the key does not protect
+ *   relations.c  works out their times, their order and their parents
+ *   legacy.c     handles releases 0.4 and 0.5, which wrote no checksums
+ *   plain.c      detects unencrypted files that may be forged
  *   verify.c     finds damaged files */
 
 #ifndef SRC_ARCHIVE_RUNS_H
@@ -27,16 +29,18 @@
 
 #include "src/archive/catalog.h"
 
-/* Clocks differ, so a run may seem to begin this number of seconds before the
- * previous one has ended. */
+/* Clocks differ between machines, so we allow a run to start this many seconds
+ * before the previous one ends. */
 #define RUN_OVERLAP_S 2
 
-/* A running member proves within this time that there are no changes. */
+/* Even if nothing changes, a running member writes a file at least once in this
+ * many seconds. */
 #define RUN_SILENCE_S 65
 
-/* A file, or the part of it that is on a run. */
+/* A file as one run sees it. If the run forks off in the middle of the file,
+ * `f` describes only the first part. */
 struct run_file {
-    struct archive_file f; /* with the times that the run has corrected */
+    struct archive_file f; /* its times are corrected for clock errors */
     struct catalog_file *source;
 };
 
@@ -46,11 +50,12 @@ struct run_files {
     size_t cap;
 };
 
-/* A *trial* is a cluster that was restored from an earlier state than the last
- * one, and to which no client has written. */
+/* People often restore an earlier state just to look at it. We call a restored
+ * cluster a *trial* if its parent has later changes, and no client has written
+ * to it. */
 enum run_trial {
     RUN_NO_TRIAL,
-    RUN_MAYBE_TRIAL, /* files are missing that may have writes */
+    RUN_MAYBE_TRIAL, /* we found no writes, but some files are missing */
     RUN_TRIAL,
 };
 
@@ -61,28 +66,32 @@ struct run {
     struct catalog_file *last; /* a file that ends at `tip` */
 
     /* The other fields are set by runs_relate. */
-    const char *cluster; /* id; empty if unknown */
+    const char *cluster; /* the cluster's id; empty if unknown */
     const char *name;    /* name of the cluster, or NULL */
-    size_t home;         /* as in struct catalog_folder */
-    /* First revision of the cluster; 0 if unknown. It tells apart two restores
-     * of one state, which have the same id. */
+    size_t home;         /* see struct catalog_folder */
+    /* The revision at which the cluster started, or 0 if unknown. Restoring the
+     * same state twice gives two clusters with the same id, and this field
+     * tells them apart. */
     uint64_t founding;
-    const struct head_parent *origin; /* NULL unless it was restored */
-    const struct run *previous;       /* the run before a gap, or NULL */
-    const struct run *next;           /* a run after a gap, or NULL */
+    /* The state that the cluster was restored from, or NULL if it was not
+     * restored. */
+    const struct head_parent *origin;
+    const struct run *previous; /* the run before a gap, or NULL */
+    const struct run *next;     /* a run after a gap, or NULL */
     enum run_trial trial;
 
-    /* Corrections for the times in the files of the new and the old form. */
+    /* The clock corrections to apply: times[0] to new-format files, and
+     * times[1] to old-format files. */
     const struct corrections *times[2];
-    /* Times; 0 if unknown. */
-    int64_t founded;    /* earliest `began` in the cluster */
-    int64_t began;      /* earliest time in its names */
+    /* The following times are in seconds since 1970, or 0 if unknown. */
+    int64_t founded;    /* earliest `began` among the cluster's runs */
+    int64_t began;      /* earliest time in the run's file names */
     int64_t first_base; /* time of its earliest base */
-    int64_t last_base;  /* time of the base that goes furthest */
-    int64_t seen;       /* latest time of a file of changes */
-    int64_t until;      /* the state was that of `tip` until then */
-    bool is_quiet; /* nothing has changed in the last seconds before `until` */
-    bool has_rest; /* changes after `tip` cannot be read */
+    int64_t last_base;  /* time of its base with the highest revision */
+    int64_t seen;       /* latest time in any of its files of changes */
+    int64_t until;      /* the cluster was still at `tip` at this time */
+    bool is_quiet;      /* the cluster was idle just before `until` */
+    bool has_rest; /* there may be changes after `tip` that we cannot read */
 };
 
 struct runs {
@@ -92,7 +101,7 @@ struct runs {
     size_t cap;
 };
 
-/* A selection of runs. */
+/* A list of pointers to runs. */
 struct run_set {
     const struct run **items; /* the array is owned */
     size_t n;
@@ -101,16 +110,16 @@ struct run_set {
 
 /* --- runs.c --- */
 
-/* Find the runs in a catalog. A file that is known to be damaged ends at its
- * damage. Errors of reading are recorded in the catalog. */
+/* Sort the files in a catalog into runs. If a file is known to be damaged, we
+ * use it only up to the damage. Any read errors are recorded in the catalog. */
 void runs_find(struct catalog *c, struct runs *out);
 void runs_release(struct runs *all);
 
-/* Add a run, which `all` then owns. */
+/* Append `run` to `all`, which takes ownership of its list of files. */
 void runs_add(struct runs *all, struct run run);
 
-/* Return whether the run leads through `p`. Reads a file unless a name has this
- * point. */
+/* Return whether the run passes through the point `p`. If no file starts or
+ * ends there, we have to read the files that may contain it. */
 bool run_has_point(const struct runs *all, const struct run *run,
                    struct point p);
 
@@ -120,8 +129,8 @@ void run_files_sort(struct run_files *files);
 /* Return the index of the first file that begins at `revision` or later. */
 size_t run_files_find(const struct run_files *sorted, uint64_t revision);
 
-/* Announce that the whole files of changes among `files` will be read, so that
- * a bucket fetches several at once. */
+/* Ask the depot to prefetch `files`, so that downloads from S3 can run in
+ * parallel. We skip bases, and files of which only a part is used. */
 void run_files_read_ahead(const struct run_files *files, struct depot *d);
 
 void run_set_add(struct run_set *set, const struct run *run);
@@ -134,13 +143,16 @@ void run_set_release(struct run_set *set);
 /* Sort the runs, and fill the fields that describe them. */
 void runs_relate(struct runs *all);
 
-/* Correct the earliest and the latest time of something in a file of `run`. */
+/* Apply the run's clock corrections to a timestamp that was recorded at
+ * `revision`. *second and *latest are the earliest and latest possible time,
+ * and are updated in place. */
 void run_correct(const struct run *run, bool is_old, uint64_t revision,
                  int64_t *second, int64_t *latest);
 
-/* Return the last time for which the run has a state. A quiet cluster writes
- * only once a minute, so this may be after run->until, unless the current time
- * `now` is given as 0. */
+/* Return the latest time for which we can answer from this run. An idle cluster
+ * writes a file only once a minute, so we assume that it stayed idle for up to
+ * that long after run->until. Pass the current time as `now`, or 0 to make no
+ * such assumption. */
 int64_t run_last_second(const struct run *run, int64_t now);
 
 /* Return whether the run begins with the empty store. */
@@ -149,11 +161,13 @@ bool run_begins_empty(const struct run *run);
 /* Return whether earlier changes of the cluster are known to be missing. */
 bool run_follows_gap(const struct run *run);
 
-/* Return whether two runs are of one cluster, from the same founding. */
+/* Return whether two runs belong to the same cluster. Two separate restores
+ * count as different clusters, even if they have the same id. */
 bool run_same_cluster(const struct run *a, const struct run *b);
 
-/* Return whether the cluster of `run` was restored from that of `ancestor`,
- * directly or not. Ids show this even after the restored point has expired. */
+/* Return whether the cluster of `run` was restored from the cluster of
+ * `ancestor`, directly or through other restores. We go by cluster ids, so this
+ * works even after the restored state has been deleted. */
 bool run_descends(const struct runs *all, const struct run *run,
                   const struct run *ancestor);
 
@@ -161,47 +175,53 @@ bool run_descends(const struct runs *all, const struct run *run,
 bool run_same_family(const struct runs *all, const struct run *a,
                      const struct run *b);
 
-/* Return whether the run descends from a cluster of which we can read no head.
- * That cluster may itself have been restored from any earlier one. */
+/* Return whether the run descends from a cluster whose headers we cannot read.
+ * We then cannot tell whether that cluster was itself restored from another
+ * one. */
 bool run_has_unknown_ancestors(const struct runs *all, const struct run *run);
 
 /* Return whether `a` had ended when `b` began. */
 bool run_precedes(const struct runs *all, const struct run *a,
                   const struct run *b);
 
-/* Return the run that all others in `set` precede, or NULL. */
+/* Return the run in `set` that comes after all the others. Returns NULL if the
+ * set is empty, or if no run is clearly the last. */
 const struct run *runs_latest(const struct runs *all,
                               const struct run_set *set);
 
-/* Return the last run of the history of `run`. */
+/* Follow `run` across any gaps, and return the last run that we reach. */
 const struct run *run_history_end(const struct run *run);
 
-/* Return whether `parent` has the point from which `run` was restored. */
+/* Return whether `parent` contains the exact state that `run` was restored
+ * from. */
 bool run_is_parent(const struct runs *all, const struct run *parent,
                    const struct run *run);
 
-/* Return a run that has the point from which `run` was restored. If that point
- * is lost, return the last run before it. NULL if there is none, or several. */
+/* Find the run that `run` was restored from. If the restored state is no longer
+ * in the archive, we return the last run before that state. Returns NULL if
+ * there is no candidate, or if we cannot decide between several. */
 const struct run *run_parent(const struct runs *all, const struct run *run);
 
-/* Return whether the run begins with the state of run->origin. Without a
- * checksum, this is only known of the keys, and not of the users. */
+/* Return whether the run starts exactly with the restored state, run->origin.
+ * If that state has no checksum, we can be sure of the keys but not of the
+ * users. Set `with_users` to return false in that case. */
 bool run_begins_at_origin(const struct run *run, bool with_users);
 
-/* Return whether the files prove that no client has written to the history that
- * ends with `run`. Reads files until it finds a write. */
+/* Return whether we can prove that no client has written to `run`, or to the
+ * runs before its gaps. This reads their files until it finds a write. */
 bool run_is_unwritten(const struct runs *all, const struct run *run);
 
 /* --- plain.c --- */
 
-/* If we have a key, but the run ends with a plain file, return that file.
- * Otherwise return NULL. */
+/* If we were given a key but the run ends with an unencrypted file, that file
+ * may be forged. Return it, or NULL if there is no such problem. */
 const struct catalog_file *run_plain_end(const struct runs *all,
                                          const struct run *run);
 
-/* Return whether `base` is plain, although the run has an earlier base that is
- * encrypted. We then use the encrypted one. Some checksums are no secret, such
- * as the first one of a restored cluster, so a forged base could fit. */
+/* Return whether `base` is unencrypted, although the run has an earlier base
+ * that is encrypted. The caller should then use the encrypted one. Some
+ * checksums are easy to guess, such as the first one after a restore, so a
+ * forged base could appear to fit into the run. */
 bool run_has_safer_base(const struct run *run, const struct run_file *base);
 
 /* --- verify.c --- */
@@ -210,7 +230,8 @@ bool run_has_safer_base(const struct run *run, const struct run_file *base);
  * completely, or if a base contradicts the files before it. */
 void run_verify(const struct runs *all, const struct run *run);
 
-/* Append a line for each known problem of a file, unless `b` has that line. */
+/* Append the known problems of the run's files to `b`, one per line. We skip
+ * any that are already in `b`. */
 void run_print_problems(const struct run *run, struct buf *b);
 
 #endif /* SRC_ARCHIVE_RUNS_H */

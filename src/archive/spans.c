@@ -1,4 +1,4 @@
-/* Describes runs. See spans.h. */
+/* Describes runs for the user (see spans.h). */
 
 #include "src/archive/spans.h"
 
@@ -6,7 +6,7 @@
 
 #include "src/base/text.h"
 
-#define SHOWN_BYTES ((size_t)60) /* longer values are cut when printed */
+#define SHOWN_BYTES ((size_t)60) /* we print at most this much of a value */
 
 /* --- spans of time --- */
 
@@ -15,8 +15,9 @@ static bool is_good_base(const struct run_file *file)
     return file->f.is_base && !file->source->is_bad;
 }
 
-/* Return whether the state at the first point of the run is known without a
- * base of its own. */
+/* Return whether we can rebuild the run's first state without a base from the
+ * run itself. We can if it starts empty, or if its parent has the state that
+ * was restored. */
 static bool has_first_state(const struct runs *all, const struct run *run)
 {
     if (run_begins_empty(run)) {
@@ -44,7 +45,8 @@ static bool has_first_state(const struct runs *all, const struct run *run)
     return has_first_state(all, parent);
 }
 
-/* Extend a span back to a state that is known from `second` on. */
+/* Extend the span backwards to include `revision`. The cluster had reached that
+ * revision by the time `second`, which is 0 if unknown. */
 static void extend(struct archive_span *s, uint64_t revision, int64_t second)
 {
     s->first = min_u64(s->first, max_u64(revision, REVISION_OF_NOTHING));
@@ -156,7 +158,8 @@ void run_print(const struct runs *all, const struct run *run,
     (void)buf_printf(b, " from %s to %s, revision %" PRIu64,
                      time_text_print_in(run->began, zone, from),
                      time_text_print_in(end, zone, to), run->tip.revision);
-    /* Only their changes tell the forks of one cluster apart. */
+    /* Forks of a cluster have the same name and members. So if the cluster has
+     * other runs, we print the last change to tell them apart. */
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
         if (r != run && r->home == run->home) {
             print_last_change(all->catalog, run, b);

@@ -1,4 +1,5 @@
-/* What the runs of an archive can restore, and their descriptions for users. */
+/* Describes runs for the user: which times and revisions can be restored from
+ * them, who their members were, and how large they are. */
 
 #ifndef SRC_ARCHIVE_SPANS_H
 #define SRC_ARCHIVE_SPANS_H
@@ -6,26 +7,28 @@
 #include "src/archive/runs.h"
 #include "src/os/time_text.h"
 
-/* The moments of a run that can be restored. `first` and `last` are revisions,
- * `from` and `to` are times. */
+/* The range that can be restored from a run. `first` and `last` are revisions,
+ * and `from` and `to` are times. */
 struct archive_span {
     uint64_t first;
     uint64_t last;
-    int64_t from; /* 0 if no second can be restored */
+    int64_t from; /* 0 if we can only restore by revision */
     int64_t to;
 };
 
-/* Find the span of a run by the names of its files. Returns false if the run
- * has no state to begin with. */
+/* Work out which range can be restored from a run, judging by its file names.
+ * Returns false if nothing can, because there is no state to start from. */
 bool run_span(const struct runs *all, const struct run *run,
               struct archive_span *out);
 
-/* Append "FROM to TO" for each of these runs that has a span of time. */
+/* For each run that can be restored by time, append its range as "FROM to
+ * TO". */
 void runs_print_spans(const struct runs *all, const struct run_set *runs,
                       struct time_zone zone, struct buf *b);
 
-/* Return the head of the member with the lowest id above `id`, or NULL. Skips
- * members without a known URL. */
+/* Iterate over the members that wrote the run, in order of their ids. Returns
+ * the header of the next member after `id`, or NULL at the end. We skip members
+ * whose URL is unknown. */
 const struct file_head *run_next_member(const struct run *run, uint64_t id);
 
 /* Append a space and the members as ID=URL,... Appends nothing if no URL is

@@ -1,12 +1,14 @@
-/* Reports the files that people have unpacked or moved. Nothing reads them, so
- * an archive would otherwise seem to end earlier, or not to exist. */
+/* Warns about archive files that someone has unpacked or moved. We do not read
+ * such files. Without a warning, the archive would just seem to end early, or
+ * not to exist at all. */
 
 #include "src/archive/catalog.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
-/* Parse the name of the i-th entry, if gunzip has left it in place of a file.
- * With --keep, that file follows it in the listing. */
+/* Return whether entry `i` is an archive file that someone has run gunzip on,
+ * and parse its name into *out. After gunzip --keep, the original file is the
+ * next entry. Nothing is lost then, so we return false. */
 static bool parse_unpacked(const struct depot_listing *l, size_t i,
                            struct archive_file *out)
 {
@@ -19,7 +21,9 @@ static bool parse_unpacked(const struct depot_listing *l, size_t i,
     return is;
 }
 
-/* Name the archive ARCHIVE of the file ARCHIVE/CLUSTER/FOLDER/FILE, once. */
+/* We have found an archive file in a subdirectory, at
+ * ARCHIVE/CLUSTER/FOLDER/FILE. Tell the user about ARCHIVE, unless we have just
+ * done so. */
 static void note_inner_archive(struct catalog *c, const char *name)
 {
     char *path = catalog_path(c, name);
@@ -71,7 +75,9 @@ bool catalog_unpacked_after(const struct catalog *c, struct point end)
 
     for (size_t i = 0; i < c->unpacked.n; i++) {
         const struct archive_file *f = &c->unpacked.items[i];
-        /* Changes of users keep the revision. An old name lacks the end. */
+        /* A file can go past `end` without reaching a higher revision, because
+         * changes to users create none. An old-format name does not show where
+         * the file ends, so we assume that it has at least one change. */
         bool continues =
             f->is_old ? !f->is_base
                       : point_equal(f->from, end) && !point_equal(f->to, end);

@@ -1,4 +1,5 @@
-/* The age of a survivor, and its comparison with the archive. */
+/* Tells the user how much a recovery from one member may lose (see
+ * survivor.h). */
 
 #include "src/archive/survivor.h"
 
@@ -37,7 +38,8 @@ void survivor_put_age(struct buf *b, int64_t s)
     }
 }
 
-/* Return a hidden file of the cluster that goes beyond `revision`, or NULL. */
+/* Look for a file that we cannot decrypt, and that takes the cluster `id`
+ * beyond `revision`. Returns NULL if there is none. */
 static const struct archive_file *
 find_hidden_after(const struct catalog *c, const char *id, uint64_t revision)
 {

@@ -1,4 +1,6 @@
-/* Describes how much a recovery from one surviving member may lose. */
+/* When a cluster is recovered from its one surviving member, any writes that
+ * this member missed are lost. These functions tell the user how old the
+ * survivor's data is, and whether the archive has newer changes. */
 
 #ifndef SRC_ARCHIVE_SURVIVOR_H
 #define SRC_ARCHIVE_SURVIVOR_H
@@ -23,19 +25,21 @@ void survivor_put_age(struct buf *b, int64_t s);
 
 struct archived_end {
     uint64_t revision; /* 0 if unknown */
-    struct errmsg
-        why; /* why the archive may have more than `revision`, or "" */
+    /* Empty if we could read the whole archive. Otherwise it explains why the
+     * archive may have more than `revision`. */
+    struct errmsg why;
 };
 
-/* Find the last revision of `cluster` in `archive`, a path or URL. Blocks. */
+/* Find the highest revision that the archive has for `cluster`. `archive` is a
+ * path or URL. This call blocks. */
 void survivor_find_archived(struct vfs *fs, const char *archive,
                             const struct age_keys *keys,
                             const struct cluster_identity *cluster,
                             struct archived_end *out);
 
-/* Append a line about the age of the survivor and, unless `archive` is NULL,
- * one about `archived`, the result of survivor_find_archived. The last line has
- * no line break. */
+/* Append a line that says how old the survivor's last write is. Unless
+ * `archive` is NULL, add a second line that compares it with `archived`, which
+ * comes from survivor_find_archived. The text does not end with a newline. */
 void survivor_describe(struct last_write last, int64_t now, const char *archive,
                        const struct age_keys *keys,
                        const struct archived_end *archived, struct buf *out);

@@ -1,5 +1,9 @@
-/* Finds the last cluster that has replaced a run, and walks up to its tip
- * (walk.h). Of the parts between gaps, only one stays in the store. */
+/* Loads a cluster's history into one store (see timeline.h).
+ *
+ * We find the newest cluster that continues the requested state, and replay
+ * everything that led up to it (walk.h). The walk comes in *legs*, which are
+ * stretches that we can replay without a break. After a gap we start again with
+ * a new store, unless we already have the requested state. */
 
 #include "src/archive/timeline.h"
 
@@ -9,10 +13,11 @@
 #include "src/archive/walk.h"
 #include "src/base/alloc.h"
 
-/* Compare the size of the store with its limit after this number of lines. */
+/* We check the store's memory use once in this many lines. */
 #define LINES_PER_CHECK 1024
 
-/* Term for revision_times_set_time. The archive does not have the terms. */
+/* revision_times_set_time needs a Raft term. The archive does not record terms,
+ * so we always pass this one. */
 #define TERM 1
 
 struct loading {
@@ -20,15 +25,18 @@ struct loading {
     const struct runs *all;
     struct timeline *out;
     struct walk walk;
-    int64_t until;        /* the previous leg had its last state until then */
+    int64_t until;        /* when the last state that we replayed ended */
     uint64_t last_origin; /* last revision in out->origins */
-    int64_t first_second; /* time of the first state until the next, or 0 */
-    size_t n;             /* number of lines read */
-    bool is_over;         /* the rest of the history is left out */
-    bool is_cut;          /* the beginning is left out, to save memory */
+    /* The time that we gave to the first state. It is reset to 0 once we add
+     * the next revision. */
+    int64_t first_second;
+    size_t n;     /* number of lines read */
+    bool is_over; /* we ran out of memory, and stopped loading */
+    bool is_cut;  /* we dropped the oldest changes to save memory */
 };
 
-/* Tell the user that the changes "after" or "up to" a revision are left out. */
+/* Tell the user that some changes are left out, and why. `side` is "after" or
+ * "up to", and says on which side of `revision` they lie. */
 static void note_left_out(struct loading *l, const char *side,
                           uint64_t revision, const char *why)
 {
@@ -40,13 +48,15 @@ static void note_left_out(struct loading *l, const char *side,
 
 /* --- loading archived changes --- */
 
-/* Set the earliest and latest time of the next changes, or 0 if unknown. */
+/* Set the time for the revisions that we add next. They were made between
+ * `earliest` and `latest`. Pass 0 if the time is unknown. */
 static void set_time(struct loading *l, int64_t earliest, int64_t latest)
 {
     struct revision_times *o = &l->out->origins;
     struct clock_time t = {(uint64_t)earliest, (uint64_t)latest, CLOCK_USUAL};
 
-    if (earliest == 0) { /* not before the previous change */
+    /* A change without a time is at least as new as the previous change. */
+    if (earliest == 0) {
         t = (struct clock_time){o->second, UINT32_MAX, CLOCK_USUAL};
     }
     revision_times_set_time(o, clock_time_pack(&t), TERM, l->last_origin);
@@ -62,8 +72,8 @@ static void add_origin(struct loading *l, uint64_t revision,
     }
 }
 
-/* Forget all times. The first state is that of `revision`, and is known from
- * `second` on. */
+/* Discard the times that we have recorded, and start again with `revision` as
+ * the first state. `second` is its time, or 0 if unknown. */
 static void begin_times(struct loading *l, uint64_t revision, int64_t second)
 {
     revision_times_release(&l->out->origins);
@@ -76,8 +86,9 @@ static void begin_times(struct loading *l, uint64_t revision, int64_t second)
     }
 }
 
-/* Record the time and the author of a revision after the first state. A base
- * has the time of its upload, so the next revision may be older. */
+/* Record when and by whom a revision was made. If we started from a base, we
+ * dated the first state by its upload, which may be later than the next
+ * revision. In that case we move the first state's time back. */
 static void add_revision(struct loading *l, const struct line *line)
 {
     if (line->second != 0 && line->second < l->first_second) {
@@ -96,8 +107,9 @@ static void on_change(void *arg, const struct kv_change *c,
     add_revision(arg, line);
 }
 
-/* Limit the memory of the store. Before q->revision is loaded, forgets old
- * changes. After that, returns false to stop loading. */
+/* Keep the store within its memory limit. While we have not reached
+ * q->revision, we make room by dropping the oldest changes. After that, we
+ * return false to stop loading. */
 static bool has_room(struct loading *l)
 {
     struct kvstore *s = l->walk.replay.store;
@@ -123,7 +135,7 @@ static bool has_room(struct loading *l)
     return true;
 }
 
-/* --- the legs of the walk --- */
+/* --- replaying the history --- */
 
 static const char *cause_of_gap(const struct loading *l)
 {
@@ -131,17 +143,19 @@ static const char *cause_of_gap(const struct loading *l)
                                           : "files are missing in the archive";
 }
 
-/* Continue with the changes of a restored cluster. Between the restored state
- * and its beginning, the parent had other states or none, so these times are
- * made uncertain. Later times belong to the child, even if the parent still had
- * that state. */
+/* Record the time at which we pass from a cluster to `child`, which was
+ * restored from it. Between the restored state and the start of `child`, the
+ * old cluster had different states or was down, so we mark that period as
+ * uncertain. Any later time belongs to `child`, even if the old cluster was
+ * still running. */
 static void enter_child(struct loading *l, const struct run *child)
 {
     int64_t until = l->until != 0 ? l->until : l->out->origins.second;
     int64_t began = child->began != 0 ? child->began : until;
 
     if (began < l->out->origins.second && l->first_second == 0) {
-        /* The parent's clock was ahead, and times must not decrease. */
+        /* The old cluster's clock was ahead. Times must never decrease, so we
+         * discard the earlier ones. */
         begin_times(l, child->first.revision, began);
     } else if (until != 0) {
         add_revision(l, &(struct line){.revision = child->first.revision,
@@ -150,7 +164,8 @@ static void enter_child(struct loading *l, const struct run *child)
     }
 }
 
-/* Report the changes of `parent` that the restore of `child` has left out. */
+/* Tell the user if `parent` had later changes that were thrown away when
+ * `child` was restored from it. */
 static void note_lost(struct loading *l, const struct run *parent,
                       const struct run *child)
 {
@@ -190,7 +205,9 @@ static void begin_leg(struct loading *l)
                 r->base != NULL ? r->base->f.until : r->run->began);
 }
 
-/* Return the time of the line after a restored point, or else r->until. */
+/* Return the time until which the replayed state was current. If we stopped at
+ * a state that was later restored, we read on to find the time of the next
+ * change. */
 static int64_t end_of_leg(struct replayer *r)
 {
     struct line next;
@@ -204,7 +221,8 @@ static int64_t end_of_leg(struct replayer *r)
     return r->until;
 }
 
-/* Walk until a gap follows the requested state, which is in the run `shown`. */
+/* Replay the history into the store. The requested state is in the run `shown`.
+ * Once we have passed that state, we stop at the first gap. */
 static void load_legs(struct loading *l, const struct run *shown)
 {
     struct walk *w = &l->walk;
@@ -245,8 +263,9 @@ static bool has_path(const struct runs *all, const struct run *run,
     return has;
 }
 
-/* Find the run of the requested state, or return NULL. The path of a run may
- * have changed since that state was read, so its point is enough. */
+/* Find the run that contains the requested state, or return NULL. We prefer the
+ * run with the path q->history. But paths can change as the archive grows, so
+ * we also accept another run with the same revision and checksum. */
 static const struct run *find_shown(const struct loading *l)
 {
     struct point point = {l->q->revision, l->q->sum};
@@ -270,8 +289,9 @@ static const struct run *find_shown(const struct loading *l)
     return found;
 }
 
-/* Follow the clusters that have replaced `run`, as long as they were restored
- * from q->revision or later. Returns the last run on this way. */
+/* If a restored cluster has replaced `run`, follow it, and repeat this for that
+ * cluster. We only follow restores from q->revision or later, because they
+ * include the requested state. Returns the last run that we reach. */
 static const struct run *find_last(const struct loading *l,
                                    const struct run *run)
 {
@@ -302,7 +322,7 @@ static void load(struct loading *l)
                            .cb = on_change,
                            .arg = l,
                            .notes = &l->out->notes};
-    l->walk.since.second = 1; /* before all changes */
+    l->walk.since.second = 1; /* start as early as possible */
     walk_init(&l->walk);
     load_legs(l, shown);
     if (l->is_cut) {

@@ -1,8 +1,8 @@
-/* Finds damaged files in a run.
+/* Reads all files of a run to find the damaged ones.
  *
- * The checksums of a base cannot show that the memory of its writer was
- * damaged. So its keys are also compared with those that the previous base and
- * the changes give. */
+ * If a member's memory was corrupt, it may have written a base (a full backup)
+ * that has valid checksums but wrong keys. To catch this, we also rebuild the
+ * same state from the earlier files, and compare the two. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -30,8 +30,9 @@ static bool compare_pair(void *arg, const struct kv_pair *a)
     return false;
 }
 
-/* Quote the first key of `s` that is missing or different in `other`, into the
- * empty buffer `key`. Returns false if there is none. */
+/* Find the first key in `s` that is missing or different in `other`, and write
+ * it in quotes to the empty buffer `key`. Returns false if there is no such
+ * key. */
 static bool find_difference(const struct kvstore *s,
                             const struct kvstore *other, struct buf *key)
 {
@@ -43,8 +44,9 @@ static bool find_difference(const struct kvstore *s,
     return key->len > 0;
 }
 
-/* Report a problem if the files before `base` lead to its point, but not to its
- * keys, which are in `store`. */
+/* `store` holds the content of `base`. Rebuild the same state from the earlier
+ * files, and report a problem if any key differs. If we cannot rebuild it,
+ * there is nothing to report. */
 static void compare_with_past(const struct runs *all, const struct run *run,
                               struct catalog_file *base,
                               const struct kvstore *store)
@@ -80,7 +82,8 @@ static void compare_with_past(const struct runs *all, const struct run *run,
 static void note_result(struct catalog_file *file, int rc,
                         const struct errmsg *em)
 {
-    /* A member may have deleted the file since the listing. */
+    /* A missing file is not a problem, because a member may have deleted it
+     * since we listed it. */
     if (rc < 0 && rc != ERR_EOF && rc != -ENOENT) {
         catalog_note_problem(file, em->text);
     }
@@ -120,10 +123,13 @@ void run_verify(const struct runs *all, const struct run *run)
 
     run_files_read_ahead(&run->files, c->depot);
     for (size_t i = 0; i < run->files.n && c->rc == 0; i++) {
-        if (files[i]
-                .f.is_base) { /* no replay may use it before it is verified */
+        /* Mark each base as bad until we have verified it, so that
+         * compare_with_past starts from an earlier one. */
+        if (files[i].f.is_base) {
             files[i].source->is_bad = true;
-        } else if (!files[i].f.is_cut) { /* some run has the end of each file */
+        } else if (!files[i].f.is_cut) {
+            /* We skip a partial file, because it is verified with the run that
+             * contains its end. */
             verify_lines(c, files[i].source);
         }
     }
