@@ -1,18 +1,21 @@
-/* The rows are an array, sorted by both revision and time. Most of the code
- * handles wrong clocks (revision_times_set_time) and snapshots. */
+/* Records when each revision was made, and by whom (see revision_times.h).
+ *
+ * The rows are kept in an array. It is sorted by both revision and time, so we
+ * can search it by either. Most of the code deals with wrong clocks
+ * (revision_times_set_time) and with snapshots. */
 
 #include "src/kv/revision_times.h"
 
 #include "src/base/alloc.h"
 #include "src/kv/records.h"
 
-/* Maximum number of rows in a snapshot's table of revision times. The table
- * takes 1 MB if the names of the authors are short. */
+/* We save at most this many rows in a snapshot. They take about 1 MB if the
+ * author names are short. */
 #define SAVED_ROWS 200000
 
 struct origin_author {
     size_t n_rows;
-    uint64_t number; /* number of the author in a snapshot */
+    uint64_t number; /* identifies the author while we write a snapshot */
     size_t len;
     uint8_t name[];
 };
@@ -60,7 +63,7 @@ struct bytes origin_author_name(const struct origin_row *row)
     return row->author == NULL ? none : name_of_author(row->author);
 }
 
-/* --- creation and release of the table of origins --- */
+/* --- creating and releasing the table --- */
 
 void revision_times_init(struct revision_times *o)
 {
@@ -87,7 +90,7 @@ void revision_times_release(struct revision_times *o)
 #define STEP_MAX      (WIDTH_UNKNOWN - 1)
 #define KIND_BITS     61
 
-/* Assume that a wrong clock was corrected after at most this many seconds. */
+/* We assume that a wrong clock gets fixed within this many seconds. */
 #define WRONG_MAX 86400
 
 uint64_t clock_time_pack(const struct clock_time *t)
@@ -98,7 +101,8 @@ uint64_t clock_time_pack(const struct clock_time *t)
     if (t->latest == UINT32_MAX) {
         width = WIDTH_UNKNOWN;
     } else if (t->kind >= CLOCK_MOVED) {
-        /* If the step is too large, keep the end whose time counts. */
+        /* A very large step does not fit, so we have to shorten the range. We
+         * keep the end that holds the time in use. */
         width = min_u64(width, STEP_MAX);
         if (t->kind == CLOCK_MOVED || t->kind == CLOCK_STEPPED_BACK) {
             earliest = t->latest - width;
@@ -132,7 +136,7 @@ int64_t clock_time_step(const struct clock_time *t)
     return t->kind == CLOCK_MOVED || t->kind == CLOCK_STEPPED ? step : -step;
 }
 
-/* Set the latest possible time of each row to at most `latest`. */
+/* Lower row.latest to `latest` in all rows where it is higher. */
 static void limit_rows(struct revision_times *o, uint32_t latest)
 {
     for (size_t i = o->end; i > o->first && o->rows[i - 1].latest > latest;
@@ -151,7 +155,8 @@ static void correct_time(const struct time_correction *c, uint32_t *second,
     *latest = (uint32_t)times[1];
 }
 
-/* Apply a correction to the rows, and keep it for archives. */
+/* Apply a correction to the rows. We also remember it, so that archives can fix
+ * the times that they have already written. */
 static void correct_rows(struct revision_times *o,
                          const struct time_correction *c)
 {
@@ -162,8 +167,9 @@ static void correct_rows(struct revision_times *o,
     }
 }
 
-/* Return the time from which recorded times are unreliable if the leader's
- * clock is wrong. This is at most WRONG_MAX seconds before `earliest`. */
+/* The leader's clock shows `earliest`, and we suspect an error. Return the time
+ * after which we no longer trust our records. We go back at most WRONG_MAX
+ * seconds. */
 static uint32_t begin_of_doubt(const struct revision_times *o,
                                uint64_t earliest)
 {
@@ -172,9 +178,9 @@ static uint32_t begin_of_doubt(const struct revision_times *o,
     return (uint32_t)max_u64(1, min_u64(earliest, max_u64(o->since, oldest)));
 }
 
-/* Use `t` as the time of the revisions after `revision`. Call this only if `t`
- * is reliable: most clocks in the cluster agree on it, or it is not lower than
- * earlier times. */
+/* Use `t` as the time for the revisions after `revision`, and end all doubts.
+ * Call this only if we can trust `t`: either most clocks in the cluster agree
+ * on it, or it is not behind the times that we have recorded. */
 static void go_on(struct revision_times *o, const struct clock_time *t,
                   uint64_t revision)
 {
@@ -191,8 +197,9 @@ static void go_on(struct revision_times *o, const struct clock_time *t,
     o->is_behind = false;
 }
 
-/* The leader's time `t` is lower than an earlier time, or its clock has jumped.
- * Record that the times of recent revisions may be wrong. */
+/* Mark the times of recent revisions as possibly wrong. We get here if the
+ * leader's clock has jumped, or if its time `t` is behind one that we
+ * recorded. */
 static void doubt(struct revision_times *o, const struct clock_time *t)
 {
     uint32_t from = begin_of_doubt(o, t->earliest);
@@ -204,7 +211,8 @@ static void doubt(struct revision_times *o, const struct clock_time *t)
         o->is_behind ? UINT32_MAX : (uint32_t)max_u64(o->latest, t->latest);
 }
 
-/* Use the time `t`, which has no step, for the revisions after `revision`. */
+/* Use `t` as the time for the revisions after `revision`. Clock steps must have
+ * been handled by the caller. */
 static void take_time(struct revision_times *o, struct clock_time t,
                       uint64_t term, uint64_t revision)
 {
@@ -226,7 +234,8 @@ static void take_time(struct revision_times *o, struct clock_time t,
     o->term = term;
 }
 
-/* Return the correction for o->step. It is open, unless the caller ends it. */
+/* Build the correction for the pending clock step, o->step. It covers all
+ * future revisions too, unless the caller sets an end. */
 static struct time_correction step_correction(const struct revision_times *o)
 {
     return (struct time_correction){
@@ -238,8 +247,9 @@ static struct time_correction step_correction(const struct revision_times *o)
     };
 }
 
-/* Widen the times up to `revision` by o->step, because the clock has not
- * returned. `now` is the new time, or UINT32_MAX. */
+/* The clock was set by o->step and has not gone back, so make the step final.
+ * We widen the time ranges of all revisions up to `revision` by that amount.
+ * `now` is the new time, or UINT32_MAX if unknown. */
 static void keep_step(struct revision_times *o, uint64_t revision, uint64_t now)
 {
     struct time_correction c = step_correction(o);
@@ -283,8 +293,9 @@ void revision_times_set_time(struct revision_times *o, uint64_t packed,
     if (!has_moved) {
         return;
     }
-    /* A clock that was behind the recorded times has been corrected. These
-     * times were right, and the later rows have no latest time yet. */
+    /* The clock was behind our recorded times, and now it has caught up. So
+     * those times were right, and need no correction. The rows that we added
+     * meanwhile still lack an upper bound, which take_time fills in below. */
     if (o->is_behind && now + CLOCK_TOLERANCE >= o->second) {
         o->is_behind = false;
         o->since = o->second;
@@ -323,7 +334,7 @@ void revision_times_clear(struct revision_times *o, uint64_t revision)
     o->corrections = corrections;
 }
 
-/* --- rows of the table of origins --- */
+/* --- adding and finding rows --- */
 
 static void add_row(struct revision_times *o, const struct origin_row *row)
 {
@@ -349,8 +360,7 @@ void revision_times_add(struct revision_times *o, uint64_t revision,
     add_row(o, &row);
 }
 
-/* Return the index of the first element of o->rows whose revision is higher
- * than `revision`. */
+/* Return the index of the first row that starts after `revision`. */
 static size_t row_after(const struct revision_times *o, uint64_t revision)
 {
     size_t lo = o->first;
@@ -410,9 +420,8 @@ struct origin_row revision_times_widen(const struct revision_times *o,
     return wide;
 }
 
-/* Find the first revision that was made at `second` or later. The exact time of
- * a revision can be unknown. If `may_be` is true, accept a revision that was
- * possibly made at `second` or later. */
+/* Find the first row that was certainly made at `second` or later. If `may_be`
+ * is true, it is enough that the row may have been made that late. */
 static const struct origin_row *row_since(const struct revision_times *o,
                                           uint64_t second, bool may_be)
 {
@@ -458,16 +467,18 @@ struct revision_times_moment revision_times_at(const struct revision_times *o,
  *   name of the author        only in the author's first row
  *
  * revision_times_encode_doubts writes `latest`, `doubt`, `since`, `is_behind`
- * and the corrections. Then it groups neighbouring rows with equal `latest -
- * second`, and writes for each group, beginning with the newest:
+ * and the corrections. It then run-length encodes how uncertain each row is,
+ * starting with the newest row. Each group has two numbers:
  *
  *   number of rows
  *   latest - second
  *
- * Rows without a group have latest == second. If there is a `step`, or a
- * correction has the field `back`, groups of 0 rows come first, which release
- * 0.5 skips. Their second numbers are the step forward, the step back, and
- * `back` of each correction. */
+ * Any rows after the last group have latest == second.
+ *
+ * Release 0.5 knows neither `step` nor the `back` field of corrections. If we
+ * need them, we store them in front as groups of 0 rows, which that release
+ * skips. These groups hold the step forward, the step back, and then `back` for
+ * each correction. */
 
 static void encode_rows(const struct revision_times *o, size_t begin,
                         struct buf *b)
@@ -505,15 +516,17 @@ void revision_times_encode(const struct revision_times *o, struct buf *b)
     size_t n = min_size(o->end - o->first, SAVED_ROWS);
 
     encode_rows(o, o->end - n, b);
-    while (b->len > ORIGINS_SAVED_MAX) { /* if author names are long */
+    /* Long author names can make the table too large. In that case we try again
+     * with half as many rows. */
+    while (b->len > ORIGINS_SAVED_MAX) {
         buf_reset(b);
         n /= 2;
         encode_rows(o, o->end - n, b);
     }
 }
 
-/* Maximum size, in a snapshot, of the list of revisions whose exact time is
- * unknown. */
+/* A snapshot uses at most about this many bytes to list the revisions whose
+ * time is uncertain. */
 #define DOUBTS_SAVED_MAX (256 * KiB)
 
 static void encode_steps(const struct revision_times *o, struct buf *b)

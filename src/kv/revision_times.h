@@ -1,19 +1,18 @@
-/* When each revision was made, and by whom.
+/* A table that records when each revision was made, and by whom.
  *
- * Consecutive revisions of one author in the same second share one row of a
- * table. The row contains the first revision. Revisions that deleted the keys
- * of revoked leases have rows of their own.
+ * Consecutive revisions share a row if the same author made them in the same
+ * second. The row stores the first of these revisions. Revisions that delete
+ * the keys of a revoked lease get separate rows.
  *
- * Clocks can be wrong, so the exact time of a revision can be unknown. Each row
- * therefore has the earliest possible time of its revisions (`second`), and the
- * latest possible time (`latest`). Neither of them decreases from one row to
- * the next.
+ * Clocks can be wrong, so we do not always know the exact time. Each row
+ * therefore stores a range, from `second` to `latest`. Neither end ever
+ * decreases from one row to the next.
  *
- * The leader writes the time to the log. If its clock is set, it also writes
- * the size of this step: each time that this leader has written may then be
- * wrong by the step. If a time is lower than that of earlier rows without such
- * a step, the error is unknown, and the rows of the last leader are uncertain
- * altogether. */
+ * The times come from the leader, which writes them to the log. If someone sets
+ * the leader's clock, the leader also logs how far the clock jumped. We call
+ * this a step. Every time that this leader wrote earlier may then be off by
+ * that much. If the time goes backwards and no step was logged, we cannot tell
+ * how large the error is, so we distrust the last leader's rows altogether. */
 
 #ifndef SRC_KV_REVISION_TIMES_H
 #define SRC_KV_REVISION_TIMES_H
@@ -27,19 +26,23 @@ struct buf;
 /* Longer author names are cut off. */
 #define AUTHOR_MAX 64
 
-/* How reliable the time of the leader is. CLOCK_USUAL: its clock has not
- * jumped, and no earlier time is known to be wrong. */
+/* Tells how far we can trust the leader's time. CLOCK_USUAL is the normal case:
+ * the clock has not jumped, and we know of no wrong time in the past. */
 enum clock_kind {
     CLOCK_USUAL,
-    /* Most clocks in the cluster agree on this time. It is lower than a time
-     * that was recorded earlier, so the earlier one was wrong. */
+    /* Most clocks in the cluster agree on this time. If we have already
+     * recorded a later time, then that recorded time was wrong. */
     CLOCK_AGREED,
-    /* The leader's clock has jumped either way. Written by release 0.5. */
+    /* The leader's clock has jumped forward or back. Release 0.5 wrote this
+     * kind. */
     CLOCK_JUMPED,
-    /* The other kinds are steps of the clock, from `earliest` to `latest`, or
-     * back from `latest` to `earliest`. With STEPPED, the clock may return, and
-     * the old time still counts. With MOVED, the new time counts from now on.
-     * Release 0.5 ignores the highest bit, and then doubts more. */
+    /* The remaining kinds report that the clock was set. It went forward from
+     * `earliest` to `latest`, or the other way for the BACK kinds. With STEPPED
+     * we keep using the old time, because the clock may still return to it.
+     * With MOVED we use the new time from now on.
+     *
+     * Release 0.5 ignores the highest bit of the kind, which only makes it
+     * treat more times as uncertain. */
     CLOCK_MOVED,
     CLOCK_STEPPED_BACK,
     CLOCK_MOVED_BACK,
@@ -47,12 +50,14 @@ enum clock_kind {
 };
 
 /* The time that a leader adds to a log entry, in seconds since 1970. If the
- * clocks of the members differ, this is a period: from the time of the slowest
- * clock to that of the fastest. It is packed into one number. Releases up to
- * 0.4 ignore numbers above 32 bits.
+ * members' clocks disagree, it is a range from the slowest clock to the
+ * fastest.
  *
- *   bits 0-31   beginning of the period
- *   bits 32-60  length of the period in seconds; 0 if the clocks agree.
+ * In the log, we pack it into one number as shown below. Releases up to 0.4
+ * ignore any number that needs more than 32 bits.
+ *
+ *   bits 0-31   start of the range
+ *   bits 32-60  length of the range in seconds; 0 if the clocks agree.
  *               All bits are 1 if the time is unknown
  *   bits 61-63  enum clock_kind */
 struct clock_time {
@@ -63,20 +68,22 @@ struct clock_time {
 uint64_t clock_time_pack(const struct clock_time *t);
 struct clock_time clock_time_unpack(uint64_t packed);
 
-/* Return the step in `t` in seconds, negative if it leads back, or 0. A step
- * that is too large to be packed counts as UINT32_MAX. */
+/* Return by how many seconds the clock was set: positive if forward, negative
+ * if back, and 0 if `t` reports no step. If the step was too large to pack, we
+ * take its size to be UINT32_MAX. */
 int64_t clock_time_step(const struct clock_time *t);
 
-/* Accepted difference between the clocks of members, in seconds. */
+/* The members' clocks may differ by this many seconds and still count as
+ * equal. */
 #define CLOCK_TOLERANCE 2
 
-struct origin_author; /* name of an author, stored only once */
+struct origin_author; /* an author's name, shared by all its rows */
 
 struct origin_row {
     uint64_t revision;
-    uint32_t second; /* since 1970; 0: unknown */
-    uint32_t latest; /* latest possible time of the revision */
-    bool ends_lease; /* deletes the keys of a lease that has ended */
+    uint32_t second; /* earliest possible time in Unix seconds, or 0 */
+    uint32_t latest; /* latest possible time */
+    bool ends_lease; /* true if a lease ended and took its keys with it */
     struct origin_author *author; /* NULL if unknown */
 };
 
@@ -85,40 +92,44 @@ struct revision_times {
     size_t first;            /* index of the oldest row */
     size_t end;
     size_t cap;
-    /* Earliest and latest possible time of the next revision, in seconds since
-     * 1970. Both are 0 if no times are recorded. */
+    /* The time range that the next revision will get, in seconds since 1970.
+     * Both ends are 0 if we record no times. */
     uint32_t second;
     uint32_t latest;
-    /* Recorded times after `doubt` may be wrong. 0: all times are reliable. */
+    /* Recorded times later than this second may be wrong. It is 0 if we trust
+     * all of them. */
     uint32_t doubt;
-    /* If the leader's clock is wrong, recorded times after `since` are
-     * unreliable. */
+    /* If the leader's clock turns out to be wrong, we distrust all times that
+     * are later than this second. */
     uint32_t since;
-    /* The leader's time is lower than a recorded time. Either may be wrong. */
+    /* True if the leader's clock is behind a time that we have already
+     * recorded. We do not know yet which of the two is wrong. */
     bool is_behind;
-    /* Step of a clock that may still return (CLOCK_STEPPED), or 0. The rows do
-     * not include it yet. */
+    /* If the leader's clock was set but may still return to its old time
+     * (CLOCK_STEPPED), this is the step in seconds. Otherwise it is 0. We have
+     * not applied it to the rows yet. */
     int64_t step;
-    uint64_t term;                  /* term of the last log entry with a time */
-    struct corrections corrections; /* corrections of recorded times */
+    uint64_t term;                  /* term of the last entry that had a time */
+    struct corrections corrections; /* fixes for times that were wrong */
     struct map authors;
 };
 
 void revision_times_init(struct revision_times *o);
 void revision_times_release(struct revision_times *o);
 
-/* Forget all times and authors, but not how to correct the times of the
- * revisions up to `revision`. */
+/* Forget all times and authors. We keep the corrections, because archives still
+ * need them. A correction that is still open is made to end at `revision`. */
 void revision_times_clear(struct revision_times *o, uint64_t revision);
 
-/* Set the time of the revisions after `revision` to `packed` (clock_time_pack),
- * written by the leader of `term`. Also corrects recorded times that were
- * wrong. */
+/* Take a new time from a log entry, and use it for the revisions after
+ * `revision`. `packed` comes from clock_time_pack, and was written by the
+ * leader of `term`. If it shows that earlier times were wrong, we correct
+ * them. */
 void revision_times_set_time(struct revision_times *o, uint64_t packed,
                              uint64_t term, uint64_t revision);
 
-/* Get all corrections of times. If recorded times may still be wrong, the last
- * correction covers them (CORRECTION_OPEN). */
+/* Copy all corrections to *out. If we still have doubts about some recorded
+ * times, we append an open correction (CORRECTION_OPEN) that covers them. */
 void revision_times_corrections(const struct revision_times *o,
                                 struct corrections *out);
 
@@ -130,22 +141,22 @@ void revision_times_add(struct revision_times *o, uint64_t revision,
 /* Forget when, and by whom, the revisions before `revision` were made. */
 void revision_times_forget(struct revision_times *o, uint64_t revision);
 
-/* Return the time and author of this revision, or NULL if they are unknown. */
+/* Return the row that covers `revision`, or NULL if there is none. */
 const struct origin_row *revision_times_find(const struct revision_times *o,
                                              uint64_t revision);
 
-/* Return the first element of o->rows whose revision is higher than `revision`,
- * or NULL. */
+/* Return the first row that starts after `revision`, or NULL. */
 const struct origin_row *revision_times_next(const struct revision_times *o,
                                              uint64_t revision);
 
-/* Return `row` with all times at which it may have been made, if a clock has a
- * step that may still be taken back. */
+/* Return a copy of `row` that allows for a pending clock step (o->step). We do
+ * not know yet whether the old or the new time is right, so we widen the row's
+ * time range to cover both. */
 struct origin_row revision_times_widen(const struct revision_times *o,
                                        const struct origin_row *row);
 
-/* The first revision that was made at a requested time or later. If times are
- * uncertain, it can be any from `first` to `last`. */
+/* The answer to "which was the first revision made at this time or later?". If
+ * times are uncertain, it can be any revision from `first` to `last`. */
 struct revision_times_moment {
     /* Earliest possible result: the first revision that may have been made at
      * the requested time or later. NULL if all revisions are older. */
@@ -157,12 +168,13 @@ struct revision_times_moment {
 struct revision_times_moment revision_times_at(const struct revision_times *o,
                                                uint64_t second);
 
-/* Return the author's name, or no bytes if it is unknown. The name may be freed
- * together with `row`. */
+/* Return the author's name, which is empty if unknown. It stays valid only as
+ * long as `row` does. */
 struct bytes origin_author_name(const struct origin_row *row);
 
-/* Write the times and authors of the newest revisions to `b`, which is empty.
- * Writes at most ORIGINS_SAVED_MAX bytes: all releases can read that many. */
+/* Write the times and authors of the newest revisions to `b`, which must be
+ * empty. We write at most ORIGINS_SAVED_MAX bytes, because every release can
+ * read that much. */
 #define ORIGINS_SAVED_MAX (1 * MiB)
 void revision_times_encode(const struct revision_times *o, struct buf *b);
 
@@ -171,9 +183,10 @@ void revision_times_encode(const struct revision_times *o, struct buf *b);
 void revision_times_encode_doubts(const struct revision_times *o,
                                   struct buf *b);
 
-/* Read into `o` what revision_times_encode and revision_times_encode_doubts
- * have written. Snapshots of releases up to 0.4 have no `doubts`. Returns false
- * if the bytes are not valid; `o` is then empty. */
+/* Load `o` from a snapshot. `in` comes from revision_times_encode, and `doubts`
+ * from revision_times_encode_doubts. `doubts` is empty in snapshots from
+ * releases up to 0.4. If the input is invalid, we return false and leave `o`
+ * empty. */
 bool revision_times_decode(struct revision_times *o, struct bytes in,
                            struct bytes doubts);
 

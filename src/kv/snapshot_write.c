@@ -1,7 +1,8 @@
-/* Writes a view as the content of a snapshot. snapshot_read.c reads it.
+/* Writes a view of the store as a snapshot. snapshot_read.c reads it back.
  *
- * Records are written by an encoder, which can pause after each of them. This
- * lets a connection take the content at its own pace, without a file. */
+ * Stores without revisions are written as JSON, and all others as records
+ * (records.h). The encoder can pause after each record. This lets us stream a
+ * snapshot to a connection at its own pace, without a temporary file. */
 
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
@@ -14,8 +15,8 @@
 /* JSON is passed to the sink in pieces of about this size. */
 #define PIECE_BYTES ((size_t)65536)
 
-/* Items lie all over the memory. Each is fetched into the cache this many items
- * before it is written, so that the waits overlap. */
+/* Items are scattered all over memory. To hide the cache misses, we prefetch
+ * this many items ahead of the one that we are writing. */
 #define ITEMS_AHEAD 16
 
 static int check_stopped(const struct kv_view *v, int rc)
@@ -66,10 +67,10 @@ static int write_json(struct kv_view *v, kv_view_sink *sink, void *arg)
 
 /* --- writing a view as records --- */
 
-/* The parts of the content, in their order (records.h). */
+/* The parts of a snapshot, in the order in which we write them (records.h). */
 enum section {
     SECTION_LEASE_TABLE, /* comes before the records, and is optional */
-    SECTION_METADATA,    /* and the users */
+    SECTION_METADATA,    /* also includes the users */
     SECTION_LEASES,
     SECTION_KEYS,
     SECTION_DELETIONS,
@@ -83,13 +84,14 @@ struct kv_encoder {
     struct record_writer w;
     enum section section;              /* SECTIONS when all is written */
     struct tree_cursor cursor;         /* next lease, key or deletion */
-    struct tree_cursor ahead;          /* ITEMS_AHEAD after `cursor` */
+    struct tree_cursor ahead;          /* runs ahead of `cursor`, to prefetch */
     uint64_t change;                   /* number of the next change */
-    const struct history_block *block; /* block of the previous change */
-    uint64_t n_leases;                 /* written so far, like the next two */
+    const struct history_block *block; /* history block that we are in */
+    /* These three count the items that we have written so far. */
+    uint64_t n_leases;
     uint64_t n_keys;
     uint64_t n_deletions;
-    size_t table_len; /* bytes of the table of leases so far */
+    size_t table_len; /* bytes of the lease table written so far */
 };
 
 static void write_metadata(const struct kv_view *v, struct record_writer *w)
@@ -127,7 +129,8 @@ static void put_item_version(struct buf *b, const struct item *item)
     record_put_varint(b, (uint64_t)n.lease);
 }
 
-/* Return the next item of the section's tree, or NULL. */
+/* Return the next item from the tree that we are writing, or NULL at its
+ * end. */
 static const struct item *next_item_of_section(struct kv_encoder *e)
 {
     const struct item *later = tree_next(&e->ahead);
@@ -146,8 +149,8 @@ uint64_t kv_view_add_lease_table(struct kv_view *view, uint64_t since)
     return lease_table_size(tree_count(view->leases));
 }
 
-/* Pass the next piece of the table to the sink. Returns false after the last
- * one. */
+/* Send the next piece of the lease table to the sink. Returns false when the
+ * table is complete. */
 static bool write_lease_table(struct kv_encoder *e)
 {
     const struct item *item = NULL;
@@ -206,8 +209,8 @@ static bool write_pair(struct kv_encoder *e)
     return item != NULL;
 }
 
-/* This section has the deletions before the compacted revision (deletions.h).
- * The later ones are among the changes. */
+/* Here we only write deletions from before the last compaction (deletions.h).
+ * Later deletions are part of the history, so write_change covers them. */
 static bool write_deletion(struct kv_encoder *e)
 {
     const struct kv_view *v = e->view;
@@ -228,8 +231,8 @@ static bool write_deletion(struct kv_encoder *e)
     return item != NULL;
 }
 
-/* A change has the previous value of its key. The new value is in the next
- * change of the key, or in its 'K' record. */
+/* For each change, we write only the value that it replaced. The reader finds
+ * the new value in the key's next change, or in its 'K' record. */
 static bool write_change(struct kv_encoder *e)
 {
     const struct kv_view *v = e->view;

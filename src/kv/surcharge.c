@@ -1,42 +1,44 @@
-/* Estimates the memory that a transaction needs beyond its log entry.
+/* Estimates how much memory a transaction needs on top of its log entry. We
+ * call this its surcharge.
  *
- * Most writes bring along the bytes that they add to the store, so limits on
- * the size of entries also limit the memory. A transaction can need far more:
+ * Most writes carry the bytes that they add to the store, so limiting the size
+ * of entries also limits memory. But a transaction can need far more:
  *
- *   - A put with ignore_value makes a new version of the whole value. Versions
- *     share a large value in memory, but each has its own copy in a snapshot,
- *     and on a node that loads the snapshot. So we count every copy.
- *   - An operation can be a few bytes in the log, but has to be decoded, and
- *     gets a result.
- *   - A read between two writes freezes the tree of keys, so the second write
- *     has to copy a path of the tree.
+ * - A put with ignore_value makes a new version of the whole value. Versions
+ *   share a large value in memory, but each has its own copy in a snapshot, and
+ *   on a node that loads the snapshot. So we count every copy.
+ * - An operation may take only a few bytes in the log, but we have to decode it
+ *   and build a result for it.
+ * - A read between two writes freezes the key tree, so the second write has to
+ *   copy all nodes from the root to its leaf.
  *
- * Deleting a key costs nothing here. The key has paid for the record of its
- * deletion since it was written (SPACE_PER_KEY), and a long name is shared with
- * that record (item.h).
+ * Deleting a key costs nothing here. We already counted its deletion record
+ * when the key was written (SPACE_PER_KEY), and that record shares a long key
+ * instead of copying it (item.h).
  *
- * We do not evaluate the conditions, because their results can change until the
- * transaction is applied. The more expensive branch counts. */
+ * We do not evaluate the conditions, because their results can change before
+ * the transaction is applied. Instead, we count the more expensive branch. */
 
 #include "src/base/bounds.h"
 #include "src/kv/txn.h"
 
-/* Memory of one path from the root of the tree to a leaf. */
+/* Memory needed to copy all tree nodes from the root down to one leaf. */
 #define PATH_BYTES (8 * KiB)
 
-/* The usual transaction has a condition and an operation in each branch, and
- * reads once. We let this much pass, so that it has no surcharge at all. */
+/* A typical transaction has a condition and one operation in each branch, and
+ * reads once. We allow this much for free, so that it has no surcharge at
+ * all. */
 #define FREE_ELEMENTS 4
 #define FREE_PATHS    1
 
-/* What a transaction does at most. */
+/* Upper bounds on the work that a transaction does. */
 struct extent {
     uint64_t n_elements; /* conditions and operations, in both branches */
     uint64_t n_reads;
     uint64_t n_writes;
-    bool copies;      /* a put keeps the value of its key */
-    uint64_t copied;  /* size of all such values */
-    uint64_t largest; /* size of the largest of them */
+    bool copies;      /* true if any put has ignore_value */
+    uint64_t copied;  /* total size of the values that puts copy */
+    uint64_t largest; /* size of the largest copied value */
 };
 
 static void measure_put(const struct kv_state *st, const struct txn_put *p,
@@ -108,8 +110,9 @@ struct kv_surcharge kvstore_surcharge(const struct kvstore *s,
     uint64_t n_elements = max_u64(e.n_elements, FREE_ELEMENTS) - FREE_ELEMENTS;
     uint64_t n_paths =
         max_u64(min_u64(e.n_reads, e.n_writes), FREE_PATHS) - FREE_PATHS;
-    /* Earlier entries may still put longer values. A transaction puts each key
-     * only once, so it cannot copy more of these than the entries contain. */
+    /* Entries that are not applied yet may make the values longer before we
+     * copy them. A transaction puts each key only once, so this adds at most
+     * the size of those entries, which is `backlog`. */
     uint64_t copied = e.copies ? e.copied + backlog : 0;
 
     return (struct kv_surcharge){

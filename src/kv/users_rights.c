@@ -15,7 +15,8 @@ static int compare_spans(const void *a, const void *b)
                        ((const struct span *)b)->from);
 }
 
-/* Return the span of a permission. The first key after "a" is "a\0". */
+/* Return the key range that a permission covers. For a single key such as "a",
+ * the range ends at "a\0", which is the next possible key. */
 static struct span span_of(const struct permission *p)
 {
     return (struct span){
