@@ -1,10 +1,12 @@
-/* Counts the references to payers, and decides what each of them may hold. */
+/* Creates and frees payers, and decides how much memory each may hold (see
+ * account.h). */
 
 #include "src/base/account.h"
 
 #include "src/base/alloc.h"
 
-/* Every payer may hold this much for requests that end by themselves. */
+/* However full the account is, a payer may hold this much for requests that end
+ * by themselves. */
 #define PASSING_MIN (8 * ACCOUNT_SMALL)
 
 struct payer *payer_new(struct account *a)
@@ -54,8 +56,9 @@ size_t payer_weight(const struct payer *p)
                                      (double)a->lent);
 }
 
-/* A single payer thus gets half of the account for watches and streams. Of n
- * such payers, each leaves free half as much as it holds. */
+/* A payer may hold twice as much as is still free. For watches and streams,
+ * this means that a payer on its own can take half of the account. With more
+ * payers, each of them gets less. */
 bool payer_can_afford(const struct payer *p, enum payer_use use, size_t bytes)
 {
     if (p == NULL) {

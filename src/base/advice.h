@@ -1,9 +1,9 @@
-/* Instructions for the operator in log lines and error messages.
+/* Adds advice for the operator to log lines and error messages.
  *
- * A node only reports facts. The program that contains the node knows its flags
- * and commands, and adds instructions with a struct advisor.
- *
- * src/server/advice.c has the texts of raftexample. */
+ * The node itself only reports what happened, because it does not know which
+ * flags and commands the surrounding program has. That program provides a
+ * struct advisor, which adds what to do about it. raftexample's texts are in
+ * src/server/advice.c. */
 
 #ifndef SRC_BASE_ADVICE_H
 #define SRC_BASE_ADVICE_H
@@ -29,41 +29,41 @@ enum situation {
     SITUATION_LOG_DAMAGED,    /* the log or its snapshot cannot be read */
     SITUATION_LOG_CUT_OFF,    /* the last files of the log are missing */
     SITUATION_LOG_TOO_SHORT,  /* the last files of the log may be missing */
-    SITUATION_LOG_MOVED,      /* the log disappeared while the node runs */
-    SITUATION_DISK_HANGS,     /* a write of the log takes too long */
+    SITUATION_LOG_MOVED,      /* the log vanished while we were running */
+    SITUATION_DISK_HANGS,     /* writing the log takes too long */
     /* The disk has lost entries that this node had acknowledged. */
     SITUATION_ENTRIES_LOST,
     /* This node and the leader have applied different entries at the same
      * index. One of them has lost entries. */
     SITUATION_ENTRIES_DIFFER,
-    /* The node does not found a cluster yet, because another founding member
-     * already belongs to one. */
+    /* We do not create a new cluster yet, because one of the other initial
+     * members already belongs to a cluster. */
     SITUATION_OLDER_MEMBER,
-    /* The node founded a new cluster instead of joining the one that is
-     * running. */
+    /* The node created a new cluster instead of joining the existing one. */
     SITUATION_SECOND_CLUSTER,
-    /* The node founded a second cluster by mistake, and has voted in it. */
+    /* The node created a second cluster by mistake, and has already voted in
+     * it. */
     SITUATION_SECOND_CLUSTER_VOTED,
-    /* The members founded the cluster with different lists of members. */
+    /* The initial members were started with different member lists. */
     SITUATION_FOUNDERS_DIFFER,
     SITUATION_COPY_ALONE, /* no leader, and this node cannot vote */
 
-    /* The list of members with which the node was started differs from its
-     * data. */
+    /* In these cases, the node was started with a member list that does not
+     * match its data. */
     SITUATION_DATA_OF_ONE_MEMBER, /* the cluster always had one member */
     SITUATION_MEMBERS_NOT_ADDED,  /* this node is the only member now */
-    SITUATION_URLS_UNKNOWN,       /* the data has no URL of the list */
-    SITUATION_URL_DIFFERS,        /* the data has another URL of a member */
+    SITUATION_URLS_UNKNOWN,       /* none of the listed URLs is in the data */
+    SITUATION_URL_DIFFERS,        /* a member is recorded at another URL */
 
     /* The node was started without data to join a cluster, and does not vote
      * yet. */
     SITUATION_JOINING_WITHOUT_LEADER, /* the node has found no leader */
-    SITUATION_JOINING_WITHOUT_VOTE,   /* another member needs its vote */
+    SITUATION_JOINING_WITHOUT_VOTE, /* another member has asked for its vote */
 
-    /* A membership change was refused, because it would stop all writes, or
-     * because the removed member would return. */
+    /* We refused a membership change. Either it would stop all writes, or the
+     * removed member would just come back. */
     SITUATION_CHANGE_NEEDS_FORCE,
-    SITUATION_TWO_VOTERS, /* the loss of either voter stops all writes */
+    SITUATION_TWO_VOTERS, /* losing either voter would stop all writes */
     /* A member does not accept level 3 (proto/cluster_identity.h). */
     SITUATION_LEVEL_3_REFUSED,
 
@@ -71,31 +71,34 @@ enum situation {
     SITUATION_NODE_OF_OTHER_CLUSTER,
     SITUATION_NODE_OF_NEW_CLUSTER,
     SITUATION_NODE_OF_OLDER_CLUSTER,
-    /* The URL of a member leads to a node of another cluster. */
+    /* When we connect to a member's URL, a node from another cluster
+     * answers. */
     SITUATION_URL_OF_OTHER_CLUSTER,
     SITUATION_URL_OF_NEW_CLUSTER,
     SITUATION_URL_OF_OLDER_CLUSTER,
-    /* A node does not support the level of the other's cluster. */
+    /* The peer, or this node, does not support the feature level that the other
+     * one's cluster uses. */
     SITUATION_PEER_IS_OLD,
     SITUATION_SELF_IS_OLD,
-    /* Like PEER_IS_OLD or SELF_IS_OLD, but this cluster may be new. The message
-     * already has the instructions for the other situation. */
+    /* Used after PEER_IS_OLD or SELF_IS_OLD if our cluster may be new. By then,
+     * the message already has the advice for that situation. */
     SITUATION_FOUNDING_LEVELS_DIFFER,
-    /* A node refuses to found a cluster at level 3. */
+    /* A peer refuses to create a cluster at feature level 3. */
     SITUATION_PEER_REFUSES_LEVEL_3,
     /* Another node runs with a copy of this node's directory. */
     SITUATION_COPY_IS_RUNNING,
-    SITUATION_NOT_A_PEER_PORT,  /* the URL of a member is not a peer port */
-    SITUATION_SENDER_NOT_ADDED, /* the sender of a request is not a member */
-    SITUATION_ID_DIFFERS,       /* the node at a member's URL has another id */
-    SITUATION_TLS_DIFFERS,      /* only one of two members uses TLS */
+    SITUATION_NOT_A_PEER_PORT,  /* a member's URL is not a peer port */
+    SITUATION_SENDER_NOT_ADDED, /* a request came from a non-member */
+    /* The node that answers at a member's URL has a different id. */
+    SITUATION_ID_DIFFERS,
+    SITUATION_TLS_DIFFERS, /* only one of two members uses TLS */
 };
 
 struct advisor {
     void *ctx;
-    /* Add instructions for the operator to the message `text`, or replace the
-     * message. In the situations STORAGE_ERROR and SNAPSHOT_ERROR, add nothing
-     * if `rc` is 0, because nothing has failed. */
+    /* Add advice to the message `text`, or replace the message. For
+     * STORAGE_ERROR and SNAPSHOT_ERROR, an `rc` of 0 means that nothing has
+     * failed, so it must add nothing. */
     void (*complete)(void *ctx, enum situation s, int rc, struct errmsg *text);
 };
 

@@ -1,5 +1,6 @@
-/* The setting is global, because a process has only one command line. The
- * libraries never change it. */
+/* Renames flags in messages (see flag_names.h). The renamer is a global
+ * variable, because a process has only one command line. Our libraries never
+ * set it. */
 
 #include "src/base/flag_names.h"
 

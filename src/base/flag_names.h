@@ -1,9 +1,9 @@
-/* The names by which messages refer to flags.
+/* Translates the names of command-line flags in messages.
  *
- * A process that was started with the flags of etcd must name those flags in
- * its messages. The functions of log.h and err.h therefore rename the flags in
- * their format. They never change an argument, because it may be data, such as
- * the name of a file. */
+ * If the process was started with etcd's flags, our messages must use etcd's
+ * names for them. So the functions in log.h and err.h rename any flags in their
+ * format string. They never touch the arguments, because those may be data,
+ * such as a file name. */
 
 #ifndef SRC_BASE_FLAG_NAMES_H
 #define SRC_BASE_FLAG_NAMES_H
@@ -12,19 +12,20 @@
 
 #include "src/base/err.h"
 
-/* Returns a copy of `text` with other names of flags, owned by the caller. It
- * must keep the conversions of printf as they are, and be thread-safe. */
+/* Returns a copy of `text` with the flags renamed, which the caller must free.
+ * It must leave printf conversions as they are, and be thread-safe. */
 typedef char *flag_renamer(const char *text);
 
-/* Rename flags in all later messages of the process, or in none if `fn` is
- * NULL. Call this before other threads start. */
+/* Use `fn` to rename flags in all messages from now on. NULL turns renaming
+ * off. Call this before other threads start. */
 void flag_names_set(flag_renamer *fn);
 
 /* Format like vsnprintf, after renaming the flags in `fmt`. */
 int flag_names_format(char *out, size_t size, const char *fmt, va_list ap)
     PRINTF_LIKE(3, 0);
 
-/* Rename the flags in a fixed text that becomes an argument of a message. */
+/* Rename the flags in `text`. Use this for a fixed text that you pass to a
+ * message as an argument, since arguments are not renamed automatically. */
 struct errmsg flag_names_in(const char *text);
 
 #endif /* SRC_BASE_FLAG_NAMES_H */

@@ -1,6 +1,6 @@
-/* The text by which a message refers to a member. It is the same that
- * `raftexample status` shows: the name in a cluster with --members, where ids
- * change and nobody has chosen them, and the id in any other cluster. */
+/* How messages refer to a member. We use the same text as `raftexample status`.
+ * In a cluster with --members, that is the member's name, because ids are
+ * generated and can change. In any other cluster, it is the id. */
 
 #ifndef SRC_BASE_MEMBER_NAME_H
 #define SRC_BASE_MEMBER_NAME_H
@@ -10,8 +10,8 @@
 
 #include "src/base/common.h"
 
-/* Functions return this by value, so that `f(id).text` can be an argument of a
- * format. */
+/* Functions return this struct by value, so that `f(id).text` can be passed
+ * straight to printf. */
 struct member_name {
     char text[256];
 };

@@ -1,9 +1,11 @@
-/* Pacing of long work on a worker thread, such as writing gigabytes. The worker
- * rests after each piece, which leaves the processor and the disk to requests.
- * A rest is a multiple of the time that the piece took, so it is longer on a
- * slow or busy machine. A worker that is behind its schedule does not rest,
- * but makes up for at most PACE_ARREARS_MAX, so that it does not disturb the
- * requests long after a burst.
+/* Slows down long jobs on a worker thread, such as writing gigabytes, so that
+ * requests still get the processor and the disk.
+ *
+ * The worker rests after each piece of work. It rests several times as long as
+ * the piece took, so it backs off more on a slow or busy machine. If the worker
+ * falls behind its schedule, it stops resting until it has caught up. We
+ * forgive any backlog beyond PACE_ARREARS_MAX, so that it does not keep
+ * disturbing requests long after a burst.
  *
  * Counterpart: PostgreSQL checkpointer.c, CheckpointWriteDelay. */
 
@@ -14,21 +16,25 @@
 
 #define PACE_PIECE_BYTES MiB
 #define PACE_REST_TIMES  4
-#define PACE_REST_MS_MIN 3 /* for work that occupies the disk only later */
+/* We always rest this long, because a piece that was quick may still keep the
+ * disk busy afterwards. */
+#define PACE_REST_MS_MIN 3
 #define PACE_REST_MS_MAX 100
 #define PACE_ARREARS_MAX (64 * MiB)
-#define PACE_ALL         UINT64_MAX /* all work is due */
+#define PACE_ALL         UINT64_MAX /* as pacer.due: never rest */
 
 struct pacer {
     uint64_t (*now_ns)(void);
     void (*sleep_ms)(unsigned ms); /* if NULL, the worker never rests */
-    uint64_t due;      /* bytes that must be done by now; access is atomic */
-    uint64_t done;     /* bytes done or waived; reset before each job */
-    uint64_t began_ns; /* start of the current piece */
+    uint64_t due; /* bytes that should be done by now; atomic */
+    /* Bytes done so far, plus any backlog that we have forgiven. Reset this
+     * before each job. */
+    uint64_t done;
+    uint64_t began_ns; /* when the current piece began */
 };
 
-/* Count `bytes` of finished work, and rest if they complete a piece. Returns
- * whether the work is paced. `p` may be NULL. */
+/* Report `bytes` of finished work, and rest if that completes a piece. Returns
+ * false if pacing is turned off. `p` may be NULL. */
 static inline bool pace_step(struct pacer *p, uint64_t bytes)
 {
     if (p == NULL || p->sleep_ms == NULL) {

@@ -1,4 +1,5 @@
-/* Alternates between text and loans. A value is only encoded when taken. */
+/* An output buffer that refers to large values (see rope.h). We encode each
+ * part of a value only when the sender asks for it. */
 
 #include "src/base/rope.h"
 

@@ -1,4 +1,6 @@
-/* A value counts in account.orphaned while it has loans but no keeper. */
+/* Reference counting for shared values (see shared_value.h). If the store drops
+ * a value that we are still sending to clients, we count it in account.orphaned
+ * until they are done. */
 
 #include "src/base/shared_value.h"
 

@@ -1,7 +1,9 @@
-/* An immutable value with several users: its keepers, such as the versions of a
- * key, and the clients to which it is lent while it is being sent. It is freed
- * after the last of them. While only clients use it, it is counted to their
- * account (account.h). For one thread only. */
+/* A reference-counted, immutable value. It may only be used from one thread.
+ *
+ * There are two kinds of references. A keeper stores the value, as the versions
+ * of a key do. A loan keeps the value alive while we send it to a client. We
+ * free the value when both are gone. While only loans are left, we charge its
+ * memory to the clients' account (account.h). */
 
 #ifndef SRC_BASE_SHARED_VALUE_H
 #define SRC_BASE_SHARED_VALUE_H
@@ -12,19 +14,21 @@ struct shared_value {
     struct bytes bytes;
     size_t n_keepers;
     size_t n_loans;
-    struct account *account; /* account of the clients, or NULL */
+    struct account *account; /* where we charge the loans, or NULL */
     void *owner;
     void (*drop)(void *owner);
 };
 
-/* Create a value with one keeper. drop(owner) frees the memory of `bytes`. */
+/* Create a value with one keeper. When the last reference is gone, we call
+ * drop(owner) to free `bytes`. */
 struct shared_value *shared_value_new(struct bytes bytes, void *owner,
                                       void (*drop)(void *owner));
 
-/* Remove a keeper of `value`, a struct shared_value. */
+/* Drop one keeper's reference to `value`, which is a struct shared_value. */
 void shared_value_drop(void *value);
 
-/* Begin a loan of a value that has a keeper, or end one. */
+/* Take or drop a reference on behalf of a client. When it is lent, the value
+ * must still have a keeper. */
 void shared_value_lend(struct shared_value *v, struct payer *to);
 void shared_value_give_back(struct shared_value *v, struct payer *from);
 

@@ -1,12 +1,14 @@
-/* The queue in which work for clients waits for room: for memory, for space in
- * the output, or for time in a turn. All queues obey the same rules:
+/* A queue for client work that has to wait, whether for memory, for room in an
+ * output buffer, or for time in the event loop. All such queues follow the same
+ * rules:
  *
  *   1. A waiter joins at the back, and keeps its place until it is served.
- *   2. The owner of the queue serves the first waiter whenever there is room.
- *      The condition that wakes a waiter is the one that made it wait.
- *   3. A waiter does one piece of work. With more to do, it goes to the back.
- *   4. While the account of clients is overdrawn, a queue stops at the first
- *      waiter that has a payer. The end of the turn balances the account. */
+ *   2. The queue's owner serves the first waiter whenever there is room. It
+ *      uses the same test for this as when it made the waiter wait.
+ *   3. A waiter does one piece of work. If it has more, it goes to the back.
+ *   4. While clients use more memory than their account allows (account.h), the
+ *      queue stops at the first waiter that has a payer. We free memory at the
+ *      end of the event loop's turn, and then the queue can continue. */
 
 #ifndef SRC_BASE_WAIT_H
 #define SRC_BASE_WAIT_H
@@ -18,10 +20,11 @@ struct wait_queue {
     struct list waiters; /* oldest first */
 };
 
-/* A place in at most one queue. Embedded in the struct of the work. */
+/* Embed this in a struct to let it wait. It can be in one queue at a time. */
 struct waiter {
     struct list link;
-    const struct payer *payer; /* pays for the work; borrowed; may be NULL */
+    /* The client that is charged for the work, or NULL; borrowed. */
+    const struct payer *payer;
 };
 
 static inline void wait_queue_init(struct wait_queue *q)
@@ -45,7 +48,7 @@ static inline bool waiter_is_queued(const struct waiter *w)
     return !list_is_empty(&w->link);
 }
 
-/* Append `w` to the queue, unless it already has a place there. */
+/* Append `w` to the queue, unless it is already waiting. */
 static inline void wait_join(struct wait_queue *q, struct waiter *w)
 {
     if (!waiter_is_queued(w)) {
@@ -59,8 +62,8 @@ static inline void wait_leave(struct waiter *w)
     list_remove(&w->link);
 }
 
-/* Return the waiter to serve next. NULL if there is none, or if the account is
- * overdrawn. */
+/* Return the waiter to serve next. Returns NULL if the queue is empty, or if
+ * its first waiter must hold off because clients use too much memory. */
 static inline struct waiter *wait_first(const struct wait_queue *q)
 {
     if (wait_is_empty(q)) {
@@ -71,8 +74,8 @@ static inline struct waiter *wait_first(const struct wait_queue *q)
     return payer_must_yield(w->payer) ? NULL : w;
 }
 
-/* Return the result of wait_first, and move that waiter to the back. It is
- * served again and again until it leaves. */
+/* Like wait_first, but also move the waiter to the back. Repeated calls thus
+ * serve all waiters in turn, until they leave the queue. */
 static inline struct waiter *wait_rotate(struct wait_queue *q)
 {
     struct waiter *w = wait_first(q);
@@ -83,7 +86,7 @@ static inline struct waiter *wait_rotate(struct wait_queue *q)
     return w;
 }
 
-/* Return whether an overdrawn account has stopped the queue. */
+/* Return whether the queue is stopped because clients use too much memory. */
 static inline bool wait_is_stopped(const struct wait_queue *q)
 {
     return !wait_is_empty(q) && wait_first(q) == NULL;

@@ -1,4 +1,5 @@
-/* The table of all warnings, and lists of the ones that apply now. */
+/* Holds the table of all kinds of warnings, and collects the current warnings
+ * in lists (see warning.h). */
 
 #include "src/base/warning.h"
 
@@ -6,7 +7,8 @@
 #include "src/base/buf.h"
 #include "src/base/flag_names.h"
 
-/* Size of a cause. It can quote a whole error message, or a list of members. */
+/* The text of a cause can be this long. It may quote a whole error message, or
+ * a list of members. */
 #define CAUSE_SIZE 2048
 
 /* clang-format off */

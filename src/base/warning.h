@@ -1,10 +1,10 @@
-/* Warnings: what an operator should change, before the cluster fails or to
- * make it work again.
+/* Warnings tell the operator what to fix, either to prevent a failure or to get
+ * the cluster working again.
  *
- * A warning has a code, a cause and a remedy. The part of the node that knows
- * the cause produces the warning. The log, /status, `raftexample status` and
- * the web pages only show it, so they cannot give different advice. The table
- * in warning.c has a row for each kind, and docs/monitoring.md lists them. */
+ * A warning has a code, a cause and a remedy. It is created by the part of the
+ * node that knows the cause. The log, /status, `raftexample status` and the web
+ * pages only display it, so they always give the same advice. warning.c has a
+ * table of all kinds, and docs/monitoring.md lists them. */
 
 #ifndef SRC_BASE_WARNING_H
 #define SRC_BASE_WARNING_H
@@ -43,13 +43,14 @@ enum warning_code {
     N_WARNING_CODES,
 };
 
-/* A row of the table. */
+/* Describes one kind of warning. The table of all kinds is in warning.c. */
 struct warning_kind {
     const char *code; /* programs rely on it, so it never changes */
     /* What the operator can do. It is NULL if that depends on the cause. */
     const char *remedy;
-    /* The highest count, share or number of seconds that is harmless, for the
-     * kinds that measure one. The alert rules use the same number. */
+    /* Some kinds watch a measurement, such as a count, a ratio or a time in
+     * seconds. This is the highest value that needs no warning. The alert rules
+     * use the same threshold. */
     double harmless;
 };
 
@@ -69,9 +70,9 @@ struct warning_list {
     size_t cap;
 };
 
-/* Add a warning with the remedy of the table, unless the list has it already.
- * `fmt` is the cause. Pages show it without a login, so it must not name keys,
- * users or clients. */
+/* Add a warning with the standard remedy for its kind, unless the list already
+ * has it. `fmt` describes the cause. Our web pages show it without a login, so
+ * it must not name keys, users or clients. */
 void warning_add(struct warning_list *list, enum warning_code code,
                  const char *fmt, ...) PRINTF_LIKE(3, 4);
 
@@ -84,8 +85,8 @@ void warning_add_with_remedy(struct warning_list *list, enum warning_code code,
 const struct warning *warning_find(const struct warning_list *list,
                                    enum warning_code code);
 
-/* Append the warning as people read it, "CAUSE: REMEDY", and return the text of
- * `line`. */
+/* Append the warning to `line` as "CAUSE: REMEDY", and return `line` as a C
+ * string. */
 const char *warning_put(const struct warning *w, struct buf *line);
 
 void warning_list_release(struct warning_list *list);
