@@ -1,7 +1,9 @@
-/* Measures what delays the commits of this member, for
- * src/node/policy/placement.h. While the log is written, a timer samples how
- * late the event loop runs. Its time is random, because a tick falls into step
- * with a throttled processor. */
+/* Measures how quickly this member can commit, so that
+ * src/node/policy/placement.h can choose a fast leader.
+ *
+ * We track the duration of syncs. While the log is being written, we also set a
+ * timer to see how late the event loop runs. We set it for random times,
+ * because a regular timer would fall into step with CPU throttling. */
 
 #include "src/host/host.h"
 

@@ -1,4 +1,4 @@
-/* Leaving a function after a fatal error. */
+/* Catches a fatal error with setjmp and longjmp (see fence.h). */
 
 #include "src/host/fence.h"
 

@@ -1,17 +1,17 @@
-/* Continues the program after a fatal error of a member.
+/* Lets a program survive a fatal error in the member that it embeds.
  *
- * ASSERT and log_fatal abort the process, because a node in a wrong state must
- * neither vote nor acknowledge. A program that contains a member must survive
- * this, and only the member may end. */
+ * ASSERT and log_fatal normally abort the process, because a node in a bad
+ * state must not vote or acknowledge writes. But if the member is part of a
+ * larger program, only the member should end. */
 
 #ifndef SRC_HOST_FENCE_H
 #define SRC_HOST_FENCE_H
 
 #include "src/base/err.h"
 
-/* Call fn(arg). Returns false if ASSERT or log_fatal has ended the call. `why`
- * is then the line of the error. Do not use the objects that `fn` was changing,
- * or free them. */
+/* Call fn(arg). If an ASSERT or log_fatal cuts the call short, we return false
+ * and store the error message in `why`. After that, the caller must not use or
+ * free the objects that `fn` was changing. */
 MUST_CHECK bool fence_run(void (*fn)(void *arg), void *arg, struct errmsg *why);
 
 #endif /* SRC_HOST_FENCE_H */

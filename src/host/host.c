@@ -1,19 +1,22 @@
-/* Opening and closing a member. */
+/* Opens and closes a host, and handles fatal errors of its node (see
+ * host.h). */
 
 #include "src/host/host.h"
 
 #include "src/host/fence.h"
 #include "src/net/http.h"
 
-/* Number of syncs on the loop that must fit between two heartbeats; see
- * persist_options.lone_sync_ns. */
+/* A sync blocks the event loop if we do it on the loop's thread. We accept that
+ * for a single entry only if this many syncs fit between two heartbeats (see
+ * persist_options.lone_sync_ns). */
 #define LONE_SYNCS 2
 
 uint64_t host_random(void)
 {
     uint64_t n = 0;
 
-    /* Members with equal numbers would get each other's answers. */
+    /* We cannot go on without a random number. Members that use the same number
+     * would mix up their requests. */
     if (uv_random(NULL, NULL, &n, sizeof(n), 0, NULL) < 0) {
         log_fatal(NULL, "the operating system provides no random numbers");
     }
@@ -280,8 +283,9 @@ static void close_data(void *arg)
     (void)persist_close(h->persist, NULL);
 }
 
-/* End the threads and all jobs without the event loop, because the log cannot
- * be closed while it has a job. The end of a job can begin another one. */
+/* Wait for all jobs and end the threads, without running the event loop. We
+ * cannot close the log while it has a job. Finishing one job can start another,
+ * so we repeat until none is left. */
 static void end_jobs(struct host *h)
 {
     bool has_jobs = h->log_pool != NULL;

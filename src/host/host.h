@@ -1,11 +1,11 @@
-/* A member of a raft group in an event loop: a node with its log, its
- * connections to the other members, its timers and its threads.
+/* A host runs a raft node in a libuv event loop. It provides the node's
+ * storage, its connections to the other members, its timers and its threads.
  *
- * The program that uses a host provides the state machine, and may do work of
- * its own in each turn. src/server serves the keys in this way. Flags, clients
- * and signals are not the subject of this folder.
+ * The program that uses the host provides the state machine. It may also do its
+ * own work in each turn of the loop, which is how src/server serves clients.
+ * Flags, clients and signals are left to that program.
  *
- * Order of the calls:
+ * Call the functions in this order:
  *
  *   host_init            after the first fields of struct host were set
  *   host_open_threads
@@ -38,39 +38,43 @@
 
 struct host;
 
-/* Functions of the program that uses the host. All are optional. */
+/* Callbacks into the program that uses the host. All are optional. */
 struct host_user {
-    /* Add to the description of this node that other members get. */
+    /* Add the program's fields to the hello, in which we describe this node to
+     * the other members. */
     void (*hello)(struct host *h, struct hello *out);
-    /* Return the URL at which this node connects to a member whose URL in the
-     * log is `url`. Borrowed. */
+    /* Return the URL that we should connect to for member `id`. `url` is the
+     * one recorded in the log. The host only borrows the result. */
     const char *(*dialed_url)(struct host *h, uint64_t id, const char *url);
-    /* Submit requests, in each turn before the node works. */
+    /* Called in each turn before raftnode_process, so that the program can
+     * submit requests. */
     void (*feed)(struct host *h);
-    /* Work in each turn, after the node. Return whether the loop must continue
-     * without waiting for input. `more` is true if the node has more to do. */
+    /* Called in each turn after raftnode_process. `more` is true if the node
+     * has work left. Return true to keep the loop from sleeping. */
     bool (*turn)(struct host *h, bool more);
-    /* Record the duration of a turn, without the wait for input. */
+    /* Report how long a turn took, not counting the time spent waiting for
+     * input. */
     void (*turn_took)(struct host *h, uint64_t ns);
     /* Do periodic work. Called after each tick, and at least every 100 ms. */
     void (*upkeep)(struct host *h);
-    /* The node had a fatal error, whose line is `why`, and is not used any
-     * more. Without this function, a fatal error ends the process. */
+    /* Called after a fatal error in the node, with the error message in `why`.
+     * We never use the node again. If this is NULL, a fatal error ends the
+     * process. */
     void (*broken)(struct host *h, const char *why);
 };
 
-/* A timer that the node starts. */
+/* A timer that the node can start. When it expires, we call `pass`. */
 struct host_timer {
     uv_timer_t handle; /* its `data` is the host */
     void (*pass)(struct raftnode *rn);
 };
 
-/* Measurements of the current period; see delays.c. */
+/* What delays.c has measured in the current period. */
 struct host_delays {
     uv_timer_t timer;
-    uint64_t due_ms;             /* time for which `timer` is set */
-    uint64_t stall_us, n_stalls; /* sum and number of the timer's delays */
-    uint64_t began_ms, cpu_ms;   /* time and processor time at the start */
+    uint64_t due_ms;             /* when `timer` should fire */
+    uint64_t stall_us, n_stalls; /* total lateness, and number of samples */
+    uint64_t began_ms, cpu_ms;   /* clock and CPU time at the period's start */
 };
 
 struct host {
@@ -80,15 +84,18 @@ struct host {
     const struct logger *lg;
     uv_loop_t *loop;
     uint64_t id;
-    /* Highest level that the node accepts (proto/cluster_identity.h). */
+    /* Highest feature level that the node accepts
+     * (proto/cluster_identity.h). */
     uint64_t level;
     uint64_t tick_ms;
     uint64_t heartbeat_ms; /* time between two heartbeats; at least one tick */
-    /* URL of this node for other members, until its log has one. Optional. */
+    /* Optional. The URL that we tell other members until the log records one
+     * for us. */
     const char *url;
-    size_t n_worker_threads; /* shared by the workers of host_new_worker */
+    size_t n_worker_threads; /* threads shared by all host_new_worker workers */
     bool uses_host_run;      /* false if the program runs the loop itself */
-    bool moves_leader;       /* take part in src/node/policy/placement.h */
+    /* Let leadership move to a faster member (placement.h). */
+    bool moves_leader;
 
     /* --- for the program --- */
 
@@ -98,15 +105,16 @@ struct host {
     struct raftnode *node;       /* NULL before host_open_node */
     bool is_stopped;             /* host_stop was called, or is_broken is set */
     bool is_broken;              /* a fatal error has ended the node */
-    /* While the program sets this, it may begin jobs even after host_close. */
+    /* The program sets this if it still has to start jobs after host_close. We
+     * keep the threads running until it is cleared. */
     bool needs_workers;
 
     /* --- private to src/host --- */
 
     uv_timer_t tick_timer;
     struct host_timer node_timer;   /* speeds up elections (failover.c) */
-    struct host_timer sync_timer;   /* delays writes (sync_delay_ms) */
-    struct host_timer commit_timer; /* delays commit indexes (commit_delay.h) */
+    struct host_timer sync_timer;   /* ends a delay of log writes */
+    struct host_timer commit_timer; /* sends delayed commit indexes */
     struct host_delays delays;
     uv_prepare_t prepare;
     uv_check_t check;
@@ -115,13 +123,13 @@ struct host {
     struct worker log_worker; /* writes the log */
     struct worker workers[HOST_WORKERS_MAX];
     size_t n_workers;
-    /* The log has a thread of its own, so that it waits for no other job. Both
-     * pools are NULL after the host was closed. */
+    /* The log gets a separate pool with one thread, so that it never waits for
+     * other jobs. Both pools are NULL after the host was closed. */
     struct job_pool *log_pool;
     struct job_pool *work_pool; /* runs the jobs of `workers` */
     uint64_t process;           /* random number that identifies this process */
     struct ticker ticker;       /* decides when the node ticks */
-    uint64_t upkeep_ms;         /* time of the next upkeep */
+    uint64_t upkeep_ms;         /* when user.upkeep is due next */
     uint64_t turn_began_ns;     /* start of the turn; 0 if idle */
     bool leaves_workers;        /* host_leave_workers was called */
     bool is_closing;            /* host_close was called */
@@ -141,73 +149,77 @@ void host_init(struct host *h);
  * their first jobs. Returns -errno if the system does not allow all of them. */
 MUST_CHECK int host_open_threads(struct host *h, struct errmsg *em);
 
-/* Open the port for other members. The host sets all fields of `o` that concern
- * the node. Call host_handler for o->handler first. Errors are those of
- * transport_open. */
+/* Start listening for other members. The caller must first set o->handler from
+ * host_handler. We fill in the network, the logger, the id and the seed. For
+ * errors, see transport_open. */
 MUST_CHECK int host_open_transport(struct host *h, struct transport_options *o,
                                    struct errmsg *em);
 
-/* Open the data directory. The host sets the fields of `o` for the id, the log
- * lines, the clock, the workers and lone_sync_ns. Errors are those of
- * persist_open. */
+/* Open the data directory. We fill in the id, level, logger, clock, workers and
+ * lone_sync_ns in `o`. For errors, see persist_open. */
 MUST_CHECK int host_open_data(struct host *h, struct persist_options *o,
                               struct raftnode_recovered *found,
                               struct errmsg *em);
 
-/* Create the node. The host sets the fields of `cfg` that connect the node with
- * its environment, and those that need a clock or a random number. If there is
- * no data directory, the caller sets cfg->persist_seam. Errors are those of
+/* Create the node. We fill in the fields of `cfg` for peers, storage, timers
+ * and workers, and those that need a random number. If there is no data
+ * directory, the caller must set cfg->persist_seam. For errors, see
  * raftnode_new. */
 MUST_CHECK int host_open_node(struct host *h, struct raftnode_config *cfg,
                               struct raftnode_recovered *found,
                               struct errmsg *em);
 
-/* Create a worker, which runs one blocking job at a time. With `may_be_left`,
- * the process may exit before a job ends. */
+/* Create a worker, which runs one blocking job at a time. Set `may_be_left` if
+ * the process may exit without waiting for its job. */
 struct raftnode_worker host_new_worker(struct host *h, bool may_be_left);
 
-/* Return whether a worker that was created with this `may_be_left` has a job.
- * The log is written by a worker that must not be left. */
+/* Return whether any worker is busy. We look only at workers that were created
+ * with the same value of `may_be_left`. For the log worker, that value is
+ * false. */
 bool host_is_working(const struct host *h, bool may_be_left);
 
-/* End host_run although workers are busy. The process must exit without freeing
- * anything that they use. */
+/* Make host_run return even though workers are still busy. The process must
+ * then exit without freeing anything that they use. */
 void host_leave_workers(struct host *h);
 
 /* Stop the node. Its remaining requests end with an error. */
 void host_stop(struct host *h);
 
-/* Close everything that the host has opened in the loop. `on_closed`, which may
- * be NULL, is called when the last job has ended, and all handles and
- * connections are closed. The program must close its own users of h->net. */
+/* Close everything that the host has opened in the loop. We call `on_closed`,
+ * unless it is NULL, once the last job has ended and all handles and
+ * connections are closed. The program must close whatever else it has opened on
+ * h->net. */
 void host_close(struct host *h, void (*on_closed)(struct host *h));
 
 /* Free the node, and sync and close the log. Returns the result of the sync. */
 MUST_CHECK int host_free(struct host *h, struct errmsg *em);
 
-/* Close the log after a fatal error. Replaces host_free. The memory of the node
- * is not freed, because it may be in a wrong state. Set `is_loop_lost` if the
- * loop will not run again, so that host_close cannot end the threads. */
+/* Call this instead of host_free after a fatal error. We close the log, but do
+ * not free the node, because its memory may be inconsistent. Set `is_loop_lost`
+ * if the loop will never run again. We then end the threads here, since
+ * host_close cannot. */
 void host_abandon(struct host *h, bool is_loop_lost);
 
 /* --- fatal errors, in host.c --- */
 
-/* Call fn(arg). If host_user.broken is set, a fatal error only ends the call:
- * the result is then false, and `why` is the line of the error. Any thread may
- * call this function. */
+/* Call fn(arg). If host_user.broken is set, we catch a fatal error in the call,
+ * store its message in `why`, and return false. Any thread may call this. */
 MUST_CHECK bool host_try(const struct host *h, void (*fn)(void *arg), void *arg,
                          struct errmsg *why);
 
-/* Call fn(arg), which uses the node. If host_user.broken is set, a fatal error
- * only ends the node. Returns false if the node has ended in this way, now or
- * before. */
+/* Call fn(arg), a function that uses the node. If host_user.broken is set, a
+ * fatal error in the call ends the node instead of the process. Returns false
+ * if the node has ended that way. If it had already ended, `fn` is not
+ * called. */
 bool host_guard(struct host *h, void (*fn)(void *arg), void *arg);
 
-/* Call fn(arg), which ends a job. This also happens after a fatal error, so
- * that the log can be closed. */
+/* Call fn(arg), the completion callback of a job. Unlike host_guard, we call it
+ * even after a fatal error, because the log cannot be closed until its jobs
+ * have ended. */
 void host_end_job(struct host *h, void (*fn)(void *arg), void *arg);
 
-/* End the node after the fatal error `why`. */
+/* Stop using the node after a fatal error, and pass the message `why` to
+ * host_user.broken. */
 void host_break(struct host *h, const char *why);
 
 /* --- turns of the event loop, in turn.c --- */
@@ -215,28 +227,29 @@ void host_break(struct host *h, const char *why);
 /* Begin to process ticks and input. */
 void host_start(struct host *h);
 
-/* Process everything that has arrived. The loop calls this before it waits for
- * input. A program that only runs the loop from time to time also calls it
- * afterwards. */
+/* Process all input that has arrived. The loop calls this each time before it
+ * sleeps. If a program runs the loop only now and then, it should also call
+ * this after each run. */
 void host_turn(struct host *h);
 
-/* Let the loop call host_turn without waiting for input. */
+/* Make the loop call host_turn again without sleeping first. */
 void host_wake(struct host *h);
 
-/* Run the loop until it has ended. A second thread continues it while the disk
- * is slow (standby.h). */
+/* Run the loop until it ends. If a write to disk hangs, a second thread takes
+ * over the loop (standby.h). */
 void host_run(struct host *h);
 
 /* Return a timer for raftnode_config that calls `pass` when it expires. */
 struct raftnode_timer host_timer_seam(struct host_timer *t,
                                       void (*pass)(struct raftnode *rn));
 
-/* Continue the measurements of delays.c. Called with each upkeep. */
+/* Measure how long syncs take and how late the loop runs (delays.c). Called at
+ * least every 100 ms. */
 void host_measure_delays(struct host *h, struct host_delays *d);
 
 /* --- closing, called by host.c and turn.c --- */
 
-/* Call host_close_when_idle in each turn. */
+/* Arrange for host_close_when_idle to be called in each turn from now on. */
 void host_await_end(struct host *h);
 
 /* Close all handles, unless a job or a connection still exists. */
@@ -244,8 +257,8 @@ void host_close_when_idle(struct host *h);
 
 /* --- connecting the node and the transport, in peers.c --- */
 
-/* Return the functions that the transport calls; `ctx` is `h`. The caller sets
- * `page`, and may set or replace others. */
+/* Return the callbacks for the transport, with `h` as their context. The caller
+ * must set `page`, and may set or replace other callbacks. */
 struct transport_handler host_handler(struct host *h);
 
 /* Return the functions through which the node reaches its peers. */

@@ -1,4 +1,5 @@
-/* Connecting the node and the transport. */
+/* Connects the node with the transport. Each of them calls the other through a
+ * struct of callbacks, which we implement here. */
 
 #include "src/base/alloc.h"
 #include "src/base/log.h"

@@ -1,12 +1,13 @@
-/* A second thread takes over the event loop if the disk is slow (standby.h). It
- * sleeps while there are no writes. */
+/* Runs a second thread that takes over the event loop if a write to disk hangs
+ * (see standby.h). The thread sleeps while there are no writes. */
 
 #include "src/host/standby.h"
 
 #define STANDBY_NS (STANDBY_MS * UINT64_C(1000000))
 
-/* Return whether a write to disk takes longer than STANDBY_MS. Sleeps while
- * there are no writes. */
+/* Wait for STANDBY_MS, and return true if one write was in progress for that
+ * whole time. If there was no write at all, we sleep until the next one
+ * starts. */
 static bool is_long(struct standby *sb)
 {
     uint64_t seen = sb->n_waits;
@@ -70,7 +71,7 @@ void standby_run(struct standby *sb, bool (*run)(void *arg), void *arg)
     sb->run = run;
     sb->arg = arg;
     rc = uv_thread_create(&other, stand_by, sb);
-    ASSERT(rc == 0); /* threads_check has succeeded */
+    ASSERT(rc == 0); /* the server ran threads_check at startup */
     use_loop(sb);
     stand_by(sb);
     (void)uv_thread_join(&other);
@@ -99,8 +100,8 @@ bool standby_end_wait(struct standby *sb, uint64_t number)
     bool is_mine;
 
     uv_mutex_lock(&sb->lock);
-    /* Do not clear is_waiting if the other thread has set it for a later
-     * write. */
+    /* If the other thread took over, it may be in a write of its own by now. We
+     * must not clear is_waiting for that write. */
     is_mine = sb->is_waiting && sb->n_waits == number;
     sb->is_waiting = sb->is_waiting && !is_mine;
     uv_mutex_unlock(&sb->lock);

@@ -1,4 +1,4 @@
-/* Deciding when the node ticks. */
+/* Decides when the node ticks (see ticker.h). */
 
 #include "src/host/ticker.h"
 
@@ -13,13 +13,15 @@ bool ticker_take(struct ticker *t, uint64_t now_ms)
     if (now_ms < t->due_ms) {
         return false;
     }
-    /* After a pause of the process, the loop may not have read its input yet.
-     * Tick one turn later, so that the loop reads the input first. */
+    /* If we are a whole period late, the process was paused, and the loop may
+     * not have read its input yet. We delay the tick by one turn so that it
+     * can. */
     t->has_paused = !t->has_paused && now_ms - t->due_ms >= t->period_ms;
     if (t->has_paused) {
         return false;
     }
-    /* Add to now_ms, so that a pause counts as one tick. */
+    /* Count from now instead of from due_ms, so that we do not make up for the
+     * ticks that we missed during a pause. */
     t->due_ms = now_ms + t->period_ms;
     return true;
 }

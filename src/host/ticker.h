@@ -1,10 +1,10 @@
 /* Decides when the node ticks.
  *
- * A follower campaigns after a number of ticks without a message from the
- * leader. After a pause of the process (SIGSTOP, a suspended machine, a slow
- * disk), the leader's messages have arrived but are unread, so the pause must
- * not start an election. Therefore a pause of any length counts as one tick,
- * which comes after the input was read.
+ * A follower starts an election after a number of ticks without hearing from
+ * the leader. But the process can be paused, by SIGSTOP, a suspended machine or
+ * a slow disk. The leader's messages have then arrived, and we just have not
+ * read them. To avoid a needless election, we count a pause of any length as
+ * one tick, and deliver that tick after reading the input.
  *
  * turn.c passes the current time to these functions.
  *
@@ -19,7 +19,7 @@
 struct ticker {
     uint64_t period_ms; /* interval between two ticks; more than 0 */
     uint64_t due_ms;    /* time of the next tick */
-    bool has_paused;    /* process was paused, so read input before a tick */
+    bool has_paused;    /* we are holding back a tick after a pause */
 };
 
 /* Initialize the ticker. The first tick is due one period from now. */

@@ -1,22 +1,24 @@
-/* One turn, which is an iteration of the event loop. Callbacks only pass
- * messages, requests and ticks to the node. `prepare`, which libuv calls
- * immediately before it waits for input, does the work for all of them:
- * raftnode_process, then the output of all connections.
+/* Drives the node from the event loop. We call one iteration of the loop a
+ * turn.
  *
- * Small writes of the log run on the thread of the loop, after the loop has
- * read the input that has already arrived (workers.h). Longer work is done by
- * the threads of host_open_threads.
+ * I/O callbacks only pass messages, requests and ticks to the node. The real
+ * work happens in the `prepare` handle, which libuv runs just before it waits
+ * for input. There we call raftnode_process, and then flush all connections.
  *
- * `check` processes a tick after the loop has read its input. If the process
- * was stopped for a while, the input may have messages of the leader. They must
- * be processed before a tick that could start an election (ticker.h). */
+ * Small writes of the log run on the loop's thread, after it has read any input
+ * that has already arrived (workers.h). Longer work goes to the threads that
+ * host_open_threads starts.
+ *
+ * Ticks happen in the `check` handle, which libuv runs after reading input. If
+ * the process was stopped for a while, messages from the leader may be waiting.
+ * We must process them before a tick can start an election (ticker.h). */
 
 #include "src/host/host.h"
 #include "src/net/http.h"
 
-/* An upkeep follows each tick. If ticks are longer than this interval, there
- * are further upkeeps between them, because an upkeep sends the heartbeats that
- * keep the connections to other members open. */
+/* We do periodic work (do_upkeep) after each tick, and at least this often even
+ * if ticks are longer. It sends the heartbeats that keep our connections to
+ * other members open. */
 #define UPKEEP_EVERY_MS 100
 
 static void on_idle(uv_idle_t *t)
@@ -24,8 +26,9 @@ static void on_idle(uv_idle_t *t)
     (void)t;
 }
 
-/* Measure the duration of this turn, without the wait for input. libuv's own
- * measurement needs two system calls for each wait. */
+/* Measure how long this turn took, not counting the time spent waiting for
+ * input. We do not use libuv's own measurement, which costs two system calls
+ * for each wait. */
 static void measure_turn(struct host *h)
 {
     uint64_t now = uv_hrtime();
@@ -42,8 +45,8 @@ static void measure_turn(struct host *h)
     h->turn_began_ns = goes_on ? now : 0;
 }
 
-/* Does nothing. The timer only ends the wait of the loop, so that on_check
- * runs. */
+/* There is nothing to do here. The timer only wakes the loop up, so that
+ * on_check runs. */
 static void on_tick_timer(uv_timer_t *t)
 {
     (void)t;
@@ -84,8 +87,8 @@ static void do_work(struct host *h)
     }
 }
 
-/* Messages are sent before the log is written, so that the followers write at
- * the same time. */
+/* Do the work of one turn. We flush the connections before a small log write
+ * runs on this thread, so that the followers write while we do. */
 static void run_turn(void *arg)
 {
     struct host *h = arg;
@@ -213,8 +216,8 @@ void host_start(struct host *h)
     (void)uv_check_start(&h->check, on_check);
 }
 
-/* Run the event loop until it has ended. Returns false if a second thread runs
- * the loop now, because a write to disk took long (standby.h). */
+/* Run the event loop until it ends. Returns false if a write to disk took so
+ * long that the standby thread has taken over the loop (standby.h). */
 static bool run_loop(void *arg)
 {
     struct host *h = arg;

@@ -1,4 +1,5 @@
-/* Short log writes run in worker_run_brief, all other jobs in a job pool. */
+/* Runs the jobs of a worker (see workers.h). Small log writes run on the loop's
+ * thread, and all other jobs in a job pool. */
 
 #include "src/host/workers.h"
 
@@ -43,7 +44,8 @@ static void run_job(void *arg)
     w->has_failed = !host_try(w->host, w->work, w->arg, &w->why);
 }
 
-/* After a fatal error in the job, w->done must not report success. */
+/* If the job ended with a fatal error, we do not call w->done, because it could
+ * report success. */
 static void on_job_done(void *arg)
 {
     struct worker *w = arg;
