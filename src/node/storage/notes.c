@@ -1,4 +1,5 @@
-/* Overwrites a note in place. A damaged one still reads as a number above 0. */
+/* Reads and writes notes (see notes.h). We overwrite a note in place, so a
+ * crash can damage it. A damaged note still reads as a number above 0. */
 
 #include "src/node/storage/notes.h"
 
@@ -69,7 +70,8 @@ int note_read(struct vfs *fs, const char *dir, const char *name,
     char text[NOTE_SIZE + 1];
     int rc = note_read_text(fs, path, text, sizeof(text));
 
-    /* 0 means that there is no file, so a damaged file counts as 1 or more. */
+    /* The value 0 means that there is no file, so we return at least 1 for a
+     * file that exists, even if it is damaged. */
     *value = rc < 0 ? 0 : max_u64(strtoull(text, NULL, 16), 1);
     rc = rc >= 0 || rc == -ENOENT ? 0 : errmsg_set(em, rc, "read %s", path);
     xfree(path);

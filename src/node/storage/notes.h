@@ -1,7 +1,7 @@
-/* Small files next to the snapshots of a node.
+/* Reads and writes notes, which are small files in the snapshot directory.
  *
- * A note is a file with one number, in 16 hexadecimal digits. The node needs
- * the number after a restart, but cannot read it from the log.
+ * A note holds one number, as 16 hexadecimal digits. We use notes for values
+ * that we need after a restart but cannot get from the log.
  *
  * etcd's raftexample and releases up to 0.2 ignore these files. */
 
@@ -12,14 +12,15 @@
 
 struct vfs;
 
-/* Name of the file with the time at which this member was restored from a
- * backup (src/machine/restored_revision.c). It is written before the data, so
- * beside an empty log it prevents a start. */
+/* This note holds the time at which the member was restored from a backup
+ * (src/machine/restored_revision.c). We write it before the data. So if we find
+ * it next to an empty log, the restore was interrupted and we refuse to
+ * start. */
 #define NOTE_RESTORED "restored"
 
-/* Name of a file that exists while a recovery replaces the data in place. It
- * prevents a start, because the data may fit neither the old cluster nor the
- * new one. offline_write deletes it (src/node/members/offline.h). */
+/* This note exists while a recovery replaces the data in place. If we find it,
+ * we refuse to start, because the data may match neither the old cluster nor
+ * the new one. offline_write deletes it (src/node/members/offline.h). */
 #define NOTE_RECOVERING "recovering"
 
 /* Read the number in the file `name`. *value is 0 if the file or `dir` does not
@@ -32,12 +33,13 @@ MUST_CHECK int note_read(struct vfs *fs, const char *dir, const char *name,
 MUST_CHECK int note_write(struct vfs *fs, const char *dir, const char *name,
                           uint64_t value, struct errmsg *em);
 
-/* Read up to `size` - 1 bytes of a file into `text`, which is always
- * terminated. Returns the number of bytes, or -errno. */
+/* Read up to `size` - 1 bytes of a file into `text`, and always add a NUL.
+ * Returns the number of bytes read, or -errno. */
 int note_read_text(struct vfs *fs, const char *path, char *text, size_t size);
 
-/* Write and sync the text. The rest of a longer file is unchanged. Returns
- * -ENOENT if there is no file, unless `may_create` is set. */
+/* Write `text` at the start of the file and sync it. We do not truncate a
+ * longer file. Returns -ENOENT if the file does not exist, unless `may_create`
+ * is set. */
 MUST_CHECK int note_write_text(struct vfs *fs, const char *path,
                                const char *text, bool may_create);
 

@@ -1,5 +1,5 @@
-/* The file `member` in the two directories of a node. owner.h has the
- * contract. */
+/* Reads, checks and writes the file `member`, which says who owns a data
+ * directory (see owner.h). */
 
 #include "src/node/storage/owner.h"
 
@@ -19,11 +19,11 @@
 
 #define FILE_NAME "member"
 
-/* Default level of this release. */
+/* The feature level that this release uses by default. */
 #define ORIGIN 3
 
-/* The second line begins at LINE. It has the level, the ids in hexadecimal, and
- * the CRC-32C of the text before it. */
+/* The second line starts at offset LINE. It holds the feature level, the ids in
+ * hexadecimal, and finally a CRC-32C of those fields. */
 #define LINE       2
 #define ID_DIGITS  16
 #define TEXT_BYTES (LINE + 2 + 4 * ID_DIGITS + 3 + 8 + 1)
@@ -82,7 +82,8 @@ struct owner owner_read(struct vfs *fs, const char *dir)
     char text[TEXT_BYTES + 1];
     int rc = note_read_text(fs, path, text, sizeof(text));
 
-    /* A single error must not hide the owner. A lasting one is like damage. */
+    /* Try once more, so that a temporary read error does not hide the owner. If
+     * that fails too, we treat the file as damaged. */
     if (rc < 0 && rc != -ENOENT) {
         (void)note_read_text(fs, path, text, sizeof(text));
     }
@@ -90,7 +91,7 @@ struct owner owner_read(struct vfs *fs, const char *dir)
     return parse_owner(text);
 }
 
-/* Write the file, unless it has this content. */
+/* Write the file `member` in `dir`, unless it is already up to date. */
 static int write_owner(struct vfs *fs, const char *dir, const struct owner *o,
                        bool may_create, struct errmsg *em)
 {
@@ -113,11 +114,12 @@ static int write_owner(struct vfs *fs, const char *dir, const struct owner *o,
     return rc;
 }
 
-/* Write st->owner to both directories. If the cluster has changed, first remove
- * its id from one of them, so that a crash never leaves two different ids.
+/* Write st->owner to both directories. If the cluster id has changed, we first
+ * erase the old id in the log directory. That way, a crash never leaves two
+ * different ids behind.
  *
- * The file beside the log is created only at the start. Later, an operator may
- * have moved the log, and put another directory in its place. */
+ * We create the file in the log directory only at startup. Later on, an
+ * operator may have moved the log and put another directory in its place. */
 static int write_both(struct persist *st, bool is_start, struct errmsg *em)
 {
     const struct snapshotter *s = &st->snapshotter;
@@ -156,9 +158,10 @@ static int check_directory(const char *dir, const struct owner *is,
     return 0;
 }
 
-/* Return ERR_INVALID if the log and the snapshots are of different clusters, or
- * if there are no snapshots although the log once had some. Otherwise, a new
- * member could start with the log of another cluster. */
+/* Check that the log and the snapshots belong together. We return ERR_INVALID
+ * if they are from different clusters, or if the snapshot directory is empty
+ * although the log names a cluster. Without this check, a new member could
+ * start with another cluster's log. */
 static int compare_clusters(const struct persist_options *o,
                             const struct owner *log, const struct owner *snaps,
                             struct errmsg *em)
@@ -188,7 +191,8 @@ static int compare_clusters(const struct persist_options *o,
                        o->wal_dir, log_id, o->snap_dir, snaps_id);
 }
 
-/* Return whether another member may use a copy of the data. */
+/* Return whether the cluster's feature level is low enough that one member may
+ * run on a copy of another member's data. */
 static bool may_be_copied(const struct owner *log, const struct owner *snaps)
 {
     uint64_t level = max_u64(log->cluster.level, snaps->cluster.level);
@@ -218,7 +222,8 @@ int owner_check(const struct persist_options *o, struct errmsg *em)
 
 /* --- recording the owner --- */
 
-/* Update `c` from an entry. An id counts only if the entry is committed. */
+/* Update the cluster's level and id in `c` from a log entry. We accept an id
+ * only from a committed entry. */
 static void add_entry(struct cluster_identity *c, const struct raft_entry *e,
                       bool is_committed)
 {
@@ -235,8 +240,8 @@ static void add_entry(struct cluster_identity *c, const struct raft_entry *e,
     c->level = max_u64(max_u64(c->level, in.level), 1);
 }
 
-/* Return the id and the level of the cluster, as far as the recovered data has
- * them. */
+/* Find the cluster's id and feature level in the snapshot and the entries that
+ * we read from disk. Either may be missing. */
 static struct cluster_identity
 recovered_cluster(const struct raftnode_recovered *found)
 {
@@ -276,7 +281,9 @@ int owner_record(struct persist *st, const struct persist_options *o,
     }
     found->origin = st->owner.origin;
     rc = write_both(st, true, &why);
-    if (rc < 0 && !found->is_new) { /* for example because the disk is full */
+    /* An existing node can start without updating the file, for example if its
+     * disk is full. */
+    if (rc < 0 && !found->is_new) {
         log_warn(st->lg, "%s", why.text);
         return 0;
     }
@@ -288,7 +295,7 @@ void owner_record_cluster(struct persist *st, const struct cluster_identity *c)
     struct cluster_identity before = st->owner.cluster;
     struct cluster_identity now = *c;
 
-    /* Snapshots of level 1 may have no level. */
+    /* A snapshot from a cluster at level 1 may not record its level. */
     now.level = max_u64(now.level, 1);
     if (now.level == before.level && cluster_identity_same_id(&now, &before)) {
         return;

@@ -1,17 +1,19 @@
-/* The owner of the two directories of a node.
+/* Records which member owns the log directory and the snapshot directory.
  *
- * A node that starts with the log of another member can vote twice in one term,
- * so that acknowledged writes are lost. Therefore both directories have a file
- * `member`, which names the member and the cluster whose data they contain.
+ * If a node starts with another member's log, it can vote twice in one term,
+ * and acknowledged writes can be lost. To prevent that, both directories have a
+ * file called `member`, which names the member and the cluster that the data
+ * belongs to.
  *
- * The two directories of a cluster below level 3 (proto/cluster_identity.h) may
- * be copied to another member (docs/older-releases.md). The node then only logs
- * a warning.
+ * In a cluster below feature level 3 (proto/cluster_identity.h), an operator
+ * may copy both directories to another member (docs/older-releases.md). In that
+ * case we only log a warning.
  *
- * The first line of the file has one digit: the level that was the default when
- * the directory was created, or 0 if unknown. Releases 0.2 to 0.4 read only
- * this digit, and etcd's raftexample ignores the file. The second line has the
- * owner, and a checksum. Without a valid second line, the owner is unknown. */
+ * The first line of the file is one digit. It is the level that was the default
+ * when the directory was created, or 0 if unknown. Releases 0.2 to 0.4 read
+ * only this digit, and etcd's raftexample ignores the file. The second line has
+ * the owner and a checksum. If it is missing or invalid, the owner is
+ * unknown. */
 
 #ifndef SRC_NODE_STORAGE_OWNER_H
 #define SRC_NODE_STORAGE_OWNER_H
@@ -24,15 +26,16 @@ struct persist_options;
 struct raftnode_recovered;
 struct vfs;
 
-/* Content of the file. */
+/* The contents of the file `member`. */
 struct owner {
-    uint64_t origin;     /* first line */
+    uint64_t origin;     /* default level when the directory was created */
     uint64_t id;         /* id of the member; 0 if unknown */
     uint64_t cluster_id; /* persist_options.cluster_id; 0 if unknown */
-    struct cluster_identity cluster; /* without `origin` */
+    struct cluster_identity cluster; /* its `origin` field is not stored */
 };
 
-/* Return the owner of `dir`, which is all 0 if the file cannot be read. */
+/* Read the file `member` in `dir`. If we cannot read it, all fields of the
+ * result are 0. */
 struct owner owner_read(struct vfs *fs, const char *dir);
 
 /* Return ERR_INVALID if a directory belongs to another member or cluster, or if
@@ -40,15 +43,16 @@ struct owner owner_read(struct vfs *fs, const char *dir);
  * message for the operator. */
 MUST_CHECK int owner_check(const struct persist_options *o, struct errmsg *em);
 
-/* Record this node as the owner of both directories, which exist. `found` is
- * the recovered data. Sets found->origin. Returns 0 or -errno. */
+/* Record this node as the owner of both directories, which must exist. `found`
+ * is the data that we read from them, and we also set found->origin. Returns 0
+ * or -errno. */
 MUST_CHECK int owner_record(struct persist *st, const struct persist_options *o,
                             struct raftnode_recovered *found,
                             struct errmsg *em);
 
-/* Record the id and the level of the cluster, which are in each snapshot that
- * this node takes. Called on the worker for snapshots. Ignores errors, because
- * the next start or snapshot tries again. */
+/* Update the cluster's id and feature level in both files. The snapshot worker
+ * calls this after saving a snapshot. We ignore errors, because we try again at
+ * the next start or snapshot. */
 void owner_record_cluster(struct persist *st, const struct cluster_identity *c);
 
 #endif /* SRC_NODE_STORAGE_OWNER_H */

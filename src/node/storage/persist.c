@@ -1,5 +1,5 @@
-/* Writing the log and the files of snapshots. persist.h has the contract, and
- * persist_open.c the start.
+/* Writes the log and the snapshot files. See persist.h for the interface, and
+ * persist_open.c for what happens at startup.
  *
  * A write of the log passes through these functions:
  *
@@ -8,9 +8,10 @@
  *                    returns, a crash loses nothing of the write
  *   finish_log_job   on the thread of the node again; reports the result
  *
- * After a failed write the log is not used any more: wal.c returns the error
- * again for every later write, and raftnode stops at the first one. A full disk
- * is usually noticed before the write, which can then be repeated. */
+ * After a failed write, we never use the log again. wal.c returns the same
+ * error for every later write, and the node stops at the first one. A full disk
+ * is different, because we usually notice it before writing and can try again
+ * later. */
 
 #include "src/node/storage/persist.h"
 
@@ -22,43 +23,46 @@
 #include "src/node/storage/notes.h"
 #include "src/node/storage/persist_state.h"
 
-/* Largest write that counts as brief. Writing this much data takes little time
- * compared with the sync that follows. */
+/* A write up to this size may run on the event loop's thread. Writing so little
+ * data takes hardly any time compared with the sync that follows. */
 #define BRIEF_WRITE_BYTES (16 * KiB)
 
-/* The disk counts as quick if the slowest recent sync took at most this long.
- * Each later sync takes FADE_NS off that time, about what it costs to use
- * another thread. A sync of 30 ms is therefore recent for 290 syncs. */
+/* We consider the disk quick if no recent sync took longer than QUICK_SYNC_NS.
+ * We forget a slow sync gradually, by subtracting FADE_NS from its duration at
+ * each later sync. That is about what it costs to use another thread. So after
+ * a sync of 30 ms, the disk counts as slow for the next 290 syncs. */
 #define QUICK_SYNC_NS 1000000
 #define FADE_NS       100000
 
-/* Writes check whether the log is still at its path, with at least this
- * interval between two checks, to save system calls. After the log was deleted,
- * writes may therefore still be acknowledged for this long. */
+/* Before a write, we check that nobody has deleted or moved the log. To save
+ * system calls, we check at most once in this interval. So we may still
+ * acknowledge writes for this long after the log was deleted. */
 #define CHECK_EVERY_NS 10000000
 
-/* Interval at which ticks check whether the log and the newest snapshot file
- * still exist. More checks would keep an idle node awake. */
+/* How often we check in the background that the log and the newest snapshot
+ * file still exist. Checking more often would keep an idle node awake. */
 #define IDLE_CHECK_NS UINT64_C(5000000000)
 
-/* Interval at which the volume is measured while the log grows, or while the
- * volume is full. */
+/* How often we measure the free space while the log is growing, or while the
+ * disk is full. */
 #define BUSY_CHECK_NS UINT64_C(500000000)
 
-/* A smaller snapshot is always measured before it is written, because that
- * takes only about a millisecond. */
+/* If the last snapshot was smaller than this, we compute the exact size of the
+ * next one instead of guessing it. That only takes about a millisecond. */
 #define GUESS_MIN_BYTES (4 * MiB)
 
-/* Time that another thread may take to close the file of a backup. */
+/* When a backup ends, another thread closes its file. We allow this much time
+ * for that before we expect the disk space to be free again. */
 #define LOAN_RETURN_NS UINT64_C(2000000000)
 
-/* Upper bounds of the size of a record without the data of its entry, and of
- * the other records of a write. */
+/* Upper bounds for the overhead in the log: the bytes that a record adds to
+ * each entry, and the size of all other records in one write. */
 #define ENTRY_RECORD_BYTES  64
 #define OTHER_RECORDS_BYTES UINT64_C(512)
 
-/* A write of entries leaves as much space as it takes, up to this size, so that
- * large values cannot use up the space for deletions and markers. */
+/* When we write entries, we require some space to remain free afterwards: as
+ * much as the entries take, up to this limit. That way, large values cannot use
+ * up the space that we need to log deletions and snapshots. */
 #define LEFT_BYTES_MAX (32 * KiB)
 
 /* --- writing the log --- */
@@ -97,8 +101,8 @@ static bool has_passed(const struct persist *st, uint64_t since, uint64_t ns)
     return st->now_ns == NULL || st->now_ns() - since >= ns;
 }
 
-/* Return whether the log is at its path, checked at most once in
- * CHECK_EVERY_NS. */
+/* Return whether the log is still at its path. If we saw it there within the
+ * last CHECK_EVERY_NS, we do not look again. */
 static bool is_log_there(struct persist *st)
 {
     if (has_passed(st, st->seen_ns, CHECK_EVERY_NS)) {
@@ -115,7 +119,8 @@ static bool disk_is_full(int rc)
     return rc == -ENOSPC || rc == -EDQUOT;
 }
 
-/* Allocate the space for a write that needs a sync. */
+/* Allocate disk space before a write that needs a sync, so that a full disk
+ * makes the write fail cleanly. */
 static int reserve(struct persist *st, struct log_job *job)
 {
     uint64_t left = job->bytes == 0 ? 0
@@ -128,8 +133,9 @@ static int reserve(struct persist *st, struct log_job *job)
     return rc;
 }
 
-/* Write st->job.write, and sync it if necessary. Runs on the worker for the
- * log, or on the thread of the node if the write stays in memory. */
+/* Write st->job.write, and sync it if necessary. This normally runs on the log
+ * worker. If the write only goes to the WAL's buffer, it runs on the node's
+ * thread. */
 static void do_log_job(void *arg)
 {
     struct persist *st = arg;
@@ -147,7 +153,8 @@ static void do_log_job(void *arg)
     if (job->rc == 0) {
         job->rc = persist_write(w, st->wal, &st->snapshotter, &job->em);
     }
-    /* If the log still works, only the file of the snapshot did not fit. */
+    /* The disk is full. If we can still sync the log, it was only the snapshot
+     * file that did not fit, and the node can try again later. */
     if (w->snapshot != NULL && disk_is_full(job->rc) &&
         wal_sync(st->wal, NULL) == 0) {
         job->rc = ERR_NO_SPACE;
@@ -181,8 +188,8 @@ static void report_missing_log(struct persist *st, bool is_gone)
     st->is_gone = is_gone;
 }
 
-/* Report the result of the write. If the log is missing, the write stays in
- * st->job until finish_check repeats it. */
+/* Report the result of the write to the node. If the log is missing, we report
+ * nothing yet. The write stays in st->job until finish_check retries it. */
 static void finish_log_job(void *arg)
 {
     struct persist *st = arg;
@@ -215,7 +222,8 @@ static void finish_log_job(void *arg)
               &job->em);
 }
 
-/* Return whether the event loop may wait for the write. */
+/* Return whether the write should be quick enough to run on the event loop's
+ * thread. */
 static bool is_brief(const struct persist *st, const struct raftnode_write *w)
 {
     uint64_t bytes = st->job.bytes - ENTRY_RECORD_BYTES * w->n_entries;
@@ -230,7 +238,8 @@ static bool is_brief(const struct persist *st, const struct raftnode_write *w)
            bytes <= BRIEF_WRITE_BYTES && !wal_is_full(st->wal);
 }
 
-/* Return whether the WAL only keeps the write in memory until the next sync. */
+/* Return whether the WAL will just buffer this write until the next sync,
+ * without touching the disk. */
 static bool stays_in_memory(const struct persist *st,
                             const struct raftnode_write *w)
 {
@@ -284,8 +293,9 @@ static void check_log(void *arg)
 
 static void begin_deletion(struct persist *st);
 
-/* Begin the write, or the deletion of old files, that waited for check_log.
- * While the log is missing, a write that needs a sync continues to wait. */
+/* Called when check_log has finished. Start any write or deletion that was
+ * waiting for it. If the log is missing, a write that needs a sync keeps
+ * waiting. */
 static void finish_check(void *arg)
 {
     struct persist *st = arg;
@@ -301,9 +311,9 @@ static void finish_check(void *arg)
     }
 }
 
-/* Return whether the last check found the log at its path, and begin the next
- * one if it is due. The worker does the check, which blocks while the disk
- * hangs. */
+/* Return whether the last check found the log at its path, and start the next
+ * check if it is due. We leave the check to the worker, because it blocks if
+ * the disk hangs. */
 static bool is_in_place(void *ctx)
 {
     struct persist *st = ctx;
@@ -319,7 +329,8 @@ static bool is_in_place(void *ctx)
 
 /* --- measuring the volume --- */
 
-/* Prepare st->snapshot_job to end with a measurement. */
+/* Some snapshot jobs end by measuring the disk usage. Copy what the worker
+ * needs for that into st->snapshot_job. */
 static void begin_measuring(struct persist *st)
 {
     st->snapshot_job.logged = st->logged;
@@ -354,7 +365,8 @@ static void finish_measuring(struct persist *st)
     }
     v->plan = volume_plan(&v->use, st->segment_bytes);
     v->plan.is_full |= st->is_short;
-    /* The measurement may lack the writes during the job. */
+    /* The log may have grown while the job was running, and the measurement may
+     * have missed that. Add those bytes to be safe. */
     v->use.log += st->logged - job->logged;
 }
 
@@ -405,10 +417,10 @@ static void finish_snapshot_file(void *arg)
     finish_snapshot_job(st);
 }
 
-/* Guess the size of the next snapshot, so that we can write it in one pass.
- * Returns 0 if we should measure it first. We do that if it might not fit, so
- * that it fails before it has filled the volume. We expect the state to have
- * grown by no more than the size of the log. */
+/* Guess the size of the next snapshot, so that we can write it in one pass. If
+ * it might not fit on the disk, we return 0 to have its size computed first. It
+ * then fails before it has filled the disk. We assume that the state has grown
+ * by at most the size of the log. */
 static size_t guess_snapshot_size(const struct volume_use *use)
 {
     bool has_space = use->newest + use->log < use->snapshot_free / 4;
@@ -474,14 +486,16 @@ static void check_snapshot(void *ctx, const struct raft_snapshot *snap,
 
 /* --- deleting old files --- */
 
-/* Determine which files to delete. No worker may be using the WAL. */
+/* Decide which snapshots and log segments to delete. No worker may be using the
+ * WAL. */
 static void choose_old_files(struct persist *st)
 {
     struct snapshot_job *job = &st->snapshot_job;
     struct volume *v = &st->volume;
 
     memcpy(job->kept, wal_kept_snapshots(st->wal), sizeof(job->kept));
-    /* The plan is from the last measurement, and the log has grown since. */
+    /* The log may have grown since we made the plan. If it is now over its
+     * limit, we keep only one snapshot. */
     job->n_kept = v->use.log > v->plan.log_max ? 1 : v->plan.n_snapshots;
     job->rc = wal_release_to(st->wal, job->kept[job->n_kept - 1].index,
                              &job->released, &job->em);
@@ -553,8 +567,9 @@ void persist_make_room(void *persist)
     finish_measuring(st);
     if (st->volume.plan.n_snapshots < SNAPSHOTS_KEPT) {
         choose_old_files(st);
-        /* No snapshot is being saved, so files without a marker are left from
-         * a crash. persist_open reports it if the directory cannot be used. */
+        /* We are not saving a snapshot, so any file that the log does not
+         * mention was left by a crash. If we cannot open the directory,
+         * persist_open reports that later. */
         if (snapshotter_open(&st->snapshotter, NULL) == 0) {
             snapshotter_purge(&st->snapshotter, UINT64_MAX, job->kept,
                               job->n_kept);

@@ -1,12 +1,12 @@
-/* The write-ahead log (WAL) and the snapshot files of one node, behind one
+/* Stores a node's write-ahead log (WAL) and its snapshot files, behind one
  * interface.
  *
  * persist_open selects the snapshot to start from, and checks that no data is
- * missing. The node then uses struct raftnode_storage (raftnode.h), whose
- * functions report their results with callbacks.
+ * missing. After that, the node uses struct raftnode_storage (raftnode.h),
+ * whose functions report their results through callbacks.
  *
- * A snapshot file is valid only if the log has a record for it, the marker. A
- * write of the log has up to five parts, in this order:
+ * A snapshot file is valid only if the log has a record for it, called the
+ * marker. One write of the log has up to five steps, in this order:
  *
  *   1. Remove small files that are no longer needed (notes.h).
  *   2. Write the file of a snapshot from the leader, sync it, and write its
@@ -16,14 +16,14 @@
  *      synced.
  *   5. Sync the log.
  *
- * The file is written before its marker, because a node could not start from a
- * marker without a file [etcd #12691]. The marker of this node's own snapshot
- * is written after the entries, because a marker beyond the last entry would
- * replace the log (wal/replay.h).
+ * We write a file before its marker, because we could not start from a marker
+ * without a file [etcd #12691]. We write the marker for our own snapshot after
+ * the entries, because a marker beyond the last entry would replace the log
+ * (wal/replay.h).
  *
  * Two workers do the slow operations, so that the event loop does not wait for
- * the disk. One of them writes the log. The other one writes this node's own
- * snapshots, and deletes old files.
+ * the disk. One writes the log. The other saves our snapshots and deletes old
+ * files.
  *
  * Counterpart: etcd server/storage/storage.go; contrib/raftexample raft.go,
  * openWAL, replayWAL, saveSnap. */
@@ -47,29 +47,32 @@ struct persist_options {
     const char *wal_dir;
     const char *snap_dir;
     uint64_t id; /* id of the member; 0 if not known */
-    /* As transport_options.cluster_id. If it is 0, the data may belong to any
-     * cluster. */
+    /* The same value as transport_options.cluster_id. If it is 0, we accept
+     * data from any cluster. */
     uint64_t cluster_id;
-    /* Highest level that the node accepts (proto/cluster_identity.h), or 0 if
-     * unknown. */
+    /* Highest feature level that the node accepts (proto/cluster_identity.h),
+     * or 0 if unknown. */
     uint64_t level;
-    /* The caller replaces the data, so it may be incomplete. */
+    /* Set this if the caller is going to replace the data. We then skip the
+     * checks that it is complete. */
     bool replaces_data;
     uint64_t segment_bytes;        /* 0 selects the default of the WAL */
     uint64_t spare_bytes;          /* memory limit for reading the log */
     struct raftnode_worker worker; /* writes the WAL */
-    struct raftnode_worker snapshot_worker; /* its jobs may take long */
+    struct raftnode_worker snapshot_worker; /* saves and deletes snapshots */
     /* A monotonic clock, which the workers also call. If it is NULL, all times
      * are 0. */
     uint64_t (*now_ns)(void);
-    /* While syncs are quick again, a single entry is a brief write, unless a
-     * recent sync took longer than this. Nothing could overlap with it, but
-     * reads wait if the disk is slow once more. */
+    /* After a slow sync, we move log writes off the event loop for a while. We
+     * make an exception for a write with a single entry, because a second
+     * thread would gain nothing there. The exception applies if the last sync
+     * was quick, and no recent sync took longer than this limit. The risk is
+     * that reads have to wait if the disk is slow again. */
     uint64_t lone_sync_ns;
-    void (*sleep_ms)(unsigned ms); /* optional; paces the snapshot_worker */
+    void (*sleep_ms)(unsigned ms); /* optional; throttles snapshot_worker */
     struct node_observer observer; /* optional; for measurements */
-    /* Optional. Fills raftnode_recovered.image while the snapshot is checked.
-     */
+    /* Optional. If this is set, we load the snapshot into
+     * raftnode_recovered.image while we verify its checksum. */
     struct machine_loader loader;
 };
 
@@ -90,15 +93,18 @@ MUST_CHECK int persist_open(const struct persist_options *o,
                             struct raftnode_recovered *found,
                             struct errmsg *em);
 
-/* Return the interface for raftnode, valid until persist_close. */
+/* Return the callbacks through which a raftnode uses this storage. They are
+ * valid until persist_close. */
 struct raftnode_storage persist_seam(struct persist *st);
 
 /* Return whether the snapshot directory contains files. Also returns true if
  * the directory cannot be read. */
 bool persist_is_used(struct vfs *fs, const char *snap_dir);
 
-/* If the log was empty at persist_open, but a snapshot file is later than `id`,
- * delete all except that of `id`, durably. No job may be in progress. */
+/* Clean up after an interrupted restore, which may have left a snapshot newer
+ * than `id`. If so, we delete all snapshots except `id`, and sync the
+ * directory. We only do this if persist_open found an empty log. No job may be
+ * in progress. */
 MUST_CHECK int persist_drop_later(struct persist *st, struct entry_id id,
                                   struct errmsg *em);
 

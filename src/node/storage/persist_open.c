@@ -1,14 +1,14 @@
-/* Opening the WAL and the snapshot files of one node. persist.h has the
- * contract.
+/* Opens a node's WAL and snapshot files at startup (see persist.h).
  *
- * persist_open locks and reads the log. It returns the newest valid snapshot,
- * and the entries after that snapshot. A snapshot is valid only if the log has
- * a record for it. If something is missing or damaged, persist_open does this:
+ * persist_open locks and reads the log. It returns the newest valid snapshot
+ * and the entries after it. A snapshot is valid only if the log has a record
+ * for it. If something is missing or damaged, we do this:
  *
  *   data of another member   Fail (owner.h).
  *   no files at all          Create a log, because the node is new.
  *   no log, but other files  Fail, because the node would forget its votes.
- *   half of new data         Fail (check_complete).
+ *   an interrupted restore   Fail (check_complete).
+ *   or recovery
  *   the log is too short     Fail if entries are certainly lost
  *                            (check_log_end).
  *   a damaged or unreadable  Use an older snapshot, if the log still has all
@@ -31,8 +31,8 @@ static void see_name(void *arg, const char *name)
     *is_used = *is_used || strcmp(name, VFS_LOST_FOUND) != 0;
 }
 
-/* Ignore lost+found, which is in the root of a new volume. An unreadable
- * directory counts as used. */
+/* We ignore lost+found, because even a new volume has it in its root. If we
+ * cannot read the directory, we assume that it is in use. */
 bool persist_is_used(struct vfs *fs, const char *snap_dir)
 {
     bool used = false;
@@ -55,7 +55,7 @@ int persist_drop_later(struct persist *st, struct entry_id id,
     return vfs_sync_names(s->fs, s->dir, em);
 }
 
-/* Return ERR_INVALID if a recovery or a restore has begun, but not ended. */
+/* Return ERR_INVALID if a recovery or a restore was interrupted. */
 static int check_complete(struct persist *st, struct errmsg *em)
 {
     const struct snapshotter *s = &st->snapshotter;
@@ -83,10 +83,12 @@ static bool is_only_voter(const struct conf_state *cs, uint64_t id)
            cs->voters_outgoing.n == 0;
 }
 
-/* Return ERR_DAMAGED if this node is the only voter and its log ends before the
- * newest snapshot. A node takes snapshots only of entries that are in its log,
- * so the end of the log is missing. If there are other voters, a leader may
- * have sent the snapshot, and a crash may have prevented its marker. */
+/* Check whether the log ends before the newest snapshot file. We only take
+ * snapshots of entries that are in our log. So if we are the only voter, the
+ * end of the log must be lost, and we return ERR_DAMAGED.
+ *
+ * With other voters, we only warn. The snapshot may have come from a leader,
+ * and we may have crashed before recording it in the log. */
 static int check_log_end(struct persist *st, uint64_t id,
                          struct entry_id newest, struct errmsg *em)
 {
@@ -97,9 +99,10 @@ static int check_log_end(struct persist *st, uint64_t id,
     if (newest.index <= last) {
         return 0;
     }
-    /* Only the list of voters is needed. Unlike snapshotter_load,
-     * snapshotter_open_to_send does not read the whole file, or rename a
-     * damaged one. A damaged file proves nothing about the log. */
+    /* We only need the list of voters, so we use snapshotter_open_to_send.
+     * Unlike snapshotter_load, it neither reads the whole file nor renames a
+     * damaged one. If the file is damaged, it tells us nothing about the
+     * log. */
     rc = snapshotter_open_to_send(&st->snapshotter, newest, &snap, em);
     if (rc < 0) {
         return rc == ERR_DAMAGED || rc == ERR_NO_SNAPSHOT ? 0 : rc;
@@ -126,8 +129,8 @@ static int check_log_end(struct persist *st, uint64_t id,
     return rc;
 }
 
-/* Add advice if `rc`, a result of the WAL, means damage. Returns ERR_DAMAGED
- * for all kinds of damage, and otherwise `rc`. */
+/* If the WAL's result `rc` means that the log is damaged, add advice for the
+ * operator and return ERR_DAMAGED. Otherwise return `rc` unchanged. */
 static int advise_on_log(const struct persist *st, int rc, struct errmsg *em)
 {
     switch (rc) {
@@ -155,15 +158,17 @@ static int read_image(void *arg, const struct raft_snapshot *snap)
     return l->found->image == NULL ? ERR_MALFORMED : 0;
 }
 
-/* Read the content and check the file in one pass. If anything is wrong, use
- * separate steps, which tell a damaged file from content that this release
- * cannot read. Implements wal_load_snapshot_cb. */
+/* Load a snapshot for the WAL (wal_load_snapshot_cb). We first try to decode
+ * the content and verify the file in a single pass. If that fails, we verify
+ * the file alone. That way we can tell a damaged file from content that this
+ * release cannot read. */
 static int load_snapshot(void *ctx, struct entry_id id,
                          struct raft_snapshot **out, struct errmsg *em)
 {
     struct loading *l = ctx;
 
-    raftnode_recovered_release(l->found); /* of an earlier attempt */
+    /* Free what an earlier attempt read. */
+    raftnode_recovered_release(l->found);
     if (l->loader->read != NULL &&
         snapshotter_load_reading(l->snapshotter, id, read_image, l, out)) {
         return 0;
@@ -263,8 +268,9 @@ int persist_open(const struct persist_options *o, struct persist **out,
     if (rc == 0) {
         rc = open_wal(st, o, found, em);
     }
-    /* Create files in the snapshot directory only after the log is durable.
-     * After a crash, such files without a log would look like a lost log. */
+    /* We must not create files in the snapshot directory until the log is on
+     * disk. After a crash, we would find them without a log, and think that the
+     * log was lost. */
     if (rc == 0) {
         rc = snapshotter_open(&st->snapshotter, em);
     }
@@ -276,8 +282,8 @@ int persist_open(const struct persist_options *o, struct persist **out,
         (void)wal_close(st->wal, NULL);
         snapshotter_release(&st->snapshotter);
         xfree(st);
-        /* This adds advice about errors of the file system. ERR_DAMAGED already
-         * has its own. */
+        /* Add advice for file system errors. ERR_DAMAGED already comes with
+         * advice. */
         return advise(&o->advisor, SITUATION_STORAGE_ERROR, rc, em);
     }
     st->was_new = found->is_new;

@@ -1,4 +1,5 @@
-/* State of the storage of one node. Private to persist_open.c and persist.c. */
+/* Defines struct persist, the state of a node's storage. Only the files in this
+ * folder may include it. */
 
 #ifndef SRC_NODE_STORAGE_PERSIST_STATE_H
 #define SRC_NODE_STORAGE_PERSIST_STATE_H
@@ -10,7 +11,7 @@
 #include "src/node/storage/persist.h"
 #include "wal/wal.h"
 
-/* State of the worker for the log. Only the thread of the node uses this state.
+/* What the log worker is doing. Only the node's thread reads or changes this.
  *
  *   LOG_IDLE     -> LOG_WRITING   a write was submitted
  *   LOG_WRITING  -> LOG_IDLE      the write is finished, or the log is missing
@@ -30,17 +31,17 @@ struct log_job {
     const struct raftnode_write *write; /* borrowed; NULL if there is none */
     raftnode_written_cb *done;
     void *arg;
-    uint64_t bytes; /* upper bound of the size of the entries in the log */
+    uint64_t bytes; /* the entries take at most this much space on disk */
     /* Results. */
     int rc;
     struct errmsg em;
-    bool is_short;    /* as wal_is_short */
+    bool is_short;    /* the log could not allocate space ahead */
     uint64_t sync_ns; /* duration of the sync */
     bool is_missing;  /* the log is missing, so nothing was written */
 };
 
-/* A job that writes, checks or deletes snapshot files. Until it is done, only
- * the worker for snapshots may access this struct. */
+/* A job that writes, checks or deletes snapshot files. While it runs, only the
+ * snapshot worker may access this struct. */
 struct snapshot_job {
     raftnode_written_cb *done; /* NULL if there is no job */
     void *arg;
@@ -48,9 +49,9 @@ struct snapshot_job {
     struct snapshot_content content;      /* content to save */
     struct entry_id kept[SNAPSHOTS_KEPT]; /* snapshots to keep */
     struct wal_released *released; /* segments to delete, owned; or NULL */
-    size_t n_kept;                 /* used elements of `kept` */
-    bool drops_broken;             /* also delete the copies of damaged files */
-    bool is_short;                 /* argument of volume_measure */
+    size_t n_kept;                 /* number of elements used in `kept` */
+    bool drops_broken;             /* also delete *.broken files */
+    bool is_short;                 /* the log has failed to grow */
     uint64_t logged;               /* persist.logged when the job began */
     /* Results. */
     struct volume_use use;
@@ -71,36 +72,40 @@ struct persist {
     enum log_state state;
     struct log_job job;
     struct wal *wal;
-    bool was_new; /* persist_open has found no data in the log */
+    bool was_new; /* persist_open found an empty log */
     struct sync_times syncs;
     uint64_t seen_ns; /* when the log was last found at its path */
-    bool is_missing;  /* the worker has not found the log at its path */
-    bool is_gone;     /* the log is missing; the operator was warned */
+    bool is_missing;  /* result of the worker's last check_log() */
+    bool is_gone;     /* we have warned that the log is missing */
 
     struct raftnode_worker snapshot_worker;
     struct snapshot_job snapshot_job;
-    struct pacer pace;         /* paces snapshot_job */
-    struct owner owner;        /* used by the worker for snapshots */
+    struct pacer pace;         /* throttles snapshot_job */
+    struct owner owner;        /* only the snapshot worker uses this */
     uint64_t snapshot_seen_ns; /* when the snapshot file was last found */
-    bool deletion_waits;       /* old files are deleted after check_log() */
+    bool deletion_waits;       /* delete old files when check_log() is done */
     struct snapshotter snapshotter;
-    uint64_t n_files; /* number of calls of persist_new_file */
+    uint64_t n_files; /* counts the calls of persist_new_file */
     /* Log segments that could not be deleted, or NULL. persist_close releases
      * them when no worker uses the WAL any more. */
     struct wal_released *undeleted;
 
     struct volume volume;
-    uint64_t segment_bytes; /* size of a segment on a large volume */
-    uint64_t logged;        /* sum of log_job.bytes */
-    uint64_t checked_at;    /* `logged` at the last periodic measurement */
+    uint64_t segment_bytes; /* segment size if there is plenty of space */
+    uint64_t logged;        /* total bytes of entries written so far */
+    uint64_t checked_at;    /* `logged` when we last checked the disk */
     bool is_short; /* the log has failed to grow since the last measurement */
-    int n_loans;   /* number of backups that hold space */
-    uint64_t lent_until_ns; /* the space of ended loans is free from then on */
-    uint64_t room; /* volume_room at the last measurement without loans */
+    int n_loans;   /* number of backups that occupy spare disk space */
+    /* Until this time, a backup that has ended may still occupy disk space. */
+    uint64_t lent_until_ns;
+    /* The result of volume_room when we last measured with no backup occupying
+     * space. */
+    uint64_t room;
 };
 
-/* Measure the volume, and delete the files for which it has no space. Runs
- * during the start, without the workers. Implements wal_options.make_room. */
+/* Measure the disk, and delete old snapshots and log segments if space is
+ * short. This runs during startup, without the workers, and serves as
+ * wal_options.make_room. */
 void persist_make_room(void *persist);
 
 #endif /* SRC_NODE_STORAGE_PERSIST_STATE_H */

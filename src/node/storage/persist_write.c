@@ -1,7 +1,6 @@
-/* Implements persist_write, which appends to raft's log. The new records may
- * stay in memory until the caller syncs the log. The node and the library
- * libetcdraft use persist_write. persist.h explains in which order the data is
- * written. */
+/* Implements persist_write, which appends to raft's log. It is used by both the
+ * node and libetcdraft. The new records may stay in memory until the caller
+ * syncs the log. persist.h explains the order in which we write them. */
 
 #include "src/node/storage/persist.h"
 #include "wal/wal.h"

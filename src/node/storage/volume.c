@@ -1,4 +1,4 @@
-/* volume_measure reads the disk, and volume_plan only computes. */
+/* Measures the disk usage, and computes limits from it (see volume.h). */
 
 #include "src/node/storage/volume.h"
 
@@ -9,12 +9,14 @@
 #include "src/base/text.h"
 #include "wal/segment.h"
 
-/* Shares of the room. */
+/* The data may use 1/DATA_SHARE of our space, and the log 1/LOG_SHARE. We keep
+ * an older snapshot only while the newest takes at most 1/SMALL_SHARE. */
 #define DATA_SHARE  3
 #define LOG_SHARE   4
-#define SMALL_SHARE 8 /* up to this size, an older snapshot is kept */
+#define SMALL_SHARE 8
 
-/* Only whole segments can be deleted, so the log needs several. */
+/* We can only delete whole segments, so we split the log into about this
+ * many. */
 #define SEGMENTS 16
 
 const struct volume volume_unlimited = {
@@ -45,8 +47,8 @@ struct volume_plan volume_plan(const struct volume_use *use,
         return p;
     }
     p.max_data = max_u64(room / DATA_SHARE, 1);
-    /* Snapshots exceed their share if the room has shrunk. The log then leaves
-     * them the space that they need. */
+    /* If other programs have filled the disk, the snapshots may need more than
+     * their share. We then shrink the log's share to leave them enough. */
     p.log_max = min_u64(log_room / LOG_SHARE,
                         use->is_split ? UINT64_MAX : left / 4 * 3);
     p.log_max = max_u64(p.log_max, SEGMENTS / LOG_SHARE * step);
@@ -56,8 +58,9 @@ struct volume_plan volume_plan(const struct volume_use *use,
                 log_room < SEGMENTS * step || left <= shared_log ||
                 use->log > log_room / 4 * 3 ||
                 (use->has_failed_snapshot && use->log > p.log_max);
-    /* Only a snapshot frees the log, so the history must be cut until one fits.
-     * That is useless if nothing fits. */
+    /* We can only shorten the log after a snapshot, and the last snapshot did
+     * not fit. So we lower the data limit, which cuts the history until one
+     * fits. That is pointless if there is almost no free space at all. */
     if (p.is_full && use->has_failed_snapshot && use->snapshot_free > step) {
         p.max_data = min_u64(p.max_data, use->snapshot_free);
     }
@@ -65,8 +68,9 @@ struct volume_plan volume_plan(const struct volume_use *use,
         use->log > p.log_max / 4 * 3) {
         p.n_snapshots = 1;
     }
-    /* The log is kept from the oldest snapshot on. Its other half is for the
-     * writes during the next snapshot. */
+    /* We keep the log back to the oldest snapshot, and allow half of log_max
+     * for that. The other half is for writes that arrive while we save the next
+     * snapshot. */
     p.log_between = p.log_max / 2 / p.n_snapshots;
     return p;
 }
@@ -79,7 +83,7 @@ uint64_t volume_spare(const struct volume *v, uint64_t state)
         return UINT64_MAX;
     }
     uint64_t space = use->snapshot_free + use->snapshots;
-    /* Leave the log time to grow until the volume is measured again. */
+    /* Also leave space for the log to grow until we measure again. */
     uint64_t needed = 2 * max_u64(use->newest, state) +
                       (use->is_split ? 0 : min_u64(v->plan.log_max / 4, GiB));
 
@@ -102,8 +106,8 @@ static uint64_t size_of(struct vfs *fs, const char *dir, const char *name)
     return size < 0 ? 0 : (uint64_t)size;
 }
 
-/* Add the sizes of the segments and snapshots in `dir` to *use. A file that
- * cannot be read counts like one of another program. */
+/* Add the sizes of the segments and snapshots in `dir` to *use. If we cannot
+ * read a file, we treat it as if it belonged to another program. */
 static void add_files(struct vfs *fs, const char *dir, struct volume_use *use)
 {
     struct vfs_names all;
@@ -124,7 +128,8 @@ static void add_files(struct vfs *fs, const char *dir, struct volume_use *use)
             uint64_t size = size_of(fs, dir, name);
 
             use->snapshots += size;
-            /* A .snap2 file follows its small .snap file. */
+            /* A snapshot may have a small .snap file and a large .snap2 file.
+             * The .snap2 file sorts last, so we end up with its size. */
             if (id.index > 0 && id.index >= newest) {
                 newest = id.index;
                 use->newest = size;

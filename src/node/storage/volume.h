@@ -1,21 +1,21 @@
-/* The budget for the disk: what the log and the snapshots may take of their
- * volume.
+/* Decides how much disk space the log and the snapshots may use.
  *
- * The room of a node is the free space of the volume plus the size of its own
- * files. So it shrinks when other programs fill the volume, and grows when they
- * free it. The room is divided like this:
+ * We call the free space on the volume plus the size of our own files our
+ * "room". It shrinks when other programs fill the volume, and grows when they
+ * free space. We divide it like this:
  *
  *   1/3   the newest snapshot. This limits keys and history, like --max-data
  *   1/3   the next snapshot, while it is written or received
  *   1/4   the log
- *   1/12  not planned, because the history is cut only after it has grown
+ *   1/12  a margin, because we only cut the history after it has grown
  *
- * If the snapshots are small, an older one is kept too, in case the newest one
- * is damaged.
+ * If the snapshots are small, we also keep an older one, in case the newest is
+ * damaged.
  *
- * A backup may borrow what the node does not need soon. Its file has no name,
- * so it looks like one of another program. But a backup ends when the space
- * gets scarce (volume_spare), so the room does not shrink during a loan.
+ * A backup may use space that we do not need soon. Its file has no name, so we
+ * cannot tell it from the files of other programs. But a backup gives up when
+ * space gets scarce (volume_spare). So while a backup occupies space, we do not
+ * let the room shrink.
  *
  * These files act on the plan:
  *
@@ -34,29 +34,35 @@
 struct logger;
 struct vfs;
 
-#define LARGE_SNAPSHOT_BYTES (256 * MiB) /* members take turns with these */
+/* From this size on, the voters save their snapshots one after another, each in
+ * its own slot (snapshot_slot.h). */
+#define LARGE_SNAPSHOT_BYTES (256 * MiB)
 
-/* The result of a measurement. Sizes are in bytes. */
+/* How the disk was used when we last measured it. Sizes are in bytes. */
 struct volume_use {
-    bool is_known; /* otherwise nothing is limited */
+    bool is_known; /* if false, we could not measure and set no limits */
     bool is_split; /* the log and the snapshots are on different volumes */
     bool has_failed_snapshot; /* the last snapshot did not fit */
     uint64_t log_free;        /* free space on the volume of the log */
     uint64_t snapshot_free;   /* free space on the volume of the snapshots */
-    uint64_t log;             /* all segments of the log */
-    uint64_t snapshots;       /* all snapshot files, even unfinished ones */
-    uint64_t newest;          /* the newest snapshot */
-    uint64_t lent; /* what backups may hold; counts as room, but is not free */
+    uint64_t log;             /* total size of the log segments */
+    uint64_t snapshots;       /* size of all snapshots, even unfinished */
+    uint64_t newest;          /* size of the newest snapshot */
+    /* Space that backups may be occupying. It is not free, but we still count
+     * it as ours, because a backup gives it up when we need it. */
+    uint64_t lent;
 };
 
-/* Sizes are in bytes, and are UINT64_MAX if there is no limit. */
+/* The limits that we derive from a measurement. Sizes are in bytes, and
+ * UINT64_MAX means no limit. */
 struct volume_plan {
-    uint64_t max_data;      /* limit of keys and history together */
-    uint64_t log_max;       /* limit of all segments together */
-    uint64_t log_between;   /* growth of the log between two snapshots */
-    uint64_t segment_bytes; /* size after which the next segment begins */
+    uint64_t max_data;      /* maximum size of keys and history together */
+    uint64_t log_max;       /* maximum total size of the log segments */
+    uint64_t log_between;   /* take a snapshot when the log grows this much */
+    uint64_t segment_bytes; /* start a new segment at this size */
     size_t n_snapshots;     /* number of snapshots to keep */
-    /* There is no space for the next snapshot, or for more of the log. */
+    /* Set if there is no space for the next snapshot, or for the log to
+     * grow. */
     bool is_full;
 };
 
@@ -67,29 +73,31 @@ struct volume {
     size_t n_snapshots;
 };
 
-/* The budget of a storage without limits. */
+/* Use this for a storage that has no limits. */
 extern const struct volume volume_unlimited;
 
-/* Return the room on the volume of the snapshots. */
+/* Return how much of the snapshot volume is ours to use: its free space plus
+ * the size of our files on it. */
 uint64_t volume_room(const struct volume_use *use);
 
-/* Divide the room. `segment_bytes` is the size of a segment on a large volume.
- * Does no I/O. */
+/* Compute the limits for the log and the snapshots from a measurement. This
+ * does no I/O. `segment_bytes` is the segment size to use if there is plenty of
+ * space. */
 struct volume_plan volume_plan(const struct volume_use *use,
                                uint64_t segment_bytes);
 
-/* Return the space beside the snapshots that the node does not need soon, if
- * its next snapshots have `state` bytes. */
+/* Return how much space on the snapshot volume we will not need soon, assuming
+ * that our next snapshots take `state` bytes each. */
 uint64_t volume_spare(const struct volume *v, uint64_t state);
 
-/* Measure the volumes and the files in the two directories. If `is_short` is
- * set, the log has just failed to grow. Its volume then counts as full whatever
- * the file system reports, because a quota may be the cause. */
+/* Measure the free space and the size of our files in both directories. Set
+ * `is_short` if the log has just failed to grow. We then treat its volume as
+ * full, whatever the file system reports, because we may have hit a quota. */
 struct volume_use volume_measure(struct vfs *fs, const char *wal_dir,
                                  const char *snap_dir, bool is_short);
 
-/* Delete the copies of damaged files in `dir`, which only serve to examine the
- * damage. */
+/* Delete the *.broken files in `dir`. These are damaged files that we only kept
+ * so that somebody could examine them. */
 void volume_drop_broken(struct vfs *fs, const char *dir,
                         const struct logger *lg);
 
