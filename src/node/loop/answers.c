@@ -1,6 +1,6 @@
-/* Holds responses in rn->answers until the leader can answer their questions.
- * A response may be dropped, because a member repeats its read after a timeout
- * or a change of the leader. */
+/* Keeps responses in rn->answers until the leader can answer their questions
+ * (see answers.h). It is safe to drop a response, because the member repeats
+ * its read after a timeout or when the leader changes. */
 
 #include "src/node/loop/answers.h"
 
@@ -36,8 +36,8 @@ static void add_answer(struct raftnode *rn, struct raft_message *m)
     uint8_t out[READ_ANSWER_SIZE];
     bool is_answered = ask_machine(rn, m, answer);
 
-    /* If there is no answer yet, the other node applies one more entry before
-     * it repeats the question. */
+    /* If we have no answer yet, we send an index that we have not applied. The
+     * other node then waits for one more entry before it asks again. */
     reads_put_answer(context_of(m), answer, rn->applied + !is_answered, out);
     raft_entry_unref(m->entries.items[0]);
     m->entries.items[0] =

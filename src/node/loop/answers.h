@@ -1,10 +1,10 @@
-/* Answers of the leader to the questions of other members, for example how long
- * a lease still lasts. reads.h has the format.
+/* Lets the leader answer questions from other members, for example how long a
+ * lease still lasts. A question travels inside a ReadIndex request (reads.h).
  *
- * An answer comes from the leader's state machine, which may lack a write that
- * a follower has already confirmed to its client. The leader therefore holds
- * the response until it has applied the index of the read, as it does for the
- * reads of its own clients [raft-rules FC-6]. */
+ * The answer comes from the leader's state machine. That may not yet have
+ * applied a write which a follower has already confirmed to its client. So the
+ * leader holds the response back until it has applied the read index, just as
+ * it does for its own clients [raft-rules FC-6]. */
 
 #ifndef SRC_NODE_LOOP_ANSWERS_H
 #define SRC_NODE_LOOP_ANSWERS_H
@@ -13,12 +13,12 @@
 
 struct raftnode;
 
-/* Add the answer to `m`, a MsgReadIndexResp, if its read has a question.
- * Returns whether `m` can be sent now. Otherwise this function takes `m` over,
- * and leaves it empty. */
+/* If the MsgReadIndexResp `m` responds to a question, add the answer to it.
+ * Returns true if the caller can send `m` now. Otherwise we take over the
+ * message, and leave `m` empty. */
 bool answers_fill_in(struct raftnode *rn, struct raft_message *m);
 
-/* Send the held responses whose index is applied now. */
+/* Send the responses that we held back, if we have now applied their index. */
 void answers_send_held(struct raftnode *rn);
 
 void answers_release(struct raftnode *rn);

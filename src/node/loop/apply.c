@@ -15,8 +15,9 @@
 #include "src/node/state.h"
 #include "src/raft/confchange.h"
 
-/* Record where each term begins. Snapshots carry this list, so that a follower
- * can tell whether they continue its log [raft-rules FIT-1]. */
+/* Remember the index at which each term starts. We put this list into
+ * snapshots, so that a follower can tell whether a snapshot matches its log
+ * [raft-rules FIT-1]. */
 static void record_term(struct applying *a, struct entry_id id)
 {
     if (a->n_terms > 0 && a->terms[a->n_terms - 1].term == id.term) {
@@ -83,7 +84,8 @@ static void apply_change(struct raftnode *rn, const struct raft_entry *e)
     raftnode_finish(rn, req, rc);
 }
 
-/* Return the lowest level of the cluster at which the entry may exist. */
+/* Return the feature level that the cluster must have reached before this entry
+ * may be applied. */
 static uint64_t required_level(const struct raftnode *rn,
                                const struct raft_entry *e)
 {
@@ -91,8 +93,8 @@ static uint64_t required_level(const struct raftnode *rn,
                                               : rn->machine.level;
 }
 
-/* Apply an entry that is not a membership change. Returns true if another part
- * of the entry is left. */
+/* Apply an entry that is not a membership change. Returns true if the entry is
+ * only partly applied so far. */
 static bool apply_normal(struct raftnode *rn, struct raft_entry *e)
 {
     if (e->len == 0) {
@@ -109,8 +111,8 @@ static bool apply_normal(struct raftnode *rn, struct raft_entry *e)
     return rn->machine.apply(rn->machine.ctx, e, &rn->applying.items_left);
 }
 
-/* Apply an entry, or the next part of a long one. Returns true if another part
- * is left. */
+/* Apply an entry, or the next part of a long entry. Returns true if there is
+ * more of it to apply. */
 static bool apply_one_entry(struct raftnode *rn, struct raft_entry *e)
 {
     switch (e->type) {
@@ -150,8 +152,9 @@ size_t apply_entries(struct raftnode *rn, struct raft_entry *const *entries,
         if (rn->condition == RAFTNODE_FAILED) {
             return i;
         }
-        /* Each KiB counts as an item, because the log and old versions are
-         * freed only between turns. */
+        /* Large entries use up more of this turn's budget: one item per KiB. We
+         * can only free log entries and old versions between turns, so a turn
+         * must not apply too many bytes. */
         rn->applying.items_left -=
             min_size(rn->applying.items_left, 1 + e->len / KiB);
         set_applied(rn, e->index, e->term);
@@ -203,7 +206,8 @@ bool apply_progress(struct raftnode *rn)
         return false;
     }
     p = container_of(rn->applying.queue.next, struct apply, link);
-    /* A membership change waits until its commit index is on disk. */
+    /* A membership change must not be applied until the commit index that
+     * covers it is on disk (see ready_process). */
     if (p->after > rn->writer.durable_seq) {
         return false;
     }

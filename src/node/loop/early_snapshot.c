@@ -1,5 +1,8 @@
-/* The transport reads a snapshot through struct raft_file, on a thread of its
- * own. Each transfer gets such a file, which encodes the frozen state. */
+/* Sends a snapshot from memory (see early_snapshot.h).
+ *
+ * The transport reads snapshots on a separate thread, through struct raft_file.
+ * We give each transfer a virtual file that encodes the frozen state on
+ * demand. */
 
 #include "src/node/loop/early_snapshot.h"
 
@@ -79,19 +82,21 @@ bool early_snapshot_is_ready(const struct raftnode *rn)
 
 /* --- the file of one transfer --- */
 
-/* Bits of early_file.use. */
+/* Flags for early_file.use. */
 #define FILE_ENCODES   1U /* the reading thread is using the frozen state */
-#define FILE_WITHDRAWN 2U /* it must not begin to do so again */
+#define FILE_WITHDRAWN 2U /* the frozen state must not be used again */
 
 struct early_file {
     struct raft_file base;
-    struct list link; /* in early.files, while it may use the frozen state */
-    unsigned use;     /* access is atomic */
-    /* The snapshot on disk, or NULL. Set before FILE_WITHDRAWN. */
+    struct list link; /* in early.files while we may use the frozen state */
+    unsigned use;     /* FILE_* flags; accessed atomically */
+    /* The snapshot on disk, or NULL. We set this before we set
+     * FILE_WITHDRAWN. */
     struct raft_snapshot *saved;
 
-    /* The encoded snapshot is `front`, `len` bytes of content, and `back`. If
-     * the content begins with a preface, `middle` comes after that. */
+    /* The encoded snapshot consists of `front`, then `len` bytes of content,
+     * then `back`. If the content starts with a preface (proto/raftpb.h), we
+     * insert `middle` between the preface and the rest. */
     struct buf front;
     uint64_t len;
     uint64_t preface_len;
@@ -102,8 +107,8 @@ struct early_file {
     const struct machine_cursor_ops *cursors;
     struct machine_image *image;   /* borrowed */
     struct machine_cursor *cursor; /* NULL before the first read */
-    struct buf piece;              /* the last bytes from `cursor` */
-    uint64_t piece_at;             /* their offset in the content */
+    struct buf piece;              /* bytes that `cursor` produced last */
+    uint64_t piece_at;             /* offset of `piece` in the content */
 };
 
 static struct early_file *early_file_of(struct raft_file *f)
@@ -116,7 +121,8 @@ static int keep_piece(void *arg, struct bytes piece)
     return buf_append(arg, piece.data, piece.len);
 }
 
-/* Make f->piece contain the byte at `off`. A resumed transfer may go back. */
+/* Encode until f->piece contains the byte at `off`. A resumed transfer may ask
+ * for earlier bytes, and then we start over from the beginning. */
 static int seek_piece(struct early_file *f, uint64_t off)
 {
     int rc = 1;
@@ -128,7 +134,7 @@ static int seek_piece(struct early_file *f, uint64_t off)
         buf_reset(&f->piece);
     }
     while (rc >= 0 && off >= f->piece_at + f->piece.len) {
-        ASSERT(rc > 0); /* the content is as long as it was measured */
+        ASSERT(rc > 0); /* we never read past the measured length */
         f->piece_at += f->piece.len;
         buf_reset(&f->piece);
         rc = f->cursors->advance(f->cursor);
@@ -239,7 +245,8 @@ static void append_front(struct buf *b, uint64_t len)
     buf_commit(b, (size_t)(end - front));
 }
 
-/* Encode what surrounds the content, and compute the checksum of the whole. */
+/* Encode the fields before and after the content, and compute the checksum of
+ * the whole file. */
 static void frame_content(struct early_file *f,
                           const struct raft_snapshot *snap,
                           const struct early_snapshot *measured)
@@ -295,7 +302,8 @@ bool early_snapshot_is_in_use(const struct raftnode *rn)
 
 /* --- the end of saving --- */
 
-/* Give `f` the saved file, if it can be opened and has the same bytes. */
+/* Open the saved file so that the transfer `f` can continue from it. If we
+ * cannot open it, or if its size or checksum differs, f->saved stays NULL. */
 static void open_saved(struct raftnode *rn, struct early_file *f)
 {
     const struct raft_snapshot *snap = rn->take.snap;
@@ -337,7 +345,9 @@ bool early_snapshot_end(struct raftnode *rn, bool is_saved)
 
 void early_snapshot_release(struct raftnode *rn)
 {
-    rn->early.state = EARLY_NONE; /* a simulated crash drops the worker's job */
+    /* When the simulator crashes a node, a running measurement never
+     * finishes. */
+    rn->early.state = EARLY_NONE;
     bool has_ended = early_snapshot_end(rn, false);
 
     ASSERT(has_ended);

@@ -1,14 +1,13 @@
-/* The lines about a change of the leader. Programs search for their beginnings,
- * up to the term. */
+/* Logs changes of leader (see leader_log.h). Other programs search the log for
+ * these lines, so keep their wording up to the term number. */
 
 #include "src/node/loop/leader_log.h"
 
 #include "src/node/events.h"
 #include "src/node/state.h"
 
-/* Return for how many seconds this node could not get writes committed. We only
- * count ticks, so a shorter wait counts as one tick. The result is rounded up
- * to tenths. */
+/* Return how many seconds we were unable to get writes committed, rounded up to
+ * tenths. We can only count ticks, so the result is at least one tick. */
 static double seconds_without_leader(const struct raftnode *rn)
 {
     const struct leader_log *l = &rn->leader_log;

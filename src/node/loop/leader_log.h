@@ -1,5 +1,5 @@
-/* Tells the operator who leads, whom that member has replaced, and how long
- * writes had to wait for it. */
+/* Logs each change of leader for the operator: who leads now, who led before,
+ * and how long writes had to wait in between. */
 
 #ifndef SRC_NODE_LOOP_LEADER_LOG_H
 #define SRC_NODE_LOOP_LEADER_LOG_H
@@ -10,10 +10,12 @@ struct raftnode;
 
 struct leader_log {
     uint64_t leader; /* the last leader that we have known, or 0 */
-    /* We keep its name, because it may be removed before it has a successor. */
+    /* We keep the leader's name, because the member may be removed before a
+     * successor is elected. */
     struct member_name name;
-    /* The last tick at which we knew that it worked. Writes begin to wait when
-     * a leader fails, which can be long before we give up on it. */
+    /* The last tick at which we knew that the leader was working. Writes start
+     * to wait as soon as a leader fails, which can be long before we give up on
+     * it. */
     uint64_t heard_at;
 };
 

@@ -82,8 +82,8 @@
 
 /* --- the input of raft --- */
 
-/* Copy the leader, the role and the term from raft. After a change, repeat the
- * pending ReadIndex requests, and inform the policies. */
+/* Copy the current leader, role and term from raft. If any of them changed, we
+ * repeat the pending ReadIndex requests and tell the policies. */
 static void update_leadership(struct raftnode *rn)
 {
     struct core_state now = core_state(rn);
@@ -106,7 +106,8 @@ static void update_leadership(struct raftnode *rn)
     }
 }
 
-/* When this node becomes the leader, call machine.lead() until it succeeds. */
+/* If we have just become the leader, tell the state machine. We keep calling
+ * machine.lead() until it succeeds. */
 static void begin_to_lead(struct raftnode *rn)
 {
     if (raftnode_is_leader(rn) && rn->led_in != rn->term &&
@@ -115,9 +116,9 @@ static void begin_to_lead(struct raftnode *rn)
     }
 }
 
-/* Pass all that has been waiting to raft: first the node's own entries and
- * reads, then membership changes and snapshots from other members, then the
- * requests of clients. */
+/* Pass all waiting input to raft. Our own entries and reads go first. Then come
+ * membership changes and snapshots from other members, and finally the requests
+ * of clients. */
 static void feed_raft(struct raftnode *rn)
 {
     update_leadership(rn);
@@ -139,17 +140,17 @@ static void feed_raft(struct raftnode *rn)
 
 /* --- the loop --- */
 
-/* Do one step of raftnode_process. Returns false if nothing is left to do now.
+/* Do one step of raftnode_process. Returns false if there is nothing left to do
+ * for now.
  *
- * The step ends after the first piece of slow work, so that the messages which
- * result from that work are sent before the next piece begins. */
+ * We return after each piece of slow work. That way, any messages that it
+ * produced are sent before we start on the next piece. */
 static bool make_progress(struct raftnode *rn)
 {
-    /* Input. */
     feed_raft(rn);
 
-    /* The Ready. Its messages leave first, so that the followers write at the
-     * same time as this node. Its entries are queued for the steps below. */
+    /* Take raft's next Ready. We send its messages first, so that the followers
+     * write while we do. Its entries are queued for the steps below. */
     bool has_ready =
         rawnode_has_ready(rn->raw) && !hung_disk_ends_leadership(rn);
     if (has_ready) {
@@ -157,14 +158,14 @@ static bool make_progress(struct raftnode *rn)
     }
     send_delayed(rn);
 
-    /* Write the log. When a write is durable, send the acknowledgements and
-     * votes that have waited for it. */
+    /* Write the log. Once a write is on disk, send the acknowledgements and
+     * votes that were waiting for it. */
     if (write_progress(rn)) {
         return true;
     }
 
-    /* Take a snapshot. This comes before applying, because a busy node always
-     * has entries to apply. */
+    /* Work on a snapshot. We do this before applying entries, because a busy
+     * node always has more to apply and would never get here. */
     if (snapshot_take_progress(rn)) {
         return true;
     }
@@ -174,7 +175,8 @@ static bool make_progress(struct raftnode *rn)
         return true;
     }
 
-    /* Applying may have made room for a write that a follower has forwarded. */
+    /* Applying entries may have made room for a write that a follower forwarded
+     * to us. */
     return has_ready || peer_messages_step_write(rn);
 }
 
@@ -196,8 +198,9 @@ bool raftnode_process(struct raftnode *rn)
 
 /* --- ticks --- */
 
-/* Request a ReadIndex again if it has no response after an election timeout. If
- * its reads would have expired by then, do so after half of their time. */
+/* Repeat ReadIndex requests that got no response within an election timeout. If
+ * requests time out sooner than two election timeouts, we repeat them after
+ * half the request timeout instead. */
 static void repeat_lost_reads(struct raftnode *rn)
 {
     uint64_t ticks = min_u64(rn->cfg.election_ticks,
@@ -211,7 +214,7 @@ static void repeat_lost_reads(struct raftnode *rn)
 void raftnode_tick(struct raftnode *rn)
 {
     rn->now++;
-    policies_tick(rn); /* includes the tick of raft */
+    policies_tick(rn); /* this also ticks the raft core */
     if (rn->applied >= core_state(rn).hard.commit) {
         rn->last.applied = rn->now;
     }

@@ -17,7 +17,7 @@
 #include "src/node/policy/write_wait.h"
 #include "src/node/state.h"
 
-/* Refuse a proposal if a member could not apply its entries. */
+/* Refuse a proposal if any member would be unable to apply its entries. */
 static int screen_proposal(struct raftnode *rn, const struct raft_message *m)
 {
     for (size_t i = 0; i < m->entries.len; i++) {
@@ -31,9 +31,10 @@ static int screen_proposal(struct raftnode *rn, const struct raft_message *m)
     return 0;
 }
 
-/* Stop this node if its log does not fit that of its leader, because a disk
- * has lost entries, or because this node has founded another cluster. Only a
- * heartbeat proves that this node has lost the entries, and not the leader. */
+/* Stop the node if our log contradicts the leader's. This happens if a disk has
+ * lost entries, or if we founded a second cluster by mistake. If a heartbeat
+ * shows the mismatch, we know that our own disk lost the entries. Otherwise the
+ * loss may be on either side. */
 static int screen_leader(struct raftnode *rn, const struct raft_message *m)
 {
     bool is_heartbeat = m->type == RAFT_MSG_HEARTBEAT;
@@ -98,15 +99,16 @@ static int step_change(struct raftnode *rn, const struct raft_message *m)
     return rc;
 }
 
-/* A forwarded proposal that waits. A membership change waits until an earlier
- * one is applied. Otherwise raft would replace it by an empty entry, and its
- * sender would get no result [raft-rules CC-21]. */
+/* A forwarded proposal that raft cannot take yet. For example, a membership
+ * change has to wait until the previous change is applied. Otherwise raft would
+ * replace it with an empty entry, and the sender would never get a result
+ * [raft-rules CC-21]. */
 struct parked {
     struct list link;
     uint64_t deadline; /* tick at which the proposal is dropped */
     struct raft_message m;
     size_t n_done;  /* entries of `m` that were proposed already */
-    uint64_t bytes; /* share of parked.write_bytes */
+    uint64_t bytes; /* how much this adds to rn->parked.write_bytes */
 };
 
 static struct parked *park(struct raftnode *rn, struct list *queue,
@@ -137,15 +139,16 @@ void peer_messages_free_parked(struct raftnode *rn)
 
 static void park_change(struct raftnode *rn, const struct raft_message *m)
 {
-    /* Drop a change that does not fit, because raft allows lost messages. */
+    /* If the queue is full, we drop the change. Raft tolerates lost
+     * messages. */
     if (rn->parked.n < PARKED_CONF_CHANGES_MAX) {
         (void)park(rn, &rn->parked.changes, m);
         rn->parked.n++;
     }
 }
 
-/* Return whether the membership change `p` can still be applied. It has waited
- * while earlier changes were applied. */
+/* Check that the membership change `p` is still valid. The members may have
+ * changed while it was waiting. */
 static bool is_still_possible(const struct raftnode *rn, const struct parked *p)
 {
     for (size_t i = 0; i < p->m.entries.len; i++) {
@@ -182,8 +185,8 @@ void peer_messages_step_parked(struct raftnode *rn)
 
 /* --- writes from other members --- */
 
-/* Return how many of the entries this leader has room for. The first one always
- * fits. */
+/* Count the entries against the leader's memory limit (flow.h), and return how
+ * many of them fit. The first entry is always accepted. */
 static size_t charge_entries(struct raftnode *rn, const struct raft_entries *v)
 {
     size_t n = 0;
@@ -195,12 +198,12 @@ static size_t charge_entries(struct raftnode *rn, const struct raft_entries *v)
     return n;
 }
 
-/* Propose the entries of `m` from *n_done on, as far as there is room for their
- * surcharges, and advance *n_done. */
+/* Propose the entries of `m`, starting at *n_done, and advance *n_done. A
+ * leader stops early if applying more entries would take too much memory. */
 static int step_write(struct raftnode *rn, const struct raft_message *m,
                       size_t *n_done)
 {
-    struct raft_message part = *m; /* borrows the content */
+    struct raft_message part = *m; /* shallow copy */
     bool is_stamped = m->entries.len > 0 && raftnode_is_leader(rn);
     int rc;
 
@@ -223,8 +226,9 @@ static int step_write(struct raftnode *rn, const struct raft_message *m,
     return rc;
 }
 
-/* Propose the writes, or queue them until the log takes them. Only followers
- * that ignore the window (flow.h) can fill the queue. */
+/* Propose forwarded writes, or queue them until the log has room. The queue is
+ * limited, but it can only fill up if followers ignore flow control
+ * (flow.h). */
 static int take_write(struct raftnode *rn, const struct raft_message *m)
 {
     uint64_t most = 2 * rn->cfg.window_bytes +
@@ -272,9 +276,10 @@ bool peer_messages_step_write(struct raftnode *rn)
 
 /* --- passing messages to raft --- */
 
-/* Remove the committed entries from an append that also has later ones, because
- * raft would ignore all of it. An announcement can commit entries that the
- * leader is sending again [raft-rules FC-1]. */
+/* Strip the entries that we have already committed from the start of an append.
+ * Raft would otherwise ignore the whole message, including its new entries.
+ * This can happen because a follower may commit entries on its own while the
+ * leader is sending them again [raft-rules FC-1]. */
 static void skip_committed(const struct raftnode *rn, struct raft_message *m)
 {
     uint64_t commit = core_state(rn).hard.commit;
@@ -289,11 +294,11 @@ static void skip_committed(const struct raftnode *rn, struct raft_message *m)
     }
 }
 
-/* Pass a forwarded proposal to raft, now or later. */
+/* Pass a forwarded proposal to raft, or queue it if it has to wait. */
 static int take_proposal(struct raftnode *rn, const struct raft_message *m)
 {
     if (requests_is_late(rn, m)) {
-        return 0; /* the sender proposes the entries again */
+        return 0; /* the sender will propose the entries again */
     }
     if (!raft_entries_change_members(m->entries.items, m->entries.len)) {
         return take_write(rn, m);
@@ -305,23 +310,24 @@ static int take_proposal(struct raftnode *rn, const struct raft_message *m)
     return step_change(rn, m);
 }
 
-/* Pass the leader's entries to raft, as far as there is room for them. */
+/* Pass the leader's entries to raft, but only as many as we have memory for. */
 static int take_append(struct raftnode *rn, struct raft_message *m)
 {
     if (m->entries.len > 0) {
         skip_committed(rn, m);
         if (!flow_admits(rn, m)) {
-            return 0; /* the leader sends the entries again */
+            return 0; /* the leader will send the entries again */
         }
         rn->flow.arrived += flow_size(&m->entries);
-        /* Clear the last acknowledgement, so that the response to these entries
-         * is not suppressed as a duplicate. */
+        /* Forget our last acknowledgement. Otherwise is_repeated in write.c
+         * could drop our response to these entries as a duplicate. */
         rn->writer.acked.to = RAFT_NONE;
     }
     return rawnode_step(rn->raw, m);
 }
 
-/* `m` is a shallow copy, whose list of entries may be shortened. */
+/* Check a message and dispatch it by type. `m` must be a shallow copy, because
+ * we may shorten its list of entries. */
 static int step_screened(struct raftnode *rn, struct raft_message *m)
 {
     int rc = screen(rn, m);
@@ -350,7 +356,8 @@ static int step_screened(struct raftnode *rn, struct raft_message *m)
         break;
     }
     if (rc < 0) {
-        /* Errors are normal without a leader, or if the sender was removed. */
+        /* Errors are normal if there is no leader, or if the sender was
+         * removed. */
         log_debug(rn->lg, "%s of member %" PRI_MEMBER ": %s",
                   raft_message_type_name(m->type), m->from, err_str(rc));
     }
@@ -359,7 +366,7 @@ static int step_screened(struct raftnode *rn, struct raft_message *m)
 
 int raftnode_step(struct raftnode *rn, const struct raft_message *m)
 {
-    /* A shallow copy, which borrows the content. */
+    /* Work on a shallow copy, so that we can drop entries from the message. */
     struct raft_message part = *m;
 
     if (rn->condition != RAFTNODE_RUNNING) {

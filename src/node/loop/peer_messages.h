@@ -1,5 +1,6 @@
-/* Handling of messages from other members. They arrive through raftnode_step
- * (raftnode.h). */
+/* Handles messages from other members, which arrive through raftnode_step
+ * (raftnode.h). If raft cannot take a forwarded proposal yet, we "park" it in a
+ * queue and try again later. */
 
 #ifndef SRC_NODE_LOOP_PEER_MESSAGES_H
 #define SRC_NODE_LOOP_PEER_MESSAGES_H
@@ -8,13 +9,15 @@
 
 struct raftnode;
 
-/* Propose the waiting membership changes that other members have sent to this
- * node. Each change waits until the earlier ones are applied. */
+/* Propose the membership changes that other members forwarded to us and that
+ * had to wait. We propose each change only after the previous one is
+ * applied. */
 void peer_messages_step_parked(struct raftnode *rn);
 void peer_messages_free_parked(struct raftnode *rn);
 
-/* Propose or drop the oldest forwarded write that waits for room in the log.
- * Returns false if there is none, or if it must wait longer. */
+/* Take the oldest forwarded write that is waiting for room in the log. We
+ * propose it, or drop it if it is too late. Returns false if there is no such
+ * write, or if it has to wait longer. */
 bool peer_messages_step_write(struct raftnode *rn);
 
 #endif /* SRC_NODE_LOOP_PEER_MESSAGES_H */

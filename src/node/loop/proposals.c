@@ -1,5 +1,6 @@
-/* Proposes writes in batches, and membership changes singly. A proposed request
- * is both in `sent`, in the order of terms, and in `by_id`. */
+/* Proposes writes in batches, and membership changes one at a time (see
+ * proposals.h). We keep each proposed request in the list `sent`, which is
+ * ordered by term, and in the map `by_id`. */
 
 #include "src/node/loop/proposals.h"
 
@@ -10,8 +11,8 @@
 #include "src/base/buf.h"
 #include "src/raft/rawnode.h"
 
-/* A write may take at most 1/RESERVE_SHARE of what is left of the reserve. A
- * flood of writes of one size thus leaves room for smaller ones. */
+/* One write may use at most 1/RESERVE_SHARE of the remaining reserve. That way,
+ * a flood of equally sized writes still leaves room for smaller ones. */
 #define RESERVE_SHARE 16
 
 static struct bytes request_key(const void *item)
@@ -40,15 +41,16 @@ void proposals_release(struct proposals *p)
     *p = (struct proposals){0};
 }
 
-/* Return whether a write may wait although the queue is full. */
+/* Return whether a write is small enough to be accepted into a full queue. */
 static bool fits_reserve(const struct proposals *p, uint64_t len)
 {
     return len <= QUEUE_SMALL_BYTES &&
            len <= (QUEUE_RESERVE_BYTES - p->reserve_used) / RESERVE_SHARE;
 }
 
-/* A small write has to wait for all earlier ones, so the queue must be short in
- * work, too. We therefore count surcharges as if they were bytes of entries. */
+/* A write has to wait for all earlier writes, so we must limit the work in the
+ * queue as well as its size. That is why we add each write's surcharge, the
+ * extra memory needed to apply it, to its length. */
 int proposals_add(struct proposals *p, struct request *req)
 {
     size_t len = req->entry == NULL ? 0 : req->entry->len;
@@ -71,7 +73,7 @@ int proposals_add(struct proposals *p, struct request *req)
     return 0;
 }
 
-/* Stop counting the entry of a waiting write. */
+/* Subtract a waiting write from the queue's totals. */
 static void uncount_waiting(struct proposals *p, const struct request *req)
 {
     size_t len = req->entry->len;
@@ -97,8 +99,8 @@ static void forget_entry(struct proposals *p, struct request *req)
     req->entry = NULL;
 }
 
-/* Keep the entry of a request, in case it must be proposed again. Does nothing
- * if the kept entries already take too much memory. */
+/* Keep a reference to the request's entry, in case we have to propose it again.
+ * We skip this if the kept entries already take too much memory. */
 static void keep_entry(struct proposals *p, struct request *req,
                        struct raft_entry *e)
 {
@@ -131,8 +133,8 @@ static void mark_done(struct proposals *p, struct request *req,
     list_push_back(done, &req->link);
 }
 
-/* Move the entries of waiting writes to p->batch, up to the size of one
- * message or to p->room. */
+/* Move the entries of waiting writes into p->batch, and return their number. We
+ * stop when the batch fills one message or uses up p->room. */
 static size_t fill_batch(struct proposals *p)
 {
     uint64_t most = min_u64(p->room, RAFT_MAX_SIZE_PER_MSG);
@@ -167,7 +169,7 @@ static size_t fill_batch(struct proposals *p)
     return n;
 }
 
-/* Propose a batch of writes. Either all of it is accepted, or nothing. */
+/* Propose a batch of writes. Raft accepts either all of them or none. */
 static void flush_writes(struct proposals *p, struct rawnode *raw,
                          uint64_t term, struct proposals_outcome *out)
 {
@@ -199,9 +201,8 @@ static void flush_writes(struct proposals *p, struct rawnode *raw,
     }
 }
 
-/* Propose a membership change. The previous one must already be applied.
- * Otherwise raft silently replaces this one by an empty entry [raft-rules
- * CC-21]. */
+/* Propose a membership change. The previous change must already be applied, or
+ * raft silently replaces the new one with an empty entry [raft-rules CC-21]. */
 static void flush_change(struct proposals *p, struct rawnode *raw,
                          struct request *req, uint64_t term,
                          struct proposals_outcome *out)
@@ -280,7 +281,8 @@ struct request *proposals_find(const struct proposals *p, uint64_t id,
     struct request *req =
         map_find(&p->by_id, (struct bytes){(uint8_t *)&id, sizeof(id)});
 
-    /* An entry of an earlier term was made before this request was sent. */
+    /* An entry from an earlier term is older than the request, so it cannot be
+     * ours even if the id matches. */
     return req == NULL || term < req->term ? NULL : req;
 }
 
@@ -314,8 +316,9 @@ bool proposals_take_back(struct proposals *p, struct request *req)
     if (kept != NULL) {
         kept = raft_entry_with(kept, 0, 0); /* clears term and index */
     }
-    /* Clear the time that this node has added as the leader. The next leader
-     * replaces it only in the first entry of each second. */
+    /* If we proposed the entry as leader, we may have added a timestamp. Clear
+     * it, because the next leader only overwrites the timestamp in the first
+     * entry of each second. */
     if (kept != NULL && kept->len > req->proposed_len) {
         kept = raft_entry_extend(kept, COMMAND_STAMP_MAX);
         kept->len = command_stamp(kept->data, kept->len, 0);

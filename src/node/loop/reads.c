@@ -1,6 +1,8 @@
-/* Moves whole batches from `asked` to `confirmed`. A response confirms each
- * batch that was asked no later than its ReadIndex, so responses may be lost,
- * or come in any order. */
+/* Sends ReadIndex requests and tracks their responses (see reads.h).
+ *
+ * A response confirms its own batch and also all earlier batches, except those
+ * that wait for an answer to a different question. So responses may be lost, or
+ * arrive in any order. */
 
 #include "src/node/loop/reads.h"
 
@@ -9,14 +11,14 @@
 #include "src/base/endian.h"
 #include "src/raft/rawnode.h"
 
-/* Requests that share one ReadIndex. The list can be empty, because requests
- * can be cancelled. */
+/* A group of reads that share one ReadIndex request. The list can become empty
+ * if clients cancel their reads. */
 struct read_batch {
     struct list link;
     struct list requests;
-    uint64_t seq;      /* that of the first ReadIndex for it */
-    uint64_t index;    /* read index; valid after the confirmation */
-    uint64_t asked_at; /* tick at which the last one was requested */
+    uint64_t seq;      /* sequence number of the first ReadIndex we sent */
+    uint64_t index;    /* read index; valid once the batch is confirmed */
+    uint64_t asked_at; /* tick at which we last sent a ReadIndex */
 };
 
 /* A ReadIndex and its response contain the node id and a sequence number, 8
@@ -108,7 +110,8 @@ static void remove_asked(struct reads *r, struct read_batch *b)
     r->n_asked--;
 }
 
-/* Return the question that a batch has for another member, or NULL. */
+/* Return the question that we must send to the leader for this batch. Returns
+ * NULL if there is none, or if we are the leader. */
 static const uint8_t *question_of(const struct reads *r,
                                   const struct read_batch *b)
 {
@@ -135,7 +138,8 @@ static void request_read_index(struct reads *r, struct rawnode *raw,
         (struct bytes){ctx, question != NULL ? QUESTION_LEN : CONTEXT_LEN});
 }
 
-/* Repeat the questions that are overdue. Returns whether other reads are. */
+/* Send overdue questions again. Returns true if ordinary reads are overdue too,
+ * so that the caller sends one new ReadIndex for all of them. */
 static bool repeat_overdue(struct reads *r, struct rawnode *raw, uint64_t now)
 {
     bool has_plain = false;
@@ -169,7 +173,8 @@ static size_t room_for_questions(const struct reads *r)
                : READS_ASKED_MAX - min_size(r->n_asked, READS_ASKED_MAX);
 }
 
-/* Move as many deferred questions as have room to the front of the queue. */
+/* Move deferred questions to the front of the queue, as many as we may send
+ * now. */
 static void queue_deferred(struct reads *r)
 {
     size_t room = room_for_questions(r);
@@ -278,8 +283,8 @@ void reads_wait(struct reads *r, struct request *req, uint64_t index)
     r->n++;
 }
 
-/* Store the answer of the leader. The reads then wait until this node has
- * applied the entries on which the answer is based. */
+/* Copy the leader's answer into the reads of the batch. They must not finish
+ * until we have applied the entries that the answer is based on. */
 static void take_answer(struct read_batch *b, const uint8_t *ctx)
 {
     const uint8_t *answer = ctx + QUESTION_LEN;
@@ -305,7 +310,9 @@ void reads_confirmed(struct reads *r, const struct read_state *rs)
         const uint8_t *question = question_of(r, b);
 
         if (seq - b->seq >= r->next_seq - b->seq) {
-            return; /* it is older than `b`, or from before a restart */
+            /* The response is older than `b`, or belongs to a request from
+             * before our restart. */
+            return;
         }
         if (question == NULL || (rs->ctx_len > CONTEXT_LEN &&
                                  memcmp(rs->ctx + CONTEXT_LEN, question,

@@ -1,8 +1,8 @@
-/* Divides a Ready among send.c, write.c and apply.c.
+/* Splits the work in a Ready among send.c, write.c and apply.c.
  *
  * Counterpart: etcd-io/raft doc.go, "Usage with Asynchronous Storage Writes".
- * Differs: appends are merged into one write, and vote requests are held
- * (raft.h). */
+ * Differs: we merge appends into one write, and hold vote requests back until
+ * our own vote is on disk (raft.h). */
 
 #include "src/node/loop/ready.h"
 
@@ -26,8 +26,9 @@ static struct raft_message *pop_local(struct raft_ready *rd,
     return &rd->messages[--rd->n_messages];
 }
 
-/* Hold the vote requests until `a` is durable (raft.h). Without `a` they are
- * repetitions, whose vote is durable already (rawnode_repeat_transfer). */
+/* Move the vote requests from the Ready to the append `a`, so that we send them
+ * only once our own vote is on disk (raft.h). If `a` is NULL, raft is repeating
+ * earlier requests (rawnode_repeat_transfer), and we can send them at once. */
 static void hold_votes(struct raft_ready *rd, struct append *a)
 {
     size_t n = 0;
@@ -98,7 +99,7 @@ void ready_process(struct raftnode *rn)
     }
     send_now(rn, &rd);
     if (changes_members) {
-        commit_delay_end(rn); /* a removed member gets no later messages */
+        commit_delay_end(rn); /* tell a removed member while we still can */
     }
     for (size_t i = 0; i < rd.n_read_states; i++) {
         reads_confirmed(&rn->reads, &rd.read_states[i]);

@@ -1,5 +1,5 @@
-/* Requests of clients, from raftnode_submit to their callback. request.h has
- * the stages.
+/* Takes client requests from raftnode_submit to their callback. request.h lists
+ * the stages that they go through.
  *
  * Counterpart: etcd server/etcdserver/v3_server.go (processInternalRaftRequest,
  * linearizableReadLoop). */
@@ -34,8 +34,9 @@ void raftnode_init_member(struct raftnode *rn, struct request *req,
     req->url = xstrdup(url);
 }
 
-/* Return whether the request must wait until this node has caught up with the
- * leader. A write waits only for its level. */
+/* Return whether we must catch up with the leader before we can process the
+ * request. A write needs this only if our log has not yet reached the feature
+ * level that the write requires. */
 static bool begins_as_read(const struct raftnode *rn, const struct request *req)
 {
     return req->kind != REQUEST_WRITE ||
@@ -111,8 +112,8 @@ static void check_next_change(struct raftnode *rn)
     }
 }
 
-/* Return the first queued write that needs a higher level than the log has, or
- * NULL. */
+/* Return the first queued write that requires a higher feature level than our
+ * log has reached, or NULL. */
 static struct request *first_without_level(const struct raftnode *rn)
 {
     list_for_each (it, &rn->proposals.writes) {
@@ -125,8 +126,9 @@ static struct request *first_without_level(const struct raftnode *rn)
     return NULL;
 }
 
-/* Delay queued writes that need a higher level than the log uses. The log can
- * return to a lower level if a new leader replaces uncommitted entries. */
+/* A new leader can replace uncommitted entries, and with them the entry that
+ * raised the feature level. Queued writes that need that level must then wait
+ * again, so we move them back to the read queue. */
 static void take_back_writes(struct raftnode *rn)
 {
     struct request *req;
@@ -179,8 +181,8 @@ static bool has_queued_proposals(const struct raftnode *rn)
            !list_is_empty(&rn->proposals.changes);
 }
 
-/* Propose the queued writes and the next membership change, as far as they need
- * not wait. */
+/* Propose the queued writes and the next membership change, unless a policy
+ * makes them wait. */
 static void propose_queued(struct raftnode *rn)
 {
     struct proposals_outcome out;
@@ -223,8 +225,9 @@ void requests_flush(struct raftnode *rn)
         take_back_writes(rn);
     }
     rn->reads.is_leader = raftnode_is_leader(rn);
-    /* A ReadIndex confirms that its sender knows no newer leader. A joining
-     * node may have forgotten one, if it lost its disk. */
+    /* The leader takes our ReadIndex as proof that we know no newer leader. A
+     * joining node may have forgotten one when it lost its disk, so it must not
+     * send any. */
     if (!rn->membership.is_joining) {
         reads_flush(&rn->reads, rn->raw, rn->now);
     }
@@ -233,8 +236,8 @@ void requests_flush(struct raftnode *rn)
     }
 }
 
-/* Repeat a read that the leader could not answer yet. A new leader must first
- * apply the entries of earlier leaders. */
+/* Retry a read whose question the leader could not answer yet. This happens
+ * while a new leader is still applying the entries of earlier terms. */
 static int repeat_question(struct raftnode *rn, struct request *req)
 {
     if (!raftnode_is_leader(rn)) {
@@ -244,8 +247,8 @@ static int repeat_question(struct raftnode *rn, struct request *req)
     return 0;
 }
 
-/* Called when this node has applied all entries for which the request had to
- * wait. Finish a read, or propose a write or membership change. */
+/* Called when we have applied all entries that the request was waiting for. A
+ * read is now done. A write or membership change goes on to be proposed. */
 static void finish_read(struct raftnode *rn, struct request *req)
 {
     int rc = req->read == NULL ? 0 : req->read(rn, req);
@@ -267,8 +270,8 @@ void requests_finish_reads(struct raftnode *rn)
 {
     struct request *req;
 
-    /* Reads that need the leader's answer must not see a partly applied
-     * entry. */
+    /* While an entry is only partly applied, we hold back reads that ask the
+     * leader a question, because they must not see that state. */
     rn->reads.holds_questions = rn->applying.is_half_done;
     while (!list_is_empty(&rn->reads.confirmed) &&
            (req = reads_applied(&rn->reads, rn->applied)) != NULL) {
@@ -281,7 +284,7 @@ void requests_finish_reads(struct raftnode *rn)
 
 /* --- finishing requests --- */
 
-/* Remove the request from the queue of its stage. */
+/* Remove the request from whichever queue it is in. */
 static void unqueue(struct raftnode *rn, struct request *req)
 {
     switch (req->stage) {
@@ -338,8 +341,9 @@ static void release_request(struct raftnode *rn, struct request *req)
     req->url = NULL;
 }
 
-/* Return whether a cancelled write counts as failed, because its client has
- * probably waited too long. */
+/* Guess whether a client cancelled its write because we were too slow. We
+ * assume so if there is no leader, or if the write has waited for more than
+ * half an election timeout. It then counts as a failed write. */
 static bool is_given_up(const struct raftnode *rn, const struct request *req)
 {
     return rn->soft.lead == RAFT_NONE ||
@@ -392,16 +396,16 @@ static int expired_outcome(const struct raftnode *rn, const struct request *req)
     return membership_holds(rn, req) ? ERR_MEMBER_NEEDED : ERR_PROPOSAL_DROPPED;
 }
 
-/* End the requests that are not proposed yet, and have a deadline before tick
- * `before`. */
+/* End all requests that are not proposed yet and whose deadline is earlier than
+ * the tick `before`. They get the error `rc`. */
 static void refuse_requests(struct raftnode *rn, uint64_t before, int rc)
 {
     struct list all;
     struct list kept;
     struct list *it;
 
-    /* Take the first request each time, because a callback may cancel any of
-     * the others. */
+    /* A callback may cancel any other request, so we cannot simply iterate over
+     * the list. We pop one request at a time instead. */
     list_init(&all);
     list_init(&kept);
     list_splice(&all, &rn->requests.due);
@@ -460,7 +464,7 @@ static void queue_again(struct raftnode *rn, struct request *req)
 void requests_repeat_lost(struct raftnode *rn, uint64_t term)
 {
     struct request *req;
-    struct list later; /* writes that must stay behind the lost ones */
+    struct list later; /* queued writes; the lost ones go before them */
 
     list_init(&later);
     list_splice(&later, &rn->proposals.writes);
@@ -484,7 +488,7 @@ void requests_end_unknown(struct raftnode *rn, uint64_t term)
     }
 }
 
-/* --- data about requests in raft messages --- */
+/* --- binding proposals to a term --- */
 
 void requests_bind(const struct raftnode *rn, struct raft_message *m)
 {

@@ -1,4 +1,5 @@
-/* Drops, delays or completes each outgoing message. */
+/* Looks at each outgoing message before it goes to the transport. We may drop
+ * it, delay it, or add information to it. */
 
 #include "src/node/loop/send.h"
 
@@ -15,9 +16,10 @@ static bool is_announcement(const struct raft_message *heartbeat)
     return heartbeat_announced(heartbeat) != 0;
 }
 
-/* Return whether heartbeat `i` need not be sent, because a later heartbeat goes
- * to the same member. The later one confirms at least as many reads.
- * Announcements and other heartbeats do not replace each other. */
+/* Return whether we can skip heartbeat `i` because the Ready has a later one
+ * for the same member, which confirms at least as many reads. A heartbeat that
+ * announces stored entries (commit_delay.h) cannot replace an ordinary one, or
+ * the other way round. */
 static bool is_outdated(const struct raft_ready *rd, size_t i)
 {
     const struct raft_message *m = &rd->messages[i];
@@ -109,7 +111,8 @@ void send_or_step(struct raftnode *rn, const struct raft_message *m, size_t n)
         for (; i < n && m[i].to == rn->id; i++) {
             int rc = rawnode_step(rn->raw, &m[i]);
 
-            /* ERR_STEP_PEER_NOT_FOUND: this node is no longer a member. */
+            /* Raft returns ERR_STEP_PEER_NOT_FOUND if we are no longer a
+             * member. */
             ASSERT(rc == 0 || rc == ERR_STEP_PEER_NOT_FOUND);
         }
     }

@@ -8,15 +8,15 @@
 struct raft_ready;
 struct raftnode;
 
-/* Send the messages of a Ready that need not wait for the disk. Snapshots and
- * new commit indexes may be delayed. */
+/* Send the messages in a Ready that do not depend on a disk write. We may hold
+ * back snapshots, and messages that only carry a new commit index. */
 void send_now(struct raftnode *rn, struct raft_ready *rd);
 
-/* Send the delayed messages that are due. */
+/* Send the messages that send_now held back, if their time has come. */
 void send_delayed(struct raftnode *rn);
 
-/* Deliver messages that have waited for a write, or for entries to be applied.
- * Those for this node go to raft. The order is kept. */
+/* Deliver messages that had to wait until entries were written or applied.
+ * Messages addressed to this node go straight to raft. We keep their order. */
 void send_or_step(struct raftnode *rn, const struct raft_message *m, size_t n);
 
 /* Return the contents of `m` and leave `m` empty. */

@@ -1,10 +1,10 @@
 /* Receives a snapshot from a leader.
  *
- * If nothing fails, a worker thread reads the content of the snapshot, while
- * this thread continues. Usually the content was already read while it arrived
- * (snapshot_tap.h). Then raft gets the message, and the leader gets its
- * response. When the snapshot is on disk, its content replaces the state of
- * this node (apply.c).
+ * First a worker thread reads the snapshot's content, so that the event loop
+ * can carry on. Usually there is little left to do, because we read the content
+ * while it was arriving (snapshot_tap.h). Then we pass the message to raft and
+ * respond to the leader. Once the snapshot is on disk, its content replaces our
+ * state (apply.c).
  *
  *   RECEIVE_NONE    -> RECEIVE_READING  a message arrived
  *   RECEIVE_READING -> RECEIVE_READ     the worker is done
@@ -14,12 +14,13 @@
  *   RECEIVE_STEPPED -> RECEIVE_NONE     the content has replaced the state, or
  *                                       raft does not use the snapshot
  *
- * If more snapshots arrive in the meantime, the newest one waits. It is not
- * dropped, because a leader that runs etcd's example program would never send
- * it again.
+ * If more snapshots arrive in the meantime, we keep the newest and handle it
+ * next. We must not drop it, because a leader that runs etcd's raftexample
+ * would never send it again.
  *
- * Raft gets the message only after all queued entries are applied. Otherwise,
- * an older membership change could replace the members in the snapshot. */
+ * We pass the message to raft only after all queued entries are applied.
+ * Otherwise an older membership change could overwrite the snapshot's
+ * members. */
 
 #include "src/node/loop/snapshot_receive.h"
 
@@ -43,8 +44,9 @@ static void on_content_read(void *arg)
     in->state = RECEIVE_READ;
 }
 
-/* Return whether the worker is free. A former leader may still be measuring its
- * own snapshot. */
+/* Return whether the worker is free to read a snapshot. If we were the leader
+ * until recently, it may still be busy with a snapshot that we meant to
+ * send. */
 static bool can_begin_reception(const struct raftnode *rn)
 {
     return rn->receive.state == RECEIVE_NONE &&
@@ -80,8 +82,8 @@ static void forget_received(struct raftnode *rn)
     in->state = RECEIVE_NONE;
 }
 
-/* Pass the MsgSnap to raft. Returns the result for its sender, or ERR_PENDING
- * until all older entries are applied. */
+/* Pass the MsgSnap to raft, and return the result that its sender should get.
+ * Returns ERR_PENDING if we first have to apply older entries. */
 static int pass_to_raft(struct raftnode *rn)
 {
     struct snapshot_receive *in = &rn->receive;
@@ -108,7 +110,8 @@ static int pass_to_raft(struct raftnode *rn)
     return 0;
 }
 
-/* Return whether raft will use nothing of `m` except its term. */
+/* Return whether raft will ignore the snapshot in `m`, because it comes from an
+ * old term or we have already committed its entries. */
 static bool is_old(const struct raftnode *rn, const struct raft_message *m)
 {
     struct hard_state hard = core_state(rn).hard;
@@ -127,7 +130,7 @@ int snapshot_receive_take(struct raftnode *rn, const struct raft_message *m)
         return rawnode_step(rn->raw, m);
     }
     if (rn->is_draining) {
-        return ERR_STOPPED; /* the node stops and needs no snapshot */
+        return ERR_STOPPED; /* we are shutting down and need no snapshot */
     }
     /* A snapshot file must contain the cluster id. A leader that runs etcd's
      * example program does not send the id, so add it here. */

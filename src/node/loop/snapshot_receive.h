@@ -8,15 +8,17 @@
 struct machine_image;
 struct raftnode;
 
-/* Process a MsgSnap. Returns the result for its sender, or ERR_PENDING if the
- * result is reported later, through raftnode_peers.answer. */
+/* Process a MsgSnap, and return the result that its sender should get. If we
+ * return ERR_PENDING, we report the result later through
+ * raftnode_peers.answer. */
 int snapshot_receive_take(struct raftnode *rn, const struct raft_message *m);
 
-/* Continue to process the received snapshot, as far as that is possible now. */
+/* Take the next step with a received snapshot, for example after the worker has
+ * finished reading it. */
 void snapshot_receive_progress(struct raftnode *rn);
 
-/* Return the content of `snap` if a worker has read it, otherwise NULL. The
- * caller owns the result. */
+/* If a worker has already read the content of `snap`, return it. The caller
+ * owns the result. Otherwise return NULL. */
 struct machine_image *
 snapshot_receive_take_image(struct raftnode *rn,
                             const struct raft_snapshot *snap);

@@ -1,16 +1,17 @@
-/* Sends snapshots to members that need entries which the log no longer has.
+/* Sends snapshots to members that need entries which we have dropped from the
+ * log.
  *
- * When raft requests a MsgSnap, this node sends the file of its newest
- * snapshot. If the members have changed since that snapshot, the message waits
- * for a newer one, because a new member ignores a snapshot that does not list
- * it. That one is sent while it is still being saved (early_snapshot.h).
+ * When raft wants to send a MsgSnap, we send the file of our newest snapshot.
+ * But a new member ignores a snapshot that does not list it. So if the members
+ * have changed since, we take a new snapshot and send it while it is still
+ * being saved (early_snapshot.h).
  *
- * If a snapshot cannot be sent, raft is informed, and requests one again with
- * each heartbeat. The transport decides when the next attempt is due.
+ * If we cannot send a snapshot, we tell raft, which asks again with each
+ * heartbeat. The transport decides when we actually try again.
  *
- * Counterpart: etcd contrib/raftexample raft.go, processMessages.
- * Differs: etcd writes the current members into an old snapshot. The receiver
- * then applies the same membership changes twice. */
+ * Counterpart: etcd contrib/raftexample raft.go, processMessages. Differs: etcd
+ * writes the current members into an old snapshot. The receiver then applies
+ * the same membership changes twice. */
 
 #include "src/node/loop/snapshot_send.h"
 
@@ -51,7 +52,8 @@ void snapshot_send_hold(struct raftnode *rn, struct raft_message *m)
     list_push_back(&rn->held_snapshots, &h->link);
 }
 
-/* Return whether this node is still the leader that created the message. */
+/* Return whether we are still the leader of the term in which `m` was
+ * created. */
 static bool is_current(const struct raftnode *rn, const struct raft_message *m)
 {
     struct core_state now = core_state(rn);
@@ -59,7 +61,8 @@ static bool is_current(const struct raftnode *rn, const struct raft_message *m)
     return now.soft.role == RAFT_LEADER && now.hard.term == m->term;
 }
 
-/* Send `m` with `snap`, and take over the caller's reference to it. */
+/* Attach `snap` to `m` and send it. We take over the caller's reference to
+ * `snap`. */
 static void send_with(struct raftnode *rn, struct raft_message *m,
                       struct raft_snapshot *snap)
 {
@@ -118,8 +121,9 @@ static bool is_due(const struct raftnode *rn, uint64_t to)
            rn->peers.takes_snapshot(rn->peers.ctx, to);
 }
 
-/* Send `m` with a snapshot that the member can use. Returns 0, ERR_PENDING if
- * it must wait for the next snapshot, or another error. */
+/* Send `m` with a snapshot that the member can use. Returns ERR_PENDING if the
+ * message has to wait for a new snapshot, or another error if we cannot send
+ * it. */
 static int send_or_wait(struct raftnode *rn, struct raft_message *m)
 {
     const struct raft_snapshot *newest = rn->log.snapshot;

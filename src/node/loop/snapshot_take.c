@@ -1,12 +1,13 @@
-/* Snapshots that this node takes of its own state.
+/* Takes snapshots of this node's own state.
  *
- * When a snapshot is due, the state of the machine is frozen and the metadata
- * is copied. A worker writes the file from them while the node continues. When
- * the file is durable, the next write of the log adds a record, the marker,
- * which makes the snapshot valid. Then the log in memory is compacted, and the
- * worker deletes the files that are no longer needed.
+ * When a snapshot is due, we freeze the state machine and copy the metadata. A
+ * worker writes the file while the node carries on. Once the file is on disk,
+ * the next log write adds a record called the marker, which makes the snapshot
+ * valid. Then we compact the log in memory, and the worker deletes the files
+ * that we no longer need.
  *
- *   TAKE_NONE    -> TAKE_SAVING   a snapshot is due, and its turn has come
+ *   TAKE_NONE    -> TAKE_SAVING   a snapshot is due, and our slot has come
+ *                                 (snapshot_slot.h)
  *   TAKE_SAVING  -> TAKE_SAVED    the file is durable
  *   TAKE_SAVING  -> TAKE_NONE     saving failed, and is tried again later; or
  *                                 a member needs a newer snapshot
@@ -14,24 +15,24 @@
  *   TAKE_MARKING -> TAKE_PURGING  the marker is durable
  *   TAKE_PURGING -> TAKE_NONE     old files are deleted
  *
- * Somebody may delete the file of the newest snapshot while the node runs, or a
- * reader may find it damaged. Then another snapshot is taken, even if the state
- * is the same, because a member may need it before anything can be committed:
+ * Somebody may delete the newest snapshot file while we run, or a reader may
+ * find it damaged. We then take another snapshot, even if the state has not
+ * changed. A member may need it before anything more can be committed.
  *
  *   TAKE_NONE     -> TAKE_CHECKING  a tick begins to check the file
  *   TAKE_CHECKING -> TAKE_NONE      the result is known
  *
- * That check also measures the volume (volume.h). Old files are deleted without
- * a new snapshot if the volume has become short, or if the leader has sent a
- * snapshot:
+ * That check also measures the free disk space (volume.h). If space has become
+ * short, or if the leader has sent us a snapshot, we delete old files without
+ * taking a new snapshot:
  *
  *   TAKE_NONE -> TAKE_PURGING  there are more snapshots than the plan allows
  *
- * The marker waits until the commit index has reached the snapshot. Otherwise,
- * a restarted node would ignore the snapshot.
+ * We do not write the marker until the commit index has reached the snapshot.
+ * Otherwise we would ignore the snapshot after a restart.
  *
- * A snapshot from the leader, which replaces the log, waits until the state is
- * no longer TAKE_SAVING, TAKE_SAVED or TAKE_MARKING. */
+ * A snapshot from the leader replaces the log. It has to wait while we are in
+ * TAKE_SAVING, TAKE_SAVED or TAKE_MARKING. */
 
 #include "src/node/loop/snapshot_take.h"
 
@@ -46,7 +47,8 @@
 #include "src/node/policy/snapshot_slot.h"
 #include "src/node/state.h"
 
-/* The pause after a failed snapshot doubles up to this number of times. */
+/* After each failed snapshot we wait twice as long before we try again. We
+ * double the wait at most this many times. */
 #define RETRIES_MAX 4
 
 struct raft_snapshot *snapshot_take_head(struct raftnode *rn)
@@ -106,7 +108,8 @@ bool snapshot_take_is_superseded(const struct raftnode *rn)
     return false;
 }
 
-/* Begin the snapshot that is due. Returns false if it waits for its turn. */
+/* Start the snapshot that is due. Voters save large snapshots one after another
+ * (snapshot_slot.h), so we return false if our slot has not come yet. */
 static bool maybe_begin_take(struct raftnode *rn)
 {
     struct snapshot_take *take = &rn->take;
@@ -124,7 +127,8 @@ static bool maybe_begin_take(struct raftnode *rn)
     take->begun_at = rn->now;
     take->job_at_bytes = rn->applying.bytes;
     snapshot_due_pace(rn);
-    /* A failed snapshot also delays the next one. */
+    /* Count the log's growth from here even if this snapshot fails, so that a
+     * failure also delays the next attempt. */
     rn->take.begun_at_bytes = rn->applying.bytes;
     rn->take.begun_at_surcharge = rn->report.surcharged;
     log_debug(rn->lg, "snapshot at index %" PRIu64 " begins",
@@ -208,7 +212,8 @@ void snapshot_take_marked(struct raftnode *rn)
     /* The log already has this snapshot if its file was lost and written
      * again. */
     ASSERT(rc == 0 || take->snap->index == rn->newest.index);
-    /* The first snapshot of a new cluster only records its level. */
+    /* A new cluster takes its first snapshot only to record its feature level.
+     * We log that one at debug level. */
     bool is_for_format = rn->newest.index == 0 && take->is_wanted &&
                          take->snap->index <= rn->cfg.snapshot_count;
     LOG_IF(rn->lg, is_for_format ? LOG_DEBUG : LOG_INFO,
@@ -247,7 +252,8 @@ void snapshot_take_tick(struct raftnode *rn)
         newest->index != rn->newest.index) {
         return;
     }
-    /* A full disk is checked all the same, because the check measures it. */
+    /* We skip the check while the disk is busy. But if the disk is full we go
+     * ahead, because the check also measures the free space. */
     bool is_disk_busy =
         snapshot_take_is_superseded(rn) || hung_disk_blocks_writes(rn);
     if (is_disk_busy && !rn->writer.lacks_space) {
@@ -277,10 +283,12 @@ static void finish_checking(struct raftnode *rn)
     end_take(rn);
 }
 
-/* Send the snapshot that is being saved to the member that waits, or stop
- * saving if that member needs a newer one. Snapshots must also be completed, so
- * this never stops two in a row, nor one that makes room. Returns whether it
- * has done either. */
+/* A member is waiting for a snapshot while we are saving one. If the member can
+ * use it, we prepare to send it early. Otherwise we abandon it, so that we can
+ * take a newer one. Returns true if we did either.
+ *
+ * Some snapshots have to finish. So we never abandon two in a row, or one that
+ * we need to free memory or disk space. */
 static bool serve_waiting_member(struct raftnode *rn)
 {
     struct snapshot_take *take = &rn->take;

@@ -1,6 +1,7 @@
-/* Finds the content in the bytes of an encoded snapshot, and feeds it to the
- * state machine. All releases, and etcd, encode the content first. We skip a
- * preface (proto/raftpb.h), which the machine reads from the file later. */
+/* Finds the content in an encoded snapshot as its bytes arrive, and feeds it to
+ * the state machine. We rely on the content coming first, as it does in all our
+ * releases and in etcd. If there is a preface (proto/raftpb.h), we skip it. The
+ * state machine reads it from the file later. */
 
 #include "src/node/loop/snapshot_tap.h"
 
@@ -9,13 +10,13 @@
 
 struct snapshot_tap {
     struct raft_file_tap base;
-    struct machine_image *image; /* owned; NULL when it was taken */
+    struct machine_image *image; /* owned; NULL once handed over */
     int (*feed)(struct machine_image *image, struct bytes piece, bool is_last);
     void (*free_image)(struct machine_image *image);
-    uint64_t off;      /* number of bytes so far */
-    uint64_t front_at; /* place of the tag and length before the content */
+    uint64_t off;      /* number of bytes received so far */
+    uint64_t front_at; /* offset of the content's protobuf tag and length */
     uint8_t front[RAFT_SNAPSHOT_FRONT_MAX];
-    uint64_t begin; /* place of the content; 0 until `front` is complete */
+    uint64_t begin; /* offset of the content; 0 until `front` is complete */
     uint64_t len;
     bool has_failed;
 };
@@ -25,7 +26,8 @@ static struct snapshot_tap *tap_of(struct raft_file_tap *base)
     return container_of(base, struct snapshot_tap, base);
 }
 
-/* Add a byte to t->front, which may arrive in two pieces. */
+/* Collect the content's tag and length in t->front. We go byte by byte, because
+ * they may be split across two pieces. */
 static void add_to_front(struct snapshot_tap *t, uint8_t byte)
 {
     size_t n = (size_t)(t->off - t->front_at);
@@ -39,7 +41,7 @@ static void add_to_front(struct snapshot_tap *t, uint8_t byte)
     }
 }
 
-/* Handle the first bytes of `piece`, and return their number. */
+/* Process some bytes from the start of `piece`, and return how many we used. */
 static size_t take_bytes(struct snapshot_tap *t, struct bytes piece)
 {
     uint64_t end = t->begin + t->len;
@@ -87,7 +89,8 @@ static void close_tap(struct raft_file_tap *base)
 void raftnode_tap_snapshot(struct raftnode *rn, struct raft_file *file,
                            uint64_t len)
 {
-    /* The memory has room for only one state beside the current one. */
+    /* We have memory for only one state in addition to the current one, so we
+     * do not read ahead while another received snapshot is pending. */
     if (rn->machine.begin_feeding == NULL ||
         rn->receive.state != RECEIVE_NONE) {
         return;
@@ -115,7 +118,8 @@ struct machine_image *snapshot_tap_take_image(const struct raft_snapshot *snap)
     struct machine_image *image = t->image;
 
     t->image = NULL;
-    /* If an encoding repeats a field, the last one counts. */
+    /* Check that we read the right field. If protobuf data repeats a field,
+     * only the last occurrence counts. */
     if (t->has_failed || t->len == 0 || t->begin != snap->file_off) {
         t->free_image(image);
         return NULL;

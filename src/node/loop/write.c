@@ -1,5 +1,5 @@
-/* One write of the log is in progress at a time. Meanwhile, the appends of
- * further Readys are queued.
+/* Writes raft's log to disk. Only one write runs at a time. Appends that arrive
+ * in the meantime are queued, and go into the next write together.
  *
  *   begin_log_write    Merge the queued appends into one write, with one sync,
  *                      and submit it to the storage.
@@ -67,9 +67,10 @@ void write_release(struct raftnode *rn)
 
 /* --- beginning a write --- */
 
-/* Return whether `a` can be part of the current write. Entries in one write
- * must be consecutive. A snapshot from the leader needs its own write, and
- * waits while this node takes a snapshot or applies a long entry. */
+/* Return whether we can add `a` to the write that we are building. The entries
+ * in one write must be consecutive. A snapshot from the leader needs a write to
+ * itself. It also has to wait while we take a snapshot or apply a long
+ * entry. */
 static bool can_merge(const struct raftnode *rn, const struct append *a)
 {
     const struct raft_entries *v = &rn->writer.entries;
@@ -90,8 +91,8 @@ static void merge_append(struct raftnode *rn, struct raftnode_write *w,
         .term = a->m.term, .vote = a->m.vote, .commit = a->m.commit};
 
     if (!hard_state_is_empty(&hs)) {
-        /* The marker of a snapshot may have been written before this append,
-         * with a higher commit index (merge_appends). */
+        /* Never lower the commit index. merge_appends may have written a higher
+         * one ahead of this append, to make a snapshot valid. */
         hs.commit = max_u64(hs.commit, rn->log.hard_state.commit);
         w->hard_state = hs;
     }
@@ -103,7 +104,8 @@ static void merge_append(struct raftnode *rn, struct raftnode_write *w,
     }
 }
 
-/* Queue the appends of a write again, after the storage had no space for it. */
+/* The disk had no space for the current write. Put its appends back at the
+ * front of the queue, so that we try again at the next tick. */
 static void take_back_write(struct raftnode *rn)
 {
     struct log_writer *w = &rn->writer;
@@ -124,8 +126,8 @@ static void take_back_write(struct raftnode *rn)
     w->retry_at = rn->now + 1;
 }
 
-/* Called when the write is done, or has failed, possibly before disk.submit
- * returns. write_progress then finishes the write. */
+/* Called by the storage when the write has succeeded or failed. This may happen
+ * before disk.submit returns, so we leave the rest to write_progress. */
 static void on_log_written(void *arg, int rc, bool fatal,
                            const struct errmsg *em)
 {
@@ -145,8 +147,9 @@ static void on_log_written(void *arg, int rc, bool fatal,
 /* Merge as many queued appends as possible into *w, which must be empty. */
 static void merge_appends(struct raftnode *rn, struct raftnode_write *w)
 {
-    /* If the disk had no space for the appends, first write only the marker of
-     * a saved snapshot, because old files can then be deleted. */
+    /* If the disk is full and we have just saved a snapshot, we first write
+     * only the record that makes the snapshot valid. Then we can delete old
+     * files to make room for the appends. */
     bool overtakes = rn->writer.lacks_space && rn->take.state == TAKE_SAVED;
 
     if (overtakes && rn->log.hard_state.commit < rn->take.snap->index) {
@@ -242,8 +245,8 @@ static int update_memory(struct raftnode *rn)
     return 0;
 }
 
-/* Return whether the acknowledgement `m` was already sent in this tick. If not,
- * record that it is sent now. It is repeated in later ticks, in case a message
+/* Return whether we have already sent the acknowledgement `m` in this tick. If
+ * not, we remember it. We do allow it again in later ticks, in case the message
  * was lost. */
 static bool is_repeated(struct log_writer *w, const struct raft_message *m,
                         uint64_t now)
@@ -281,7 +284,8 @@ static void finish_log_write(struct raftnode *rn)
         return;
     }
     rn->writer.phase = PHASE_IDLE;
-    /* A marker that was written alone does not show that the appends fit. */
+    /* If we wrote only a snapshot's marker while appends were waiting, we do
+     * not know yet whether they fit on the disk. */
     if (!list_is_empty(&rn->writer.writing) ||
         list_is_empty(&rn->writer.queue)) {
         rn->writer.lacks_space = false;

@@ -8,13 +8,14 @@
 struct raft_message;
 struct raftnode;
 
-/* Queue the MsgStorageAppend `m`, which is empty afterwards. If `m` is NULL,
- * the append only syncs the log. The result is borrowed from the queue. */
+/* Queue the MsgStorageAppend `m`, and leave `m` empty. If `m` is NULL, we queue
+ * an append that only syncs the log. The result is borrowed from the queue. */
 struct append *write_queue(struct raftnode *rn, struct raft_message *m,
                            bool must_sync);
 
-/* Begin the next write. If a write is complete, send the messages that have
- * waited for it. Returns false if there is nothing to do. */
+/* Start the next write if none is running. If a write has completed, send the
+ * messages that were waiting for it. Returns false if there is nothing to
+ * do. */
 bool write_progress(struct raftnode *rn);
 
 /* Free the queue. */
