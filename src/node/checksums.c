@@ -1,4 +1,5 @@
-/* Comparison of the members' checksums. checksums.h has the protocol. */
+/* Compares the checksums of the members. See checksums.h for how they are
+ * exchanged. */
 
 #include "src/node/checksums.h"
 

@@ -1,15 +1,16 @@
-/* Compares the states of the members by their checksums.
+/* Checks that all members have the same data, by comparing checksums.
  *
  * The leader appends an entry that changes nothing. When a member applies this
- * entry, the node calls machine.compare(). The state machine then computes a
- * checksum, and stores it with the entry's index in machine_report.sum and
- * .checked. Both reach the other members in the hello (proto/hello.h).
+ * entry, it calls machine.compare(). The state machine computes a checksum of
+ * its data and stores it in machine_report.sum. It stores the entry's index in
+ * machine_report.checked. The member sends both values to its peers in its
+ * hello (proto/hello.h).
  *
- * The entry is a membership change without effect, so that releases up to 0.2
- * can read it. Members with such a release report no checksum.
+ * We encode the entry as a membership change without effect, so that releases
+ * up to 0.2 can read it. Members that run such a release report no checksum.
  *
- * The state machine decides when to compare, and what follows from a
- * difference. */
+ * The state machine decides when to compare, and what to do about a
+ * mismatch. */
 
 #ifndef SRC_NODE_CHECKSUMS_H
 #define SRC_NODE_CHECKSUMS_H
@@ -18,12 +19,12 @@
 
 struct raftnode;
 
-/* Propose the entry that begins a comparison. may_propose_change must be true.
- * The proposal can be lost. */
+/* Propose the entry that starts a comparison. Call this only if
+ * may_propose_change returns true. Like any proposal, the entry can be lost. */
 void checksums_propose(struct raftnode *rn);
 
-/* Get the checksum of the member `id` for the same entry as that of this node.
- * Returns false if one of the two has reported none. */
+/* Get the checksum that member `id` has reported. Returns false unless that
+ * member and this node have both computed a checksum at the same log index. */
 bool checksums_get(const struct raftnode *rn, uint64_t id, uint64_t *sum);
 
 enum checksums_verdict {
@@ -32,8 +33,8 @@ enum checksums_verdict {
     CHECKSUMS_SPLIT,    /* no majority, although all voters have reported */
 };
 
-/* Compare the voters. With CHECKSUMS_MAJORITY, *sum is the checksum of that
- * majority. */
+/* Compare the checksums that the voters have reported. If a majority agrees, we
+ * store their checksum in *sum and return CHECKSUMS_MAJORITY. */
 enum checksums_verdict checksums_compare(const struct raftnode *rn,
                                          uint64_t *sum);
 

@@ -9,8 +9,8 @@ void events_listen(struct raftnode *rn, struct event_listener listener)
     rn->listener = listener;
 }
 
-/* End a text that did not fit with dots. We put them at the beginning of a
- * character, because half a character of UTF-8 would make the JSON invalid. */
+/* End a truncated text with "...". We take care not to split a UTF-8 character,
+ * because the text may later be sent as JSON. */
 static void mark_cut(char text[EVENT_TEXT_SIZE])
 {
     static const char dots[] = "...";

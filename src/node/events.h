@@ -1,8 +1,8 @@
-/* Events that an operator wants to hear of, such as a new leader.
+/* Reports events that matter to an operator, such as a new leader.
  *
- * Any part of a node can record one. The node does not keep it, but passes it
- * to its listener, if it has one. In the server, that is the module which shows
- * the last events on its pages (src/modules/pages/last_events.h). */
+ * Any part of a node can record an event. The node does not store it, but
+ * passes it to a listener, if one is set. In the server, the listener shows the
+ * latest events on the web pages (src/modules/pages/last_events.h). */
 
 #ifndef SRC_NODE_EVENTS_H
 #define SRC_NODE_EVENTS_H
@@ -13,8 +13,8 @@ struct raftnode;
 
 enum event_kind {
     EVENT_START,    /* this node has started */
-    EVENT_LEADER,   /* another member leads, or none */
-    EVENT_LOST,     /* the connection with a member has ended */
+    EVENT_LEADER,   /* the leader has changed, or was lost */
+    EVENT_LOST,     /* we lost the connection to a member */
     EVENT_BACK,     /* a lost member is connected again */
     EVENT_MEMBERS,  /* a member was added or removed, or its vote has changed */
     EVENT_WRITES,   /* writes had to wait */
@@ -22,7 +22,7 @@ enum event_kind {
     EVENT_RESOLVED, /* a warning has ended */
 };
 
-/* Size of the text of an event. We cut a longer one. */
+/* Size of the buffer for an event's text. Longer texts are truncated. */
 #define EVENT_TEXT_SIZE 200
 
 struct event_listener {
@@ -33,8 +33,8 @@ struct event_listener {
 
 void events_listen(struct raftnode *rn, struct event_listener listener);
 
-/* Record an event, without logging it. Pages show the text without a login, so
- * it must not name keys, users or clients. */
+/* Pass an event to the listener. Nothing is logged. The web pages show the text
+ * without a login, so it must not name keys, users or clients. */
 void events_record(const struct raftnode *rn, enum event_kind kind,
                    const char *fmt, ...) PRINTF_LIKE(3, 4);
 

@@ -1,4 +1,5 @@
-/* Begins the records, and keeps the fields that several policies read. */
+/* Resets the leader's records of the members (follower.h), and tracks when each
+ * member last responded. Several policies depend on that time. */
 
 #include "src/node/follower.h"
 

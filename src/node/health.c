@@ -1,5 +1,5 @@
-/* Determines which requests a node can serve now, and why it cannot serve the
- * others. raftnode.h has the contract. */
+/* Finds out which requests a node can serve right now, and explains why it
+ * cannot serve the others. The functions are documented in raftnode.h. */
 
 #include "src/node/policy/hung_disk.h"
 #include "src/node/state.h"
@@ -18,7 +18,8 @@ bool raftnode_alive(const struct raftnode *rn, const char **why)
         *why = rn->why.text;
         return false;
     }
-    /* A removed node with a seat waits for a new id, and needs no restart. */
+    /* With --members, a removed node waits until it gets a new id. It needs no
+     * restart, so we still report it as alive. */
     return rn->cfg.seat.list != 0 || is_still_member(rn, why);
 }
 
@@ -27,8 +28,8 @@ bool raftnode_log_is_missing(const struct raftnode *rn)
     return rn->writer.is_gone;
 }
 
-/* Return whether this node still waits for the log entry that adds it to the
- * cluster. The field is_joining may become false before that. */
+/* Return whether we are still waiting for the log entry that adds us to the
+ * cluster. We cannot rely on is_joining, which may be cleared earlier. */
 static bool awaits_registration(const struct raftnode *rn)
 {
     return rn->cfg.join && rn->applying.recovered == 0 &&
@@ -68,7 +69,8 @@ const char *raftnode_explain_no_leader(const struct raftnode *rn)
     if (raftnode_is_copy(rn, rn->id)) {
         return rn->copy_alone.text;
     }
-    /* The first leader has term 2. */
+    /* The first leader is elected in term 2. In term 1, we can give a better
+     * reason if we know why the cluster has not been founded yet. */
     return rn->founding.reason.text[0] != '\0' && core_state(rn).hard.term == 1
                ? rn->founding.reason.text
                : "no leader is known";

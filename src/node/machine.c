@@ -1,4 +1,5 @@
-/* Fills in the optional functions, so that the node never tests for NULL. */
+/* Provides defaults for most optional functions of struct machine, so that the
+ * node can call them without checking for NULL. */
 
 #include "src/node/machine.h"
 
@@ -72,8 +73,8 @@ static void describe_nothing(void *ctx, struct raft_snapshot *snap)
     (void)snap;
 }
 
-/* Without `fed`, return NULL, so that adopt() reads the content of the
- * snapshot. */
+/* Return the image that feed() has filled, if any. If `fed` is NULL, adopt()
+ * will read the snapshot itself. */
 static struct machine_image *expect_nothing(void *ctx,
                                             const struct raft_snapshot *snap,
                                             struct machine_image *fed)

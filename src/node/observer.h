@@ -1,16 +1,16 @@
-/* Events that a node and its storage report, for measurements. The node needs
- * no observer. */
+/* Lets the program measure a node, for example for its metrics. The node and
+ * its storage report their steps to an optional observer. */
 
 #ifndef SRC_NODE_OBSERVER_H
 #define SRC_NODE_OBSERVER_H
 
 #include "src/base/common.h"
 
-/* Each comment describes the argument `value` of observe() for this event.
- * Durations are in nanoseconds. Events without a comment have the value 0. */
+/* The comment on each event says what observe() gets as `value`. If there is no
+ * comment, the value is 0. Durations are in nanoseconds. */
 enum node_event {
-    /* Index of the first new entry. Entries that the log had from this index on
-     * are replaced. */
+    /* Index of the first new entry. Any entries that the log had from this
+     * index on are being replaced. */
     NODE_LOG_CUT,
     NODE_APPENDED,  /* index of the last new entry */
     NODE_COMMITTED, /* index of the last entry to apply */
@@ -19,7 +19,7 @@ enum node_event {
     NODE_WRITE_BEGINS,
     NODE_WRITE_ENDS,
     NODE_SYNCED,           /* duration of a sync of the log */
-    NODE_SNAPSHOT_WRITTEN, /* duration of writing this node's own snapshot */
+    NODE_SNAPSHOT_WRITTEN, /* time that it took to save our snapshot */
 };
 
 struct node_observer {

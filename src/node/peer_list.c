@@ -1,4 +1,5 @@
-/* Lists of members are short, so they are plain arrays. */
+/* A cluster has few members, so we keep them in plain arrays (see
+ * peer_list.h). */
 
 #include "src/node/peer_list.h"
 

@@ -1,5 +1,5 @@
-/* Access of a state machine to its node. The other functions of services.h are
- * in state.c and loop/requests.c. */
+/* Implements the simple accessors that services.h offers to a state machine.
+ * Most of its other functions are in state.c and loop/requests.c. */
 
 #include "src/node/services.h"
 

@@ -1,8 +1,9 @@
-/* What a node offers to its state machine, beyond raftnode.h. machine.h has the
- * calls in the other direction, and propose.h adds entries to the log.
+/* Functions that a state machine may call on its node, in addition to those in
+ * raftnode.h. For calls in the other direction, see machine.h. To add entries
+ * to the log, see propose.h.
  *
- * Pointers to parts of the node are valid until raftnode_free, unless a comment
- * says otherwise. */
+ * Returned pointers are valid until raftnode_free, unless a comment says
+ * otherwise. */
 
 #ifndef SRC_NODE_SERVICES_H
 #define SRC_NODE_SERVICES_H
@@ -21,7 +22,8 @@ const struct logger *raftnode_logger(const struct raftnode *rn);
 
 const struct machine *raftnode_machine(const struct raftnode *rn);
 
-/* Return the report, which the state machine must keep up to date. */
+/* Return the struct through which the state machine reports to the node. The
+ * state machine must keep it up to date. */
 struct machine_report *raftnode_machine_report(struct raftnode *rn);
 
 /* Return the number of ticks since the start. */
@@ -29,7 +31,8 @@ uint64_t raftnode_now(const struct raftnode *rn);
 
 /* --- members and leadership --- */
 
-/* Return the voters, borrowed until the next entry or snapshot is applied. */
+/* Return the voters. The list is valid until we apply the next entry or
+ * snapshot. */
 const struct id_list *raftnode_voters(const struct raftnode *rn);
 
 /* Get what the member `id`, which may be this node, reports about itself.
@@ -40,15 +43,16 @@ bool raftnode_peer_hello(const struct raftnode *rn, uint64_t id,
 /* Return whether the member `id` is this node, or is connected to it. */
 bool raftnode_is_connected(const struct raftnode *rn, uint64_t id);
 
-/* Return what messages call the member `id`, whether it runs or not. An id that
- * is no member has no name, so get the name before a removal. */
+/* Return the name to use for member `id` in messages. The member need not be
+ * running. We forget the name when a member is removed, so get it before
+ * that. */
 struct member_name raftnode_name(const struct raftnode *rn, uint64_t id);
 
 /* Return the current term if this node leads, otherwise 0. */
 uint64_t raftnode_leading_term(const struct raftnode *rn);
 
-/* Return whether the node is shutting down, was removed or has failed. The
- * state machine must then propose no entries of its own. */
+/* Return whether the node is shutting down, was removed or has failed. If so,
+ * the state machine must not propose any more entries for itself. */
 bool raftnode_is_ending(const struct raftnode *rn);
 
 /* --- the log --- */
@@ -67,20 +71,21 @@ uint64_t raftnode_commit_index(const struct raftnode *rn);
 /* Return the last entry in the log, which may be uncommitted. */
 struct entry_id raftnode_last_entry(const struct raftnode *rn);
 
-/* Return whether the node is still applying entries that it had committed
- * before its start. */
+/* Return whether we are still replaying entries that were committed before the
+ * node restarted. */
 bool raftnode_is_replaying(const struct raftnode *rn);
 
-/* Return whether the entries that were applied since raftnode_applied_bytes
- * returned `since` fill more than half of the window of replication (flow.h).
- */
+/* Return whether we have applied a large amount of entries since
+ * raftnode_applied_bytes returned `since`. Large means more than half of the
+ * flow control window (flow.h). */
 bool raftnode_has_applied_much(const struct raftnode *rn, uint64_t since);
 
-/* Return whether the log has the entry of level 3. Followers can store it, and
- * send commands, before it is on the disk of their leader. */
+/* Return whether our log has reached feature level 3, which allows commands. On
+ * the leader this is true as soon as it has proposed the level. Followers may
+ * store that entry and send commands before it is on the leader's disk. */
 bool raftnode_may_log_commands(const struct raftnode *rn);
 
-/* Pass the entries that are not applied yet to scan_cb. Results are those of
+/* Pass all entries that are not applied yet to scan_cb. Returns the result of
  * rawnode_scan_log. */
 MUST_CHECK int raftnode_scan_unapplied(const struct raftnode *rn, void *ctx,
                                        rawnode_entries_cb *scan_cb);
@@ -91,31 +96,34 @@ void raftnode_report_committed(struct raftnode *rn, uint64_t index);
 
 /* --- requests of clients --- */
 
-/* Let writes and linearizable reads wait while the owner of the node checks
- * that no other node has a newer history. Raft continues meanwhile. */
+/* Make writes and linearizable reads wait, or let them continue. The program
+ * holds them while it checks that no other node has newer data. Raft keeps
+ * running meanwhile. */
 void raftnode_hold_clients(struct raftnode *rn, bool holds);
 
-/* Keep the node from standing for election, because its owner has not heard
- * from all nodes yet, or knows of writes that this log lacks. It still votes.
- */
+/* Forbid or allow this node to stand for election. It can still vote. The
+ * program forbids it until it has heard from all nodes, or if it knows of
+ * writes that our log lacks. */
 void raftnode_hold_campaign(struct raftnode *rn, bool holds);
 
-/* Return the id for the next request of this node, which is never 0.
+/* Return the id for our next request, which is never 0.
  *
- * A node answers a request when it applies an entry with its id, so no other
- * process of any member may use that id. A member id has 64 bits itself, and
- * does not fit into it. Each process therefore counts up from its own random
- * number of 62 bits. After a billion requests each, two processes have an id in
- * common with a probability of 1 in 2 billion. A wrong answer also requires
- * that both use this id at the same moment. */
+ * We answer a request when we apply an entry with its id, so ids must be unique
+ * across all processes of all members. We cannot include the member id, which
+ * takes 64 bits by itself. Instead, each process counts up from a random 62-bit
+ * number. If two processes each make a billion requests, the chance that they
+ * share an id is 1 in 2 billion. Even then, a wrong answer is only possible if
+ * both use that id at the same moment. */
 uint64_t raftnode_new_request_id(struct raftnode *rn);
 
-/* Return this node's request whose entry has this id and term, or NULL. */
+/* Find the request that proposed the entry with this id and term. Returns NULL
+ * if the entry did not come from one of our requests. */
 struct request *raftnode_find_request(const struct raftnode *rn, uint64_t id,
                                       uint64_t term);
 
-/* Like raftnode_find_request, for an entry that has been applied. The caller
- * must pass the request to raftnode_finish. */
+/* Like raftnode_find_request, but also remove the request from its queue. Use
+ * this when applying the entry, and then pass the request to
+ * raftnode_finish. */
 struct request *raftnode_take_request(struct raftnode *rn, uint64_t id,
                                       uint64_t term);
 
@@ -125,9 +133,9 @@ void raftnode_finish(struct raftnode *rn, struct request *req, int rc);
 /* --- snapshots and the disk --- */
 
 struct snapshot_activity {
-    uint64_t newest_bytes; /* size of the content of the newest snapshot */
-    bool is_saving;        /* a frozen state is being written */
-    bool is_paused; /* the pause between periodic snapshots is not over */
+    uint64_t newest_bytes; /* size of the newest snapshot's content */
+    bool is_saving;        /* we are writing a snapshot file */
+    bool is_paused;        /* it is too soon for the next periodic snapshot */
 };
 
 struct snapshot_activity raftnode_snapshot_activity(const struct raftnode *rn);
@@ -137,40 +145,42 @@ struct snapshot_activity raftnode_snapshot_activity(const struct raftnode *rn);
  * applied. */
 void raftnode_schedule_snapshot(struct raftnode *rn);
 
-/* Report that a backup begins (1) or ceases (-1) to read the newest snapshot.
- * On a small volume, the next snapshot is postponed meanwhile. */
+/* Call this with 1 when a backup starts to read the newest snapshot, and with
+ * -1 when it stops. If disk space is short, we postpone the next snapshot while
+ * it reads. */
 void raftnode_count_readers(struct raftnode *rn, int change);
 
-/* Drop the first entry from the log in memory, so that each new member begins
- * with a snapshot. */
+/* Drop the first entry from the log in memory. This forces every new member to
+ * start from a snapshot. */
 void raftnode_drop_first_entry(struct raftnode *rn);
 
-/* Return the budget for the disk, which is never NULL. */
+/* Return how much disk space the node uses and may use. Never NULL. */
 const struct volume *raftnode_volume(const struct raftnode *rn);
 
-/* Read or store the note `name`, a small file with one number (notes.h). 0
- * means that there is no file. Used only during the start. */
+/* Read or write the number in the small file `name` (notes.h). The value 0
+ * stands for a missing file. Use these only during startup. */
 int raftnode_read_note(struct raftnode *rn, const char *name, uint64_t *value,
                        struct errmsg *em);
 int raftnode_set_note(struct raftnode *rn, const char *name, uint64_t value,
                       struct errmsg *em);
 
-/* Delete the note `name`, a small file (notes.h), with the next write of the
- * log. `name` must be static. */
+/* Delete the small file `name` (notes.h) as part of the next log write. `name`
+ * must be a static string. */
 void raftnode_end_note(struct raftnode *rn, const char *name);
 
 /* --- log lines and failures --- */
 
-/* Return the level at which to log the effect of an entry. It is debug for
- * entries of the past: those that we apply again after a restart, and with
- * --members those from before this node has joined. */
+/* Return the log level for reporting what an entry did. Old entries are not
+ * news, so they get LOG_DEBUG. That applies to entries that we replay after a
+ * restart. With --members, it also applies to entries from before we joined. */
 enum log_level log_level_of_change(const struct raftnode *rn);
 
 #define log_change(rn, ...)                                                    \
     LOG_IF(raftnode_logger(rn), log_level_of_change(rn), __VA_ARGS__)
 
-/* Stop the node, and keep the reason and a message for the operator. Later
- * calls have no effect, except for a failure after RAFTNODE_REMOVED. */
+/* Stop the node with `condition`, and store a message for the operator. Only
+ * the first call counts, except that RAFTNODE_FAILED overrides
+ * RAFTNODE_REMOVED. */
 void raftnode_fail(struct raftnode *rn, enum raftnode_condition condition,
                    const char *fmt, ...) PRINTF_LIKE(3, 4);
 
@@ -179,7 +189,8 @@ void raftnode_fail(struct raftnode *rn, enum raftnode_condition condition,
 void raftnode_fail_with_advice(struct raftnode *rn, enum situation s,
                                const char *fmt, ...) PRINTF_LIKE(3, 4);
 
-/* Return the message of RAFTNODE_FAILED, or NULL if the node has not failed. */
+/* If the node has failed, return the message that says why. Otherwise return
+ * NULL. */
 const char *raftnode_why_failed(const struct raftnode *rn);
 
 #endif /* SRC_NODE_SERVICES_H */
