@@ -1,4 +1,6 @@
-/* Both ends of /raft/seat (src/seats/report.h), and who may become a guest. */
+/* The HTTP client and server for /raft/seat, where nodes exchange their status
+ * reports and ask the leader for a member id (see src/seats/report.h). We also
+ * check here whether a node that is not in --members may join. */
 
 #include "src/modules/seats/seating.h"
 
@@ -9,18 +11,23 @@
 
 #define SEAT_PATH "/raft/seat"
 
-/* --- calls of other nodes, each on a connection of its own --- */
+/* --- outgoing requests, each on a new connection --- */
 
 struct call {
     struct list link;
-    /* The outcome goes to `cb` if that is set, and otherwise to `waiting`. */
+    /* If `cb` is set, it gets the result. Otherwise we pass the result to
+     * waiting_answer. */
     void (*cb)(void *ctx, int status, struct bytes body);
     void *ctx;
     struct waiting *waiting;
     uint64_t id;
     uint64_t ticks_left;
-    struct http_client *client; /* NULL outside the phase of the call */
-    int status; /* 0 before the response, or if it is too long */
+    /* NULL if we could not send the request, or if its event loop is no longer
+     * in use. */
+    struct http_client *client;
+    /* HTTP status. It is 0 until the response arrives, and if the body is too
+     * long. */
+    int status;
     struct buf body;
 };
 
@@ -38,7 +45,8 @@ static void on_body(void *ctx, struct bytes data)
     }
 }
 
-/* Return why a call has brought no report, or NULL if it has. */
+/* Describe for the operator why a request failed. Returns NULL if it
+ * succeeded. */
 static const char *failure_of(const struct call *c, int rc, const char *why)
 {
     if (rc == 0 && c->status == 200) {
@@ -71,8 +79,9 @@ static void on_end(void *ctx, int rc, const char *why)
     xfree(c);
 }
 
-/* Send a request. The other node gets `ticks` to accept the connection, and as
- * many to respond. If we cannot send, the call fails at the next tick. */
+/* Send a request. The other node has `ticks` to accept the connection, and the
+ * same time again to respond. If we cannot send the request at all, it fails at
+ * the next tick. */
 static struct call *send_request(struct seating *g, const char *url,
                                  const struct http_request *r, uint64_t ticks)
 {
@@ -105,7 +114,8 @@ void calls_begin(void *ctx, uint64_t id, const char *url, struct bytes post,
                              .body = post};
 
     (void)snprintf(target, sizeof(target), SEAT_PATH "?from=%s", g->url);
-    /* Any node can name a leader, so only listed ones get the credentials. */
+    /* We learn the leader's URL from other nodes, which could name any host. So
+     * we only send our credentials to URLs in --members. */
     if (post.len > 0 && seat_list_find(&g->list, url) != NULL) {
         r.fields = buf_cstr(&g->credentials);
     }
@@ -140,8 +150,9 @@ void calls_tick(struct seating *g)
     }
 }
 
-/* Calls in flight fail at the first tick of the next phase. Until then, all
- * requests get the last report. */
+/* Stop using the current event loop. Pending requests will fail at the first
+ * tick of the next phase. We also save our current report, and answer all
+ * incoming requests with it until then. */
 void calls_end_phase(struct seating *g)
 {
     g->net = NULL;
@@ -182,16 +193,17 @@ int calls_init(struct seating *g, struct errmsg *em)
     return rc;
 }
 
-/* --- requests of other nodes --- */
+/* --- incoming requests --- */
 
 static void on_login(struct access_login *l)
 {
     l->cb = NULL;
 }
 
-/* Return whether the sender may add a member. With --peer-ca, it has shown a
- * certificate. A password is checked in the background, and counts when the
- * sender repeats its request. */
+/* Return whether the sender of a request is allowed to add a member. With
+ * --peer-ca, its certificate is enough. Passwords are checked in the
+ * background, so a correct one only takes effect when the sender repeats its
+ * request. */
 static bool may_be_guest(struct seating *g, struct http_exchange *x,
                          struct bytes authorization)
 {
@@ -220,7 +232,8 @@ static void respond(struct seating *g, struct http_exchange *x, int status)
                                             .body = buf_bytes(&g->report)});
 }
 
-/* The exchange has data if the sender may be a guest. */
+/* Handle a request for a member id. calls_take has set the exchange's data
+ * pointer if the sender is allowed to add a member. */
 static void on_post(void *ctx, struct http_exchange *x, struct bytes body)
 {
     struct seating *g = ctx;

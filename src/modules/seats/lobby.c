@@ -1,4 +1,9 @@
-/* The ports of a process without a node, and the pages about its seat. */
+/* The lobby is a small server that keeps our ports open while the process has
+ * no raft node (see seating.h). It answers health checks and /raft/seat, and
+ * tells everybody else what we are waiting for.
+ *
+ * This file also adds that reason to /status, /metrics and /readyz once the
+ * real server is running. */
 
 #include "src/modules/seats/seating.h"
 
@@ -50,7 +55,8 @@ void seating_put_metrics(void *own, struct buf *body)
     }
 }
 
-/* One object has the fields of /status, /health, and etcd's errors. */
+/* Append a JSON object that says why we are not serving. It combines the fields
+ * of /status, /health and an etcd error, so it can answer any of them. */
 static void put_unhealthy(struct seating *g, struct buf *b)
 {
     (void)buf_append_str(b,
@@ -62,7 +68,8 @@ static void put_unhealthy(struct seating *g, struct buf *b)
     (void)buf_append_str(b, "}\n");
 }
 
-/* `raftexample status` of release 0.7 prints only the field `message`. */
+/* Append the JSON for `raftexample status`. We repeat our reason for waiting in
+ * `message`, because release 0.7 of that command prints no other field. */
 static void put_cluster_page(struct seating *g, struct buf *b)
 {
     (void)buf_append_str(b, "{\"message\":");
@@ -71,7 +78,9 @@ static void put_cluster_page(struct seating *g, struct buf *b)
     (void)buf_append_str(b, "}\n");
 }
 
-/* Append /readyz or /health if the seat alone decides it. */
+/* Answer /readyz while we are waiting for something, and /health while our data
+ * conflicts with another node's. In all other cases we return 0, and the usual
+ * handlers answer. */
 int seating_readyz(void *own, enum module_port port, struct bytes path,
                    struct buf *body, const char **type)
 {
@@ -102,8 +111,9 @@ static const char *reason(void *ctx)
     return ((struct seating *)ctx)->status->reason;
 }
 
-/* Members log only the beginning of a refusal, which could end in the middle of
- * a command. So they get no long reason. */
+/* Choose the text for a 503 response. Other members log only the start of that
+ * text, which could cut a suggested command in half. So if our reason is long,
+ * we refer them to `raftexample status` instead. */
 static const char *reason_for(const struct seating *g, struct bytes path)
 {
     if (text_starts_with(path, "/raft") &&
@@ -113,7 +123,8 @@ static const char *reason_for(const struct seating *g, struct bytes path)
     return g->status->reason;
 }
 
-/* Respond to probes, and to all else with status 503 and the reason. */
+/* Answer liveness checks and /metrics. All other requests get a 503 that
+ * explains what we are waiting for, except that /readyz?ordered can succeed. */
 static void on_request(void *ctx, struct http_exchange *x,
                        const struct http_head *h)
 {
@@ -156,10 +167,11 @@ static void on_member_request(void *ctx, struct http_exchange *x,
 {
     struct seating *g = ctx;
 
-    /* A member of a foreign cluster may dial our address. We can only find that
-     * out if a request names its sender's URL, which a probe does not. Probes
-     * lack this field, too, and we skip them, or they would hold up a founding
-     * for ever. */
+    /* A raft request suggests that a cluster already exists, so we put off
+     * creating one. But the sender may belong to an unrelated cluster, and we
+     * need its URL to check that. Raft's probes carry no URL and could delay us
+     * for ever, so we skip them. We recognize them by the missing cluster
+     * id. */
     if (g->net != NULL && http_head_count(h, "X-Etcd-Cluster-ID") > 0) {
         waiting_called(g->waiting, http_head_field(h, "X-PeerURLs"), true);
     }
@@ -202,8 +214,9 @@ static void on_port_closed(void *ctx)
     ((struct seating *)ctx)->n_ports--;
 }
 
-/* Answer the requests that are on their way, because curl retries after 503,
- * but not after a reset. Members always retry, so skip the peer port. */
+/* Finish the requests of clients before we close the ports, because curl
+ * retries after a 503 but not after a connection reset. We skip the peer port,
+ * since members always retry. */
 static void drain_clients(struct seating *g, uv_loop_t *loop)
 {
     uv_update_time(loop);

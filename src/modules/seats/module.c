@@ -1,4 +1,5 @@
-/* The flags of --members, and the phases of the process (seating.h). */
+/* Defines --members and its related flags, and takes the process through the
+ * phases that seating.h describes: waiting, loading and running. */
 
 #include <limits.h>
 #include <stdlib.h>
@@ -14,20 +15,23 @@
 #include "src/server/server.h"
 #include "src/depot/age_keys.h"
 
-extern const struct module tls_module, browser_module; /* for the lobby */
+/* The lobby, which serves our ports while no node runs (lobby.c), needs these
+ * two modules. */
+extern const struct module tls_module, browser_module;
 
-/* These outlast the servers of the process. */
+/* The real server may be closed and opened again several times. These variables
+ * last for the whole process. */
 static struct seating g;
 static struct seat_dir dir;
 static struct age_keys *archive_keys;
 static char dir_path[PATH_MAX];
-static uv_timer_t ticks; /* in the loop of the current phase */
+static uv_timer_t ticks; /* runs on whichever event loop is in use */
 static struct {
     struct server s;
-    void *tls, *browser; /* states of these modules */
+    void *tls, *browser; /* private state of these two modules */
     uv_prepare_t flush;
-    uv_thread_t thread; /* runs in the phase "loading" */
-    uv_async_t loaded;  /* ends `thread` */
+    uv_thread_t thread; /* serves the ports while the data is loading */
+    uv_async_t loaded;  /* tells `thread` to stop */
     bool has_thread;
 } lobby;
 
@@ -143,9 +147,9 @@ static void run_lobby(void *loop)
     (void)uv_run(loop, UV_RUN_DEFAULT);
 }
 
-/* Implements waiting_config.run_aside. A job pool cannot do this, because
- * it belongs to one event loop. This work may outlast the loop in which it
- * began, if a bucket hangs. */
+/* Run `work` on a detached thread (see waiting_config.run_aside). We cannot use
+ * a job pool, because a pool belongs to one event loop. If S3 hangs, the work
+ * may still be running after we have closed that loop. */
 static void run_aside(void (*work)(void *arg), void *arg)
 {
     uv_thread_t thread;
@@ -157,7 +161,7 @@ static void run_aside(void (*work)(void *arg), void *arg)
     }
 }
 
-/* Open what lasts until the process ends. */
+/* Set up everything that lasts until the process exits. */
 static int open_process(const struct options *o, const struct logger *lg,
                         struct errmsg *em)
 {
@@ -207,7 +211,8 @@ static int open_process(const struct options *o, const struct logger *lg,
     return 0;
 }
 
-/* Open the ports of the lobby as soon as this machine has their addresses. */
+/* Open the lobby's ports. If this machine does not have their addresses yet, we
+ * wait until it does. */
 static int open_ports(struct server *s, struct errmsg *em)
 {
     struct http_listener_options ports[] = {s->peer_port, s->client_port,
@@ -221,7 +226,9 @@ static int open_ports(struct server *s, struct errmsg *em)
     return peer_urls_suggest(rc, "--listen-peers and --host", em);
 }
 
-/* Wait until there is a node to open, and begin the phase "loading". */
+/* Run the lobby until src/seats tells us to open the node. Then hand the lobby
+ * to a second thread, so that it keeps answering while our caller loads the
+ * data. */
 static int prepare(struct options *o, const struct logger *lg,
                    struct errmsg *em)
 {
@@ -258,7 +265,8 @@ static int prepare(struct options *o, const struct logger *lg,
     return rc < 0 ? errmsg_set(em, rc, "start a thread") : 0;
 }
 
-/* End the phase "loading", so that the server can have the ports. */
+/* Stop the lobby's thread and close its ports, so that the real server can take
+ * them over. */
 static void end_loading(void *own)
 {
     if (lobby.has_thread) {

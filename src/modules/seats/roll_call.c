@@ -1,13 +1,14 @@
-/* Asks the listed nodes what they wait for, so that `raftexample status` and
- * the web pages can show it.
+/* Asks the other nodes in --members what they are waiting for, so that
+ * `raftexample status` and the web pages can show it.
  *
- * The operator may reach only one client port. The node there knows the state
- * of its members, but a node with another history is often no member at all,
- * and a process without a node has no members. So we go by --members, and
- * request /status from each listed node that is not connected to ours.
+ * The operator may be able to reach only one node. That node knows the state of
+ * its cluster's members, but this is not enough. A node with conflicting data
+ * is often not a member, and a process that is still waiting has no cluster. So
+ * we request /status from every node in --members that is not connected to us.
  *
- * We only ask while somebody requests the page, and never make it wait. The
- * page has the last answers, and says whether newer ones are on their way. */
+ * We only ask when somebody requests our status page, and we never delay the
+ * page. It shows the latest answers, and says whether newer ones are on their
+ * way. */
 
 #include "src/modules/seats/seating.h"
 
@@ -17,18 +18,18 @@
 #include "src/node/services.h"
 #include "transport/transport.h"
 
-#define ANSWER_MS 2000 /* longest wait for a node */
+#define ANSWER_MS 2000 /* how long we wait for a node to answer */
 
-/* For this time after a round of questions, we begin no other. A client that
- * polls the page thus gets to see that the round is over. */
+/* After asking all nodes, we pause for this long before we ask again. Otherwise
+ * a client that polls the page would never see the round finish. */
 #define PAUSE_MS 500
 
-#define FORGET_MS 10000 /* answers above this age are not shown */
+#define FORGET_MS 10000 /* we discard answers older than this */
 
 struct roll_entry {
     struct roll_call *of;
     bool has_answered;
-    struct buf reason; /* empty if the node does not wait */
+    struct buf reason; /* empty if the node is not waiting */
 };
 
 static uint64_t now_ms(void)
@@ -55,7 +56,8 @@ static void on_status(void *ctx, int status, struct bytes body)
     e->of->answered_ms = now_ms();
 }
 
-/* Return whether the page already has the status of the node at `url`. */
+/* Return whether the node at `url` is a connected member of our cluster. If so,
+ * the page already shows its status. */
 static bool is_in_touch(const struct seating *g, const char *url)
 {
     if (g->node == NULL) {
@@ -123,7 +125,8 @@ void roll_call_init(struct seating *g)
 void roll_call_put(void *ctx, struct buf *b)
 {
     struct seating *g = ctx;
-    /* While the data is loaded, we run on a thread that must not make calls. */
+    /* While the data is loading, we run on a second thread, which must not send
+     * requests. */
     bool may_call = g->net != NULL;
 
     if (may_call) {

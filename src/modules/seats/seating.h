@@ -1,11 +1,18 @@
-/* The process of a node with --members. src/seats decides what happens, and
- * this module does the I/O. The process goes through three phases, and begins
- * again if its node ends without a signal:
+/* This module runs the process of a node that was started with --members. The
+ * code in src/seats makes the decisions, and we do the network I/O for it.
  *
- *   waiting  The lobby serves the ports. It is a server without a node.
- *   loading  The server reads the data. A second thread runs the lobby, and
- *            only reads the status of `waiting`.
- *   running  The server has the ports, and runs the node. */
+ * Such a process may have to wait before it can run a raft node, for example
+ * until a leader gives it a member id. Meanwhile it must still answer health
+ * checks and the other nodes. For that it has the "lobby", a small server
+ * without a raft node (lobby.c).
+ *
+ * The process goes through three phases. If its node ends for any reason but a
+ * signal, it begins again with the first.
+ *
+ *   waiting  The lobby serves the ports.
+ *   loading  The real server reads the data. A second thread keeps the lobby
+ *            running, and may only read the status of `struct waiting`.
+ *   running  The real server has taken over the ports, and runs the node. */
 
 #ifndef SRC_MODULES_SEATS_SEATING_H
 #define SRC_MODULES_SEATS_SEATING_H
@@ -18,46 +25,53 @@
 #include "src/server/options.h"
 
 struct roll_call {
-    struct roll_entry *entries; /* one for each seat of the list */
-    size_t n_awaited;           /* calls in flight */
-    uint64_t answered_ms;       /* when the last call has ended */
+    struct roll_entry *entries; /* one for each URL in --members */
+    size_t n_awaited;           /* requests that have not finished yet */
+    uint64_t answered_ms;       /* when the last request finished */
 };
 
 struct seating {
     const struct options *o;
     struct seat_list list;  /* --members */
-    char url[ADDR_URL_MAX]; /* this node's seat */
+    char url[ADDR_URL_MAX]; /* this node's peer URL */
     struct waiting *waiting;
     const struct waiting_status *status;
-    /* Those of the lobby or of the server. `net` is NULL unless `waiting` may
-     * be called. */
+    /* These two belong to the lobby or to the real server, depending on the
+     * phase. While `net` is NULL, we must not call into `waiting`. */
     struct http_net *net;
     const struct http_listener_options *peer_port;
     const struct raftnode *node; /* NULL outside the phase "running" */
     struct list calls;
     struct roll_call roll_call;
-    struct buf credentials;         /* header line for a POST, or empty */
-    struct buf report;              /* last response to /raft/seat */
-    struct access_login login;      /* check of another node's password */
+    struct buf credentials; /* Authorization line for a POST, or empty */
+    struct buf report;      /* our last response to /raft/seat */
+    /* Used to check the password of a joining node. */
+    struct access_login login;
     struct http_listener *ports[3]; /* for members, clients and metrics */
     size_t n_ports;
     struct http2 *http2;
-    bool refuses_http2; /* set while other members may serve */
+    /* While this is set, the lobby refuses HTTP/2, so that gRPC clients go to
+     * another member that may be able to serve them. */
+    bool refuses_http2;
 };
 
-/* self.c: set g->url to this node's seat, as soon as it can be found. */
+/* Find this node in --members, and store its URL in g->url. If that needs a
+ * name or an address that does not exist yet, we wait for it (self.c). */
 MUST_CHECK int self_find(struct seating *g, struct errmsg *em);
 
-/* Listen on all addresses if other machines cannot reach the one that this
- * node's name has here. Addresses that the operator has set stay unchanged. */
+/* Some systems resolve their own host name to a loopback address, which other
+ * machines cannot reach. In that case, change `o` so that we listen on all
+ * addresses. We never change an address that the operator has set. */
 void self_choose_addresses(struct options *o, const struct logger *lg);
 
-/* If listening has failed with `rc` because a name or an address does not exist
- * yet, wait for a moment. Returns whether to try again. */
+/* Call this after trying to listen, with the result in `rc`. If a host name or
+ * an address does not exist yet, we sleep for a second and return true, and the
+ * caller should try again. */
 bool self_await_address(const struct seating *g, int rc,
                         const struct errmsg *em);
 
-/* calls.c: both ends of /raft/seat. `ctx` is the struct seating. */
+/* These functions send and answer requests to /raft/seat (calls.c). `ctx` is
+ * the struct seating. */
 MUST_CHECK int calls_init(struct seating *g, struct errmsg *em);
 void calls_begin(void *ctx, uint64_t id, const char *url, struct bytes post,
                  uint64_t ticks);
@@ -65,24 +79,28 @@ void calls_tick(struct seating *g);
 void calls_end_phase(struct seating *g);
 bool calls_take(void *ctx, struct http_exchange *x, const struct http_head *h);
 
-/* Send a GET to the peer port `url`. `cb` is called once, but not at once. Its
- * status is 0 if there is no complete response. */
+/* Send a GET for `target` to the peer port at `url`. We call `cb` exactly once,
+ * and never before this function returns. It gets a status of 0 if no complete
+ * response arrived. */
 void calls_get(struct seating *g, const char *url, const char *target,
                uint64_t ticks,
                void (*cb)(void *ctx, int status, struct bytes body), void *ctx);
 
-/* roll_call.c: append the fields `listed` and `asking_listed` of the page about
- * the cluster (src/modules/pages/module.c). `ctx` is the struct seating. */
+/* The cluster's status page (src/modules/pages/module.c) shows what each node
+ * in --members is waiting for. roll_call_put appends the fields `listed` and
+ * `asking_listed` for that. `ctx` is the struct seating. */
 void roll_call_init(struct seating *g);
 void roll_call_put(void *ctx, struct buf *b);
 
-/* lobby.c: the ports without a node. Close them even after an error. */
+/* Open and close the ports that we serve while no raft node runs (lobby.c).
+ * Call lobby_close even if lobby_open fails. */
 MUST_CHECK int lobby_open(struct seating *g, struct http_net *net,
                           struct http_listener_options ports[3],
                           struct errmsg *em);
 void lobby_close(struct seating *g, uv_loop_t *loop);
 
-/* lobby.c: functions of struct module, for pages of all phases. */
+/* Callbacks for struct module. They add to /status, /metrics and /readyz,
+ * whether or not a raft node is running (lobby.c). */
 void seating_put_status(void *own, struct buf *body);
 void seating_put_metrics(void *own, struct buf *body);
 int seating_readyz(void *own, enum module_port port, struct bytes path,

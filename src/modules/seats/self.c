@@ -1,4 +1,5 @@
-/* How a node finds itself in --members, and where it listens. */
+/* All machines get the same --members, so each node has to work out which entry
+ * is its own. This file does that, and chooses the addresses to listen on. */
 
 #include "src/modules/seats/seating.h"
 
@@ -12,10 +13,11 @@
 #include "src/server/log_output.h"
 #include "src/server/notify.h"
 
-/* The address of a machine's own names in /etc/hosts of Debian and Ubuntu. */
+/* Debian and Ubuntu map the machine's own name to this address in
+ * /etc/hosts. */
 #define DEBIAN_OWN_ADDRESS "127.0.1.1"
 
-/* The host that selects all addresses, including those of IPv4. */
+/* Listening on this host covers all addresses, both IPv6 and IPv4. */
 #define ALL_ADDRESSES "::"
 
 enum way {
@@ -23,7 +25,8 @@ enum way {
     BY_HOST
 };
 
-/* Return whether one of the two names is the other one, or its first label. */
+/* Return whether two host names are equal, or one is a short form of the other,
+ * such as "db1" and "db1.example.com". */
 static bool is_same_host(const char *a, const char *b)
 {
     size_t len = min_size(strlen(a), strlen(b));
@@ -53,9 +56,9 @@ static bool can_bind(const struct addrinfo *a)
     return is_bound;
 }
 
-/* Return whether an interface has the address. With ip_nonlocal_bind, bind()
- * accepts every address, so it decides only if a sandbox hides the interfaces.
- */
+/* Return whether one of this machine's interfaces has the address `a`. Trying
+ * to bind it is a poor test, because with ip_nonlocal_bind every address works.
+ * We only fall back on that if a sandbox hides the interfaces. */
 static bool is_local(const struct addrinfo *a)
 {
     struct addr wanted = numeric(a->ai_addr);
@@ -77,7 +80,7 @@ static bool is_local(const struct addrinfo *a)
     return found;
 }
 
-/* The question whether the host of a seat has an address of this machine. */
+/* A DNS lookup that finds out whether a host in --members is this machine. */
 struct inquiry {
     struct addr addr;
     uv_thread_t thread;
@@ -99,9 +102,9 @@ static void inquire(void *arg)
     uv_freeaddrinfo(all);
 }
 
-/* Return an inquiry for each seat, with its result. The caller frees them. If a
- * name server is down, each lookup takes seconds, so we run them side by side.
- */
+/* Look up every host in `list`, and return an array of the results, which the
+ * caller frees. The lookups run in parallel, because each can take seconds if a
+ * name server is down. */
 static struct inquiry *inquire_all(const struct seat_list *list)
 {
     struct inquiry *all = xcalloc(list->n, sizeof(*all));
@@ -126,10 +129,10 @@ static struct inquiry *inquire_all(const struct seat_list *list)
     return all;
 }
 
-/* --- the seat of this node --- */
+/* --- finding this node in --members --- */
 
-/* Return how many seats have an address of this machine, and set `url` to the
- * last of them. */
+/* Count the entries in `list` whose host resolves to an address of this
+ * machine. The last match is stored in `url`. */
 static size_t count_by_address(const struct seat_list *list,
                                char url[ADDR_URL_MAX], bool *is_unresolved)
 {
@@ -157,7 +160,8 @@ static bool is_like(const struct seat *s, enum way way, const char *name)
     return is_same_host(a.host, name) || is_same_host(s->name, name);
 }
 
-/* Return how many seats go by `name`, and set `url` to the last of them. */
+/* Count the entries in `list` that match `name`. The last match is stored in
+ * `url`. */
 static size_t count_by_name(const struct seat_list *list, enum way way,
                             const char *name, char url[ADDR_URL_MAX])
 {
@@ -172,10 +176,13 @@ static size_t count_by_name(const struct seat_list *list, enum way way,
     return n;
 }
 
-/* Set `url` to the only seat with this node's name, or else its host name, or
- * else (without --name) its address. An unlisted node keeps the seat of its
- * data. Returns ERR_PENDING if a seat may still turn out to be this one,
- * because names and addresses can appear after the start of a service. */
+/* Find this node in --members, and store its URL in `url`. We compare --name,
+ * or else our host name, with the entries' names and then with their hosts.
+ * Without --name, we also try our IP addresses. If there is no unique match, we
+ * use the URL that is recorded in the data directory.
+ *
+ * Returns ERR_PENDING if an entry may still match later. Names and addresses
+ * sometimes appear only after a service has started. */
 static int look(const struct seating *g, char url[ADDR_URL_MAX],
                 struct errmsg *em)
 {
@@ -206,8 +213,9 @@ static int look(const struct seating *g, char url[ADDR_URL_MAX],
         g->list.items[0].name);
 }
 
-/* Sleep, and say why once a minute. Names and addresses are often a little late
- * while a machine boots, so the first line is no warning. */
+/* Sleep for a second, and log the reason once a minute. The first message is
+ * not a warning, because names and addresses are often a little late while a
+ * machine boots. */
 static void wait_a_second(const struct errmsg *em)
 {
     static unsigned n_seconds;
@@ -248,15 +256,17 @@ bool self_await_address(const struct seating *g, int rc,
         return false;
     }
     wait_a_second(em);
-    /* A machine without an address has assumed the seat of its data. If it then
-     * gets the address of another seat, the process has to start again. */
+    /* If this machine had no address yet, we took our URL from the data
+     * directory. It may since have been given the address of a different entry
+     * in --members. In that case we give up, so that the process starts
+     * afresh. */
     bool has_moved = look(g, url, NULL) == 0 && strcmp(url, g->url) != 0;
 
     return !has_moved;
 }
 
-/* Return whether `a` means the loopback interface on every machine [RFC 6761
- * 6.3]. */
+/* Return whether `a` is a loopback address, or a name that stands for one on
+ * every machine, such as "localhost" [RFC 6761 6.3]. */
 static bool is_meant_as_loopback(const struct addr *a)
 {
     const char *last_label = strrchr(a->host, '.');
@@ -265,9 +275,10 @@ static bool is_meant_as_loopback(const struct addr *a)
            (last_label != NULL && strcasecmp(last_label, ".localhost") == 0);
 }
 
-/* Return whether `host` is a name of this machine that has only loopback
- * addresses here. Other names of loopback addresses do not count, because they
- * let several nodes use one port on one machine. */
+/* Return whether `host` is this machine's own name, but resolves only to
+ * loopback addresses here. We ignore other names that resolve to loopback
+ * addresses, because people use them to run several nodes on one machine with
+ * the same port. */
 static bool is_own_name_hidden(const char *host)
 {
     char machine[ADDR_HOST_MAX] = "";
