@@ -1,4 +1,5 @@
-/* First chooses the line, and then looks at each contact once. */
+/* Takes a census of the other nodes (see census.h). We first choose which
+ * history to follow, and then go through the reports once. */
 
 #include "src/seats/census.h"
 
@@ -18,8 +19,8 @@ bool report_is_better(const struct seat_report *a, const struct seat_report *b)
     if (order != 0) {
         return order > 0;
     }
-    /* The member that recovers a cluster votes in it, which a copy should not.
-     */
+    /* The node that recovers a cluster becomes a voter. So we prefer a node
+     * without --copy, which was meant to vote anyway. */
     if (a->is_copy != b->is_copy) {
         return b->is_copy;
     }
@@ -31,7 +32,7 @@ bool census_can_elect(const struct census *s)
     return 2 * s->n_with_data > s->n_voters && s->has_candidate;
 }
 
-/* --- choosing the line --- */
+/* --- choosing the history to follow --- */
 
 static const struct contact *find_any_history(const struct contacts *all)
 {
@@ -52,7 +53,8 @@ static void choose_own_line(struct census *s, const struct contacts *all)
     }
 }
 
-/* We stay with our history unless it loses, and we may give it up. */
+/* Follow our own history. We only switch to another one if it wins and we are
+ * allowed to give up our data. */
 static void choose_with_history(struct census *s, const struct contacts *all)
 {
     const struct seat_report *own = &all->self->r;
@@ -71,7 +73,7 @@ static void choose_with_history(struct census *s, const struct contacts *all)
     s->rival = NULL;
 }
 
-/* We have nothing to defend, and follow the history that wins. */
+/* We have no history of our own, so we follow the one that wins. */
 static void choose_without_history(struct census *s, const struct contacts *all)
 {
     const struct contact *winner = sides_find_winner(all);
@@ -85,7 +87,8 @@ static void choose_without_history(struct census *s, const struct contacts *all)
     } else if (report_may_yield(&all->self->r, contact_shown(winner))) {
         s->line = winner;
     } else {
-        /* Our files are damaged, and of another cluster. */
+        /* Our files are damaged, and they belong to a different cluster than
+         * the winner. The operator has to decide. */
         s->line = all->self;
         s->rival = winner;
     }
@@ -161,7 +164,9 @@ static void add_listed(struct census *s, const struct seat_report *own,
     }
 }
 
-/* The files of a founding that has lost its leader have no confirmed write. */
+/* Return whether the files of `r` forbid creating a new cluster. We make an
+ * exception for a cluster that lost its leader while it was still being
+ * created, because it has never confirmed a write. */
 static bool prevents_founding(const struct seat_report *r)
 {
     return r->state > SEAT_EMPTY && (!r->is_founding || r->leader != 0);
@@ -185,16 +190,16 @@ static void add_responding(struct census *s, struct contacts *all,
     }
 }
 
-/* --- the voters of the line --- */
+/* --- counting the voters --- */
 
-/* A member that was set back to the moment of its joining has an id, but cannot
- * vote until a leader has sent it the log. */
+/* If a member's disk was rolled back to the moment it joined, it has an id but
+ * an empty log. It cannot vote until a leader has sent it the entries. */
 static bool has_empty_log(const struct seat_report *r)
 {
     return r->is_loaded && r->last_index == 0;
 }
 
-/* Return the contact that has the data of the member `id`, or NULL. */
+/* Find the node that has the data of member `id`. Returns NULL if none does. */
 static const struct contact *
 find_member(const struct census *s, const struct contacts *all, uint64_t id)
 {

@@ -1,10 +1,10 @@
-/* Compares the lineages of two reports. tests/model/histories/ has a model.
+/* Compares the histories of two nodes (see compare.h). tests/model/histories/
+ * has a model of these rules.
  *
- * Archives have no epochs, and neither have the files and the reports of the
- * releases up to 0.7. So each question also has an answer for two reports that
- * share no epoch. That answer goes by the parents of a cluster, and by
- * revisions.
- */
+ * We normally compare epochs, but two nodes do not always have one in common.
+ * Archives record no epochs, and neither do releases up to 0.7. In those cases
+ * we fall back on revisions, and on the "parents" of a cluster: the earlier
+ * clusters that it was recovered or restored from. */
 
 #include "src/seats/compare.h"
 
@@ -29,7 +29,7 @@ bool report_has_history(const struct seat_report *r)
     if (r->commit != 0 || r->is_disputed) {
         return true;
     }
-    /* Release 0.6 never reports what it has committed. */
+    /* Release 0.6 does not report its commit index, so we go by its log. */
     return !r->counts_writes && r->state == SEAT_RUNNING && r->last_index != 0;
 }
 
@@ -41,11 +41,12 @@ bool report_is_loading(const struct seat_report *r)
     if (r->counts_writes) {
         return !r->is_loaded;
     }
-    /* A running node of an earlier release has no epochs to wait for. */
+    /* Older releases never set is_loaded. We consider them loaded as soon as
+     * their node is running. */
     return r->state == SEAT_CLOSED;
 }
 
-/* Add up the writes of the epochs from the position `first` on. */
+/* Add up the writes in all epochs from index `first` on. */
 static uint64_t count_writes(const struct lineage *l, size_t first)
 {
     uint64_t n = 0;
@@ -59,7 +60,9 @@ static uint64_t count_writes(const struct lineage *l, size_t first)
 bool report_was_written(const struct seat_report *r)
 {
     if (r->lineage.n_epochs == 0) {
-        return r->revision != 1; /* 0 means that we do not know */
+        /* A new store has revision 1. A revision of 0 means "unknown", so it
+         * counts as written. */
+        return r->revision != 1;
     }
     return r->lineage.has_earlier_writes || count_writes(&r->lineage, 0) > 0;
 }
@@ -87,7 +90,7 @@ static uint64_t short_id(const struct seat_report *r)
     return get_be(r->cluster.id, 8);
 }
 
-/* --- belonging --- */
+/* --- whether two nodes belong together --- */
 
 bool reports_belong(const struct seat_report *a, const struct seat_report *b)
 {
@@ -108,14 +111,16 @@ bool reports_same_cluster(const struct seat_report *a,
 
 /* --- the last common epoch --- */
 
-/* The positions of the last epoch that two lineages have in common. */
+/* The last epoch that two lineages share, given as an index into each of
+ * them. */
 struct parting {
     bool is_known;
     size_t own;
     size_t other;
 };
 
-/* Return the position of the epoch `id`, or l->n_epochs. */
+/* Return the index of the epoch with this id, or l->n_epochs if there is
+ * none. */
 static size_t find_epoch(const struct lineage *l, uint64_t id)
 {
     size_t i = 0;
@@ -126,8 +131,9 @@ static size_t find_epoch(const struct lineage *l, uint64_t id)
     return i;
 }
 
-/* A lineage only loses epochs at its front. So if two have any in common, the
- * oldest epoch of one of them is among these, and we can begin there. */
+/* Find the last epoch that two lineages share. A lineage only ever forgets its
+ * oldest epochs. So if the two overlap at all, one of them starts with a shared
+ * epoch, and we can walk forward from there. */
 static struct parting find_parting(const struct lineage *own,
                                    const struct lineage *other)
 {
@@ -150,7 +156,8 @@ static struct parting find_parting(const struct lineage *own,
     return p;
 }
 
-/* Return the position of the first epoch of `r` that `other` does not have. */
+/* Return the index of the first epoch in `r` after the ones that it shares with
+ * `other`. */
 static size_t first_own_epoch(const struct seat_report *r,
                               const struct seat_report *other)
 {
@@ -161,8 +168,9 @@ static size_t first_own_epoch(const struct seat_report *r,
 
 /* --- two logs of one cluster --- */
 
-/* Return the position of the first epoch of the present cluster. The earlier
- * ones have the terms and indexes of another log. */
+/* Return the index of the epoch with which the current cluster began. A
+ * recovery or restore starts a new log, so the terms and indexes in earlier
+ * epochs cannot be compared with today's. */
 static size_t first_of_cluster(const struct lineage *l)
 {
     size_t i = l->n_epochs;
@@ -173,7 +181,7 @@ static size_t first_of_cluster(const struct lineage *l)
     return i > 0 ? i - 1 : 0;
 }
 
-/* Return the last index that `r` has committed in the epoch at position `i`. */
+/* Return the last log index that `r` has committed in its epoch number `i`. */
 static uint64_t end_of_epoch(const struct seat_report *r, size_t i)
 {
     if (i + 1 < r->lineage.n_epochs) {
@@ -182,8 +190,9 @@ static uint64_t end_of_epoch(const struct seat_report *r, size_t i)
     return r->commit;
 }
 
-/* Return whether `a` and `b` have committed different epochs at one index. We
- * walk through both logs at once. */
+/* Return whether there is a log index at which `a` and `b` have committed
+ * entries from different epochs. We walk through both lists of epochs in
+ * step. */
 static bool differ_at_an_index(const struct seat_report *a,
                                const struct seat_report *b)
 {
@@ -206,8 +215,9 @@ static bool differ_at_an_index(const struct seat_report *a,
     return false;
 }
 
-/* Return whether two different leaders have used one term. The entries of one
- * would pass for those of the other, even where the logs do not overlap. */
+/* Return whether two different leaders have used the same term. Raft would
+ * mistake one leader's entries for the other's, so this is a conflict even if
+ * their indexes do not overlap. */
 static bool differ_in_a_term(const struct lineage *a, const struct lineage *b)
 {
     size_t i = first_of_cluster(a);
@@ -233,8 +243,9 @@ static bool epochs_contradict(const struct seat_report *a,
            differ_in_a_term(&a->lineage, &b->lineage);
 }
 
-/* Return whether two machines run as one member. Files that merely lie at
- * another member's URL do not run, and are reported without members. */
+/* Return whether two machines are running with the same member id. A node that
+ * merely finds another member's files on its disk does not count. It does not
+ * run with them, and reports an empty member list. */
 static bool are_same_member(const struct seat_report *a,
                             const struct seat_report *b)
 {
@@ -251,8 +262,9 @@ bool reports_on_one_line(const struct seat_report *a,
     if (!report_has_history(a) || !report_has_history(b)) {
         return true;
     }
-    /* Where a leader of release 0.7 has begun no epoch, only raft itself can
-     * notice a fork. The node that notices it reports a dispute. */
+    /* Leaders on release 0.7 record no epochs, so only raft itself can notice
+     * that their logs have diverged. The node that notices it sets
+     * is_disputed. */
     return a->is_disputed == b->is_disputed && !are_same_member(a, b) &&
            !epochs_contradict(a, b);
 }
@@ -265,9 +277,10 @@ int reports_order_logs(const struct seat_report *a, const struct seat_report *b)
     return (a->last_index > b->last_index) - (a->last_index < b->last_index);
 }
 
-/* --- own writes --- */
+/* --- writes that the other node lacks --- */
 
-/* Return the record that `r` was made from the cluster of `old`, or NULL. */
+/* If `r` was recovered or restored from the cluster of `old`, return the record
+ * of that event. Otherwise return NULL. */
 static const struct lineage_parent *find_parent(const struct seat_report *r,
                                                 const struct seat_report *old)
 {
@@ -279,7 +292,8 @@ static const struct lineage_parent *find_parent(const struct seat_report *r,
     return NULL;
 }
 
-/* Return whether `child` was made from exactly the state that `r` has now. */
+/* Return whether `child` was recovered or restored from exactly the state that
+ * `r` is in now. */
 static bool is_at_parent_of(const struct seat_report *r,
                             const struct seat_report *child)
 {
@@ -319,7 +333,8 @@ struct own_writes report_own_writes(const struct seat_report *r,
     if (!p.is_known) {
         return writes_without_epochs(r, other);
     }
-    /* The logs differ in a place that the epochs do not show. */
+    /* Raft has found that the logs conflict, but the epochs do not show where.
+     * We have to assume that none of the writes are shared. */
     if (r->is_disputed != other->is_disputed &&
         reports_same_cluster(r, other) && !epochs_contradict(r, other)) {
         return all_writes(r);
@@ -344,8 +359,9 @@ bool report_has_unsure_writes(const struct seat_report *r,
     if (p.own + 1 < r->lineage.n_epochs || own->term != r->last_term) {
         return true;
     }
-    /* The log of `r` ends in the last common epoch. Both have those entries
-     * from the same leader, so the counts show whether `other` has them all. */
+    /* The log of `r` ends in the last shared epoch. Both nodes got that epoch's
+     * entries from the same leader, so we can compare the counts to see whether
+     * `other` has all of them. */
     return n_there < own->n_writes || n_there - own->n_writes < r->n_unsure;
 }
 
@@ -374,9 +390,9 @@ static bool has_epoch_since(const struct lineage *l, size_t first,
     return false;
 }
 
-/* Without a common epoch, a recovery or restore only counts if it has begun
- * with the cluster of `other`. An unrelated cluster gains nothing by having
- * one. */
+/* If the nodes share no epoch, we only count a recovery or restore that started
+ * from the cluster of `other`. An unrelated cluster must not win just because
+ * it was once recovered. */
 bool report_was_recovered(const struct seat_report *r,
                           const struct seat_report *other)
 {
@@ -413,8 +429,8 @@ struct mark report_mark(const struct seat_report *r)
     return (struct mark){.epoch = last->id, .n_writes = last->n_writes};
 }
 
-/* Return whether `r` has come no further than the mark. Elections since then do
- * not count, as long as nobody has written. */
+/* Return whether `r` has had no write, recovery or restore since the mark `m`
+ * was taken. Later elections do not matter. */
 static bool is_within(const struct seat_report *r, const struct mark *m)
 {
     const struct lineage *l = &r->lineage;
@@ -430,9 +446,10 @@ static bool is_within(const struct seat_report *r, const struct mark *m)
            !has_epoch_since(l, at + 1, EPOCH_RESTORE);
 }
 
-/* The recoveries of releases 0.6 and 0.7 have made no marks. Release 0.7 names
- * its parent with the last revision that it has taken, or with UINT64_MAX after
- * --choose. Release 0.6 names none, but its recovery continues the log. */
+/* Like report_has_seen, for recoveries by releases 0.6 and 0.7, which stored no
+ * marks. Release 0.7 recorded the old cluster and the last revision that it
+ * kept, or UINT64_MAX after --choose. Release 0.6 recorded neither, but it
+ * continued the old log, so we compare log indexes. */
 static bool has_seen_without_marks(const struct seat_report *r,
                                    const struct seat_report *other)
 {
@@ -469,15 +486,18 @@ bool report_has_seen(const struct seat_report *r,
 
 /* --- giving up files --- */
 
-/* Return whether files that show no history may make way for `other`. */
+/* Like report_may_yield, for a node that reports no history because it is empty
+ * or its files are damaged. */
 static bool may_yield_unread(const struct seat_report *r,
                              const struct seat_report *other)
 {
     if (!cluster_identity_has_id(&r->cluster) || r->is_loaded) {
-        return true; /* they have never received an entry */
+        return true; /* the node has never received an entry */
     }
-    /* They are damaged. A majority of their own cluster has all their writes,
-     * and whoever has made a new cluster from it has accepted the loss. */
+    /* The files are damaged. We can drop them if we rejoin the same cluster,
+     * because its majority has all their writes. We can also drop them if
+     * `other` was recovered or restored from that cluster, because the operator
+     * has then accepted the loss. */
     return reports_same_cluster(r, other) ||
            seat_is_parent(&r->cluster, &other->cluster) ||
            find_parent(other, r) != NULL;

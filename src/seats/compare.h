@@ -1,14 +1,18 @@
-/* What two reports prove about each other: whether their nodes belong together,
- * whether their histories have parted, and who has written since.
+/* Compares the data of two nodes, using their status reports (report.h). Disks
+ * get cloned, rolled back and restored, so two nodes can end up with different
+ * writes. The code in this folder uses three terms for that:
  *
- * Two nodes are *on one line* if they are of the same cluster, and what one has
- * committed is the beginning of what the other has. Raft takes care of such
- * nodes. All others have *parted*. The *own writes* of a node are those writes
- * of clients that the other node lacks.
+ * - Two nodes are "on one line" if they have the same history. They belong to
+ *   the same cluster, and their committed entries agree, although one node may
+ *   be behind. Raft can take care of such nodes.
+ * - All other nodes have "parted": their histories have diverged.
+ * - A node's "own writes" are client writes that it has and the other node
+ *   lacks.
  *
- * The proofs come from the lineages (proto/lineage.h). Where these have no
- * epoch in common, we assume the worst, so that no write is lost by a guess.
- * verdict.h decides what follows. All functions are pure, and use no clock. */
+ * We work this out from the epochs in the reports (proto/lineage.h). If two
+ * nodes have no epoch in common, we assume the worst, so that a wrong guess
+ * cannot lose a write. verdict.h then decides which node may serve. All
+ * functions are pure, and none uses a clock. */
 
 #ifndef SRC_SEATS_COMPARE_H
 #define SRC_SEATS_COMPARE_H
@@ -17,52 +21,58 @@
 
 /* --- one report --- */
 
-/* Return whether `r` has files that are not known to be damaged. */
+/* Return whether the node has data files, and has not found them to be
+ * damaged. */
 bool report_has_files(const struct seat_report *r);
 
-/* Return whether `r` describes committed entries. An empty node does not, and
- * neither does one that is still loading, or whose files are damaged. */
+/* Return whether the report describes committed entries that we can compare. It
+ * does not if the node is empty, is still loading, or has damaged files. */
 bool report_has_history(const struct seat_report *r);
 
-/* Return whether `r` has files, but cannot describe them yet. */
+/* Return whether the node has data, but has not finished loading it. */
 bool report_is_loading(const struct seat_report *r);
 
-/* Return whether a client may ever have written to the store of `r`. */
+/* Return whether a client may ever have written to the node's store. */
 bool report_was_written(const struct seat_report *r);
 
-/* Return whether `url` is in the --members of `r`. */
+/* Return whether the node that sent `r` has `url` in its --members. */
 bool report_lists(const struct seat_report *r, const char *url);
 
-/* Return whether the voters of `r` have most of the seats in `list`. */
+/* Return whether most of the URLs in `list` belong to voters in the node's
+ * cluster. */
 bool report_has_majority(const struct seat_report *r,
                          const struct seat_list *list);
 
 /* --- two reports --- */
 
-/* Return whether two nodes are meant for the same cluster: most of the shorter
- * --members is also in the longer one. That allows for growing and shrinking,
- * but not for a foreign cluster that has got one of our addresses. */
+/* Return whether two nodes were configured for the same cluster. We say so if
+ * most URLs in the shorter --members are also in the longer one. This lets a
+ * cluster grow and shrink, but excludes an unrelated cluster that has been
+ * given one of our addresses. */
 bool reports_belong(const struct seat_report *a, const struct seat_report *b);
 
-/* Return whether both know the id of their cluster, and it is the same. */
+/* Return whether both nodes know their cluster id, and the ids are equal. */
 bool reports_same_cluster(const struct seat_report *a,
                           const struct seat_report *b);
 
-/* A report without a history is on one line with all of its cluster. */
+/* Return whether two nodes have the same history, although one of them may be
+ * behind. If either has no history to compare, it is enough that they belong to
+ * the same cluster. */
 bool reports_on_one_line(const struct seat_report *a,
                          const struct seat_report *b);
 
-/* Order two logs on one line as an election does. Returns a positive number if
- * that of `a` is newer, a negative one if it is older, and otherwise 0. */
+/* Compare two logs as raft does in an election. Returns a positive number if
+ * `a` has the newer log, a negative number if `b` has, and 0 if they are equal.
+ * The nodes must have the same history. */
 int reports_order_logs(const struct seat_report *a,
                        const struct seat_report *b);
 
 struct own_writes {
     uint64_t n;
-    bool is_uncounted; /* there may be any number, and `n` is 1 */
+    bool is_uncounted; /* we cannot tell how many, and set `n` to 1 */
 };
 
-/* Return the committed writes that `r` has and `other` lacks. */
+/* Count the committed writes that `r` has and `other` lacks. */
 struct own_writes report_own_writes(const struct seat_report *r,
                                     const struct seat_report *other);
 
@@ -70,30 +80,33 @@ struct own_writes report_own_writes(const struct seat_report *r,
 bool report_has_unsure_writes(const struct seat_report *r,
                               const struct seat_report *other);
 
-/* Return whether `other` is on our line, and has committed entries after the
- * end of the log of `r`. The second function only counts writes. */
+/* Return whether `r` is behind `other`: they have the same history, and `other`
+ * has committed entries beyond the end of the log of `r`. report_lacks_writes
+ * also requires that one of the missing entries is a client's write. */
 bool report_lacks_entries(const struct seat_report *r,
                           const struct seat_report *other);
 bool report_lacks_writes(const struct seat_report *r,
                          const struct seat_report *other);
 
-/* Return whether `r` was recovered, or restored, since it parted from `other`.
- */
+/* Return whether `r` has gone through a recovery, or a restore, since its
+ * history diverged from `other`. */
 bool report_was_recovered(const struct seat_report *r,
                           const struct seat_report *other);
 bool report_was_restored(const struct seat_report *r,
                          const struct seat_report *other);
 
-/* Return whether a recovery of `r` has seen `other`, which has had no write,
- * recovery or restore since. A person has then agreed to give it up. */
+/* Return whether the operator has agreed to give up the data of `other`. That
+ * is so if `r` was recovered while it could see `other`, and `other` has had no
+ * write, recovery or restore since. */
 bool report_has_seen(const struct seat_report *r,
                      const struct seat_report *other);
 
-/* Return the mark by which a recovery records that it has seen `r`. */
+/* Return a mark that says how far the history of `r` has come. A recovery
+ * stores such a mark for every node that it can see. */
 struct mark report_mark(const struct seat_report *r);
 
-/* Return whether the node of `r` may set its files aside and join the cluster
- * of `other`, without asking a person. */
+/* Return whether the node `r` may set its files aside and join the cluster of
+ * `other`, without asking the operator. */
 bool report_may_yield(const struct seat_report *r,
                       const struct seat_report *other);
 

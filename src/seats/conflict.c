@@ -1,23 +1,26 @@
-/* Tells the operator about two histories between which only a person can
- * choose.
+/* When two nodes have conflicting histories and no rule can settle it, the
+ * operator has to choose. This file writes the message that explains the
+ * choice.
  *
- * The message offers two ways, one for each history that could be kept. Each
- * way says which writes it gives up, and where, before it names its command. */
+ * The message offers two "ways" out, one for each history that could be kept.
+ * For each way, we say how many writes would be lost and on which machines, and
+ * then what the operator has to do. */
 
 #include <inttypes.h>
 
 #include "src/seats/waiting_internal.h"
 
-/* What the operator has to do for a way. */
+/* What the operator has to do to keep one of the two histories. */
 enum step {
-    STEP_RECOVER,     /* run recover --choose on a node of the kept history */
-    STEP_EMPTY,       /* empty the other nodes, so that they join it */
-    STEP_DELETE_COPY, /* the lost node is a copy, and its original runs */
-    STEP_REPAIR,      /* the kept files are damaged */
+    STEP_RECOVER,     /* run recover --choose on a node that we keep */
+    STEP_EMPTY,       /* wipe the other nodes, so that they join */
+    STEP_DELETE_COPY, /* delete a clone of a node that still exists */
+    STEP_REPAIR,      /* repair the damaged files that we want to keep */
 };
 
-/* One way out: the history of `kept` replaces that of `lost`. A recovery also
- * replaces all other histories that it can see, and needs no `lost`. */
+/* One way to resolve a conflict: keep the history on the node `kept`, and give
+ * up the history on `lost`. For a recovery, `lost` may be NULL, because a
+ * recovery replaces every other history that it can see. */
 struct way {
     const struct contact *kept;
     const struct contact *lost;
@@ -35,8 +38,8 @@ static bool has_history_of(const struct contact *c, const struct contact *other)
                           reports_on_one_line(r, contact_shown(other)));
 }
 
-/* Return whether `c` has the history of `side`, and not that of `other`. A node
- * that lags behind the fork has both. */
+/* Return whether `c` has the same history as `side`, but not as `other`. A node
+ * that stopped before the two diverged would match both. */
 static bool is_only_of(const struct contact *c, const struct contact *side,
                        const struct contact *other)
 {
@@ -56,7 +59,8 @@ static void put_names(const struct contacts *all, const struct contact *side,
     }
 }
 
-/* Return the node of a history that would accept `recover`. */
+/* Find the node on which the operator has to run `recover`. Among the nodes
+ * that we keep, only the one with the best log accepts the command. */
 static const struct contact *find_best(const struct contacts *all,
                                        struct way way)
 {
@@ -71,10 +75,10 @@ static const struct contact *find_best(const struct contacts *all,
     return best;
 }
 
-/* --- the step that a way needs --- */
+/* --- what the operator has to do --- */
 
-/* Return whether the history of way.kept goes on by itself. The other nodes
- * then only have to get out of its way. */
+/* Return whether the history that we keep can carry on without a recovery. The
+ * operator then only has to wipe the other nodes. */
 static bool needs_no_recovery(const struct contacts *all, struct way way)
 {
     const struct seat_report *kept = contact_shown(way.kept);
@@ -84,7 +88,7 @@ static bool needs_no_recovery(const struct contacts *all, struct way way)
         return true; /* release 0.6 has no --choose */
     }
     if (sides_is_serving(all, kept)) {
-        return true; /* it would refuse the command */
+        return true; /* a serving node refuses to be recovered */
     }
     if (way.kept->r.state == 0 || sides_of(all, kept).n_present == 0) {
         return false;
@@ -93,8 +97,9 @@ static bool needs_no_recovery(const struct contacts *all, struct way way)
            sides_judge(all, kept, lost) == OUTCOME_WINS;
 }
 
-/* A recovery only marks the nodes that it lists, and only a node that lists it
- * would ever learn of that. */
+/* Return whether each of the two nodes has the other in its --members. A
+ * recovery can only resolve their conflict if they do. It only overrules the
+ * nodes that it lists, and they only notice if they poll it. */
 static bool list_each_other(struct way way)
 {
     return report_lists(contact_shown(way.kept), way.lost->url) &&
@@ -164,7 +169,7 @@ static void put_step(const struct contacts *all, struct way way,
     UNREACHABLE();
 }
 
-/* --- what a way gives up --- */
+/* --- counting the lost writes --- */
 
 static bool is_given_up(const struct contacts *all, struct way way,
                         const struct contact *c)
@@ -176,8 +181,9 @@ static bool is_given_up(const struct contacts *all, struct way way,
            sides_would_lose(all, c, contact_shown(way.kept));
 }
 
-/* A way may give up several histories. We name each of them once, by the first
- * node that has committed most. Return whether `c` is such a node. */
+/* The operator may have to give up several histories, and our message should
+ * mention each only once. So we pick one node to represent each: the first with
+ * the highest commit index. Return whether `c` is such a node. */
 static bool stands_for_loss(const struct contacts *all, struct way way,
                             const struct contact *c)
 {
@@ -202,12 +208,14 @@ struct loss {
     uint64_t n_unsure;
 };
 
-/* Return what the history of `lost` has, and that of `kept` lacks. */
+/* Count the writes that would be gone if we replaced the history on `lost` with
+ * the history on `kept`. */
 static struct loss loss_of(const struct contacts *all,
                            const struct contact *lost,
                            const struct contact *kept)
 {
-    if (!report_has_history(contact_shown(lost))) { /* its files are damaged */
+    /* Its files are damaged, so we cannot count their writes. */
+    if (!report_has_history(contact_shown(lost))) {
         return (struct loss){.writes = {1, .is_uncounted = true}};
     }
     const struct seat_report *newest =
@@ -218,7 +226,8 @@ static struct loss loss_of(const struct contacts *all,
     for_each_contact (c, all) {
         const struct seat_report *r = contact_shown(c);
 
-        /* The unconfirmed entries of a node that lags are already counted. */
+        /* Only count the entries after newest->commit, because the earlier ones
+         * are already in loss.writes. */
         if (is_only_of(c, lost, kept) && r->last_index > newest->commit &&
             report_has_unsure_writes(r, contact_shown(kept))) {
             uint64_t n_later = r->last_index - newest->commit;
@@ -230,8 +239,8 @@ static struct loss loss_of(const struct contacts *all,
     return loss;
 }
 
-/* Return how many writes a way may give up, or UINT64_MAX if that is unknown.
- */
+/* Return how many writes may be lost if the operator chooses `way`, or
+ * UINT64_MAX if we cannot tell. */
 static uint64_t cost_of(const struct contacts *all, struct way way)
 {
     uint64_t n = 0;

@@ -1,16 +1,18 @@
-/* Keeps the list of contacts, and sends them requests. waiting_answer stores
- * the responses. */
+/* Maintains the list of nodes that we poll, and sends them our requests (see
+ * contacts.h). Their responses are stored by waiting_answer. */
 
 #include "src/seats/contacts.h"
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
-/* How many unlisted nodes are asked, and for how many election timeouts. */
+/* Limits for contacts that are not in --members: how many we keep, and for how
+ * many election timeouts. */
 #define CALLERS_MAX     64
 #define CALLER_TIMEOUTS 60
 
-/* Limit of a call, unless two election timeouts are longer. */
+/* A request times out after this long, or after two election timeouts if that
+ * is longer. */
 #define CALL_MS 2000
 
 struct contact *contacts_meet(struct contacts *all, struct bytes url)

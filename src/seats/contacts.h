@@ -1,6 +1,8 @@
-/* The nodes that a process asks for their reports: all that are in --members,
- * and for a while those that it hears of in other ways. sides.h and census.h
- * draw conclusions from the responses. */
+/* A contact is another node that we poll for its status report (report.h).
+ * Every node in --members is a contact. Nodes that we learn of in other ways,
+ * for example because they poll us, are contacts for a limited time.
+ *
+ * sides.h and census.h draw conclusions from the reports. */
 
 #ifndef SRC_SEATS_CONTACTS_H
 #define SRC_SEATS_CONTACTS_H
@@ -12,27 +14,31 @@
 struct contact {
     struct contact *next;
     char url[ADDR_URL_MAX];
-    const struct seat *seat; /* in our list; NULL if it is not listed */
+    const struct seat *seat; /* its entry in our --members, or NULL */
     const char *name;        /* borrowed from `seat` or `url` */
-    struct seat_report r;    /* its last response; all zero if it is silent */
-    char failure[160];       /* why it is silent */
-    uint64_t call;           /* number of the GET in flight, or 0 */
-    /* The ticks of the last GET, of the GET that has led to `r`, and at which
-     * an unlisted contact is forgotten. */
+    /* Its latest report. All zero if it did not answer. */
+    struct seat_report r;
+    char failure[160]; /* why it did not answer */
+    uint64_t call;     /* call number of the pending GET, or 0 */
+    /* All three are ticks. We sent our latest GET at `asked_at`, and the GET
+     * that produced `r` at `known_at`. A contact that is not in --members is
+     * dropped after `until`. */
     uint64_t asked_at, known_at, until;
-    /* A response that forbids our node to serve or to move, or all zero. It
-     * outlasts the silence of the contact, and our restart (guard.c). */
+    /* An earlier report that forbids our node to serve, or to move to a new
+     * URL. All zero if there is none. It still applies if the contact stops
+     * answering or we restart (guard.c). */
     struct seat_report kept;
 };
 
 struct contacts {
     const struct waiting_config *cfg;
-    struct contact *self; /* the first contact, which is never asked */
-    uint64_t now;         /* in ticks */
-    uint64_t counted_at;  /* tick of the last census_count */
+    /* Head of the list. This is our own process, which we never poll. */
+    struct contact *self;
+    uint64_t now;        /* current time in ticks */
+    uint64_t counted_at; /* tick of the last census_count */
     uint64_t n_calls;
-    /* The members to which our node is connected, and listens. Their reports
-     * are not kept up to date, but they count as present. */
+    /* The members that are connected to our node, and whose messages it
+     * accepts. We do not poll them regularly, but we know that they are up. */
     struct id_list in_touch;
 };
 
@@ -41,28 +47,33 @@ struct contacts {
     for (struct contact *c = (all)->self; c != NULL; c = c->next)
 /* NOLINTEND(bugprone-macro-parentheses) */
 
-/* Begin with this process, as SEAT_EMPTY, and the listed seats. */
+/* Create contacts for our own process and for all nodes in --members. Our own
+ * report starts out as SEAT_EMPTY. */
 void contacts_init(struct contacts *all, const struct waiting_config *cfg);
 void contacts_release(struct contacts *all);
 void contacts_tick(struct contacts *all);
 
-/* Keep `url` as a contact for a while. Returns NULL if that is impossible. */
+/* Find or create the contact for `url`, and keep it for a while. Returns NULL
+ * if the URL is not usable, or if we have too many contacts. */
 struct contact *contacts_meet(struct contacts *all, struct bytes url);
 
-/* Begin a call, and return its number. */
+/* Send `post` to /raft/seat at `url`, or a GET if `post` is empty. Returns the
+ * call number that waiting_answer will get with the response. */
 uint64_t contacts_call(struct contacts *all, const char *url,
                        struct bytes post);
 
-/* Send a GET to `c`, which may be NULL, unless one is in flight. */
+/* Ask `c` for its report. Does nothing if `c` is NULL, or if we are still
+ * waiting for its last answer. */
 void contacts_ask(struct contacts *all, struct contact *c);
 
 /* Like contacts_ask, but at most twice per election timeout. */
 void contacts_ask_if_due(struct contacts *all, struct contact *c);
 
-/* Drop the last response of `c`, as if it had never been asked. */
+/* Drop the latest report from `c`, as if we had never asked it. */
 void contact_forget(struct contact *c);
 
-/* Return the report to go by: c->kept if there is one, and otherwise c->r. */
+/* Return the report that our decisions about `c` should use: c->kept if there
+ * is one, and otherwise c->r. */
 const struct seat_report *contact_shown(const struct contact *c);
 
 #endif /* SRC_SEATS_CONTACTS_H */

@@ -1,5 +1,6 @@
-/* Describes the files of this process in its report, whether its node runs or
- * not. */
+/* Fills in the status report that we send to other nodes (report.h). We take
+ * the facts from our raft node if it is running, and otherwise from the files
+ * on disk. */
 
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
@@ -38,12 +39,13 @@ bool votes_alone(const struct raftnode *rn)
     return voters->n == 1 && voters->ids[0] == raftnode_id(rn);
 }
 
-/* Return whether the node has applied all that it can without the others. The
- * only voter of a cluster commits its whole log when it has elected itself. */
+/* Return whether the node has applied every entry that it can apply without
+ * help from other nodes. If it is the only voter, that is its whole log, which
+ * it commits once it has elected itself. */
 static bool has_loaded(const struct raftnode *rn)
 {
     if (raftnode_voters(rn)->n == 0 && !raftnode_get_config(rn)->join) {
-        return false; /* a founder before its first entry */
+        return false; /* a new cluster that has no entries yet */
     }
     if (votes_alone(rn)) {
         return raftnode_leader(rn) != RAFT_NONE &&
@@ -52,8 +54,9 @@ static bool has_loaded(const struct raftnode *rn)
     return !raftnode_is_replaying(rn);
 }
 
-/* Return whether the cluster cannot have served clients yet. A member that
- * joins much later also passes through the entries of the founding. */
+/* Return whether the cluster is still being created, and so has never served a
+ * client. raftnode_is_forming is not enough to tell, because a member that
+ * joins much later also replays the cluster's first entries. */
 static bool is_founding(const struct waiting *w)
 {
     bool is_founder = w->cfg.dir->n_members == 1;
@@ -73,7 +76,8 @@ static void describe_lineage(struct seat_report *r, const struct raftnode *rn)
     const struct cluster_parent *parent = machine_parent(rn);
 
     lineage_copy(&r->lineage, machine_lineage(rn));
-    /* If release 0.7 has made this cluster, only the machine has its parent. */
+    /* Release 0.7 did not record in the lineage which cluster this one was made
+     * from. Only the state machine knows, so we add it here. */
     if (parent != NULL) {
         lineage_add_parent(&r->lineage,
                            (struct lineage_parent){
@@ -90,7 +94,8 @@ static void describe_store(struct seat_report *r, const struct raftnode *rn)
     r->revision = kvstore_revision(machine_store(rn));
     r->sum = machine_point(rn).sum;
     r->written_at = machine_origin_of(rn, r->revision).second;
-    /* Under a leader, these entries come and go all the time. */
+    /* We only count unapplied writes while there is no leader. With a leader,
+     * the number changes all the time. */
     r->n_unsure = 0;
     if (r->leader == RAFT_NONE) {
         r->n_unsure = machine_count_unapplied_writes(rn);

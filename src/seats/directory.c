@@ -1,10 +1,9 @@
 /* Opens the data directory of a node with --members, and finds out what it
- * holds. directory.h has the contract, and directory_internal.h names the files
- * that change the content.
+ * holds (see directory.h). The code that changes the content is in the files
+ * that directory_internal.h lists.
  *
- * We only look at names and notes here, and do not load the data. If in doubt,
- * we call a directory damaged rather than empty, because empty nodes may found
- * a second cluster. */
+ * We do not load the data here. If in doubt, we call a directory damaged rather
+ * than empty, because empty nodes may go on to create a second cluster. */
 
 #include "src/seats/directory.h"
 
@@ -19,11 +18,12 @@
 #include "src/seats/directory_internal.h"
 #include "wal/inspect.h"
 
-/* After this many damaged members in a day, the next damage is SEAT_DIR_WORN.
- */
+/* If we have already replaced damaged data this many times within a day, we
+ * report the next damage as SEAT_DIR_WORN. */
 #define DAMAGES_MAX 2
 
-/* Reset the fields from `state` up to the open files. */
+/* Clear what we know about the directory's content. These are the fields from
+ * `state` up to, but not including, `files`. */
 static void forget_content(struct seat_dir *d)
 {
     for (size_t i = 0; i < d->n_members; i++) {
@@ -36,10 +36,11 @@ static void forget_content(struct seat_dir *d)
            offsetof(struct seat_dir, files) - offsetof(struct seat_dir, state));
 }
 
-/* --- the files of the process --- */
+/* --- lock files and the request file --- */
 
-/* Open d->files[which]. If it is open, but no longer at its path, somebody has
- * mounted a volume over it, and we open the file on that volume instead. */
+/* Open d->files[which], unless it is open already. If the open file is no
+ * longer at its path, somebody has probably mounted a volume over it, so we
+ * open the path again. */
 static int open_file(struct seat_dir *d, enum seat_file which,
                      struct errmsg *em)
 {
@@ -83,8 +84,9 @@ static int open_files(struct seat_dir *d, struct errmsg *em)
 
 /* --- the directories of the member --- */
 
-/* Set d->id from the names in --data-dir and --wal-dir. One of them is enough,
- * because the other volume may be lost. */
+/* Set d->id from the names of the subdirectories in --data-dir and --wal-dir.
+ * We accept a match in just one of the two, because the other volume may have
+ * been lost. */
 static int find_id(struct seat_dir *d, struct errmsg *em)
 {
     uint64_t of_log = 0;
@@ -106,8 +108,8 @@ static int find_id(struct seat_dir *d, struct errmsg *em)
         d->cfg.wal_dir, of_log, d->cfg.data_dir, d->id);
 }
 
-/* Set d->id and its two paths. We set the paths even without a member or after
- * an error, so that they are never NULL. */
+/* Set d->id, d->log_dir and d->snap_dir. We set the paths even if there is no
+ * member or an error occurs, so that they are never NULL. */
 static int find_dirs(struct seat_dir *d, struct errmsg *em)
 {
     int rc = find_id(d, em);
@@ -119,8 +121,9 @@ static int find_dirs(struct seat_dir *d, struct errmsg *em)
     return rc;
 }
 
-/* Find the member, and make sure that no other process works with its files.
- * Our own node may still have the log of the member `known` open. */
+/* Find the member's directories, and check that no other process is using them.
+ * We skip the check of the log if the member id is still `known`, because our
+ * own node may have that log open. */
 static int claim_dirs(struct seat_dir *d, uint64_t known, struct errmsg *em)
 {
     int rc = find_dirs(d, em);
@@ -138,9 +141,9 @@ static int claim_dirs(struct seat_dir *d, uint64_t known, struct errmsg *em)
     return 0;
 }
 
-/* --- signs --- */
+/* --- files whose presence matters --- */
 
-/* Files and directories whose mere presence tells us something. */
+/* A "sign" is a file or directory that tells us something just by existing. */
 enum sign {
     HAS_ASIDE,
     HAS_BEFORE_RECOVER,
@@ -151,8 +154,8 @@ enum sign {
     N_SIGNS
 };
 
-/* If we cannot tell whether a sign exists, we fail. A guess would decide the
- * state of the node until its next start. */
+/* Check which of these files exist. If we cannot tell for one of them, we fail,
+ * because a wrong guess would stick until the process restarts. */
 static int find_signs(const struct seat_dir *d, bool has[N_SIGNS],
                       struct errmsg *em)
 {
@@ -179,8 +182,9 @@ static int find_signs(const struct seat_dir *d, bool has[N_SIGNS],
 
 /* --- finishing earlier work --- */
 
-/* Once the log of a new member has its final name, we give the snapshots
- * theirs, and update the signs (directory_begin.c). */
+/* A new member is created by renaming its log directory into place
+ * (directory_begin.c). If that has happened but its snapshot directory still
+ * has the temporary name, rename that too, and update `has`. */
 static int finish_new_member(struct seat_dir *d, bool has[N_SIGNS],
                              struct errmsg *em)
 {
@@ -197,9 +201,10 @@ static int finish_new_member(struct seat_dir *d, bool has[N_SIGNS],
     return find_signs(d, has, em);
 }
 
-/* Read the notes, and repeat a recovery if they show that one has begun. Ours
- * have written a seat first. One without a seat is that of --force-new-cluster,
- * which we leave alone. */
+/* Read the small files beside the snapshots, and redo a recovery if they show
+ * that one was interrupted. Our recoveries always record a URL first. Without a
+ * URL, the recovery was started by --force-new-cluster, and we leave it
+ * alone. */
 static int follow_notes(struct seat_dir *d, struct errmsg *em)
 {
     bool is_recovering;
@@ -213,9 +218,12 @@ static int follow_notes(struct seat_dir *d, struct errmsg *em)
 
 /* --- damage --- */
 
-/* Each function here returns 0, or sets d->damage and returns ERR_DAMAGED. */
+/* The find_*damage functions return 0 if all is well. Otherwise they describe
+ * the problem in d->damage, and return ERR_DAMAGED. */
 
-/* Old files without a member show that we crashed after we had moved them. */
+/* If there is no member but there are old files, we crashed between moving
+ * those files away and creating the new member. The directory must not count as
+ * empty. */
 static int find_damage_without_member(struct seat_dir *d,
                                       const bool has[N_SIGNS])
 {
@@ -227,7 +235,8 @@ static int find_damage_without_member(struct seat_dir *d,
                        d->cfg.data_dir);
 }
 
-/* Look for damage that a start of the node has found before. */
+/* Check whether we already know of damage, from an earlier attempt to run the
+ * node. */
 static int find_recorded_damage(struct seat_dir *d, const bool has[N_SIGNS])
 {
     struct errmsg *why = &d->damage;
@@ -248,8 +257,9 @@ static int find_recorded_damage(struct seat_dir *d, const bool has[N_SIGNS])
                        d->snap_dir);
 }
 
-/* etcd's raftexample leaves the directory of snapshots empty at first. So we
- * only expect files there if the log names its cluster, as ours do. */
+/* Return whether the snapshot directory or its content is missing. etcd's
+ * raftexample leaves that directory empty at first. So we only expect files in
+ * it if the log records a cluster id, as our own logs do. */
 static bool lacks_snapshots(const struct seat_dir *d, const bool has[N_SIGNS],
                             bool log_names_cluster)
 {
@@ -275,8 +285,9 @@ static int find_damage(struct seat_dir *d, const bool has[N_SIGNS],
         return errmsg_text(why, ERR_DAMAGED, "the log in %s is missing",
                            d->log_dir);
     }
-    /* We call this damage, so that the process waits instead of failing. The
-     * operator needs a running container to repeat the restore. */
+    /* We report an interrupted restore as damage, so that the process waits
+     * instead of exiting. The operator needs a running container to repeat the
+     * restore in. */
     if (has[HAS_RESTORED] && !offline_has_data(fs, d->log_dir, d->snap_dir)) {
         return errmsg_text(why, ERR_DAMAGED, "a restore was interrupted");
     }
@@ -289,9 +300,9 @@ static int find_damage(struct seat_dir *d, const bool has[N_SIGNS],
 
 /* --- the state --- */
 
-/* A node that has run has named its cluster in both directories. That is newer
- * than the id from the note `seat`, so we replace d->cluster. Returns whether
- * the log names a cluster. */
+/* Once a node has run, both of its directories record its cluster id. That id
+ * is more recent than the one in the file `seat`, so we use it for d->cluster.
+ * Returns whether the log directory has an id. */
 static bool read_owners(struct seat_dir *d)
 {
     struct cluster_identity of_log = owner_read(d->cfg.fs, d->log_dir).cluster;
@@ -326,7 +337,8 @@ int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
     bool has[N_SIGNS] = {0};
 
     forget_content(d);
-    d->state = SEAT_DIR_DAMAGED; /* after an error, it must not look empty */
+    /* If we fail below, the directory must not look empty. */
+    d->state = SEAT_DIR_DAMAGED;
     int rc = claim_dirs(d, known, em);
 
     if (rc == 0) {

@@ -1,12 +1,14 @@
-/* Moves the files of an old member out of the way when the node gets a new id.
+/* When a node gets a new member id, we have to move its old files out of the
+ * way.
  *
- * If the node returns to the same cluster, the others have all its data. We
- * then move the files to aside/, where they stay until the next ones come, or
- * until we need the space. The files of another cluster may have writes that
- * exist nowhere else. We move those to before-recover/, and never delete them.
+ * If it rejoins the same cluster, the other members have all its data. We then
+ * move the files to aside/, and keep them until newer ones replace them or we
+ * need the space. If it joins a different cluster, the files may have writes
+ * that exist nowhere else. We move those to before-recover/, and never delete
+ * them.
  *
- * With --wal-dir, each volume has its own folders, so that a rename is enough.
- */
+ * With --wal-dir, each volume has its own aside/ and before-recover/, so that
+ * moving only takes a rename. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -20,7 +22,7 @@
 
 #define DAY_US (UINT64_C(86400) * 1000000)
 
-/* --- single directories --- */
+/* --- moving and deleting a directory --- */
 
 int seat_dir_move(struct vfs *fs, const char *from, const char *to,
                   struct errmsg *em)
@@ -59,8 +61,8 @@ int seat_dir_remove(struct vfs *fs, const char *dir, struct errmsg *em)
 
 /* --- deleting the files in aside/ --- */
 
-/* Return the size of a file, or of all files below a directory. What we cannot
- * read counts as empty. */
+/* Return the size of a file, or the total size of the files below a directory.
+ * Anything that we cannot read counts as 0. */
 static uint64_t size_of(struct vfs *fs, const char *path)
 {
     struct vfs_names names;
@@ -81,8 +83,8 @@ static uint64_t size_of(struct vfs *fs, const char *path)
     return sum;
 }
 
-/* Delete the directories of members in the aside/ of `volume`. We leave all
- * other files, such as the notes that seat_dir_count_damages needs. */
+/* Delete the old logs and snapshots in `volume`/aside. We leave other files
+ * there, because seat_dir_count_damages needs some of them. */
 static int clear_aside(struct seat_dir *d, const char *volume,
                        struct errmsg *em)
 {
@@ -109,7 +111,8 @@ static int clear_aside(struct seat_dir *d, const char *volume,
     return rc;
 }
 
-/* The new member needs about twice the size of the old files. */
+/* Delete the old files on `volume` if space is short. We expect the new member
+ * to need about twice their size. */
 static int make_room_on(struct seat_dir *d, const char *volume,
                         struct errmsg *em)
 {
@@ -137,20 +140,22 @@ int seat_dir_make_room(struct seat_dir *d, struct errmsg *em)
 
 /* --- counting damages --- */
 
-/* Record in the note aside/ID when we have found this member damaged. If a
- * crash makes us do this twice, the member still counts once. */
+/* Write the current time to the file aside/ID, to record that this member was
+ * damaged. If a crash makes us do it twice, the member still counts only
+ * once. */
 static int note_damage(struct seat_dir *d, struct errmsg *em)
 {
     char name[24];
 
     (void)snprintf(name, sizeof(name), "%" PRIu64, d->id);
-    /* A note cannot store 0. */
+    /* We set the lowest bit, because note_write cannot store 0. */
     return note_write(d->cfg.fs, PATH(d->cfg.data_dir, ASIDE), name,
                       d->cfg.now_us(d->cfg.ctx) | 1, em);
 }
 
-/* Return whether `name` in aside/ is the note of an earlier member, and is less
- * than a day away. It may be in the future, if the clock was set back. */
+/* Return whether the file `name` in aside/ records that an earlier member was
+ * damaged within 24 hours of `now`. The time may be in the future if the clock
+ * was set back. */
 static bool is_recent_damage(const struct seat_dir *d, const char *name,
                              uint64_t now)
 {
@@ -185,15 +190,16 @@ size_t seat_dir_count_damages(const struct seat_dir *d)
 
 /* --- moving the files of a member --- */
 
-/* Where the files go. */
+/* The folders that we move a member's old files into. */
 struct destination {
-    struct path logs;  /* the folder on the volume of the log */
-    struct path snaps; /* the folder in the data directory */
-    /* The log is there already, so a crash has interrupted an earlier move. */
+    struct path logs;  /* on the same volume as the log */
+    struct path snaps; /* in the data directory */
+    /* The log is already there, which means that a crash interrupted an earlier
+     * move. */
     bool is_resumed;
 };
 
-/* Fill *to with the folders called `folder`, and create them. */
+/* Create a folder called `folder` on each of our volumes, and fill in *to. */
 static int open_destination(struct seat_dir *d, const char *folder,
                             struct destination *to, struct errmsg *em)
 {
@@ -231,7 +237,7 @@ static int move_member(struct seat_dir *d, const struct destination *to,
     if (rc < 0) {
         return rc;
     }
-    /* A log may be left from the time before --wal-dir was set. */
+    /* The data directory may still have a log from before --wal-dir was set. */
     rc = seat_dir_move(fs, PATH(d->cfg.data_dir, log_name),
                        PATH(to->snaps.text, log_name), em);
     if (rc < 0) {
@@ -241,7 +247,8 @@ static int move_member(struct seat_dir *d, const struct destination *to,
                          PATH(to->snaps.text, last_name_of(d->snap_dir)), em);
 }
 
-/* aside/ holds only one member, so we delete the previous one. */
+/* We keep the files of only one old member in aside/, so delete the previous
+ * ones first. If the current files are damaged, record that too. */
 static int prepare_aside(struct seat_dir *d, struct errmsg *em)
 {
     int rc = clear_aside(d, d->cfg.wal_dir, em);
@@ -260,7 +267,8 @@ static int move_to_aside(struct seat_dir *d, struct errmsg *em)
     struct destination to;
     int rc = open_destination(d, ASIDE, &to, em);
 
-    /* After a crash, the files in aside/ are the first half of our own. */
+    /* If we are resuming after a crash, aside/ already has half of our files,
+     * so we must not clear it. */
     if (rc == 0 && !to.is_resumed) {
         rc = prepare_aside(d, em);
     }
@@ -274,9 +282,10 @@ static int move_to_aside(struct seat_dir *d, struct errmsg *em)
     return rc;
 }
 
-/* Members of different clusters can have the same id, so `folder` may already
- * have a directory with the name of `own`. We then move that one further, into
- * the first folder earlier-N that has no such name. */
+/* Make room in `folder` for the directory `own`. A directory with that name may
+ * be there already, because members of different clusters can have the same id.
+ * We move it into a subfolder earlier-N, using the first N where the name is
+ * free. */
 static int move_namesake(struct vfs *fs, const char *folder, const char *own,
                          struct errmsg *em)
 {

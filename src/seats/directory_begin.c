@@ -1,9 +1,11 @@
-/* Creates the directories of a new member: a founder, a node that has got a
- * seat, or one that restores its archive.
+/* Creates the log and snapshot directories of a new member. We need that when a
+ * node creates a cluster, gets a member id from a leader, or restores an
+ * archive.
  *
- * A crash must not leave half a member. So we complete both directories under
- * temporary names, and then rename the log. From that moment on the member
- * exists. seat_dir_inspect renames the snapshots, also after a crash. */
+ * A crash must not leave half a member. So we build both directories under
+ * temporary names, and then rename the log directory. From that moment the
+ * member exists. seat_dir_inspect renames the snapshot directory afterwards,
+ * even if we crash in between. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -20,7 +22,7 @@
 struct newcomer {
     uint64_t id;
     struct seat_note seat;
-    const struct new_cluster *state; /* NULL if it begins without data */
+    const struct new_cluster *state; /* initial data, or NULL for none */
 };
 
 int seat_dir_write_cluster(struct seat_dir *d, struct new_cluster c,
@@ -47,7 +49,8 @@ int seat_dir_write_cluster(struct seat_dir *d, struct new_cluster c,
 
 /* --- the steps --- */
 
-/* Delete what an interrupted attempt has left, and move the old member away. */
+/* Delete any leftovers from an interrupted attempt, and move the old member's
+ * files away. */
 static int clear_the_way(struct seat_dir *d,
                          const struct cluster_identity *cluster,
                          struct errmsg *em)
@@ -60,7 +63,7 @@ static int clear_the_way(struct seat_dir *d,
     if (rc == 0 && d->id != 0) {
         rc = seat_dir_set_aside(d, cluster, em);
     }
-    /* Any damage that we know of was in the old files. */
+    /* Forget any read error, because it was about the old files. */
     d->unreadable.text[0] = '\0';
     d->unreadable_rc = 0;
     if (rc < 0) {
@@ -124,8 +127,8 @@ static int create(struct seat_dir *d, const struct newcomer *m,
     if (rc < 0) {
         return rc;
     }
-    /* Files may have appeared since the node has decided to found a cluster,
-     * for example because its volume was mounted late. */
+    /* Data may have appeared since we decided to create a cluster, for example
+     * because a volume was mounted late. */
     if (is_founder && d->state != SEAT_DIR_EMPTY) {
         return errmsg_text(em, -EEXIST, "%s is not empty any more",
                            d->cfg.data_dir);
@@ -170,7 +173,7 @@ int seat_dir_begin(struct seat_dir *d, uint64_t id,
     return create(d, &m, em);
 }
 
-/* --- a member with the state of an archive --- */
+/* --- a member restored from an archive --- */
 
 static void warn_of_losses(const struct seat_dir *d,
                            const struct archive_state *s)

@@ -1,10 +1,10 @@
-/* What the files behind directory.h share:
+/* Internal declarations for the files that implement directory.h:
  *
  *   directory.c          opens the directory, and finds out what it holds
  *   directory_notes.c    reads and writes the small files beside the snapshots
  *   directory_aside.c    moves old files out of the way, and deletes them
  *   directory_begin.c    creates the directories of a new member
- *   directory_recover.c  makes the present files a new cluster */
+ *   directory_recover.c  turns the existing data into a new cluster */
 
 #ifndef SRC_SEATS_DIRECTORY_INTERNAL_H
 #define SRC_SEATS_DIRECTORY_INTERNAL_H
@@ -13,20 +13,22 @@
 
 struct new_cluster;
 
-/* We prepare the log and the snapshots of a new member under these names. */
+/* Temporary names for a new member's log and snapshot directories, until both
+ * are complete. */
 #define NEW_LOG  "raftexample-new"
 #define NEW_SNAP "raftexample-new-snap"
 
-/* The folders for old files. We may delete those in ASIDE, but never those in
- * BEFORE_RECOVER. */
+/* We move old files into these folders. Files in ASIDE may be deleted later,
+ * but files in BEFORE_RECOVER never are. */
 #define ASIDE          "aside"
 #define BEFORE_RECOVER "before-recover"
 
-/* The note that seat_dir_mark_set_back writes. */
+/* Name of the file that seat_dir_mark_set_back writes. */
 #define NOTE_UNUSABLE "unusable"
 
-/* A path that is passed by value, so that nobody has to free it. If it had to
- * be cut off, it is still too long for the file system, which refuses it. */
+/* A path that we pass by value, so that nobody has to free it. The buffer is
+ * larger than PATH_MAX, so a truncated path makes the system call fail instead
+ * of naming the wrong file. */
 struct path {
     char text[4100];
 };
@@ -40,10 +42,11 @@ static inline struct path path_of(const char *dir, const char *name)
     return p;
 }
 
-/* The text is valid until the end of the statement. */
+/* Join two parts of a path. The result is valid until the end of the
+ * statement. */
 #define PATH(dir, name) path_of(dir, name).text
 
-/* Return what follows the last slash of d->log_dir or d->snap_dir. */
+/* Return the last component of `path`, which must contain a slash. */
 static inline const char *last_name_of(const char *path)
 {
     const char *slash = strrchr(path, '/');
@@ -54,7 +57,7 @@ static inline const char *last_name_of(const char *path)
 
 /* --- functions in directory_notes.c --- */
 
-/* The content of the note `seat`. */
+/* The content of the file `seat`, which records how a member was created. */
 struct seat_note {
     const char *url;
     const struct cluster_identity *cluster;
@@ -65,26 +68,27 @@ struct seat_note {
 MUST_CHECK int seat_note_write(struct vfs *fs, const char *snap_dir,
                                struct seat_note note, struct errmsg *em);
 
-/* Set d->url, d->cluster and d->members from the note `seat`. They stay empty
- * if the note is missing, or has a wrong checksum. */
+/* Read the file `seat` into d->url, d->cluster and d->members. We leave them
+ * empty if the file is missing or has a wrong checksum. */
 MUST_CHECK int seat_note_read(struct seat_dir *d, struct errmsg *em);
 
-/* Read the notes `seat` and `recovering`. A bad sector is no error here: we
- * record it in d->unreadable, and the files then count as damaged. */
+/* Read the files `seat` and `recovering`. If we hit a bad sector, we do not
+ * fail. We record it in d->unreadable instead, so that the data counts as
+ * damaged. */
 MUST_CHECK int seat_dir_read_notes(struct seat_dir *d, bool *is_recovering,
                                    struct errmsg *em);
 
 /* --- functions in directory_aside.c --- */
 
-/* Rename a directory, or delete it with its files, and sync the change. Both do
- * nothing if the directory does not exist. */
+/* Rename a directory, or delete it with its files, and sync the change to disk.
+ * Both functions do nothing if the directory does not exist. */
 MUST_CHECK int seat_dir_move(struct vfs *fs, const char *from, const char *to,
                              struct errmsg *em);
 MUST_CHECK int seat_dir_remove(struct vfs *fs, const char *dir,
                                struct errmsg *em);
 
-/* Move the directories of d->id away, so that the node can become a member of
- * `cluster`. */
+/* Move the current member's directories out of the way, so that the node can
+ * join `cluster` as a new member. */
 MUST_CHECK int seat_dir_set_aside(struct seat_dir *d,
                                   const struct cluster_identity *cluster,
                                   struct errmsg *em);
@@ -92,14 +96,13 @@ MUST_CHECK int seat_dir_set_aside(struct seat_dir *d,
 /* Delete the old files in aside/ if their volume is short of space. */
 MUST_CHECK int seat_dir_make_room(struct seat_dir *d, struct errmsg *em);
 
-/* Return how many earlier members we have set aside as damaged in the last 24
- * hours. */
+/* Return how many times we have set damaged data aside in the last 24 hours. */
 size_t seat_dir_count_damages(const struct seat_dir *d);
 
 /* --- functions in directory_begin.c --- */
 
-/* Write the state in `c` to the two directories, as a cluster whose only member
- * is `self`. */
+/* Write the state in `c` to `log_dir` and `snap_dir`, as a new cluster whose
+ * only member is `self`. */
 MUST_CHECK int seat_dir_write_cluster(struct seat_dir *d, struct new_cluster c,
                                       struct raftnode_peer self, char *log_dir,
                                       char *snap_dir, struct errmsg *em);

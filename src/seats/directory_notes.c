@@ -1,9 +1,10 @@
-/* Reads and writes the notes: small files beside the snapshots, which say what
- * the log cannot. docs/formats.md has their content.
+/* Reads and writes our "notes". These are small files in the snapshot
+ * directory, for facts that the log cannot hold. docs/formats.md describes
+ * their format.
  *
- *   seat       our URL, and the cluster and members that we have begun with
- *   unusable   why we must not run with these files again
- *   histories  the reports of other nodes that we have to remember (guard.c) */
+ *   seat       our URL, and the cluster and members that we started with
+ *   unusable   why we must not run with this data again
+ *   histories  reports from other nodes that we have to remember (guard.c) */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -29,7 +30,7 @@ static int write_note(struct vfs *fs, const char *dir, const char *name,
     return vfs_sync_names(fs, dir, em);
 }
 
-/* --- the note `seat` --- */
+/* --- the file `seat` --- */
 
 int seat_note_write(struct vfs *fs, const char *snap_dir, struct seat_note note,
                     struct errmsg *em)
@@ -50,8 +51,8 @@ int seat_note_write(struct vfs *fs, const char *snap_dir, struct seat_note note,
     return rc;
 }
 
-/* The note has one line of content, and then the checksum of that line. Return
- * the content, or no bytes if the checksum is wrong. */
+/* The file has one line of content, followed by a line with its checksum.
+ * Return the content, or an empty slice if the checksum is wrong. */
 static struct bytes checked_line(struct bytes note)
 {
     struct bytes line = text_cut(&note, '\n');
@@ -78,7 +79,8 @@ static void take_cluster_id(struct seat_dir *d, struct bytes *line)
 
 static void take_members(struct seat_dir *d, struct bytes *line)
 {
-    /* All members but the last take at least two bytes: a digit and "=". */
+    /* This is an upper bound, because every member but the last takes at least
+     * two bytes: a digit and "=". */
     size_t n_most = line->len / 2 + 1;
     uint64_t id;
 
@@ -190,7 +192,7 @@ int seat_dir_set_unreadable(struct seat_dir *d, int rc, const char *why,
     return seat_dir_inspect(d, em);
 }
 
-/* --- the note `unusable` --- */
+/* --- the file `unusable` --- */
 
 int seat_dir_mark_set_back(struct seat_dir *d, const char *why,
                            struct errmsg *em)
@@ -204,7 +206,7 @@ int seat_dir_mark_set_back(struct seat_dir *d, const char *why,
     return seat_dir_inspect(d, em);
 }
 
-/* --- the note `histories` --- */
+/* --- the file `histories` --- */
 
 static int fill_file(struct vfs_file *file, struct bytes content)
 {
@@ -241,7 +243,8 @@ int seat_dir_write_histories(struct seat_dir *d, struct bytes content,
     return vfs_sync_names(fs, d->snap_dir, em);
 }
 
-/* The node can start without this note, so an error only gets a warning. */
+/* The node can start without this file, so we only log a warning if we cannot
+ * read it. */
 void seat_dir_read_histories(const struct seat_dir *d, struct buf *out)
 {
     uint8_t *data = NULL;

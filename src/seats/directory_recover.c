@@ -1,9 +1,9 @@
-/* The part of `raftexample recover --in-place` that touches files: it takes the
- * request of the command, and makes our data a new cluster of one member.
- * in_place.c decides whether we may.
+/* Does the file work for `raftexample recover --in-place`. We read the
+ * command's request, and turn our data into a new cluster with one member.
+ * in_place.c decides whether that is allowed.
  *
- * We rewrite the directories where they are. The note `recovering` exists
- * meanwhile. If a start finds that note, it repeats the recovery. */
+ * We rewrite the directories in place, and keep a file `recovering` while we
+ * do. If we find that file at startup, we repeat the recovery. */
 
 #include "proto/attributes.h"
 #include "src/backup/new_cluster.h"
@@ -32,7 +32,8 @@ enum seat_recover seat_dir_request(struct seat_dir *d)
     if (vfs_pread(d->files[SEAT_REQUEST], &c, 1, 0) != 1 || !is_request(c)) {
         return SEAT_RECOVER_NONE;
     }
-    /* A command that was interrupted has left its request, but not its lock. */
+    /* If the command was interrupted, its request is still in the file, but its
+     * lock is gone. We ignore such a request. */
     if (!vfs_is_locked(d->files[SEAT_COMMAND])) {
         return SEAT_RECOVER_NONE;
     }
@@ -53,8 +54,8 @@ void seat_dir_answer(struct seat_dir *d, bool is_done, const char *text)
 
 /* --- the new cluster --- */
 
-/* List all present and former members as removed, so that the new cluster gives
- * none of their ids to another node. */
+/* List all current and former members as removed, so that the new cluster never
+ * reuses their ids. */
 static void put_old_members(const struct roster *roster, struct buf *out)
 {
     for (size_t i = 0; i < roster->n; i++) {
@@ -67,8 +68,9 @@ static void put_old_members(const struct roster *roster, struct buf *out)
     }
 }
 
-/* Return the mark of our own state. It also covers the nodes that have the same
- * writes or fewer, but did not answer. */
+/* Return a mark that says how far our own data has come. It lets nodes that did
+ * not answer join the new cluster later, provided that they have no writes that
+ * we lack. */
 static struct mark own_mark(const struct offline_state *s)
 {
     struct seat_report own = {.cluster = s->identity,
@@ -78,7 +80,8 @@ static struct mark own_mark(const struct offline_state *s)
     return report_mark(&own);
 }
 
-/* Write `s` as a child of d->cluster, with the one member at `url`. */
+/* Write the state `s` as a new cluster, with one member at `url`. We record
+ * d->cluster as the cluster that it was recovered from. */
 static int write_recovered(struct seat_dir *d, const char *url,
                            const struct offline_state *s,
                            const struct mark *seen, size_t n_seen,
@@ -118,8 +121,9 @@ static int write_recovered(struct seat_dir *d, const char *url,
 
 /* --- the steps --- */
 
-/* We also apply the entries that are not known to be committed, because a
- * leader may have confirmed them to its clients. */
+/* Load the data, and apply the whole log. We include entries that we do not
+ * know to be committed, because a leader may already have confirmed them to
+ * clients. */
 static int read_whole_log(const struct seat_dir *d, struct offline_state *out,
                           struct errmsg *em)
 {
@@ -135,8 +139,8 @@ static int read_whole_log(const struct seat_dir *d, struct offline_state *out,
     return rc;
 }
 
-/* Record that a recovery begins. We also put the id of the old cluster into the
- * note `seat`, because after a crash the data may be that of the new one. */
+/* Record that a recovery has begun. We first save the old cluster's id in the
+ * file `seat`, because after a crash the data may already have the new id. */
 static int begin_recovery(struct seat_dir *d, const char *url,
                           const struct offline_state *s, struct errmsg *em)
 {
@@ -153,7 +157,8 @@ static int begin_recovery(struct seat_dir *d, const char *url,
     return note_write(d->cfg.fs, d->snap_dir, NOTE_RECOVERING, 1, em);
 }
 
-/* Files that were set back are as good as any for a cluster of their own. */
+/* Data that has lost entries must not rejoin its old cluster, but it is fine
+ * for a new one. So remove the file that marks it as unusable. */
 static int unmark_set_back(const struct seat_dir *d, struct errmsg *em)
 {
     if (!d->is_set_back) {
@@ -185,8 +190,9 @@ int seat_dir_recover(struct seat_dir *d, const char *url,
     return seat_dir_inspect(d, em);
 }
 
-/* The crash has lost the marks of the other nodes. So a node that has other
- * writes waits until a person chooses again. */
+/* We no longer know which other nodes the interrupted recovery had seen. So if
+ * one of them has writes that we lack, it will wait until the operator chooses
+ * again. */
 int seat_dir_repeat_recovery(struct seat_dir *d, struct errmsg *em)
 {
     struct offline_state s;

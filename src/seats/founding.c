@@ -1,13 +1,14 @@
-/* Begins a cluster if all nodes are empty.
+/* Creates ("founds") a cluster when all nodes are empty.
  *
- * Each node first looks into its archive, which may have the data of these
- * members. If it does, or if the node has --if-empty wait, the node *objects*
- * in its report. If nobody objects, the first seat founds an empty cluster.
- * With --if-empty restore, the node with the newest archive restores it instead
- * (restorer.h).
+ * Each node first checks whether its archive has data from an earlier cluster
+ * of these members. If so, or if the node has --if-empty wait, it objects to a
+ * new cluster in its report. If nobody objects, the first node in --members
+ * creates an empty cluster. With --if-empty restore, the node with the newest
+ * archive restores it instead (restorer.h).
  *
- * The answers of the others arrive at different times. So the founder waits for
- * two rounds of them, which shows that all nodes were empty at once. */
+ * Reports arrive at different times, so one round of them does not prove that
+ * all nodes were empty at the same moment. The founder therefore waits for a
+ * second round. */
 
 #include "src/base/alloc.h"
 #include "src/base/log.h"
@@ -15,16 +16,18 @@
 #include "src/seats/restorer.h"
 #include "src/seats/waiting_internal.h"
 
-/* Both are in election timeouts. FOUND_TIMEOUTS is the time between the two
- * rounds, and between two looks at the archive. If a look had to replay the
- * archive, we wait for RESTORE_TIMEOUTS instead. */
+/* Both are in election timeouts. We wait FOUND_TIMEOUTS before we ask the other
+ * nodes to confirm that they are empty, and also between two searches of the
+ * archive. After a search that had to replay the archive, we wait
+ * RESTORE_TIMEOUTS instead. */
 #define FOUND_TIMEOUTS   3
 #define RESTORE_TIMEOUTS 60
 
 /* --- our own archive --- */
 
-/* Put into our report why no empty cluster may be founded, and whether we would
- * restore one instead. A `why` of NULL withdraws the objection. */
+/* Tell the other nodes, through our report, that they must not create an empty
+ * cluster. `why` is the reason, or NULL to withdraw the objection. `restores`
+ * says whether we are willing to restore our archive instead. */
 static void object(struct waiting *w, const char *why, bool restores)
 {
     xfree(w->self->refusal);
@@ -32,7 +35,7 @@ static void object(struct waiting *w, const char *why, bool restores)
     w->self->restores = restores;
 }
 
-/* Put the result of our last look at the archive into our report. */
+/* Copy the result of our latest search of the archive into our report. */
 static void report_look(struct waiting *w)
 {
     const struct old_cluster *o = &w->founding.old;
@@ -49,8 +52,8 @@ static void report_look(struct waiting *w)
         return;
     case OLD_CLUSTER_FOUND:
         object(w, o->why, o->may_restore);
-        /* A look that reads the state makes no plan, so we keep the last one.
-         */
+        /* A search that loads the data does not fill in o->plan, so we keep
+         * reporting the previous values. */
         if (!o->needs_state) {
             w->self->archived = (struct archived_state){.point = o->plan.last,
                                                         .until = o->plan.until};
@@ -80,7 +83,8 @@ void founding_poll_archive(struct waiting *w)
     if (f->is_looking && __atomic_load_n(&f->old.is_done, __ATOMIC_ACQUIRE)) {
         end_look(w);
     }
-    /* A node with data no longer needs the state, which may be large. */
+    /* Once the node has data, free the state that we loaded from the archive,
+     * because it may be large. */
     if (!f->is_looking && w->phase != PHASE_EMPTY) {
         archive_state_release(&f->old.state);
     }
@@ -125,9 +129,10 @@ void founding_begin(struct waiting *w)
     }
 }
 
-/* --- beginning the cluster --- */
+/* --- creating the cluster --- */
 
-/* Log the reader's warnings, such as that files are not encrypted. */
+/* Log any warnings from reading the archive, for example about files that are
+ * not encrypted. */
 static void log_archive_notes(const struct waiting *w)
 {
     for (struct bytes rest = buf_bytes(&w->founding.old.state.notes);
@@ -139,14 +144,16 @@ static void log_archive_notes(const struct waiting *w)
     }
 }
 
-/* Run with the directory that we have just written, unless that has failed. */
+/* Start the node on the directory that we have just written. If writing failed
+ * with `rc`, end the process instead. */
 static void start_member(struct waiting *w, int rc, const struct errmsg *em)
 {
     if (waiting_check(w, rc, em)) {
         log_archive_notes(w);
         waiting_use_directory(w);
     }
-    /* This frees the state of the archive before the node loads it again. */
+    /* Free the state from the archive now, before the node loads a second copy
+     * from disk. */
     founding_poll_archive(w);
 }
 
@@ -165,8 +172,9 @@ static bool has_read_state(const struct founding *f)
     return !f->is_looking && f->old.state.store != NULL;
 }
 
-/* Reading the archive can take minutes, so the first call only begins it. We
- * are called again at each tick, but only as long as all nodes stay empty. */
+/* Restore our archive. Reading it can take minutes, so the first call only
+ * starts that. We are called again on every tick for as long as all nodes stay
+ * empty, and we write the data once it has been read. */
 static void restore_archive(struct waiting *w)
 {
     const struct founding *f = &w->founding;
@@ -203,7 +211,8 @@ static void explain_founder(struct waiting *w, const struct contact *founder)
     }
 }
 
-/* Wait for `founder`. If that is this node, begin after the second round. */
+/* Wait for `founder` to create the cluster. If we are the founder, we go ahead
+ * once all nodes have confirmed for a second time that they are empty. */
 static void await_founder(struct waiting *w, const struct census *s,
                           const struct contact *founder)
 {
@@ -285,8 +294,9 @@ static void decide_restore(struct waiting *w, const struct census *s,
         explain_unable(w, r->newest, s->founder);
         return;
     }
-    /* If the choice has changed, the previous node may have begun meanwhile. So
-     * we wait for two new rounds. */
+    /* If we chose a different node before, that node may have started to
+     * restore in the meantime. So all nodes have to confirm again that they are
+     * empty. */
     if (w->founding.restorer != r->chosen->seat) {
         w->founding.restorer = r->chosen->seat;
         w->doubted_at = w->all.now;
@@ -294,9 +304,11 @@ static void decide_restore(struct waiting *w, const struct census *s,
     await_founder(w, s, r->chosen);
 }
 
-/* Return whether the archives decide which node begins. They do not if there is
- * nothing to restore, or if the first seat forbids it. Nor do they if the first
- * seat runs release 0.6, which restores its own archive without comparing. */
+/* Return whether we should compare the archives to choose the node that creates
+ * the cluster. `first` is the node that would create it by default. We do not
+ * compare if there is nothing to restore, or if `first` forbids a restore. Nor
+ * do we if `first` runs release 0.6, because it will restore its own archive
+ * regardless. */
 static bool goes_by_archives(const struct seat_report *first,
                              const struct restorer *r)
 {

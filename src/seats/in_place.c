@@ -1,11 +1,14 @@
-/* Answers `raftexample recover --in-place`, which makes the files of this node
- * a new cluster.
+/* Handles `raftexample recover --in-place`, which turns this node's data into a
+ * new cluster. We decide here whether to accept the request.
  *
- * The recovery marks each node that it can see, so that those nodes join the
- * new cluster (proto/lineage.h). If one of them has writes that we lack, the
- * command needs --choose, and says what it gives up. If they serve clients, it
- * also needs --force.
- * Writes that it has not seen are never given up: their node waits. */
+ * The recovery records how far each reachable node has come, in a "mark"
+ * (proto/lineage.h). Those nodes then give up their data and join the new
+ * cluster. If one of them has writes that we lack, the operator must pass
+ * --choose, and we report what is lost. If one of them is serving clients,
+ * --force is needed too.
+ *
+ * We never give up writes that the recovery has not seen. A node that returns
+ * with such writes waits for the operator. */
 
 #include "src/archive/survivor.h"
 #include "src/base/alloc.h"
@@ -13,7 +16,7 @@
 #include "src/node/services.h"
 #include "src/seats/waiting_internal.h"
 
-#define ARCHIVE_MS 10000 /* longest wait for the archive */
+#define ARCHIVE_MS 10000 /* how long we wait for the archive */
 
 static bool chooses(enum seat_recover request)
 {
@@ -34,7 +37,7 @@ void in_place_put_command(const struct seat_report *r, struct buf *out)
     (void)buf_append_str(out, " --in-place");
 }
 
-/* --- the look at the archive --- */
+/* --- checking how far the archive goes --- */
 
 static bool is_looking(const struct waiting *w)
 {
@@ -68,7 +71,8 @@ static void begin_look(struct waiting *w)
 
 /* --- the decision --- */
 
-/* Return why the request is refused whatever the others report, or NULL. */
+/* Return the reason if we can refuse a recovery without asking the other nodes.
+ * Otherwise return NULL. */
 static const char *own_refusal(const struct waiting *w)
 {
     if (w->rn != NULL && raftnode_leader(w->rn) != RAFT_NONE) {
@@ -113,10 +117,11 @@ static bool has_rival(const struct waiting *w)
     return false;
 }
 
-/* Each of the next functions checks one thing. It returns false, and appends
- * the reason to `why`, if the request must be refused. */
+/* Each of the check_* functions below tests one condition for a recovery. If we
+ * must refuse, it appends the reason to `why` and returns false. */
 
-/* Return whether we will join the history of the rival `c` anyway. */
+/* Return whether we are about to join the cluster of `c` anyway, because it is
+ * working, its history wins, and we may give up ours. */
 static bool would_join(const struct waiting *w, const struct contact *c)
 {
     const struct seat_report *r = contact_shown(c);
@@ -126,7 +131,8 @@ static bool would_join(const struct waiting *w, const struct contact *c)
            report_may_yield(w->self, r);
 }
 
-/* Only --choose may replace a history that wins, or has writes of its own. */
+/* Without --choose, we refuse if we are about to join another cluster, or if
+ * another history has writes that would be lost. */
 static bool check_choice(const struct waiting *w, struct buf *why)
 {
     for_each_contact (c, &w->all) {
@@ -146,7 +152,8 @@ static bool check_choice(const struct waiting *w, struct buf *why)
     return true;
 }
 
-/* Only --force may stop a history that serves clients. */
+/* Without --force, we refuse if the recovery would stop a node that is serving
+ * clients. */
 static bool check_force(const struct waiting *w, struct buf *why)
 {
     const struct contact *c = sides_find_serving_rival(&w->all, w->self);
@@ -169,8 +176,10 @@ static bool check_rivals(const struct waiting *w, enum seat_recover request,
     return forces(request) || check_force(w, why);
 }
 
-/* A cluster that can elect a leader needs no recovery. Files that cannot run
- * here are usually just on the wrong machine. */
+/* Refuse if the cluster can elect a leader, because it then needs no recovery.
+ * Also refuse if our data cannot be used here, because it is usually just on
+ * the wrong machine. Unless a leader exists, --choose can override both
+ * refusals (`overrules`). */
 static bool check_need(const struct waiting *w, const struct census *s,
                        bool overrules, struct buf *why)
 {
@@ -192,8 +201,9 @@ static bool is_ahead(const struct waiting *w, const struct contact *c)
     return c != NULL && reports_order_logs(&c->r, w->self) > 0;
 }
 
-/* Only the newest log of our history may be recovered. Among equal logs, all
- * nodes pick the same one, so that two operators cannot create two clusters. */
+/* Refuse unless we have the newest log in our history. If several logs are
+ * equal, all nodes agree on one of them, so that two operators cannot create
+ * two clusters. */
 static bool check_log(const struct waiting *w, const struct census *s,
                       bool overrules, struct buf *why)
 {
@@ -267,7 +277,8 @@ static void mark_others(struct waiting *w)
     }
 }
 
-/* Describe and log what the recovery gives up, before it changes anything. */
+/* Work out which writes the recovery will lose, and log that before we change
+ * anything. We also keep the text for our answer to the command. */
 static void announce_losses(struct waiting *w, const struct census *s)
 {
     struct buf *out = &w->recovery.losses;
@@ -358,7 +369,7 @@ int in_place_run(struct waiting *w, struct errmsg *em)
         answer_done(w);
     }
     if (rc == ERR_INVALID || rc == ERR_DAMAGED) {
-        return 0; /* nothing has changed */
+        return 0; /* the files are unchanged, so we can carry on */
     }
     return rc;
 }

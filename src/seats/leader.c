@@ -1,15 +1,15 @@
-/* Grants seats, and makes the members follow the lists. leader.h has the
- * contract.
+/* Gives member ids to nodes that ask for one, and keeps the cluster's members
+ * in line with --members (see leader.h).
  *
- * The *asker* is a node that wants a seat, and the *holder* is the member that
- * has it now. The asker repeats its request until it gets an id. Each time, we
- * take the next step that is possible:
+ * We call the node that wants an id the "asker", and the member that currently
+ * has its URL the "holder". The asker repeats its request until it gets an id.
+ * Each time, we take the next step that is possible:
  *
- *   1. refusal_of    we check that the asker may have the seat
- *   2. claim.seen    we call the URL of the seat, and the asker itself answers
- *   3. free_seat     we remove the holder, also if it had another URL
+ *   1. refusal_of    we check that the asker may join
+ *   2. claim.seen    we poll its URL, and check that the asker itself answers
+ *   3. free_seat     we remove the holder, even if it had another URL before
  *   4. add_holder    we add a learner with a new id
- *   5. answer_claim  that entry is applied, and we tell the asker its id */
+ *   5. answer_claim  once that entry is applied, we tell the asker its id */
 
 #include "src/seats/leader.h"
 
@@ -21,41 +21,49 @@
 #include "src/node/propose.h"
 #include "src/node/services.h"
 
-/* Both are in election timeouts without a response. After the first, we give a
- * member's seat to an asker. After the second, we may remove an unlisted member
- * although we do not know its own list. */
+/* Both count election timeouts in which a member has not responded. After
+ * SILENCE_TO_REPLACE, another node may take its place. After SILENCE_TO_REMOVE,
+ * we may remove it if it is not in our --members, even though we cannot check
+ * that it has the same list. */
 #define SILENCE_TO_REPLACE 2
 #define SILENCE_TO_REMOVE  60
 
-/* The longest pause before we replace a holder that has never caught up. */
+/* Upper limit for the pause before we replace a member that never caught up
+ * (see is_pausing). */
 #define PAUSE_MS_MAX 600000
 
 #define NOT_REACHED "the leader has not reached this node's URL"
 
-/* What we know about the requests for one seat. Times are ticks. */
+/* Tracks the requests for a member id that come from one URL. All times are in
+ * ticks. */
 struct claim {
     char *url;
 
-    /* The process that has last answered our call to `url`, or 0. */
+    /* The process that answered when we last polled `url`, or 0. */
     uint64_t seen;
-    uint64_t seen_at;     /* its first answer */
-    uint64_t answered_at; /* its last answer */
-    uint64_t idle_at;     /* its last answer without a running node */
+    uint64_t seen_at;     /* when it first answered */
+    uint64_t answered_at; /* when it last answered */
+    uint64_t idle_at;     /* when it last said that its node was not running */
 
-    /* The id that we have proposed for that process, or 0, and when. */
+    /* The member id that we have proposed for that process, or 0. We also note
+     * the term and the time of the proposal. */
     uint64_t id;
     uint64_t term;
     uint64_t added_at;
 
-    /* The last asker that was not that process, and its first request. */
+    /* The last process that asked for an id but did not answer at `url`, and
+     * the time of its first request. */
     uint64_t unseen;
     uint64_t unseen_at;
 
-    /* The holders that we have removed. */
+    /* These fields describe the members that we have removed from this URL. */
     uint64_t n_replaced;
-    uint64_t n_unproven; /* how many in a row have not caught up */
-    bool was_copy;       /* the last one was a copy, so the next one is, too */
-    /* The last one had a vote. The next one gets it if it comes by then. */
+    uint64_t n_unproven; /* new members in a row that never caught up */
+    /* We last removed a permanent learner, so its replacement will be one
+     * too. */
+    bool was_copy;
+    /* If we removed a voter, we reserve its vote for the replacement until this
+     * tick. */
     uint64_t keeps_vote_until;
 };
 
@@ -65,7 +73,7 @@ struct seat_leader {
     uint64_t cluster_name;
     struct claim claims[MEMBERS_MAX];
     size_t n_claims, n_evicted;
-    uint64_t lists_at; /* tick of the next comparison with the list */
+    uint64_t lists_at; /* tick at which to check --members again */
 };
 
 struct seat_leader *seat_leader_new(struct raftnode *rn,
@@ -92,7 +100,7 @@ void seat_leader_free(struct seat_leader *l)
     xfree(l);
 }
 
-/* --- members and their seats --- */
+/* --- facts about the members --- */
 
 /* Return the id of the member at `url`, or RAFT_NONE. */
 static uint64_t holder_of(const struct raftnode *rn, const char *url)
@@ -105,7 +113,8 @@ static bool is_ready(const struct raftnode *rn, uint64_t id)
     return readiness_of(rn, id).lacks == MEMBER_LACKS_NOTHING;
 }
 
-/* Return whether the member is a copy, but no guest. */
+/* Return whether the member is meant to stay a learner, unlike a guest, which
+ * may get a vote later. */
 static bool is_plain_copy(const struct raftnode *rn, uint64_t id)
 {
     return raftnode_is_copy(rn, id) && !raftnode_is_guest(rn, id);
@@ -123,7 +132,8 @@ static bool is_silent(const struct raftnode *rn, const struct roster_member *m,
            follower_silence(rn, m->id) >= ticks_of(rn, timeouts);
 }
 
-/* Return whether the member is connected, and has the list of this node. */
+/* Return whether the member is connected, and has the same --members as we
+ * do. */
 static bool has_same_list(const struct raftnode *rn, uint64_t id)
 {
     struct hello h;
@@ -134,16 +144,17 @@ static bool has_same_list(const struct raftnode *rn, uint64_t id)
 
 /* --- who gets a vote --- */
 
-/* Return whether the seat is between two holders, and keeps its vote. */
+/* Return whether we have removed a voter from this URL, and are still reserving
+ * its vote for the replacement. */
 static bool keeps_vote(const struct raftnode *rn, const struct claim *c)
 {
     return raftnode_now(rn) < c->keeps_vote_until &&
            holder_of(rn, c->url) == RAFT_NONE;
 }
 
-/* Return whether `m` votes in place of a listed seat. That happens after
- * `member replace`: we do not list the new member, but it runs with another
- * list, so we may not remove it either. */
+/* Return whether `m` is voting in place of a node in our --members. That
+ * happens after `member replace`. The new member is not in our list, but it
+ * runs with a different list, so we must not remove it either. */
 static bool is_substitute(const struct seat_leader *l,
                           const struct roster_member *m)
 {
@@ -154,9 +165,10 @@ static bool is_substitute(const struct seat_leader *l,
            !is_silent(l->rn, m, SILENCE_TO_REMOVE);
 }
 
-/* There should be no more voters than we list. Return whether a vote is left
- * for a vacant seat or a guest. Substitutes that are not connected take a vote
- * only with `counts_absent`. */
+/* Return whether we can give one more node a vote. The cluster should not have
+ * more voters than --members has entries. Unlisted voters (see is_substitute)
+ * count while they are connected. With `counts_absent`, they count even if they
+ * are not. */
 static bool has_free_vote(const struct seat_leader *l, bool counts_absent)
 {
     const struct raftnode *rn = l->rn;
@@ -179,11 +191,12 @@ static bool has_free_vote(const struct seat_leader *l, bool counts_absent)
     return n_taken < l->list->n;
 }
 
-/* Return whether the asker will vote.
+/* Decide whether the asker will become a voter.
  *
- * An unlisted voter may be absent. If the asker was removed, that voter may be
- * its successor, so we leave the vote to it. For any other asker, it is more
- * likely a lost predecessor, and we do not wait for it. */
+ * The hard case is a disconnected voter that is not in our --members. If the
+ * asker was removed earlier, that voter may have replaced it, so we let the
+ * voter keep the vote. Otherwise the asker is more likely replacing that voter,
+ * so we do not wait for it to return. */
 static bool gets_vote(const struct seat_leader *l, const struct claim *c,
                       const struct seat_report *asker)
 {
@@ -198,11 +211,10 @@ static bool gets_vote(const struct seat_leader *l, const struct claim *c,
     return has_free_vote(l, was_removed);
 }
 
-/* --- granting a seat --- */
+/* --- giving out a member id --- */
 
-/* Return `id`, or the id after `used` if that is higher. The ids of etcd are
- * random, and counting on from one of them could overflow. So we ignore them.
- */
+/* Raise `id` so that it is above `used`. We ignore very large ids, because etcd
+ * chooses them at random, and counting up from one could overflow. */
 static uint64_t id_after(uint64_t id, uint64_t used)
 {
     if (used > UINT32_MAX) {
@@ -211,9 +223,10 @@ static uint64_t id_after(uint64_t id, uint64_t used)
     return max_u64(id, used + 1);
 }
 
-/* Return an id that no present or removed member has. Snapshots before release
- * 0.4 do not list the removed ones. So if the cluster has begun without
- * --members, we continue at 1001, above the ids that people usually choose. */
+/* Return an id that no current or removed member has. Snapshots from before
+ * release 0.4 do not list the removed members. So if the cluster was created
+ * without --members, we start at 1001, above the ids that people usually
+ * choose. */
 static uint64_t unused_id(const struct raftnode *rn)
 {
     const struct roster *r = raftnode_roster(rn);
@@ -256,9 +269,9 @@ static void add_holder(struct seat_leader *l, struct claim *c,
     }
 }
 
-/* A node that loses its disk at each start would make us change the members
- * again and again. So we pause before we replace a holder that has not caught
- * up, and double the pause each time. Returns whether it still lasts. */
+/* A node that loses its disk at every start would make us change the membership
+ * over and over. So we pause before we replace a member that never caught up,
+ * and double the pause each time. Returns true while the pause lasts. */
 static bool is_pausing(const struct raftnode *rn, const struct claim *c)
 {
     uint64_t least = ticks_of(rn, SILENCE_TO_REPLACE);
@@ -268,7 +281,8 @@ static bool is_pausing(const struct raftnode *rn, const struct claim *c)
     return c->n_unproven > 0 && raftnode_now(rn) - c->added_at < pause;
 }
 
-/* Propose to remove `m`, and note what the next holder inherits from it. */
+/* Propose to remove `m`. We remember whether it was a voter or a permanent
+ * learner, so that its replacement gets the same role. */
 static void remove_holder(struct raftnode *rn, struct claim *c,
                           const struct roster_member *m)
 {
@@ -286,7 +300,8 @@ static void remove_holder(struct raftnode *rn, struct claim *c,
     propose_change(rn, CONF_CHANGE_REMOVE_NODE, m->id, NULL);
 }
 
-/* Remove the holder `m` if we may. Returns why the asker has to wait. */
+/* Remove the old member `m` if that is allowed, so that a new one can take its
+ * place. Returns a message that tells the asker what it is waiting for. */
 static const char *free_seat(struct raftnode *rn, struct claim *c,
                              const struct roster_member *m)
 {
@@ -294,8 +309,9 @@ static const char *free_seat(struct raftnode *rn, struct claim *c,
     if (!is_silent(rn, m, SILENCE_TO_REPLACE)) {
         return "the previous member at this URL has just responded";
     }
-    /* The request may be an old one, from before the asker became the holder.
-     * We first have to see the asker without a node again. */
+    /* This may be a delayed request from a node that has since got its id and
+     * become `m`. So we only continue if we have polled the URL after the last
+     * response from `m`, and found no node running there. */
     if (follower_responded_after(rn, m->id, c->idle_at)) {
         return NOT_REACHED;
     }
@@ -312,8 +328,9 @@ static const char *free_seat(struct raftnode *rn, struct claim *c,
     return "the leader is removing the previous member at this URL";
 }
 
-/* Return whether the asker has brought the files of `m` from a URL that is no
- * longer in use. It gives them up when it gets a seat, so `m` never returns. */
+/* Return whether the asker has the data of member `m`, brought over from a URL
+ * that is no longer in use. The asker will discard that data when it gets a new
+ * id, so `m` can never come back. */
 static bool has_files_of(const struct seat_leader *l,
                          const struct seat_report *asker,
                          const struct roster_member *m)
@@ -325,7 +342,8 @@ static bool has_files_of(const struct seat_leader *l,
     if (raftnode_is_connected(l->rn, m->id)) {
         return false;
     }
-    /* A copy that had moved would still have --copy, so this is a clone. */
+    /* `m` is a permanent learner, so we expect it to run with --copy even after
+     * a move. The asker does not, so we take it for a clone. */
     if (is_plain_copy(l->rn, m->id) && !asker->is_copy) {
         return false;
     }
@@ -333,8 +351,8 @@ static bool has_files_of(const struct seat_leader *l,
            seat_list_find(&asker->list, m->url) == NULL;
 }
 
-/* Return a member that has moved to the asker's seat, but whose new URL is not
- * in the log. Its id is 0 if there is none. */
+/* Find a member that has moved to the asker's URL, but is still recorded in the
+ * log under its old URL. The result has id 0 if there is none. */
 static struct roster_member moved_holder(const struct seat_leader *l,
                                          const struct seat_report *asker)
 {
@@ -350,16 +368,17 @@ static struct roster_member moved_holder(const struct seat_leader *l,
     return (struct roster_member){0};
 }
 
-/* Return whether the id that we have proposed now holds the seat. A proposal of
- * an earlier term does not count, because another leader may since have given
- * the same id to another process. */
+/* Return whether the member that we proposed has been added. We do not trust a
+ * proposal from an earlier term, because another leader may since have given
+ * the same id to a different process. */
 static bool is_added(const struct raftnode *rn, const struct claim *c)
 {
     return c->id != RAFT_NONE && c->id == holder_of(rn, c->url) &&
            c->term == members_leading_term(rn);
 }
 
-/* Return the new id, and forget it, so that we tell it only once. */
+/* Return the new member id and forget it, so that we never hand it out
+ * twice. */
 static uint64_t take_id(struct claim *c)
 {
     uint64_t id = c->id;
@@ -373,7 +392,8 @@ static uint64_t take_id(struct claim *c)
     return id;
 }
 
-/* Take the next step, and return its description. The last one sets v->id. */
+/* Take the next step towards giving the asker an id, and return a message that
+ * describes the step. The final step sets v->id. */
 static const char *answer_claim(struct seat_leader *l, struct claim *c,
                                 const struct seat_report *asker,
                                 struct seat_verdict *v)
@@ -399,11 +419,12 @@ static const char *answer_claim(struct seat_leader *l, struct claim *c,
     return adding;
 }
 
-/* The asker has not answered at its URL yet. Returns why it has to wait.
+/* We have not yet seen the asker answer at its URL, so it has to wait. Returns
+ * the reason.
  *
- * If another process has answered there, that may have been the asker's
- * predecessor. We only say that the seat is held if that process has answered
- * recently, and after the asker's first request. */
+ * If a different process answered there, it may just have been the asker's
+ * predecessor. We only report a conflict if that process has answered recently,
+ * and after the asker's first request. */
 static const char *answer_unseen(const struct raftnode *rn, struct claim *c,
                                  const struct seat_report *asker,
                                  struct seat_verdict *v)
@@ -422,7 +443,7 @@ static const char *answer_unseen(const struct raftnode *rn, struct claim *c,
     return NOT_REACHED;
 }
 
-/* Return the position of the claim for `url`, or l->n_claims. */
+/* Return the index of the claim for `url`, or l->n_claims if there is none. */
 static size_t find_claim(const struct seat_leader *l, const char *url)
 {
     size_t i = 0;
@@ -433,8 +454,8 @@ static size_t find_claim(const struct seat_leader *l, const char *url)
     return i;
 }
 
-/* Return the claim for `url`, and begin one if there is none. If the table is
- * full, we forget another claim. Its asker then begins again at step 1. */
+/* Find or create the claim for `url`. If the table is full, we evict another
+ * claim, and its node has to start over. */
 static struct claim *open_claim(struct seat_leader *l, const char *url)
 {
     size_t i = find_claim(l, url);
@@ -466,7 +487,7 @@ static bool lists_most_voters(const struct raftnode *rn,
     return 2 * n_listed > voters->n;
 }
 
-/* Return why the asker may not have its seat, or NULL. */
+/* Return the reason why the asker may not join, or NULL if it may. */
 static const char *refusal_of(const struct seat_leader *l,
                               const struct seat_report *asker,
                               bool may_be_guest)
@@ -552,7 +573,7 @@ uint64_t seat_leader_replacements(const struct seat_leader *l, const char *url)
     return l->claims[i].n_replaced;
 }
 
-/* --- following the lists --- */
+/* --- keeping the members in line with --members --- */
 
 bool seat_leader_lists_differ(const struct seat_leader *l)
 {
@@ -566,8 +587,8 @@ bool seat_leader_lists_differ(const struct seat_leader *l)
     return false;
 }
 
-/* Return whether `m` is a voter that may be running with another list. Then our
- * list may be the outdated one, and we remove nobody. */
+/* Return whether `m` is a voter that may be running with a different --members.
+ * If so, our list may be the outdated one, and we must not remove anybody. */
 static bool may_disagree(const struct raftnode *rn,
                          const struct roster_member *m)
 {
@@ -578,8 +599,10 @@ static bool may_disagree(const struct raftnode *rn,
            !is_silent(rn, m, SILENCE_TO_REPLACE);
 }
 
-/* Return whether we may remove `m`, which we do not list. Copies need not be
- * listed. Any other member must have our list, or have been gone for long. */
+/* Return whether we may remove `m`, which is not in our --members. Permanent
+ * learners may stay without being listed. We remove any other member only if it
+ * has the same list as we do, or has been gone for a long time. We never remove
+ * a member that the majority needs. */
 static bool may_remove(const struct raftnode *rn, const struct roster_member *m)
 {
     if (is_plain_copy(rn, m->id)) {
@@ -591,7 +614,8 @@ static bool may_remove(const struct raftnode *rn, const struct roster_member *m)
     return !majority_needs(rn, m->id);
 }
 
-/* Return a member that is not in `listed` and can go, or RAFT_NONE. */
+/* Find a member that is not in `listed` and that we may remove. Returns
+ * RAFT_NONE if there is none. */
 static uint64_t find_unlisted(const struct raftnode *rn,
                               const struct id_list *listed)
 {
@@ -617,7 +641,8 @@ static void remove_unlisted(struct raftnode *rn, const struct id_list *listed)
     if (id == RAFT_NONE) {
         return;
     }
-    /* We leave our own removal to the next leader. */
+    /* We do not remove ourselves. We hand over the leadership, and let the next
+     * leader do it. */
     if (id == raftnode_id(rn)) {
         (void)raftnode_hand_over(rn, HANDOVER_UNLISTED);
         return;
@@ -627,8 +652,8 @@ static void remove_unlisted(struct raftnode *rn, const struct id_list *listed)
     propose_change(rn, CONF_CHANGE_REMOVE_NODE, id, NULL);
 }
 
-/* Record in the log that all seats were filled once. From then on, the cluster
- * serves clients. */
+/* Record in the log that all nodes of a new cluster have joined. From then on,
+ * the cluster serves clients. */
 static void end_forming(struct raftnode *rn)
 {
     struct buf b;
@@ -641,10 +666,10 @@ static void end_forming(struct raftnode *rn)
     propose_end(rn, &b);
 }
 
-/* The members that have our listed seats. */
+/* The members at the URLs in our --members. */
 struct holders {
-    struct id_list ids; /* owned; RAFT_NONE stands for a vacant seat */
-    uint64_t guest;     /* one of them that is a guest, or RAFT_NONE */
+    struct id_list ids; /* RAFT_NONE if a URL has no member; owned */
+    uint64_t guest;     /* one that is waiting for a vote, or RAFT_NONE */
     bool are_ready;
     bool one_may_lead;
 };
@@ -666,13 +691,13 @@ static struct holders find_holders(const struct seat_leader *l)
     return h;
 }
 
-/* Propose at most one change that brings the members closer to the list. We
- * only remove members once the listed ones can do without them. */
+/* Propose at most one change that brings the membership closer to --members. We
+ * only remove unlisted members once the listed ones can manage without them. */
 static void follow_list(const struct seat_leader *l, const struct holders *h)
 {
     if (h->guest != RAFT_NONE) {
-        /* The update makes it an ordinary learner, which learners.c promotes.
-         */
+        /* This update turns the guest into an ordinary learner, which
+         * learners.c will then promote. */
         if (has_free_vote(l, true)) {
             propose_change(l->rn, CONF_CHANGE_UPDATE_NODE, h->guest, NULL);
         }
@@ -688,7 +713,7 @@ static void follow_list(const struct seat_leader *l, const struct holders *h)
     }
 }
 
-/* Once a holder has caught up, its seat needs no pause (is_pausing). */
+/* Reset the back-off of is_pausing for every URL whose member has caught up. */
 static void end_pauses(struct seat_leader *l)
 {
     for (size_t i = 0; i < l->n_claims; i++) {
@@ -705,12 +730,14 @@ void seat_leader_tick(struct seat_leader *l)
     struct raftnode *rn = l->rn;
     uint64_t now = raftnode_now(rn);
 
-    /* A handover holds back writes. We wait a timeout before we try another
-     * one, so that writes get through even if each handover fails. */
+    /* Writes are blocked during a handover of the leadership. We wait one
+     * election timeout before we try another, so that writes get through even
+     * if every handover fails. */
     if (raftnode_is_handing_over(rn)) {
         l->lists_at = now + ticks_of(rn, 1);
     }
-    /* Clients wait while the cluster forms, so we then look at each tick. */
+    /* Clients have to wait until a new cluster is complete, so we check on
+     * every tick until then. */
     bool is_due = now >= l->lists_at || raftnode_is_forming(rn);
 
     if (!is_due || !members_may_change(rn)) {

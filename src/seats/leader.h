@@ -1,14 +1,19 @@
-/* What a member with --members does while it leads. It grants seats, ends the
- * forming of a new cluster, gives votes to the guests that it lists, and
- * removes the members that no voter lists. A guest is a copy that got its seat
- * from a leader that had no vote for it.
+/* The extra duties of a leader that runs with --members. It gives member ids to
+ * nodes that ask for one, and lets a new cluster serve once all nodes have
+ * joined. It also removes members that are no longer in any voter's --members.
  *
- * The leader's list may be out of date. So a seat keeps its vote when its disk
- * is lost, even if it is not listed. And a listed seat gets no vote while an
- * unlisted member votes in its place.
+ * A node may ask to join when the leader has no vote to give it, for example
+ * because it is not in the leader's --members. It then becomes a "guest": a
+ * learner that is promoted once a leader lists it.
  *
- * Timers and the look at a seat only prevent needless replacements. Safety
- * needs one rule: an id is told once, after its entry is committed. */
+ * The leader's --members may be out of date, so we are careful with votes. If a
+ * voter loses its disk, its replacement gets the vote even if we do not list
+ * its URL. And a listed node gets no vote while an unlisted member is voting in
+ * its place.
+ *
+ * Our timers and checks only prevent needless replacements. Safety rests on one
+ * rule: we hand out each id only once, and only after the entry that adds it is
+ * committed. */
 
 #ifndef SRC_SEATS_LEADER_H
 #define SRC_SEATS_LEADER_H
@@ -18,37 +23,43 @@
 struct raftnode;
 struct seat_leader; /* opaque */
 
-/* Create the object when the node starts, whether it leads or not. `rn` and
- * `list` are borrowed. The node must have raftnode_config.seat. */
+/* Create this object when the node starts, whether or not it is the leader.
+ * `rn` and `list` are borrowed. The node must have been configured with
+ * raftnode_config.seat. */
 struct seat_leader *seat_leader_new(struct raftnode *rn,
                                     const struct seat_list *list,
                                     uint64_t cluster_name);
 void seat_leader_free(struct seat_leader *l);
 
-/* Call this with each tick, outside raftnode_process. Like seat_leader_ask, it
- * may propose an entry, so raftnode_process must follow. */
+/* Call this on every tick, outside raftnode_process. It may propose an entry,
+ * so call raftnode_process afterwards. The same goes for seat_leader_ask. */
 void seat_leader_tick(struct seat_leader *l);
 
 struct seat_verdict {
-    uint64_t id;       /* the new id, which is a member now; or 0 */
-    struct errmsg why; /* without an id: the reason, for the operator */
-    bool is_held;      /* the reason is that another process has the seat */
-    bool needs_look;   /* GET the asker's URL, and call seat_leader_saw */
+    uint64_t id;       /* the node's new member id, or 0 for none yet */
+    struct errmsg why; /* if `id` is 0, the reason for the operator */
+    bool is_held;      /* another process is still running at that URL */
+    /* The caller should fetch the report from the asker's URL, and pass it to
+     * seat_leader_saw. */
+    bool needs_look;
 };
 
-/* Process a request for a seat, which the asker repeats until it gets an id.
- * `may_be_guest` is whether it has the right to add a member. */
+/* Handle a node's request for a member id. The node repeats its request until
+ * it gets one. `may_be_guest` says whether it is authorized to join even if it
+ * is not in our --members. */
 void seat_leader_ask(struct seat_leader *l, const struct seat_report *asker,
                      bool may_be_guest, struct seat_verdict *out);
 
-/* Record that a GET to `url` has returned the report `found`. */
+/* Tell the leader that a GET to `url` has returned the report `found`. */
 void seat_leader_saw(struct seat_leader *l, const char *url,
                      const struct seat_report *found);
 
-/* Return how many holders of the seat at `url` this object has replaced. */
+/* Return how many times we have replaced the member at `url` since our node
+ * started. */
 uint64_t seat_leader_replacements(const struct seat_leader *l, const char *url);
 
-/* Return whether a connected member has another --members, or none. */
+/* Return whether any connected member runs with a different --members, or
+ * without that flag. */
 bool seat_leader_lists_differ(const struct seat_leader *l);
 
 #endif /* SRC_SEATS_LEADER_H */

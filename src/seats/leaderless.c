@@ -1,6 +1,8 @@
-/* A node without a leader acts on the reports of the others. It recovers the
- * cluster on request, follows a move, asks another node's leader for a seat, or
- * takes part in a founding. Otherwise it says what it waits for. */
+/* Decides what to do while our node has no leader, or is not running at all.
+ * Depending on the other nodes' reports, we recover the cluster on request,
+ * switch to new member URLs, ask a leader for a member id, or help to create a
+ * cluster. If none of that applies, we tell the operator what we are waiting
+ * for. */
 
 #include <inttypes.h>
 
@@ -20,7 +22,8 @@ static bool was_removed_by(const struct seat_report *own,
     return false;
 }
 
-/* Return whether our files are known to have no write that the leader lacks. */
+/* Return whether we are sure that the leader has every write that is in our
+ * files. */
 static bool has_nothing_to_lose(const struct seat_report *own,
                                 const struct seat_report *leader)
 {
@@ -46,7 +49,8 @@ static void say_asking(struct waiting *w, const struct contact *leader)
     }
 }
 
-/* Send our report to the leader, about ten times in an election timeout. */
+/* Ask the leader for a member id by posting our report to it. We repeat the
+ * request about ten times per election timeout. */
 static void ask_for_seat(struct waiting *w, const struct contact *leader)
 {
     const struct seat *holder = seat_list_find(&leader->r.members, w->cfg.url);
@@ -66,7 +70,8 @@ static void ask_for_seat(struct waiting *w, const struct contact *leader)
     buf_release(&post);
 }
 
-/* Decide when the line has a leader, but our node has none or does not run. */
+/* Another node is leading, but our node does not know of it or is not running.
+ * Decide whether to ask it for a member id, give up our data, or wait. */
 static void decide_with_leader(struct waiting *w, const struct contact *leader)
 {
     const struct seat_report *r = &leader->r;
@@ -87,10 +92,12 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
         waiting_give_up(
             w, "this directory is out of date: its member was removed", "");
     } else if (is_unknown) {
-        /* We had just joined when the others were set back. */
+        /* We had only just joined, and then the other nodes were rolled back to
+         * a time before that. */
         waiting_give_up(w, "our member id is unknown to ", leader->name);
     } else if (!is_ours && w->self->commit == 0) {
-        /* We had just joined, and have no history for the guard to compare. */
+        /* We had only just joined and have committed nothing, so guard.c cannot
+         * detect this conflict. */
         waiting_give_up(w, "the cluster was recovered on ", leader->name);
     } else {
         waiting_say(w, "leader", "%s leads, but does not reach this node",
@@ -100,7 +107,8 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
 
 /* --- nobody leads --- */
 
-/* Return a rival that has writes which the line lacks, or NULL. */
+/* Find a node that would lose writes if it had to join the history that we
+ * follow. Returns NULL if there is none. */
 static const struct contact *find_loser(const struct waiting *w,
                                         const struct census *s)
 {
@@ -113,8 +121,8 @@ static const struct contact *find_loser(const struct waiting *w,
     return NULL;
 }
 
-/* Return whether the line cannot elect a leader, even if the silent nodes
- * return. */
+/* Return whether the cluster is unable to elect a leader, even if all
+ * unreachable nodes come back. */
 static bool needs_recovery(const struct census *s)
 {
     if (s->n_voters == 0) {
@@ -132,8 +140,8 @@ static void advise_recovery(struct waiting *w, const struct census *s)
     struct buf text = {0};
 
     ASSERT(survivor != NULL);
-    /* Repairing our own files may save writes, so we name their problem first.
-     */
+    /* Mention the problem with our own files first, because repairing them may
+     * save writes. */
     if (w->phase == PHASE_UNUSABLE) {
         (void)buf_printf(&text, "%s; ", w->problem.text);
     }
@@ -162,8 +170,8 @@ static void advise_recovery(struct waiting *w, const struct census *s)
     buf_release(&text);
 }
 
-/* Say which two histories a person has to choose between. Returns false if
- * there is no such choice. */
+/* If the operator has to choose between two histories, explain the choice and
+ * return true. */
 static bool explain_conflict(struct waiting *w, const struct census *s)
 {
     const struct contact *original = NULL;
@@ -179,7 +187,8 @@ static bool explain_conflict(struct waiting *w, const struct census *s)
         conflict_say(w, w->all.self, original);
         return true;
     }
-    /* The line wins, but its recovery would give up the writes of another. */
+    /* The history that we follow wins, but it needs a recovery, which would
+     * discard writes on another node. */
     if (needs_recovery(s) && find_loser(w, s) != NULL) {
         conflict_say(w, s->line, find_loser(w, s));
         return true;
@@ -187,7 +196,8 @@ static bool explain_conflict(struct waiting *w, const struct census *s)
     return false;
 }
 
-/* Explain why no node with data answers. `own` is our problem, after "; ". */
+/* Tell the operator what to do when no node has usable data. `own` is appended
+ * to the message. It is empty, or "; " followed by our own problem. */
 static void explain_no_data(struct waiting *w, const struct census *s,
                             const char *own)
 {
@@ -226,7 +236,8 @@ static void explain_no_leader(struct waiting *w, const struct census *s)
         (void)snprintf(own, sizeof(own), "; %s", w->problem.text);
     }
     if (s->is_led_from_here && w->all.now < waiting_timeouts(w, 3)) {
-        /* The others may not have noticed the end of our predecessor yet. */
+        /* We have only just started, and the others may not have noticed yet
+         * that our previous process is gone. */
         waiting_say(w, "leader", "waiting for a new leader%s", own);
     } else if (s->is_led_from_here) {
         waiting_say(
@@ -257,8 +268,9 @@ static void explain_no_leader(struct waiting *w, const struct census *s)
 
 /* --- the decision --- */
 
-/* Besides the listed nodes, we ask all members, and the URL at which our files
- * were written. */
+/* Poll the other nodes, and sum up their latest reports. Besides the nodes in
+ * --members, we ask all members of our cluster, and the URL under which our
+ * data was written. */
 static struct census look_around(struct waiting *w)
 {
     describe_node(w);
@@ -275,8 +287,9 @@ void leaderless_follow_move(struct waiting *w)
     (void)moving_try(w, NULL);
 }
 
-/* Return whether all nodes are empty, or are left from a founding that cannot
- * finish, because too many of its voters have lost their disks. */
+/* Return whether we may create a new cluster. All nodes must answer that they
+ * are empty. We also accept leftovers from an earlier attempt to create one, if
+ * it can never finish because too many of its voters have lost their disks. */
 static bool may_found(const struct census *s)
 {
     return s->silent == NULL && s->used == NULL &&

@@ -1,4 +1,4 @@
-/* Parses and compares lists of seats. */
+/* Parses --members, and searches lists of nodes (see list.h). */
 
 #include "src/seats/list.h"
 
@@ -30,7 +30,8 @@ void seat_list_release(struct seat_list *l)
 
 /* --- parsing --- */
 
-/* Like text_trim, but also for line breaks, which a list in YAML may have. */
+/* Like text_trim, but also removes line breaks, which a list from a YAML file
+ * may contain. */
 static struct bytes trim_lines(struct bytes v)
 {
     while (v.len > 0 && v.data[0] <= ' ') {
@@ -43,7 +44,8 @@ static struct bytes trim_lines(struct bytes v)
     return v;
 }
 
-/* Commands accept a name in place of an id, so a name cannot be a number. */
+/* A name must be a single word. It must not be a number, because commands
+ * accept either a name or a member id in the same place. */
 static bool is_valid_name(struct bytes name)
 {
     bool is_number = true;
@@ -60,7 +62,8 @@ static bool is_valid_name(struct bytes name)
     return !is_number;
 }
 
-/* Append "[NAME=]URL" to `l`, and its address to `addrs`. */
+/* Parse one entry of the form "[NAME=]URL". We append it to `l`, and store its
+ * address at the same index in `addrs`. */
 static int add_typed(struct seat_list *l, struct addr *addrs, struct bytes text,
                      struct errmsg *em)
 {
@@ -95,8 +98,8 @@ static int add_typed(struct seat_list *l, struct addr *addrs, struct bytes text,
     return 0;
 }
 
-/* Return the name of seat `i` if the operator gave it none. That is its host.
- * If the host is a number, or has several seats, we add the port. */
+/* Choose a name for entry `i` if the operator gave it none. We use the host. If
+ * the host is a plain number, or occurs in several entries, we add the port. */
 static const char *default_name(const struct seat_list *l,
                                 const struct addr *addrs, size_t i)
 {
@@ -111,8 +114,8 @@ static const char *default_name(const struct seat_list *l,
     return needs_port ? slashes + 2 : host;
 }
 
-/* Give seat `i` a name if it has none, and check that it differs from the seats
- * before it. */
+/* Give entry `i` a default name if it has none. Then check that no earlier
+ * entry has the same name or address. */
 static int complete_seat(struct seat_list *l, const struct addr *addrs,
                          size_t i, struct errmsg *em)
 {
@@ -146,7 +149,7 @@ static int compare_seats(const void *a, const void *b)
     return strcmp(x, y);
 }
 
-/* Append the entries of `text` in their order. We skip empty ones. */
+/* Append the comma-separated entries in `text`, skipping empty ones. */
 static int add_all(struct seat_list *l, struct addr *addrs, struct bytes text,
                    struct errmsg *em)
 {

@@ -1,5 +1,8 @@
-/* Lists of seats. A seat is a peer URL. Each directory that ever sits there is
- * a member with a new id (waiting.h). */
+/* Parses and searches lists of nodes, such as --members.
+ *
+ * We call each peer URL in such a list a "seat". A seat outlasts its members:
+ * if the disk at that URL is replaced, the node there joins again with a new
+ * member id (waiting.h). */
 
 #ifndef SRC_SEATS_LIST_H
 #define SRC_SEATS_LIST_H
@@ -7,10 +10,11 @@
 #include "src/base/buf.h"
 #include "src/base/err.h"
 
-/* A seat of --members has no id. A member has no name, and its URL is empty if
- * it is unknown. The texts are owned, and never NULL. */
+/* An entry of --members, or a member of a cluster. Entries of --members have no
+ * id. Members have an empty name, and an empty URL if it is unknown. The
+ * strings are owned, and never NULL. */
 struct seat {
-    char *url; /* as addr_print_url prints it */
+    char *url; /* in the format of addr_print_url */
     char *name;
     uint64_t id;
     bool is_voter;
@@ -21,25 +25,25 @@ struct seat_list {
     size_t n;
 };
 
-/* Parse "[NAME=]URL,..." and sort it by URL, with db9 before db10. The default
- * name is the host, with the port if the host occurs twice. Returns ERR_INVALID
- * with an empty list. */
+/* Parse "[NAME=]URL,..." and sort the entries by URL, with db9 before db10. An
+ * entry without a name is named after its host, plus the port if the host
+ * occurs twice. On error, we return ERR_INVALID and leave the list empty. */
 MUST_CHECK int seat_list_parse(const char *text, struct seat_list *out,
                                struct errmsg *em);
 void seat_list_release(struct seat_list *l);
 
-/* Append a seat with copies of the texts. Returns the new item. */
+/* Append an entry and return it. The strings are copied. */
 struct seat *seat_list_add(struct seat_list *l, const char *url,
                            const char *name);
 
-/* Return the seat with this URL or id, or NULL. */
+/* Return the entry with this URL or id, or NULL. */
 const struct seat *seat_list_find(const struct seat_list *l, const char *url);
 const struct seat *seat_list_find_id(const struct seat_list *l, uint64_t id);
 
-/* Return the name of the seat at `url`, or `url` if it is not listed. */
+/* Return the name of the entry for `url`, or `url` itself if there is none. */
 const char *seat_list_name(const struct seat_list *l, const char *url);
 
-/* Return a hash of the URLs, which is never 0. */
+/* Return a hash of the list's URLs. The result is never 0. */
 uint64_t seat_list_hash(const struct seat_list *l);
 void seat_list_print(const struct seat_list *l, struct buf *out);
 

@@ -1,22 +1,25 @@
-/* Lets a whole cluster move to new URLs with its data directories.
+/* Lets a whole cluster move to new URLs, taking its data directories along.
  *
- * The members then dial each other at the old URLs, and cannot elect a leader.
- * But their reports show which id answers at which listed URL, so each starts
- * again with those. The danger is that the directories are copies, and that
- * their originals still run or have newer writes. So we also ask the old URLs.
- */
+ * After such a move, the members still dial each other at the old URLs, so they
+ * cannot elect a leader. But their reports show which member id is now at which
+ * URL in --members, and we restart our node with those URLs.
+ *
+ * The danger is that the directories are only copies. The originals may still
+ * be running, or may have newer writes. So we also poll the old URLs before we
+ * accept a move. */
 
 #include "src/base/text.h"
 #include "src/node/members/members.h"
 #include "src/seats/waiting_internal.h"
 
-/* --- originals --- */
+/* --- nodes at the old URLs --- */
 
 bool moving_has_outrun(const struct seat_report *r,
                        const struct seat_report *own)
 {
     bool is_original = r->id == own->id && report_has_data_of(r, own);
-    /* If our log is the longer one, our files were copied after that report. */
+    /* If our log is newer than the one in `r`, our files were copied after that
+     * report was made. */
     bool is_copied_again = reports_order_logs(own, r) > 0;
 
     if (is_original && r->leader != 0 && !is_copied_again) {
@@ -26,7 +29,8 @@ bool moving_has_outrun(const struct seat_report *r,
            report_was_restored(r, own);
 }
 
-/* Return whether a listed node has all entries that `r` has committed. */
+/* Return whether some node in --members has all the entries that `r` has
+ * committed. */
 static bool is_covered(const struct waiting *w, const struct seat_report *r)
 {
     for_each_contact (c, &w->all) {
@@ -43,8 +47,9 @@ const struct contact *moving_find_original(const struct waiting *w)
     for_each_contact (c, &w->all) {
         const struct seat_report *r = &c->kept;
 
-        /* Our own original may have confirmed more since we last saw it work.
-         */
+        /* If this is the node that our data was copied from, it always blocks
+         * the move. It may have confirmed more writes since we last saw it
+         * running. */
         if (r->state != 0 && (r->id == w->self->id || !is_covered(w, r))) {
             return c;
         }
@@ -54,8 +59,9 @@ const struct contact *moving_find_original(const struct waiting *w)
 
 /* --- whether the members have moved --- */
 
-/* Return whether this node has to finish a move, although another one leads.
- * After restarts during a move, both may dial each other's old URL. */
+/* Return whether we still have to switch to the new URLs, even though the
+ * cluster has a leader. If nodes restart during a move, we and the leader can
+ * end up dialing each other's old URL. */
 static bool is_left_behind(struct waiting *w, const struct contact *leader)
 {
     const struct seat *own = seat_list_find_id(&leader->r.members, w->self->id);
@@ -70,15 +76,15 @@ static bool is_left_behind(struct waiting *w, const struct contact *leader)
     }
     const char *dialed = addresses_dialed(w->rn, leader->r.id);
 
-    /* If our data is a copy, its original may run there. */
+    /* Also poll the URL that the leader has for us. If our data is a copy, the
+     * original may be running there. */
     (void)contacts_meet(&w->all, text_bytes(own->url));
     return leader->seat != NULL && !is_known_here &&
            (dialed == NULL || strcmp(dialed, leader->url) != 0);
 }
 
-/* All listed seats must answer. The other contacts must at least have been
- * asked.
- */
+/* Return whether every node in --members has answered. Other contacts may be
+ * down, but we must have tried them. */
 static bool has_asked_all(const struct waiting *w)
 {
     for_each_contact (c, &w->all) {
@@ -89,8 +95,8 @@ static bool has_asked_all(const struct waiting *w)
     return true;
 }
 
-/* Return whether a member answers at two URLs, so that one of them is a copy.
- */
+/* Return whether the same member id answers at two URLs, which means that one
+ * of the two is a clone. */
 static bool has_member_twice(const struct waiting *w)
 {
     for_each_contact (c, &w->all) {
@@ -106,8 +112,8 @@ static bool has_member_twice(const struct waiting *w)
     return false;
 }
 
-/* Fill `found` with the listed nodes that have data of our cluster. Returns
- * whether one of them is at another URL than our files record. */
+/* Fill `found` with the nodes in --members that have data of our cluster.
+ * Returns whether any of them is at a different URL than we have on record. */
 static bool find_members(const struct waiting *w, struct peer_set *found)
 {
     bool differs = false;

@@ -1,7 +1,9 @@
-/* Looks for an earlier cluster of our members in the archive.
+/* Searches the archive for an earlier cluster with our members (see
+ * old_cluster.h).
  *
- * If we overlooked one, the nodes would found an empty cluster beside its data.
- * So whatever we cannot read or cannot attribute may be ours. */
+ * If we overlooked such a cluster, the nodes would start empty although their
+ * data still exists. So if we cannot read something, or cannot tell whose it
+ * is, we assume that it may be ours. */
 
 #include "src/seats/old_cluster.h"
 
@@ -13,7 +15,8 @@
 #include "src/base/text.h"
 #include "src/seats/list.h"
 
-/* Replace o->why. Like other messages, it names flags as the operator has. */
+/* Set the message in o->why. As in other messages, flags are spelled the way
+ * the operator has given them. */
 PRINTF_LIKE(2, 3)
 static void explain(struct old_cluster *o, const char *fmt, ...)
 {
@@ -32,8 +35,8 @@ static void explain(struct old_cluster *o, const char *fmt, ...)
 
 /* --- whether there is a cluster --- */
 
-/* Return whether a folder has one of our URLs. One that names no URLs at all
- * may be ours, too. */
+/* Return whether any folder in the archive was written by one of our URLs. If a
+ * folder records no URL, we assume that it is ours. */
 static bool has_our_folder(const struct old_cluster *o,
                            const struct catalog *all)
 {
@@ -51,8 +54,8 @@ static bool has_our_folder(const struct old_cluster *o,
     return false;
 }
 
-/* Return 1 if the archive has our members, 0 if it certainly does not, or an
- * error if we cannot tell. */
+/* Return 1 if the archive has data from our members, 0 if it certainly does
+ * not, or an error if we cannot tell. */
 static int search_catalog(const struct old_cluster *o, struct catalog *all,
                           struct errmsg *em)
 {
@@ -75,7 +78,8 @@ static int search_catalog(const struct old_cluster *o, struct catalog *all,
     return 0;
 }
 
-/* Look for our members in the heads of the archive. */
+/* Search the archive for our members. We only need the files' headers for
+ * that. */
 static enum old_cluster_result look(struct old_cluster *o)
 {
     struct catalog all;
@@ -83,7 +87,8 @@ static enum old_cluster_result look(struct old_cluster *o)
     int rc = catalog_open(o->fs, NULL, o->keys, o->archive, &all, &em);
 
     /* A missing directory is normal before the first start, because the node
-     * creates it. Nobody creates a missing bucket, so its name may be wrong. */
+     * creates it. Buckets are not created automatically, so a missing bucket
+     * may be a typo. */
     if (rc == -ENOENT && !depot_is_url(o->archive)) {
         rc = 0;
     } else if (rc == 0) {
@@ -100,7 +105,7 @@ static enum old_cluster_result look(struct old_cluster *o)
     return rc > 0 ? OLD_CLUSTER_FOUND : OLD_CLUSTER_NONE;
 }
 
-/* --- why we do not restore it --- */
+/* --- explaining why we cannot restore --- */
 
 static void put_command(struct buf *out, const char *archive, const char *url,
                         const struct age_keys *keys)
@@ -119,7 +124,8 @@ void old_cluster_put_command(struct buf *out, const char *url,
     put_command(out, "ARCHIVE", url, keys);
 }
 
-/* Return whether the error may end without the operator choosing a state. */
+/* Return whether the error may be temporary, so that it is worth trying
+ * again. */
 static bool may_pass(int rc)
 {
     return err_is_of_system(rc) || rc == ERR_CHANGED || rc == ERR_ARCHIVE_KEY;
@@ -142,9 +148,9 @@ static void refuse_restore(struct old_cluster *o, int rc, const char *why)
     buf_release(&command);
 }
 
-/* We have a key, but the last files are not encrypted. Anybody who can write to
- * the archive could have made them, so a person has to decide. `path` is their
- * folder. */
+/* Refuse to restore the files in the folder `path`, because they are not
+ * encrypted although we have a key. Anybody with write access to the archive
+ * could have forged them, so the operator has to decide. */
 static void refuse_plain(struct old_cluster *o, const char *path)
 {
     struct buf command = {0};
@@ -158,7 +164,7 @@ static void refuse_plain(struct old_cluster *o, const char *path)
     buf_release(&command);
 }
 
-/* --- its last state --- */
+/* --- finding the last state --- */
 
 static bool is_listed(const void *list, const char *urls)
 {
@@ -197,7 +203,8 @@ static enum old_cluster_result read_state(struct old_cluster *o)
     return OLD_CLUSTER_UNUSABLE;
 }
 
-/* Set o->plan to the state that a restore would bring. */
+/* Find out which state a restore would bring back, and store that in
+ * o->plan. */
 static enum old_cluster_result plan_state(struct old_cluster *o)
 {
     const struct archive_query q = query_of(o);
@@ -214,8 +221,9 @@ static enum old_cluster_result plan_state(struct old_cluster *o)
         refuse_restore(o, rc, em.text);
         return OLD_CLUSTER_UNUSABLE;
     }
-    /* The newest run has no base yet, so a restore takes the previous run. We
-     * can only find out where that ends by reading it. */
+    /* The newest series of files has no full backup yet, so a restore would use
+     * the previous series. We have to replay that one to find out where it
+     * ends. */
     enum old_cluster_result result = read_state(o);
 
     o->plan = (struct archive_plan){.last = {o->state.revision, o->state.sum},
@@ -243,14 +251,16 @@ void old_cluster_find(void *old_cluster)
 
     ASSERT(!o->is_done);
     ASSERT(o->state.store == NULL);
-    /* A failure below replaces this reason. */
+    /* Start with the message for a successful search. Any failure below
+     * replaces it. */
     explain(o,
             "the archive %s may have the data of these members: "
             "start them with --if-empty restore, or with another "
             "--archive for an empty cluster",
             o->archive);
     o->result = find(o);
-    archive_hide_sums(o->why); /* /readyz shows the text to everybody */
+    /* Hide the checksums, because /readyz shows this text to everybody. */
+    archive_hide_sums(o->why);
     __atomic_store_n(&o->is_done, true, __ATOMIC_RELEASE);
 }
 

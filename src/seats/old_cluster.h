@@ -1,6 +1,7 @@
-/* Looks into --archive for an earlier cluster of these members, before they
- * found an empty one, and reads its last state for --if-empty restore. A bucket
- * can take minutes to respond, so this is made to run on another thread. */
+/* Before empty nodes create a new cluster, we search --archive for an earlier
+ * cluster with the same members. For --if-empty restore, we also load that
+ * cluster's last state. S3 can take minutes to respond, so the search is
+ * designed to run on another thread. */
 
 #ifndef SRC_SEATS_OLD_CLUSTER_H
 #define SRC_SEATS_OLD_CLUSTER_H
@@ -10,41 +11,51 @@
 struct seat_list;
 
 enum old_cluster_result {
-    OLD_CLUSTER_NONE,     /* the archive certainly has none */
-    OLD_CLUSTER_FOUND,    /* a cluster has one of the URLs */
-    OLD_CLUSTER_UNKNOWN,  /* the archive cannot be read */
-    OLD_CLUSTER_UNUSABLE, /* the state is ambiguous, damaged or unread */
+    OLD_CLUSTER_NONE,    /* the archive has no such cluster */
+    OLD_CLUSTER_FOUND,   /* it has a cluster with one of our URLs */
+    OLD_CLUSTER_UNKNOWN, /* the archive cannot be read */
+    /* There is a cluster, but its last state is ambiguous, damaged or
+     * unreadable. */
+    OLD_CLUSTER_UNUSABLE,
 };
 
 struct old_cluster {
-    /* The request. The pointers are borrowed. */
+    /* The caller fills in these fields. The pointers are borrowed. */
     struct vfs *fs;
     const char *archive;         /* path or URL */
     const struct age_keys *keys; /* or NULL */
     const struct seat_list *list;
-    const char *url;  /* this node's seat */
+    const char *url;  /* this node's peer URL */
     bool may_restore; /* --if-empty restore */
+    /* Load the last state into `state`, instead of only searching for it. */
     bool needs_state;
 
-    /* The other fields may be read once this is true. Access is atomic. */
+    /* Set when the search has finished. Read it atomically, and do not touch
+     * the fields below until it is true. */
     bool is_done;
     enum old_cluster_result result;
-    bool has_replayed; /* the request was too costly to be repeated soon */
-    /* A line for the operator, unless OLD_CLUSTER_NONE. It may end with a
-     * command, so it has no limit. Owned. */
+    /* We replayed the archive, which is too expensive to repeat soon. */
+    bool has_replayed;
+    /* A message for the operator, unless the result is OLD_CLUSTER_NONE. It is
+     * allocated, because it may end with a long command. Owned. */
     char *why;
-    struct archive_plan plan; /* for OLD_CLUSTER_FOUND without needs_state */
-    /* Has a store only with needs_state and OLD_CLUSTER_FOUND. Owned. */
+    /* What a restore would bring back. Only set for OLD_CLUSTER_FOUND without
+     * needs_state. */
+    struct archive_plan plan;
+    /* The loaded data. Only set for OLD_CLUSTER_FOUND with needs_state.
+     * Owned. */
     struct archive_state state;
 };
 
-/* Carry out the request in `old_cluster`, a struct old_cluster. Blocks. */
+/* Run the search. The argument is a struct old_cluster. This function
+ * blocks. */
 void old_cluster_find(void *old_cluster);
 
-/* Free the result of a request that is done, or was never made. */
+/* Free the results. Do not call this while a search is running. */
 void old_cluster_release(struct old_cluster *o);
 
-/* Append the command that restores the seat `url`. `keys` may be NULL. */
+/* Append the shell command that restores an archive on the node at `url`.
+ * `keys` may be NULL. */
 void old_cluster_put_command(struct buf *out, const char *url,
                              const struct age_keys *keys);
 

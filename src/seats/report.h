@@ -1,9 +1,10 @@
-/* The messages of /raft/seat, and the seam that carries them. Each body is the
- * report of its sender, in protobuf (docs/formats.md):
+/* A report is a protobuf message in which a node describes itself and its data
+ * (see docs/formats.md). Nodes with --members exchange reports at /raft/seat:
  *
- *   GET ?from=URL  has no body. The sender names its own seat, or nothing.
- *   POST           asks a leader for the sender's seat. The response has
- *                  `granted` or `refusal`. */
+ *   GET ?from=URL  Fetch a node's report. The sender may add its own peer URL.
+ *   POST           Ask the leader for a member id. The body is the sender's
+ *                  report. The response is the leader's report, with either
+ *                  `granted` or `refusal` set. */
 
 #ifndef SRC_SEATS_REPORT_H
 #define SRC_SEATS_REPORT_H
@@ -13,97 +14,115 @@
 #include "src/kv/point.h"
 #include "src/seats/list.h"
 
-#define SEAT_REPORT_MAX (1 << 20) /* bytes of a body */
+#define SEAT_REPORT_MAX (1 << 20) /* maximum size of a report, in bytes */
 
 enum seat_state {
     SEAT_EMPTY = 1, /* this process has never seen data */
-    SEAT_UNUSABLE,  /* has or had files, but will not run with them */
-    SEAT_CLOSED,    /* has data, but its node does not run now */
+    SEAT_UNUSABLE,  /* has or had data, but refuses to run with it */
+    SEAT_CLOSED,    /* has data, but its raft node is not running */
     SEAT_RUNNING,
 };
 
-/* The last state of these members in the archive of an empty node. Release 0.6
- * reports none. */
+/* An empty node uses this to describe the last state of our cluster in its
+ * archive. Release 0.6 does not send it. */
 struct archived_state {
-    struct point point; /* its revision is 0 if there is no state */
-    int64_t until;      /* the state was current until then; 0 if unknown */
-    bool is_unknown;    /* the archive is unread, or its restore is refused */
+    struct point point; /* its revision is 0 if there is none */
+    int64_t until;      /* time until which it was current, or 0 */
+    bool is_unknown;    /* the archive is unread, or cannot be restored */
 };
 
-/* All texts and lists are owned. A decoded report has no NULL texts. */
+/* All strings and lists are owned. After decoding, no string is NULL. */
 struct seat_report {
     uint64_t state;        /* enum seat_state */
-    uint64_t process;      /* as hello.process */
-    char *url;             /* the seat of the sender */
+    uint64_t process;      /* random id of the sender's process */
+    char *url;             /* the sender's peer URL */
     struct seat_list list; /* its --members */
-    uint64_t cluster_name; /* as persist_options.cluster_id */
+    uint64_t cluster_name; /* hash of --cluster-name */
     bool is_copy;          /* --copy */
-    char *path;            /* its data directory, for advice to the operator */
-    /* The member whose files the sender has, and its cluster; 0 if unknown. */
+    char *path;            /* its data directory, for use in messages */
+    /* The member and the cluster that the sender's data belongs to, or 0 if
+     * unknown. */
     uint64_t id;
     struct cluster_identity cluster;
-    /* What the files contain, even if they belong to another seat. Such files
-     * are reported without members. */
-    uint64_t leader; /* 0 if there is none, or if the node does not run */
+    /* The next fields describe the data on disk. If the data was written under
+     * a different URL, we still describe it, but leave `members` empty. */
+    uint64_t leader; /* 0 if there is none, or the node is not running */
     uint64_t term;
     uint64_t last_term, last_index; /* the end of the log */
-    struct seat_list members;       /* with the URLs that the node dials */
+    struct seat_list members;       /* with the URLs at which it dials them */
     uint64_t *removed;              /* ids of former members */
     size_t n_removed;
-    /* The last applied entry. It is 0, like the next four fields, until the
-     * files are loaded, and in the reports of release 0.6. */
+    /* Index of the last applied entry. This field and the next four are 0 until
+     * the data is loaded. Release 0.6 always leaves them 0. */
     uint64_t commit;
-    uint64_t revision;  /* of the last change */
-    uint64_t sum;       /* checksum of the history up to there, or 0 */
-    int64_t written_at; /* only for messages; seconds since 1970, or 0 */
-    /* Entries after `commit` that may be writes. Raft may have confirmed them
-     * without this node learning of it. Counted only without a leader. */
+    uint64_t revision; /* of the last change */
+    uint64_t sum;      /* checksum of all changes up to there, or 0 */
+    /* Time of the last change in seconds since 1970, or 0. Only used in
+     * messages. */
+    int64_t written_at;
+    /* Number of entries after `commit` that may be client writes. A leader may
+     * have confirmed them without this node knowing. We only count them while
+     * there is no leader. */
     uint64_t n_unsure;
-    /* Releases up to 0.7 do not set `counts_writes`. They send only the parents
-     * of `lineage`, and neither of the two fields after it. */
+    /* False if the sender runs release 0.7 or older. Such a node sends only the
+     * parents in `lineage`, and does not send `is_loaded` or `n_present`. */
     bool counts_writes;
     struct lineage lineage;
     bool is_loaded; /* `commit` is known, even if it is 0 */
-    /* On how many machines the sender finds its history. This is 0 unless most
-     * of its voters are among them. */
+    /* Number of machines on which the sender sees its own history. It is 0
+     * unless these include a majority of the voters. */
     uint64_t n_present;
-    bool is_founding; /* the cluster has never served clients */
+    bool is_founding; /* the cluster is new, and has never served clients */
     bool is_serving;  /* the node has a leader, and accepts clients */
-    bool is_disputed; /* its log contradicted a leader's, and must be kept */
-    uint64_t granted; /* after a POST: the new id, which is among `members` */
-    /* A line for the operator: why a leader grants no id yet, or why an empty
-     * node objects to a founding. */
+    /* Raft found that this node's log conflicts with a leader's. The files must
+     * be kept. */
+    bool is_disputed;
+    /* The new member id, in a leader's response to a POST. It is also in
+     * `members`. */
+    uint64_t granted;
+    /* A message for the operator. A leader explains here why it has not granted
+     * an id yet. An empty node explains why no empty cluster may be created. */
     char *refusal;
-    bool restores; /* as the founder, it would restore its archive instead */
-    bool is_held;  /* the leader's reason is that the old holder still runs */
+    /* The sender would restore its archive rather than create an empty
+     * cluster. */
+    bool restores;
+    /* In a leader's response: it has granted no id, because another process is
+     * still running at the URL of the node that asked. */
+    bool is_held;
     struct archived_state archived;
 };
 
-/* Return whether `text` is free of control characters, as reports require. */
+/* Return whether `text` may appear in a report. Control characters are not
+ * allowed. */
 bool seat_report_allows(const char *text);
 
 void seat_report_encode(const struct seat_report *r, struct buf *out);
 
-/* Returns ERR_MALFORMED, also for texts with control characters. *out is all
- * zero then. */
+/* Decode a report. Returns ERR_MALFORMED if it is invalid, or if a string
+ * contains control characters. In that case *out is all zero. */
 MUST_CHECK int seat_report_decode(struct bytes in, struct seat_report *out);
 void seat_report_release(struct seat_report *r);
 
-/* Release *to, and make it a copy of `from`, which is a decoded report. */
+/* Release *to, and make it a copy of `from`. `from` must have come from
+ * seat_report_decode. */
 void seat_report_copy(struct seat_report *to, const struct seat_report *from);
 
-/* Append `r` with its length and checksum, as it is stored in a file. */
+/* Append `r` to `out` in the format for files, which adds a length and a
+ * checksum. */
 void seat_report_store(const struct seat_report *r, struct buf *out);
 
-/* Take the next stored report from *in. Returns false at the end, and if the
- * report is damaged. */
+/* Read the next report that seat_report_store has written, and advance *in.
+ * Returns false at the end of the input, or if the report is damaged. */
 bool seat_report_load(struct bytes *in, struct seat_report *out);
 
-/* The callback copies its arguments, and does not call back at once. */
+/* Sends our requests to other nodes. The server and the simulator each
+ * implement this. The callback must copy its arguments, and must not deliver
+ * the result before it returns. */
 struct seat_seam {
     void *ctx;
     /* Send `post` to /raft/seat at `url`, or a GET if `post` is empty. Pass the
-     * outcome to waiting_answer, after `ticks` at the latest. */
+     * result to waiting_answer, or a failure if the request times out after
+     * `ticks`. */
     void (*call)(void *ctx, uint64_t call, const char *url, struct bytes post,
                  uint64_t ticks);
 };

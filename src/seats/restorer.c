@@ -1,12 +1,15 @@
-/* We order the archives by their last revisions. That also works across
- * clusters, because a restored cluster continues at a higher revision.
+/* Finds the node with the newest archive (see restorer.h). We compare the
+ * archives by their last revision. That works even across clusters, because a
+ * restored cluster continues at a higher revision.
  *
- * If an archive has a lower revision but a clearly later time, a machine was
- * set back, or the clusters are unrelated. A person then has to choose. */
+ * One archive may have a lower revision than another, but a clearly later time.
+ * Then a machine was rolled back, or the clusters are unrelated, and the
+ * operator has to choose. */
 
 #include "src/seats/restorer.h"
 
-/* Clocks differ, so a time is only clearly later after this many seconds. */
+/* The machines' clocks may differ, so we ignore differences of up to this many
+ * seconds. */
 #define TOLERANCE_S 5
 
 static bool is_listed_and_empty(const struct contact *c)
@@ -28,7 +31,8 @@ static bool has_newer_archive(const struct contact *c,
     if (a->point.revision != b->point.revision) {
         return a->point.revision > b->point.revision;
     }
-    /* A change of users keeps the revision, so only the time shows it. */
+    /* Changes to users do not raise the revision, so we break a tie by the
+     * time. */
     if (a->until != b->until) {
         return a->until > b->until;
     }
@@ -55,8 +59,9 @@ static const struct contact *find_newest(struct contacts *all)
     return newest;
 }
 
-/* Several nodes may have the newest state, for example in one bucket. We choose
- * the first of them that is allowed to restore it. */
+/* Compare the archive of `c` with the newest one, and update r->chosen or
+ * r->rival. Several nodes may have the newest state, for example if they share
+ * a bucket. We choose the first of them that is allowed to restore. */
 static void compare_with_newest(struct restorer *r, const struct contact *c)
 {
     ASSERT(r->newest != NULL);

@@ -1,4 +1,5 @@
-/* A cluster has only a few nodes, so we compare them pair by pair. */
+/* Groups the nodes by their history (see sides.h). A cluster has only a few
+ * nodes, so we simply compare them in pairs. */
 
 #include "src/seats/sides.h"
 
@@ -29,9 +30,9 @@ static bool shares_history(const struct seat_report *r,
     return report_has_history(other) && reports_on_one_line(r, other);
 }
 
-/* Return whether the machine of member `m` is connected to our node. We then
- * know its history better than from its last report, which may be older than a
- * fork, and so fit both sides. */
+/* Return whether the machine of member `m` is connected to our node. If so, we
+ * know that it has our history. That is better evidence than its last report,
+ * which may date from before the histories diverged. */
 static bool works_with_us(const struct contacts *all, const struct seat *m)
 {
     const struct seat *ours = seat_list_find(&all->self->r.members, m->url);
@@ -39,8 +40,8 @@ static bool works_with_us(const struct contacts *all, const struct seat *m)
     return ours != NULL && id_list_contains(&all->in_touch, ours->id);
 }
 
-/* Return whether the member `m` answers with the history of `r`, in files that
- * it can run with. */
+/* Return whether member `m` is up, has the same history as `r`, and is able to
+ * run with its data. */
 static bool is_present(const struct contacts *all, const struct seat_report *r,
                        const struct seat *m)
 {
@@ -56,8 +57,8 @@ static bool is_present(const struct contacts *all, const struct seat_report *r,
     return false;
 }
 
-/* Return false if we can see that the machine of member `m` does not have the
- * history of `r`. */
+/* Like is_present, but gives member `m` the benefit of the doubt. We only
+ * return false if we can see that its machine has different data than `r`. */
 static bool may_be_present(const struct contacts *all,
                            const struct seat_report *r, const struct seat *m)
 {
@@ -72,8 +73,8 @@ static bool may_be_present(const struct contacts *all,
     return true;
 }
 
-/* Count the `members` that pass `test` for the history of `r`. Returns 0 unless
- * most voters do. */
+/* Count the `members` for which `test` is true. Returns 0 unless they include a
+ * majority of the voters. */
 static uint64_t
 count_members(const struct contacts *all, const struct seat_report *r,
               const struct seat_list *members,
@@ -101,20 +102,23 @@ uint64_t sides_count_present(const struct contacts *all,
     return count_members(all, r, &r->members, is_present);
 }
 
-/* Return what a node claims about the presence of its own history. */
+/* Return on how many machines the sender of `r` claims to see its own
+ * history. */
 static uint64_t claimed_presence(const struct seat_report *r)
 {
     if (r->counts_writes) {
         return r->n_present;
     }
-    /* Of releases up to 0.7, we only know that a leader needs a majority. */
+    /* Releases up to 0.7 do not report this number. But if the node has a
+     * leader, a majority must be up. */
     return r->leader != 0 ? r->members.n / 2 + 1 : 0;
 }
 
-/* Return on how many machines the history of `s` works. Its nodes may reach
- * members that we do not list, so we accept the number that they claim. But a
- * node that was cut off or asleep still counts connections that are long dead.
- * So we leave out the machines on which we see something else. */
+/* Estimate how many machines are running with the history `s`. Its nodes may
+ * reach members that are not in our --members, so we start from the number that
+ * they claim. However, a node that was cut off or suspended may still count
+ * dead connections. So we do not count machines on which we see different
+ * data. */
 static uint64_t judge_presence(const struct contacts *all, const struct side *s,
                                uint64_t n_claimed)
 {
@@ -145,7 +149,8 @@ struct side sides_of(const struct contacts *all, const struct seat_report *r)
         if (!shares_history(r, its)) {
             continue;
         }
-        /* A node that lags behind a fork may speak for the other side. */
+        /* Ignore the claim of a node that is behind `r`. It may be following a
+         * different history that diverged later. */
         if (its->commit >= r->commit) {
             n_claimed = max_u64(n_claimed, claimed_presence(its));
         }
@@ -196,8 +201,9 @@ const struct contact *sides_find_obstacle(const struct contacts *all,
     return NULL;
 }
 
-/* Return whether we could follow the history that `c` shows. A node that we do
- * not list only counts if it leads, because its cluster may have grown. */
+/* Return whether we could join the cluster of `c`. It normally has to be in our
+ * --members. We make an exception for a leader, because the cluster may have
+ * grown since we got our list. */
 static bool may_follow(const struct contacts *all, const struct contact *c)
 {
     const struct seat_report *r = contact_shown(c);
@@ -217,9 +223,9 @@ const struct contact *sides_find_winner(const struct contacts *all)
         if (!may_follow(all, c) || sides_find_obstacle(all, r) != NULL) {
             continue;
         }
-        /* A node that lags behind may be on one line with both sides of a fork,
-         * and so have no obstacle. The newest report shows the side that wins.
-         */
+        /* A node that stopped before two histories diverged agrees with both,
+         * so nothing conflicts with it. We prefer the node that has committed
+         * most, because it shows which history has won. */
         if (winner == NULL || (reports_on_one_line(contact_shown(winner), r) &&
                                r->commit > contact_shown(winner)->commit)) {
             winner = c;

@@ -1,13 +1,18 @@
-/* Groups the contacts by their histories, so that verdict.h can compare these.
+/* Groups the nodes into "sides" that each have one history, so that verdict.h
+ * can decide between them.
  *
- * We *heed* a node if it is in our --members, and its own list is much like
- * ours. A node with a list of other machines is a *stranger*: it has only got
- * one of our addresses. We never join, obey or mark a stranger, and its seat
- * counts as lost. A member of our own history is no stranger, whatever it
- * lists.
+ * We only "heed" a node, that is take its history into account, if it is in our
+ * --members and its own list is similar to ours. A node that lists mostly other
+ * machines is a "stranger", which just happens to have one of our addresses. We
+ * never join a stranger, stop for it or overrule it, and we count the member at
+ * its URL as lost. A node that shares our history is never a stranger, whatever
+ * it lists.
  *
- * All functions go by contact_shown, so a kept report counts like a response.
- */
+ * A "rival" is a node that we heed, and whose history conflicts with the one in
+ * question.
+ *
+ * These functions use contact_shown, so a report that guard.c has kept counts
+ * like a fresh one. */
 
 #ifndef SRC_SEATS_SIDES_H
 #define SRC_SEATS_SIDES_H
@@ -15,44 +20,50 @@
 #include "src/seats/contacts.h"
 #include "src/seats/verdict.h"
 
-/* Return whether `r`, a report of another node, is that of a stranger. */
+/* Return whether `r` comes from an unrelated cluster: its --members lists
+ * mostly other machines than ours, and it does not share our history. */
 bool sides_is_stranger(const struct contacts *all, const struct seat_report *r);
 
-/* Return whether we heed `c`, and it shows a history that has parted from `r`.
- */
+/* Return whether the history of `c` conflicts with `r`. We ignore nodes that
+ * are not in our --members, and nodes of unrelated clusters. */
 bool sides_is_rival(const struct contacts *all, const struct contact *c,
                     const struct seat_report *r);
 
-/* Return the history of `r`, which must have one. It is valid until a contact
- * changes. */
+/* Sum up what we know about all nodes that share the history in `r`. The report
+ * must have a history. The result is valid until a contact changes. */
 struct side sides_of(const struct contacts *all, const struct seat_report *r);
 
-/* Return on how many machines we find the history of `r` ourselves, as for
- * seat_report.n_present. */
+/* Count the machines on which we can see the history in `r` ourselves. Returns
+ * 0 unless they include a majority of its voters. */
 uint64_t sides_count_present(const struct contacts *all,
                              const struct seat_report *r);
 
-/* Compare the histories of two reports that have parted. */
+/* Decide whether `r` wins against `other`. Their histories must have
+ * diverged. */
 enum outcome sides_judge(const struct contacts *all,
                          const struct seat_report *r,
                          const struct seat_report *other);
 
-/* Return the first rival against which `r` does not win, or NULL. */
+/* Find the first node that blocks `r`: it has a conflicting history, and `r`
+ * does not win against it. Returns NULL if there is none. */
 const struct contact *sides_find_obstacle(const struct contacts *all,
                                           const struct seat_report *r);
 
-/* Return a contact whose history has no obstacle, or NULL if there is none. */
+/* Find a node whose history wins against all conflicting ones. Returns NULL if
+ * there is none. */
 const struct contact *sides_find_winner(const struct contacts *all);
 
-/* Return whether the rival `c` has writes that `r` lacks, or may have some. */
+/* Return whether `c` conflicts with `r`, and might lose writes if it had to
+ * join the cluster of `r`. */
 bool sides_would_lose(const struct contacts *all, const struct contact *c,
                       const struct seat_report *r);
 
-/* Return whether a node that answers on the line of `r` serves clients. */
+/* Return whether any node with the same history as `r` is serving clients. */
 bool sides_is_serving(const struct contacts *all, const struct seat_report *r);
 
-/* Return a rival of `r` that serves clients, and that a recovery of `r` would
- * stop; or NULL. A rival that does not list `r` would never notice. */
+/* Find a node that is serving clients with a conflicting history, and that
+ * would stop if we recovered `r`. Returns NULL if there is none. We skip nodes
+ * that do not have `r` in their --members, because they would never notice. */
 const struct contact *sides_find_serving_rival(const struct contacts *all,
                                                const struct seat_report *r);
 

@@ -1,17 +1,20 @@
-/* The table, and the words that its rows use.
+/* The table of rules that decides between two conflicting histories (see
+ * verdict.h), and the tests that those rules use.
  *
- * Do not add a row for a further case. Each row is a guess at what the operator
- * wants, and more guesses have only moved the mistakes around. */
+ * Do not add a row for every new case. Each row is a guess at what the operator
+ * wants, and in our experience more guesses only move the mistakes
+ * elsewhere. */
 
 #include "src/seats/verdict.h"
 
-/* --- the words --- */
+/* --- tests that the rules use --- */
 
 struct own_writes side_own_writes(const struct side *own,
                                   const struct side *other)
 {
-    /* A founding that cannot finish has never served a client. If it has data
-     * at all, that data is still in the archive from which it came. */
+    /* If a cluster got stuck while it was being created, it has never served a
+     * client. Any data in it was restored from an archive and is still there,
+     * so nothing can be lost. */
     if (own->newest->is_founding && own->n_present == 0) {
         return (struct own_writes){0};
     }
@@ -28,8 +31,9 @@ static bool alone_has_own_writes(const struct side *x, const struct side *y)
     return has_own_writes(x, y) && !has_own_writes(y, x);
 }
 
-/* A history *covers* if its members, voting or not, have most of the addresses
- * in the two --members together. */
+/* Return whether `x` has most of the machines. We take all URLs from the
+ * --members of both sides, and count how many are members of `x`, with or
+ * without a vote. */
 static bool covers(const struct side *x, const struct side *y)
 {
     const struct seat_list *own = &x->newest->list;
@@ -51,29 +55,33 @@ static bool covers(const struct side *x, const struct side *y)
     return 2 * n_covered > n_addresses;
 }
 
-/* A history is *deliberate* if a person has made it to replace the other one. A
- * restore that does not cover may be a mere trial. */
+/* Return whether the operator made `x` on purpose to replace `y`, by a recovery
+ * or a restore. A restore only counts if it has most of the machines, because a
+ * smaller one may be just a test. */
 static bool is_deliberate(const struct side *x, const struct side *y)
 {
     return report_was_recovered(x->newest, y->newest) ||
            (report_was_restored(x->newest, y->newest) && covers(x, y));
 }
 
-/* Return on how many machines a history works, or 0 unless it covers. */
+/* Return how many machines are running with the history `x`. Returns 0 unless
+ * its members have most of the URLs in the two --members. */
 static uint64_t strength(const struct side *x, const struct side *y)
 {
     return covers(x, y) ? x->n_present : 0;
 }
 
-/* A minority may only take over a node that it lists, or one that is blank. A
- * trial lists nobody else, so its writes cannot stop an idle cluster. */
+/* Return whether `x` may win against `y` without having a majority. It must
+ * have `y` in its --members, unless `y` has never had a write. A test node
+ * lists only itself, so its writes cannot stop an idle cluster. */
 static bool may_take_over(const struct side *x, const struct side *y)
 {
     return report_lists(x->newest, y->newest->url) ||
            !report_was_written(y->newest);
 }
 
-/* Any order would do, as long as both sides arrive at the same one. */
+/* Break a tie between two histories. Any order would do, as long as both sides
+ * agree on it. */
 static bool ranks_first(const struct side *x, const struct side *y)
 {
     if ((x->n_present > 0) != (y->n_present > 0)) {
@@ -85,7 +93,8 @@ static bool ranks_first(const struct side *x, const struct side *y)
     if (x->newest != y->newest) {
         return strcmp(x->newest->url, y->newest->url) < 0;
     }
-    /* Two machines run as one member, and a third one is ahead of both. */
+    /* Both sides have the same newest report. This happens if two machines run
+     * with one member id, and a third is ahead of both. */
     return strcmp(x->asked->url, y->asked->url) < 0;
 }
 
@@ -122,17 +131,18 @@ static bool is_first_of_equals(const struct side *x, const struct side *y)
            !has_own_writes(y, x) && ranks_first(x, y);
 }
 
-/* The first row that is true of exactly one side decides for that side. Row 5
- * must not come earlier, or one write to a trial would outweigh a cluster. */
+/* We try these rules in order. The first one that is true of exactly one side
+ * makes that side the winner. Rule 5 must stay below rule 4, or a single write
+ * to a test node would outweigh a working cluster. */
 static bool (*const rows[])(const struct side *x, const struct side *y) = {
-    /* a side wins if it     typical case */
-    was_chosen,     /* 1  recover, with or without --choose */
-    has_replaced,   /* 2  old volumes return, or the standby has taken over */
-    has_the_data,   /* 3  an empty cluster was founded beside data */
-    is_stronger,    /* 4  any stray beside a working majority */
-    is_only_writer, /* 5  the package's data beside a single node */
-    is_first_of_equals, /* 6  clones of one image */
-    /* or else both lose   7  two minorities with writes */
+    /* Each rule is followed by its number and a typical case. */
+    was_chosen,         /* 1  the operator has run recover */
+    has_replaced,       /* 2  old volumes return, or a standby has taken over */
+    has_the_data,       /* 3  an empty cluster was created beside the data */
+    is_stronger,        /* 4  a stray node meets a working majority */
+    is_only_writer,     /* 5  a fresh install meets a single node with data */
+    is_first_of_equals, /* 6  machines were cloned from one image */
+    /* 7  otherwise both lose, for example two minorities with writes */
 };
 
 struct verdict verdict_of(const struct side *own, const struct side *other)

@@ -1,22 +1,23 @@
-/* Decides which of two parted histories may serve clients.
+/* Decides which of two conflicting histories may serve clients.
  *
- * compare.h proves who has which writes. Which side should continue is a
- * policy, and the table in verdict.c is all of it. If the table does not
- * decide, both sides stop, and a person chooses. docs/guarantees.md states the
- * promise. */
+ * compare.h establishes the facts, such as who has which writes. Which side
+ * should continue is a matter of policy, and the table in verdict.c is the
+ * whole policy. If no row of the table decides, both sides stop and the
+ * operator has to choose. docs/guarantees.md explains what this promises to
+ * users. */
 
 #ifndef SRC_SEATS_VERDICT_H
 #define SRC_SEATS_VERDICT_H
 
 #include "src/seats/compare.h"
 
-/* One history, as far as we can see it on all its machines (sides.h). The
- * reports are borrowed, and may be the same. */
+/* What we know about one history, from all the machines that have it (sides.h).
+ * The reports are borrowed, and both may point to the same one. */
 struct side {
-    const struct seat_report *asked;  /* of the node that we ask about */
-    const struct seat_report *newest; /* has committed most on its line */
-    const struct seat_list *members;  /* the newest ones that are reported */
-    uint64_t n_present;               /* as in struct seat_report */
+    const struct seat_report *asked;  /* the node that we are judging */
+    const struct seat_report *newest; /* the node that has committed most */
+    const struct seat_list *members;  /* the most recent member list */
+    uint64_t n_present;               /* see seat_report.n_present */
 };
 
 enum outcome {
@@ -26,14 +27,15 @@ enum outcome {
 };
 
 struct verdict {
-    enum outcome outcome; /* for the first side */
-    unsigned row;         /* the row that has decided, from 1 on */
+    enum outcome outcome; /* from the point of view of `own` */
+    unsigned row;         /* the deciding row of the table, counted from 1 */
 };
 
-/* Exchanging the sides gives the opposite outcome, by the same row. */
+/* Decide between two histories. Swapping the arguments swaps winner and loser,
+ * so both sides reach the same verdict. */
 struct verdict verdict_of(const struct side *own, const struct side *other);
 
-/* Return the writes that the side `own` has, and `other` lacks. */
+/* Count the writes that `own` has and `other` lacks. */
 struct own_writes side_own_writes(const struct side *own,
                                   const struct side *other);
 

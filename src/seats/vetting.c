@@ -1,13 +1,15 @@
-/* Makes raft wait for the comparison of histories, in two ways.
+/* Holds raft back until we have compared our history with the other nodes. We
+ * do that in two ways.
  *
- * The node ignores a peer until we have seen that peer's report, and found it
- * on one line with ours (src/node/members/admission.h). An election can begin a
- * fork, so we ask all peers again after each one. They stay admitted meanwhile,
- * or every failover would take longer.
+ * First, the node ignores a peer's messages until that peer's report shows that
+ * it has the same history (src/node/members/admission.h). Histories can diverge
+ * in an election, so we poll all peers again after each one. We keep listening
+ * to them in the meantime, or every failover would take longer.
  *
- * The node also does not campaign while another node may have writes that it
- * lacks. Raft's own rule for votes is enough as long as no disk forgets. But if
- * most disks were set back, they could elect a leader among themselves. */
+ * Second, the node does not campaign while another node may have writes that it
+ * lacks. Raft's own voting rule is enough as long as disks never lose data. But
+ * if most disks were rolled back, those nodes could elect a leader among
+ * themselves. */
 
 #include "src/base/text.h"
 #include "src/node/members/admission.h"
@@ -15,9 +17,10 @@
 #include "src/node/services.h"
 #include "src/seats/waiting_internal.h"
 
-/* A peer may reach us while we cannot reach it, and raft works over such a
- * link. If we cannot get its report for this number of election timeouts, we
- * admit it without one. It then still compares itself with us. */
+/* A peer may be able to reach us although we cannot reach it, and raft works
+ * over such a link. So if we cannot fetch its report for this many election
+ * timeouts, we accept its messages anyway. The peer still compares its history
+ * with ours. */
 #define UNREACHED_TIMEOUTS 10
 
 /* --- admitting peers --- */
@@ -27,7 +30,7 @@ static uint64_t age_of(const struct waiting *w, const struct admission *a)
     return raftnode_now(w->rn) - a->since;
 }
 
-/* Return the contact at the URL under which we know the peer, or NULL. */
+/* Return the contact for the URL at which we dial this peer, or NULL. */
 static struct contact *dialed_contact(struct waiting *w,
                                       const struct admission *a)
 {
@@ -36,8 +39,9 @@ static struct contact *dialed_contact(struct waiting *w,
     return url == NULL ? NULL : contacts_meet(&w->all, text_bytes(url));
 }
 
-/* Return the contact that has answered as this peer, or NULL. We go by the
- * process, because a peer that has moved is not at the URL that we dial. */
+/* Find the contact whose report came from this peer, or return NULL. We match
+ * by the random id of its process rather than by URL, because the peer may have
+ * moved. */
 static const struct contact *find_response(const struct waiting *w,
                                            const struct admission *a)
 {
@@ -56,9 +60,9 @@ static bool has_parted(const struct waiting *w, const struct seat_report *r)
            !reports_on_one_line(w->self, r);
 }
 
-/* The peer cannot take part until we have its report, so at first we ask in
- * each tick. If it is not where we dial it, any contact may be the right one.
- */
+/* Poll for the report of a peer that is waiting to be admitted. It cannot take
+ * part in raft until then, so at first we ask on every tick. It may have moved
+ * to any URL, so we also poll the other contacts. */
 static void ask_for_report(struct waiting *w, const struct admission *a,
                            struct contact *dialed)
 {
@@ -159,8 +163,8 @@ static bool lacks_writes(const struct waiting *w)
 
 static bool must_hold_campaign(const struct waiting *w)
 {
-    /* The only voter cannot describe its history until it has elected itself.
-     * Its clients still wait for the comparison. */
+    /* If we are the only voter, we have to elect ourselves before we can
+     * describe our history. Clients still wait until it has been compared. */
     if (votes_alone(w->rn)) {
         return false;
     }

@@ -1,24 +1,24 @@
-/* Decides what a process with --members does, from its directory and from the
- * reports of the other nodes. Unless its node has a leader, it asks all of them
- * twice per election timeout.
+/* The state machine of a process with --members (see waiting.h). It acts on the
+ * content of our data directory, and on the reports of the other nodes. While
+ * we have no leader, we poll all of them twice per election timeout.
  *
  *   from        to          when
  *   EMPTY       OPENING     all nodes are empty, and we are first (founding.c)
- *   any closed  OPENING     a leader grants us the seat (take_seat)
- *   UNUSABLE    OPENING     a read error may have passed (tick_closed)
+ *   any closed  OPENING     a leader gives us a member id (take_seat)
+ *   UNUSABLE    OPENING     we try again after a read error (tick_closed)
  *   OPENING     LOADING     the server has opened the node (waiting_started)
  *   LOADING     COMPARING   the node has applied its log (guard.c)
- *   COMPARING   SERVING     no listed node objects, and one leads (guard.c)
- *   running     STOPPED     our history does not win (guard.c)
- *   running     UNUSABLE    damage, removal, or a disk that was set back
+ *   COMPARING   SERVING     no node blocks us, and there is a leader (guard.c)
+ *   running     STOPPED     we do not win against another history (guard.c)
+ *   running     UNUSABLE    our data is damaged or outdated, or we were removed
  *   STOPPED     REOPENING   the other history is gone, or loses now (guard.c)
- *   any         REOPENING   the members have moved (moving.c)
- *   any         RECOVERING  recover --in-place is accepted (in_place.c)
- *   RECOVERING  OPENING     like REOPENING, in the next tick (reopen)
+ *   any         REOPENING   the members have moved to new URLs (moving.c)
+ *   any         RECOVERING  we have accepted recover --in-place (in_place.c)
+ *   RECOVERING  OPENING     on the next tick, as from REOPENING (reopen)
  *
- * Files that we find can also lead to UNUSABLE or AWAY instead of OPENING
- * (waiting_use_directory). No step leads back to EMPTY, and the founding relies
- * on that. */
+ * Depending on the files that we find, we may end up in UNUSABLE or AWAY
+ * instead of OPENING (waiting_use_directory). We never go back to EMPTY.
+ * founding.c relies on that. */
 
 #include "src/seats/waiting.h"
 
@@ -34,14 +34,21 @@
 #include "src/seats/leader.h"
 #include "src/seats/waiting_internal.h"
 
-#define STUCK_TIMEOUTS   10    /* election timeouts without a commit */
-#define REREAD_TIMEOUTS  60    /* between attempts to read a bad sector */
-#define LOG_AGAIN_MS     60000 /* between two equal lines in the log */
-#define LASTING_TIMEOUTS 30    /* after which any wait is a warning */
+/* A leader counts as stuck if it cannot commit for this many election
+ * timeouts. */
+#define STUCK_TIMEOUTS 10
+/* After a bad sector, we read the files again after this many election
+ * timeouts. */
+#define REREAD_TIMEOUTS 60
+#define LOG_AGAIN_MS    60000 /* how often we repeat a message in the log */
+/* Any wait is logged as a warning once it has lasted this many election
+ * timeouts. */
+#define LASTING_TIMEOUTS 30
 
 /* --- phases --- */
 
-/* What each phase means for the server, and for the other nodes. */
+/* For each phase: what we tell the server to do with the node, and which state
+ * we report to other nodes. */
 static const struct {
     enum waiting_order order;
     enum seat_state state;
@@ -59,7 +66,8 @@ static const struct {
     [PHASE_FAILED] = {WAITING_EXIT, SEAT_UNUSABLE},
 };
 
-/* Return whether a grant of a seat would be welcome in this phase. */
+/* Return whether we would accept a new member id from a leader in this
+ * phase. */
 static bool wants_seat(enum phase phase)
 {
     return phase == PHASE_EMPTY || phase == PHASE_UNUSABLE ||
@@ -76,7 +84,7 @@ void waiting_enter(struct waiting *w, enum phase phase)
     w->st.order = phases[phase].order;
     w->self->state = phases[phase].state;
     if (!wants_seat(phase)) {
-        w->post = 0; /* we ignore the response to a request in flight */
+        w->post = 0; /* ignore the response to any pending request for an id */
     }
 }
 
@@ -93,15 +101,17 @@ static void set_reason(struct waiting *w, const char *word, const char *text)
     w->st.reason = buf_cstr(&w->reason);
 }
 
-/* Begin a new status, without what the last census has found. */
+/* Set a new reason for waiting, and clear the flags that we derived from other
+ * nodes' reports. */
 static void reset_status(struct waiting *w, const char *word, const char *text)
 {
     w->st = (struct waiting_status){.order = phases[w->phase].order};
     set_reason(w, word, text);
 }
 
-/* Compare two conflicts without their numbers. The writes of a serving cluster
- * change all the time, and that is no news for the log. */
+/* Return whether two messages differ in anything but their numbers. A message
+ * about a conflict includes counts of writes, which keep changing while a
+ * cluster serves. We do not want to log it again for that. */
 static bool differ_in_words(const char *a, const char *b)
 {
     static const char digits[] = "0123456789";
@@ -123,9 +133,9 @@ static bool is_news(const struct waiting *w, const char *word, const char *text)
     return strcmp(w->st.reason, text) != 0;
 }
 
-/* Log --restart-hint if all members are empty and their settings keep them from
- * starting. A rolling update cannot bring new settings to such members, because
- * it waits until the first one is ready. */
+/* Log --restart-hint if all members are empty, and need different settings
+ * before they can start. A rolling update would get stuck here, because it
+ * waits for the first member to become ready. */
 static void maybe_log_restart_hint(const struct waiting *w)
 {
     bool needs_settings = strcmp(w->st.word, "archive") == 0 ||
@@ -138,8 +148,9 @@ static void maybe_log_restart_hint(const struct waiting *w)
     }
 }
 
-/* Return the level for a line about a wait. Some waits are part of each start,
- * election or change of the members. Nobody has to act unless they last. */
+/* Choose the log level for a message about what we are waiting for. Some waits
+ * are a normal part of every start, election or membership change. They only
+ * become a warning if they last. */
 static enum log_level level_of_wait(const struct waiting *w, const char *word)
 {
     static const char *const passing[] = {
@@ -193,8 +204,9 @@ bool waiting_check(struct waiting *w, int rc, const struct errmsg *em)
     return rc >= 0;
 }
 
-/* Record why our node does not run, and log that if it is new. A node that
- * its own --members leaves out is meant to end, so that is no warning. */
+/* Record why our node is not running, and log the reason if it is new. If the
+ * node is missing from its own --members, it is meant to stop, so we do not log
+ * a warning. */
 static void set_problem(struct waiting *w, const char *why, const char *detail)
 {
     struct errmsg old = w->problem;
@@ -214,7 +226,9 @@ void waiting_give_up(struct waiting *w, const char *why, const char *detail)
     set_problem(w, why, detail);
 }
 
-/* Act on usable files that were written under another URL than ours. */
+/* Our data is usable, but was written under a different URL. If that URL is in
+ * --members, the data is a copy of another node's, and we must not run with it.
+ * Otherwise the member may have moved here. */
 static void use_foreign_files(struct waiting *w)
 {
     const char *url = w->cfg.dir->url;
@@ -262,7 +276,8 @@ void waiting_use_directory(struct waiting *w)
     w->self->cluster = d->cluster;
     if (d->state != SEAT_DIR_USABLE) {
         waiting_give_up(w, d->damage.text, "");
-        /* Such files must not vote, but their writes still count. */
+        /* The node must not vote with data that has lost entries. We still
+         * report the data, because it may have writes that the others lack. */
         if (d->is_set_back) {
             describe_files(w);
         }
@@ -286,8 +301,10 @@ void peer_set_add(struct peer_set *set, uint64_t id, const char *url)
 
 /* --- responses of other nodes --- */
 
-/* A founder learns the id of its cluster after it has created its files. Record
- * the id, because only the files of another cluster are kept for good. */
+/* The node that creates a cluster learns the cluster's id only after it has
+ * written its files. Record the id before we move those files away, because it
+ * decides whether they are kept for ever or may be deleted. Returns false on a
+ * fatal error. */
 static bool record_cluster(struct waiting *w)
 {
     struct seat_dir *d = w->cfg.dir;
@@ -300,8 +317,9 @@ static bool record_cluster(struct waiting *w)
     return waiting_check(w, seat_dir_set_url(d, d->url, &em), &em);
 }
 
-/* We heal an empty directory by ourselves. But if our URL had another member
- * before, a disk has lost its data, and somebody should know why. */
+/* Log that we are joining as a new member. If we are empty although our URL had
+ * a member before, a disk has lost its data. We recover from that
+ * automatically, but we warn so that somebody looks for the cause. */
 static void log_new_seat(const struct waiting *w, uint64_t id)
 {
     if (w->phase != PHASE_EMPTY || w->replaced == 0 || w->replaced == id) {
@@ -315,7 +333,8 @@ static void log_new_seat(const struct waiting *w, uint64_t id)
              w->problem.text, w->cfg.dir->cfg.data_dir);
 }
 
-/* Create the directories for the id that a leader has sent in w->reply. */
+/* A leader has granted us a member id in w->reply. Create the directories for
+ * that member, and start the node. */
 static void take_seat(struct waiting *w)
 {
     const struct seat_report *r = &w->reply;
@@ -327,7 +346,8 @@ static void take_seat(struct waiting *w)
     if (own == NULL || own->id != r->granted) {
         return;
     }
-    /* Another process may have answered than the one that we have counted. */
+    /* Check the leader again, because the reply may come from a different
+     * process than the one whose report we judged. */
     if (sides_is_stranger(&w->all, r) || !report_may_yield(w->self, r)) {
         return;
     }
@@ -338,7 +358,8 @@ static void take_seat(struct waiting *w)
             peer_set_add(&peers, m->id, m->url);
         }
     }
-    /* A directory with only one member would found a cluster. */
+    /* We need at least two members, or the node would create a new cluster
+     * instead of joining. */
     if (peers.n >= 2 && record_cluster(w)) {
         log_new_seat(w, r->granted);
         int rc = seat_dir_begin(w->cfg.dir, r->granted, &r->cluster,
@@ -352,7 +373,8 @@ static void take_seat(struct waiting *w)
     xfree(peers.items);
 }
 
-/* Process the response to our request for a seat. Takes ownership of *r. */
+/* Handle the leader's response to our request for a member id. Takes ownership
+ * of *r. */
 static void take_reply(struct waiting *w, const struct seat_report *r,
                        const char *failure)
 {
@@ -368,7 +390,8 @@ static void take_reply(struct waiting *w, const struct seat_report *r,
     }
 }
 
-/* Store the response of `c` to a GET. Takes ownership of *r. */
+/* Store the report that `c` has sent in response to our GET. Takes ownership of
+ * *r. */
 static void take_report(struct waiting *w, struct contact *c,
                         struct seat_report *r, const char *failure)
 {
@@ -416,7 +439,8 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
 
 /* --- ticks --- */
 
-/* Open the node again, which was closed with usable data. */
+/* Open the node again after we have closed it on purpose. If we closed it for a
+ * recovery, run the recovery first. */
 static void reopen(struct waiting *w)
 {
     struct seat_dir *d = w->cfg.dir;
@@ -453,8 +477,10 @@ size_t waiting_vacant(const struct waiting *w)
     return w->cfg.list->n - min_size(n, w->cfg.list->n);
 }
 
-/* Return whether this node leads, but commits nothing. A voter that has moved
- * cannot record its URL if it needs a snapshot, which goes to the old one. */
+/* Return whether we are the leader, but have been unable to commit for a long
+ * time. That can happen if a voter has moved and needs a snapshot. We send the
+ * snapshot to its old URL, and without it the voter cannot record its new
+ * one. */
 static bool is_stuck(struct waiting *w)
 {
     uint64_t commit = raftnode_commit_index(w->rn);
@@ -476,7 +502,7 @@ static void tick_running(struct waiting *w, enum seat_recover request)
         seat_leader_tick(w->leader);
     }
     if (w->phase == PHASE_LOADING) {
-        return; /* we cannot judge the reports until we know our own history */
+        return; /* we have no history to compare with the reports yet */
     }
     if (raftnode_is_cut_off(w->rn)) {
         leaderless_decide(w, request);
@@ -519,13 +545,15 @@ static void tick_closed(struct waiting *w, enum seat_recover request)
                     d->cfg.data_dir);
         return;
     }
-    /* A read error may pass, and the others may need this data for a leader. */
+    /* Try the files again some time after a read error. The error may be
+     * temporary, and the other nodes may need our data to elect a leader. */
     if (d->unreadable_rc == -EIO && w->post == 0 &&
         w->all.now >= w->reread_at &&
         waiting_check(w, seat_dir_set_unreadable(d, 0, "", &em), &em)) {
         waiting_use_directory(w);
     }
-    /* A volume may have been mounted, or a person may have deleted aside/. */
+    /* Look at the directory again, because a volume may have been mounted, or
+     * the operator may have deleted aside/. */
     if ((d->state == SEAT_DIR_EMPTY || d->state == SEAT_DIR_WORN) &&
         waiting_check(w, seat_dir_inspect(d, &em), &em)) {
         waiting_use_directory(w);
@@ -549,8 +577,8 @@ static void tick_closed(struct waiting *w, enum seat_recover request)
     }
 }
 
-/* Return whether the server has opened or closed the node, as we have ordered.
- */
+/* Return whether the server has carried out our last order to open or close the
+ * node. */
 static bool is_order_done(const struct waiting *w)
 {
     if (w->rn != NULL) {
@@ -568,7 +596,7 @@ void waiting_tick(struct waiting *w)
     }
     guard_tick(w);
     if (!is_order_done(w)) {
-        return; /* the guard has stopped the node */
+        return; /* guard_tick has just ordered the node to close */
     }
     if (w->rn != NULL) {
         tick_running(w, in_place_poll(w));
@@ -632,7 +660,8 @@ void waiting_called(struct waiting *w, struct bytes from, bool is_raft)
     bool is_harmless =
         c != NULL && (c->r.is_founding || sides_is_stranger(&w->all, &c->r));
 
-    /* A node that sends messages of raft has data, which may be ours. */
+    /* A node that sends raft messages has data, which may belong to our
+     * cluster. So we put off creating a new one. */
     if (is_raft && !is_harmless) {
         w->doubted_at = w->all.now;
     }
@@ -688,8 +717,9 @@ void waiting_configure(struct waiting *w, struct raftnode_config *cfg)
         cfg->cluster = w->moved.items;
         cfg->n_cluster = w->moved.n;
     } else if (d->n_members == 0) {
-        /* Founders of --cluster have no recorded URL. They announce it as after
-         * a move, because no other list has it now. */
+        /* We have no member list on record, for example because the cluster was
+         * created with --cluster. The other members may not know our URL, so we
+         * announce it as if we had moved. */
         w->alone = (struct raftnode_peer){d->id, w->cfg.url};
         cfg->cluster = &w->alone;
         cfg->n_cluster = 1;
@@ -724,7 +754,9 @@ void waiting_started(struct waiting *w, struct raftnode *rn)
 
 /* --- the end of a node --- */
 
-/* Act on an error that has kept the node from starting. */
+/* Handle an error that kept the node from starting. We retry if it looks like a
+ * bad sector, and keep the process running if the data is damaged. Any other
+ * error is fatal. */
 static void fail_start(struct waiting *w, int rc, const char *why)
 {
     struct errmsg em;
@@ -742,7 +774,9 @@ static void fail_start(struct waiting *w, int rc, const char *why)
     }
 }
 
-/* Act on the failure of a node that was running. */
+/* Handle the failure of a running node. The process keeps running if the log
+ * has lost entries, or conflicts with the leader's. Any other failure is
+ * fatal. */
 static void fail_node(struct waiting *w, enum situation failure,
                       const char *why)
 {

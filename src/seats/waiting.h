@@ -1,10 +1,15 @@
-/* The life of a process that runs with --members. This folder decides when a
- * node runs, under which id, and what it waits for. It does no I/O of its own,
- * so the server and the simulator drive the same object:
+/* Controls a process that runs with --members. Such a process outlives its raft
+ * node, because it may have to wait for a member id, or start over with a new
+ * one. `struct waiting` decides when the node runs and under which id, and says
+ * what we are waiting for in between.
  *
- *   1. Pass it ticks, the requests to /raft/seat, and the outcomes of calls.
- *   2. After each of these, compare waiting_status.order with what runs, and
- *      open or close the node.
+ * All its I/O goes through callbacks and struct vfs, so the server and the
+ * simulator can drive the same object:
+ *
+ *   1. Pass it ticks, incoming requests to /raft/seat, and the responses to
+ *      the requests that it has sent.
+ *   2. After each of these, check waiting_status.order, and open or close the
+ *      node as it says.
  *
  * docs/guarantees.md explains why the decisions are safe. */
 
@@ -29,9 +34,9 @@ enum if_empty {
 /* All pointers are borrowed, and must outlive the object. */
 struct waiting_config {
     const struct seat_list *list; /* --members */
-    const char *url;              /* this node's seat, which may be unlisted */
-    uint64_t process;             /* as hello.process; not 0 */
-    uint64_t cluster_name;        /* as persist_options.cluster_id */
+    const char *url;              /* our peer URL; may be missing from `list` */
+    uint64_t process;             /* random id of this process; not 0 */
+    uint64_t cluster_name;        /* hash of --cluster-name */
     bool is_copy;
     enum if_empty if_empty;
     const char *restart_hint; /* --restart-hint, or NULL */
@@ -39,81 +44,91 @@ struct waiting_config {
     uint64_t tick_ms;
     const char *archive;                 /* --archive, or NULL */
     const struct age_keys *archive_keys; /* --archive-key, or NULL */
-    struct seat_dir *dir; /* open; has the id and the paths of the node */
-    const char *path;     /* absolute path of `dir`, or NULL if it is unknown */
+    struct seat_dir *dir;                /* the data directory, already open */
+    const char *path; /* absolute path of `dir`, or NULL if it is unknown */
     struct seat_seam seam;
-    /* Call `work` on another thread. If this is NULL, the archive is read at
-     * once. Otherwise, waiting_free may not be called. */
+    /* Runs `work` on another thread. If this is NULL, we read the archive on
+     * the calling thread. If it is set, you must not call waiting_free. */
     void (*run_aside)(void (*work)(void *arg), void *arg);
     const struct logger *lg;
 };
 
 enum waiting_order {
-    WAITING_CLOSE, /* close the node if it runs, and call waiting_ended */
-    WAITING_OPEN,  /* open the node unless it runs; call waiting_started */
+    WAITING_CLOSE, /* close the node if it is open; call waiting_ended */
+    WAITING_OPEN,  /* open the node if it is closed; call waiting_started */
     WAITING_EXIT,  /* print `reason`, and exit with status 1 */
 };
 
 struct waiting_status {
     enum waiting_order order;
-    /* What the process waits for, or "": left, holder, members, lists, founder,
-     * archive, permission, leader, recover, seat, vote, cluster, disk or data.
-     */
+    /* A keyword for what the process is waiting for, or "" if it is not
+     * waiting. It is one of: left, holder, members, lists, founder, archive,
+     * permission, leader, recover, seat, vote, cluster, disk, data. */
     const char *word;
-    /* The same as a line for the operator, or "". It may be long, because it
-     * can contain commands. Valid until the next call on the object. */
+    /* A message that tells the operator what we are waiting for, or "". It can
+     * contain commands, so it may be long. Valid until the next call on the
+     * object. */
     const char *reason;
-    bool lists_differ; /* a node has answered with another --members */
-    /* Nobody reports a leader, and a seat after this one is silent. That is
-     * enough for /readyz?ordered. */
+    bool lists_differ; /* some node has a different --members */
+    /* There is no leader, and a node that comes after us in --members does not
+     * answer. /readyz?ordered then succeeds, so that Kubernetes starts the next
+     * pod. */
     bool awaits_later;
-    bool is_leaderless; /* all nodes were asked, and none reports a leader */
+    bool is_leaderless; /* we have asked all nodes, and none has a leader */
 };
 
-/* Look at the data directory. The first order may already be to open it. */
+/* Create the object. If the data directory is usable, the status says
+ * WAITING_OPEN right away. */
 struct waiting *waiting_new(const struct waiting_config *cfg);
 void waiting_free(struct waiting *w);
 
-/* The result is valid as long as `w`. */
+/* The returned pointer stays valid until `w` is freed. */
 const struct waiting_status *waiting_status(const struct waiting *w);
 void waiting_tick(struct waiting *w);
 
-/* Return how many listed seats have no member now, or 0 if no node runs. */
+/* Return how many URLs in --members currently have no member. Returns 0 if our
+ * node is not running. */
 size_t waiting_vacant(const struct waiting *w);
 
-/* Add a warning for each listed node that our running node ignores, and that
- * may not notice this itself. */
+/* Add a warning for each node in --members that we ignore because it belongs to
+ * another cluster. That node may not notice the problem itself. */
 void waiting_add_warnings(const struct waiting *w, struct warning_list *list);
 
-/* Return seat_leader_replacements, or 0 if no node runs. */
+/* Return how many times our node has replaced the member at `url` as leader.
+ * Returns 0 if the node is not running. */
 uint64_t waiting_replacements(const struct waiting *w, const char *url);
 
-/* Pass the outcome of seat_seam.call: the body of a response with status 200,
- * or else why there is none, such as "its name does not resolve". */
+/* Deliver the result of a request that was sent through seat_seam.call. If the
+ * status was 200, pass the body and a NULL `failure`. Otherwise `failure` says
+ * what went wrong, such as "its name does not resolve". */
 void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
                     const char *failure);
 
-/* Record that the node at `from` has sent a GET, or a request of raft while no
- * node runs here. `from` may be empty. */
+/* Tell us that the node at the URL `from` has contacted us. `from` may be
+ * empty. Set `is_raft` if it sent a raft request while our node was not
+ * running, and clear it for a GET of /raft/seat. */
 void waiting_called(struct waiting *w, struct bytes from, bool is_raft);
 
-/* Append the response to a GET. */
+/* Append our response to GET /raft/seat to `out`. */
 void waiting_get(struct waiting *w, struct buf *out);
 
-/* Append the response to a POST, or return ERR_MALFORMED. `may_be_guest` is
- * whether the sender may add a member. */
+/* Handle POST /raft/seat, and append our response to `out`. `may_be_guest` says
+ * whether the sender is authorized to add a member. Returns ERR_MALFORMED if
+ * the body is invalid. */
 int waiting_post(struct waiting *w, struct bytes body, bool may_be_guest,
                  struct buf *out);
 
-/* Set the id, the members and the way of starting in *cfg. The members are
- * borrowed until the next call on `w`. */
+/* Prepare *cfg for opening the node: set its id, its members, and whether it
+ * joins a cluster. The members are borrowed until the next call on `w`. */
 void waiting_configure(struct waiting *w, struct raftnode_config *cfg);
 
-/* `rn` is borrowed until waiting_ended. */
+/* Call this when the node has been opened. `rn` is borrowed until
+ * waiting_ended. */
 void waiting_started(struct waiting *w, struct raftnode *rn);
 
-/* Call this after raftnode_stop and before raftnode_free, with 0 and NULL, or
- * with the error of persist_open or raftnode_new. The files must be closed
+/* Call this when the node has stopped or failed to open. If it has stopped,
+ * pass 0 and NULL, between raftnode_stop and raftnode_free. Otherwise pass the
+ * error from persist_open or raftnode_new. The node's files must be closed
  * before the next tick. */
 void waiting_ended(struct waiting *w, int rc, const char *why);
 
