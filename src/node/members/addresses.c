@@ -1,29 +1,30 @@
-/* Selects the URLs at which this node dials the other members.
+/* Chooses the URL at which we dial each of the other members.
  *
- * Each member has a recorded URL in the log and the snapshots, and a listed URL
- * in --cluster. The two differ if members have moved, or if a machine has
- * several names. A node dials the recorded URL, with two exceptions:
+ * A member can have two URLs. Its recorded URL is stored in the log and in
+ * snapshots, and its listed URL comes from --cluster. They differ if members
+ * have moved, or if a machine has several names. We dial the recorded URL, with
+ * two exceptions:
  *
- *   founding members   Their entries have no URL. The listed URL is dialed
+ *   founding members   Their log entries contain no URL. We dial the listed URL
  *                      until a snapshot or an UpdateNode records one.
- *   --moved            Nobody can be reached at the recorded URLs, so the
- *                      listed URLs are dialed.
+ *   --moved            Nobody can be reached at the recorded URLs any more, so
+ *                      we dial the listed URLs.
  *
- * A node that was started with --moved announces its new URL in these steps:
+ * If we were started with --moved, we announce our new URL in three steps:
  *
- *   1. It finds a leader at a listed URL.
- *   2. It waits for a linearizable read. After that, it knows the URLs that the
- *      cluster has recorded.
- *   3. If its listed URL is not recorded yet, it proposes this URL in an
- *      UpdateNode. Otherwise it has not moved, and dials the recorded URLs
- *      again.
+ *   1. We find a leader at one of the listed URLs.
+ *   2. We do a linearizable read. After that, we know which URLs the cluster
+ *      has recorded.
+ *   3. If our listed URL is not recorded yet, we propose it in an UpdateNode.
+ *      Otherwise we have not moved, and go back to the recorded URLs.
  *
- * A node that needs a snapshot cannot finish the read, because the leader sends
- * the snapshot to the old URL. After two election timeouts, the node proposes
- * its URL without the read.
+ * If we need a snapshot, the read never finishes, because the leader sends the
+ * snapshot to our old URL. So after two election timeouts, we propose our URL
+ * without waiting for the read.
  *
- * The library has no such flag, and takes these steps at every start. If its
- * list may be older than the log, step 1 tries both kinds of URLs in turn. */
+ * The library has no --moved flag, and takes these steps at every start. Its
+ * list may be older than the log. In that case, step 1 alternates between the
+ * listed and the recorded URLs. */
 
 #include "src/base/alloc.h"
 #include "src/node/members/state.h"
@@ -101,8 +102,9 @@ struct roster_member addresses_holder(const struct raftnode *rn,
     return found;
 }
 
-/* Return false if --cluster contains no URL of a current member. Always return
- * true if this node is the only member. */
+/* Return whether --cluster plausibly describes our cluster, which it does if it
+ * contains the URL of at least one member. We also accept it if a member has no
+ * recorded URL to compare, or if we are the only member. */
 static bool list_fits(const struct raftnode *rn)
 {
     size_t n = roster_size(&rn->roster);
@@ -123,8 +125,9 @@ static bool list_fits(const struct raftnode *rn)
     return n_others == 0;
 }
 
-/* Return whether this node founded a cluster with others, and now has the URL
- * of none of them. Each founder has one entry of term 1. */
+/* Return whether we founded the cluster together with other nodes, but were now
+ * started alone and know none of their URLs. Each founder adds one entry of
+ * term 1 to the log, so there were several founders if entry 2 has term 1. */
 static bool lacks_other_founders(struct raftnode *rn)
 {
     size_t n = roster_size(&rn->roster);
@@ -142,8 +145,8 @@ static bool lacks_other_founders(struct raftnode *rn)
            log->ops->term(log, 2, &term) == 0 && term == 1;
 }
 
-/* Members and URLs in the format of --cluster, "1=URL,2=URL,...". The end of a
- * long list is cut off. */
+/* A list of members for error messages, in the format of --cluster:
+ * "1=URL,2=URL,...". If the list is too long, we cut off its end. */
 struct url_list {
     char text[160];
     size_t len;
@@ -210,8 +213,8 @@ void addresses_init(struct raftnode *rn)
 
     m->node = rn;
     m->tries_recorded = cfg->list_age == LIST_IS_OLD;
-    /* In a new directory, there are no recorded URLs to compare with
-     * --cluster. */
+    /* A new data directory has no recorded URLs, so there is nothing to check
+     * --cluster against. */
     m->checked = cfg->is_moved || rn->applying.recovered == 0;
     for (size_t i = 0; i < cfg->n_cluster && cfg->is_moved; i++) {
         (void)id_set_add(&m->ids, cfg->cluster[i].id);
@@ -248,11 +251,12 @@ void addresses_check(struct raftnode *rn)
 
 /* --- with --moved: announcing the new URL --- */
 
-/* A node with --moved announces its URL after a linearizable read. It waits at
- * most this number of election timeouts for the read. */
+/* Before we announce our new URL, we wait for a linearizable read. We stop
+ * waiting after this many election timeouts. */
 #define READ_PATIENCE 2
 
-/* Election timeouts without a leader, after which the other URLs are tried. */
+/* If we find no leader for this many election timeouts, we switch from the
+ * listed URLs to the recorded ones, or back. */
 #define DIAL_PATIENCE 3
 
 void addresses_recorded(struct raftnode *rn, uint64_t id, uint64_t index)
@@ -273,7 +277,7 @@ bool addresses_is_announcement(const struct raftnode *rn,
     return req == &rn->members->moved.request;
 }
 
-/* Return whether an applied entry contains `url` as the URL of this node. */
+/* Return whether we have applied a log entry that records `url` as our URL. */
 static bool is_recorded_at(const struct raftnode *rn, const char *url)
 {
     const char *known = roster_url(&rn->roster, rn->id);
@@ -282,15 +286,15 @@ static bool is_recorded_at(const struct raftnode *rn, const char *url)
            strcmp(known, url) == 0;
 }
 
-/* Return whether this node still has to propose its new URL. If it is not a
- * member, *rc is set to ERR_NO_MEMBER. */
+/* Return whether we still have to propose our new URL. If we are not a member,
+ * set *rc to ERR_NO_MEMBER and return false. */
 bool addresses_check_announcement(struct raftnode *rn, int *rc)
 {
     const char *url = roster_url(&rn->roster, rn->id);
     struct moved *m = &rn->members->moved;
 
     if (url == NULL) {
-        *rc = ERR_NO_MEMBER; /* not a member yet, or removed */
+        *rc = ERR_NO_MEMBER; /* we were not added yet, or were removed */
         return false;
     }
     if (is_recorded_at(rn, m->request.url)) {
@@ -324,9 +328,8 @@ static bool is_reading(const struct request *req)
            req->stage == REQUEST_READ_CONFIRMED;
 }
 
-/* Normally, this node reads the current URLs of all members before it proposes
- * its own new URL. If the read takes too long (READ_PATIENCE), propose the new
- * URL without it. */
+/* We normally wait for a linearizable read before we propose our new URL. If
+ * the read has not finished after READ_PATIENCE, propose the URL anyway. */
 static void announce_unread(struct raftnode *rn)
 {
     struct moved *m = &rn->members->moved;
@@ -355,8 +358,10 @@ static void announce(struct raftnode *rn)
     raftnode_submit(rn, &m->request);
 }
 
-/* A list with a new URL of this node is never doubted. The data could be a
- * copy, whose original still runs at the recorded URLs. */
+/* Return whether our list of members may be out of date, so that we should try
+ * the recorded URLs too. We trust a list that gives us a new URL. Our data
+ * might have been copied from a node that is still running, and we must not
+ * contact that node's cluster. */
 static bool doubts_list(const struct raftnode *rn)
 {
     const char *recorded = roster_url(&rn->roster, rn->id);

@@ -1,4 +1,5 @@
-/* Keeps a record for each peer with --members. admission.h has the states. */
+/* Tracks which peers we listen to when the cluster runs with --members.
+ * admission.h explains why, and lists the states of a peer. */
 
 #include "src/node/members/admission.h"
 
@@ -49,7 +50,8 @@ static void forget_peer(struct raftnode *rn, struct admission *a)
 
 /* --- hellos --- */
 
-/* Returns NULL if there are more peers than a cluster can have. */
+/* Add a record for the peer `id`. Returns NULL if we already track as many
+ * peers as a cluster can have. */
 static struct admission *add(struct raftnode *rn, uint64_t id)
 {
     struct members *own = rn->members;
@@ -70,7 +72,7 @@ void members_report_hello(struct raftnode *rn, const struct hello *h)
 
     if (rn->cfg.seat.list == 0 || h->list == 0) {
         if (a != NULL) {
-            forget_peer(rn, a); /* it was restarted without --members */
+            forget_peer(rn, a); /* the peer was restarted without --members */
         }
         old_image_check(rn, h->id, kept);
         return;
@@ -80,9 +82,9 @@ void members_report_hello(struct raftnode *rn, const struct hello *h)
     }
     hear(rn, a);
     a->kept = kept;
-    /* A claim that our log was longer would cost us our files. It must come
-     * from our own history, and the last comparison may be too old to show
-     * that. */
+    /* If the peer claims that our log used to be longer, we give up our files.
+     * So we must be sure that the peer shares our history. Our last comparison
+     * may be out of date, so we ask for a new one first. */
     bool has_new_claim =
         a->state == ADMISSION_ADMITTED && old_image_is_short(rn, kept);
 
@@ -118,8 +120,9 @@ bool admission_screen(struct raftnode *rn, const struct raft_message *m)
         return true;
     }
     hear(rn, a);
-    /* These two only pass on the request of a client, which nobody would
-     * repeat. They claim nothing about the log of their sender. */
+    /* Always let forwarded writes and reads through, because nobody would
+     * resend them. They are harmless, since they say nothing about the sender's
+     * log. */
     if (m->type == RAFT_MSG_PROP || m->type == RAFT_MSG_READ_INDEX) {
         return true;
     }

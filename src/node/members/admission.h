@@ -1,21 +1,23 @@
-/* Keeps a node with --members from listening to a peer with another history.
+/* Makes a node with --members ignore peers whose history differs from ours.
  *
- * After machines were cloned or set back, two nodes can have the same cluster
- * id, but different entries under the same term and index. Raft cannot notice
- * that, and would count the acknowledgements and votes of such a peer. So we
- * ignore a peer's messages until src/seats has compared the two histories.
+ * After machines were cloned or rolled back, two nodes can have the same
+ * cluster id, but different entries under the same term and index. Raft cannot
+ * notice that, and would count the acknowledgements and votes of such a peer.
+ * So we ignore a peer's messages until src/seats has compared the two
+ * histories.
  *
  *   from        to          when
  *   any         UNCOMPARED  a hello comes from a new process, or claims that
- *                           our log was longer (old_image.c)
- *   UNCOMPARED  ADMITTED    the histories are on one line (admission_decide)
- *   any         PARTED      they are not (admission_decide)
+ *                           our log used to be longer (old_image.c)
+ *   UNCOMPARED  ADMITTED    Raft can reconcile the histories (admission_decide)
+ *   any         PARTED      Raft cannot reconcile them (admission_decide)
  *   any         ABSENT      the peer is disconnected and silent, so it may
  *                           follow another leader meanwhile
- *   ABSENT      UNCOMPARED  it sends something again
+ *   ABSENT      UNCOMPARED  the peer sends something again
  *
- * Raft repeats the messages that we drop. Peers without --members send no
- * reports to compare, so we have no record of them, and listen to them. */
+ * Dropping messages does no harm, because Raft repeats them. Peers that run
+ * without --members send no reports that we could compare, so we always listen
+ * to them. */
 
 #ifndef SRC_NODE_MEMBERS_ADMISSION_H
 #define SRC_NODE_MEMBERS_ADMISSION_H
@@ -31,30 +33,33 @@ enum admission_state {
     ADMISSION_ABSENT,
 };
 
-/* What the last hello of a peer says about committed entries (old_image.c). */
+/* Two commit indexes from a peer's last hello. old_image.c uses them to detect
+ * that a disk was rolled back. */
 struct kept_indexes {
-    uint64_t its;  /* on its own disk */
-    uint64_t ours; /* on our disk, as far as it has seen */
+    uint64_t its;  /* highest committed index on the peer's disk */
+    uint64_t ours; /* highest index that the peer has seen us report */
 };
 
 struct admission {
     uint64_t id;
     uint64_t process;
     enum admission_state state;
-    uint64_t since;    /* tick at which it last became UNCOMPARED */
-    uint64_t heard_at; /* tick of its last hello or message */
+    uint64_t since;    /* tick at which the state last became UNCOMPARED */
+    uint64_t heard_at; /* tick of the peer's last hello or message */
     struct kept_indexes kept;
 };
 
-/* Return the record at position `i`, or NULL after the last one. It is valid
- * until the node gets a hello or a tick. */
+/* Iterate over our records of peers. Returns record number `i`, or NULL if
+ * there are no more. The pointer is valid until the next hello or tick. */
 const struct admission *admission_at(const struct raftnode *rn, size_t i);
 
 /* Return whether we listen to the messages of the member `id`. */
 bool admission_is_granted(const struct raftnode *rn, uint64_t id);
 
-/* Pass the result of a comparison with the peer `id`. The node may then find
- * that its own disk was set back, and fail with SITUATION_ENTRIES_LOST. */
+/* Report the result of comparing our history with the peer `id`. Set
+ * `is_on_one_line` if Raft can reconcile the two. Once the peer is admitted,
+ * its hello may prove that our disk was rolled back. The node then fails with
+ * SITUATION_ENTRIES_LOST. */
 void admission_decide(struct raftnode *rn, uint64_t id, bool is_on_one_line);
 
 #endif /* SRC_NODE_MEMBERS_ADMISSION_H */

@@ -1,18 +1,20 @@
 /* Replicates the attributes of members: their names, their URLs for clients,
- * and their abilities (proto/features.h). The log contains them, so that every
- * member knows them even for members that are down.
+ * and their abilities (proto/features.h). We keep them in the log, so that we
+ * know them even while a member is down.
  *
- * Each member announces its attributes to the others (proto/hello.h). If they
- * differ from those in the log, the leader writes them to the log. The entry is
- * a membership change without effect, so that releases up to 0.2 can apply it.
+ * Each member sends its attributes to the others in its hello (proto/hello.h).
+ * If they differ from what the log says, the leader writes them to the log. It
+ * attaches them to a membership change that has no effect, so that releases up
+ * to 0.2 can apply the entry.
  *
- * A leader of releases 0.3 to 0.7 writes names without abilities. This clears
- * the abilities of those members, until a newer leader writes them again.
+ * Leaders of releases 0.3 to 0.7 write names without abilities. This clears the
+ * abilities of those members, until a newer leader writes them again.
  *
- * A snapshot of release 0.7 or earlier contains no abilities, and one of 0.2 or
- * earlier no names either. A node may start from such a snapshot, for example
- * after an upgrade. So each node announces how many names and releases it has.
- * If it lacks some, the leader writes all attributes again.
+ * Snapshots written by release 0.7 or earlier contain no abilities, and up to
+ * 0.2 they contain no names either. A node may start from such a snapshot, for
+ * example after an upgrade. So each node also reports for how many members it
+ * knows the name and the release. If a node is missing some, the leader writes
+ * all attributes again.
  *
  * Counterpart: etcd server/etcdserver server.go, publishV3.
  * Differs: the leader does this for all members, so followers propose
@@ -27,8 +29,8 @@
 #include "src/node/propose.h"
 #include "src/node/state.h"
 
-/* If a member lacks some attributes for this number of election timeouts, the
- * leader writes all of them to the log again. */
+/* If a member has been missing some attributes for this many election timeouts,
+ * the leader writes all attributes to the log again. */
 #define PATIENCE 10
 
 static bool is_named(const struct roster_member *m)
@@ -36,8 +38,8 @@ static bool is_named(const struct roster_member *m)
     return m->name[0] != '\0' || m->client_urls[0] != '\0';
 }
 
-/* Return what the log has recorded about a member. The texts are borrowed from
- * the roster. */
+/* Return the attributes that the log has recorded for a member. The strings are
+ * borrowed from the roster. */
 static struct member_attributes recorded(const struct raftnode *rn,
                                          const struct roster_member *m)
 {
@@ -87,7 +89,8 @@ void attributes_apply(struct raftnode *rn, struct bytes in)
 
     while (attributes_take(&in, &m)) {
         if (is_empty(&m) && !roster_has(&rn->roster, m.id)) {
-            /* A removed member has only an id (attributes_save). */
+            /* attributes_save stores each removed member as an id without
+             * attributes. */
             roster_remove(&rn->roster, m.id);
         }
         roster_set_attributes(&rn->roster, m.id, m.name, m.client_urls);
@@ -95,8 +98,8 @@ void attributes_apply(struct raftnode *rn, struct bytes in)
     }
 }
 
-/* Save the attributes. Also save the ids of removed members, which no new
- * member may get. */
+/* Besides the attributes, we save the ids of removed members, so that they are
+ * never given to a new member. */
 void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap)
 {
     struct buf b = {0};
@@ -122,16 +125,16 @@ void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap)
 
 /* --- proposing the attributes of members, on the leader --- */
 
-/* Return whether a count in a hello is below our own. A hello has 1 + the
- * count, or 0 if the sender's release does not count this. */
+/* Return whether a peer has reported a lower count than ours. A hello contains
+ * the count plus 1, or 0 if the peer's release does not report it. */
 static bool is_fewer(uint64_t announced, uint64_t own)
 {
     return announced > 0 && announced - 1 < own;
 }
 
-/* Return whether the leader must write the attributes of all members to the log
- * again. This is the case if one member has lacked some of them for too long
- * (PATIENCE). */
+/* Return whether it is time to write the attributes of all members to the log
+ * again. We do this when some member has been missing attributes for PATIENCE
+ * election timeouts. */
 static bool is_repeat_due(struct raftnode *rn)
 {
     struct members *own = rn->members;
@@ -153,9 +156,9 @@ static bool is_repeat_due(struct raftnode *rn)
            PATIENCE * rn->cfg.election_ticks;
 }
 
-/* Return the abilities that the log should have for the sender of `h`. The room
- * on a volume keeps changing, so we record it only if it is what limits the
- * member's data. */
+/* Return the abilities that we should record for the sender of `h`. Free disk
+ * space keeps changing, so we only record it if it is what limits how much data
+ * the member can hold. */
 static struct abilities abilities_to_record(const struct hello *h)
 {
     struct abilities a = hello_abilities(h);
@@ -177,9 +180,9 @@ static bool are_equal(const struct member_attributes *a,
            a->abilities.disk == b->abilities.disk;
 }
 
-/* Append the attributes of a member to `b` if they differ from the log, or if
- * `repeats` is set. What the member does not announce keeps its recorded value.
- * Release 0.2, for example, announces no name. */
+/* Append a member's attributes to `b` if they differ from the log, or if
+ * `repeats` is set. If the member's hello leaves out an attribute, we keep the
+ * recorded value. Release 0.2, for example, sends no name. */
 static void put_news(struct raftnode *rn, const struct roster_member *m,
                      bool repeats, struct buf *b)
 {

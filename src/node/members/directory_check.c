@@ -1,9 +1,9 @@
-/* Keeps a node from starting if --cluster lists several members, but the data
- * is of a cluster that has always had one member. The node would otherwise run
- * as a separate cluster, and its clients would not notice.
+/* Refuses to start if --cluster lists several members, but our data comes from
+ * a cluster that only ever had one member. We would otherwise run as a separate
+ * cluster, and our clients would not notice.
  *
- * --cluster may otherwise differ from the data, because members are added and
- * removed. addresses.c handles members that have moved. */
+ * Other differences between --cluster and the data are normal, because members
+ * get added and removed. addresses.c handles members that have moved. */
 
 #include "src/node/members/state.h"
 

@@ -4,9 +4,9 @@
  * go by the record that a leader has written to the log (attributes.c), so the
  * answer does not change when a member goes down.
  *
- * The record is wrong if a member is downgraded while it is down. That is no
- * worse than a downgrade after the feature was used, which we cannot prevent
- * either. */
+ * The record can be wrong if a member is downgraded while it is down. We accept
+ * that, because we cannot stop an operator from downgrading after the feature
+ * was used either. */
 
 #include "proto/features.h"
 
@@ -27,8 +27,8 @@ bool members_get_abilities(const struct raftnode *rn, uint64_t id,
     return is_announced;
 }
 
-/* Return why the member `id` keeps us from using a feature, or NULL if it does
- * not. */
+/* Check whether the member `id` supports a feature. Returns NULL if we may use
+ * the feature with it, and otherwise the reason why not. */
 static const char *objection(const struct raftnode *rn, uint64_t id,
                              const struct feature_row *feature)
 {

@@ -1,24 +1,25 @@
-/* Gives the cluster a random id, by which members refuse nodes of other
+/* Gives the cluster a random id, so that members can refuse nodes from other
  * clusters.
  *
- * The id is in the log, in a membership change that has no other effect
- * (src/node/propose.h). The same entry contains the level of the cluster. The
- * id and the level are called the identity (proto/cluster_identity.h).
+ * We store the id in the log, in a membership change that has no other effect
+ * (src/node/propose.h). The same entry contains the cluster's feature level.
+ * Together, the id and the level are called the identity
+ * (proto/cluster_identity.h).
  *
  * New clusters begin at level 3 (levels.c). The first leader proposes the id
- * immediately, even if some founding members are not running. The list
- * `awaited` contains the members that have not confirmed the id yet. These
- * members may still connect without the id.
+ * immediately, even if some founding members are not running. Each founder then
+ * confirms that it has stored the id. Until it does, it stays in the list
+ * `awaited`, and may connect without the id.
  *
- * Clusters of releases up to 0.2, or with --level 2 or less, begin at level 1
- * without an id. The leader changes this in two steps:
+ * Clusters created by releases up to 0.2, or with --level 2 or less, begin at
+ * level 1 without an id. The leader upgrades them in two steps:
  *
  *   1. When every member is connected and supports level 2, it proposes the id.
- *   2. When the logs of all members have that entry, it proposes level 2.
+ *   2. When every member has that entry in its log, it proposes level 2.
  *
- * Each node has two copies of the identity. membership.identity is from the
- * applied entries. membership.logged is from the whole log, and is sent to
- * peers. */
+ * We keep two versions of the identity. membership.identity only reflects
+ * applied entries. membership.logged reflects the whole log, and is what we
+ * send to peers. */
 
 #include "proto/command.h"
 #include "proto/hello.h"
@@ -31,8 +32,8 @@
 #include "src/node/state.h"
 #include "src/raft/quorum.h"
 
-/* If a member lacks the cluster id for this number of election timeouts, the
- * leader proposes the id again. */
+/* If a member has been missing the cluster id for this many election timeouts,
+ * the leader proposes the id again. */
 #define PATIENCE 10
 
 /* --- reading the id of the cluster from the log --- */
@@ -45,8 +46,8 @@ static void adopt(struct cluster_identity *c,
     }
 }
 
-/* Return whether `in_entry` contains the id of a cluster that has used level 3
- * since its founding. */
+/* Return whether an entry carries the id of a cluster that was founded at level
+ * 3. */
 static bool is_of_level_3(const struct cluster_identity *in_entry)
 {
     return in_entry->level >= CLUSTER_LEVEL_COMMANDS &&
@@ -69,15 +70,16 @@ static void update_identity(const struct raftnode *rn,
         return;
     }
     if (cc.type == CONF_CHANGE_REMOVE_NODE) {
-        /* This node was removed, and receives no further level changes. */
+        /* We were removed and will not hear of later level changes, so the
+         * level is now unknown. */
         c->level = 0;
     } else if (!rn->members->lacks_first_entries) {
         c->level = max_u64(c->level, 1);
     }
 }
 
-/* Record that the cluster uses level 3. `index` is the index of the log entry
- * that begins this level, or 0 if the log does not have the entry yet. */
+/* Record that the cluster uses level 3. `index` is the log entry that begins
+ * this level, or 0 if that entry is not in the log yet. */
 static void begin_level_3(struct raftnode *rn, uint64_t index)
 {
     struct members *own = rn->members;
@@ -89,8 +91,9 @@ static void begin_level_3(struct raftnode *rn, uint64_t index)
     own->logged_index = index;
 }
 
-/* Restore the previous value of `logged`, because a leader has replaced the
- * entry that changed it. The log has at most one such uncommitted entry. */
+/* A leader has overwritten the entry that last changed membership.logged, so go
+ * back to the previous value. One old value is enough, because the log never
+ * has more than one such uncommitted entry. */
 static void undo_logged(struct raftnode *rn)
 {
     struct members *own = rn->members;
@@ -99,8 +102,9 @@ static void undo_logged(struct raftnode *rn)
     own->logged_index = 0;
 }
 
-/* Update membership.logged from the log entry `e`. `commit` is the commit
- * index. Some cluster ids are valid only after their entry is committed. */
+/* Update membership.logged from the log entry `e`. If the cluster was founded
+ * at level 3, we ignore its id until the entry is committed, that is, at or
+ * below `commit`. */
 static void read_logged(struct raftnode *rn, const struct raft_entry *e,
                         uint64_t commit)
 {
@@ -139,9 +143,9 @@ void identity_logged(struct raftnode *rn, struct raft_entry *const *items,
     }
 }
 
-/* Fill `awaited`, the list of members that have not confirmed the new cluster
- * id yet. At first, it has all members, even the leader that proposed the id,
- * because that leader could lose the id in a crash. */
+/* Call this when we apply the id of a new cluster. From now on, we wait for
+ * each member to confirm that it has stored the id. That includes the leader
+ * that proposed it, because the leader could still lose it in a crash. */
 static void identity_begins(struct raftnode *rn)
 {
     struct members *own = rn->members;
@@ -149,8 +153,8 @@ static void identity_begins(struct raftnode *rn)
 
     xfree(own->awaited.ids);
     own->awaited = raftnode_member_ids(rn);
-    /* Take a snapshot, which release 0.1 cannot read. This keeps it from
-     * starting with data that it does not support. */
+    /* Take a snapshot. Release 0.1 cannot read it, and so will refuse to start
+     * with data that it does not support. */
     rn->take.is_wanted = true;
     cluster_id_print(&rn->membership.identity, id);
     log_debug(rn->lg,
@@ -171,7 +175,8 @@ void identity_apply(struct raftnode *rn, const struct raft_entry *e,
         founding_fail_lists(rn);
         return;
     }
-    /* A removed node keeps level 3, because later entries need it. */
+    /* update_identity would reset the level if this entry removes us. At level
+     * 3 we avoid that, because we need the level to apply later entries. */
     if (before.level < CLUSTER_LEVEL_COMMANDS ||
         cluster_identity_has_id(&in_entry)) {
         update_identity(rn, &rn->membership.identity, e);
@@ -199,9 +204,9 @@ void identity_apply(struct raftnode *rn, const struct raft_entry *e,
     }
 }
 
-/* Copy the cluster id and the level from a snapshot to `c`. If the snapshot has
- * neither, `c` keeps its id and level. A level without an id becomes 0,
- * which means unknown. */
+/* Copy the cluster id and level from a snapshot to `c`. If the snapshot has
+ * neither, we keep `c` as it is, provided that it has an id. Otherwise we reset
+ * its level to 0, which means unknown. */
 static void adopt_from_snapshot(struct cluster_identity *c,
                                 const struct raft_snapshot *snap)
 {
@@ -225,7 +230,8 @@ void identity_restore(struct raftnode *rn, const struct raft_snapshot *snap)
         }
     }
     adopt_from_snapshot(&rn->membership.identity, snap);
-    /* During the start, identity_recover sets `logged` instead. */
+    /* While the node is starting, identity_recover sets membership.logged for
+     * us. */
     if (rn->raw != NULL) {
         if (own->logged_index > 0 &&
             rn->membership.logged.level >= CLUSTER_LEVEL_COMMANDS &&
@@ -250,8 +256,8 @@ void identity_recover(struct raftnode *rn,
                       const struct raftnode_recovered *found, bool founds,
                       bool adds_level)
 {
-    /* Whether this node is the only member. The log of a joining node is no
-     * evidence, because it may be incomplete. */
+    /* Find out whether we are the only member. If we are still joining, our log
+     * may be incomplete, so it proves nothing. */
     bool alone =
         founds ? rn->cfg.n_cluster == 1
                : !joining_is_noted(rn) && directory_is_of_one(found, rn->id);
@@ -279,9 +285,9 @@ void identity_recover(struct raftnode *rn,
     }
 }
 
-/* Return the id and the level of the cluster, to send them to peers. A joining
- * node sends no level until it has the id, because peers would refuse a
- * level without an id. It may have received both with its seat. */
+/* While we are joining and our log has no cluster id, we must not send a level,
+ * because peers refuse a level without an id. We send cfg.seat.cluster instead.
+ * It is empty, unless src/seats has already learned the id and the level. */
 const struct cluster_identity *members_identity(const struct raftnode *rn)
 {
     return rn->membership.is_joining &&
@@ -295,8 +301,8 @@ bool members_awaits(const struct raftnode *rn, uint64_t id)
     return id_set_contains(&rn->members->awaited, id);
 }
 
-/* Return whether all entries that were committed before the start are applied.
- * Until then, the list `awaited` may be outdated. */
+/* Return whether we have finished applying the log after a start. Until then,
+ * the list `awaited` may be out of date. */
 static bool is_awaited_complete(const struct raftnode *rn)
 {
     return rn->applied >= rn->applying.recovered;
@@ -363,8 +369,7 @@ void members_announce_protection(struct raftnode *rn,
 
 /* --- choosing the id of the cluster, on the leader --- */
 
-/* Return whether the logs of all members contain the entry with the cluster
- * id. */
+/* Return whether every member has the entry with the cluster id in its log. */
 static bool all_have_it(const struct raftnode *rn)
 {
     ASSERT(core_state(rn).soft.role == RAFT_LEADER);
@@ -399,8 +404,9 @@ static void propose_identity(struct raftnode *rn,
     propose_end(rn, &b);
 }
 
-/* Propose the cluster id. If all members already have it, propose level 2. Does
- * nothing until all members are connected and support this level. */
+/* Take the next step from level 1 to level 2. We first propose the cluster id,
+ * and propose level 2 once all members have stored the id. Does nothing until
+ * every member is connected and supports level 2. */
 static void raise_level(struct raftnode *rn)
 {
     struct cluster_identity next = rn->membership.identity;
@@ -441,9 +447,9 @@ static void begin_identity(struct raftnode *rn)
     propose_identity(rn, &first);
 }
 
-/* Propose an entry that confirms that this node has stored the cluster id. Does
- * nothing if no member waits for the confirmation. A leader waits for the
- * previous membership change, because raft would drop the entry. */
+/* If the cluster still waits for us to confirm that we have stored its id,
+ * propose an entry that says so. As the leader, we first let any pending
+ * membership change finish, because raft would drop our entry. */
 static void confirm_identity(struct raftnode *rn)
 {
     struct members *own = rn->members;
@@ -460,15 +466,15 @@ static void confirm_identity(struct raftnode *rn)
     }
 }
 
-/* Propose the cluster id again if a member has lacked it for long. The member
- * receives it with the log. */
+/* If a member has been missing the cluster id for a long time, propose the id
+ * again, so that it reaches the member through the log. */
 static void repeat_identity(struct raftnode *rn)
 {
     struct members *own = rn->members;
     struct cluster_identity known = rn->membership.identity;
 
-    /* This entry must only repeat the cluster id, not begin level 3. Only an
-     * entry of the type COMMAND_LEVEL may do that. */
+    /* We only want to repeat the cluster id, so we cap the level at 2. Level 3
+     * may only be started by a COMMAND_LEVEL entry. */
     known.level = min_u64(known.level, CLUSTER_LEVEL_IDENTITY);
     if (!levels_summarize(rn, CLUSTER_LEVEL_IDENTITY).one_lacks_it) {
         own->identity_missed_since = rn->now;

@@ -1,19 +1,20 @@
 /* Manages learners, which are members that do not vote.
  *
- * A new member is added as a learner. The leader makes it a voter once it is
+ * We add a new member as a learner. The leader makes it a voter once it is
  * connected and has caught up [Thesis 4.2.1]. If it were a voter from the
  * beginning, a mistyped URL could leave the cluster without a majority.
  *
- * The removal of a connected voter waits until a learner has become a voter, if
- * the other voters alone would have no majority.
+ * If removing a voter would leave too few running voters for a majority, and a
+ * learner is about to be promoted, the removal waits for that promotion.
  *
- * An operator can make a learner permanent. It is then called a copy, and no
- * majority ever depends on it. A voter can become a copy, too. The leader
- * promotes a copy only after an operator has ended this state.
+ * An operator can turn a learner or a voter into a permanent learner, which we
+ * call a copy. No majority ever depends on a copy. The leader only promotes it
+ * after an operator has allowed that.
  *
- * A learner has caught up when its log reaches the commit index of one to two
- * election timeouts ago. It must also be able to vote. A new node reports that
- * it is joining until it can (joining.c), and is not promoted before that.
+ * A learner has caught up when it has all entries that were committed one to
+ * two election timeouts ago. It must also be able to vote. A new node reports
+ * that it is joining until it can (joining.c), and we do not promote it before
+ * that.
  *
  * Counterpart: etcd's learners, which all remain learners until an operator
  * promotes them. */
@@ -80,8 +81,8 @@ bool learners_check(const struct raftnode *rn, struct request *req)
         req->change = CONF_CHANGE_ADD_LEARNER_NODE;
         return !stays || raftnode_is_guest(rn, req->member_id);
     }
-    /* An UpdateNode without a URL allows the leader to promote a permanent
-     * learner. It has no other effect. */
+    /* To let a permanent learner be promoted, we propose an UpdateNode without
+     * a URL. Such an entry has no other effect. */
     req->change = CONF_CHANGE_UPDATE_NODE;
     req->is_forced = true; /* so that learners_keep allows the promotion */
     xfree(req->url);
@@ -89,9 +90,9 @@ bool learners_check(const struct raftnode *rn, struct request *req)
     return stays;
 }
 
-/* Return `e`, or a copy that cannot give a vote to a permanent learner. Members
- * propose UpdateNode entries for several reasons, but only an operator may
- * allow such a learner to vote. */
+/* An UpdateNode without a URL allows a permanent learner to be promoted. But
+ * members also propose such entries for other reasons. So unless an operator
+ * asked for it, we mark the entry to say that the member stays a learner. */
 struct raft_entry *learners_keep(const struct raftnode *rn,
                                  struct raft_entry *e)
 {
@@ -115,8 +116,8 @@ struct raft_entry *learners_keep(const struct raftnode *rn,
     return e;
 }
 
-/* Return whether the learner is connected, has enough space for the data, and
- * has the log up to `index` (learners.reached). */
+/* Return whether the learner is connected, has enough space for our data, and
+ * has stored the log up to `index`. */
 static bool learner_has_log(struct raftnode *rn, uint64_t id, uint64_t index)
 {
     uint64_t match = rawnode_progress_of(rn->raw, id).match;
@@ -127,8 +128,8 @@ static bool learner_has_log(struct raftnode *rn, uint64_t id, uint64_t index)
            rn->machine.can_hold(rn->machine.ctx, id, &h);
 }
 
-/* Warn if this node is a permanent learner and has had no leader for long. All
- * voters may be lost. */
+/* If we are a permanent learner and have had no leader for a long time, warn
+ * the operator. All voters may have been lost. */
 static void warn_of_lost_voters(struct raftnode *rn)
 {
     struct members *own = rn->members;
@@ -150,7 +151,8 @@ void learners_tick(struct raftnode *rn)
                                rn->now + rn->cfg.election_ticks};
     }
     if (rn->now <= rn->cfg.election_ticks) {
-        /* No commit index is as old as an election timeout yet. */
+        /* We have only just started and have no older commit index yet, so use
+         * the current one. */
         l->reached = l->next = core_state(rn).hard.commit;
     }
 }

@@ -1,17 +1,18 @@
-/* Stops a node that was removed from the cluster, after a majority of the other
- * voters has reported the removal. Until then, they may need its log and its
- * vote.
+/* Stops a node that was removed from the cluster. We keep running until a
+ * majority of the other voters has told us that they applied the removal,
+ * because until then they may need our log and our vote.
  *
- * For example, if one of two voters is removed and stops at once, the other one
- * may still count two voters, and cannot elect a leader. */
+ * For example, suppose that one of two voters is removed and stops at once. The
+ * other one may still believe that there are two voters, and could then never
+ * elect a leader. */
 
 #include "src/base/bounds.h"
 #include "src/node/loop/requests.h"
 #include "src/node/members/state.h"
 #include "src/node/state.h"
 
-/* Return whether a majority of the other voters has reported the removal of
- * this node. Without other voters, one report of any member is enough. */
+/* Return whether a majority of the other voters has told us that we were
+ * removed. If we know no other voters, a report from any member is enough. */
 static bool is_removal_confirmed(const struct raftnode *rn)
 {
     struct members *own = rn->members;
@@ -30,9 +31,8 @@ static bool is_removal_confirmed(const struct raftnode *rn)
                          : 2 * n_reports > n_others;
 }
 
-/* Return whether clients wait for committed entries that this node has not
- * applied yet. Although it was removed from the cluster, the node must apply
- * these entries before it stops. */
+/* Return whether our clients may be waiting for committed entries that we have
+ * not applied yet. Even after our removal, we apply them before we stop. */
 static bool has_unapplied_requests(const struct raftnode *rn)
 {
     return rn->proposals.n > 0 && rn->applied < core_state(rn).hard.commit;
@@ -51,8 +51,8 @@ static struct request *own_removal(const struct raftnode *rn)
     return NULL;
 }
 
-/* Finish the requests to remove this node. The entry that normally ends them
- * may never arrive here. */
+/* Tell clients that asked us to remove ourselves that it has succeeded. We
+ * cannot wait for the log entry as usual, because it may never reach us. */
 static void finish_own_removal(struct raftnode *rn)
 {
     struct request *req;
@@ -96,9 +96,9 @@ void members_report_removed(struct raftnode *rn, uint64_t from)
         log_info(rn->lg, "member %s reports that this node was removed",
                  raftnode_name(rn, from).text);
     }
-    /* With --members, a single reporter may be a stray with another history. It
-     * must not disable us. If we were really removed, src/seats also learns
-     * that from the leader. */
+    /* With --members, a single report could come from a node with a different
+     * history, so we wait for a majority. If we really were removed, src/seats
+     * also hears that from the leader. */
     if (rn->cfg.seat.list != 0 && !is_removal_confirmed(rn)) {
         return;
     }

@@ -1,20 +1,20 @@
-/* Begins level 3 of the cluster (proto/cluster_identity.h). From then on, the
- * log contains commands (src/machine/commands.c), which release 0.1 cannot
- * read.
+/* Moves the cluster to feature level 3 (proto/cluster_identity.h). From then
+ * on, the log contains commands (src/machine/commands.c), which release 0.1
+ * cannot read.
  *
- * New clusters begin at level 3. Each founding member begins its log with the
- * same entries: one for each member, and one that begins level 3. If most
- * members do not support level 3, they elect a leader without the last entry.
- * This leader removes the entry from the other logs.
+ * New clusters begin at level 3. Every founding member starts its log with the
+ * same entries: one for each member, and then one that begins level 3. If most
+ * founders do not support level 3, they elect a leader that does not have this
+ * last entry. That leader then removes it from the other logs.
  *
- * If --cluster differs between founding members, their logs begin with
- * different entries. A node with a wrong list would count wrong majorities. It
- * stops when it receives an entry that shows the difference.
+ * If the founders were given different --cluster lists, their logs start with
+ * different entries. A node with the wrong list would miscount majorities, so
+ * it stops as soon as it receives an entry that reveals the difference.
  *
- * Clusters of releases up to 0.2 begin level 3 when every member is connected
- * and supports it. If the cluster was founded by a release without level 3,
- * each member also needs the flag --level 3, because the change cannot be
- * undone. */
+ * A cluster created by a release up to 0.2 moves to level 3 when every member
+ * is connected and supports it. If the release that founded it did not have
+ * level 3, every member also needs the flag --level 3, because the change
+ * cannot be undone. */
 
 #include "proto/command.h"
 #include "proto/hello.h"
@@ -22,9 +22,9 @@
 #include "src/node/propose.h"
 #include "src/node/state.h"
 
-/* Wait for this number of election timeouts before logging which member does
- * not support the next level. A member that has just started may only need time
- * to connect. */
+/* If a member keeps us from raising the level, we log that after this many
+ * election timeouts. We wait because a member that has just started may only
+ * need time to connect. */
 #define PATIENCE 10
 
 uint64_t members_highest_level(const struct raftnode *rn)
@@ -51,8 +51,8 @@ struct raft_entry *levels_founding_entry(void)
                                            .level = CLUSTER_LEVEL_COMMANDS});
 }
 
-/* Return whether the log contains only founding entries. These have term 1. The
- * first leader has term 2. */
+/* Return whether the log contains nothing but the entries that a founder writes
+ * by itself. They have term 1, while the first leader has at least term 2. */
 static bool has_only_founding_entries(const struct raftnode_recovered *found)
 {
     const struct raft_entries *log = &found->entries;
@@ -87,8 +87,8 @@ bool levels_found(const struct raftnode *rn, struct raftnode_recovered *found)
 
 static const char not_level_3[] = "does not accept level 3";
 
-/* If `why` is that a member does not accept level 3, add what the operator can
- * do. */
+/* If the obstacle is a member that does not accept level 3, append advice for
+ * the operator to `em`. */
 static void advise_level(const struct raftnode *rn, const char *why,
                          struct errmsg *em)
 {
@@ -130,9 +130,9 @@ struct announced_levels levels_summarize(const struct raftnode *rn,
         connected = rn->peers.hello(rn->peers.ctx, id, &h);
         why = obstacle(connected, &h, level);
         announced.n_others++;
-        /* Report a connected member first, because the operator must upgrade it
-         * or change its --level. A member without a connection may only need
-         * more time. */
+        /* If several members are in the way, prefer to name a connected one,
+         * because the operator has to upgrade it or change its --level. A
+         * disconnected member may only need more time. */
         if (why != NULL && (announced.member == 0 || connected)) {
             announced.member = id;
             announced.why = why;

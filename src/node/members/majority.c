@@ -1,21 +1,20 @@
-/* Refuses membership changes after which no write would be possible, and warns
- * of clusters with only two voters.
+/* Refuses membership changes that would stop all writes, and warns if the
+ * cluster has only two voters.
  *
- * For example, if one of three voters is not running, the removal of another
- * one leaves two voters. Only one of them is running, which is no majority.
- * Therefore, a change is refused if the running voters would be no majority
- * after it, or if it leaves only corrupt ones. A change is always allowed if it
- * neither removes a running voter nor adds one that is not running. An operator
- * can force any change.
+ * For example, suppose that one of three voters is down. Removing another one
+ * leaves two voters with only one running, which is not a majority. So we
+ * refuse a change if it would leave us without a running majority, or with only
+ * corrupt voters. We only check changes that remove a running voter or add a
+ * voter that is down. An operator can force any change.
  *
- * The leader checks each change immediately before adding it to the log. To
- * refuse a change that another member has forwarded, the leader adds an entry
- * with the reason. This entry changes no member. Releases up to 0.4 report an
- * error to their clients when they apply this entry.
+ * The leader checks each change just before it adds it to the log. If it
+ * refuses a change that another member has forwarded, it sends the reason back
+ * in a log entry that changes nothing. Releases up to 0.4 report an error to
+ * their clients when they apply such an entry.
  *
  * Counterpart: etcd server/etcdserver server.go, mayRemoveMember, mayAddMember.
- * Differs: etcd adds no member while a voter is not running. Here, this is
- * allowed, because a new member has no vote at first (learners.c). */
+ * Differs: etcd adds no member while a voter is down. We allow that, because a
+ * new member has no vote at first (learners.c). */
 
 #include "src/base/buf.h"
 #include "src/base/text.h"
@@ -29,8 +28,8 @@ static bool has_responded_recently(const struct raftnode *rn,
     return follower_responded_within(rn, m->id, rn->cfg.election_ticks);
 }
 
-/* A leader requires a recent response, because a process that hangs stays
- * connected for a while. */
+/* As the leader, we also require a recent response, because a hung process
+ * stays connected for a while. */
 bool majority_has_contact(const struct raftnode *rn,
                           const struct roster_member *m)
 {
@@ -49,9 +48,9 @@ static bool is_up(const struct raftnode *rn, const struct roster_member *m)
             !follower_is_joining(rn, m->id));
 }
 
-/* Return whether the member may be helping to commit entries, even if this node
- * cannot dial it. A member whose recorded URL is wrong still responds over its
- * own connections. */
+/* Return whether the member may be helping to commit entries, even if we cannot
+ * dial it. If we have the wrong URL for a member, it can still respond over the
+ * connections that it opens to us. */
 static bool may_be_needed(const struct raftnode *rn,
                           const struct roster_member *m)
 {
@@ -59,8 +58,9 @@ static bool may_be_needed(const struct raftnode *rn,
            !follower_is_joining(rn, m->id) && has_responded_recently(rn, m);
 }
 
-/* Return whether to wait longer for the first response of a voter. A new leader
- * waits for one election timeout. */
+/* Return whether it is too early to count a silent voter as down. After we
+ * become leader, we give each connected voter one election timeout to
+ * respond. */
 static bool may_still_respond(const struct raftnode *rn,
                               const struct roster_member *m)
 {
@@ -91,19 +91,20 @@ static bool votes_after(const struct raftnode *rn,
     return votes;
 }
 
-/* The voters that would remain after a membership change. */
+/* Describes the voters that we would have after a membership change. */
 struct after {
     size_t n;
     size_t n_up;
-    size_t n_sound; /* running, and not corrupt */
-    bool had_sound; /* there is such a voter before the change */
-    bool is_worse;  /* a running voter is removed, or an absent one is added */
-    bool is_open;   /* a voter may be running, but has not responded yet */
+    size_t n_sound; /* voters that are running and not corrupt */
+    bool had_sound; /* a running, uncorrupted voter exists now */
+    bool is_worse;  /* we lose a running voter or gain an absent one */
+    bool is_open;   /* some voter may be running but has not responded yet */
     char away[128]; /* ids and names of absent voters, as many as fit */
 };
 
-/* List an absent voter. Leave out what does not fit, because the beginning of
- * an id may be the id of another member. */
+/* Add a voter to the list of absent voters for the error message. If its id
+ * does not fit, we leave it out completely, because a truncated id could be
+ * mistaken for another member. */
 static void add_away(struct after *a, const struct roster_member *m)
 {
     size_t len = strlen(a->away);
@@ -182,8 +183,8 @@ enum verdict {
     REFUSE
 };
 
-/* Return whether to propose, delay or refuse a change. A cluster with one voter
- * may always add a second one, even if that one is not running yet. */
+/* Decide whether to propose, delay or refuse a change. A cluster with one voter
+ * may always add a second, even if the new voter is not running yet. */
 static enum verdict decide_change(const struct raftnode *rn,
                                   const struct conf_change_v2 *cc,
                                   struct after *a)
@@ -292,10 +293,10 @@ bool majority_store_refusal(struct raftnode *rn, const struct conf_change *cc)
     return true;
 }
 
-/* --- warning of clusters with only two voters --- */
+/* --- warning about clusters with only two voters --- */
 
-/* Number of election timeouts before the warning that the cluster has only two
- * voters. A third voter may join in the meantime. */
+/* We wait this many election timeouts before we warn that the cluster has only
+ * two voters, because a third may be about to join. */
 #define PATIENCE 60
 
 static bool has_two_voters(const struct raftnode *rn)

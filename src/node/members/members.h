@@ -1,6 +1,7 @@
-/* Manages the members of the cluster, their votes and URLs, and the cluster id.
+/* Lets the rest of the program ask about the members of the cluster, their
+ * votes and URLs, and the cluster id.
  *
- * src/node/members/hooks.h has the functions that the node itself calls. */
+ * The Ready loop calls into this folder through hooks.h instead. */
 
 #ifndef SRC_NODE_MEMBERS_MEMBERS_H
 #define SRC_NODE_MEMBERS_MEMBERS_H
@@ -8,21 +9,23 @@
 #include "proto/features.h"
 #include "src/node/raftnode.h"
 
-/* Name of a small file that exists while this node joins a cluster and must not
- * vote yet (joining.c). */
+/* While we are joining a cluster and must not vote yet, we keep a small file
+ * with this name (joining.c). */
 #define NOTE_JOINING "joining"
 
-/* Record that the peer `from` has removed this node. The node stops with
- * RAFTNODE_REMOVED when a majority of the other voters has reported this. */
+/* Call this when the peer `from` tells us that we were removed. Once a majority
+ * of the other voters has said so, the node stops with RAFTNODE_REMOVED. */
 void members_report_removed(struct raftnode *rn, uint64_t from);
 
-/* Record that the peer `from` does not know this node. The report only confirms
- * an earlier removal. A peer that is behind also sends it to new members. */
+/* Call this when the peer `from` tells us that it does not know us. A lagging
+ * peer also says that to new members, so we only count the report if we already
+ * know that we were removed. */
 void members_report_unknown(struct raftnode *rn, uint64_t from);
 
-/* Process the hello of a peer that hello_check has accepted. Call this before
- * any message that follows the hello. A node with --members fails with
- * SITUATION_ENTRIES_LOST if the hello shows that its disk was set back. */
+/* Process a peer's hello after hello_check has accepted it. Call this before
+ * passing on any message that follows the hello. If the hello proves that our
+ * disk was rolled back, a node with --members fails with
+ * SITUATION_ENTRIES_LOST. */
 void members_report_hello(struct raftnode *rn, const struct hello *h);
 
 /* Return the URL at which the other members dial this node, or NULL if it is
@@ -37,13 +40,14 @@ const struct cluster_identity *members_identity(const struct raftnode *rn);
  * (identity.c). */
 bool members_awaits(const struct raftnode *rn, uint64_t id);
 
-/* Fill in the description of this node that it sends to other members when it
- * connects (proto/hello.h). The caller adds the process number, the name and
- * the URLs for clients. */
+/* Fill in the hello with which we describe ourselves to other members
+ * (proto/hello.h). The caller adds the process number, the name and the URLs
+ * for clients. */
 void members_hello(const struct raftnode *rn, struct hello *out);
 
-/* Modules tell the other members about themselves in the hello. Each of these
- * functions sets one part of it, for all later hellos of this node. */
+/* Modules use our hello to share their state with the other members. Each of
+ * these functions sets one module's part of all hellos that we send from now
+ * on. */
 struct hello_archive;
 struct hello_protection;
 struct hello_upload;
@@ -57,18 +61,18 @@ void members_announce_protection(struct raftnode *rn,
  * for its cluster. */
 uint64_t members_highest_level(const struct raftnode *rn);
 
-/* Return whether all members have the feature `f`, including those that are
- * down. If not, and `why` is not NULL, store an explanation for clients there.
- * It takes up to LEVEL_TEXT_MAX bytes. */
+/* Return whether every member supports the feature `f`, including members that
+ * are down. If not, write an explanation for clients to `why`, which must be
+ * NULL or have room for LEVEL_TEXT_MAX bytes. */
 bool members_can(const struct raftnode *rn, enum feature f, char *why);
 
-/* Get the release and the limits of the member `id`. Returns true if they come
- * from the member's present hello. Otherwise they come from the log, and are
- * all 0 if it has no record of the member. */
+/* Get the release and the limits of the member `id`. Returns true if we took
+ * them from its current hello. Otherwise we take them from the log, and they
+ * are all 0 if the log has nothing about the member. */
 bool members_get_abilities(const struct raftnode *rn, uint64_t id,
                            struct abilities *out);
 
-/* What a member still needs before it can help to form a majority of voters. */
+/* What a member is still missing before it can count towards a majority. */
 enum member_lack {
     MEMBER_LACKS_NOTHING,
     MEMBER_LACKS_CONNECTION,
@@ -89,17 +93,17 @@ struct member_state {
 struct members_state {
     struct member_state *items;
     size_t n;
-    int spare; /* number of voters that may fail; < 0: no majority */
-    /* Set if this node leads. Only a leader can determine which members have
-     * caught up. On other nodes, `spare` may be too high, and `may_restart` is
-     * reliable only if it is false. */
+    int spare; /* how many more voters may fail; < 0 if no majority is left */
+    /* True if we are the leader. Only the leader knows which members have
+     * caught up. On other nodes, `spare` may be too high, and `may_restart` may
+     * wrongly be true. */
     bool is_known;
 };
 void members_get_state(const struct raftnode *rn, struct members_state *out);
 void members_state_release(struct members_state *st);
 
-/* Return whether the cluster has only two voters, and no learner that will
- * become the third. If so, `em` gets a warning for the operator. */
+/* Return whether the cluster has only two voters, with no learner about to
+ * become a third. If so, write a warning for the operator to `em`. */
 bool members_warning(const struct raftnode *rn, struct errmsg *em);
 
 /* Return a line for clients that explains why the last membership change was
@@ -115,23 +119,26 @@ void members_explain_level(const struct raftnode *rn, char out[LEVEL_TEXT_MAX]);
 /* Return the URL at which the member `id` is dialed, or NULL. */
 const char *addresses_dialed(const struct raftnode *rn, uint64_t id);
 
-/* Return a member other than `except` at this URL. Its id is 0 if none is.
- * Prefers a connected one, because one can move to the URL of a lost one. */
+/* Find a member other than `except` whose URL is `url`. The result has id 0 if
+ * there is none. Two members can share a URL if one has moved to the address of
+ * a lost one, and we then prefer the connected member. */
 struct roster_member addresses_holder(const struct raftnode *rn,
                                       const char *url, uint64_t except);
 
 /* Return whether writes would stop if member `id` were removed. */
 bool majority_needs(const struct raftnode *rn, uint64_t id);
 
-/* Return the state of one member. An unknown id lacks a connection. */
+/* Return the state of one member. An unknown id is reported as
+ * MEMBER_LACKS_CONNECTION. */
 struct member_state readiness_of(const struct raftnode *rn, uint64_t id);
 
-/* Return the term in which raft leads now, or 0. Unlike raftnode_leading_term,
- * this takes into account the messages since the last raftnode_process. */
+/* Return the current term if we are the leader, or 0. Unlike
+ * raftnode_leading_term, this already reflects messages that arrived after the
+ * last raftnode_process. */
 uint64_t members_leading_term(const struct raftnode *rn);
 
-/* Return whether a change that is proposed now is appended to this node's log,
- * and follows the applied ones directly. */
+/* Return whether we can change the members right now. We must be the leader,
+ * the cluster must have its id, and no other change may be in progress. */
 bool members_may_change(const struct raftnode *rn);
 
 /* Return whether the cluster was founded with --members. */

@@ -1,11 +1,11 @@
 /* Adds and removes members.
  *
- * Each membership change is checked before it is proposed, and again when it is
- * applied. Other changes may have been applied in between.
+ * We check each membership change before we propose it. We check it again when
+ * we apply it, because other changes may have been applied in between.
  *
  * Counterpart: etcd contrib/raftexample raft.go, publishEntries.
- * Differs: a malformed URL or an unknown id causes only a warning. etcd's
- * raftexample panics. */
+ * Differs: we only log a warning for a malformed URL or an unknown id, where
+ * etcd's raftexample panics. */
 
 #include "src/base/alloc.h"
 #include "src/node/members/state.h"
@@ -38,8 +38,8 @@ static void set_guest(struct raftnode *rn, uint64_t id, bool is_guest)
     (void)(is_guest ? id_set_add : id_set_remove)(&rn->membership.guests, id);
 }
 
-/* Restore the members from a snapshot. Snapshots of etcd's example program
- * contain no URLs. */
+/* Fill the roster from a snapshot. Snapshots written by etcd's example program
+ * contain no URLs, so we take missing URLs from --cluster. */
 static void add_members_of_snapshot(struct raftnode *rn,
                                     const struct raft_snapshot *snap)
 {
@@ -115,7 +115,7 @@ static bool is_last_voter(const struct raftnode *rn, const struct request *req)
            request_takes_vote(req) && !learners_hold(rn, req);
 }
 
-/* Check a request that gives a vote to an existing member, or takes it away. */
+/* Check a request to promote or demote an existing member. */
 static bool check_vote(struct raftnode *rn, struct request *req, int *rc)
 {
     const char *url = roster_url(&rn->roster, req->member_id);
@@ -149,7 +149,7 @@ static bool check_addition(struct raftnode *rn, struct request *req, int *rc)
         roster_has(&rn->roster, req->member_id)) {
         return check_vote(rn, req, rc);
     }
-    if (req->url == NULL) { /* a request to promote a removed member */
+    if (req->url == NULL) { /* asked to promote an id that is no member */
         *rc = ERR_NO_MEMBER;
         return false;
     }
@@ -170,8 +170,9 @@ static bool check_addition(struct raftnode *rn, struct request *req, int *rc)
     return *rc == 0;
 }
 
-/* Return whether the member would take its seat again after its removal. If so,
- * store the reason for the client. */
+/* A running node that is listed in --members would simply join again if we
+ * removed it. Return whether that applies to the member `id`, and if so, store
+ * the reason for the client. */
 static bool would_return(struct raftnode *rn, uint64_t id)
 {
     struct errmsg em;
@@ -222,12 +223,13 @@ bool membership_check(struct raftnode *rn, struct request *req, int *rc)
     return *rc == 0;
 }
 
-/* Return whether the change adds a member at the `url` of another, a voter that
- * must begin as a learner, or a member that was removed in the meantime.
+/* Return whether we must reject a forwarded change that adds a member. We
+ * reject it if another member has the same URL, if it adds a voter that should
+ * start as a learner, or if the id has been removed in the meantime.
  *
- * While an earlier change is pending, our members may be older than the
- * sender's. src/node/loop/peer_messages.c then parks `cc`, and asks again
- * later. */
+ * While an earlier change is pending, the sender may know newer members than we
+ * do, so we return false. src/node/loop/peer_messages.c then holds the change
+ * back, and asks again later. */
 static bool adds_wrongly(const struct raftnode *rn,
                          const struct conf_change *cc, const char *url)
 {
@@ -301,8 +303,9 @@ bool members_began_with_seats(const struct raftnode *rn)
 
 /* --- applying a membership change --- */
 
-/* Return whether the change can be applied. Otherwise, every node ignores it.
- * *url is the URL in the change, owned by the caller, or NULL. */
+/* Return whether the change can be applied. If not, every node ignores it. Sets
+ * *url to the URL in the change, or to NULL if it has none. The caller frees
+ * it. */
 static bool is_applicable(const struct raftnode *rn,
                           const struct conf_change *cc, char **url)
 {
@@ -326,8 +329,8 @@ static bool is_applicable(const struct raftnode *rn,
     return *url != NULL;
 }
 
-/* Record whether the member is a permanent learner. An UpdateNode with a URL
- * changes only the URL. */
+/* Record whether the change makes the member a permanent learner. An UpdateNode
+ * with a URL only moves the member, so it leaves this setting alone. */
 static void set_learner(struct raftnode *rn, const struct conf_change *cc,
                         struct bytes data)
 {
@@ -340,8 +343,9 @@ static void set_learner(struct raftnode *rn, const struct conf_change *cc,
     }
 }
 
-/* With --members, a node that has lost its data is removed, and added again
- * under a new id. Both lines have the same name, so we say what they mean. */
+/* With --members, a node that has lost its data is removed and then added again
+ * under a new id. The log would show the same name leaving and joining, so we
+ * add a line that explains it. */
 static void log_replacement(struct raftnode *rn, uint64_t id)
 {
     struct member_name name = raftnode_name(rn, id);
@@ -377,7 +381,8 @@ static void member_added(struct raftnode *rn, uint64_t id, const char *url,
         addresses_recorded(rn, id, e->index);
     }
     known = roster_url(&rn->roster, id);
-    /* The founders have term 1, and the operator has listed them. */
+    /* Entries of term 1 add the founders. The operator listed those, so we only
+     * log them at debug level. */
     LOG_IF(
         rn->lg, e->term == 1 ? LOG_DEBUG : log_level_of_change(rn),
         "member %s added at %s%s", raftnode_name(rn, id).text,
@@ -450,7 +455,7 @@ static int change_outcome(const struct raftnode *rn,
         return ERR_MEMBER_REMOVED;
     }
     if (!applies) {
-        return ERR_LAST_VOTER; /* membership_check finds all other errors */
+        return ERR_LAST_VOTER; /* membership_check has ruled out other errors */
     }
     if (change_adds_member(cc) && url != NULL && known != NULL) {
         return strcmp(url, known) != 0 ? ERR_MEMBER_URL_DIFFERS
@@ -459,7 +464,8 @@ static int change_outcome(const struct raftnode *rn,
     return 0;
 }
 
-/* Update members.sole_member. Call this before applying a change that affects
+/* Keep track of whether the cluster has only ever had one member
+ * (members.sole_member). Call this before applying a change to the member
  * `id`. */
 static void update_sole_member(struct raftnode *rn, uint64_t id)
 {
@@ -529,8 +535,8 @@ static void drop_removed_members(struct raftnode *rn)
     }
 }
 
-/* No client waits for the outcome of a ConfChangeV2, because only tools of
- * operators propose it. */
+/* We return no result, because no client waits for a ConfChangeV2. Only
+ * operators' tools propose them. */
 void membership_apply_v2(struct raftnode *rn, const struct raft_entry *e)
 {
     struct conf_change_v2 cc;

@@ -1,6 +1,7 @@
-/* The directories of a stopped node. See offline.h.
+/* Reads and writes the directories of a stopped node (see offline.h).
  *
- * A temporary node without disk and network applies the log entries. */
+ * To apply the log, we create a temporary node that has no disk and no
+ * network. */
 
 #include "src/node/members/offline.h"
 
@@ -21,8 +22,9 @@
 
 /* --- reading the disk of a stopped node --- */
 
-/* If the newest snapshot is ahead of the log, use only this snapshot. This
- * happens if the end of the log was lost. Returns 0 or -errno. */
+/* If the end of the log was lost, the newest snapshot can be ahead of the log.
+ * In that case, replace the contents of `found` with just that snapshot.
+ * Returns 0 or -errno. */
 static int take_newer(struct snapshotter *s, struct raftnode_recovered *found,
                       struct errmsg *em)
 {
@@ -95,8 +97,9 @@ static int read_disk(struct vfs *fs, const struct logger *lg,
 
 /* --- reading a damaged disk --- */
 
-/* Load the newest snapshot that is intact, or leave *out NULL. It needs no
- * marker in the log, because only committed states are ever saved. */
+/* Load the newest intact snapshot, or leave *out NULL if there is none. We do
+ * not require the log to mention the snapshot, because a node only ever saves
+ * committed state. */
 static int load_intact(struct snapshotter *s, struct raft_snapshot **out,
                        struct errmsg *em)
 {
@@ -121,8 +124,8 @@ static int load_intact(struct snapshotter *s, struct raft_snapshot **out,
     return rc;
 }
 
-/* Read the intact part of the files. *loss is what lies beyond its last
- * committed entry. */
+/* Read whatever is still intact. We also count in *loss how many entries the
+ * node had beyond the last committed one that we could read. */
 static int salvage_disk(struct snapshotter *s, const char *wal_dir,
                         struct raftnode_recovered *found,
                         struct offline_loss *loss, struct errmsg *em)
@@ -148,7 +151,8 @@ static int salvage_disk(struct snapshotter *s, const char *wal_dir,
     found->hard_state =
         (struct hard_state){.term = log.term, .commit = log.commit};
     found->entries = log.entries;
-    /* Even a damaged snapshot shows by its name how far the node had come. */
+    /* Even if the newest snapshot is damaged, its file name tells us how far
+     * the node had got. */
     *loss = (struct offline_loss){
         .n_entries = max_u64(log.last_index, newest.index) - log.commit,
         .is_exact = log.is_end_known && newest.index <= log.last_index};
@@ -189,8 +193,8 @@ static enum url_relation compare_urls(void *ctx, const char *a, const char *b)
     return strcmp(a, b) == 0 ? URLS_SAME : URLS_DIFFERENT;
 }
 
-/* Remove the entries that the node did not know to be committed. With
- * `is_whole`, treat them as committed instead. Returns their number. */
+/* Deal with the entries after the commit index. We drop them, or treat them as
+ * committed if `is_whole` is set. Their number goes to out->n_uncommitted. */
 static void settle_end(struct raftnode_recovered *found, bool is_whole,
                        struct offline_node *out)
 {
@@ -387,7 +391,8 @@ int offline_write(struct persist *disk, const struct raft_snapshot *snap,
                   struct errmsg *em)
 {
     struct raftnode_storage seam = persist_seam(disk);
-    /* An earlier start may have waited here for the data of a leader. */
+    /* Delete the joining note, in case a node was started here earlier and was
+     * still waiting for a leader's data. */
     struct raftnode_write marker = {
         .ended_notes = {NOTE_JOINING}, .marker = snap, .must_sync = true};
     struct raftnode_write commit = {
@@ -399,7 +404,8 @@ int offline_write(struct persist *disk, const struct raft_snapshot *snap,
     if (snap != NULL) {
         seam.save_snapshot(seam.ctx, snap, content, on_written, &out);
     }
-    /* An interrupted attempt with another backup may have left its snapshot. */
+    /* An interrupted restore from another backup may have left a newer snapshot
+     * behind, so delete that. */
     if (snap != NULL && out.rc == 0) {
         out.rc = persist_drop_later(
             disk, (struct entry_id){snap->term, snap->index}, &out.em);

@@ -1,44 +1,44 @@
-/* Reads the state of a stopped node from its directories, and writes the
- * directories of a member of a new cluster.
+/* Works on the directories of a stopped node. We can read its state, and we can
+ * write the directories for a member of a new cluster.
  *
- * The state consists of the newest committed snapshot, and of the log after it
- * up to the last entry that is known to be committed. After a crash, even
- * acknowledged writes can be in later entries, because the last commit index
- * may not be on disk. The caller therefore chooses whether to use these
- * entries, too.
+ * To get the state, we load the newest committed snapshot, and apply the log up
+ * to the last entry that is known to be committed. After a crash, the commit
+ * index on disk may be out of date, so later entries can contain acknowledged
+ * writes. The caller chooses whether to apply those too.
  *
- * Unlike src/node/storage/persist.h, reading does not repair a torn tail, and
- * does not mark the directories as used. */
+ * Unlike src/node/storage/persist.h, we never change anything while reading. We
+ * do not repair a torn write at the end of the log, or mark the directories as
+ * used. */
 
 #ifndef SRC_NODE_MEMBERS_OFFLINE_H
 #define SRC_NODE_MEMBERS_OFFLINE_H
 
 #include "src/node/storage/persist.h"
 
-/* What a salvage could not save. */
+/* How much offline_salvage was unable to recover. */
 struct offline_loss {
-    /* Number of log entries after the saved state. If the end of the log is
-     * damaged, too, there may have been more, and is_exact is false. */
+    /* Number of log entries that were lost. If the end of the log is damaged
+     * too, there may have been more, and is_exact is false. */
     uint64_t n_entries;
     bool is_exact;
 };
 
 struct offline_node {
-    struct raftnode *rn; /* has applied the log; see offline_release */
+    struct raftnode *rn; /* temporary node that has applied the log; owned */
     uint64_t term;
-    uint64_t last_term; /* term of the last entry in the log; 0 without one */
+    uint64_t last_term; /* term of the last log entry, or 0 if there is none */
     uint64_t n_uncommitted; /* number of entries after the last committed one */
     struct offline_loss loss; /* only set by offline_salvage */
 };
 
-/* Read the state into `machine`, which this function takes over. With
- * `is_whole`, all entries of the log are used, not only committed ones.
- * Problems with single files are logged to `lg`.
+/* Load a stopped node's state into `machine`, and take ownership of `machine`.
+ * If `is_whole` is set, we also apply entries that are not known to be
+ * committed. Problems with individual files are logged to `lg`.
  *
- * Errors (`em` is a line for the operator):
+ * On failure, `em` has a message for the operator, and the result is:
  *   ERR_WAL_NOT_FOUND  there is no log in `wal_dir`
  *   ERR_LOCKED         a node is running there
- *   ERR_DAMAGED        the log, or each snapshot that it needs, is damaged
+ *   ERR_DAMAGED        the log is damaged, or no usable snapshot is left
  *   ERR_INVALID        the node has no committed entry
  *   -errno             from the file system */
 MUST_CHECK int offline_replay(struct vfs *fs, const struct logger *lg,
@@ -46,9 +46,9 @@ MUST_CHECK int offline_replay(struct vfs *fs, const struct logger *lg,
                               bool is_whole, struct machine machine,
                               struct offline_node *out, struct errmsg *em);
 
-/* Like offline_replay, but for damaged files. The state consists of the newest
- * snapshot that can be read, and of the entries that continue it without a hole
- * (wal/salvage.h). Returns ERR_DAMAGED if there is neither. */
+/* Like offline_replay, but for damaged files. We load the newest readable
+ * snapshot, and apply the entries after it up to the first gap (wal/salvage.h).
+ * Returns ERR_DAMAGED if nothing can be recovered. */
 MUST_CHECK int offline_salvage(struct vfs *fs, const char *wal_dir,
                                const char *snap_dir, bool is_whole,
                                struct machine machine, struct offline_node *out,
@@ -61,13 +61,12 @@ struct roster offline_take_roster(struct offline_node *n);
 bool offline_has_data(struct vfs *fs, const char *wal_dir,
                       const char *snap_dir);
 
-/* Write the snapshot file, unless `snap` is NULL, and then a log that begins
- * after it, in `term`. `disk` must have no workers.
+/* Write `snap` to disk, and then an empty log in `term` that continues from it.
+ * If `snap` is NULL, we only write the log. `disk` must have no worker threads.
  *
- * For a snapshot, the caller first writes NOTE_RESTORED and, over old data,
- * NOTE_RECOVERING (src/node/storage/notes.h), so that no node starts from half
- * of it.
- */
+ * When passing a snapshot, the caller must first write NOTE_RESTORED, and also
+ * NOTE_RECOVERING if the directories have old data (src/node/storage/notes.h).
+ * This keeps a node from starting with a half-written state. */
 MUST_CHECK int offline_write(struct persist *disk,
                              const struct raft_snapshot *snap,
                              const struct snapshot_content *content,

@@ -1,17 +1,20 @@
-/* Detects that the disk of this node was set back, for example to an image of
- * its machine. The node could then help to elect a leader that lacks writes.
+/* Detects that our disk was rolled back, for example to an old image of the
+ * machine. We could then help to elect a leader that is missing committed
+ * writes.
  *
- * Each node reports the highest committed index on its disk, before which its
- * log never ends again. Its peers remember the number, and return it in their
- * hellos. A hello precedes the messages of its connection, so the node notices
- * the loss before it votes for such a peer, or counts its vote.
+ * Each node reports the highest committed index on its disk. Its log can never
+ * become shorter than that. Its peers remember the index, and send it back in
+ * their hellos. A hello comes before any message on a connection, so we notice
+ * the loss before we vote for such a peer, or count its vote.
  *
- * The numbers only mean something within one history. With --members, they
- * therefore count only once the peer is admitted (admission.h). */
+ * Indexes can only be compared between nodes that share a history. So with
+ * --members, we ignore them until the peer is admitted (admission.h). */
 
 #include "src/node/members/state.h"
 
-/* Use the place of this peer, a free one, or that of a node without a vote. */
+/* Remember the commit index that the peer `id` has reported, so that we can
+ * send it back in our hellos. If the table is full, we evict a node that does
+ * not vote. */
 static void remember_kept(struct raftnode *rn, uint64_t id, uint64_t kept)
 {
     struct hello_peers *p = &rn->members->peers;

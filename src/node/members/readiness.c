@@ -1,15 +1,15 @@
-/* Determines which members can restart while the others still have a majority.
- * /status reports the result.
+/* Works out which members can be restarted without losing the majority. /status
+ * reports the result.
  *
  * A voter that has just restarted is connected long before it has caught up.
  * While it still needs a snapshot or many entries, it acknowledges no new
- * entries, and writes stop if another voter fails. Therefore, it counts as
- * ready only when it has caught up as defined in learners.c, and has all
- * entries that were committed until it returned.
+ * entries, and writes stop if another voter fails. So we only count it as ready
+ * when it has caught up (see learners.c), and has every entry that was
+ * committed before it came back.
  *
- * Only the leader knows how far each log reaches. The other members know who is
- * connected, so they can report that a restart is not safe, but never that it
- * is. */
+ * Only the leader knows how much of the log each member has. The other members
+ * only know who is connected. They can report that a restart is unsafe, but
+ * never that it is safe. */
 
 #include "proto/hello.h"
 #include "src/base/alloc.h"
@@ -24,8 +24,9 @@ static uint64_t process_of(const struct raftnode *rn, uint64_t id)
     return rn->peers.hello(rn->peers.ctx, id, &h) ? h.process : 0;
 }
 
-/* Return the commit index when this leader last had no contact with the member.
- * This is the current one if the member has returned since the last tick. */
+/* Return what the commit index was when the member last came back into contact
+ * with us. If it came back after the last tick or is still away, that is the
+ * current commit index. */
 static uint64_t index_at_return(const struct raftnode *rn,
                                 const struct roster_member *m)
 {
@@ -89,7 +90,8 @@ static uint64_t seconds_left(const struct raftnode *rn,
     return (commit - match) * ms / (gained - grown) / 1000 + 1;
 }
 
-/* Fill in *s if the connected member lacks entries of this leader. */
+/* Check whether a connected member is behind us. If so, describe in *s what it
+ * is missing. */
 static void compare_progress(const struct raftnode *rn,
                              const struct roster_member *m,
                              struct member_state *s)
@@ -138,8 +140,8 @@ static struct member_state assess_member(const struct raftnode *rn,
 
 /* --- state of all members --- */
 
-/* Return how many of `voters` may fail in addition to the member `without`. A
- * negative result means that there is no majority. */
+/* Return how many more of `voters` may fail while the member `without` is down.
+ * The result is negative if the majority is already lost. */
 static int spare_of(const struct id_list *voters,
                     const struct members_state *st, uint64_t without)
 {
@@ -154,8 +156,8 @@ static int spare_of(const struct id_list *voters,
     return spare;
 }
 
-/* Return how many voters may fail in addition to `without`. In a joint
- * configuration, the old and the new voters each need a majority. */
+/* Return how many more voters may fail while the member `without` is down. In a
+ * joint configuration, the old and the new voters each need a majority. */
 static int spare_without(const struct raftnode *rn,
                          const struct members_state *st, uint64_t without)
 {

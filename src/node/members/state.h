@@ -1,6 +1,6 @@
-/* Data of a node about the members of its cluster, and the functions that the
- * files of this folder share, grouped by file. src/node/members/hooks.h has the
- * functions that the node calls. */
+/* Declares the private state of src/node/members, and the functions that its
+ * files share, grouped by file. The node calls into the folder through
+ * hooks.h. */
 
 #ifndef SRC_NODE_MEMBERS_STATE_H
 #define SRC_NODE_MEMBERS_STATE_H
@@ -11,8 +11,8 @@
 #include "src/node/members/members.h"
 #include "src/node/state.h"
 
-/* Progress of a node that was started with --moved, and announces its new URL
- * to the cluster (addresses.c). */
+/* A node that was started with --moved has to announce its new URL to the
+ * cluster. This is how far it has got (addresses.c). */
 enum moved_state {
     MOVED_NOT,         /* nothing to announce */
     MOVED_TO_ANNOUNCE, /* will announce the new URL when there is a leader */
@@ -23,65 +23,72 @@ struct moved {
     struct raftnode *node;
     enum moved_state state;
     struct request request;
-    uint64_t retry_at; /* tick at which to announce the URL again */
-    /* The node first reads which URLs the cluster has recorded. At this tick,
-     * it proposes its new URL even if the read has not ended. */
+    uint64_t retry_at; /* after a failure, try again at this tick */
+    /* We do a linearizable read before we propose our new URL. If the read has
+     * not finished by this tick, we propose the URL anyway. */
     uint64_t propose_at;
-    struct id_list ids;   /* members to dial at their URLs in --cluster */
-    bool tries_recorded;  /* for now, dial `ids` at their recorded URLs */
-    uint64_t dialed_at;   /* last tick with a leader, or with other URLs */
-    bool has_moved;       /* the recorded URL of this node is outdated */
-    bool own_is_recorded; /* an entry records the URL of this node */
-    bool checked;         /* --cluster was compared with recorded URLs */
+    struct id_list ids; /* members to dial at their URLs in --cluster */
+    /* If the URLs in --cluster lead to no leader, we set this to try the
+     * recorded URLs for a while. */
+    bool tries_recorded;
+    /* The last tick at which we had a leader or switched URLs. */
+    uint64_t dialed_at;
+    bool has_moved;       /* the cluster has recorded an old URL for us */
+    bool own_is_recorded; /* we have applied an entry with our URL */
+    bool checked;         /* addresses_check has nothing left to do */
 };
 
-/* The member that keeps the cluster from using the next level
- * (proto/cluster_identity.h). */
+/* Remembers which member keeps the cluster from moving to the next feature
+ * level, so that we log it only once (levels.c). */
 struct level_wait {
-    uint64_t member; /* member that cannot use the next level; 0: none */
-    const char *why; /* why `member` cannot use the next level; static text */
-    uint64_t since;  /* first tick at which `why` applied to `member` */
+    uint64_t member; /* the member that we are waiting for, or 0 */
+    const char *why; /* what is wrong with it; a static string */
+    uint64_t since;  /* tick at which we first saw this reason */
     bool is_logged;  /* the reason was logged */
 };
 
 /* State of a node that was started with --join and an empty directory
  * (joining.c). */
 struct joining {
-    uint64_t id; /* id of the entry after which this node may vote; 0: now */
-    uint64_t proposed_in; /* term in which the entry `id` was last proposed */
-    uint64_t retry_at;    /* tick at which to propose the entry `id` again */
-    uint64_t delay;       /* half the ticks to wait after the next proposal */
-    uint64_t began_in;    /* term of the leader that sent the first entries */
-    bool is_logged;       /* the reason for not voting was logged */
+    /* Request id of the no-op entry that we must apply before we may vote. It
+     * is 0 if we are not joining. */
+    uint64_t id;
+    uint64_t proposed_in; /* term in which we last proposed the no-op entry */
+    uint64_t retry_at;    /* tick at which to propose it again */
+    uint64_t delay;       /* ticks between retries; doubles each time */
+    uint64_t began_in;    /* term in which a leader first sent us data */
+    bool is_logged;       /* we have logged why we do not vote */
 };
 
-/* Earlier commit indexes, by which the leader decides whether a learner has
- * caught up (learners.c). */
+/* A learner has caught up when it reaches a commit index that is one to two
+ * election timeouts old. We keep those old indexes here (learners.c). */
 struct learners {
     uint64_t reached; /* log index at which a learner has caught up */
     uint64_t next;    /* next value of `reached` */
     uint64_t next_at; /* tick at which `next` replaces `reached` */
 };
 
-/* Result of levels_summarize about the other members. */
+/* What the other members' hellos say about a feature level. levels_summarize
+ * returns this. */
 struct announced_levels {
-    uint64_t member;   /* member that cannot use the level; 0: none */
-    const char *why;   /* why `member` cannot use the level; static text */
-    bool one_lacks_it; /* a member does not have the cluster id */
-    /* Id and level of the cluster, from another member. */
+    uint64_t member;   /* a member that cannot use the level, or 0 */
+    const char *why;   /* why it cannot; a static string */
+    bool one_lacks_it; /* some member is missing the cluster id */
+    /* The cluster id and level, if another member has told us. */
     struct cluster_identity known;
     size_t n_others;
 };
 
-/* Size of the text that explains a refused membership change, with the
- * terminating NUL (majority.c). */
+/* Buffer size for the message that explains why we refused a membership change,
+ * including the NUL (majority.c). */
 #define REFUSAL_SIZE 400
 
 struct members {
     struct admission *admissions; /* see admission.h; owned */
     size_t n_admissions;
-    struct hello_peers peers; /* see old_image.c */
-    bool was_set_back;        /* old_image.c has logged its warning */
+    /* The commit indexes that our peers have reported (old_image.c). */
+    struct hello_peers peers;
+    bool was_set_back; /* we have warned that our disk was rolled back */
     struct hello_upload upload;
     struct hello_archive archive;
     struct hello_protection protection;
@@ -89,40 +96,44 @@ struct members {
     struct learners learners;
     bool was_cut_off; /* result of raftnode_is_cut_off at the last tick */
     struct moved moved;
-    struct id_list removal_reporters; /* peers that have removed this node */
-    uint64_t followed_at; /* last tick at which this node did not lead */
-    /* Last tick at which no warning about two voters was due. */
+    /* Peers that have told us that we were removed. */
+    struct id_list removal_reporters;
+    uint64_t followed_at; /* last tick at which we were not the leader */
+    /* The tick since which the cluster has had only two voters. */
     uint64_t two_voters_since;
-    bool two_voters_logged;     /* the warning about two voters was logged */
+    bool two_voters_logged;     /* we have warned about having two voters */
     char refusal[REFUSAL_SIZE]; /* why the last change was refused */
-    /* Id of the only member that the cluster has ever had. 0 if there were
-     * others, or if this is unknown. */
+    /* If the cluster has only ever had one member, this is its id. It is 0 if
+     * there were others, or if we do not know. */
     uint64_t sole_member;
 
-    /* The following fields are for identity.c and levels.c. `origin` is the
-     * level that was the default when the data directory was created. */
+    /* The remaining fields are mostly for identity.c and levels.c. `origin` is
+     * the feature level that was the default when our data directory was
+     * created. */
     uint64_t origin;
-    bool lacks_first_entries; /* the first entries are only in a snapshot */
+    bool lacks_first_entries; /* a snapshot has replaced the start of our log */
     uint64_t identity_index;  /* index of the entry with the cluster id */
-    /* Index of the last entry that has changed membership.logged, or 0. If a
-     * leader replaces the entry, `logged_before` is restored. */
+    /* Index of the last entry that changed membership.logged, or 0. If a leader
+     * overwrites that entry, we go back to `logged_before`. */
     uint64_t logged_index;
     struct cluster_identity logged_before;
     struct level_wait level_wait;
-    /* Founding members that have not confirmed the cluster id yet, according to
-     * the applied entries. */
+    /* Founding members that have not yet confirmed that they stored the cluster
+     * id. Only applied confirmations count. */
     struct id_list awaited;
-    uint64_t there_term; /* term in which this node last confirmed the id */
-    /* The following fields are ticks. */
-    /* When to propose again that the cluster uses level 3. */
+    uint64_t there_term; /* term in which we last confirmed the cluster id */
+    /* The tick before which we do not propose level 3 again. */
     uint64_t level_retry_at;
-    /* When to report to the cluster again that this node has stored the cluster
-     * id. The first report may have been lost. */
+    /* The tick at which we confirm the cluster id again, in case our last
+     * confirmation was lost. */
     uint64_t there_retry_at;
-    uint64_t identity_missed_since; /* a member has lacked the id since then */
-    uint64_t names_missed_since;    /* a member has lacked names since then */
+    /* The tick since which some member has been missing the cluster id. */
+    uint64_t identity_missed_since;
+    /* The tick since which some member has been missing attributes. */
+    uint64_t names_missed_since;
 
-    struct member_name last_removed; /* for the log */
+    /* Name of the member that was removed last, for log_replacement. */
+    struct member_name last_removed;
 };
 
 /* --- membership.c: adding and removing members --- */
@@ -133,30 +144,31 @@ static inline bool change_adds_member(const struct conf_change *cc)
            cc->type == CONF_CHANGE_ADD_LEARNER_NODE;
 }
 
-/* Replace the members by those in `snap`, or save them in `snap`. */
+/* Load the list of members from a snapshot, or store it in one. */
 void membership_restore(struct raftnode *rn, const struct raft_snapshot *snap);
 void membership_save(const struct raftnode *rn, struct raft_snapshot *snap);
 
-/* Apply a committed ConfChange or ConfChangeV2. membership_apply stores the id
- * of the request in *id, and returns the outcome of the request. */
+/* Apply a committed ConfChange or ConfChangeV2. membership_apply sets *id to
+ * the id of the request that proposed the change, and returns the result for
+ * that request. */
 int membership_apply(struct raftnode *rn, const struct raft_entry *e,
                      uint64_t *id);
 void membership_apply_v2(struct raftnode *rn, const struct raft_entry *e);
 
 /* --- joining.c: a node that may have lost its disk does not vote --- */
 
-/* Return whether this node was joining when it stopped, according to the file
- * NOTE_JOINING. Call this only during the start. */
+/* Return whether the file NOTE_JOINING says that we were still joining when we
+ * last stopped. Call this only during startup. */
 bool joining_is_noted(struct raftnode *rn);
 
-/* Determine whether this node is joining, and store that in a note (notes.h).
+/* Find out whether we are joining, and record that in the file NOTE_JOINING.
  * Call this before anything else is written to disk. */
 MUST_CHECK int joining_init(struct raftnode *rn,
                             const struct raftnode_recovered *found,
                             struct errmsg *em);
 
-/* If this node is joining, propose the log entry that ends joining. Waits
- * before it proposes the entry again. */
+/* If we are joining, propose the no-op entry that ends joining, and retry from
+ * time to time. */
 void joining_step(struct raftnode *rn);
 
 /* End joining if the applied ConfChange `e` allows this node to vote. */
@@ -170,17 +182,18 @@ bool learners_needed(const struct raftnode *rn);
 /* Return whether the cluster has a learner that the leader will promote. */
 bool learners_will_vote(const struct raftnode *rn);
 
-/* Return whether the change must wait until a learner has become a voter.
- * Without this learner, too few voters would remain for a majority. */
+/* Return whether a request to remove or demote a voter has to wait until a
+ * learner is promoted, because we would otherwise lose the majority. */
 bool learners_hold(const struct raftnode *rn, const struct request *req);
 
-/* Check a client's request that gives a vote to a member, or takes it away.
- * Returns whether to propose the change. */
+/* Check a client's request to promote or demote a member, and choose the type
+ * of entry for it. Returns false if the member is already in the requested
+ * state. */
 bool learners_check(const struct raftnode *rn, struct request *req);
 
-/* Keep the change `e` from promoting a permanent learner by accident. Returns
- * `e` or a corrected copy to propose. Takes ownership of the reference to
- * `e`. */
+/* Keep the change `e` from promoting a permanent learner by accident. Takes
+ * over the caller's reference to `e`, and returns either `e` or a corrected
+ * copy. */
 struct raft_entry *learners_keep(const struct raftnode *rn,
                                  struct raft_entry *e);
 void learners_tick(struct raftnode *rn);
@@ -190,8 +203,8 @@ void learners_tick(struct raftnode *rn);
 /* Log a warning if there are only two voters. */
 void majority_tick(struct raftnode *rn);
 
-/* Return whether the member is connected and, if this node leads, has responded
- * within the last election timeout. */
+/* Return whether the member is connected. If we are the leader, it must also
+ * have responded within the last election timeout. */
 bool majority_has_contact(const struct raftnode *rn,
                           const struct roster_member *m);
 
@@ -199,17 +212,18 @@ bool majority_has_contact(const struct raftnode *rn,
  * writes. Call this immediately before the change is proposed. */
 bool majority_refuses(struct raftnode *rn, const struct request *req);
 
-/* Return whether the change must wait while a new leader detects which voters
- * run. */
+/* Return whether the change has to wait, because we have just become leader and
+ * do not know yet which voters are running. */
 bool majority_holds(const struct raftnode *rn, const struct request *req);
 
-/* Return the entry to propose for a change that another member has forwarded:
- * `e`, or only an error message if the change would stop all writes. */
+/* Check a change that another member has forwarded. If it would stop all
+ * writes, return an entry that only carries the refusal back. Otherwise return
+ * a new reference to `e`. */
 struct raft_entry *majority_filter_change(struct raftnode *rn,
                                           struct raft_entry *e);
 
-/* Return whether `cc` changes nothing, and only contains an error message from
- * majority_filter_change. If so, store the message for the client. */
+/* Return whether `cc` is a refusal from majority_filter_change, not a real
+ * change. If so, store its message for the client. */
 bool majority_store_refusal(struct raftnode *rn, const struct conf_change *cc);
 
 /* --- readiness.c: which members have caught up --- */
@@ -220,31 +234,32 @@ void readiness_tick(struct raftnode *rn);
 
 void leaving_begin(struct raftnode *rn);
 
-/* Stop the node if a majority of the others has reported its removal. */
+/* If we were removed and a majority of the other voters has confirmed that,
+ * stop the node. */
 void leaving_tick(struct raftnode *rn);
 
 /* --- identity.c: what distinguishes this cluster from others --- */
 
-/* Determine the id and the level of the cluster from the recovered data, before
- * peers are added. `founds` is set on a node that founds a cluster.
- * `adds_level` is the result of levels_found. */
+/* Find the cluster id and level in the data that we read from disk. Call this
+ * before adding peers. Set `founds` if we are founding a new cluster, and pass
+ * the result of levels_found as `adds_level`. */
 void identity_recover(struct raftnode *rn,
                       const struct raftnode_recovered *found, bool founds,
                       bool adds_level);
 
-/* Update the id and the level of the cluster. Call identity_apply when a
- * ConfChange of the member `node_id` is applied, and identity_restore when a
- * snapshot replaces the state. */
+/* Update the cluster id and level. Call identity_apply after applying a
+ * ConfChange for the member `node_id`, and identity_restore when a snapshot
+ * replaces our state. */
 void identity_apply(struct raftnode *rn, const struct raft_entry *e,
                     uint64_t node_id);
 void identity_restore(struct raftnode *rn, const struct raft_snapshot *snap);
 
-/* Confirm a new cluster id. A leader also proposes the id, or the next
- * level. */
+/* Confirm that we have stored a new cluster's id, if that is still awaited. As
+ * the leader, also propose the id or the next level when it is due. */
 void identity_tick(struct raftnode *rn);
 
-/* Call identity_tick at once if a new cluster has no id yet. The id must exist
- * before a client adds a second member. */
+/* If a new cluster has no id yet, run identity_tick without waiting for the
+ * next tick. The id must exist before a client adds a second member. */
 void identity_step(struct raftnode *rn);
 
 /* --- levels.c: beginning level 3 --- */
@@ -256,18 +271,18 @@ void levels_tick(struct raftnode *rn);
  * caller owns one reference. */
 struct raft_entry *levels_founding_entry(void);
 
-/* Return whether the log of a new cluster must begin with
- * levels_founding_entry. Removes this entry from `found` if this node no longer
- * accepts level 3. */
+/* Return whether the caller must add levels_founding_entry to the log of a new
+ * cluster. If `found` has that entry uncommitted, and we no longer accept level
+ * 3, we remove it. */
 bool levels_found(const struct raftnode *rn, struct raftnode_recovered *found);
 
-/* Return whether the other members support `level`. If one does not, or is not
- * connected, the result names it. */
+/* Check whether all other members support `level`. If one does not, or is not
+ * connected, the result names it and gives the reason. */
 struct announced_levels levels_summarize(const struct raftnode *rn,
                                          uint64_t level);
 
-/* Log which member does not support `level`, if the cluster has waited for this
- * member for long. */
+/* If a member has kept the cluster from using `level` for a long time, log its
+ * name and the reason. */
 void levels_log_waiting(struct raftnode *rn,
                         const struct announced_levels *announced,
                         uint64_t level);
@@ -277,8 +292,8 @@ void levels_log_waiting(struct raftnode *rn,
 /* If this node leads, write changed attributes of members to the log. */
 void attributes_tick(struct raftnode *rn);
 
-/* Append the changed attributes of members to an entry that the leader is
- * going to propose. */
+/* If any member's attributes have changed, attach them to `entry`, which the
+ * leader is about to propose. */
 void attributes_add(struct raftnode *rn, struct buf *entry);
 
 /* attributes_apply reads the attributes of members from an entry or a
@@ -297,18 +312,20 @@ uint64_t attributes_recorded(const struct raftnode *rn);
 void addresses_init(struct raftnode *rn);
 void addresses_release(struct raftnode *rn);
 
-/* Tell the transport where to dial member `id`, which it may already know. */
+/* Tell the transport at which URL to dial the member `id`. It is fine if the
+ * transport already knows the member. */
 void addresses_dial(struct raftnode *rn, uint64_t id);
 
-/* Make the current members the peers of the transport. */
+/* Bring the transport's list of peers in line with the current members. */
 void addresses_reset_peers(struct raftnode *rn);
 
-/* Process a new URL of the member `id` from the entry at `index`, or from a
- * snapshot if `index` is 0. */
+/* Call this when the log entry at `index` has recorded a URL for the member
+ * `id`. Pass 0 as `index` if the URL comes from a snapshot. */
 void addresses_recorded(struct raftnode *rn, uint64_t id, uint64_t index);
 
-/* addresses_is_announcement returns whether `req` announces the new URL of this
- * node. addresses_check_announcement returns whether to propose the URL. */
+/* addresses_is_announcement returns whether `req` is our internal request to
+ * announce our new URL. addresses_check_announcement returns whether we still
+ * have to propose that URL. */
 bool addresses_is_announcement(const struct raftnode *rn,
                                const struct request *req);
 bool addresses_check_announcement(struct raftnode *rn, int *rc);
@@ -316,12 +333,12 @@ void addresses_tick(struct raftnode *rn);
 
 /* --- directory_check.c: whether the data belongs to this cluster --- */
 
-/* Return whether `id` is the only member, and was the only one since the
- * beginning of the log. */
+/* Return whether `id` is the only member in the snapshot and throughout the log
+ * that we read from disk. */
 bool directory_is_of_one(const struct raftnode_recovered *found, uint64_t id);
 
-/* Return ERR_INVALID if the data cannot belong to the cluster in --cluster.
- * `em` is then the complete message for the operator. */
+/* Return ERR_INVALID if our data cannot belong to the cluster given in
+ * --cluster. `em` then has the complete message for the operator. */
 MUST_CHECK int directory_check(const struct raftnode_config *cfg,
                                const struct raftnode_recovered *found,
                                struct errmsg *em);
@@ -336,11 +353,13 @@ void admission_tick(struct raftnode *rn);
 struct kept_indexes old_image_read_hello(const struct raftnode *rn,
                                          const struct hello *h);
 
-/* Return whether the peer has seen committed entries here that we now lack. */
+/* Return whether a peer remembers a commit index from us that is beyond the end
+ * of our log. */
 bool old_image_is_short(const struct raftnode *rn, struct kept_indexes kept);
 
-/* Remember the index of the peer `id`. If our own log is short, a node with
- * --members fails, and any other node warns. */
+/* Remember the commit index that the peer `id` has reported, and check whether
+ * our disk was rolled back. If it was, a node with --members fails, and any
+ * other node logs a warning. */
 void old_image_check(struct raftnode *rn, uint64_t id,
                      struct kept_indexes kept);
 
