@@ -1,7 +1,9 @@
-/* One timer serves all delayed messages. It starts when a message is delayed
- * while no other one is, and it is never stopped. So it can expire when all
- * delayed messages have been superseded. It must then have no effect, or it
- * would cut short the delay of the next ones. */
+/* Delays messages that only carry a new commit index (see commit_delay.h).
+ *
+ * All delayed messages share one timer. We start it when the first message is
+ * delayed, and never stop it. So it can expire after all delayed messages have
+ * been dropped. We must ignore it then, or it would cut short the delay of the
+ * next message. */
 
 #include "src/node/policy/commit_delay.h"
 
@@ -16,8 +18,9 @@ void commit_delay_release(struct raftnode *rn)
 
 /* --- members with clients that wait for a commit --- */
 
-/* Record that clients of member `id` wait for commits. While they watch keys,
- * the next MsgHeartbeatResp renews the record in time. */
+/* Remember for a short time that the member `id` has clients waiting for
+ * commits. If they watch keys, each MsgHeartbeatResp extends that time before
+ * it runs out. */
 static void record_clients(struct raftnode *rn, uint64_t id,
                            bool requests_announcements)
 {
@@ -54,7 +57,7 @@ static bool is_distant(const struct raftnode *rn, uint64_t leader)
 
 void commit_delay_on_send(const struct raftnode *rn, struct raft_message *m)
 {
-    bool is_own = m->from == rn->id; /* not forwarded for another member */
+    bool is_own = m->from == rn->id; /* false if we only forward it */
 
     if (m->type == RAFT_MSG_PROP) {
         message_set_requests_announcements(m, is_own && is_distant(rn, m->to));
@@ -79,8 +82,8 @@ void commit_delay_announce(struct raftnode *rn)
 
 /* --- messages of the leader --- */
 
-/* Return whether the MsgApp `m` may be delayed. That includes a probe, because
- * raft sends new entries without waiting for the response to an empty one. */
+/* Return whether we may delay the MsgApp `m`. We even delay an empty probe,
+ * because raft does not wait for its response before sending new entries. */
 static bool may_be_delayed(const struct raftnode *rn,
                            const struct raft_message *m)
 {

@@ -1,20 +1,19 @@
-/* Compaction of the log in memory.
+/* Drops old entries from the log in memory.
  *
- * After a snapshot, old entries are dropped. Only the last ones are kept for
- * slow members, limited by --snapshot-catchup-entries and CATCHUP_BYTES_MAX. A
- * leader keeps more for a member that is catching up, or receives a snapshot.
+ * After a snapshot, we drop the entries that it covers. We keep the last few
+ * for slow members, up to --snapshot-catchup-entries and CATCHUP_BYTES_MAX. The
+ * leader keeps more while a member is catching up or receiving a snapshot.
  *
- * If the log grows beyond spare_bytes() before the next snapshot, applied
- * entries are dropped earlier. The files of the log still have these entries. A
- * leader keeps entries that a member still needs, unless the log exceeds
- * `log_bytes`, or the memory that is left. A member that needs a dropped entry
- * gets a new snapshot.
+ * If the log grows beyond spare_bytes() before the next snapshot, we drop
+ * applied entries early. They are still in the log files on disk. The leader
+ * keeps entries that a member still needs, unless the log exceeds `log_bytes`
+ * or the free memory. A member that needs a dropped entry gets a new snapshot.
  *
- * On a small machine, the log holds only the writes of a moment. A member that
- * pauses for a snapshot of its own would fall out of it, and never catch up. So
- * such a leader delays new writes until a connected member has caught up. The
- * leader gives up if writes wait for more than half of the time, or so long
- * that requests would time out.
+ * On a small machine, the log only has room for a moment's worth of writes. A
+ * member that pauses to save its own snapshot would fall too far behind, and
+ * never catch up. So such a leader holds back new writes until a connected
+ * member has caught up. It gives up if writes wait for more than half of the
+ * time, or so long that requests would time out.
  *
  * Counterpart: etcd 3.6 server.go, compactRaftLog. */
 
@@ -29,14 +28,13 @@
 /* Maximum number of entries that one call of compaction_turn drops. */
 #define COMPACT_PER_TURN 4096
 
-/* After a member was too slow, the leader waits for no member during this many
- * election timeouts. */
+/* After we have given up on a slow member, we do not hold back writes for any
+ * member for this many election timeouts. */
 #define IMPATIENT_ELECTIONS 30
 
-/* Return how much of the log stays in memory although all members have it. Such
- * entries are useful after a change of the leader, because a member that needs
- * a dropped entry gets a snapshot. If there is little data, a snapshot costs
- * little, so fewer entries stay. */
+/* Return how many bytes of entries we keep even though all members have them.
+ * They are useful after a leader change, when a member would otherwise need a
+ * snapshot. With little data a snapshot is cheap, so we keep less. */
 static uint64_t spare_bytes(const struct raftnode *rn)
 {
     return min_u64(rn->cfg.spare_log_bytes,
@@ -49,8 +47,9 @@ static uint64_t dropped_index(const struct raftnode *rn)
     return memory_storage_first_index(&rn->log) - 1;
 }
 
-/* Return whether so many entries follow the newest snapshot that it pays to
- * take another. Unlike a snapshot, entries are sent without compression. */
+/* Return whether so many entries follow the newest snapshot that it is cheaper
+ * to take a new one than to send them. Snapshots are sent compressed, but
+ * entries are not. */
 static bool is_snapshot_stale(const struct raftnode *rn)
 {
     return rn->applying.bytes - rn->compaction.marked_at_bytes >
@@ -90,8 +89,8 @@ static void take_least_match(void *ctx, const struct raft_progress_status *pr)
     *least = min_u64(*least, pr->match);
 }
 
-/* Return the last applied index. On a leader, return at most the last index
- * that all members have stored. */
+/* Return the index up to which nobody needs our entries any more. We must have
+ * applied them, and if we are the leader, all members must have stored them. */
 static uint64_t unneeded_index(const struct raftnode *rn)
 {
     uint64_t index = rn->applied;
@@ -121,7 +120,8 @@ static bool is_returning(const struct raftnode *rn, uint64_t id)
     return f != NULL && rn->now < f->returning_until;
 }
 
-/* Return the index after which the member needs entries from the log. */
+/* Return the index from which a member will continue. It needs all entries
+ * after that index. */
 static uint64_t resume_index(const struct raftnode *rn,
                              const struct raft_progress_status *pr)
 {
@@ -134,8 +134,8 @@ static uint64_t resume_index(const struct raftnode *rn,
     return snapshot_take_is_open(rn) ? rn->take.snap->index : rn->newest.index;
 }
 
-/* Return whether the leader keeps entries for the member. Unless `has_room` is
- * set, that delays the writes of clients. */
+/* Return whether we should keep entries for this member. If `has_room` is
+ * false, keeping them means that we hold back writes, so we are stricter. */
 static bool is_worth_waiting_for(const struct raftnode *rn,
                                  const struct raft_progress_status *pr,
                                  bool has_room)
@@ -150,11 +150,12 @@ static bool is_worth_waiting_for(const struct raftnode *rn,
     return is_present && pr->match + 1 != rn->compaction.stuck_at;
 }
 
-/* A search for the last entry that no awaited member needs. */
+/* Context for take_least_needed, which finds how far we can compact without
+ * dropping entries that a member still needs. */
 struct awaited {
     const struct raftnode *rn;
-    uint64_t index; /* the result so far */
-    bool has_room;  /* argument of is_worth_waiting_for */
+    uint64_t index; /* lowest index found so far */
+    bool has_room;  /* passed to is_worth_waiting_for */
 };
 
 static void take_least_needed(void *ctx, const struct raft_progress_status *pr)
@@ -168,7 +169,8 @@ static void take_least_needed(void *ctx, const struct raft_progress_status *pr)
     }
 }
 
-/* Return the index up to which entries may be dropped for lack of memory. */
+/* Return the index up to which we may drop entries when memory is short. `most`
+ * is the memory that the log may use. */
 static uint64_t unawaited_index(const struct raftnode *rn, uint64_t most)
 {
     struct awaited a = {rn, rn->applied, false};
@@ -183,8 +185,9 @@ static uint64_t unawaited_index(const struct raftnode *rn, uint64_t most)
     return a.index;
 }
 
-/* Return the index up to which a snapshot allows dropping entries. Those that a
- * member needs next stay, while they fit and are cheaper than a snapshot. */
+/* Return the index up to which we may drop entries because a snapshot covers
+ * them. We keep entries that a member still needs, as long as they fit in
+ * memory and are cheaper to send than a snapshot. */
 static uint64_t replaced_index(const struct raftnode *rn, uint64_t most)
 {
     struct awaited a = {rn, rn->newest.index, true};
@@ -192,8 +195,8 @@ static uint64_t replaced_index(const struct raftnode *rn, uint64_t most)
     if (a.index > dropped_index(rn) && raftnode_is_leader(rn) &&
         rn->log.bytes <= min_u64(most, rn->newest.bytes + CATCHUP_BYTES_MAX)) {
         rawnode_with_progress(rn->raw, &a, take_least_needed);
-        /* With much data, also keep the entries for absent members, because
-         * even a restart takes them a minute. */
+        /* With a lot of data, even a plain restart takes a member a minute. So
+         * we also keep entries for members that are disconnected. */
         if (rn->newest.bytes > CATCHUP_BYTES_MAX) {
             a.index = min_u64(a.index, unneeded_index(rn));
         }
@@ -201,8 +204,9 @@ static uint64_t replaced_index(const struct raftnode *rn, uint64_t most)
     return a.index;
 }
 
-/* Call memory_storage_compact_point for the entries of one turn. A restarted
- * member has millions, which it must not read again in each turn. */
+/* Like memory_storage_compact_point, but look no further than we can drop in
+ * one turn. After a restart the log can have millions of entries, and we must
+ * not scan them all in every turn. */
 static uint64_t next_point(const struct raftnode *rn, uint64_t index,
                            uint64_t limit, uint64_t bytes_max)
 {
@@ -210,8 +214,9 @@ static uint64_t next_point(const struct raftnode *rn, uint64_t index,
     return memory_storage_compact_point(&rn->log, index, limit, bytes_max);
 }
 
-/* Return the index up to which entries may be dropped. The first rule that
- * drops anything decides; the others get their chance in a later turn. */
+/* Return the index up to which we may drop entries. We try four rules in order,
+ * and use the first that drops anything. The others get their chance in a later
+ * turn. */
 static uint64_t compact_point(struct raftnode *rn)
 {
     struct compaction *c = &rn->compaction;
@@ -227,14 +232,14 @@ static uint64_t compact_point(struct raftnode *rn)
     ASSERT(unawaited <= rn->applied);
     c->is_due = replaced < rn->newest.index || c->unfit > dropped;
 
-    /* 1. Drop the entries in the snapshot, except for the last n_kept. Also
-     * drop the entries that must not be sent to a member. */
+    /* 1. Drop the entries that the snapshot covers, except for the last n_kept.
+     * Also drop any that check_volume does not want us to send. */
     to = max_u64(min_u64(rn->newest.index - n_kept, replaced), c->unfit);
     if (to > dropped) {
         return to;
     }
 
-    /* 2. Drop more of the entries in the snapshot if they are large. */
+    /* 2. If the remaining covered entries are large, drop some of them too. */
     to = next_point(rn, to, min_u64(replaced, unawaited),
                     min_u64(CATCHUP_BYTES_MAX, most / 2));
     if (to > dropped) {
@@ -249,16 +254,17 @@ static uint64_t compact_point(struct raftnode *rn)
         return to;
     }
 
-    /* 4. The log exceeds its memory. Drop entries although members lack them,
-     * or else let writes wait for these members. */
+    /* 4. The log uses too much memory. Drop entries even if members still need
+     * them. If we are waiting for those members, hold back writes instead. */
     to = next_point(rn, 0, unawaited, most / 2);
     c->awaits_member = to <= dropped && unawaited < rn->applied;
     return to;
 }
 
-/* Drop the next entry of a returning member that is too far behind for its
- * volume, so that it gets a snapshot. The entries that it lacks may be from a
- * time when the history was not limited for it. */
+/* A returning member may be missing more entries than its disk can hold,
+ * because we may not have limited the history for it while it was away. In that
+ * case, we drop the next entry that it needs, so that it gets a snapshot
+ * instead. */
 static void check_volume(void *ctx, const struct raft_progress_status *pr)
 {
     struct raftnode *rn = ctx;
@@ -307,8 +313,8 @@ void compaction_turn(struct raftnode *rn)
     if (!rn->compaction.is_due && rn->log.bytes <= spare_bytes(rn)) {
         return;
     }
-    /* Keep the entries after raft's own applied index. Raft searches them for
-     * membership changes before a campaign. */
+    /* Never drop entries that raft does not yet know to be applied. It scans
+     * them for membership changes before it campaigns. */
     to = min_u64(compact_point(rn), core_state(rn).applied);
     if (to > dropped_index(rn)) {
         rn->compaction.is_due = true;

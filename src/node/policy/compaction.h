@@ -1,4 +1,5 @@
-/* Decides which entries of the log stay in memory for members that lag. */
+/* Decides which log entries we keep in memory for members that lag behind.
+ * compaction.c explains the rules. */
 
 #ifndef SRC_NODE_POLICY_COMPACTION_H
 #define SRC_NODE_POLICY_COMPACTION_H
@@ -8,18 +9,21 @@
 struct raft_message;
 struct raftnode;
 
-/* Must be called once, after rn->log was initialized. */
+/* Call this once, after rn->log has been initialized. */
 void compaction_init(struct raftnode *rn);
 
-/* Drop some unneeded entries from the log in memory. Call this in each turn. */
+/* Drop some unneeded entries from the log in memory. Call this in each turn of
+ * the event loop. */
 void compaction_turn(struct raftnode *rn);
 
-/* Notice a member that has just started. It may respond, and get entries,
- * before its connection is complete. */
+/* Call this for each incoming message. A member that has just started may
+ * respond before we count it as connected, and we already keep entries for it
+ * then. */
 void compaction_on_message(struct raftnode *rn, const struct raft_message *m);
 
-/* Limit the time for which a leader waits for a slow member, and find members
- * whose volumes are too small for the entries that they lack. */
+/* Call this once per tick. As the leader, we give up on a slow member that has
+ * held up writes for too long. We also look for members that are missing more
+ * entries than their disk can hold. */
 void compaction_tick(struct raftnode *rn);
 
 #endif /* SRC_NODE_POLICY_COMPACTION_H */

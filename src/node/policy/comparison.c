@@ -1,4 +1,5 @@
-/* The comparison is an ordinary read, which is repeated until it succeeds. */
+/* Checks whether a follower has caught up (see comparison.h). We submit an
+ * ordinary linearizable read, and repeat it until it succeeds. */
 
 #include "src/node/policy/comparison.h"
 
@@ -55,8 +56,8 @@ bool comparison_is_good(const struct raftnode *rn)
     return raftnode_is_leader(rn) || rn->comparison.is_done;
 }
 
-/* Joining and stopping members do not compare, so their writes must not wait
- * for a comparison. */
+/* We do not compare while we are joining or stopping, so writes would wait
+ * forever if we held them back then. */
 bool comparison_holds_writes(const struct raftnode *rn)
 {
     return !raftnode_is_leader(rn) && !rn->comparison.has_snapshot &&

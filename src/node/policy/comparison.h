@@ -1,10 +1,10 @@
 /* Decides whether a follower has caught up with its leader.
  *
- * A follower that was away may lack entries or a snapshot, and then cannot
- * answer reads. It cannot detect this by itself, because heartbeats never
- * contain a commit index beyond its own log. Therefore, it sends a ReadIndex to
- * each new leader. Until it has applied the index in the response, the node is
- * not healthy. */
+ * A follower that was away may be missing entries or a snapshot, and cannot
+ * serve reads until it has them. It cannot tell this by itself, because
+ * heartbeats never carry a commit index beyond the end of its log. So we send a
+ * ReadIndex to each new leader, and report that we are unhealthy until we have
+ * applied the index in its response. We call this the comparison. */
 
 #ifndef SRC_NODE_POLICY_COMPARISON_H
 #define SRC_NODE_POLICY_COMPARISON_H
@@ -12,31 +12,35 @@
 #include "src/node/request.h"
 
 struct comparison {
-    struct request read; /* has no content; only its end matters */
-    bool is_done;        /* this node had all entries of its leader */
-    bool has_snapshot; /* no snapshot is missing; may be true before is_done */
+    struct request read; /* a dummy read; when it succeeds, we have caught up */
+    bool is_done;        /* we have caught up with the current leader */
+    /* True once we know that we need no snapshot from the leader. This can
+     * happen before is_done is set. */
+    bool has_snapshot;
 };
 
 void comparison_init(struct raftnode *rn);
 
-/* Compare again, because this node has a new leader. */
+/* Start over, because we have a new leader. */
 void comparison_repeat(struct raftnode *rn);
 
-/* Compare again, because this node gets a snapshot. */
+/* Start over, because the leader is sending us a snapshot. */
 void comparison_on_snapshot(struct raftnode *rn);
 
-/* Begin the comparison if it is due and a leader is known. */
+/* Send our read to the leader, unless we have caught up or it is already under
+ * way. */
 void comparison_step(struct raftnode *rn);
 
-/* End the comparison, because the node is stopping. */
+/* Cancel our read, because the node is stopping. */
 void comparison_stop(struct raftnode *rn);
 
-/* Return whether this node has the data of its leader. */
+/* Return whether we are the leader or have caught up with it. */
 bool comparison_is_good(const struct raftnode *rn);
 
-/* Return whether writes have to wait, because this node may still get a
- * snapshot: it has just started, or is already getting one. A snapshot does not
- * show which writes it contains, so their outcome would be unknown. */
+/* Return whether writes have to wait because we may still get a snapshot. That
+ * is the case just after a start, and while we receive one. We cannot tell
+ * which writes a snapshot contains, so we could not tell our clients whether
+ * theirs succeeded. */
 bool comparison_holds_writes(const struct raftnode *rn);
 
 #endif /* SRC_NODE_POLICY_COMPARISON_H */

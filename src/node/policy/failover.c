@@ -1,5 +1,55 @@
-/* Elections that do not wait for the random timeout. failover.h has the
- * rules. */
+/* Elects a new leader without waiting for the random timeout. failover.h
+ * explains the idea.
+ *
+ * We are always in one of five states. No variable holds the state. It follows
+ * from the raft core and from struct failover:
+ *
+ *   LED       The core knows a leader, which may be this node.
+ *   PASSIVE   There is no leader, and is_on is clear. Only the core campaigns.
+ *   WAITING   Only is_on is set. The timer runs until our time slot begins.
+ *   ASKING    is_on and asked_ms are set. We request pre-votes repeatedly.
+ *   YIELDING  is_on and `candidate` are set. We let that candidate go first.
+ *
+ * We call the last three "active". The diagram shows the main transitions, with
+ * their numbers in the table below.
+ *
+ *                           +---------------- active ----------------+
+ *   +---------+     1       |                  4                     |
+ *   |   LED   | ----------> |   WAITING  ------------>  ASKING       |
+ *   |         | <---------- |      |     <------------   |  ^        |
+ *   +---------+     10      |      |           6       7 |  | 4      |
+ *     11 |  ^ 10            |      |                     v  |        |
+ *        v  |               |      +----------------> YIELDING       |
+ *   +---------+    2, 3     |              7                         |
+ *   | PASSIVE | ----------> |                                        |
+ *   |         | <---------- |   (1, 2 and 3 lead to WAITING)         |
+ *   +---------+     9       +----------------------------------------+
+ *
+ *      from      to        when                       made by
+ *   1  LED       WAITING   the leader's process ends  raftnode_report_gone
+ *                          the leader is silent       failover_tick
+ *   2  PASSIVE,  WAITING   enough voters have just    failover_step
+ *      active              connected
+ *   3  PASSIVE,  WAITING   the member that we count   raftnode_report_gone
+ *      active              on (awaited_member) ends
+ *   4  WAITING,  ASKING    our time slot begins       raftnode_on_timer
+ *      YIELDING
+ *   5  ASKING    ASKING    it is time to ask again    raftnode_on_timer
+ *   6  ASKING    WAITING   our time slot is used up   raftnode_on_timer
+ *   7  active    YIELDING  a better candidate asks    failover_on_vote_request
+ *                          for our vote
+ *   8  WAITING,  WAITING   a worse candidate asks,    failover_on_vote_request
+ *      ASKING              so we go sooner
+ *   9  active    PASSIVE   PATIENCE has run out       campaign_after
+ *                          may_campaign is false      raftnode_on_timer
+ *  10  any       LED       a leader is known          the raft core
+ *  11  LED       PASSIVE   a new term begins, or we   the raft core
+ *                          step down as the leader
+ *
+ * Transitions 1 to 3 go through replace_leader. They lead to PASSIVE instead if
+ * we may not campaign, if we are limited to level 1, or if a voter may be
+ * running etcd's raftexample. After transition 10, is_on stays set until the
+ * timer expires. */
 
 #include "src/node/policy/failover.h"
 
@@ -8,25 +58,29 @@
 #include "src/node/policy/startup.h"
 #include "src/node/state.h"
 
-/* Request pre-votes in the next turn, and again after ASK_AGAIN_MS. Each
- * further interval is twice as long. */
+/* The first candidate requests pre-votes after NEXT_TURN_MS, which means in the
+ * next turn of the event loop. It asks again after ASK_AGAIN_MS, and then
+ * doubles the interval each time. */
 #define NEXT_TURN_MS 1
 #define ASK_AGAIN_MS 10
 
-/* Nodes that do not yield to a candidate campaign one after another, at this
+/* If a worse candidate asks for votes, we do not wait for our time slot. Other
+ * nodes may react the same way, so we stagger our campaigns by this
  * interval. */
 #define HEAD_START_MS 5
 
-/* Each candidate has a time slot in which it campaigns. An election timeout has
- * this many slots. Each slot is long enough for an election. */
+/* Each candidate campaigns in its own time slot. We divide the election timeout
+ * into SLOTS_PER_TIMEOUT of them, but keep each one long enough for an
+ * election. */
 #define SLOTS_PER_TIMEOUT 5
 #define SLOT_MIN_MS       10
 
-/* After this many election timeouts, only the raft core campaigns. */
+/* After this many election timeouts, we give up and leave campaigning to the
+ * raft core. */
 #define PATIENCE 2
 
-/* A leader reaches a node within this many heartbeats after it has
- * connected. */
+/* If there is a leader, we expect to hear from it within this many heartbeats
+ * after we connect. */
 #define LISTEN_HEARTBEATS 2
 
 static uint64_t slot_ms(const struct raftnode *rn)
@@ -35,7 +89,7 @@ static uint64_t slot_ms(const struct raftnode *rn)
                    SLOT_MIN_MS);
 }
 
-/* Return whether this node follows no leader and may stand for election. */
+/* Return whether we have no leader and are allowed to stand for election. */
 static bool may_campaign(const struct raftnode *rn)
 {
     struct core_state now = core_state(rn);
@@ -50,12 +104,12 @@ static bool may_campaign(const struct raftnode *rn)
     return !hung_disk_stops_ticks(rn) && !stall_stays_away(rn);
 }
 
-/* Determine when it is this node's turn to campaign. The nodes take turns in
- * the order of their ids, beginning after the id of the missing leader.
+/* Work out our position among the candidates. They campaign in the order of
+ * their ids, starting after the missing leader's id and wrapping around.
  *
- * Returns false if a voter may run etcd's raftexample. Such a voter also votes
- * while the leader is alive, so an unnecessary campaign would replace a working
- * leader. */
+ * Returns false if a voter may be running etcd's raftexample. Such a voter
+ * grants votes even while the leader is alive, so a false alarm would replace a
+ * working leader. */
 static bool rank_candidates(struct raftnode *rn)
 {
     const struct id_list *voters = &rn->conf_state.voters;
@@ -81,8 +135,8 @@ static bool rank_candidates(struct raftnode *rn)
     return true;
 }
 
-/* Campaign after `ms` milliseconds. If the time limit for campaigns (PATIENCE)
- * ends before that, stop campaigning. */
+/* Set the timer to campaign in `ms` milliseconds. If that would be past our
+ * time limit (PATIENCE), give up instead. */
 static void campaign_after(struct raftnode *rn, uint64_t ms)
 {
     struct failover *f = &rn->failover;
@@ -94,16 +148,17 @@ static void campaign_after(struct raftnode *rn, uint64_t ms)
     }
 }
 
-/* Campaign when this node's time slot begins. The first slot begins after
- * `first_ms`, and each one takes `each_ms`. */
+/* Set the timer for the start of our time slot. The first candidate starts in
+ * `first_ms`, and the others follow at intervals of `each_ms`. */
 static void await_slot(struct raftnode *rn, uint64_t first_ms, uint64_t each_ms)
 {
     rn->failover.asked_ms = 0;
     campaign_after(rn, first_ms + rn->failover.rank * each_ms);
 }
 
-/* Process a recent vote request again. Nodes ignore vote requests while they
- * have a leader. */
+/* Another candidate may have noticed the leader's loss before we did. We
+ * ignored its vote request because we still had a leader, so process that
+ * request again now. */
 static void repeat_vote_request(struct raftnode *rn)
 {
     struct failover *f = &rn->failover;
@@ -134,7 +189,9 @@ static void replace_leader(struct raftnode *rn, uint64_t leader)
     repeat_vote_request(rn);
 }
 
-/* Return the member whose loss must start a new election. */
+/* Return the member that we are counting on to lead. That is the current
+ * leader, or else the candidate that we voted for or yielded to, or else the
+ * leader that we lost. If it goes away, we start a new election. */
 static uint64_t awaited_member(const struct raftnode *rn)
 {
     const struct failover *f = &rn->failover;
@@ -161,9 +218,10 @@ void raftnode_report_gone(struct raftnode *rn, uint64_t id)
     }
 }
 
-/* Return whether enough voters are connected for an election. A cluster without
- * an id needs all of them, because an absent one may have the data of an older
- * cluster (founding.h), or may run etcd's raftexample (rank_candidates). */
+/* Return whether enough voters are connected for an election. If the cluster
+ * has no id yet, we need all of them. An absent voter could have data from an
+ * older cluster (founding.h), or be running etcd's raftexample (see
+ * rank_candidates). */
 static bool has_enough_voters(const struct raftnode *rn)
 {
     const struct id_list *voters = &rn->conf_state.voters;
@@ -178,9 +236,9 @@ static bool has_enough_voters(const struct raftnode *rn)
                : n == voters->n;
 }
 
-/* Return whether the voters have connected so recently that their clocks are
- * not known yet, or that a heartbeat of their leader may be on its way. The
- * first leader has term 2. */
+/* Return whether the voters connected too recently for us to campaign. We first
+ * want to read their clocks. We also listen for a heartbeat from an existing
+ * leader, unless we are still in term 1, which never has a leader. */
 static bool has_just_connected(const struct raftnode *rn)
 {
     uint64_t since = rn->failover.lacked_voters_at;
@@ -222,9 +280,12 @@ static bool has_slots(const struct raftnode *rn)
     return rn->failover.is_on && may_campaign(rn);
 }
 
-/* Reconnect to silent members if an election outlasts its first slot, because a
- * firewall may have dropped the connections. The lost leader comes last: only a
- * new term makes followers repeat the proposals that were lost with it. */
+/* Reconnect to silent members if an election takes longer than one time slot,
+ * because a firewall may have dropped our connections.
+ *
+ * We only redial the lost leader once there is a new one. If it came back in
+ * the same term, followers would never resend the proposals that were lost on
+ * the old connection. */
 static void redial_silent(struct raftnode *rn)
 {
     struct failover *f = &rn->failover;
@@ -256,7 +317,8 @@ bool failover_tick(struct raftnode *rn)
     if (has_slots(rn) || stall_stays_away(rn)) {
         return true;
     }
-    /* The first election after a start waits for the clocks of the voters. */
+    /* After a start, hold back the first election until we have read the
+     * voters' clocks. */
     return !rn->failover.had_voters && has_enough_voters(rn) &&
            startup_awaits_clocks(rn, rn->failover.lacked_voters_at);
 }
@@ -270,8 +332,8 @@ void raftnode_on_timer(struct raftnode *rn)
         f->is_on = false;
         return;
     }
-    /* Do not restart a running election, unless another candidate may have
-     * split the votes. */
+    /* If we are already collecting real votes, do not start over, unless a
+     * rival may have split the vote. */
     if (core_state(rn).soft.role != RAFT_CANDIDATE ||
         f->candidate != RAFT_NONE) {
         f->candidate = RAFT_NONE;
@@ -287,9 +349,9 @@ void raftnode_on_timer(struct raftnode *rn)
     }
 }
 
-/* Return whether this node yields to the candidate that sent `m`. A candidate
- * with a majority of pre-votes or a newer log takes precedence. If the logs are
- * equal, a node that campaigns yields only to a lower id. */
+/* Return whether we should yield to the candidate that sent `m`. We yield if it
+ * has already won the pre-vote, or if its log is newer than ours. With equal
+ * logs, we yield if it has the lower id, or if we are not campaigning yet. */
 static bool yields_to(struct raftnode *rn, const struct raft_message *m)
 {
     int order = rawnode_compare_log(rn->raw, m);

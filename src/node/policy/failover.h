@@ -1,30 +1,30 @@
-/* Decides when this node campaigns, so that a lost leader is replaced without
- * the random election timeout of the raft core.
+/* Decides when we campaign, so that a lost leader is replaced without waiting
+ * for the raft core's random election timeout.
  *
- * When a process ends, its kernel closes the connections and refuses new ones.
- * The transport reports this with raftnode_report_gone. If the process was the
- * leader, this node forgets it, so that it can vote at once, and campaigns a
- * few milliseconds later. This node does the same when the leader has been
- * silent for the election timeout [Raft 6].
+ * When a process ends, its kernel closes its connections and refuses new ones.
+ * The transport tells us with raftnode_report_gone. If the process was our
+ * leader, we forget it so that we can vote at once, and campaign a few
+ * milliseconds later. We do the same if the leader has been silent for an
+ * election timeout [Raft 6].
  *
- * A node without a leader also campaigns as soon as enough voters are
- * connected: all founders of a new cluster, or a majority after a restart.
+ * If we have no leader, we also campaign as soon as enough voters are
+ * connected. A new cluster needs all its founders, and after a restart a
+ * majority is enough.
  *
  * Each candidate has its own time slot, so that usually only one node campaigns
- * at a time. In its slot, it requests pre-votes several times, because some
- * voters may notice later than others that the leader is missing.
+ * at a time. We request pre-votes several times during our time slot, because
+ * some voters may notice later than others that the leader is gone.
  *
- * Two candidates can still campaign at the same time, for example if one was
- * just restarted and is not connected to all voters. The one with the older log
- * then stops. If the logs are equal, the one with the higher id stops. The
- * candidate that has stopped tries again if there is no leader after half of
- * the election timeout.
+ * Two candidates can still collide, for example if one has just restarted and
+ * is not connected to all voters. The candidate with the older log then yields.
+ * If the logs are equal, the higher id yields. It tries again if there is still
+ * no leader after half an election timeout.
  *
- * After two election timeouts without a leader, the core continues with random
- * timeouts.
+ * After two election timeouts without a leader, we leave it to the core and its
+ * random timeouts.
  *
- * A false alarm does no harm: voters that still receive messages from the
- * leader ignore this node, and the leader's next message makes it follow again.
+ * A false alarm does no harm. Voters that still hear from the leader ignore us,
+ * and the leader's next message makes us a follower again.
  *
  * Counterpart: none in etcd, where elections wait for the random timeout. */
 
@@ -43,12 +43,14 @@ void failover_step(struct raftnode *rn);
 /* Called when this node has found or lost a leader. */
 void failover_on_leader(struct raftnode *rn);
 
-/* Start an election if the leader is silent. Returns true if the core must not
- * campaign by itself now. Call this before each tick of the core. */
+/* Start an election if the leader has gone silent. Call this before each tick
+ * of the raft core. Returns true if the core must not start a campaign of its
+ * own in this tick. */
 bool failover_tick(struct raftnode *rn);
 
-/* Decide whether to campaign against the sender of the vote request `m`. Call
- * this after the core has processed `m`. */
+/* Another node is asking for votes. Decide whether to yield to it or to
+ * campaign against it. Call this after the core has processed its request
+ * `m`. */
 void failover_on_vote_request(struct raftnode *rn,
                               const struct raft_message *m);
 

@@ -1,5 +1,8 @@
-/* Counts the backlog as entries arrive, and scans the log only if the count is
- * stale. flow_room limits a leader, and flow_admits a follower. */
+/* Limits the entries in flight (see flow.h). flow_room is the limit for a
+ * leader, and flow_admits for a follower.
+ *
+ * We keep a running count of the backlog, and only scan the log when that count
+ * has become invalid. */
 
 #include "src/node/policy/flow.h"
 
@@ -9,8 +12,10 @@
 #include "src/node/policy/snapshot_due.h"
 #include "src/node/state.h"
 
-/* A small volume limits the window, because no snapshot can free the space of
- * entries that are not applied. Both divisors give about the same window. */
+/* On a small disk we also shrink the window, because no snapshot can free the
+ * space of entries that are not applied yet. The window is then a fraction of
+ * our log's space, or of the space that a peer reports. Both give about the
+ * same result. */
 #define WINDOWS_PER_LOG  12 /* windows in volume_plan.log_max */
 #define WINDOWS_PER_DISK 16 /* windows in hello.disk */
 
@@ -50,7 +55,8 @@ void flow_on_ready(struct raftnode *rn, const struct raft_message *to_write)
         f->is_stale |= v->items[0]->index != f->last + 1;
         f->last = v->items[v->len - 1]->index;
     }
-    /* The scan fails while a snapshot waits to replace the log. */
+    /* Recount if necessary. The scan fails while a snapshot is about to replace
+     * the log, and we then try again with the next Ready. */
     bytes = 0;
     if (f->is_stale &&
         rawnode_scan_log(rn->raw, rn->applied, &bytes, add_sizes) == 0) {
@@ -143,7 +149,7 @@ uint64_t flow_borrow(const struct raftnode *rn, uint64_t most)
     return min_u64(most, max_u64(left / 2, 2 * rn->flow.window));
 }
 
-/* Return the smaller one of the windows of this node and of member `id`. */
+/* Return our window or the window of the member `id`, whichever is smaller. */
 static uint64_t window_with(const struct raftnode *rn, uint64_t id)
 {
     struct hello h;
@@ -169,7 +175,8 @@ void flow_adapt(struct raftnode *rn)
         uint64_t window = window_with(rn, id);
 
         rn->flow.least_window = min_u64(rn->flow.least_window, window);
-        /* If the transport's queue overflowed, raft would repeat all of it. */
+        /* Stay well below the size of the transport's queue. If it overflowed,
+         * raft would have to resend everything in it. */
         rawnode_limit_inflight(rn->raw, id,
                                min_u64(window, PEER_QUEUE_BYTES_MAX / 2));
     }
@@ -222,10 +229,10 @@ uint64_t flow_own_room(const struct raftnode *rn)
                                       : flow_room(rn);
 }
 
-/* Return whether the backlog can shrink without more entries from the sender of
- * `m`. It cannot if all of it is stored, uncommitted and of earlier terms,
- * because a leader commits such entries only with one of its own
- * [Raft 5.4.2]. */
+/* Return whether our backlog can shrink without more entries from the leader
+ * that sent `m`. It cannot if the backlog only has stored, uncommitted entries
+ * from earlier terms. The leader can only commit those together with an entry
+ * from its own term [Raft 5.4.2]. */
 static bool can_drain(const struct raftnode *rn, const struct raft_message *m)
 {
     return rn->flow.unstored + rn->flow.arrived > 0 ||
@@ -245,9 +252,10 @@ bool flow_admits(struct raftnode *rn, struct raft_message *m)
     if (m->index > last || m->entries.len <= last - m->index) {
         return true; /* `m` does not make the log longer */
     }
-    /* Acknowledge the entries that this node has, because the leader may need
-     * that to commit them. Do so only once per tick, because the leader sends
-     * further entries after each acknowledgement. */
+    /* We have no room for the new entries. We still acknowledge the entries
+     * that we have, because the leader may need that to commit them. We do so
+     * only once per tick, because each acknowledgement makes the leader send
+     * more. */
     if (rn->now < rn->flow.respond_at) {
         return false;
     }

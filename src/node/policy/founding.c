@@ -1,5 +1,5 @@
-/* Detecting nodes that found a cluster by mistake. founding.h has the
- * contract. */
+/* Keeps a node from founding a second cluster by mistake. founding.h explains
+ * the rules. */
 
 #include "src/node/policy/founding.h"
 
@@ -7,18 +7,18 @@
 #include "src/node/state.h"
 #include "src/raft/quorum.h"
 
-/* Number of election timeouts for which a node waits for members that do not
- * respond, before it founds a cluster without them. A member that restarts may
- * need this time to read its data. */
+/* If a member does not respond, we wait this many election timeouts before we
+ * found the cluster without it. It may be restarting and need time to read its
+ * data. */
 #define WAIT_TIMEOUTS 30
 
-/* Number of election timeouts before the reason for waiting is first logged,
- * and between its repetitions. */
+/* We first log why we are waiting after FIRST_LOG_TIMEOUTS election timeouts,
+ * and then every NEXT_LOG_TIMEOUTS. */
 #define FIRST_LOG_TIMEOUTS 10
 #define NEXT_LOG_TIMEOUTS  60
 
-/* Term of the entries that each founder appends by itself. The first leader has
- * a higher term. */
+/* Each founder writes the first log entries by itself, with this term. The
+ * first leader has a higher term. */
 #define FOUNDING_TERM 1
 
 /* --- before the first leader --- */
@@ -28,7 +28,7 @@ static bool is_founding(const struct raftnode *rn)
 {
     struct core_state now = core_state(rn);
 
-    /* At level 1, a node founds a cluster unchecked, as a Go node does. */
+    /* At level 1 we make no checks, just like etcd's Go example. */
     if (rn->cfg.level < CLUSTER_LEVEL_IDENTITY) {
         return false;
     }
@@ -56,8 +56,9 @@ static bool is_founder_connected(const struct raftnode *rn, uint64_t id)
     return rn->peers.hello(rn->peers.ctx, id, &hello);
 }
 
-/* A member of an older cluster refuses the connections of this node. So if such
- * a member is connected now, its directory or its URL has been corrected. */
+/* A member of an older cluster refuses our connections. So if such a member is
+ * connected now, the operator must have fixed its directory or its URL, and we
+ * stop waiting for it. */
 static void forget_corrected_founders(struct raftnode *rn)
 {
     const struct id_list *founders = &rn->conf_state.voters;
@@ -77,7 +78,8 @@ static bool must_wait_for(const struct raftnode *rn, uint64_t id)
     if (id == rn->id || is_founder_connected(rn, id)) {
         return false;
     }
-    /* This wait has no time limit, and continues while the member is down. */
+    /* We wait forever for a member with an older cluster, even while it is
+     * down. */
     if (has_older_cluster(rn, id)) {
         return true;
     }
@@ -111,8 +113,9 @@ static void set_reason(struct raftnode *rn, uint64_t id)
     }
 }
 
-/* Log the recorded reason, which concerns member `id`. A silent member is not
- * logged once an older cluster was found, because the wait will not end. */
+/* Log why we are waiting for the member `id`. Once we have found an older
+ * cluster, we no longer mention silent members, because that message promises
+ * that the wait will end. */
 static void log_reason(const struct raftnode *rn, uint64_t id)
 {
     uint64_t timeout_ms = rn->cfg.election_ticks * rn->cfg.tick_ms;
@@ -150,7 +153,8 @@ static bool must_wait_for_any(const struct raftnode *rn)
     return false;
 }
 
-/* Record a reason for clients, and from time to time log all reasons. */
+/* Update the reason for waiting that we give to clients. From time to time,
+ * also log every member that we are waiting for. */
 static void explain_waiting(struct raftnode *rn)
 {
     const struct id_list *founders = &rn->conf_state.voters;
@@ -207,8 +211,8 @@ static bool log_ends_with_founding_entry(struct raftnode *rn)
 
 bool founding_made_second_cluster(struct raftnode *rn)
 {
-    /* A node that has acknowledged entries of a leader belongs to the cluster
-     * of that leader. */
+    /* If we have already acknowledged a leader's entries, we belong to that
+     * leader's cluster, so founding it was no mistake. */
     return !rn->founding.is_counted_on && log_ends_with_founding_entry(rn);
 }
 
@@ -226,7 +230,8 @@ void founding_fail(struct raftnode *rn)
         "the cluster is already running, but this node created a new one");
 }
 
-/* Return whether the founders without an older cluster are a majority. */
+/* Return whether a majority of the founders is left if we exclude those that
+ * belong to an older cluster. */
 static bool are_new_founders_a_majority(const struct raftnode *rn)
 {
     const struct id_list *founders = &rn->conf_state.voters;
@@ -281,11 +286,11 @@ void founding_begin_level(struct raftnode *rn, const struct raft_entry *e)
         if (is_new) {
             founding_fail_lists(rn);
         }
-        return; /* two leaders have proposed the level */
+        return; /* two successive leaders both proposed the level */
     }
     rn->membership.identity.level = level;
-    /* Take a snapshot, so that release 0.1 refuses to start with this data. If
-     * the cluster is new, identity_apply requests the first snapshot. */
+    /* Take a snapshot, so that release 0.1 refuses to start with this data. In
+     * a new cluster, we leave that to identity_apply. */
     rn->take.is_wanted |= !is_new;
     rn->machine.begin_level_3(rn->machine.ctx, is_new);
 }

@@ -1,9 +1,10 @@
-/* Every transfer of leadership passes through this file:
+/* Every transfer of leadership goes through this file. These are its main
+ * parts:
  *
- *   rules             why a leader hands over
- *   choose_successor  to whom
- *   handover_begin    begins the transfer
- *   handover_tick     repeats its lost messages, replaces a successor that has
+ *   rules             lists the reasons for a leader to hand over
+ *   choose_successor  picks the new leader
+ *   handover_begin    starts the transfer
+ *   handover_tick     resends lost messages, replaces a successor that has
  *                     failed, and gives up at the deadline */
 
 #include "src/node/policy/handover.h"
@@ -15,8 +16,8 @@
 
 /* --- the reasons --- */
 
-/* A node that is elected while it stops does not hand over. Otherwise, two such
- * nodes would pass leadership back and forth. */
+/* We only hand over if we were already the leader when we began to stop.
+ * Otherwise, two stopping nodes would pass leadership back and forth. */
 static bool is_node_stopping(const struct raftnode *rn)
 {
     return rn->is_draining && rn->drain_term == rn->term;
@@ -32,8 +33,8 @@ static bool has_lost_vote(const struct raftnode *rn)
     return raftnode_is_learner(rn, rn->id);
 }
 
-/* The disks of other members may hang, too. So the successor must have stored
- * the entries that this node is writing. */
+/* Other members' disks may hang too. So we only accept a successor that has
+ * stored the entries which our own disk is stuck on. */
 static bool has_working_disk(const struct raftnode *rn, uint64_t id)
 {
     return rawnode_progress_of(rn->raw, id).match >=
@@ -48,13 +49,13 @@ static bool is_listed_member(const struct raftnode *rn, uint64_t id)
 }
 
 struct rule {
-    const char *because; /* the reason in the log */
+    const char *because; /* the reason, as we log it */
     uint64_t timeouts;   /* election timeouts until the deadline */
-    /* Detects a reason that is a state. As long as the state lasts, a new
-     * transfer follows each one that fails. The first such row takes
-     * precedence. NULL if the reason is an event. */
+    /* Returns whether this reason applies now. As long as it does, we start a
+     * new transfer whenever one fails. If several rows apply, the first wins.
+     * NULL if the reason is a one-time event. */
     bool (*applies)(const struct raftnode *rn);
-    /* A further condition for the successor, or NULL. */
+    /* Returns whether `id` is acceptable as the successor. May be NULL. */
     bool (*accepts)(const struct raftnode *rn, uint64_t id);
 };
 
@@ -81,24 +82,24 @@ static const struct rule rules[N_HANDOVER_REASONS] = {
         .timeouts = 1,
         .applies = has_lost_vote,
     },
-    [HANDOVER_OPERATOR] = { /* raftnode_hand_over_to */
+    [HANDOVER_OPERATOR] = { /* see raftnode_hand_over_to */
         .because = "an operator has requested it",
         .timeouts = 2,
     },
-    [HANDOVER_REMOVAL] = { /* handover_is_awaited on the leader */
+    [HANDOVER_REMOVAL] = { /* see request_handover */
         .because = "this member is about to lose its vote",
         .timeouts = 1,
     },
-    [HANDOVER_CLAIMED] = { /* handover_take_claim */
+    [HANDOVER_CLAIMED] = { /* see handover_take_claim */
         .because = "that member was asked to remove or demote this one",
         .timeouts = 1,
     },
-    [HANDOVER_UNLISTED] = { /* src/seats/leader.c */
+    [HANDOVER_UNLISTED] = { /* see src/seats/leader.c */
         .because = "no voter lists this member any more",
         .timeouts = 1,
         .accepts = is_listed_member,
     },
-    [HANDOVER_FASTER] = { /* placement.c */
+    [HANDOVER_FASTER] = { /* see placement.c */
         .because = "that member is much faster",
         .timeouts = 1,
     },
@@ -125,7 +126,8 @@ static bool can_succeed(const struct raftnode *rn, const struct handover *t,
     if (!raftnode_may_lead(rn, id) || follower_is_joining(rn, id)) {
         return false;
     }
-    /* A process that hangs stays connected for a while. */
+    /* We also require a recent response, because a hung process stays connected
+     * for a while. */
     if (!raftnode_may_be_connected(rn, id) ||
         follower_silence(rn, id) > rn->cfg.election_ticks) {
         return false;
@@ -140,7 +142,8 @@ static bool is_responsive(const struct raftnode *rn, uint64_t id)
                                      2 * (uint64_t)rn->cfg.heartbeat_ticks);
 }
 
-/* Prefer a responsive member, and then the one that lacks fewer entries. */
+/* Prefer a member that answers heartbeats. After that, prefer the member with
+ * the longer log. */
 static bool is_better_successor(const struct raftnode *rn, uint64_t id,
                                 uint64_t than)
 {
@@ -160,9 +163,9 @@ static uint64_t choose_successor(const struct raftnode *rn,
 
     if (can_succeed(rn, t, t->successor)) {
         best = t->successor;
-        /* A successor is silent while it syncs its own vote. Give it as long as
-         * a working disk may take, because a second one could split the votes.
-         */
+        /* Our successor goes quiet while it syncs its vote to disk. We stay
+         * with it for as long as a healthy disk may take, because a second
+         * candidate could split the vote. */
         if (follower_silence(rn, best) <= rn->cfg.election_ticks / 2) {
             return best;
         }
@@ -180,9 +183,9 @@ static uint64_t choose_successor(const struct raftnode *rn,
 
 /* --- the transfer --- */
 
-/* Return whether this node leads in `term`. Raft can have lost the role since
- * the last step of the loop, and would then forward a transfer to the new
- * leader. */
+/* Return whether we are the leader in `term`. We ask the raft core too, because
+ * it may have lost leadership since the last step of the loop. It would then
+ * forward our transfer to the new leader. */
 static bool leads_in(const struct raftnode *rn, uint64_t term)
 {
     struct core_state now = core_state(rn);
@@ -211,7 +214,8 @@ bool handover_delays_stop(const struct raftnode *rn)
            choose_successor(rn, &t) != RAFT_NONE;
 }
 
-/* Let raft transfer to `id`. If that is 0, raft accepts proposals again. */
+/* Tell raft to transfer leadership to `id`. If `id` is 0, abort the transfer,
+ * so that raft accepts proposals again. */
 static void set_successor(struct raftnode *rn, uint64_t id)
 {
     struct handover *t = &rn->handover;
@@ -226,8 +230,8 @@ static void set_successor(struct raftnode *rn, uint64_t id)
     if (id == RAFT_NONE) {
         rawnode_abort_transfer(rn->raw);
     } else {
-        /* This has no effect if `id` is the target already [raft-rules LT-2].
-         */
+        /* Raft ignores this if it is already transferring to `id` [raft-rules
+         * LT-2]. */
         rawnode_transfer_leader(rn->raw, id);
     }
 }
@@ -265,8 +269,8 @@ bool handover_begin(struct raftnode *rn, enum handover_reason reason,
     return true;
 }
 
-/* Begin a transfer for the first state in `rules` that applies. Returns whether
- * one has begun. */
+/* Find the first row of `rules` that applies now, and start a transfer for it.
+ * Returns whether a transfer was started. */
 static bool begin_for_state(struct raftnode *rn)
 {
     for (enum handover_reason reason = 0; reason < N_HANDOVER_REASONS;
@@ -282,7 +286,8 @@ void handover_tick(struct raftnode *rn)
 {
     const struct handover *t = &rn->handover;
 
-    /* The next attempt comes a tick later, so that waiting writes can pass. */
+    /* Give up at the deadline. We do not retry before the next tick, so that
+     * waiting writes can get through. */
     if (has_transfer(rn) && rn->now >= t->deadline) {
         log_info(rn->lg, "no other member has taken over in time, although %s",
                  rules[t->reason].because);
@@ -297,9 +302,10 @@ void handover_tick(struct raftnode *rn)
     if (has_transfer(rn)) {
         set_successor(rn, choose_successor(rn, t));
     }
-    /* The leader repeats its order, because a successor ignores it while
-     * applying a membership change. The successor repeats its requests for
-     * votes, because it may not have been connected to the voters yet. */
+    /* Resend the messages of a transfer. The leader repeats its MsgTimeoutNow,
+     * which the successor ignores while it is applying a membership change. The
+     * successor repeats its vote requests, because it may not have been
+     * connected to the voters yet. */
     rawnode_repeat_transfer(rn->raw);
 }
 
@@ -355,11 +361,11 @@ void handover_on_message(struct raftnode *rn, const struct raft_message *m)
 
 /* --- handover before the leader is removed --- */
 
-/* Begin to transfer leadership before the leader is removed or becomes a
- * learner. Returns how many ticks the membership change has to wait.
+/* The leader is about to be removed or demoted, so ask for a transfer of
+ * leadership. Returns how many ticks the membership change should wait for it.
  *
- * A follower claims leadership for itself, and waits longer, because messages
- * to the leader take time. */
+ * If we are a follower, we ask to become the leader ourselves. We then wait
+ * longer, because our request has to reach the leader first. */
 static uint64_t request_handover(struct raftnode *rn)
 {
     if (raftnode_is_leader(rn)) {
@@ -373,18 +379,18 @@ static uint64_t request_handover(struct raftnode *rn)
     return 2 * rn->cfg.election_ticks;
 }
 
-/* Return whether `leader` recently got a request to transfer leadership.
- * Repeated requests could move leadership back and forth between two members
- * that are both to be removed. */
+/* Return whether we recently asked `leader` to hand over. We do not ask again,
+ * because leadership could bounce between two members that are both being
+ * removed. */
 static bool was_requested(const struct raftnode *rn, uint64_t leader)
 {
     return rn->removal_wait.leader == leader &&
            rn->now < rn->removal_wait.until + rn->cfg.request_timeout_ticks;
 }
 
-/* Another member must lead before the leader is removed. Otherwise, the cluster
- * would be without a leader for a while [Thesis 4.2.2]. After a time limit, the
- * change is proposed nevertheless. */
+/* We move leadership away before we remove the leader. Otherwise, the cluster
+ * would have no leader for a while [Thesis 4.2.2]. If that takes too long, we
+ * propose the change anyway. */
 bool handover_is_awaited(struct raftnode *rn, const struct request *change)
 {
     if (change == NULL || !request_takes_vote(change) ||

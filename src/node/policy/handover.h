@@ -1,16 +1,16 @@
 /* Decides when a leader transfers its leadership, and to which member.
  *
- * A leader has at most one transfer, with a reason, a successor and a deadline.
- * The transfer ends at its deadline or with its term, or when a newer one
- * replaces it. The log names the reason:
+ * A leader has at most one transfer in progress, with a reason, a successor and
+ * a deadline. The transfer ends when the deadline passes, when the term ends,
+ * or when a newer transfer replaces it. We log the reason:
  *
  *     handing leadership to 2, because this member is stopping
  *
  * To add a reason, name it below, and give it a row in `rules` (handover.c). If
- * the reason is a state of the node, the row has a function that detects it. If
- * it is an event, call raftnode_hand_over when the event happens. If other
- * members can have the same reason, let the row accept only successors that do
- * not, or leadership would go round in circles.
+ * the reason is a lasting state of the node, give the row a function that
+ * detects it. If it is an event, call raftnode_hand_over when the event
+ * happens. If other members can have the same problem, make the row accept only
+ * successors that do not have it, or leadership would go round in circles.
  *
  * Counterpart: etcd server/etcdserver server.go, MoveLeader [Thesis 3.10]. */
 
@@ -37,46 +37,54 @@ enum handover_reason {
 };
 
 struct handover {
-    uint64_t term; /* term of the transfer; 0 after it was given up */
+    uint64_t term; /* term of the transfer; 0 once it is cancelled */
     enum handover_reason reason;
-    uint64_t named;     /* the only possible successor, or 0 for any voter */
-    uint64_t successor; /* 0 while no member is fit; writes then continue */
-    uint64_t deadline;  /* tick at which the transfer is given up */
+    uint64_t named; /* the requested successor, or 0 if any voter will do */
+    /* The member that we are handing over to. It is 0 while no member is
+     * suitable, and writes continue during that time. */
+    uint64_t successor;
+    uint64_t deadline; /* tick at which the transfer is given up */
 };
 
-/* A membership change that would take the leader's vote, and waits for another
- * leader. The node that waits may be a follower. */
+/* If a membership change would remove or demote the leader, we hold it back
+ * until another member leads. This can happen on any node that a client sent
+ * the change to. */
 struct removal_wait {
     uint64_t leader;
     uint64_t until; /* tick at which the change is proposed anyway */
 };
 
-/* Begin a transfer to the voter `named`, or to the best voter if that is 0. A
- * named voter that is absent may still return before the deadline. Returns
- * false if this node does not lead, if `named` may not lead, or if nobody is
- * named and no voter is fit. */
+/* Start to transfer leadership to the voter `named`, or to the best voter if
+ * `named` is 0. If the named voter is absent, we wait for it until the
+ * deadline.
+ *
+ * Returns false if we are not the leader, if `named` may not lead, or if
+ * `named` is 0 and no voter is suitable. */
 bool handover_begin(struct raftnode *rn, enum handover_reason reason,
                     uint64_t named);
 
-/* Begin a transfer if the state of the node calls for one, and continue or give
- * up the current one. Called once per tick. */
+/* Start a transfer if the node's state calls for one, and continue or give up a
+ * transfer in progress. Called once per tick. */
 void handover_tick(struct raftnode *rn);
 
-/* Return whether this stopping node still has to hand over, and some voter is
- * fit to succeed it. */
+/* Return whether a stopping node should keep running, because it is still the
+ * leader and has a suitable successor. */
 bool handover_delays_stop(const struct raftnode *rn);
 
-/* Process the MsgTransferLeader `m`, if it is meant for this leader. Otherwise
- * return false, and leave the message to raft. */
+/* Handle a MsgTransferLeader, in which another member asks to take over.
+ * Returns false if we are not the leader of that term, and the caller then
+ * passes the message to raft. */
 bool handover_take_claim(struct raftnode *rn, const struct raft_message *m);
 
-/* Mark a MsgTimeoutNow if an operator has chosen its receiver, or read that
- * mark. Such a leader does not hand over to a faster member. */
+/* When an operator has chosen the next leader, we set a flag in our
+ * MsgTimeoutNow to it. These functions set and read that flag. A leader that
+ * was chosen this way does not hand over to a faster member. */
 void handover_on_send(const struct raftnode *rn, struct raft_message *m);
 void handover_on_message(struct raftnode *rn, const struct raft_message *m);
 
-/* Return whether proposals have to wait until another member leads, because
- * `change` removes the leader or makes it a learner. `change` may be NULL. */
+/* Return whether proposals have to wait for a new leader, because `change`
+ * removes or demotes the current one. If so, we also start the transfer.
+ * `change` may be NULL. */
 bool handover_is_awaited(struct raftnode *rn, const struct request *change);
 
 #endif /* SRC_NODE_POLICY_HANDOVER_H */

@@ -1,26 +1,27 @@
-/* A disk that does not finish a write of the log. Cloud disks can hang for
- * seconds to minutes, and then continue as if nothing had happened.
+/* Reacts to a disk that does not finish a write to the log. Cloud disks can
+ * hang for seconds or minutes, and then continue as if nothing had happened.
  *
  * If a write takes longer than half an election timeout, raftnode_healthy
- * returns false, and new writes of clients have to wait. A leader transfers
- * leadership to a member that has already stored the entries of this write.
+ * returns false, and new writes from clients have to wait. If we are the
+ * leader, we hand over to a member that has already stored the entries in this
+ * write.
  *
- * If the write takes longer than an election timeout, the node does not
- * campaign. A leader sends nothing, so that the other members elect a new one.
- * After the election, this node refuses requests, because clients can use
- * another member.
+ * If the write takes longer than a whole election timeout, we do not campaign.
+ * As the leader, we stop sending, so that the others elect a new leader. After
+ * that we refuse requests, because clients can use another member.
  *
- * When the disk responds again, the node continues where it was.
+ * When the disk responds again, we continue where we left off.
  *
- * An idle leader writes no log, but a member may wait for its snapshot. It then
- * appends empty entries, to tell a disk that hangs from a large snapshot.
+ * An idle leader does not write to its log, so it would not notice a hung disk,
+ * even if a member is waiting for its snapshot. In that situation we append
+ * empty entries, to tell a hung disk from a snapshot that is just large.
  *
- * A long entry may take longer than these limits on a working disk. The limits
- * therefore grow with the size of the write.
+ * A large entry can exceed these limits even on a healthy disk, so we extend
+ * them in proportion to the size of the write.
  *
- * If the log was deleted or moved, the node reacts as if the disk were hanging,
- * but refuses clients at once. It also reacts like this while the disk has no
- * space for the next write. */
+ * If the log was deleted or moved, we react as if the disk were hanging, but
+ * refuse clients at once. We also treat a disk as hanging while it has no space
+ * for the next write. */
 
 #include "src/node/policy/hung_disk.h"
 
@@ -43,8 +44,8 @@ void hung_disk_begin_write(struct raftnode *rn)
     rn->writer.size_ticks = bytes * 1000 / SLOWEST_DISK_BYTES / rn->cfg.tick_ms;
 }
 
-/* Return the duration of the current write, without the time that a slow disk
- * needs for its size. */
+/* Return how long the current write has been running, minus the time that we
+ * allow for its size. */
 static uint64_t writing_ticks(const struct raftnode *rn)
 {
     uint64_t ticks = rn->now - rn->writer.began_at;
@@ -96,8 +97,9 @@ uint64_t hung_disk_awaited_index(const struct raftnode *rn)
                       : memory_storage_last_index(&rn->log);
 }
 
-/* Return whether to write an empty entry. If a member waits for a snapshot that
- * takes long, only a write of the log can show that the disk hangs. */
+/* Return whether to test the disk by writing an empty entry. If a member has
+ * been waiting for our snapshot, we cannot otherwise tell whether the snapshot
+ * is just large or the disk hangs. */
 static bool must_probe(const struct raftnode *rn)
 {
     bool could_hand_over = raftnode_is_leader(rn) && has_other_voters(rn);

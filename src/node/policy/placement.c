@@ -1,6 +1,9 @@
-/* Each period raises or lowers a score. A leader counts the periods in which
- * another voter would have been much faster. A former leader counts those in
- * which it was still slow. */
+/* Moves leadership to a much faster member (see placement.h).
+ *
+ * We collect evidence in a score, which goes up or down after each period. As
+ * the leader, we count the periods in which another voter would have been much
+ * faster. As a former leader, we count the periods in which we were still
+ * slow. */
 
 #include "src/node/policy/placement.h"
 
@@ -8,16 +11,18 @@
 #include "src/base/bounds.h"
 #include "src/node/state.h"
 
-#define NOTICEABLE_US 10000 /* least gain that is worth a transfer */
-#define SCORE_NEEDED  (60000 / PLACEMENT_PERIOD_MS + 1) /* spans a minute */
+/* We do not hand over to gain less than this per commit. */
+#define NOTICEABLE_US 10000
+/* It takes a minute of evidence to reach this score. */
+#define SCORE_NEEDED (60000 / PLACEMENT_PERIOD_MS + 1)
 
-/* Return the time until enough other voters for a quorum would acknowledge an
- * entry of this node, or 0 if too few are connected. */
+/* Estimate how long it would take until enough other voters have acknowledged
+ * one of our entries to form a quorum. Returns 0 if too few are connected. */
 static uint64_t time_to_quorum(const struct raftnode *rn,
                                const struct placement_sample *s)
 {
     const struct id_list *voters = &rn->conf_state.voters;
-    uint64_t sorted[MEMBERS_MAX + 1] = {0}; /* the times begin at index 1 */
+    uint64_t sorted[MEMBERS_MAX + 1] = {0}; /* index 0 is unused */
 
     for (size_t i = 0, n = 0; i < voters->n; i++) {
         uint64_t us = s->round_trip_us(s->ctx, voters->ids[i]);
@@ -35,10 +40,10 @@ static uint64_t time_to_quorum(const struct raftnode *rn,
     return sorted[voters->n / 2];
 }
 
-/* Count a period, and return whether there is enough evidence to act. A period
- * without evidence lowers the score by three instead of clearing it, so that
- * one outlier does not restart the minute. Each failed transfer doubles the
- * score that is needed, because writes pause during a transfer. */
+/* Update the score for one period, and return whether it is high enough to act.
+ * A period without evidence costs three points instead of resetting the score,
+ * so that one outlier does not restart the minute. After each failed transfer
+ * we require twice the score, because writes pause during a transfer. */
 static bool add_evidence(struct placement *p, bool is_evidence)
 {
     if (is_evidence) {
@@ -49,12 +54,13 @@ static bool add_evidence(struct placement *p, bool is_evidence)
     return p->score >> p->n_tries >= SCORE_NEEDED;
 }
 
-/* How long a commit takes, or would take, if this node leads. */
+/* Our estimate of how long a commit takes with us as the leader. */
 struct commit_time {
     uint64_t quorum_us; /* result of time_to_quorum */
-    uint64_t total_us;  /* with the last known delays of disk and processor */
-    /* The part of total_us that was measured in this period. An idle period
-     * shows nothing about the disk or the processor. */
+    uint64_t total_us;  /* adds our last known disk and CPU delays */
+    /* Like total_us, but only counting what we measured in this period. If we
+     * were idle, that is just quorum_us, because we learned nothing about our
+     * disk or CPU. */
     uint64_t measured_us;
 };
 
@@ -72,13 +78,14 @@ static struct commit_time estimate_commit(const struct raftnode *rn,
     return t;
 }
 
-/* Return whether this node may offer to lead, or give its leadership away. */
+/* Return whether we are in a state to make an offer, or to hand over to a
+ * faster member. */
 static bool takes_part(const struct raftnode *rn, const struct commit_time *t)
 {
     const char *why;
 
     if (t->quorum_us == 0 || rn->placement.own.sync_us == 0) {
-        return false; /* its own time is unknown */
+        return false; /* we cannot estimate our commit time */
     }
     if (rn->is_draining || rawnode_transfer_pending(rn->raw)) {
         return false;
@@ -104,12 +111,13 @@ static uint64_t offer_of(const struct raftnode *rn, uint64_t id)
     if (!rn->peers.hello(rn->peers.ctx, id, &h) || h.offer_us == 0) {
         return NO_OFFER;
     }
-    /* The work of this leader's processor would move to the member. */
+    /* Add the CPU work that we do as the leader, because the member would have
+     * to take it over. */
     return h.offer_us + p->own.work_us;
 }
 
-/* Return the offer of the candidate. As long as there is no evidence for a
- * candidate, the voter with the best offer takes its place. */
+/* Return the offer from the member that we consider handing over to. While the
+ * score is 0, we are free to switch, and pick the voter with the best offer. */
 static uint64_t candidate_offer(struct raftnode *rn)
 {
     struct placement *p = &rn->placement;
@@ -161,8 +169,8 @@ static void review_as_leader(struct raftnode *rn, const struct commit_time *t,
 {
     bool is_slower = is_far_less(offer_us, t->total_us);
 
-    /* If only old measurements make this node the slower one, the period counts
-     * neither for nor against the candidate. */
+    /* If we only look slower because of old measurements, leave the score as it
+     * is. */
     if (is_slower && !is_far_less(offer_us, t->measured_us)) {
         return;
     }
@@ -173,8 +181,8 @@ static void review_as_leader(struct raftnode *rn, const struct commit_time *t,
 
 /* --- all members --- */
 
-/* End the handicap of a former leader that is nearly as slow without leading.
- */
+/* If we have been nearly as slow as a follower as we were as the leader,
+ * leading was not the cause, so drop our handicap. */
 static void review_as_follower(struct placement *p, const struct commit_time *t)
 {
     if (add_evidence(p, t->measured_us >= p->handicap_us / 4 * 3)) {
@@ -193,8 +201,9 @@ static void restart_scoring(struct raftnode *rn)
     if (raftnode_is_leader(rn)) {
         p->handicap_us = 0;
     } else if (rn->now < rn->stall.away_until) {
-        /* This node could not send entries as the leader (stall.h). Its round
-         * trips do not show that, so it must not be chosen by them. */
+        /* We stepped down because our entries did not get through (stall.h).
+         * Round trip times do not reveal that problem, so make sure that our
+         * offer never wins. */
         p->handicap_us = UINT32_MAX;
     }
 }

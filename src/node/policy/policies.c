@@ -1,4 +1,5 @@
-/* The order in which the policies get each event. */
+/* Calls the policies for each event of the Ready loop, in a fixed order (see
+ * policies.h). */
 
 #include "src/node/policy/policies.h"
 
@@ -29,16 +30,17 @@ static void campaign_if_alone(struct raftnode *rn)
     }
 }
 
-/* Pass a tick to the raft core, which may then start an election. The core must
- * not do so while this node is joining, while another founding member may have
- * data, while its owner holds it back, or while failover.c controls the
- * election. */
+/* Tick the raft core, which may then start an election. Sometimes we must
+ * prevent that, and use a tick that never campaigns. We do so while we are
+ * joining, while another founder may have data, after raftnode_hold_campaign,
+ * and while failover.c runs the election. */
 static void tick_raft(struct raftnode *rn)
 {
     bool is_held = rn->holds_campaign && !raftnode_is_leader(rn);
 
     if (rn->membership.is_joining || founding_waits(rn) || is_held) {
-        /* With --members, a node looks for the others once it has no leader. */
+        /* With --members, we only search for the other nodes once we have no
+         * leader. So we must still forget a leader that has gone silent. */
         if (rn->cfg.seat.list != 0 && rawnode_leader_is_silent(rn->raw)) {
             (void)rawnode_forget_leader(rn->raw);
         }
@@ -58,7 +60,9 @@ void policies_tick(struct raftnode *rn)
     hung_disk_tick(rn);
     snapshot_due_tick(rn);
     snapshot_take_tick(rn);
-    compaction_tick(rn); /* before raft forgets which members were active */
+    /* Do this before tick_raft, which resets raft's record of which members
+     * were active. */
+    compaction_tick(rn);
     if (rn->condition == RAFTNODE_RUNNING && !hung_disk_stops_ticks(rn)) {
         tick_raft(rn);
         stall_tick(rn);

@@ -1,9 +1,10 @@
 /* Passes the events of the Ready loop to the policies, in a fixed order.
  *
  * A policy decides when something happens, such as an election or a snapshot.
- * Each one has a file in this folder, whose header begins with what it decides.
- * docs/architecture.md lists them with their signals. Some policies act on the
- * events below; others answer a question of the loop, such as write_wait.h. */
+ * Each policy has its own files in this folder, and its header begins by saying
+ * what it decides. docs/architecture.md lists them all. Some policies react to
+ * the events below. Others, such as write_wait.h, answer questions from the
+ * loop. */
 
 #ifndef SRC_NODE_POLICY_POLICIES_H
 #define SRC_NODE_POLICY_POLICIES_H
@@ -26,13 +27,13 @@ void policies_step(struct raftnode *rn);
 /* Called when the leader, the term or the role of this node has changed. */
 void policies_on_election(struct raftnode *rn, bool leader_changed);
 
-/* Add the signals for the policies of the receiver to a message that is about
- * to be sent (proto/message_extras.h). */
+/* Called before we send a message. Policies can add hints to it for the
+ * receiving node (proto/message_extras.h). */
 void policies_on_send(struct raftnode *rn, struct raft_message *m);
 
-/* Called for a message of another member, before and after raft processes it.
- * The second call is left out for messages that may not reach raft at once:
- * proposals, entries, snapshots and requests for a transfer. */
+/* Called before and after raft processes a message from another member. We skip
+ * the second call for messages that may not reach raft at once, namely
+ * proposals, appends, snapshots and transfer requests. */
 void policies_before_message(struct raftnode *rn, const struct raft_message *m);
 void policies_after_message(struct raftnode *rn, const struct raft_message *m);
 

@@ -1,4 +1,5 @@
-/* has_reason_for_snapshot combines the reasons, which precede it. */
+/* Decides when we take a snapshot (see snapshot_due.h). Each reason for a
+ * snapshot has its own function, and has_reason_for_snapshot combines them. */
 
 #include "src/node/policy/snapshot_due.h"
 
@@ -8,13 +9,13 @@
 #include "src/node/policy/snapshot_slot.h"
 #include "src/node/state.h"
 
-/* Periodic snapshots are delayed, to reduce the wear of flash:
+/* To reduce wear on flash storage, we space out periodic snapshots:
  *
- *   - The log must first grow by the size of the last snapshot.
- *   - A pause follows each snapshot. It lasts PAUSE_TICKS, plus the duration of
- *     the snapshot multiplied by PAUSE_TIMES.
- *   - The pause ends early if the log grows by more than PAUSE_LOG_BYTES plus
- *     half the size of the last snapshot. */
+ * - The log must first grow by the size of the last snapshot.
+ * - We pause after each snapshot. The pause lasts PAUSE_TICKS, plus the
+ *   snapshot's duration multiplied by PAUSE_TIMES.
+ * - The pause ends early if the log grows by more than PAUSE_LOG_BYTES plus
+ *   half the size of the last snapshot. */
 #define PAUSE_TICKS     5
 #define PAUSE_TIMES     3
 #define PAUSE_LOG_BYTES (8 * MiB)
@@ -23,17 +24,17 @@
  * snapshots. */
 #define PAUSE_COUNT_MIN 1000
 
-/* A start needs about as long to replay an entry as to load this many bytes of
- * a snapshot, in addition to the bytes of the entry. */
+/* Replaying an entry at startup has a fixed cost, apart from its size. It takes
+ * about as long as loading this many bytes of a snapshot. */
 #define REPLAY_ENTRY_BYTES 512
 
 /* A node is idle if it has applied no entry for this time. */
 #define IDLE_MS 3000
 
-/* --- the time of the next start --- */
+/* --- how long the next start would take --- */
 
-/* Return the size of a snapshot that takes as long to load as the log since the
- * last snapshot takes to replay. */
+/* Estimate the cost of replaying the log since the last snapshot. We express it
+ * as the number of snapshot bytes that we could load in the same time. */
 static uint64_t replay_bytes(const struct raftnode *rn)
 {
     return unsaved_bytes(rn) +
@@ -46,9 +47,10 @@ static bool is_idle(const struct raftnode *rn)
            (rn->now - rn->take.idle_since) * rn->cfg.tick_ms >= IDLE_MS;
 }
 
-/* Return whether a start would spend too long on the log: longer than on the
- * snapshot, and more than about a second. An idle node disturbs nobody by
- * saving, so a quarter of that is enough for it. */
+/* Return whether replaying the log would slow down a restart too much. It would
+ * if it takes longer than loading the snapshot, and more than about a second.
+ * If we are idle, a snapshot disturbs nobody, so we already take one at a
+ * quarter of that limit. */
 static bool is_replay_slow(const struct raftnode *rn)
 {
     uint64_t most = max_u64(rn->newest.bytes, LARGE_SNAPSHOT_BYTES);
@@ -74,11 +76,15 @@ static bool is_requested(const struct raftnode *rn)
            rn->take.backup_index > rn->newest.index;
 }
 
-/* Return how large the log may grow. This is `wanted`, unless memory is scarce,
- * because a restart holds the state and all later entries in memory. The
- * entries may take half of the memory that the state leaves, and the memory of
- * the clients, who are not served yet. That is twice cfg.log_bytes. With large
- * snapshots, a third of this is left for the wait for a turn. */
+/* Return how far the log may grow before we need a snapshot. Normally that is
+ * `wanted`. But a restart holds the state and all later entries in memory, so
+ * we may have to return less.
+ *
+ * During a restart, the entries may use half of the memory that the state
+ * leaves free. They may also use the memory for clients, which is twice
+ * cfg.log_bytes, because we serve none yet. If snapshots are large, we keep a
+ * third in reserve, because the log keeps growing while we wait for our
+ * slot. */
 static uint64_t log_bytes_max(const struct raftnode *rn, uint64_t wanted)
 {
     uint64_t state = max_u64(rn->report.memory, rn->newest.bytes);
@@ -91,10 +97,12 @@ static uint64_t log_bytes_max(const struct raftnode *rn, uint64_t wanted)
     return max_u64(least, min_u64(wanted, is_large ? most / 3 * 2 : most));
 }
 
-/* Return whether a restart would soon lack the memory to read the log. */
+/* Return whether the log is getting too long to fit in memory during a
+ * restart. */
 static bool is_log_too_long(const struct raftnode *rn)
 {
-    /* The first comparison saves computing the limit in most turns. */
+    /* The first test is cheap, and usually saves us from computing the
+     * limit. */
     return unsaved_bytes(rn) > min_u64(rn->cfg.log_bytes, LOG_BYTES_MAX) &&
            unsaved_bytes(rn) > log_bytes_max(rn, rn->newest.bytes);
 }
@@ -120,7 +128,8 @@ static bool has_log_grown(const struct raftnode *rn)
         rn->applied - rn->newest.index > rn->cfg.snapshot_count;
     bool waits_for_slot = rn->take.ticket > TICKET_SAVING;
 
-    /* First apply the whole log after a restart, and more after a failure. */
+    /* After a restart, wait until we have applied the whole log. After a failed
+     * snapshot, wait until we have applied some more entries. */
     if (rn->applied < max_u64(rn->applying.recovered, rn->take.next_at)) {
         return false;
     }
@@ -128,7 +137,8 @@ static bool has_log_grown(const struct raftnode *rn)
            (has_enough_entries && (is_pause_over(rn) || is_replay_slow(rn)));
 }
 
-/* Return whether the newest snapshot is lost, or too old for a request. */
+/* Return whether our newest snapshot is lost, or somebody has asked for a newer
+ * one. */
 static bool is_newer_one_needed(const struct raftnode *rn)
 {
     if (rn->now < rn->take.retry_at) {
@@ -138,16 +148,18 @@ static bool is_newer_one_needed(const struct raftnode *rn)
            (is_requested(rn) && rn->applied > rn->newest.index);
 }
 
-/* Return whether the volume needs a snapshot, so that the log can be deleted.
- * On a full volume, a snapshot can also replace a larger one. After a failure,
- * the next attempt must come before the log has taken the remaining space. */
+/* Return whether we need a snapshot to free disk space. A snapshot lets us
+ * delete old log files, and on a full disk it may also replace a larger
+ * snapshot. After a failure, we retry before the log has used up the remaining
+ * space. */
 static bool is_space_needed(const struct raftnode *rn)
 {
     const struct volume *v = rn->disk.volume;
     const struct snapshot_take *take = &rn->take;
     bool may_retry = rn->now >= take->retry_at;
 
-    /* During a restart, a snapshot would take space and free little. */
+    /* While we replay the log after a restart, a snapshot would take up space
+     * and free very little. */
     if (rn->applied <= rn->newest.index ||
         rn->applied < rn->applying.recovered) {
         return false;
@@ -161,9 +173,9 @@ static bool is_space_needed(const struct raftnode *rn)
 
 /* --- corrupt states --- */
 
-/* Return whether the state in memory was found corrupt, so that it should reach
- * neither the disk nor other members. This ends with a restart, because the
- * state is then as good as the files from which it was loaded. */
+/* Return whether our state was found to be corrupt while we were running. We
+ * then keep it away from the disk and from other members. A restart ends this,
+ * because the state is then no worse than the files that we loaded it from. */
 static bool is_withheld(const struct raftnode *rn)
 {
     return rn->take.was_trusted && raftnode_distrusts(rn, rn->id);
@@ -194,7 +206,8 @@ static bool has_reason_for_snapshot(const struct raftnode *rn)
     if (!has_log_grown(rn) && !is_newer_one_needed(rn)) {
         return false;
     }
-    /* Even a corrupt state is saved before the log outgrows the memory. */
+    /* We avoid saving a corrupt state, unless the log would otherwise outgrow
+     * our memory. */
     return !is_withheld(rn) || is_log_too_long(rn);
 }
 
@@ -215,7 +228,8 @@ void raftnode_count_readers(struct raftnode *rn, int change)
     ASSERT(rn->take.n_readers >= 0);
 }
 
-/* Return whether a backup can keep the newest snapshot after it is replaced. */
+/* Return whether the disk has room to keep the current snapshot for a running
+ * backup while we save a new one. */
 static bool has_room_for_backup(const struct raftnode *rn)
 {
     const struct volume *v = rn->disk.volume;
@@ -233,7 +247,8 @@ bool snapshot_is_postponed(const struct raftnode *rn)
     bool is_needed_now = raftnode_needs_snapshot(rn) || rn->take.is_lost ||
                          rn->report.is_short || rn->disk.volume->plan.is_full;
 
-    /* Leave waiting writes half of their time for the snapshot itself. */
+    /* Hold up writes for at most half of their timeout, to leave the other half
+     * for saving the snapshot. */
     return !is_needed_now &&
            rn->take.delayed_ticks < rn->cfg.request_timeout_ticks / 2;
 }
@@ -246,7 +261,7 @@ bool snapshot_due_delays_writes(const struct raftnode *rn)
            (v->use.log > v->plan.log_max || is_log_too_long(rn));
 }
 
-/* --- turns, pace and pauses --- */
+/* --- slots, pace and pauses --- */
 
 bool snapshot_makes_room(const struct raftnode *rn)
 {
@@ -256,7 +271,8 @@ bool snapshot_makes_room(const struct raftnode *rn)
            v->use.log > v->plan.log_max / 4 * 3;
 }
 
-/* Return whether a snapshot neither waits for a turn nor is paced. */
+/* Return whether to save the snapshot at once and at full speed, without
+ * waiting for our slot. */
 static bool is_urgent(const struct raftnode *rn)
 {
     bool is_small = rn->newest.bytes < LARGE_SNAPSHOT_BYTES;
@@ -270,8 +286,8 @@ bool snapshot_due_take_slot(struct raftnode *rn)
 {
     uint64_t between = rn->disk.volume->plan.log_between;
     uint64_t most = min_u64(log_bytes_max(rn, 2 * rn->newest.bytes), between);
-    /* The next snapshot is due when the log takes as long to replay as this one
-     * takes to load. */
+    /* Estimate how far the log will grow until the next snapshot. That one is
+     * due when replaying the log takes as long as loading this snapshot. */
     uint64_t weight = max_u64(replay_bytes(rn) / (unsaved_bytes(rn) + 1), 1);
     uint64_t next =
         min_u64(log_bytes_max(rn, rn->report.memory / weight), between);
@@ -282,7 +298,8 @@ bool snapshot_due_take_slot(struct raftnode *rn)
 
 void snapshot_due_pace(struct raftnode *rn)
 {
-    /* Haste would only slow down a member that gets the frozen state. */
+    /* When we are idle, we normally save at full speed. But if we are sending
+     * the same state to a member, that would only slow down the transfer. */
     bool has_time = is_idle(rn) && !early_snapshot_is_in_use(rn);
 
     snapshot_slot_pace(rn, is_urgent(rn) || has_time);

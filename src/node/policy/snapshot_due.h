@@ -1,5 +1,6 @@
-/* Decides when this node takes a snapshot: if the log has grown, if the volume
- * is short of space, or if somebody needs a newer snapshot than there is. */
+/* Decides when we take a snapshot. We take one when the log has grown enough,
+ * when disk space is short, or when somebody needs a newer snapshot than we
+ * have. */
 
 #ifndef SRC_NODE_POLICY_SNAPSHOT_DUE_H
 #define SRC_NODE_POLICY_SNAPSHOT_DUE_H
@@ -11,27 +12,32 @@ struct raftnode;
 /* Return whether a snapshot should begin now. */
 bool snapshot_is_due(const struct raftnode *rn);
 
-/* Return whether a snapshot that is due must wait, because it would end a
- * backup that is reading the previous one. */
+/* Return whether a due snapshot must wait, because it would abort a backup that
+ * is still reading the previous snapshot. */
 bool snapshot_is_postponed(const struct raftnode *rn);
 
-/* Return whether the log may not grow until a postponed snapshot is taken. */
+/* Return whether writes must wait, because we have postponed a snapshot and the
+ * log has reached its limit. */
 bool snapshot_due_delays_writes(const struct raftnode *rn);
 
-/* Return whether memory or disk space is short until a snapshot is saved. */
+/* Return whether we are short of memory or disk space, and need a snapshot to
+ * free some. */
 bool snapshot_makes_room(const struct raftnode *rn);
 
-/* Return whether the snapshot that is due may begin. A large one that is not
- * urgent waits for those of other members (snapshot_slot.h). */
+/* Return whether we may start the snapshot that is due. If it is large and not
+ * urgent, we first wait for other members to finish theirs
+ * (snapshot_slot.h). */
 bool snapshot_due_take_slot(struct raftnode *rn);
 
-/* Set how fast the worker saves the snapshot, or deletes old files. */
+/* Set how fast the worker thread saves the snapshot or deletes old files. */
 void snapshot_due_pace(struct raftnode *rn);
 
-/* Delay the next periodic snapshot, because one has just been saved. */
+/* Call this after saving a snapshot. It starts the pause before the next
+ * periodic one. */
 void snapshot_due_begin_pause(struct raftnode *rn);
 
-/* Adjust the pace, and check for a corrupt state. Called once per tick. */
+/* Called once per tick. Adjusts the speed of the snapshot worker, and checks
+ * whether our state was found to be corrupt. */
 void snapshot_due_tick(struct raftnode *rn);
 
 #endif /* SRC_NODE_POLICY_SNAPSHOT_DUE_H */

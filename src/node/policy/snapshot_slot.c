@@ -1,4 +1,5 @@
-/* The order of large snapshots, and their pace. */
+/* Makes the voters save large snapshots one after the other, and paces the
+ * saving (see snapshot_slot.h). */
 
 #include "src/node/policy/snapshot_slot.h"
 
@@ -8,7 +9,8 @@
 
 #define ANNOUNCE_MS 5000 /* members exchange a hello at least this often */
 
-/* Take a ticket if this node has none. Returns whether it is the lowest. */
+/* Take a ticket if we have none yet. Returns true once ours is the lowest
+ * ticket, and the other members have had time to see it. */
 static bool is_first_in_line(struct raftnode *rn)
 {
     struct snapshot_take *t = &rn->take;
@@ -48,7 +50,8 @@ void snapshot_slot_pace(struct raftnode *rn, bool is_urgent)
 {
     uint64_t grown = rn->applying.bytes - rn->take.job_at_bytes;
     uint64_t total = max_u64(rn->report.memory, rn->newest.bytes);
-    /* Writes wait if the log grows by cfg.log_bytes in a turn (flow.c). */
+    /* If the log grows by cfg.log_bytes while we are saving, writes have to
+     * wait (flow.c). So we switch to full speed before that happens. */
     bool is_late = grown > rn->cfg.log_bytes / 4 * 3;
     uint64_t due = is_urgent || is_late || rn->take.slot_bytes == 0
                        ? PACE_ALL

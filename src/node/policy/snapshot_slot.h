@@ -1,9 +1,10 @@
 /* Decides which voter saves its large snapshot next, and how fast.
  *
- * A large snapshot slows its member down, so the voters save theirs one after
- * the other. When one is due, a member announces its applied index as a ticket
- * (proto/hello.h), and the connected voter with the lowest ticket goes first.
- * Nobody waits longer than its log may grow, so no member can block another. */
+ * Saving a large snapshot slows a member down, so the voters save theirs one
+ * after the other. We call a voter's time for saving its slot. When a snapshot
+ * is due, we send our applied index as a ticket in our hello (proto/hello.h).
+ * The connected voter with the lowest ticket goes first. We stop waiting when
+ * our log reaches its limit, so no member can block another forever. */
 
 #ifndef SRC_NODE_POLICY_SNAPSHOT_SLOT_H
 #define SRC_NODE_POLICY_SNAPSHOT_SLOT_H
@@ -12,13 +13,15 @@
 
 struct raftnode;
 
-/* Return whether it is this node's turn to save a snapshot. It stops waiting
- * for the others when its log has grown by `log_max` bytes. The turns are short
- * enough for all voters to get one while the log grows by `round_bytes`. */
+/* Return whether our slot has come, so that we may save a snapshot. We stop
+ * waiting for other members once our log has grown by `log_max` bytes. We size
+ * the slot so that every voter gets one while the log grows by
+ * `round_bytes`. */
 bool snapshot_slot_begin(struct raftnode *rn, uint64_t log_max,
                          uint64_t round_bytes);
 
-/* Spread the worker's job over this node's turn, unless the job is urgent. */
+/* Slow down the snapshot worker so that its job is spread over our slot. An
+ * urgent job runs at full speed. */
 void snapshot_slot_pace(struct raftnode *rn, bool is_urgent);
 
 #endif /* SRC_NODE_POLICY_SNAPSHOT_SLOT_H */

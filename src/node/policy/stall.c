@@ -1,4 +1,6 @@
-/* Messages only record progress. Stalls are detected in stall_tick. */
+/* Detects that a leader's entries are not getting through (see stall.h). When
+ * messages arrive, we only record progress. All decisions are made in
+ * stall_tick. */
 
 #include "src/node/policy/stall.h"
 
@@ -6,13 +8,19 @@
 #include "src/node/policy/hung_disk.h"
 #include "src/node/state.h"
 
-#define STALL_ELECTIONS 2    /* election timeouts without progress in a stall */
-#define STALL_MIN_MS    1000 /* lets TCP repeat a lost packet twice */
-#define AWAY_ELECTIONS  60   /* election timeouts for stall.away_until */
+/* A member has stalled after this many election timeouts without progress. */
+#define STALL_ELECTIONS 2
+/* We always wait at least this long, so that TCP can resend a lost packet
+ * twice. */
+#define STALL_MIN_MS 1000
+/* After failing as the leader, we let others campaign first for this many
+ * election timeouts. */
+#define AWAY_ELECTIONS 60
 
 #define LIKELY_CAUSE "large packets are probably lost, so check the MTU"
 
-/* Return the record of member `id`, or NULL unless it follows this node. */
+/* Return our record of the member `id`. Returns NULL if we are not the leader,
+ * or if `id` is not one of our followers. */
 static struct stall_member *record_of(const struct raftnode *rn, uint64_t id)
 {
     if (rn->soft.role != RAFT_LEADER || id == rn->id) {
@@ -23,7 +31,7 @@ static struct stall_member *record_of(const struct raftnode *rn, uint64_t id)
     return f == NULL ? NULL : &f->stall;
 }
 
-/* Return what this follower reports to its leader. */
+/* Return what we tell the leader about our progress in a heartbeat response. */
 static enum stall_report own_report(const struct raftnode *rn)
 {
     bool was_full = rn->now < rn->flow.respond_at + rn->cfg.election_ticks;
@@ -72,7 +80,9 @@ void raftnode_report_receiving(struct raftnode *rn, uint64_t id)
     rawnode_report_active(rn->raw, id);
     rn->stall.is_receiving |= id == rn->soft.lead;
     if (s != NULL && rn->now - s->answered_at >= rn->cfg.election_ticks) {
-        s->moved_at = rn->now; /* its responses wait behind these bytes */
+        /* The member is sending us data, and its responses may be queued behind
+         * it. So we count that as progress. */
+        s->moved_at = rn->now;
     }
 }
 
@@ -84,11 +94,13 @@ static bool is_long_ago(const struct raftnode *rn, const struct stall_member *s,
                              STALL_MIN_MS / rn->cfg.tick_ms);
 
     ASSERT(tick <= rn->now);
-    /* A member that sends no reports may be receiving a large entry. */
+    /* Older releases do not report that they are receiving a large entry, so we
+     * give them more time. */
     if (s->report == STALL_REPORT_NONE) {
         limit *= 4;
     }
-    /* This node has just stepped down, and leads again: that did not help. */
+    /* If we recently stepped down and were elected again, stepping down did not
+     * help. So we wait longer this time. */
     if (rn->now < rn->stall.away_until) {
         limit *= 4;
     }
@@ -101,8 +113,9 @@ static bool is_answering(const struct raftnode *rn,
     return rn->now - s->answered_at <= rn->cfg.election_ticks;
 }
 
-/* Record whether the member has made progress since the last tick, and whether
- * it has a reason of its own to make none. */
+/* Record whether the member has made progress since the last tick. Also record
+ * if it is silent or blocked, because then the lack of progress is not our
+ * fault. */
 static void record_progress(const struct raftnode *rn, struct stall_member *s,
                             const struct raft_progress_status *pr)
 {
@@ -117,7 +130,7 @@ static void record_progress(const struct raftnode *rn, struct stall_member *s,
     s->match = pr->match;
 }
 
-/* Return why the member makes no progress. */
+/* Return why the member has stalled, or STALL_MARK_NONE if it has not. */
 static enum stall_mark diagnose_stall(const struct raftnode *rn,
                                       const struct stall_member *s,
                                       const struct raft_progress_status *pr)
@@ -134,14 +147,16 @@ static enum stall_mark diagnose_stall(const struct raftnode *rn,
     return STALL_MARK_NETWORK;
 }
 
-/* Return whether member `id` could store the entries of another leader. */
+/* Return whether the member `id` would be able to store entries if another node
+ * were the leader. */
 static bool could_follow_another(const struct raftnode *rn,
                                  const struct stall_member *s, uint64_t id)
 {
     if (is_answering(rn, s)) {
         return is_long_ago(rn, s, s->excused_at);
     }
-    /* Responses of a connected member may be stuck behind a large proposal. */
+    /* A silent member that is still connected may be fine. Its responses could
+     * be stuck behind a large proposal. */
     return rn->cfg.level >= CLUSTER_LEVEL_IDENTITY &&
            raftnode_is_connected(rn, id);
 }
@@ -169,8 +184,8 @@ static void watch_member(void *ctx, const struct raft_progress_status *pr)
     }
 }
 
-/* Step down if no majority gets the entries of this leader, although the other
- * voters could form one. */
+/* Step down if our entries do not reach a majority, provided that the other
+ * voters could form a majority without us. */
 static void step_down_if_useful(struct raftnode *rn)
 {
     const struct id_list *voters = &rn->conf_state.voters;
@@ -192,9 +207,9 @@ static void step_down_if_useful(struct raftnode *rn)
     }
 }
 
-/* Return whether this node has stepped down in this tick, with entries that it
- * could not commit. The core also steps down by itself, if large proposals
- * block the responses. */
+/* Return whether we stepped down in this tick, leaving entries that we could
+ * not commit. The raft core may also have stepped down by itself, because large
+ * proposals blocked the members' responses. */
 static bool has_just_failed(const struct raftnode *rn)
 {
     struct core_state now = core_state(rn);
@@ -239,7 +254,8 @@ bool stall_stays_away(const struct raftnode *rn)
         n_others += voters->ids[i] != rn->id &&
                     raftnode_may_be_connected(rn, voters->ids[i]);
     }
-    /* The others must be able to elect a leader, and must do so soon. */
+    /* We only stay away if the others can elect a leader without us, and have
+     * not already taken too long. */
     return n_others > voters->n / 2 && !raftnode_is_cut_off(rn);
 }
 

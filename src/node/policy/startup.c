@@ -1,14 +1,17 @@
-/* Stores no steps of the start: lacks_step derives each from the node. */
+/* Holds requests while the node is starting (see startup.h). We do not store
+ * which steps are done. lacks_step works that out from the node's state each
+ * time. */
 
 #include "src/node/policy/startup.h"
 
 #include "src/node/loop/requests.h"
 #include "src/node/state.h"
 
-/* Time to wait for other members. It is shorter than the usual deadline of
- * clients, so that they still receive the reason for a refusal. */
+/* How long we wait for other members. This is shorter than a client's usual
+ * timeout, so that the client is still there to hear why we refuse. */
 #define PATIENCE_MS 2000
-#define CATCH_UP_MS 300000 /* longest time that counts as catching up */
+/* This long after the start, we no longer report that we are catching up. */
+#define CATCH_UP_MS 300000
 
 static bool is_patient(const struct raftnode *rn, uint64_t since)
 {
@@ -77,7 +80,8 @@ bool startup_awaits(const struct raftnode *rn, unsigned needs)
 {
     const char *why;
 
-    /* Joining can take long, and its clients had better use another node. */
+    /* Joining can take a long time, and clients are better off trying another
+     * node. So after PATIENCE_MS, we only keep waiting for STARTUP_LEVEL. */
     if (!raftnode_has_cluster_state(rn, &why) && !is_patient(rn, 0)) {
         needs &= STARTUP_LEVEL;
     }
@@ -142,8 +146,8 @@ void startup_step(struct raftnode *rn)
     if (s->n_held == 0) {
         return;
     }
-    /* Take the first request each time, because a callback may cancel any of
-     * the others. */
+    /* A callback may cancel any other request, so we cannot iterate over the
+     * list. We pop its first element each time instead. */
     list_init(&held);
     list_splice(&held, &s->held);
     while ((it = list_pop_front(&held)) != NULL) {

@@ -1,10 +1,12 @@
-/* Delay of log writes, as sync_delay.h describes. The transitions are:
+/* Delays writes to the log so that they can share a sync (see sync_delay.h).
+ * The states change as follows:
  *
- *   DELAY_NONE -> DELAY_ON    an append may wait, and the timer is started
- *   any        -> DELAY_OVER  the timer expired, or an append must not wait
- *   any        -> DELAY_NONE  a write has begun with all queued appends
+ *   DELAY_NONE -> DELAY_ON    an append may wait, and we start the timer
+ *   DELAY_ON   -> DELAY_OVER  the timer expires
+ *   any        -> DELAY_OVER  an append must not wait
+ *   any        -> DELAY_NONE  a write begins, and takes all queued appends
  *
- * The timer also runs during a write, so no append is delayed by more than
+ * The timer keeps running during a write, so no append is delayed by more than
  * --sync-delay. */
 
 #include "src/node/policy/sync_delay.h"
@@ -14,8 +16,13 @@
 
 /* Queues larger than this are written without a delay. */
 #define DELAYED_BYTES_MAX MiB
-#define SLOW_SYNC_NS      6000000 /* timers are too coarse for shorter syncs */
-#define RETURNS_NEEDED    4 /* independent writes seldom score this by chance */
+/* We only wait for clients to come back if a sync takes at least this long. Our
+ * timers are too coarse for anything shorter. */
+#define SLOW_SYNC_NS 6000000
+/* We score a point whenever the expected clients come back in time, and start
+ * waiting for them at this score. Unrelated writes rarely reach it by
+ * chance. */
+#define RETURNS_NEEDED 4
 
 /* Return whether all entries are client writes, which may wait. */
 static bool has_only_writes(const struct raft_entries *v)
@@ -28,8 +35,9 @@ static bool has_only_writes(const struct raft_entries *v)
     return true;
 }
 
-/* Return whether all responses are acknowledgements, which may wait. The leader
- * needs a rejection at once, to find the entries that this node lacks. */
+/* Return whether the append only triggers acknowledgements, which can wait. A
+ * rejection must go out at once, because the leader needs it to find out which
+ * entries we are missing. */
 static bool has_only_acknowledgements(const struct raft_message *m)
 {
     for (size_t i = 0; i < m->n_responses; i++) {
@@ -43,8 +51,8 @@ static bool has_only_acknowledgements(const struct raft_message *m)
     return true;
 }
 
-/* Return whether the log on disk has no entry of the entries' term yet. A new
- * leader needs such an entry to commit anything. */
+/* Return whether `v` has the first entry of a new term. We do not delay that
+ * entry, because a new leader cannot commit anything without it. */
 static bool begins_new_term(struct raftnode *rn, const struct raft_entries *v)
 {
     uint64_t last = memory_storage_last_index(&rn->log);
@@ -90,8 +98,9 @@ void sync_delay_update(struct raftnode *rn, const struct append *a)
     }
 }
 
-/* Lower the score if entries are still missing. One miss does not end the
- * waiting, because the members only fall into step while all of them wait. */
+/* Stop waiting for clients, and lower the score if some did not come back. A
+ * single miss does not turn waiting off, because the members only get into a
+ * common rhythm while all of them wait. */
 static void stop_expecting(struct log_writer *w)
 {
     w->n_returns -= w->n_expected > 0 ? min_u64(w->n_returns, 2) : 0;

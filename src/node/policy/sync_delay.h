@@ -1,13 +1,15 @@
-/* Decides whether a write of the log waits briefly for more entries, so that
- * they share a sync. This reduces the wear of flash, and helps slow disks.
+/* Decides whether a write to the log waits briefly for more entries, so that
+ * they can share one sync. This reduces wear on flash storage, and helps slow
+ * disks.
  *
- * With --sync-delay, the wait has a fixed length. Without it, only a node with
- * a slow disk waits, for the clients that it has just answered. Their next
- * writes would otherwise just miss the next sync, and take the time of two. The
- * node waits only while such clients usually return within 2/3 of a sync.
+ * With --sync-delay, we wait for a fixed time. Without it, we only wait if our
+ * disk is slow, and only for the clients that we have just answered. Their next
+ * writes would otherwise just miss the next sync, and take twice as long. We
+ * only do this while those clients usually come back within 2/3 of the time of
+ * a sync.
  *
- * Responses still wait until the write is durable, so the option costs time,
- * but no safety. Writes for elections are not delayed. */
+ * We still respond only after a write is durable, so the delay costs time but
+ * never safety. Writes that are needed for an election are not delayed. */
 
 #ifndef SRC_NODE_POLICY_SYNC_DELAY_H
 #define SRC_NODE_POLICY_SYNC_DELAY_H
@@ -17,11 +19,13 @@
 struct append;
 struct raftnode;
 
-/* Start or end the write delay for the queued append `a`. */
+/* Call this when the append `a` has been queued. Depending on its content, we
+ * start the delay or cut it short. */
 void sync_delay_update(struct raftnode *rn, const struct append *a);
 
-/* Expect as many entries as in the write that has just ended, unless even the
- * clients of the write before it have no response yet. */
+/* Call this when a write to the log has finished. On a slow disk, we expect its
+ * clients to send the same number of entries again soon. We skip this if we
+ * have not even answered the clients of the previous write. */
 void sync_delay_expect(struct raftnode *rn);
 
 /* Return whether the queued appends are still delayed. */

@@ -1,4 +1,4 @@
-/* All reasons for which writes wait. */
+/* Collects all reasons for which writes may have to wait (see write_wait.h). */
 
 #include "src/node/policy/write_wait.h"
 
@@ -7,8 +7,9 @@
 #include "src/node/policy/sync_delay.h"
 #include "src/node/state.h"
 
-/* Return whether a leader is known and works. After a change of the leader or
- * the term, this is false until the next step of the loop has processed it. */
+/* Return whether we know a leader that can take writes. When the leader or the
+ * term changes, we return false until the next step of the loop has processed
+ * the change. */
 static bool has_working_leader(const struct raftnode *rn)
 {
     struct core_state now = core_state(rn);
@@ -77,8 +78,9 @@ bool write_wait_holds_reads(const struct raftnode *rn)
            rn->holds_clients;
 }
 
-/* The sender has checked its own reasons. Here, forwarded writes wait only for
- * a transfer, for the clocks, or for room in the log. */
+/* The follower has already checked its own reasons to wait. We only hold back
+ * its writes during a transfer, after raftnode_hold_clients, or while we lack
+ * the members' clocks or room in the log. */
 bool write_wait_holds_forwarded(const struct raftnode *rn)
 {
     if (!raftnode_is_leader(rn)) {
@@ -93,7 +95,7 @@ bool write_wait_holds_forwarded(const struct raftnode *rn)
            rn->compaction.awaits_member || flow_room(rn) == 0;
 }
 
-/* --- the reason in the log --- */
+/* --- explaining slow requests in the log --- */
 
 void write_wait_tick(struct raftnode *rn)
 {

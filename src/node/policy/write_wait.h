@@ -1,5 +1,5 @@
-/* Decides whether the writes of clients may be proposed now, and names the
- * reason if they have to wait. Other policies supply the signals. */
+/* Decides whether we may propose our clients' writes now, and if not, tells why
+ * they have to wait. Most of the reasons come from the other policies. */
 
 #ifndef SRC_NODE_POLICY_WRITE_WAIT_H
 #define SRC_NODE_POLICY_WRITE_WAIT_H
@@ -14,28 +14,29 @@ enum write_wait {
 
     /* These reasons hold back membership changes, too. */
     WAIT_FOR_LEADER,
-    WAIT_FOR_FORMING,    /* members of a new cluster have not joined yet */
+    WAIT_FOR_FORMING,    /* a new cluster is still waiting for members */
     WAIT_FOR_HISTORIES,  /* see raftnode_hold_clients */
     WAIT_FOR_CONNECTION, /* the connection to the leader was just lost */
     WAIT_FOR_HANDOVER,
 
-    /* The disk hangs, is full, or has lost the log. Membership changes are
-     * checked, but not proposed. */
+    /* The disk hangs, is full, or has lost the log. We still check membership
+     * changes, but do not propose them. */
     WAIT_FOR_DISK,
-    /* Writes of an earlier term may have to be repeated, and come first. */
+    /* Writes from an earlier term may have to be resent, and must go first. */
     WAIT_FOR_EARLIER_WRITES,
-    WAIT_FOR_COMPARISON, /* this node may still get a snapshot */
-    WAIT_FOR_MEMORY,     /* the state machine is about to free some */
-    WAIT_FOR_CLOCKS,     /* the first leader after a start compares them */
-    WAIT_FOR_SNAPSHOT,   /* the log must not grow until one is saved */
-    WAIT_FOR_MEMBER,     /* the log is full of entries that a member lacks */
+    WAIT_FOR_COMPARISON, /* we may still get a snapshot (comparison.h) */
+    WAIT_FOR_MEMORY,     /* the state machine is about to free memory */
+    WAIT_FOR_CLOCKS,     /* we have not read the members' clocks yet */
+    WAIT_FOR_SNAPSHOT,   /* the log may not grow until a snapshot is saved */
+    WAIT_FOR_MEMBER,     /* the log is full of entries for a slow member */
     WAIT_FOR_WINDOW,     /* too many bytes are not applied yet */
 
-    /* Writes are proposed, but the write of the log waits (sync_delay.h). */
+    /* We do propose writes, but delay writing them to disk (sync_delay.h). */
     WAIT_FOR_SHARED_SYNC,
 };
 
-/* The last reason that was seen at a tick, for the log of slow requests. */
+/* Why writes last had to wait, and at which tick. We use it to explain slow
+ * requests in the log. */
 struct last_wait {
     enum write_wait reason;
     uint64_t at;
@@ -54,7 +55,7 @@ static inline bool write_wait_holds_changes(enum write_wait reason)
     return reason >= WAIT_FOR_LEADER && reason <= WAIT_FOR_HANDOVER;
 }
 
-/* Return whether reads have to wait, too. */
+/* Return whether linearizable reads have to wait as well. */
 bool write_wait_holds_reads(const struct raftnode *rn);
 
 /* Return whether this leader holds back the writes that followers forward. */
