@@ -1,4 +1,5 @@
-/* Measures the container, the more often the less is left. */
+/* Stops a command before it fills its container (see memory_guard.h). The less
+ * memory is left, the more often we measure. */
 
 #include "src/os/memory_guard.h"
 
@@ -10,41 +11,44 @@
 #include "src/base/bounds.h"
 #include "src/os/memory.h"
 
-/* Any command may take this much. Health checks and `status` must work in a
- * full container, and a node leaves more than this free. */
+/* We always allow a command this much memory. Health checks and `status` must
+ * work even in a full container, and a node leaves more than this free. */
 #define SMALL_BYTES (4 * MiB)
 
-/* A command leaves 1/SPARE_ALONE of the limit free, for its code and the page
- * cache. Beside a node, it leaves up to 1/SPARE_SHARED, because the node would
- * otherwise be short of memory (src/server/gauge.h). */
+/* We keep 1/SPARE_ALONE of the limit free for the command's code and the page
+ * cache. If a node runs in the same container, we keep up to 1/SPARE_SHARED
+ * free, so that the node does not run short of memory (src/server/gauge.h). */
 #define SPARE_ALONE  32
 #define SPARE_SHARED 7
 
-/* We measure again after the command has asked for 1/STEPS of what was left. */
+/* We measure again once the command has allocated 1/STEPS of the memory that
+ * was left, or STEP_MIN bytes if that is more. */
 #define STEPS    8
 #define STEP_MIN (256 * KiB)
 
 struct guard {
     char title[64];
     struct memory_limit limit;
-    uint64_t files_at_start; /* what files in memory took before the command */
-    uint64_t credit;         /* bytes until the next measurement */
+    uint64_t files_at_start; /* size of tmpfs files when the command began */
+    uint64_t credit;         /* bytes to allocate before we measure again */
 
-    /* The latest load that has reported its progress. */
+    /* Code that loads data reports its progress to us, so that we can estimate
+     * how much memory it will need. These fields describe the latest load. */
     uint64_t done;
     uint64_t total;
-    uint64_t first_done;  /* `done` at its first report */
-    uint64_t first_taken; /* what the command had taken by then */
+    uint64_t first_done;  /* value of `done` in the first report */
+    uint64_t first_taken; /* our memory use at the first report */
 };
 
-/* The allocator has no argument for a context, so there is one guard for the
- * process. Other threads allocate little, and each measurement includes it. */
+/* The guard is global, because the allocator's hooks take no context argument.
+ * We only watch one thread. The others allocate little, and our measurements
+ * include their memory anyway. */
 static struct guard guard;
 static _Thread_local bool is_guarded;
 
 struct reading {
-    uint64_t taken;   /* by this command, including its files in memory */
-    uint64_t allowed; /* the most that it may take */
+    uint64_t taken;   /* memory used by this command and its tmpfs files */
+    uint64_t allowed; /* the most that the command may use */
 };
 
 static uint64_t excess_over(uint64_t a, uint64_t b)
@@ -67,8 +71,9 @@ static struct reading measure_container(const struct guard *g)
     };
 }
 
-/* Estimate what the command will have taken at the end of the current load, by
- * assuming that it goes on as it began. Returns 0 if no load is under way. */
+/* Estimate how much memory the command will use when the current load has
+ * finished, assuming that it keeps growing at the same rate. Returns 0 if no
+ * load is in progress. */
 static uint64_t estimate_need(const struct guard *g, uint64_t taken)
 {
     if (g->done <= g->first_done || g->done >= g->total) {
@@ -96,7 +101,7 @@ NORETURN static void refuse_command(const struct guard *g, struct reading r,
                   g->title, estimate > least ? "about" : "at least",
                   max_u64(estimate, least) / MiB + 1, r.allowed / MiB,
                   g->limit.bytes / MiB);
-    _Exit(1); /* other threads may still run */
+    _Exit(1); /* skip exit handlers, as other threads may be running */
 }
 
 static void on_growth(size_t bytes)

@@ -1,13 +1,14 @@
 /* Keeps a static program from loading shared libraries. Only `make STATIC=1`
  * links this file.
  *
- * Even in a static program, glibc loads the name services that nsswitch.conf
- * lists, and OpenSSL the providers and engines of openssl.cnf. Such a module
- * brings the C library of the host into the process, which crashes unless that
- * library is the release that we were linked with.
+ * Even in a static program, glibc loads the name services listed in
+ * nsswitch.conf, and OpenSSL loads the providers and engines listed in
+ * openssl.cnf. Such a module pulls the host's C library into our process. That
+ * crashes, unless it is the same release that we were linked with.
  *
- * So the linker (--wrap) redirects both ways of loading a library to the
- * functions below. To their callers, no module seems to be installed. */
+ * So we have the linker (--wrap) redirect both ways of loading a library to the
+ * functions below. To their callers, it looks as if no module were
+ * installed. */
 
 #include <stdlib.h>
 
@@ -22,8 +23,9 @@ void *refuse_dlopen(const char *file, int mode)
     return NULL;
 }
 
-/* Read an openssl.cnf only if the user names it. The file of the host may take
- * all algorithms from a module, as for FIPS, which would leave us with none. */
+/* Make OpenSSL ignore the host's openssl.cnf, unless the user sets
+ * OPENSSL_CONF. That file may take all algorithms from a module, as it does for
+ * FIPS. We cannot load modules, so we would have no algorithms at all. */
 __attribute__((constructor)) static void use_built_in_algorithms(void)
 {
     int rc = setenv("OPENSSL_CONF", "/dev/null", false);
@@ -35,7 +37,8 @@ __attribute__((constructor)) static void use_built_in_algorithms(void)
 
 #include <nss.h>
 
-/* glibc has its own dlopen for name services, character sets and libidn. */
+/* glibc uses an internal dlopen to load name services, character sets and
+ * libidn, so we intercept that too. */
 void *libc_dlopen(const char *file,
                   int mode) __asm__("__real___libc_dlopen_mode");
 void *refuse_libc_dlopen(const char *file,
@@ -47,9 +50,10 @@ void *refuse_libc_dlopen(const char *file, int mode)
     return __GLIBC_PREREQ(2, 34) ? NULL : libc_dlopen(file, mode);
 }
 
-/* Look up hosts with the two services that are built into glibc. The list in
- * nsswitch.conf may lack them. And if it ends with a missing module, an unknown
- * name is reported as a system error, so a node would not wait for its name. */
+/* Resolve host names with the two services that are built into glibc, whatever
+ * nsswitch.conf says. That file may not list them. It may also end with a
+ * module that we cannot load. An unknown name would then look like a system
+ * error, and a node would not wait for its name to appear. */
 __attribute__((constructor)) static void use_built_in_services(void)
 {
     int rc = __nss_configure_lookup("hosts", "files dns");

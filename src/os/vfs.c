@@ -1,4 +1,5 @@
-/* Helpers for every implementation of the file system interface. */
+/* Helper functions that work with any implementation of the file system
+ * interface (vfs.h). */
 
 #include "src/os/vfs.h"
 
@@ -111,7 +112,9 @@ int vfs_make_dirs(struct vfs *fs, const char *path, struct errmsg *em)
     int rc = vfs_probe(fs, path);
     char *parent;
 
-    if (rc != 0) { /* if it cannot be read, its first use reports why */
+    /* The path exists, or we cannot tell. We ignore an error here, because the
+     * first use of the path will report it. */
+    if (rc != 0) {
         rc = rc < 0 ? 0 : vfs_sync_found(fs, path);
         return rc < 0 ? errmsg_set(em, rc, "sync the parent of %s", path) : 0;
     }
@@ -186,7 +189,8 @@ int vfs_unlink_paced(struct vfs *fs, const char *path, struct pacer *pace)
     int rc = vfs_unlink(fs, path);
 
     if (rc == 0 && f->ops->is_orphan != NULL && f->ops->is_orphan(f)) {
-        /* A crash must not bring back the name of a shortened file. */
+        /* Make the deletion durable first. Otherwise a crash could bring the
+         * file back after we have truncated it. */
         rc = vfs_sync_parent(fs, path, NULL);
         do {
             left -= (int64_t)PACE_PIECE_BYTES;
