@@ -1,27 +1,31 @@
-/* Founding of a group that notices the lost disk of a founder.
+/* Starts a new group in a way that lets us detect a founder that has lost its
+ * disk. The founders are the group's initial members.
  *
- * A founder with an empty disk starts like one of a new group. If the group is
- * already running, this founder has forgotten what it has acknowledged, and its
- * vote could elect a leader that lacks committed entries.
+ * A founder with an empty disk cannot tell by itself whether the group is new.
+ * If the group is already running, the founder has forgotten what it
+ * acknowledged, and its vote could elect a leader that lacks committed entries.
  *
- * Therefore the first leader needs the votes of all founders. A vote is durable
- * before it is sent, so as soon as there is a leader, each founder has stored a
- * term of at least 2. A founder that is still in term 1, and receives a message
- * of a leader, or a vote request of a node with entries of a leader, has lost
- * its disk. It ignores the message, and takes no part in the group.
+ * We therefore require the votes of all founders for the first election. Votes
+ * are stored before they are sent, so once there has been a leader, every
+ * founder has a term of at least 2 on disk. A founder that is still in term 1
+ * must have lost its disk if it hears from a leader, or from a candidate that
+ * has entries from a leader. It ignores such messages and stays out of the
+ * group.
  *
- * A single founder has nobody to ask. It listens for some election timeouts
- * before it campaigns, because members that were added later may still run.
+ * A sole founder has no other founders to ask, but members that were added
+ * later may still be running. So it listens for a few election timeouts before
+ * it campaigns.
  *
- * A member that was added later first is a learner, and gets its vote when it
- * has the entries. So if its log is empty, it grants no vote.
+ * Members that are added later start as learners, and become voters once they
+ * have caught up. If such a member has an empty log, it refuses to vote.
  *
  * Counterpart: none. */
 
 #include "src/raft/raft_internal.h"
 #include "src/raft/rawnode.h"
 
-/* Election timeouts in which the members of a running group contact a node. */
+/* A sole founder waits this many election timeouts before it campaigns, so that
+ * a running group has time to contact it. */
 #define LISTEN_TIMEOUTS 3
 
 int rawnode_found(struct rawnode *raw, const struct raft_peer *peers, size_t n)
@@ -46,7 +50,8 @@ int rawnode_found(struct rawnode *raw, const struct raft_peer *peers, size_t n)
     return rc;
 }
 
-/* Return whether this founder has never voted, or has lost its disk. */
+/* Return whether we are a founder that is still in term 1. Either we have never
+ * voted, or we have lost our disk. */
 static bool is_in_first_term(const struct raft *r)
 {
     return r->founder.is_founder && r->term == 1;
@@ -67,8 +72,8 @@ bool raft_founder_listens(const struct raft *r)
     return is_in_first_term(r) && r->ticks < r->founder.listen_until;
 }
 
-/* Return whether to log a line about the first election. The intervals grow,
- * because a founder may wait for hours. */
+/* Limit how often we log about the first election. A founder may wait for
+ * hours, so we double the interval each time. */
 static bool may_log_line(struct raft *r)
 {
     if (r->ticks < r->founder.report_at) {
@@ -134,8 +139,9 @@ static bool is_from_running_group(const struct raft_message *m)
     return false;
 }
 
-/* Return whether `m` belongs to the first election, or is a request of this
- * node's application. Other messages must not raise the term. */
+/* Return whether `m` is part of the first election, or is a request from our
+ * own application. We ignore anything else while we are in term 1, so that it
+ * cannot raise our term. */
 static bool is_for_first_election(const struct raft_message *m)
 {
     return m->type == RAFT_MSG_VOTE || m->type == RAFT_MSG_PRE_VOTE ||

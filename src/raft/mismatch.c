@@ -1,26 +1,28 @@
-/* Detects that the logs of two nodes do not fit together.
+/* Detects when the logs of two nodes contradict each other.
  *
- * Raft requires that a node keeps all entries that it has acknowledged. A node
- * breaks this rule if its disk loses data, or if the node belongs to another
- * group. It could then refuse the same append forever, and could help to elect
- * a leader that lacks committed entries.
+ * Raft assumes that a node never loses an entry that it has acknowledged. That
+ * fails if a disk loses data, or if a node really belongs to another group.
+ * Such a node could reject the same append forever, and could help elect a
+ * leader that lacks committed entries.
  *
- *   on a follower   rawnode_check_log compares its log with the messages of
- *                   its leader
- *   on a leader     a member acknowledges entries that do not exist, or
- *                   rejects an entry that it has acknowledged (step_leader.c)
+ * A follower notices the problem in rawnode_check_log, which compares the
+ * leader's messages with the local log. A leader notices it when a member
+ * acknowledges entries that do not exist, or rejects an entry that it
+ * acknowledged earlier (step_leader.c).
  *
- * Counterpart: none; etcd panics, or continues forever. */
+ * Counterpart: none; etcd panics, or keeps trying forever. */
 
 #include "src/raft/raft_internal.h"
 #include "src/raft/rawnode.h"
 
-/* Number of refused messages after which a node stops voting. A single message
- * may come from a wrong sender, but a leader repeats its messages. */
+/* We stop voting after this many messages have contradicted our log. One
+ * message is not enough, because it may come from a wrong sender. A real leader
+ * will repeat its messages. */
 #define MISMATCHES_MAX 3
 
-/* Check that no other entry is committed in the place of the leader's entry
- * `theirs`. A leader has all committed entries [Raft 5.4.3]. */
+/* The leader has the entry `theirs`. Fail if we have committed a different
+ * entry at that index. This cannot happen in a healthy group, because a leader
+ * has all committed entries [Raft 5.4.3]. */
 static int check_entry(const struct raft_log *l, struct entry_id theirs,
                        struct errmsg *em)
 {
@@ -50,8 +52,9 @@ static int check_append(const struct raft_log *l, const struct raft_message *m,
     return rc;
 }
 
-/* Compare both ends of each term that the snapshot lists. A log that ends in
- * term 1 has only the entries of a founder, so replacing it loses nothing. */
+/* A snapshot lists where its most recent terms begin. Check the first and the
+ * last entry of each term against our log. We skip this if our log ends in term
+ * 1: it then holds only the bootstrap entries, which are safe to replace. */
 static int check_terms(const struct raft_log *l, const struct raft_snapshot *s,
                        struct errmsg *em)
 {
@@ -74,8 +77,9 @@ static int check_terms(const struct raft_log *l, const struct raft_snapshot *s,
     return rc;
 }
 
-/* The commit index of a heartbeat is at most the last index that this node has
- * acknowledged [raft-rules HB-2]. */
+/* A heartbeat never carries a commit index beyond what we have acknowledged. So
+ * if that index is past the end of our log, we have lost entries [raft-rules
+ * HB-2]. */
 static int check_heartbeat(const struct raft_log *l,
                            const struct raft_message *m, struct errmsg *em)
 {
@@ -96,7 +100,7 @@ int rawnode_check_log(const struct rawnode *raw, const struct raft_message *m,
     const struct raft *r = &raw->raft;
 
     if (m->term < r->term) {
-        return 0; /* the sender leads no longer */
+        return 0; /* the sender is no longer the leader */
     }
     switch (m->type) {
     case RAFT_MSG_APP:

@@ -1,6 +1,7 @@
-/* Reports whether a proposal was committed, or lost with its leader.
+/* Tells the application whether a proposal was committed, or was lost in a
+ * change of leader.
  *
- * Counterpart: none; the clients of etcd find out by a timeout. */
+ * Counterpart: none; etcd's clients have to wait for a timeout. */
 
 #include "src/raft/raft_internal.h"
 #include "src/raft/rawnode.h"
@@ -19,7 +20,9 @@ int rawnode_outcome(const struct rawnode *raw, const struct raft_proposal *p)
     uint64_t committed = r->log.committed;
     uint64_t term;
 
-    if (p->index == 0) { /* a former leader may still pass it on */
+    /* We forwarded the proposal, so we do not know its index. Even after the
+     * term changes, the old leader may still pass it on to the new one. */
+    if (p->index == 0) {
         return r->term == p->term ? 0 : ERR_OUTCOME_UNKNOWN;
     }
     if (raft_log_term(&r->log, min_u64(p->index, committed), &term) < 0) {
@@ -28,7 +31,8 @@ int rawnode_outcome(const struct rawnode *raw, const struct raft_proposal *p)
     if (p->index <= committed) {
         return term == p->term ? 1 : ERR_PROPOSAL_LOST;
     }
-    /* Terms never decrease in a log, so no log has the proposal after a
-     * committed entry of a later term. */
+    /* The proposal's index is not committed yet. But terms never decrease
+     * within a log, so once an entry of a later term is committed, the proposal
+     * can no longer follow it. */
     return term <= p->term ? 0 : ERR_PROPOSAL_LOST;
 }
