@@ -1,23 +1,26 @@
-/* A test for storages of other programs: see raft_check_storage in etcdraft.h.
+/* Implements raft_check_storage (etcdraft.h), which lets other programs test
+ * whether their storage survives a crash.
  *
- * Each step in HISTORY stores data, such as a vote or entries. The test
- * simulates a crash before each write of a step. After a restart, the storage
- * must have the data of all earlier steps, and must accept the interrupted step
- * again. */
+ * Each step in HISTORY saves some data, such as a vote or a few entries. We
+ * simulate a crash before each write of a step. After the restart, the storage
+ * must still have the data of all earlier steps, and must let us repeat the
+ * interrupted step. */
 
 #include "src/base/log.h"
 #include "src/lib/core/etcdraft.h"
 
 #include <inttypes.h>
 
-#define LAST_MAX   32   /* higher than every index in HISTORY */
-#define WRITES_MAX 1000 /* writes per step, against an endless loop */
+#define LAST_MAX 32 /* higher than every index in HISTORY */
+/* We give up on a step that is still not done after this many writes. */
+#define WRITES_MAX 1000
 
 struct step {
     const char *what;
-    struct hard_state hs; /* empty if unchanged */
-    /* What is to be stored: `n` entries of term `term` from index `first` on,
-     * or a snapshot at index `first`. */
+    struct hard_state hs; /* empty if the step does not change it */
+    /* A step saves either entries or a snapshot. Entries start at index
+     * `first`, and there are `n` of them. A snapshot is taken at index `first`.
+     * Both get the term `term`. */
     uint64_t first;
     uint64_t n;
     uint64_t term;
@@ -41,10 +44,10 @@ static const struct step HISTORY[] = {
     {"entries after a snapshot", {3, 2, 22}, 21, 2, 3, ENTRIES},
 };
 
-/* State that raft expects in the storage. */
+/* What the storage should contain after the steps that we have saved. */
 struct model {
     struct hard_state hs;
-    uint64_t snapshot; /* index; 0 if there is none */
+    uint64_t snapshot; /* index of the snapshot, or 0 if there is none */
     uint64_t last;
     uint64_t terms[LAST_MAX]; /* term of each entry, by its index */
 };
@@ -53,11 +56,13 @@ struct trial {
     const struct raft_storage_trial *user;
     struct raft_storage *s; /* the open storage */
     const struct step *step;
-    size_t writes; /* number of writes before the crash; SIZE_MAX: no crash */
+    /* The crash comes after this many writes. SIZE_MAX means no crash. */
+    size_t writes;
     struct errmsg *em;
 };
 
-/* Return ERR_INVALID. `em` gets the broken rule, and where it was broken. */
+/* Report that the storage has broken a rule. The message in `em` says which
+ * step we were saving, and when the crash happened. Returns ERR_INVALID. */
 PRINTF_LIKE(2, 3)
 static int check_storage_broken(const struct trial *t, const char *fmt, ...)
 {
@@ -76,7 +81,7 @@ static int check_storage_broken(const struct trial *t, const char *fmt, ...)
                        t->writes + 1, t->step->what, rule);
 }
 
-/* --- history of writes that the test stores --- */
+/* --- saving the steps of the history --- */
 
 static void model_step(struct model *m, const struct step *step)
 {
@@ -107,8 +112,8 @@ static struct raft_snapshot *make_snapshot(const struct step *step)
     return snap;
 }
 
-/* Create the entries to save in a step. As in a real node, entries that the
- * storage already has are left out. */
+/* Create the entries that `step` saves. We leave out entries that the storage
+ * already has, just as a real node would. */
 static void make_entries(const struct trial *t, const struct step *step,
                          struct raft_entries *out)
 {
@@ -129,7 +134,7 @@ static void make_entries(const struct trial *t, const struct step *step,
     }
 }
 
-/* Return whether the storage has the snapshot of `step`, or needs none. */
+/* Return false if `step` has a snapshot that still needs to be saved. */
 static bool check_storage_has_snapshot(const struct trial *t,
                                        const struct step *step)
 {
@@ -139,8 +144,8 @@ static bool check_storage_has_snapshot(const struct trial *t,
            (t->s->ops->first_index(t->s, &first) == 0 && first > step->first);
 }
 
-/* Save a step with the function `save` or `compact` of the tested storage.
- * Returns the result of that function. */
+/* Pass `step` to the `save` or `compact` callback of the storage under test,
+ * and return the callback's result. */
 static int save(const struct trial *t, const struct step *step, size_t writes)
 {
     struct raft_entries entries = {0};
@@ -228,7 +233,9 @@ static int check_storage_entry(const struct trial *t, uint64_t i, uint64_t term)
                                       i, term);
 }
 
-/* Check that each entry has its term from `before` or from `after`. */
+/* Check the term of every entry. `before` and `after` are the expected states
+ * before and after the current step. The step may have been interrupted, so we
+ * accept a term from either state. */
 static int check_terms(const struct trial *t, struct bounds b,
                        const struct model *before, const struct model *after)
 {
@@ -283,8 +290,9 @@ static int check_errors(const struct trial *t, struct bounds b)
                      t, "entries(first_index - 1) is not ERR_COMPACTED");
 }
 
-/* Check that the storage still has the last vote, or a later term. Also check
- * that initial_state returns the members of the snapshot. */
+/* Check that the storage has not forgotten our last vote, unless it has moved
+ * on to a later term. If there is a snapshot, initial_state must also return
+ * the members that the snapshot lists. */
 static int check_vote(const struct trial *t, const struct model *before)
 {
     struct hard_state hs = {0};
@@ -313,8 +321,9 @@ static int check_vote(const struct trial *t, const struct model *before)
                         "the snapshot");
 }
 
-/* Check the last index of the log. An interrupted step may already have removed
- * the entries that it replaces. */
+/* Check that the log ends where we expect. If the step was interrupted, we
+ * allow a shorter log, because the storage may already have removed the entries
+ * that the step was going to replace. */
 static int check_last(const struct trial *t, struct bounds b,
                       const struct model *before, const struct model *after)
 {
@@ -339,7 +348,8 @@ static int check_last(const struct trial *t, struct bounds b,
     return 0;
 }
 
-/* Check that a snapshot covers the entries that the log no longer has. */
+/* If the log has been compacted, check that a snapshot covers the missing
+ * entries. */
 static int check_snapshot(const struct trial *t, struct bounds b)
 {
     struct raft_snapshot *snap = NULL;
@@ -421,8 +431,9 @@ static int check_storage_complete(struct trial *t, const struct model *after)
     return rc < 0 ? rc : check_storage_after(t, after, after);
 }
 
-/* Test a crash after `writes` writes of the step HISTORY[n]. Returns 1 if the
- * step was already complete, 0 if it was interrupted, or an error. */
+/* Start with an empty storage, save the steps before HISTORY[n], and then crash
+ * after `writes` writes of that step. Returns 1 if the step finished before the
+ * crash, 0 if it was interrupted, or an error. */
 static int check_storage_run(struct trial *t, size_t n, size_t writes)
 {
     struct model before = {0};

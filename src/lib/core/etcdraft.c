@@ -1,4 +1,6 @@
-/* Checks the public limits against the core's, and adds two small functions. */
+/* Implements raft_version and rawnode_apply_conf_entry (see etcdraft.h). We
+ * also check at compile time that the limits in the public header match the
+ * limits that the core uses. */
 
 #include "src/lib/core/etcdraft.h"
 

@@ -1,9 +1,9 @@
-/* libetcdraft: the raft consensus algorithm of etcd for C programs.
+/* libetcdraft gives C programs the raft consensus algorithm of etcd.
  *
- * The library does no I/O. Ticks, proposals and messages of other nodes go in,
- * and a Ready comes out: a list of what to store, to send and to apply. The
- * application provides the disk, the network and the clock. This is the whole
- * loop:
+ * The library does no I/O, so your application provides the disk, the network
+ * and the clock. You feed a node with ticks, proposals and messages from other
+ * nodes. In return you get a Ready, which lists what to store, send and apply.
+ * This is the whole loop:
  *
  *   for (;;) {
  *       wait for a tick, a message or a proposal;
@@ -17,28 +17,31 @@
  *       }
  *   }
  *
- * Begin with the functions of a node and with struct raft_ready. The parts
- * before them have the data types that these use.
+ * Start reading at rawnode_new and at struct raft_ready. The sections before
+ * them define the data types.
  *
- * Ownership. Three words define who frees a pointer:
+ * Ownership. The comments use three words to say who frees a pointer:
  *
- *   borrowed  valid for the call, or until the call that is named; not freed
- *   owned     the caller frees it with the function that is named
- *   shared    has a reference count. To keep it longer than the call, take a
- *             reference with _ref, and drop it with _unref
+ *   borrowed  Do not free it. It is valid during the call, or for as long as
+ *             the comment says.
+ *   owned     You must free it, with the function that the comment names.
+ *   shared    It has a reference count. To keep it after the call, take a
+ *             reference with _ref, and drop it later with _unref.
  *
- * Arguments are borrowed for the call unless a comment states otherwise. _free
- * and _unref accept NULL. _release frees the content of a struct, not the
- * struct.
+ * Arguments are borrowed for the call unless a comment says otherwise. The
+ * _free and _unref functions accept NULL. A _release function frees what a
+ * structure points to, but not the structure itself.
  *
- * Threads. Only one thread at a time may use a node, and what is shared with
- * it. Reference counts are plain integers.
+ * Threads. Only one thread at a time may use a node. This includes the entries
+ * and snapshots that you share with the node, because reference counts are not
+ * atomic.
  *
- * Errors. An int is 0 or more on success, and otherwise a negative code: one of
- * enum err_code, or -errno from a storage. The process is aborted, after a line
- * to the logger, if memory runs out, or if continuing could break the
- * guarantees of raft: after a broken contract, a failure of the storage, or the
- * loss of log entries. */
+ * Errors. Functions that return an int return 0 or more on success. On failure
+ * they return a negative code, which is either from enum err_code, or a -errno
+ * from the storage. Some errors are fatal, which means that the library logs
+ * the reason and aborts the process. It does so if memory runs out, or if going
+ * on could break raft's guarantees: when you misuse the API, when the storage
+ * fails, or when log entries are lost. */
 
 #ifndef SRC_LIB_CORE_ETCDRAFT_H
 #define SRC_LIB_CORE_ETCDRAFT_H
@@ -49,116 +52,125 @@
 
 /* --- saving a Ready --- */
 
-/* Add `rd` to the storage in memory, after it was written to disk. This is step
- * 2 of the list at struct raft_ready. Takes references of its own. */
+/* Add the snapshot, hard state and entries in `rd` to the in-memory storage.
+ * Call this once they are on disk; it is step 2 in the list above struct
+ * raft_ready. The storage takes its own references. */
 void memory_storage_save(struct memory_storage *ms,
                          const struct raft_ready *rd);
 
-/* Load the stored state into an empty storage after a restart. First calls
- * raft_reconcile, and returns its result. The caller still owns `log`
- * (raft_entries_release). */
+/* After a restart, load the data that you have read from disk into the empty
+ * storage `ms`. This calls raft_reconcile first, and returns its result. You
+ * still own `log`, and must free it with raft_entries_release. */
 MUST_CHECK int memory_storage_recover(struct memory_storage *ms,
                                       struct hard_state *hs,
                                       struct raft_snapshot *snap,
                                       struct raft_entries *log,
                                       struct errmsg *em);
 
-/* Make the stored hard state, snapshot and log of a node consistent after a
- * crash. The node must store each Ready in this order: snapshot, entries, hard
- * state. If nothing was stored, *hs and *log are empty, and `snap` is empty or
- * NULL.
+/* A crash in the middle of a write can leave the hard state, the snapshot and
+ * the log out of step. Call this after reading them from disk, to make them
+ * consistent again. It relies on your storing each Ready in this order:
+ * snapshot, entries, hard state. If nothing is stored yet, pass an empty *hs
+ * and *log, and an empty or NULL `snap`.
  *
- *   - Entries that the snapshot covers are removed from *log.
- *   - The whole log is discarded if it ends before the snapshot, or if its
- *     entry at the snapshot's index has another term.
- *   - The term in *hs becomes at least that of the snapshot and of the last
- *     entry, and the commit index at least that of the snapshot.
+ * - Entries that the snapshot covers are removed from *log.
+ * - The whole log is discarded if it ends before the snapshot, or if it has a
+ *   different term at the snapshot's index.
+ * - hs->term is raised if the snapshot or the last entry has a higher term.
+ * - hs->commit is raised if the snapshot has a higher index.
  *
- * Returns 1 if the whole log was discarded: also delete its entries on disk
- * before you write anything else. Otherwise returns 0, or an error with details
- * in `em`, which may be NULL.
- *   ERR_DAMAGED  the log is inconsistent, or committed entries are missing */
+ * Returns 1 if the whole log was discarded. In that case, delete the entries
+ * from your disk too, before you write anything else. Otherwise returns 0, or
+ * an error with details in `em`, which may be NULL.
+ *   ERR_DAMAGED  the log is inconsistent, or lacks committed entries */
 MUST_CHECK int raft_reconcile(struct hard_state *hs,
                               const struct raft_snapshot *snap,
                               struct raft_entries *log, struct errmsg *em);
 
 /* --- applying a Ready --- */
 
-/* Apply the committed entry `e` if it is a configuration change. Returns 1 if
- * it is one, and sets *cs to the current members (conf_state_release). Returns
- * 0 for other entries. A change that would leave no voter is ignored.
+/* Call this for each committed entry. If `e` is a configuration change, the
+ * function applies it, fills *cs with the resulting members, and returns 1.
+ * Free *cs with conf_state_release. For any other entry it returns 0. A change
+ * that would leave no voter is ignored.
  *   ERR_MALFORMED  the change cannot be decoded */
 MUST_CHECK int rawnode_apply_conf_entry(struct rawnode *raw,
                                         const struct raft_entry *e,
                                         struct conf_state *cs);
 
-/* Make a snapshot of the state machine at the last applied entry. `state` must
- * have exactly the entries up to this one, so call this only while
- * rawnode_has_ready returns false. `state` is copied. `storage` is that of the
- * node. The caller gets the only reference. Returns NULL before
- * rawnode_advance, while rawnode_is_applying returns true. */
+/* Make a snapshot from `state`, your serialized state machine, which is copied.
+ * Pass the node's storage as `storage`. You get the only reference to the
+ * result.
+ *
+ * The snapshot is labelled with the last applied entry, so `state` must reflect
+ * exactly the entries up to there. Therefore call this only while
+ * rawnode_has_ready returns false. Returns NULL if you still have to call
+ * rawnode_advance for committed entries (see rawnode_is_applying). */
 struct raft_snapshot *raft_take_snapshot(const struct rawnode *raw,
                                          struct raft_storage *storage,
                                          struct bytes state);
 
-/* Replace the snapshot in a MsgSnap by one with the current members. A new
- * member ignores a snapshot that does not list it. Call this before you send
- * the message or apply committed_entries. Not necessary with
- * libetcdraft-store. */
+/* Replace the snapshot in the MsgSnap `m` with a fresh one, made from `state`.
+ * The stored snapshot may be too old to list a new member, and that member
+ * would then ignore it. Call this before you send the message, and before you
+ * apply committed_entries. You do not need it with libetcdraft-store. */
 void raft_renew_snapshot(struct raft_message *m, const struct rawnode *raw,
                          struct raft_storage *storage, struct bytes state);
 
 /* --- testing a storage of your own --- */
 
-/* Functions of the storage for raft_check_storage. save and compact must stop
- * after `writes` changes of files (a write, a truncation, a rename), as if the
- * process were killed. They return 1 if they made all changes, 0 if they
- * stopped, or an error. */
+/* Callbacks through which raft_check_storage tests your storage. To simulate a
+ * crash, `save` and `compact` must stop after they have made `writes` changes
+ * to files. Each write, truncation or rename counts as a change. They return 1
+ * if they finished, 0 if they stopped early, or an error. */
 struct raft_storage_trial {
-    void *ctx; /* first argument of all functions */
-    /* Open the storage, or create an empty one if `is_new` is set. Returns NULL
-     * if this fails, with the reason in `em`. */
+    void *ctx; /* passed to every callback */
+    /* Open the storage, or create an empty one if `is_new` is set. On failure,
+     * put the reason in `em` and return NULL. */
     struct raft_storage *(*open)(void *ctx, bool is_new, struct errmsg *em);
-    /* Save the snapshot, entries and hard state in `rd`: first on disk, then in
-     * the storage from which raft reads. */
+    /* Write the snapshot, entries and hard state in `rd` to disk. Then add them
+     * to the storage that raft reads from. */
     int (*save)(void *ctx, const struct raft_ready *rd, size_t writes);
-    /* Save a snapshot of the application, and drop the entries that it covers.
-     * If this is NULL, such snapshots are not tested. */
+    /* Save a snapshot that the application has taken, and drop the entries that
+     * it covers. Leave this NULL to skip that part of the test. */
     int (*compact)(void *ctx, struct raft_snapshot *snap, size_t writes);
-    /* Close the files, and forget everything that is not in them. */
+    /* Close the files and discard all state in memory, as a crash would. */
     void (*crash)(void *ctx);
 };
 
-/* Test a storage. Simulates a crash before each change of a file, and checks
- * that the storage then has what raft needs.
- *   ERR_INVALID  `em` has the error of the storage, and when it occurred */
+/* Test whether your storage survives crashes. This saves a series of votes,
+ * entries and snapshots, and simulates a crash before each change to a file.
+ * After each crash, it checks that the storage still has what raft needs.
+ *   ERR_INVALID  the test failed; `em` says how and when */
 MUST_CHECK int raft_check_storage(const struct raft_storage_trial *t,
                                   struct errmsg *em);
 
 /* --- version and limits of the library --- */
 
-/* The version of this header. If the major number changes, programs must be
- * compiled again. The name of the shared library contains the major number. */
+/* The version of this header. When the major number changes, you must recompile
+ * your program. The major number is also part of the shared library's name. */
 #define RAFT_VERSION_MAJOR 0
 #define RAFT_VERSION_MINOR 7
 #define RAFT_VERSION_PATCH 0
 #define RAFT_VERSION       "0.7.0"
 
-/* Return the version of the library with which the program runs. */
+/* Return the version of the library that is in use at run time. */
 const char *raft_version(void);
 
-#define RAFT_ENTRY_SIZE_MAX      67117376 /* data of an entry, in bytes */
-#define RAFT_MEMBERS_MAX         1024     /* 1024 voters and 1024 learners */
-#define RAFT_MESSAGE_ENTRIES_MAX 1000000  /* entries in a decoded message */
+#define RAFT_ENTRY_SIZE_MAX      67117376 /* largest entry data, in bytes */
+#define RAFT_MEMBERS_MAX         1024     /* 1024 voters, 1024 learners */
+#define RAFT_MESSAGE_ENTRIES_MAX 1000000  /* most entries in one message */
 
 /* --- the library itself (internal) --- */
 
-/* The library exports this function as rawnode_new. Unlike rawnode_new in
- * src/raft, it accepts any raft_config.applied. */
+/* The library exports this function under the name rawnode_new. Unlike the
+ * rawnode_new in src/raft, it allows raft_config.applied to be higher than the
+ * stored snapshot. */
 struct rawnode *raft_new_node(const struct raft_config *cfg);
 
-/* Let a new node apply only the entries after `applied`. 0 stands for the index
- * of the stored snapshot. */
+/* Tell a newly created node that the application has already applied the
+ * entries up to `applied`. If `applied` is 0, we use the index of the stored
+ * snapshot. */
 struct raft;
 void raft_load_applied(struct raft *r, uint64_t applied);
 

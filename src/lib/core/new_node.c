@@ -1,17 +1,18 @@
-/* Starts a node whose application state is newer than the stored snapshot.
- * src/raft starts the node with the members in the snapshot. This file then
- * applies later configuration changes.
+/* Starts a node for an application whose state is newer than the stored
+ * snapshot. The core in src/raft starts with the members that the snapshot
+ * lists. We then replay the configuration changes that the application has
+ * applied since.
  *
- * Differs: etcd requires that the storage returns the members as of
- * raft_config.applied, and a commit index of at least raft_config.applied. This
- * file requires neither [docs/raft-rules.md NEW-9, NEW-10]. */
+ * Differs: etcd requires the storage to return the members as of
+ * raft_config.applied, and a commit index of at least raft_config.applied. We
+ * require neither [docs/raft-rules.md NEW-9, NEW-10]. */
 
 #include "src/lib/core/etcdraft.h"
 #include "src/raft/raft_internal.h"
 
-/* Return the index of the stored snapshot. Without a snapshot, return the index
- * before the first log entry. *has_members is false if the snapshot lists other
- * members than the node has now. */
+/* Return the index of the stored snapshot, or the index before the first log
+ * entry if there is no snapshot. Sets *has_members to false if the snapshot's
+ * members differ from the node's current members. */
 static uint64_t stored_snapshot(const struct raft *r, bool *has_members)
 {
     struct raft_storage *s = r->log.storage;
@@ -43,9 +44,9 @@ static int repeat_conf_changes(void *ctx, struct raft_entry *const *items,
     return 0;
 }
 
-/* Update the members with the configuration changes up to the entry `applied`.
- *
- * Does nothing if the storage has already returned the current members. */
+/* Bring the members up to date by replaying the configuration changes up to
+ * index `applied`. If the storage gave us other members than the snapshot
+ * lists, we assume that they are already up to date. */
 static void load_members(struct raft *r, uint64_t applied)
 {
     bool has_members;
@@ -66,8 +67,8 @@ static void load_members(struct raft *r, uint64_t applied)
     }
 }
 
-/* Return the default of raft_config.applied. It is the index of the stored
- * snapshot, which the application must have loaded. */
+/* Choose the applied index if raft_config.applied is 0. We assume that the
+ * application has loaded the stored snapshot, and use the snapshot's index. */
 static uint64_t default_applied(const struct raft *r)
 {
     bool has_members;
@@ -99,8 +100,9 @@ void raft_load_applied(struct raft *r, uint64_t applied)
             ", but the log ends at %" PRIu64 ": entries of the log are lost",
             r->id, applied, last);
     }
-    /* Applied entries were committed. The stored commit index may be lower,
-     * because it is not synced [raft-rules RD-2]. */
+    /* The stored commit index may lag behind `applied`, because it is not
+     * synced to disk. Only committed entries are applied, so we can safely
+     * raise it [raft-rules RD-2]. */
     raft_log_commit_to(&r->log, applied);
     load_members(r, applied);
     raft_log_applied_to(&r->log, applied, 0);

@@ -1,10 +1,10 @@
-/* Makes the hard state, the snapshot and the log consistent after a crash: see
- * raft_reconcile in etcdraft.h. libetcdraft-store does this in wal/replay.c.
+/* Makes the hard state, the snapshot and the log consistent after a crash (see
+ * raft_reconcile in etcdraft.h). libetcdraft-store does the same in
+ * wal/replay.c.
  *
- * The stored term may be older than that of the snapshot or of the last entry.
- * The newer term then replaces it, and the stored vote is cleared. The node has
- * not voted in the newer term, because it stores each vote before it sends
- * it. */
+ * The snapshot or the last entry may have a newer term than the hard state. We
+ * then adopt the newer term and clear the vote. That is safe because a node
+ * stores each vote before sending it, so it cannot have voted in that term. */
 
 #include "src/base/log.h"
 #include "src/lib/core/etcdraft.h"
@@ -28,13 +28,13 @@ static int check_entries(const struct raft_entries *log, struct errmsg *em)
     return 0;
 }
 
-/* Drop the entries that the snapshot covers. Returns 1 if the log does not
- * match the snapshot, and was discarded. */
+/* Drop the entries that the snapshot covers, and return 0. If the log does not
+ * match the snapshot, discard the whole log and return 1. */
 static int drop_covered(const struct raft_snapshot *snap,
                         struct raft_entries *log)
 {
     uint64_t first = log->items[0]->index;
-    size_t n = snap->index + 1 - first; /* entries up to the snapshot */
+    size_t n = snap->index + 1 - first; /* number of covered entries */
 
     if (n == 0) {
         return 0;

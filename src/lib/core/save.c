@@ -1,5 +1,6 @@
-/* Saving of entries, hard states and snapshots. The order of the writes is
- * described in src/node/storage/persist.h. */
+/* The writing half of libetcdraft-store (store.h): it saves entries, hard
+ * states and snapshots. src/node/storage/persist.h explains the order of the
+ * writes. */
 
 #include "src/base/log.h"
 #include "src/lib/core/store_internal.h"
@@ -7,8 +8,9 @@
 
 /* --- saving a Ready --- */
 
-/* Return an error if a struct raft_ready is saved twice or in the wrong store,
- * or if an entry is too large. */
+/* Refuse a write that would overwrite committed entries or bring back an old
+ * snapshot. That happens if the application saves a Ready twice, or in the
+ * wrong store. We also refuse entries that are too large. */
 static int check_write(const struct raft_store *st,
                        const struct raftnode_write *w, struct errmsg *em)
 {
@@ -33,8 +35,8 @@ static int check_write(const struct raft_store *st,
     return 0;
 }
 
-/* Delete segments and snapshot files that are no longer needed. The newest
- * snapshot must be durable. */
+/* Delete the log segments and snapshot files that we no longer need. Call this
+ * only once the newest snapshot is safely on disk. */
 static int purge(struct raft_store *st, struct errmsg *em)
 {
     const struct entry_id *kept = wal_kept_snapshots(st->wal);
@@ -50,9 +52,9 @@ static int purge(struct raft_store *st, struct errmsg *em)
     return rc;
 }
 
-/* Return whether the disk must be synced after writing `w`. A new commit index
- * needs a sync only if it commits a configuration change, because a crash must
- * not undo such a change. */
+/* Return whether we must sync the disk after writing `w`. If only the commit
+ * index has changed, we normally skip the sync. The exception is a
+ * configuration change, which must stay committed after a crash. */
 static bool must_sync(const struct raft_store *st,
                       const struct raftnode_write *w)
 {
@@ -65,8 +67,8 @@ static bool must_sync(const struct raft_store *st,
              old->commit < st->change_index));
 }
 
-/* Write the entries, hard state and snapshot in `w` to disk. Must not use
- * st->log, which belongs to the thread of the node. */
+/* Write the entries, hard state and snapshot in `w` to disk. This may run on
+ * another thread than the node, so it must not touch st->log. */
 static int write_files(struct raft_store *st, const struct raftnode_write *w,
                        struct errmsg *em)
 {
@@ -85,8 +87,8 @@ static int write_files(struct raft_store *st, const struct raftnode_write *w,
     return rc;
 }
 
-/* Add the entries, hard state and snapshot in `w` to the log in memory, from
- * which raft reads. */
+/* Add the entries, hard state and snapshot in `w` to the in-memory log, where
+ * raft can read them. */
 static void add_to_memory(struct raft_store *st, const struct raftnode_write *w)
 {
     int rc = memory_storage_apply_snapshot(&st->log, w->snapshot);
@@ -171,8 +173,8 @@ bool raft_store_wants_snapshot(const struct raft_store *st,
             memory_storage_bytes(&st->log) > LOG_BYTES_MAX + last->len);
 }
 
-/* Drop the entries that the snapshot covers, except the last ones, for members
- * that are a little behind. */
+/* Drop old entries from memory after a snapshot. We keep the most recent ones,
+ * so that a member that is slightly behind can catch up without a snapshot. */
 static void compact(struct raft_store *st)
 {
     uint64_t index = st->log.snapshot->index;
@@ -198,7 +200,7 @@ int raft_store_take_snapshot(struct raft_store *st, const struct rawnode *raw,
                            st->snap_dir);
     }
     if (index <= st->log.snapshot->index) {
-        return 0; /* the newest snapshot has these entries */
+        return 0; /* nothing was applied since the last snapshot */
     }
     snap = raft_take_snapshot(raw, &st->log.base, state);
     rc = write_files(st, &(struct raftnode_write){.snapshot = snap}, em);

@@ -1,12 +1,13 @@
-/* Creates raft snapshots from the state of the application, by adding the
- * index, the term and the members. See etcdraft.h. */
+/* Turns the application's serialized state into a raft snapshot, by adding the
+ * index and term of the last applied entry, and the current members. See
+ * etcdraft.h. */
 
 #include "src/base/alloc.h"
 #include "src/base/log.h"
 #include "src/lib/core/etcdraft.h"
 #include "src/raft/raft_internal.h"
 
-/* Return a snapshot at the last entry that the node knows to be applied. */
+/* Create a snapshot with a copy of `state`, at the node's applied index. */
 static struct raft_snapshot *make_snapshot(const struct rawnode *raw,
                                            struct raft_storage *storage,
                                            struct bytes state)

@@ -1,10 +1,12 @@
-/* The log and the snapshot files of a raft node. store.h has the contract.
+/* Opens and closes a store (see store.h), and lets raft read from it. The code
+ * that writes is in save.c.
  *
- * raft_store_open loads the newest intact snapshot that is recorded in the log,
- * and the entries after it.
+ * At startup we load the newest intact snapshot that the log refers to, and the
+ * entries after it.
  *
- * The directory of the snapshots is created after the log is durable. If it
- * exists without a log, the log was lost, and the node must not vote. */
+ * We create the snapshot directory only once the log is safely on disk. So if
+ * we find that directory without a log, the log was lost. We then refuse to
+ * open the store, because the node must not vote. */
 
 #include "src/lib/core/store.h"
 
@@ -27,7 +29,7 @@ void store_record_written(struct raft_store *st, const struct hard_state *hs,
     }
 }
 
-/* --- functions by which raft reads the store --- */
+/* --- callbacks through which raft reads the store --- */
 
 /* Return whether there is a configuration change among the entries (lo, hi]. */
 static bool changes_members(const struct raft_store *st, uint64_t lo,
@@ -56,10 +58,10 @@ static int initial_state(struct raft_storage *s, struct hard_state *hs,
     return st->memory_ops->initial_state(s, hs, cs);
 }
 
-/* Return the newest snapshot. While the node runs, return
- * ERR_SNAPSHOT_TEMPORARILY_UNAVAILABLE if the snapshot does not list the
- * current members. A new member would ignore such a snapshot, so raft tries
- * again later. */
+/* Give raft the newest snapshot. If the members have changed since we took it,
+ * a new member would ignore it. In that case, or if there is no snapshot, we
+ * ask the application for a fresh one and tell raft to try again later. At
+ * startup we always return the snapshot that we have. */
 static int storage_snapshot(struct raft_storage *s, struct raft_snapshot **out)
 {
     struct raft_store *st = store_of(s);
@@ -130,7 +132,7 @@ static int load(void *store, struct entry_id id, struct raft_snapshot **out,
     return 0;
 }
 
-/* Fill the log in memory from the files. */
+/* Read the snapshot and the log from disk into st->log. */
 static int recover(struct raft_store *st, struct errmsg *em)
 {
     struct wal_contents c;
@@ -178,7 +180,7 @@ static int open_files(struct raft_store *st, const struct raft_store_options *o,
         rc = rc < 0 ? rc : recover(st, em);
     }
     if (rc == ERR_WAL_CUT_OFF) {
-        rc = ERR_DAMAGED; /* the library has one code for all damage */
+        rc = ERR_DAMAGED; /* the public API has only one code for damage */
     }
     if (rc == ERR_DAMAGED && em != NULL) {
         return errmsg_text(

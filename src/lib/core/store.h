@@ -1,29 +1,28 @@
-/* Stable storage for a raft node: its log and its snapshots in one directory.
+/* libetcdraft-store keeps the log and the snapshots of a raft node in a
+ * directory on disk. Use it together with libetcdraft, like this:
  *
- * This is the library libetcdraft-store, for programs that use the raft core. A
- * program with it does this:
- *
- *   raft_store_open, load raft_store_snapshot into the state machine
- *   rawnode_new with raft_store_storage
- *   rawnode_found, on founders and on members that were added later
+ *   raft_store_open
+ *   load raft_store_snapshot into the state machine
+ *   rawnode_new, with the storage from raft_store_storage
+ *   rawnode_found, on founders and also on members that were added later
  *   for each struct raft_ready, whose comment lists five steps:
  *       raft_store_save                steps 1 and 2
  *       send, apply, rawnode_advance   steps 3 to 5
  *       raft_store_take_snapshot, if raft_store_wants_snapshot
  *   rawnode_free, raft_store_close
  *
- * After a crash at any moment, raft_store_open finds everything that was saved
- * before the last return of raft_store_save. The log is also in memory, from
- * which raft reads it.
+ * raft_store_save blocks until the data is on disk. From then on the data
+ * survives a crash, and raft_store_open will find it. The store also keeps the
+ * log in memory, and raft reads it from there.
  *
- * If a call that writes fails, the state of the disk is unknown: end the
- * process, and open the directory again.
+ * If a write fails, the state of the disk is unknown. You must then end the
+ * process, and open the directory again after a restart.
  *
- * Not thread-safe: the thread of the rawnode must make all calls, except
- * raft_store_write. raft_store_save returns when the data is on disk.
+ * The store is not thread-safe. Make all calls except raft_store_write on the
+ * thread that runs the node.
  *
- * The log is in DIR/wal and the snapshots are in DIR/snap, in the formats of
- * etcd.
+ * The log is in DIR/wal and the snapshots are in DIR/snap. Both use etcd's file
+ * formats.
  *
  * Counterpart: etcd server/storage/storage.go. */
 
@@ -34,78 +33,82 @@
 
 struct raft_store; /* opaque */
 
-/* Zero is a valid default for every field but `dir`. */
+/* Only `dir` is required. Leave the other fields zero to get the defaults. */
 struct raft_store_options {
     const char *dir;         /* required; created if it is missing */
-    const struct logger *lg; /* borrowed; NULL: no logging */
-    /* Size of a file of the log in bytes. The whole file is allocated at once.
-     * 0 selects 64,000,000. */
+    const struct logger *lg; /* borrowed; NULL turns logging off */
+    /* The log is split into files of this many bytes. Each file is allocated in
+     * full when it is created. The default is 64,000,000. */
     uint64_t segment_bytes;
-    /* Take a snapshot after this many new entries. Half as many stay in the log
-     * for members that are behind. 0 selects 10,000. */
+    /* The store asks for a snapshot after this many new entries. It then keeps
+     * half as many entries, so that slow members can still catch up from the
+     * log. The default is 10,000. */
     uint64_t snapshot_entries;
 };
 
-/* Open the directory, or create it, and recover what was saved. *out is owned
- * by the caller: raft_store_close.
+/* Open the directory and recover the saved data, or create a new store. Close
+ * *out with raft_store_close.
  *
- * Errors (`em` is a line for the operator):
- *   ERR_INVALID  there is no `dir`
- *   ERR_LOCKED   another process uses the directory
+ * On failure, `em` has a message that you can show to the operator.
+ *   ERR_INVALID  `dir` is not set
+ *   ERR_LOCKED   another process is using the directory
  *   ERR_DAMAGED  files are damaged or missing; nothing was changed
  *   -errno       from the file system */
 MUST_CHECK int raft_store_open(const struct raft_store_options *o,
                                struct raft_store **out, struct errmsg *em);
 
-/* Complete and sync the log, and free `st`. Does nothing if `st` is NULL. Free
- * the rawnode first. */
+/* Sync and close the log, and free `st`, which may be NULL. Free the node
+ * before you call this. */
 int raft_store_close(struct raft_store *st, struct errmsg *em);
 
-/* Return the storage for raft_config.storage. It is valid until
+/* Return the storage to put into raft_config.storage. It stays valid until
  * raft_store_close. */
 struct raft_storage *raft_store_storage(struct raft_store *st);
 
-/* Return whether nothing was saved yet. This is also true if the disk of a
- * member was lost, so do not decide by this whether to start a new group:
- * rawnode_found does that. */
+/* Return true if nothing has been saved yet. Do not use this to decide whether
+ * to start a new group, because a member that has lost its disk looks the same.
+ * Leave that decision to rawnode_found. */
 bool raft_store_is_new(const struct raft_store *st);
 
-/* Return the newest snapshot, with its data in memory. Its index is 0 if there
- * is none. Borrowed until the next call that changes `st`. Load it into the
- * state machine after raft_store_open. */
+/* Return the newest snapshot, including its data. Load it into your state
+ * machine after raft_store_open. If there is no snapshot yet, the result has
+ * index 0. It is borrowed until the next call that changes `st`. */
 const struct raft_snapshot *raft_store_snapshot(const struct raft_store *st);
 
-/* Save the snapshot, the entries and the hard state in `rd`, with one sync if
- * any is needed, and make them visible to raft. These are steps 1 and 2 of the
- * list at struct raft_ready.
- *   ERR_INVALID    `rd` was saved before, or is of another node
- *   ERR_TOO_LARGE  an entry is too large for the log; `em` has the limit
+/* Write the snapshot, entries and hard state in `rd` to disk, sync once if
+ * necessary, and make them visible to raft. This covers steps 1 and 2 in the
+ * list above struct raft_ready.
+ *   ERR_INVALID    `rd` was already saved, or comes from another node
+ *   ERR_TOO_LARGE  an entry is too large; `em` has the limit
  *   -errno         from the file system */
 MUST_CHECK int raft_store_save(struct raft_store *st,
                                const struct raft_ready *rd, struct errmsg *em);
 
-/* Write a MsgStorageAppend to disk, for asynchronous storage writes. This may
- * run on another thread, and call the logger there. Do not call it while
- * raft_store_write or raft_store_take_snapshot is running. */
+/* Write a MsgStorageAppend to disk. Use this if you have set
+ * async_storage_writes. You may call it on another thread, in which case the
+ * logger is called on that thread too. It must not overlap with another
+ * raft_store_write, or with raft_store_take_snapshot. */
 MUST_CHECK int raft_store_write(struct raft_store *st,
                                 const struct raft_message *m,
                                 struct errmsg *em);
 
-/* Make the data of a MsgStorageAppend visible to raft, after raft_store_write.
- * Call this on the thread of the rawnode, before the responses are
- * delivered. */
+/* Make the data in a MsgStorageAppend visible to raft, once raft_store_write
+ * has written it. Call this on the node's thread, before you deliver
+ * m->responses. */
 void raft_store_written(struct raft_store *st, const struct raft_message *m);
 
-/* Return whether to call raft_store_take_snapshot now, because the log is long
- * or a member needs a snapshot. Returns false while there is a Ready, from the
- * moment when rawnode_has_ready returns true until rawnode_advance. */
+/* Return true if you should call raft_store_take_snapshot now, either because
+ * the log has grown long or because a member needs a snapshot. The result is
+ * always false while a Ready is waiting or being processed, so ask after
+ * rawnode_advance. */
 bool raft_store_wants_snapshot(const struct raft_store *st,
                                const struct rawnode *raw);
 
-/* Save the state machine as a snapshot, and delete old log entries. `state`
- * must include exactly the entries that were applied before the last
- * rawnode_advance. It is copied. Returns when everything is on disk.
- *   ERR_INVALID  rawnode_advance was not called after entries were applied
+/* Save `state`, your serialized state machine, as a snapshot, and delete old
+ * log entries. `state` is copied. It must reflect exactly the entries that you
+ * applied before the last rawnode_advance. The call blocks until everything is
+ * on disk.
+ *   ERR_INVALID  you must call rawnode_advance first
  *   -errno       from the file system */
 MUST_CHECK int raft_store_take_snapshot(struct raft_store *st,
                                         const struct rawnode *raw,

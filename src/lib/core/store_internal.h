@@ -1,4 +1,5 @@
-/* Declarations shared by the files of this folder and their tests. */
+/* The private state of a store (store.h). It is shared by store.c, save.c and
+ * their tests. */
 
 #ifndef SRC_LIB_CORE_STORE_INTERNAL_H
 #define SRC_LIB_CORE_STORE_INTERNAL_H
@@ -11,9 +12,10 @@
 #include "wal/wal.h"
 
 struct raft_store {
-    struct memory_storage log; /* log in memory, from which raft reads */
+    struct memory_storage log; /* in-memory copy of the log, for raft to read */
     const struct raft_storage_ops *memory_ops;
-    /* Like *memory_ops, but with initial_state and snapshot from store.c. */
+    /* A copy of *memory_ops in which store.c overrides initial_state and
+     * snapshot. */
     struct raft_storage_ops log_ops;
     const struct logger *lg;
     struct vfs *fs;
@@ -23,11 +25,12 @@ struct raft_store {
     struct snapshotter snapshotter;
     uint64_t snapshot_entries;
     bool is_new;
-    bool is_starting; /* this process has not saved anything yet */
-    /* No stored snapshot lists the current members, and raft needs one. */
+    bool is_starting; /* a node has started, and nothing was saved since */
+    /* Set if raft has asked for a snapshot, but we had none that lists the
+     * current members. */
     bool needs_snapshot;
-    struct hard_state written; /* last hard state in the log on disk */
-    /* Index of the last configuration change in the log on disk. */
+    struct hard_state written; /* the last hard state that we wrote to disk */
+    /* Index of the last configuration change that we wrote to disk. */
     uint64_t change_index;
 };
 
@@ -37,8 +40,8 @@ MUST_CHECK int raft_store_open_on(struct vfs *fs,
                                   const struct raft_store_options *o,
                                   struct raft_store **out, struct errmsg *em);
 
-/* Record that this hard state and these entries are in the log on disk. An
- * empty hard state means that it has not changed. */
+/* Update st->written and st->change_index after a hard state and entries were
+ * written to disk. Pass an empty `hs` if the hard state has not changed. */
 void store_record_written(struct raft_store *st, const struct hard_state *hs,
                           struct raft_entry *const *entries, size_t n);
 
