@@ -1,5 +1,5 @@
-/* Adds advice for the users of this library to the error messages of a node.
- * src/base/advice.h explains the cases. */
+/* Adds advice to a node's error messages, telling the users of this library
+ * what to do. src/base/advice.h explains each situation. */
 
 #include "src/lib/member/state.h"
 
@@ -15,7 +15,8 @@
     "check that the other members run, and that this member was added to its " \
     "group"
 
-/* What the operator of the program can do. Other situations need no advice. */
+/* What the operator should do in each situation. If a situation is not listed,
+ * we give no advice. */
 static const char *const ADVICE[] = {
     [SITUATION_OTHER_OWNER] = "each member needs a directory of its own",
     [SITUATION_HALF_RESTORED] = "repeat etcdraft_member_restore",

@@ -1,12 +1,12 @@
-/* Checks that the members have the same state. See program.h.
+/* Checks that all members have the same state (see program.h).
  *
- * The log makes states equal only if they begin equal, and if each member
- * applies commands in the same way. The members announce what is needed to
- * check that in their hellos (proto/hello.h):
+ * Applying the same log only gives equal states if the members start out equal,
+ * and if they all apply commands in the same way. To check this, each member
+ * reports these values in its hello (proto/hello.h):
  *
- *   first     a checksum of the state with which a founder began
+ *   first     a checksum of the state that it had when it founded the group
  *   sum       the program's checksum at a later entry (src/node/checksums.h)
- *   behind    the member applies commands too slowly, or lacks them */
+ *   behind    whether it is slow to receive or apply commands */
 
 #include "proto/hello.h"
 #include "src/lib/member/entry.h"
@@ -20,13 +20,14 @@
 
 #define NOTE_FIRST "first-state"
 
-/* Times in election timeouts: between two comparisons with and without new
- * commands, and until a member that lacks commands is behind. */
+/* All three are in election timeouts. We compare checksums every CHECK, or
+ * every CHECK_QUIET if there were no new commands. A member counts as behind if
+ * it takes longer than BEHIND to apply a committed entry. */
 #define CHECK       10
 #define CHECK_QUIET 600
 #define BEHIND      2
 
-/* Return a checksum that fits into a hello, and is not 0. */
+/* Reduce a checksum to a nonzero number that fits into a hello. */
 static uint64_t announced(uint64_t sum)
 {
     return 1 + sum % UINT64_C(999999999999999999);
@@ -43,9 +44,10 @@ static uint64_t call_checksum(struct program *p)
 
 /* --- the first state --- */
 
-/* Return a checksum of the present state, or 0 if it cannot be saved. Its
- * lowest bit is set if the program's checksum() has computed it. Two checksums
- * are comparable only if this bit is equal. */
+/* Return a checksum of the current state, or 0 if the state cannot be saved. We
+ * use the program's checksum() if it has one, and otherwise hash what save()
+ * writes. The two kinds cannot be compared, so we set the lowest bit for the
+ * first kind. */
 static uint64_t first_sum(struct program *p)
 {
     bool has_own = p->o.checksum != NULL;
@@ -70,7 +72,9 @@ static bool has_commands(const struct raft_entries *log)
     return false;
 }
 
-/* Record the state of a founder, or compare it with the record. */
+/* If we are founding the group, write down a checksum of the program's initial
+ * state. If we have done so before, check that the program starts with the same
+ * state again. */
 static int check_first(struct program *p,
                        const struct raftnode_recovered *found,
                        struct errmsg *em)
@@ -87,7 +91,8 @@ static int check_first(struct program *p,
         *first = first_sum(p);
         return raftnode_set_note(rn, NOTE_FIRST, *first, em);
     }
-    /* Without a snapshot, the log is applied to the present state. */
+    /* There is no snapshot yet, so we will replay the log on top of the
+     * program's current state. That must be the state that it first had. */
     return is_unused || *first == 0 || !differ(*first, first_sum(p))
                ? 0
                : errmsg_text(em, ERR_INVALID,
@@ -104,11 +109,13 @@ int agreement_start(struct program *p, const struct raftnode_recovered *found,
     uint64_t *first = &p->report->first_sum;
     int rc;
 
-    if (d != NULL) { /* the node has no disk */
+    /* In a recovery the node has no disk, so we access the notes directly. */
+    if (d != NULL) {
         rc = note_read(d->fs, d->snap_dir, NOTE_FIRST, first, em);
         rc = rc < 0 ? rc : check_first(p, found, em);
-        /* The replay applies commands that were not final, and a state on disk
-         * keeps them. From now on, it does not fit the old group. */
+        /* The replay will also apply uncommitted commands, and a program with
+         * its state on disk keeps them. Write a note so that this member cannot
+         * return to its old group. */
         return rc < 0 ? rc
                       : note_write(d->fs, d->snap_dir, NOTE_RECOVERING, 1, em);
     }
@@ -116,9 +123,10 @@ int agreement_start(struct program *p, const struct raftnode_recovered *found,
     return rc < 0 ? rc : check_first(p, found, em);
 }
 
-/* End this founder if another one began with a different state. The check is
- * over once this founder has applied commands, or has a leader and the state of
- * a majority. If a different founder starts after that, it fails alone. */
+/* Fail this member if another founder started with a different state. We stop
+ * checking once we have applied a command, or once there is a leader and a
+ * majority has our state. If a founder with a different state starts after
+ * that, only that founder fails. */
 static void compare_founders(struct program *p)
 {
     struct raftnode *rn = p->rn;
@@ -153,9 +161,10 @@ void agreement_turn(struct program *p)
 {
     struct raftnode *rn = p->rn;
 
-    /* A new member that received the first entry would apply the commands to
-     * its own state. Without that entry, it gets a snapshot. Until the first
-     * election, the node needs the entry (src/node/policy/founding.c). */
+    /* Drop the first log entry, so that new members get a snapshot. Otherwise
+     * they would replay the log on top of whatever state they have. We wait for
+     * the first election, because the node needs the entry until then
+     * (src/node/policy/founding.c). */
     if (raftnode_term(rn) > 1) {
         raftnode_drop_first_entry(rn);
     }
@@ -171,7 +180,8 @@ void agreement_compare(void *program, uint64_t index)
     struct program *p = program;
     struct raftnode *rn = p->rn;
 
-    /* A state on disk may be ahead of the entries that are applied again. */
+    /* While we replay the log, a state on disk may be ahead of `index`, so its
+     * checksum would not match. */
     if (p->o.checksum == NULL || index < p->o.applied ||
         raftnode_is_replaying(rn)) {
         return;
@@ -196,7 +206,7 @@ static void maybe_propose_check(struct program *p)
     }
 }
 
-/* End this member if its state differs from that of a majority. */
+/* Fail this member if a majority agrees on a different checksum. */
 static void compare_with_voters(struct program *p)
 {
     struct raftnode *rn = p->rn;
@@ -219,8 +229,8 @@ static void compare_with_voters(struct program *p)
     }
 }
 
-/* Report this member as behind if it takes too long to reach p->aim, an earlier
- * commit index. */
+/* Check whether we keep up with the group. We note the commit index in p->aim,
+ * and report that we are behind if it takes us too long to apply it. */
 static void measure_lag(struct program *p)
 {
     struct raftnode *rn = p->rn;

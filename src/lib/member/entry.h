@@ -1,16 +1,17 @@
-/* Formats of the log entries and saved states of a member. Numbers have 8
- * bytes, and are big-endian. Both begin with a head:
+/* Defines the format of a member's log entries and saved states. All numbers
+ * are 8 bytes, big-endian. Entries and states both start with this header:
  *
  *   mark        ENTRY_PLAIN or ENTRY_ONCE in the first byte, then zeros
- *   number      of an entry: the request id
- *               of a state: the index of the last command in it
+ *   number      in an entry: the request id
+ *               in a state: the index of the last command that it includes
  *
- * After ENTRY_ONCE, an entry has the four numbers of struct once_tag, and a
- * state has the length of a table and the table (once.c). The rest is the
- * command or the state of the program. Release 0.5 reads only ENTRY_PLAIN.
+ * If the mark is ENTRY_ONCE, an entry continues with the four numbers in struct
+ * once_tag. A state continues with the length of a once_table, and then the
+ * table (once.c). The remaining bytes are the program's command or state.
+ * Release 0.5 can only read ENTRY_PLAIN.
  *
- * The entry that begins level 3 of a cluster has the format of proto/command.h,
- * whose first byte differs from both marks. */
+ * One entry is different: the entry that raises the cluster to level 3 uses the
+ * format in proto/command.h. Its first byte differs from both marks. */
 
 #ifndef SRC_LIB_MEMBER_ENTRY_H
 #define SRC_LIB_MEMBER_ENTRY_H

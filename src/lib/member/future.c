@@ -1,4 +1,5 @@
-/* Waiting for the result of a request. */
+/* Implements futures (future.h). The first half runs on the member's thread and
+ * delivers results. The second half runs on the thread that waits. */
 
 #include "src/lib/member/future.h"
 
@@ -8,10 +9,11 @@
 
 #define MILLISECOND UINT64_C(1000000) /* in nanoseconds */
 
-/* A result for the program, in one block that free() releases. */
+/* We put a result and its data into one block, so that the program can release
+ * it with a single free(). */
 struct copied_result {
     struct etcdraft_member_result r;
-    alignas(max_align_t) char bytes[]; /* the answer, and then r.why */
+    alignas(max_align_t) char bytes[]; /* the answer, followed by r.why */
 };
 
 static struct etcdraft_member_result *copy_result(int error, const char *why,
@@ -31,8 +33,8 @@ static struct etcdraft_member_result *copy_result(int error, const char *why,
     return &c->r;
 }
 
-/* Return a result with `error`, or with ETCDRAFT_MEMBER_UNKNOWN if any attempt
- * may have an effect. */
+/* Build the result for a failed request. We report `error`, unless an attempt
+ * may have taken effect. In that case we report ETCDRAFT_MEMBER_UNKNOWN. */
 static struct etcdraft_member_result *
 copy_failure(const struct etcdraft_member_future *f, int error, const char *why)
 {
@@ -60,9 +62,10 @@ uintptr_t future_thread_number(void)
     return number;
 }
 
-/* --- the side of the member --- */
+/* --- delivering results --- */
 
-/* Pass the result to the waiting thread. `f` must not be used afterwards. */
+/* Hand the result to the waiting thread. `f` may be freed at once, so do not
+ * use it afterwards. */
 static void deliver(struct etcdraft_member_future *f,
                     struct etcdraft_member_result *r)
 {
@@ -99,11 +102,11 @@ bool future_begin_attempt(struct etcdraft_member_future *f)
     return may_begin;
 }
 
-/* Record a failed attempt, and return whether there is time for another one.
+/* Record a failed attempt, and return whether there is time to try again.
  *
- * If the deadline passes during an attempt, the outcome is unknown. A request
- * that has had no effect so far is therefore only repeated if the next attempt
- * is likely to end in time. */
+ * If the deadline passed during an attempt, we would have to report an unknown
+ * outcome. So if we know that a write has had no effect so far, we only retry
+ * if the next attempt is likely to finish in time. */
 static bool record_failure(struct etcdraft_member_future *f,
                            const struct etcdraft_member_result *r)
 {
@@ -122,7 +125,8 @@ static bool record_failure(struct etcdraft_member_future *f,
     return has_time;
 }
 
-/* The `done` of each call that has a future. */
+/* A call with a future uses this as its `done` callback. We retry a failed
+ * request if we can, and otherwise deliver the result. */
 static void end_attempt(void *future, const struct etcdraft_member_result *r)
 {
     struct etcdraft_member_future *f = future;
@@ -157,11 +161,11 @@ void future_attach(struct call *c)
     c->ctx = f;
 }
 
-/* --- the side of the waiting thread --- */
+/* --- waiting for a result --- */
 
-/* Return whether this thread is in a function that any member has called. The
- * library runs those inside of a fence (src/host/fence.h), on its workers too.
- */
+/* Return whether this thread is inside a callback from any member. We can tell
+ * because all callbacks, even on worker threads, run with a handler for fatal
+ * errors installed (src/host/fence.h). */
 static bool is_called_by_member(void)
 {
     struct fatal_handler h = fatal_handler_set((struct fatal_handler){0});
@@ -176,7 +180,8 @@ static bool is_runner(const struct etcdraft_member *m)
            future_thread_number();
 }
 
-/* Wait, with f->lock held. Returns whether `f` has its result. */
+/* Wait for a result until the time `until_ns`, and return whether it has
+ * arrived. The caller must hold f->lock. */
 static bool wait_until(struct etcdraft_member_future *f, uint64_t until_ns)
 {
     for (uint64_t now; f->result == NULL && (now = uv_hrtime()) < until_ns;) {
@@ -189,7 +194,8 @@ static bool wait_until(struct etcdraft_member_future *f, uint64_t until_ns)
     return f->result != NULL;
 }
 
-/* Stop waiting for `f`, and return a result like that of copy_failure. */
+/* Give up waiting for `f`, and return a failure for the program (see
+ * copy_failure). */
 static struct etcdraft_member_result *abandon(struct etcdraft_member_future *f,
                                               int error, const char *why)
 {
@@ -202,8 +208,11 @@ static struct etcdraft_member_result *abandon(struct etcdraft_member_future *f,
     return copy_failure(f, error, em.text);
 }
 
-/* The thread that has last run the member is not refused at once, because it
- * may just have started another thread that takes the member over. */
+/* Wait for the result, with f->lock held.
+ *
+ * The thread that runs the member would wait for ever, so we refuse it. But we
+ * do not refuse it at once, because it may just have started another thread to
+ * take over the member. */
 static struct etcdraft_member_result *
 await_locked(struct etcdraft_member_future *f, int ms)
 {
@@ -236,7 +245,8 @@ await_locked(struct etcdraft_member_future *f, int ms)
 struct etcdraft_member_result *
 etcdraft_member_await(struct etcdraft_member_future *f, int ms)
 {
-    /* Leave `f` alone, because a thread of the parent may hold its lock. */
+    /* We are in a child of fork(). Do not touch the lock, because a thread in
+     * the parent may have held it. */
     if (f->n_forks != member_count_forks()) {
         return copy_result(ETCDRAFT_MEMBER_UNKNOWN,
                            "the request belongs to the parent of this process",

@@ -1,11 +1,13 @@
-/* Futures: requests for whose result a thread waits (etcdraft_member_await).
+/* A future lets a thread wait for the result of a request
+ * (etcdraft_member_await).
  *
- * A future has two owners: its call, and the thread that waits. Normally the
- * call stores the result, and the thread then frees the future. If the thread
- * gives up first, it marks the future as abandoned, and the call frees it.
+ * A future is shared by its call (struct call) and the waiting thread. Normally
+ * the call stores the result, and the thread then frees the future. If the
+ * thread gives up first, it marks the future as abandoned, and the call frees
+ * it.
  *
- * A member gives each of its futures a result before it is freed. Whoever holds
- * the lock of a future without a result can therefore use the member. */
+ * We give every future a result before we free its member. So if you hold a
+ * future's lock and it has no result yet, the member is still safe to use. */
 
 #ifndef SRC_LIB_MEMBER_FUTURE_H
 #define SRC_LIB_MEMBER_FUTURE_H
@@ -14,35 +16,39 @@
 
 struct etcdraft_member_future {
     struct etcdraft_member *m;
-    unsigned n_forks;  /* member_count_forks when the request was made */
-    bool is_read;      /* the request never has an effect */
-    uint64_t began_ns; /* end of the previous attempt, or time of the request */
+    unsigned n_forks; /* member_count_forks() at creation */
+    bool is_read;     /* the request cannot change anything */
+    /* When the previous attempt ended, or when the request was made if this is
+     * the first attempt. */
+    uint64_t began_ns;
 
     uv_mutex_t lock; /* protects the fields below */
     uv_cond_t has_result;
     struct etcdraft_member_result *result; /* NULL until the call has ended */
-    uint64_t until_ns; /* deadline of the wait; UINT64_MAX if there is none */
-    bool is_in_flight; /* an attempt has begun, and has not ended */
-    bool is_uncertain; /* an attempt has ended with an unknown outcome */
-    bool is_abandoned; /* etcdraft_member_await has returned without a result */
-    struct errmsg last_why; /* why the previous attempt has failed, or "" */
+    uint64_t until_ns;      /* when the wait times out, or UINT64_MAX */
+    bool is_in_flight;      /* an attempt is in progress */
+    bool is_uncertain;      /* an earlier attempt may have taken effect */
+    bool is_abandoned;      /* the waiting thread has given up */
+    struct errmsg last_why; /* why the last attempt failed, or "" */
 };
 
-/* Return a number from 1 that no other thread of this process has had. */
+/* Return a nonzero number that identifies the calling thread. Numbers are never
+ * reused within a process. */
 uintptr_t future_thread_number(void);
 
-/* Replace ETCDRAFT_MEMBER_FUTURE in a new call by a future, and store the
- * future where c->ctx points. */
+/* Create a future for a new call whose `done` is ETCDRAFT_MEMBER_FUTURE. We
+ * hand it to the program by storing it where c->ctx points. */
 void future_attach(struct call *c);
 
-/* Record that an attempt begins. Returns false if the future is abandoned. The
- * attempt must not begin then, because the program may have received
- * ETCDRAFT_MEMBER_NOT_DONE. */
+/* Call this before each attempt. Returns false if the waiting thread has given
+ * up. The attempt must not start then, because we may already have told the
+ * program ETCDRAFT_MEMBER_NOT_DONE. */
 bool future_begin_attempt(struct etcdraft_member_future *f);
 
-/* End the wait for a call that the member will not complete, with
- * ETCDRAFT_MEMBER_ENDED or ETCDRAFT_MEMBER_UNKNOWN. The call then has no future
- * and no `done`. Does nothing if it has no future. */
+/* Call this if the member will not complete `c`. The waiting thread gets
+ * ETCDRAFT_MEMBER_ENDED, or ETCDRAFT_MEMBER_UNKNOWN if the request may have
+ * taken effect. We then clear c->future and c->done. Does nothing if `c` has no
+ * future. */
 void future_detach(struct call *c, const char *why);
 
 #endif /* SRC_LIB_MEMBER_FUTURE_H */

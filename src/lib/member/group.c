@@ -1,4 +1,5 @@
-/* Changing and listing the members of the group. */
+/* Adds, removes and lists the members of the group, and tells the program when
+ * the leader changes. */
 
 #include "proto/hello.h"
 #include "src/base/alloc.h"
@@ -26,7 +27,8 @@ static int begin_change(struct call *c, enum request_kind kind, const char *url)
 
 static void probe(struct call *c);
 
-/* Wait a moment for the new member, which may belong to another group. */
+/* After adding a member, wait a moment for it to connect, so that we can find
+ * out whether it already belongs to another group. */
 static void begin_to_probe(struct call *c)
 {
     member_poll(c, probe, c->m->o.election_ms / 2);
@@ -140,7 +142,7 @@ static void probe(struct call *c)
     }
 }
 
-/* --- news, and the lead --- */
+/* --- changes of leader, and other news --- */
 
 void member_watch_group(struct etcdraft_member *m)
 {

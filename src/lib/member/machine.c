@@ -1,5 +1,6 @@
-/* Turns writes into entries, and passes committed entries to the program's
- * `apply`, except for repetitions and those that its state has already. */
+/* Turns writes into log entries, and passes committed entries to the program's
+ * `apply` callback. We skip duplicates of a retried write, and commands that
+ * the program's state already includes. */
 
 #include "src/base/alloc.h"
 #include "src/lib/member/entry.h"
@@ -7,13 +8,15 @@
 #include "src/node/members/members.h"
 #include "src/node/services.h"
 
-/* Longest time for applying commands in one turn. */
+/* We stop applying commands after this long, and continue in the next turn of
+ * the event loop. */
 #define APPLY_NS UINT64_C(10000000)
 
-/* Number of failures of save() in a row that is reported as a problem. */
+/* We report a problem once save() has failed this many times in a row. */
 #define UNSAVED_MAX 3
 
-/* No log has this level, so such a write always goes through check_level. */
+/* No cluster has a level this high. A write that asks for it always goes
+ * through check_level first. */
 #define LEVEL_TO_CHECK UINT8_MAX
 
 static _Thread_local struct raftnode *caller;
@@ -39,8 +42,9 @@ const char *member_why_no_writes(const struct raftnode *rn)
     return NULL;
 }
 
-/* Runs after a round trip to the leader, because a member that has just started
- * may know neither the first entries of the log nor the other members. */
+/* Check whether the cluster can take our writes. This runs after a round trip
+ * to the leader, because a member that has just started may not know the log or
+ * the other members yet. */
 static int check_level(struct raftnode *rn, struct request *req)
 {
     (void)req;
@@ -112,7 +116,8 @@ void member_write_release(struct member_write *w)
 
 /* --- applying commands --- */
 
-/* Return the size of what precedes the command, or 0 if it is malformed. */
+/* Return the size of the header in front of the command, or 0 if the entry is
+ * malformed. */
 static size_t head_of(const struct raft_entry *e)
 {
     enum entry_mark mark = entry_mark_of(raft_entry_data(e));
@@ -127,7 +132,8 @@ static bool can_apply(void *ctx, const struct raft_entry *e)
     return head_of(e) != 0;
 }
 
-/* Return the bytes of the command, aligned as member.h promises. */
+/* member.h promises that commands are aligned. Return `data` if it is, or else
+ * an aligned copy. */
 static const void *aligned(struct program *p, const uint8_t *data, size_t len)
 {
     if ((uintptr_t)data % sizeof(uint64_t) == 0) {
@@ -138,7 +144,8 @@ static const void *aligned(struct program *p, const uint8_t *data, size_t len)
     return p->moved.data == NULL ? data : p->moved.data;
 }
 
-/* Pass the command to the program. `w` is NULL unless it is from this node. */
+/* Pass a command to the program. `w` is the write that receives the answer, or
+ * NULL if no write on this node is waiting for it. */
 static void call_apply(struct program *p, const struct raft_entry *e,
                        struct member_write *w)
 {
@@ -175,8 +182,8 @@ bool member_is_applying(const struct raftnode *rn)
     return rn != NULL && caller == rn && program_of(rn)->is_applying;
 }
 
-/* Return the write of this node that has the tag, or NULL. It may be between
- * two attempts, or at a later one. */
+/* Find our own write with this tag, or return NULL. An entry from an earlier
+ * attempt can still commit while we wait to retry, or after we have retried. */
 static struct member_write *find_tagged(const struct program *p,
                                         const struct once_tag *tag)
 {
@@ -265,9 +272,10 @@ static void begin_turn(void *ctx)
     agreement_turn(p);
 }
 
-/* A crash can leave a state on disk ahead of the commit index, and no snapshot
- * is taken until that index has caught up. A leader must not wait for its
- * followers to raise it, because they may be waiting for this snapshot. */
+/* After a crash, a state on disk can be ahead of our commit index, and we
+ * cannot take a snapshot until the commit index catches up. A leader cannot
+ * rely on its followers for that, because they may be waiting for the snapshot.
+ * So we tell the node that everything the program has applied is committed. */
 static void tick(void *ctx)
 {
     struct program *p = ctx;
@@ -289,8 +297,8 @@ const char *member_problem(const struct raftnode *rn)
 
 /* --- start and end --- */
 
-/* Connect the program to its node. Refuse a state on disk that has commands
- * which the log does not have. */
+/* Connect the program to its node. We refuse to start if the program's state on
+ * disk includes commands that are not in our log. */
 static int start(void *ctx, struct raftnode *rn,
                  const struct raftnode_recovered *found, struct errmsg *em)
 {

@@ -1,17 +1,16 @@
-/* The life of a member: starting, running and closing it.
+/* Starts, runs and closes a member.
  *
- * A member ends by itself if it was removed or has failed. Its handles and
- * files stay open until the program calls etcdraft_member_close. Then:
+ * A member stops by itself if it fails or is removed. Its handles and files
+ * still stay open until the program calls etcdraft_member_close. Closing then
+ * goes through these steps:
  *
- *   on_wake          begins to drain: the node completes its requests, and lets
- *                    another member lead
- *   on_turn          ends the wait when that is done, and on_timer after
- *                    LEAVE_MS
- *   close_host       closes the connections, the threads and the timers
- *   free_parts       frees the node, and closes the files
+ *   on_wake      tells the node to finish its requests and hand over leadership
+ *   on_turn      waits until that is done; on_timer gives up after LEAVE_MS
+ *   close_host   closes the connections, the threads and the timers
+ *   free_parts   frees the node, and closes the files
  *
- * A fatal error of the node calls on_broken. The node is then not used any
- * more, and its memory is not freed. */
+ * If the node hits a fatal error, on_broken is called. We then never use the
+ * node again, and do not free its memory. */
 
 #include <pthread.h>
 #include <signal.h>
@@ -27,12 +26,13 @@
 #include "src/os/vfs.h"
 
 #define LEAVE_MS         3000
-#define REMOVED_LEAVE_MS 300  /* replaces LEAVE_MS if the member was removed */
-#define REFRESH_MS       1000 /* interval for checking the files of TLS */
+#define REMOVED_LEAVE_MS 300  /* used instead if the member was removed */
+#define REFRESH_MS       1000 /* how often we check the TLS files */
 
 #define THROWN "an exception has left a function of the program"
 
-/* Number of calls of fork() that have led to this process. */
+/* Counts the fork() calls that led to this process. It only goes up in the
+ * child. */
 static unsigned n_forks;
 
 static struct etcdraft_member *member_of(struct host *h)
@@ -71,7 +71,8 @@ static void end_run(struct etcdraft_member *m)
 
 /* --- the end of a member --- */
 
-/* Call the function `ended` of the program once. */
+/* If the member has stopped, call the program's `ended` callback, but only
+ * once. */
 static void report_end(struct etcdraft_member *m)
 {
     if (m->error != 0 && !m->is_reported && !m->is_leaving) {
@@ -117,8 +118,8 @@ void etcdraft_member_fail(struct etcdraft_member *m, const char *why)
     }
 }
 
-/* Free a member, unless a fatal error has ended it: its memory may then be in a
- * wrong state. The list lets tools that look for lost memory find it. */
+/* Free a member. After a fatal error its memory may be corrupt, so we keep it
+ * in a list instead. The list stops leak checkers from reporting it. */
 static void release(struct etcdraft_member *m)
 {
     static _Atomic(struct etcdraft_member *) broken;
@@ -153,7 +154,7 @@ static void on_wake_closed(uv_handle_t *h)
 
     free_parts(m);
     if (owns_loop(m)) {
-        m->is_closed = true; /* etcdraft_member_close frees `m` */
+        m->is_closed = true; /* etcdraft_member_close will free `m` */
         return;
     }
     if (m->o.closed != NULL) {
@@ -215,7 +216,8 @@ static void begin_to_leave(struct etcdraft_member *m)
     }
 }
 
-/* End the requests of a member that has no more turns. */
+/* A member that has stopped no longer processes requests in its turns, so we
+ * fail them here. */
 static void refuse_requests(struct etcdraft_member *m)
 {
     if (m->error != 0 || m->host.is_stopped) {
@@ -227,7 +229,8 @@ static void refuse_requests(struct etcdraft_member *m)
     }
 }
 
-/* If the member runs, a turn follows, which reads the inbox. */
+/* Called when a request arrives in the inbox. A running member has nothing to
+ * do here, because its next turn reads the inbox. */
 static void on_mail(uv_async_t *a)
 {
     refuse_requests(a->data);
@@ -247,7 +250,7 @@ static void on_wake(uv_async_t *a)
     }
 }
 
-/* --- functions of struct host_user --- */
+/* --- callbacks from the host (struct host_user) --- */
 
 static void on_feed(struct host *h)
 {
@@ -306,13 +309,14 @@ static void on_line(void *ctx, enum log_level level, const char *line)
              line);
 }
 
-/* Record why the member could not start. */
+/* Mark the member as failed because it could not start. The reason is already
+ * in m->why. */
 static void fail_start(struct etcdraft_member *m)
 {
     m->error = ETCDRAFT_MEMBER_FAILED;
     m->has_ended = true;
     log_error(&m->lg, "%s", m->why.text);
-    etcdraft_member_wake(m); /* calls `ended`, if there is a loop */
+    etcdraft_member_wake(m); /* makes the program's loop call `ended` */
 }
 
 struct start {
@@ -334,8 +338,9 @@ static void start_member(void *arg)
     }
 }
 
-/* After an exception, the program has no member that it could close, and its
- * `ctx` may be about to disappear. */
+/* If a callback throws an exception during the start, the program never gets
+ * the member, so we have to close it. We turn off the `log` and `closed`
+ * callbacks, because their `ctx` may be about to disappear. */
 static void end_start(const struct start *s)
 {
     (void)fatal_handler_set(s->outer);
@@ -366,8 +371,8 @@ static void init_host(struct etcdraft_member *m)
     m->host.id = m->o.id;
     m->host.level = CLUSTER_LEVEL_COMMANDS;
     m->host.url = m->url;
-    /* With one thread, the program's functions for saving and loading its state
-     * never run at the same time. */
+    /* With a single worker thread, the program's callbacks for saving and
+     * loading never run at the same time. */
     m->host.n_worker_threads = 1;
     host_init(&m->host);
     (void)uv_timer_init(m->host.loop, &m->timer);
@@ -379,8 +384,8 @@ static void init_host(struct etcdraft_member *m)
     m->wake.data = m;
 }
 
-/* Ignore a signal that is sent when a write fails, because the write also
- * returns an error. */
+/* Ignore a signal unless the program has a handler for it. We do not need the
+ * signals for failed writes, because the write also returns an error. */
 static void ignore_signal(int number)
 {
     struct sigaction now;
@@ -475,11 +480,12 @@ static void run_once(void *arg)
     struct etcdraft_member *m = arg;
 
     (void)uv_run(m->host.loop, UV_RUN_NOWAIT);
-    host_turn(&m->host); /* process the last input */
+    host_turn(&m->host); /* handle the input that just arrived */
 }
 
-/* The loop also stops for each small write of the log, which saves two switches
- * between threads. */
+/* Run the loop until etcdraft_member_run should return. The loop also stops for
+ * each small write to the log. We do that write on this thread, which saves two
+ * context switches. */
 static void run_until_return(void *arg)
 {
     struct etcdraft_member *m = arg;
@@ -513,7 +519,8 @@ struct running {
     bool has_returned;
 };
 
-/* Also runs when an exception leaves a function of the program. */
+/* Cleanup handler for run_callbacks. It also runs if a callback throws an
+ * exception. */
 static void end_running(const struct running *r)
 {
     (void)fatal_handler_set(r->outer);
@@ -523,8 +530,8 @@ static void end_running(const struct running *r)
     r->m->is_running = false;
 }
 
-/* Call run(m), which calls functions of the program. A fatal error that is not
- * in the node ends the own loop for ever. */
+/* Call run(m), which may call back into the program. If a fatal error happens
+ * outside the node, we catch it here, and never run our loop again. */
 static void run_callbacks(struct etcdraft_member *m, void (*run)(void *m))
 {
     struct running r __attribute__((cleanup(end_running))) = {
@@ -538,8 +545,8 @@ static void run_callbacks(struct etcdraft_member *m, void (*run)(void *m))
     r.has_returned = true;
 }
 
-/* Return whether the program has called `name` in a function that the member
- * calls, which cannot work. */
+/* Return true, and log an error, if the program has called the function `name`
+ * from inside a callback. That is not allowed. */
 static bool is_nested(const struct etcdraft_member *m, const char *name)
 {
     if (m->is_running) {
@@ -584,7 +591,8 @@ void etcdraft_member_wake(struct etcdraft_member *m)
     }
 }
 
-/* Close the socket of a handle whose loop cannot run any more. */
+/* Close a handle's socket directly. We cannot use uv_close, because the loop
+ * can no longer run. */
 static void close_socket(uv_handle_t *h, void *arg)
 {
     uv_os_fd_t fd;

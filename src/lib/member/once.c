@@ -1,22 +1,27 @@
-/* The table of applied writes. See once.h.
+/* Implements the table of applied writes (once.h).
  *
- * Its encoding is dropped_at, and for each session its four numbers, the length
- * of its bits, and these. */
+ * In a saved state, the table starts with dropped_at. Each session follows as
+ * id, used_at, whole_at, floor, the length of its bitmap, and the bitmap. */
 
 #include "src/lib/member/once.h"
 
 #include "src/base/alloc.h"
 #include "src/base/endian.h"
 
-/* Largest distance of a number from the floor, which takes 128 MiB of bits. */
+/* A write's number may be at most this far above its session's floor. This
+ * limits the bitmap to 128 MiB. */
 #define SPAN_MAX (UINT64_C(1) << 30)
 
 struct once_session {
     uint64_t id;
-    uint64_t used_at;  /* index of its last entry */
-    uint64_t whole_at; /* the bits lack nothing that was applied after it */
+    uint64_t used_at; /* index of the session's latest log entry */
+    /* The bitmap has every write that was applied after this index. Earlier
+     * writes may be missing if we once dropped this session. */
+    uint64_t whole_at;
     uint64_t floor;
-    struct buf bits; /* one for each number, from floor / 8 * 8 on */
+    /* One bit per write number, set if we have applied that write. The bitmap
+     * starts at `floor`, rounded down to a multiple of 8. */
+    struct buf bits;
 };
 
 void once_tag_put(uint8_t *p, const struct once_tag *t)

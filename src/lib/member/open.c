@@ -1,17 +1,17 @@
-/* Opening the port, the directory and the node of a member. */
+/* Opens the parts of a member: its network port, its directory and its node. */
 
 #include "src/base/bounds.h"
 #include "src/lib/member/state.h"
 #include "src/net/http.h"
 #include "src/os/vfs.h"
 
-#define HEARTBEATS    10 /* in election_ms */
-#define REQUEST_TICKS 4  /* at least, in request_ms */
-/* Smallest id that the transport uses for the groups of this library.
+#define HEARTBEATS    10 /* heartbeats per election_ms */
+#define REQUEST_TICKS 4  /* minimum number of ticks per request_ms */
+/* We add the option `group` to this number to get the transport's cluster id.
  * raftexample uses 0x1000. */
 #define FIRST_GROUP 0x2000
 
-/* The port for other members has no web pages. */
+/* We serve no web pages on the port for other members. */
 static int no_page(void *ctx, struct bytes path, struct buf *body,
                    const char **content_type)
 {
@@ -56,8 +56,9 @@ static struct persist_options directory_of(const struct etcdraft_member *m)
     };
 }
 
-/* Return the length of a tick: the time between two heartbeats, or a part of
- * it, so that requests end on time. */
+/* Choose the length of a tick in milliseconds. Normally there is one tick per
+ * heartbeat. If request_ms is short, we use shorter ticks, so that requests
+ * time out promptly. */
 static uint64_t choose_tick_ms(const struct etcdraft_member_options *o)
 {
     uint64_t heartbeat_ms = o->election_ms / HEARTBEATS;
@@ -78,8 +79,8 @@ static int open_node(struct etcdraft_member *m,
         .cluster = m->members,
         .n_cluster = m->n_members,
         .goes_by_data = true,
-        /* The first entries of a group have no URLs, and a member may have
-         * moved since. Therefore, each member adds its URL to the log. */
+        /* A group's first log entries contain no URLs, and a member may have
+         * moved since. So we let each member add its URL to the log. */
         .is_moved = true,
         .list_age = m->is_list_old ? LIST_IS_OLD : LIST_MAY_BE_OLD,
         .can_be_dialed = true,
@@ -88,7 +89,7 @@ static int open_node(struct etcdraft_member *m,
         .snapshot_count = m->o.save_every,
         .snapshot_catchup_entries = m->o.save_every / 2,
         .spare_log_bytes = SPARE_LOG_BYTES,
-        /* One more, because a request may begin just before a tick. */
+        /* Add one tick, because a request may start just before a tick. */
         .request_timeout_ticks = (m->o.request_ms + tick_ms - 1) / tick_ms + 1,
         .machine = member_machine(&(struct member_machine_options){
             .program = &m->o, .now_ns = uv_hrtime}),

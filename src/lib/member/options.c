@@ -1,4 +1,5 @@
-/* Checking the options of a program. */
+/* Checks the options that a program passes to etcdraft_member_open, and
+ * converts them to the form that the node needs. */
 
 #include <assert.h>
 
@@ -14,8 +15,8 @@
 #define SAVE_EVERY  10000
 #define MILLIS_MIN  10
 
-/* Compiled programs pass this struct, so its size must not change. A new option
- * replaces a part of `reserved`. */
+/* Programs that are already compiled pass us this struct, so its size must
+ * never change. To add an option, take the space from `reserved`. */
 static_assert(sizeof(void *) != 8 ||
                   sizeof(struct etcdraft_member_options) == 408,
               "programs of earlier releases pass a struct of this size");
@@ -52,7 +53,8 @@ static void add_member(struct etcdraft_member *m, uint64_t id, char *url)
     m->members[m->n_members++] = (struct raftnode_peer){id, url};
 }
 
-/* Add the member "ID=HOST:PORT". */
+/* Parse one "ID=HOST:PORT" from the option `members`, and add it to
+ * m->members. */
 static int read_member(struct etcdraft_member *m, struct bytes item,
                        struct errmsg *em)
 {
@@ -110,7 +112,8 @@ static int check_addresses(const struct etcdraft_member *m, struct errmsg *em)
     return 0;
 }
 
-/* Set the URL of this member, also in the list of members. */
+/* Work out this member's URL from the options `address` and `members`. We store
+ * it in m->url, and in our own entry in m->members. */
 static int read_address(struct etcdraft_member *m, struct errmsg *em)
 {
     struct raftnode_peer *own = NULL;
@@ -186,8 +189,8 @@ static int check_functions(const struct etcdraft_member_options *o,
                                          "the function %s is missing", missing);
 }
 
-/* A program for a later release may have set options that this release does not
- * have. */
+/* A program built for a later release may set options that we do not know. We
+ * refuse to start then. */
 static int check_reserved(const struct etcdraft_member_options *o,
                           struct errmsg *em)
 {

@@ -1,4 +1,5 @@
-/* The program as a state machine. The following files share this:
+/* struct program wraps the program's callbacks as a state machine for the node.
+ * It is shared by these files:
  *
  *   machine.c    applies commands
  *   saved.c      saves and loads the state
@@ -19,48 +20,51 @@ struct program {
     struct raftnode *rn;
     const struct raftnode_config *cfg; /* owned by the node */
     struct machine_report *report;     /* owned by the node */
-    struct buf moved;  /* copy of a command that is not aligned in memory */
+    struct buf moved;  /* aligned copy of an unaligned command */
     uint64_t last;     /* index of the last command in the state */
-    uint64_t began_ns; /* start of this turn */
+    uint64_t began_ns; /* when this turn of the loop began */
     bool is_applying;
-    bool has_batch; /* commands were applied since the last call of batch() */
+    bool has_batch; /* we have applied commands since the last batch() */
 
     struct once_table once;
     uint64_t session;
-    uint64_t n_numbered; /* last number of a write */
-    struct list writes;  /* those that may be repeated, by their numbers */
+    uint64_t n_numbered; /* number given to our latest write */
+    struct list writes;  /* our writes that may be retried, by number */
 
-    unsigned n_unsaved;    /* failures of save() in a row */
-    struct errmsg unsaved; /* the last of them */
+    unsigned n_unsaved;    /* how often save() has failed in a row */
+    struct errmsg unsaved; /* message for the latest failure */
 
-    bool is_founding;  /* the first states of the others must be equal */
-    uint64_t check_at; /* tick of the last comparison that this node began */
-    uint64_t checked_last; /* `last` at the last comparison */
-    bool is_split;         /* the last comparison has found no majority */
-    uint64_t aim;          /* commit index at the tick aim_at */
+    /* We are founding the group, and still have to check that the other
+     * founders started with the same state. */
+    bool is_founding;
+    uint64_t check_at;     /* tick when we last proposed a comparison */
+    uint64_t checked_last; /* value of `last` at the last comparison */
+    bool is_split;         /* no majority agreed in the last comparison */
+    uint64_t aim;          /* the commit index that we noted at tick aim_at */
     uint64_t aim_at;
 };
 
-/* The bytes that a program writes as an answer or as its saved state, or the
- * saved state that it reads. Only one of `memory`, `sink` and `from` is used.
- * If none is set, written bytes are dropped. */
+/* The program uses a stream to write an answer, or to write or read a saved
+ * state. At most one of `memory`, `sink` and `from` is set. If none is set, we
+ * discard whatever the program writes. */
 struct etcdraft_member_stream {
     struct buf *memory;
     int (*sink)(void *arg, struct bytes piece);
     void *sink_arg;
     struct raft_snapshot_reader *from;
-    /* The stream fails when another thread sets this flag. Optional. */
+    /* Optional. Another thread can set this flag to make the stream fail. */
     atomic_bool *is_stopped;
-    int rc; /* first error, which all later calls return */
+    int rc; /* the first error; all later calls return it */
     struct errmsg em;
 };
 
 /* --- functions in saved.c --- */
 
-/* Set the functions of `m` for snapshots. */
+/* Fill in the callbacks in `m` that save and load snapshots. */
 void saved_connect(struct machine *m);
 
-/* Return a checksum of what save() writes now, or 0 if it fails. */
+/* Call the program's save(), and return a checksum of its output. Returns 0 if
+ * it fails. */
 uint64_t saved_sum(struct program *p);
 
 /* --- functions in agreement.c, for struct machine --- */

@@ -1,8 +1,9 @@
-/* Requests of the program, and their results.
+/* Takes the program's requests, passes them to the node, and reports their
+ * results.
  *
- * Each request goes through the inbox, from whichever thread or callback it
- * comes. The node is therefore never entered twice, and a callback that makes
- * another request cannot keep the loop from its other work. */
+ * Every request first goes into the member's inbox, whichever thread or
+ * callback makes it. This way we never re-enter the node, and a callback that
+ * keeps making requests cannot starve the event loop. */
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
@@ -11,19 +12,20 @@
 #include "src/node/services.h"
 #include "src/os/vfs.h"
 
-/* A program that repeats requests although the member has ended gets only so
- * many further results. */
+/* While we close a member, `done` callbacks may keep making new requests. We
+ * answer these for this many rounds, and then drop the rest. */
 #define LAST_ROUNDS 16
 
-/* Limit for the memory of writes that have no result yet (member.h). */
+/* Memory limit for all pending writes, as documented in member.h. */
 #define WRITE_BYTES_MAX (256 * MiB + 65536 * sizeof(struct call))
 
-/* The call whose `done` this thread is in, or NULL. */
+/* The call whose `done` callback is running on this thread, or NULL. */
 static _Thread_local struct call *reporting;
 
 /* --- memory of writes --- */
 
-/* Count `bytes` more, unless that exceeds the limit. Any thread may do that. */
+/* Reserve `bytes` of memory for a write. Returns false if that would exceed the
+ * limit. Safe to call from any thread. */
 static bool reserve_write(struct etcdraft_member *m, size_t bytes)
 {
     size_t used = __atomic_load_n(&m->write_bytes, __ATOMIC_RELAXED);
@@ -51,8 +53,9 @@ static bool is_write(const struct call *c)
     return c->w.req.kind == REQUEST_WRITE;
 }
 
-/* Return the error for the program. A member that has ended processes no
- * request, so the program must not repeat it. */
+/* Translate c->rc to an enum etcdraft_member_error. If the member has stopped,
+ * we report ETCDRAFT_MEMBER_ENDED, so that the program does not retry in
+ * vain. */
 static int public_error(const struct call *c)
 {
     if (c->rc == 0) {
@@ -96,8 +99,9 @@ static void free_call(struct call *c)
     xfree(c);
 }
 
-/* Free a call that is in no list and will have no attempt. Its `done` is not
- * called, but a future gets a result, because a thread waits for it. */
+/* Free a call without running it. It must not be in any list. We do not call
+ * its `done` callback, but we do give its future a result, because a thread is
+ * waiting for that. */
 static void drop_call(struct call *c, const char *why)
 {
     (void)__atomic_fetch_sub(&c->m->write_bytes, c->reserved, __ATOMIC_RELAXED);
@@ -105,7 +109,7 @@ static void drop_call(struct call *c, const char *why)
     free_call(c);
 }
 
-/* Also runs when an exception leaves `done`. */
+/* Cleanup handler for call_done. It also runs if `done` throws an exception. */
 static void end_report(struct call **outer)
 {
     reporting = *outer;
@@ -126,7 +130,7 @@ static void report(struct call *c)
         c->rc = member_write_outcome(&c->w, c->rc);
     } else if (c->rc == 0 && c->w.req.kind == REQUEST_READ &&
                c->m->error == ETCDRAFT_MEMBER_FAILED) {
-        c->rc = ERR_STOPPED; /* the state may have half a command */
+        c->rc = ERR_STOPPED; /* a command may be only half applied */
     }
     c->result = (struct etcdraft_member_result){
         .error = public_error(c),
@@ -135,7 +139,8 @@ static void report(struct call *c)
         .len = c->w.answer.len,
     };
     c->is_repeated = false;
-    /* Make room first, because `done` may send the next write. */
+    /* Release the reserved memory first, because `done` may send the next
+     * write. */
     (void)__atomic_fetch_sub(&c->m->write_bytes, c->reserved, __ATOMIC_RELAXED);
     if (c->done != NULL) {
         call_done(c);
@@ -154,7 +159,8 @@ void member_report_finished(struct etcdraft_member *m)
     }
 }
 
-/* Without `batch`, `done` finds the state as its command has left it. */
+/* If the program has no `batch` callback, we report success at once, so that
+ * `done` sees the state just as its command left it. */
 void member_finish(struct call *c, int rc)
 {
     c->rc = rc;
@@ -246,7 +252,8 @@ struct call *member_new_call(struct etcdraft_member *m,
 void member_post(struct call *c)
 {
     struct etcdraft_member *m = c->m;
-    /* A turn follows each `done` of a running member. */
+    /* If we are inside a `done` callback of a running member, another turn will
+     * follow, so we need not wake up the loop. */
     bool is_seen = reporting != NULL && reporting->m == m &&
                    !m->host.is_stopped && m->error == 0;
 
@@ -255,11 +262,13 @@ void member_post(struct call *c)
         return;
     }
     if (is_seen) {
-        /* After an error, the next tick is early enough. */
+        /* If the last request failed, do not hurry. The retry can wait for the
+         * next tick. */
         m->has_work |= reporting->result.error == 0;
     }
     uv_mutex_lock(&m->lock);
-    /* The program may join the waiting thread before it closes the member. */
+    /* If the member has stopped, answer a future right now. The program may
+     * join the waiting thread before it closes the member. */
     if (m->has_ended && c->future != NULL) {
         uv_mutex_unlock(&m->lock);
         drop_call(c, m->why.text);
@@ -280,8 +289,8 @@ static void begin_call(struct call *c)
     c->why = NULL;
     if (member_has_node(m) && !m->host.is_stopped && m->error == 0 &&
         (c->future == NULL || future_begin_attempt(c->future))) {
-        /* An earlier attempt may have succeeded meanwhile, which report() sees.
-         */
+        /* An earlier attempt may have succeeded in the meantime. We then skip
+         * this attempt, and report() turns the error into a success. */
         rc = c->w.has_answer ? ERR_PENDING : c->begin(c);
     }
     if (rc < 0) {
@@ -382,7 +391,7 @@ void etcdraft_member_read(struct etcdraft_member *m, etcdraft_member_done *done,
 
 /* --- backups --- */
 
-/* Runs on a worker. */
+/* Runs on a worker thread. */
 static void write_backup(void *arg)
 {
     struct backup_job *j = &((struct etcdraft_member *)arg)->backup;
@@ -425,13 +434,15 @@ static void begin_to_write(struct call *c)
     raftnode_work(&j->worker, false, write_backup, on_backup_written, m);
 }
 
-/* Write the backup once the member has a state: after a start, it first applies
- * its log again, and a new member has to receive the state. */
+/* Start writing a local backup as soon as the member has its state. After a
+ * restart it first has to replay its log, and a new member first has to receive
+ * the state. */
 static void await_own_state(struct call *c)
 {
     struct etcdraft_member *m = c->m;
     const struct raftnode *rn = m->host.node;
-    /* Each founder writes the entries of term 1 by itself. */
+    /* Entries in term 1 do not prove that we have joined, because each founder
+     * writes them on its own. */
     bool has_joined = raftnode_applied(rn).term > 1 || m->o.applied > 0;
 
     if (m->error != 0 || m->is_leaving) {
@@ -448,7 +459,7 @@ static void await_own_state(struct call *c)
 
 static int begin_local_backup(struct call *c)
 {
-    c->w.req.kind = REQUEST_READ; /* the result is reported as that of a read */
+    c->w.req.kind = REQUEST_READ; /* report the result like a read */
     member_poll(c, await_own_state, c->m->o.request_ms);
     return CALL_IS_POLLED;
 }

@@ -1,8 +1,13 @@
-/* A backup has MAGIC, the index of the state, the saved state (entry.h), and
- * the CRC-32C of all that. The numbers have 8 and 4 bytes, and are big-endian.
+/* Implements rescue.h. A backup file consists of these parts, with big-endian
+ * numbers:
+ * - MAGIC
+ * - the index of the last applied entry (8 bytes)
+ * - the saved state (entry.h)
+ * - a CRC-32C of everything before it (4 bytes)
  *
- * A new group begins with a snapshot that has one member and a new identity, so
- * the old members are refused, as those of any other group. */
+ * A new group starts from a snapshot that lists one member and has a new
+ * identity. So it refuses the old members, just as it refuses members of any
+ * other group. */
 
 #include "src/lib/member/rescue.h"
 
@@ -25,15 +30,15 @@
 #define CRC_SIZE   4
 #define PIECE_SIZE (256 * KiB)
 
-/* A restored group begins in this term, and has its first leader in a later
- * one. */
+/* A restored group starts in this term. A higher term shows that there has been
+ * an election since. */
 #define RESTORED_TERM 2
 
 /* --- writing a backup --- */
 
 struct writer {
     struct vfs_file *file;
-    struct buf waiting; /* programs save their state in tiny pieces */
+    struct buf waiting; /* a buffer, since programs save in tiny pieces */
     uint64_t off;
     uint32_t crc;
 };
@@ -123,7 +128,9 @@ static struct raft_snapshot *first_snapshot(const struct rescue *r,
     return snap;
 }
 
-/* Replace the log by a state. `old` is at least as late as its last entry. */
+/* Start a new group, by replacing the directory's log with a snapshot of
+ * `state`. The snapshot gets the index and term after `old`, so `old` must not
+ * be earlier than the last entry in the log. */
 static int begin_group(const struct rescue *r, struct entry_id old,
                        const struct snapshot_content *state, struct errmsg *em)
 {
@@ -184,9 +191,12 @@ static void free_no_image(struct machine_image *image)
     ASSERT(image == NULL);
 }
 
-/* Pass the members in the log to r->check_others. This replay leaves the
- * program out, because a state on disk would keep commands that were not final,
- * and could not return to its group after a refusal. */
+/* Replay the log to find out who the members are, and pass them to
+ * r->check_others.
+ *
+ * We do not pass the commands to the program yet. A state on disk would keep
+ * the uncommitted commands, and could then not return to its group if the check
+ * fails. */
 static int check_logged_members(const struct rescue *r, struct errmsg *em)
 {
     const struct persist_options *d = &r->directory;
@@ -244,7 +254,7 @@ int rescue_recover(const struct rescue *r, struct errmsg *em)
         (void)errmsg_text(em, rc, "%s", member_explain_image(image));
     }
     r->program->applied =
-        raftnode_applied(n.rn).index; /* the program has the state already */
+        raftnode_applied(n.rn).index; /* the program already has this state */
     raftnode_machine(n.rn)->free_image(image);
     offline_release(&n);
     return rc;
@@ -252,8 +262,8 @@ int rescue_recover(const struct rescue *r, struct errmsg *em)
 
 /* --- the remains of a failed restore --- */
 
-/* Return whether the log is readable, and has never had a leader since a
- * restore. */
+/* Return true if the log is readable and looks as a restore left it, with no
+ * entries and no election since. */
 static bool is_log_unused(const struct persist_options *d)
 {
     struct wal_options wo = {.fs = d->fs, .dir = d->wal_dir};
@@ -266,7 +276,7 @@ static bool is_log_unused(const struct persist_options *d)
     return is_unused;
 }
 
-/* Return whether delete_files deletes a file with this name. */
+/* Return whether delete_files should delete the file `name`. */
 static bool is_data_file(const char *name)
 {
     return strcmp(name, NOTE_RESTORED) != 0 &&
@@ -285,7 +295,8 @@ static bool may_have_data_files(struct vfs *fs, const char *dir)
     return vfs_list(fs, dir, find_data_file, &found) < 0 || found;
 }
 
-/* Return whether the directory has only what a restore has written. */
+/* Return true if the directory holds nothing but what an earlier restore wrote,
+ * so that we may overwrite it. */
 static bool has_failed_restore(const struct persist_options *d)
 {
     uint64_t restored;
@@ -303,8 +314,9 @@ static bool has_failed_restore(const struct persist_options *d)
                : !may_have_data_files(d->fs, d->snap_dir);
 }
 
-/* Delete the files in `dir`, except for NOTE_RESTORED. The order is descending,
- * so that the segment of a log outlasts the files that refer to it. */
+/* Delete the files in `dir`, except for NOTE_RESTORED. We go in reverse order
+ * of names, so that a log segment is deleted after the files that refer to
+ * it. */
 static int delete_files(struct vfs *fs, const char *dir, struct errmsg *em)
 {
     struct vfs_names files = {0};
@@ -325,14 +337,15 @@ static int delete_files(struct vfs *fs, const char *dir, struct errmsg *em)
                : 0;
 }
 
-/* Empty the directory, in such an order that has_failed_restore stays true
- * after a crash. */
+/* Empty the directory. The order of the steps ensures that has_failed_restore
+ * still returns true if we crash halfway. */
 static int discard_failed_restore(const struct rescue *r, struct errmsg *em)
 {
     const struct persist_options *d = &r->directory;
     int rc = delete_files(d->fs, d->snap_dir, em);
 
-    /* A state on disk may be that of another backup, so load it again. */
+    /* The program's state on disk may come from a different backup, so make it
+     * load the state again. */
     r->program->applied = 0;
     rc = rc < 0 ? rc : delete_files(d->fs, d->wal_dir, em);
     return rc < 0 ? rc : note_write(d->fs, d->snap_dir, NOTE_RESTORED, 0, em);
@@ -342,7 +355,7 @@ static int discard_failed_restore(const struct rescue *r, struct errmsg *em)
 
 struct reader {
     struct vfs_file *file;
-    uint64_t begin; /* of the part to read */
+    uint64_t begin; /* offset at which to start reading */
     uint64_t end;
 };
 

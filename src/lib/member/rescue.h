@@ -1,5 +1,6 @@
-/* Backups, and the start of a new group from a backup or from one survivor. The
- * functions block, and need no member, so the simulator calls them, too. */
+/* Writes backups, and starts a new group from a backup or from one surviving
+ * member. These functions block and do not need a running member, so the
+ * simulator can call them too. */
 
 #ifndef SRC_LIB_MEMBER_RESCUE_H
 #define SRC_LIB_MEMBER_RESCUE_H
@@ -8,39 +9,43 @@
 #include "src/node/roster.h"
 #include "src/node/storage/persist.h"
 
-/* A frozen state, for a backup. */
+/* A frozen state that we want to back up. */
 struct rescue_state {
-    const struct raftnode *node; /* borrowed, for its id and machine */
+    const struct raftnode *node; /* for its id and machine; borrowed */
     struct machine_image *image; /* from member_copy_state */
-    uint64_t index;              /* of the last applied entry */
+    uint64_t index;              /* index of the last applied entry */
 };
 
-/* Replace the file at `path` by a backup. After an error or a crash, it is the
- * earlier file or the whole new one. */
+/* Write a backup to `path`, replacing any existing file atomically. After an
+ * error or a crash, `path` holds either the old file or the complete new
+ * file. */
 MUST_CHECK int rescue_write_backup(struct vfs *fs, const char *path,
                                    const struct rescue_state *s,
                                    struct errmsg *em);
 
-/* The only member of a new group. */
+/* Describes the member that starts a new group. At first it is the only
+ * member. */
 struct rescue {
     struct persist_options directory;
-    struct etcdraft_member_options *program; /* borrowed, like `url` */
+    struct etcdraft_member_options *program; /* borrowed, and so is `url` */
     const char *url;
-    uint64_t random[2]; /* the id of the group */
-    /* Optional. Called before anything is changed, with the members that the
-     * log names. An error prevents the new group. */
+    uint64_t random[2]; /* becomes the new group's id */
+    /* Optional. We call this before we change anything, with the members that
+     * we found in the log. If it returns an error, we do not start the new
+     * group. */
     int (*check_others)(void *ctx, const struct roster *logged,
                         struct errmsg *em);
     void *ctx;
 };
 
-/* Fill a directory from a backup. It must be empty, except for the remains of
- * a failed restore. Resets r->program->applied. */
+/* Restore the backup at `path` into the member's directory. The directory must
+ * be empty, or hold only what a failed restore left behind. Sets
+ * r->program->applied to 0. */
 MUST_CHECK int rescue_restore(const struct rescue *r, const char *path,
                               struct errmsg *em);
 
-/* Apply the whole log in the directory to the program, and let the directory
- * begin with that state. Sets r->program->applied. */
+/* Apply the directory's whole log to the program, and then replace the log with
+ * a snapshot of the resulting state. Updates r->program->applied to match. */
 MUST_CHECK int rescue_recover(const struct rescue *r, struct errmsg *em);
 
 #endif /* SRC_LIB_MEMBER_RESCUE_H */

@@ -1,37 +1,38 @@
-/* Checks that no old member runs before a new group begins.
+/* Before we start a new group, we check that no old member is still running.
  *
- * One running member is enough to refuse, because it may have later commands,
- * or form a majority with members that this one has never seen. A member of
- * another group counts too, because it may have been recovered already.
+ * A single running member is enough for us to refuse. It may have newer
+ * commands, or form a majority with members that we have never heard of. A
+ * member of another group counts too, because someone may already have
+ * recovered the group there.
  *
- * All addresses get the transport's probe at the same time. Every release
- * responds with its hello, even if it refuses the sender. The probes have a
- * loop of their own, because the program's loop must not run inside of its
- * call. */
+ * We send the transport's probe request to all addresses at once. Every release
+ * answers it with a hello, even if it refuses the sender. The probes use a
+ * separate event loop, because we must not run the program's loop while the
+ * program is calling us. */
 
 #include "src/base/bounds.h"
 #include "src/lib/member/state.h"
 #include "transport/headers.h"
 
-/* Time that a member gets to accept the connection, and then to respond. We
- * also wait for the lookup of its name, however slow that is, because a member
- * that we miss could go on in the old group. */
+/* A member gets this long to accept the connection, and as long again to
+ * respond. The DNS lookup has no time limit, because a member that we miss
+ * could carry on with the old group. */
 #define ROLL_CALL_MS 3000
 
 #define CHECK_EVERY_MS 100
 
 enum presence {
     PRESENCE_PENDING,
-    PRESENCE_NONE,    /* nothing, or a member that is in no group yet */
+    PRESENCE_NONE,    /* nobody, or a member without a group yet */
     PRESENCE_MEMBER,  /* a member of a group */
-    PRESENCE_UNCLEAR, /* a paused member, for example, or an error of TLS */
+    PRESENCE_UNCLEAR, /* e.g. a paused member or a TLS error */
 };
 
 struct probe {
     const char *url;
     struct http_client *client;
     enum presence presence;
-    uint64_t waited_ms; /* for the response, on a connection that is open */
+    uint64_t waited_ms; /* time since connecting, without a response */
 };
 
 struct roll_call {
@@ -82,8 +83,8 @@ static void on_end(void *probe, int rc, const char *why)
     conclude(p, is_unreachable ? PRESENCE_NONE : PRESENCE_UNCLEAR);
 }
 
-/* Give up on the members that have accepted a connection, but do not respond.
- * The client's own timeout only ends the probes that get no connection. */
+/* Time out the probes that have connected but get no response. The HTTP
+ * client's own timeout only covers connecting. */
 static void on_check(uv_timer_t *timer)
 {
     struct roll_call *c = timer->data;
@@ -113,7 +114,8 @@ static bool needs_probe(const struct roll_call *c, const char *url)
     return true;
 }
 
-/* Without a hello, a member would log the sender as one of release 0.1. */
+/* We include a hello in the probe. Otherwise the member would log that we run
+ * release 0.1. */
 static void send_probe(struct http_client *client)
 {
     char hello[HELLO_TEXT_SIZE];
@@ -141,7 +143,8 @@ static void maybe_send_probe(struct roll_call *c, const char *url)
     struct probe *p = &c->probes[c->n_probes++];
 
     o.ctx = p;
-    /* The log may be from before TLS was turned on or off. */
+    /* Ignore the URL's scheme, because TLS may have been turned on or off since
+     * it was written to the log. */
     o.addr.is_tls = c->m->tls != NULL;
     if (o.addr.is_tls) {
         o.filter = c->m->tls->filter(c->m->tls_ctx);
@@ -150,7 +153,7 @@ static void maybe_send_probe(struct roll_call *c, const char *url)
     send_probe(p->client);
 }
 
-/* Return the first address with this result, or NULL. */
+/* Return the first address whose probe has the result `presence`, or NULL. */
 static const char *find_address(const struct roll_call *c,
                                 enum presence presence)
 {

@@ -1,10 +1,12 @@
-/* Saving and loading the state of the program.
+/* Saves and loads the program's state.
  *
- * A snapshot is taken in two steps. freeze_state() runs on the thread of the
- * node. It copies the whole state, or lets the program make a copy.
- * write_state() then writes the copy on another thread. The state of another
- * member is read in the opposite order: by read_state() on another thread, and
- * then by adopt_state(). */
+ * We take a snapshot in two steps. freeze_state() runs on the node's thread,
+ * and either copies the whole state or asks the program to freeze it.
+ * write_state() then writes that copy on a worker thread.
+ *
+ * Loading a state from another member works the other way round. read_state()
+ * reads it on a worker thread, and adopt_state() then installs it on the node's
+ * thread. */
 
 #include "src/base/alloc.h"
 #include "src/base/crc32c.h"
@@ -12,20 +14,20 @@
 #include "src/lib/member/program.h"
 #include "src/node/services.h"
 
-/* The state of the program, on its way to the disk or from there. */
+/* Holds the program's state while we save or load it. */
 struct image {
     struct machine_image base;
     struct program *p;
     uint64_t last;     /* index of the last command in the state */
-    struct buf head;   /* what precedes the state of the program */
-    struct buf state;  /* the whole state, if the program cannot freeze it */
+    struct buf head;   /* our header for the saved state (entry.h) */
+    struct buf state;  /* output of save(), if there is no freeze() */
     void *frozen;      /* result of freeze(), or NULL */
-    uint32_t crc;      /* checksum of the frozen state after the first write */
-    bool is_copy;      /* for a backup */
-    int rc;            /* result of save() on the thread of the node */
-    struct errmsg why; /* reason for `rc` */
+    uint32_t crc;      /* checksum from the first pass of write_frozen */
+    bool is_copy;      /* made by member_copy_state */
+    int rc;            /* error from freezing or saving, or 0 */
+    struct errmsg why; /* message for `rc` */
 
-    /* A state that is being loaded. */
+    /* The remaining fields are for loading a state. */
     const struct raft_snapshot *snap;
     struct raft_snapshot_reader reader;
     struct once_table once;
@@ -100,7 +102,8 @@ static struct image *new_image(struct program *p)
     return i;
 }
 
-/* Let the program write its state, or its frozen copy `state`, to `s`. */
+/* Call the program's save() to write `state` to `s`. `state` is either the
+ * program's `ctx` or a frozen copy. */
 static int save(const struct program *p, void *state,
                 struct etcdraft_member_stream *s, struct errmsg *em)
 {
@@ -129,9 +132,12 @@ static void put_head(const struct program *p, uint64_t last, struct buf *out)
     }
 }
 
-/* After a crash, a state on disk can be ahead of the node, which has not
- * applied all of its commands again. Such a state fits no snapshot, so the node
- * tries again later. A backup can use it, because a new group has a new log. */
+/* Freeze or copy the program's state.
+ *
+ * After a crash, a state on disk can be ahead of the node until the node has
+ * replayed its log. Such a state does not match the snapshot's index, so we
+ * fail, and the node tries again later. It is fine for a backup, because a new
+ * group starts a new log. */
 static struct machine_image *take_image(struct program *p, bool is_copy)
 {
     struct image *i = new_image(p);
@@ -172,7 +178,8 @@ const char *member_explain_image(const struct machine_image *image)
     return why[0] == '\0' ? NULL : why;
 }
 
-/* Passes pieces of the state on, and measures them. */
+/* A sink that passes the data on to another sink, and computes its length and
+ * checksum on the way. */
 struct measure {
     int (*sink)(void *arg, struct bytes piece);
     void *arg;
@@ -189,8 +196,9 @@ static int measure_piece(void *arg, struct bytes piece)
     return m->sink(m->arg, piece);
 }
 
-/* Write the frozen state. This happens twice, because a snapshot file begins
- * with the length and the checksum of its content. */
+/* Call save() on the frozen state. We get here twice per snapshot, because the
+ * file starts with the length and checksum of its content. Both passes must
+ * produce the same bytes. */
 static int write_frozen(struct image *i, struct etcdraft_member_stream *s,
                         const struct measure *m)
 {
@@ -230,7 +238,7 @@ static int write_state(void *image, int (*sink)(void *arg, struct bytes piece),
     return rc;
 }
 
-/* Count the failures of the program, after an image was written. */
+/* After saving a state, update the count of consecutive failures. */
 static void count_result(const struct image *i)
 {
     if (i->rc == 0) {
@@ -316,7 +324,8 @@ static int read_head(struct image *i, struct etcdraft_member_stream *s,
     return 0;
 }
 
-/* Return 0 if the program has read the whole state without an error. */
+/* Check that the program has loaded the state without errors, and has read all
+ * of it. `ok` is true if its callback reported success. */
 static int check_loaded(const struct etcdraft_member_stream *s, bool ok,
                         struct errmsg *em)
 {
@@ -337,8 +346,8 @@ static int check_loaded(const struct etcdraft_member_stream *s, bool ok,
     return 0;
 }
 
-/* Read the state after its head, with prepare() of the program. Without this
- * function, load() reads the state later, in adopt_state(). */
+/* Call the program's prepare() to read the rest of the saved state. If it has
+ * no prepare(), we do nothing, and adopt_state() calls load() later. */
 static int prepare(struct image *i, struct etcdraft_member_stream *s,
                    struct errmsg *em)
 {
@@ -383,7 +392,7 @@ static void free_image(struct machine_image *image)
     xfree(i);
 }
 
-/* Put the state in `i` in the place of the present one. */
+/* Replace the program's current state with the state in `i`. */
 static int replace_state(struct program *p, struct image *i, struct errmsg *em)
 {
     struct etcdraft_member_stream s = {.from = &i->reader};
@@ -402,8 +411,8 @@ static int replace_state(struct program *p, struct image *i, struct errmsg *em)
     return why == NULL ? rc : errmsg_text(em, ERR_INVALID, "%s", why);
 }
 
-/* Return whether the program still has a state on disk that is at least as new
- * as the saved one in `i`. */
+/* Return true if the program's own state on disk is at least as new as the
+ * saved state in `i`, so that we need not load it. */
 static bool is_kept(const struct program *p, const struct image *i)
 {
     return p->o.applied > 0 && p->o.applied >= i->last;
@@ -417,7 +426,7 @@ static int adopt_state(void *ctx, const struct raft_snapshot *snap,
     int rc = 0;
 
     member_end_batch(p->rn);
-    if (i == NULL) { /* at the start of the node */
+    if (i == NULL) { /* the node is starting */
         struct etcdraft_member_stream s;
 
         image = expect_state(p, snap, NULL);

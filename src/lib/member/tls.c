@@ -1,4 +1,4 @@
-/* TLS between the members, based on the module tls of raftexample. */
+/* Encrypts the connections between members, using raftexample's tls module. */
 
 #include "src/modules/tls/tls.h"
 
@@ -14,8 +14,8 @@ struct member_tls {
     struct tls *tls;
     struct cert_watch ends;
     const struct logger *lg;
-    /* The names of the files, which are read again when the files change, and
-     * the host of this member. */
+    /* We keep the file names, so that we can reload the files when they change.
+     * `own` is this member's address. */
     char *cert;
     char *key;
     char *ca;
