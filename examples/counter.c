@@ -1,5 +1,5 @@
-/* A counter that continues if one of three machines fails. Each process adds 1
- * once per second. Start these in three terminals:
+/* A replicated counter that keeps working if one of three machines fails. Each
+ * process adds 1 to it every second. Start these commands in three terminals:
  *
  *   ./counter 1 data1 1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003
  *   ./counter 2 data2 1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003

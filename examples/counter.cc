@@ -1,5 +1,5 @@
-// counter.c in C++17. It has the same arguments, commands and saved states, so
-// both can be members of one group.
+// This is counter.c in C++17. It uses the same arguments, commands and saved
+// states, so the two programs can be members of the same group.
 //
 //   c++ -std=c++17 counter.cc $(pkg-config --cflags --libs etcdraft-member)
 //
@@ -21,8 +21,8 @@ using member_ptr =
 struct counter {
     int64_t count = 0;
 
-    // An exception ends the member, and then leaves etcdraft_member_run. The
-    // next start passes the command again.
+    // If this throws, the member stops and etcdraft_member_run passes the
+    // exception on. We get the same command again after a restart.
     void apply(const etcdraft_member_command &c)
     {
         count += *static_cast<const char *>(c.data);
@@ -45,7 +45,7 @@ int main(int argc, char **argv)
         std::cerr << "usage: " << argv[0] << " ID DIR MEMBERS\n";
         return 2;
     }
-    counter state; // outlives the member
+    counter state; // must outlive the member
     etcdraft_member_options o = {};
 
     o.id = std::strtoull(argv[1], nullptr, 10);

@@ -1,7 +1,7 @@
 """counter.c in Python, with ctypes: python3 counter.py ID DIR MEMBERS
 
-It has the same commands and saved states, so both can be members of one group. If the
-system does not search the directory of the library, name it in LD_LIBRARY_PATH."""
+It uses the same commands and saved states, so the two programs can be members of the same
+group. If the library is not found, add its directory to LD_LIBRARY_PATH."""
 
 import ctypes as c
 import os
@@ -10,7 +10,8 @@ import sys
 from typing import Any
 
 
-# The first fields of the structs in <etcdraft/member.h>, in the same order.
+# These mirror the structs in <etcdraft/member.h>. We leave out the last fields if we do
+# not need them.
 class Command(c.Structure):
     _fields_ = [("data", c.c_void_p), ("len", c.c_size_t), ("index", c.c_uint64),
                 ("answer", c.c_void_p)]
@@ -46,7 +47,8 @@ def apply(_: int, command: Any) -> None:
     try:
         count.value += c.string_at(command[0].data, command[0].len)[0]
         lib.etcdraft_member_put(command[0].answer, c.byref(count), c.sizeof(count))
-    except BaseException as e:  # ctypes would drop it, and this member would differ
+    except BaseException as e:
+        # ctypes would ignore the exception, and our state would differ from the others.
         lib.etcdraft_member_fail(None, repr(e).encode())
 
 
@@ -57,9 +59,10 @@ def done(_: int, result: Any) -> None:
 def main() -> None:
     if len(sys.argv) != 4:
         sys.exit("usage: counter.py ID DIR MEMBERS")
-    # A KeyboardInterrupt could be raised in apply(), before its `try`.
+    # Let Ctrl-C kill the process. Otherwise a KeyboardInterrupt could be raised in
+    # apply() before its `try`, and we would skip a command.
     signal.signal(signal.SIGINT, signal.SIG_DFL)
-    # The library reads more options than are declared above. They stay 0.
+    # The real struct has more options than we declared, so we allocate it all as zeros.
     o = Options.from_buffer(bytearray(lib.etcdraft_member_options_size()))
     o.id, o.dir, o.members = int(sys.argv[1]), os.fsencode(sys.argv[2]), sys.argv[3].encode()
     # `o` and `on_done` keep the callbacks alive until the member is closed.

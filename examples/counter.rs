@@ -1,5 +1,5 @@
-// counter.c in Rust, without crates. It has the same arguments, commands and saved
-// states, so both can be members of one group.
+// This is counter.c in Rust, without any crates. It uses the same arguments, commands
+// and saved states, so the two programs can be members of the same group.
 //
 //   lib=$(pkg-config --variable=libdir etcdraft-member)
 //   rustc --edition 2021 counter.rs -L "$lib" -C link-arg=-Wl,-rpath,"$lib"
@@ -9,7 +9,8 @@ use std::os::raw::{c_char, c_int};
 
 type Opaque = *mut c_void; // a member or a stream
 
-// The first fields of the structs in <etcdraft/member.h>, in the same order.
+// These mirror the structs in <etcdraft/member.h>. We leave out the last fields if we do
+// not need them.
 #[repr(C)]
 struct Command { data: *const i8, len: usize, index: u64, answer: Opaque }
 #[repr(C)]
@@ -39,7 +40,7 @@ extern "C" {
                              done: unsafe extern "C" fn(Opaque, &Outcome), ctx: Opaque);
 }
 
-// A panic must not leave these functions. Call etcdraft_member_fail instead.
+// These callbacks must not panic. To report an error, call etcdraft_member_fail.
 unsafe extern "C" fn apply(count: *mut i64, c: &Command) {
     *count = (*count).wrapping_add(i64::from(*c.data));
     etcdraft_member_put(c.answer, count.cast(), 8);
@@ -67,7 +68,7 @@ fn main() {
     let [dir, members] = [2, 3].map(|i| CString::new(args[i].as_str()).unwrap());
     let mut count = 0;
     unsafe {
-        // The library reads more options than are declared above. They stay 0.
+        // The real struct has more options than we declared, so we allocate it all as zeros.
         let mut zeros = vec![0u64; (etcdraft_member_options_size() + 7) / 8];
         let o = zeros.as_mut_ptr().cast::<Options>();
         o.write(Options {

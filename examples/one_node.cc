@@ -1,4 +1,4 @@
-// one_node.c in C++17.
+// This is one_node.c in C++17.
 //
 //   c++ -std=c++17 one_node.cc $(pkg-config --cflags --libs etcdraft)
 
@@ -10,7 +10,8 @@
 
 using node_ptr = std::unique_ptr<etcdraft, decltype(&etcdraft_free)>;
 
-// Returns the data of a normal entry, or nothing.
+// Apply a committed entry and return its data. The result is empty for a
+// membership change.
 static std::string_view apply(etcdraft *node, const etcdraft_entry *e)
 {
     struct etcdraft_conf_state members;
@@ -23,10 +24,10 @@ static std::string_view apply(etcdraft *node, const etcdraft_entry *e)
     return {reinterpret_cast<const char *>(e->data), e->len};
 }
 
-// The work of one Ready. Whether our entry was in it.
+// Do the work of one Ready. Returns true once our entry has been applied.
 static bool work(etcdraft *node, etcdraft_memory_storage *log)
 {
-    struct etcdraft_ready rd; // there is a function of the same name
+    struct etcdraft_ready rd; // needs `struct`: a function has the same name
     bool done = false;
 
     etcdraft_ready(node, &rd);

@@ -1,6 +1,6 @@
-/* A server for an SQLite database that continues if one of three machines
- * fails. Each member has the database on its disk, and a thread for each
- * client. Start these in three terminals:
+/* A replicated SQLite server that keeps working if one of three machines fails.
+ * Each member keeps the database on its disk, and runs a thread for each
+ * client. Compile it, and start it in three terminals:
  *
  *   cc -pthread replicated_sqlite.c \
  *       $(pkg-config --cflags --libs etcdraft-member sqlite3)
@@ -8,23 +8,23 @@
  *   ./a.out 2 data2 1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003
  *   ./a.out 3 data3 1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003
  *
- * Connect to any of them, as with `nc -U data1/socket`, and send lines:
+ * Connect to any member, for example with `nc -U data1/socket`, and send lines:
  *
  *   SELECT ...             read the latest state
- *   other SQL              change it: the whole line has an effect, or nothing
+ *   other SQL              change the database; each line is atomic
  *   .next NAME             get the next number of a sequence (since version 2)
  *   .backup FILE           write a backup
  *   .add 4 127.0.0.1:7004  add a member: ./a.out 4 data4 127.0.0.1:7004
  *   .remove 4              remove it
  *
- * The answer has rows, which begin with "|", and then a line that begins with
- * "ok", "error", "not done", "unknown", or "applied" if only the answer is
- * lost. Clients must be trusted, because a statement that never ends stops all
- * members.
+ * An answer starts with any rows, each beginning with "|". Its last line begins
+ * with "ok", "error", "not done", "unknown" or "applied". "applied" means that
+ * the statement ran, but its result was lost. Only let trusted clients connect,
+ * because an endless statement would block all members.
  *
- * If the majority is lost for good, stop all members, begin a new group with a
- * survivor or with a backup, and add new members. Leave the last words out at
- * later starts:
+ * If a majority is lost for good, stop all members. Then start a new group from
+ * a survivor or from a backup, as shown below, and add new members. Leave out
+ * "recover" or "restore FILE" at later starts.
  *
  *   ./a.out 1 data1 127.0.0.1:7001 recover
  *   ./a.out 1 empty 127.0.0.1:7001 restore FILE */
@@ -45,21 +45,22 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-/* To try an upgrade, compile the earlier program with -DVERSION=1. */
+/* To try out an upgrade, build the "old" program with -DVERSION=1. */
 #ifndef VERSION
 #define VERSION 2
 #endif
 
-#define WAIT_MS 30000 /* for the result of a line, with all repetitions */
+#define WAIT_MS 30000 /* time limit per line, including retries */
 
 static char *db_path;
-static sqlite3 *db;       /* only for the thread that runs the member */
+static sqlite3 *db;       /* only used on the member's thread */
 static uint64_t applied;  /* index of the last command in `db` */
 static atomic_int lowest; /* lowest version in the group */
 static atomic_bool must_stop;
 
-/* Clients hold the lock while they make a request, so that none of them uses a
- * member that is being closed. They wait for the result without the lock. */
+/* Client threads hold this lock while they make a request, so that we cannot
+ * close the member under them. They release it before they wait for the
+ * result. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct etcdraft_member *member;
 
@@ -70,8 +71,9 @@ static int run_sql(sqlite3 *in, const char *sql)
     return sqlite3_exec(in, sql, NULL, NULL, NULL);
 }
 
-/* End the member if it cannot use its database, as with a full disk. The others
- * continue, and the next start repeats what was not committed. */
+/* Run our own SQL. If that fails, for example because the disk is full, we stop
+ * this member. The other members carry on, and after a restart the library
+ * repeats the commands that we did not commit. */
 static bool must_run(const char *sql)
 {
     bool ok = run_sql(db, sql) == SQLITE_OK;
@@ -82,7 +84,8 @@ static bool must_run(const char *sql)
     return ok;
 }
 
-/* Return whether every member gets this result for the same statement. */
+/* Return true if every member gets this result code for the same statement.
+ * Other codes mean a local problem, such as a full disk. */
 static bool is_same_everywhere(int rc)
 {
     return rc == SQLITE_OK || rc == SQLITE_ERROR || rc == SQLITE_CONSTRAINT ||
@@ -95,8 +98,9 @@ static void refuse(sqlite3_context *ctx, int n, sqlite3_value **values)
     sqlite3_result_error(ctx, "this function differs between members", -1);
 }
 
-/* Keep clients from ending the transaction of a batch, from creating what
- * save() would miss, and from changing the table `applied`. */
+/* SQLite calls this to authorize each action in a client's SQL. Clients must
+ * not end our transaction, create anything that save() would miss, or change
+ * the table `applied`. */
 static int may_do(void *ctx, int action, const char *a, const char *b,
                   const char *schema, const char *trigger)
 {
@@ -125,7 +129,7 @@ static int add_row(void *out, int n, char **values, char **names)
     return 0;
 }
 
-/* Run the SQL of a client, and append the answer to `out`. */
+/* Run a client's SQL, and append the answer to `out`. */
 static int run_for_client(sqlite3 *in, const char *sql, sqlite3_str *out)
 {
     sqlite3_set_authorizer(in, may_do, NULL);
@@ -144,8 +148,9 @@ static int read_applied(void *ctx, int n, char **values, char **names)
     return 0;
 }
 
-/* A commit need not wait for the disk, because the library repeats the commands
- * that a crash takes back. In the mode WAL, the file stays intact. */
+/* Our commits need not wait for the disk, because the library repeats any
+ * commands that we lose in a crash. WAL mode ensures that a crash does not
+ * corrupt the file. */
 static bool open_database(void)
 {
     static const char *const differ[] = {
@@ -170,8 +175,8 @@ static bool open_database(void)
                        "PRAGMA synchronous = NORMAL") == SQLITE_OK;
 }
 
-/* Return a connection that sees the present state until it is closed, whatever
- * the member commits meanwhile. NULL if that is not possible. */
+/* Open a connection that keeps seeing the current state, whatever the member
+ * commits later. Returns NULL on failure. */
 static void *freeze(void *ctx)
 {
     sqlite3 *view;
@@ -194,7 +199,8 @@ static void thaw(void *ctx, void *view)
 
 /* --- commands and saved states --- */
 
-/* Return the SQL for a command, or NULL if only a later version has it. */
+/* Translate a command to SQL. Returns NULL if the command needs a newer version
+ * of this program. */
 static char *sql_of(const char *command)
 {
     if (VERSION >= 2 && strncmp(command, ".next ", 6) == 0) {
@@ -207,7 +213,8 @@ static char *sql_of(const char *command)
     return command[0] == '.' ? NULL : sqlite3_mprintf("%s", command);
 }
 
-/* The commands of a batch share a transaction, and each has a savepoint. */
+/* We run all commands of a batch in one transaction. Each command gets a
+ * savepoint, so that we can roll it back alone. */
 static void apply(void *ctx, const struct etcdraft_member_command *c)
 {
     char *sql = sql_of(c->data);
@@ -234,8 +241,8 @@ static void apply(void *ctx, const struct etcdraft_member_command *c)
     sqlite3_free(sql);
 }
 
-/* Commit the index together with the effects, so that a restart neither repeats
- * nor omits a command. */
+/* Commit the batch. We store the last command's index in the same transaction,
+ * so that a restart neither repeats nor skips a command. */
 static void batch(void *ctx)
 {
     char sql[64];
@@ -256,7 +263,8 @@ static int save(void *view, struct etcdraft_member_stream *to)
     return rc;
 }
 
-/* SQLite's backup replaces the whole database in one transaction. */
+/* We load the saved database into memory, and copy it with SQLite's backup API.
+ * This replaces our whole database in one transaction. */
 static int load(void *ctx, struct etcdraft_member_stream *from)
 {
     sqlite3_int64 len = (sqlite3_int64)etcdraft_member_left(from);
@@ -268,7 +276,9 @@ static int load(void *ctx, struct etcdraft_member_stream *from)
     if (bytes != NULL && len > 19 &&
         etcdraft_member_get(from, bytes, (size_t)len) == 0 &&
         sqlite3_open(":memory:", &saved) == SQLITE_OK) {
-        bytes[18] = bytes[19] = 1; /* a database in memory has no mode WAL */
+        /* Turn off WAL in the file header, because an in-memory database cannot
+         * use it. */
+        bytes[18] = bytes[19] = 1;
         if (sqlite3_deserialize(saved, "main", bytes, len, len, 0) == 0) {
             copy = sqlite3_backup_init(db, "main", saved, "main");
         }
@@ -281,7 +291,8 @@ static int load(void *ctx, struct etcdraft_member_stream *from)
     return ok ? 0 : 1;
 }
 
-/* Add the FNV-1a hash of a row to the sum, in which the order has no effect. */
+/* Add a row's FNV-1a hash to *sum. By adding, we make the result independent of
+ * the order of the rows. */
 static int sum_row(void *sum, int n, char **values, char **names)
 {
     uint64_t hash = 0xcbf29ce484222325;
@@ -304,8 +315,9 @@ static int sum_table(void *sum, int n, char **values, char **names)
     return !is_same_everywhere(sqlite3_exec(db, values[0], sum_row, sum, NULL));
 }
 
-/* This reads all rows, which is too slow for millions of them. A program that
- * knows its tables would keep the sum up to date in apply(). */
+/* We read all rows here, which would be too slow for millions of them. A
+ * program that knows its tables should update the checksum in apply()
+ * instead. */
 static uint64_t checksum(void *ctx)
 {
     uint64_t sum = 0;
@@ -327,7 +339,8 @@ static bool is_query(const char *line)
     return sqlite3_strnicmp(line, "SELECT", 6) == 0;
 }
 
-/* Make the request for a line. Returns NULL, or the answer if it is refused. */
+/* Submit the request that a client's line asks for, and return NULL. If we
+ * refuse the line, return the answer for the client instead. */
 static const char *submit(const char *line, struct etcdraft_member_future **f)
 {
     char address[100];
@@ -366,8 +379,8 @@ static const char *outcome(int error)
                                               : "not done";
 }
 
-/* Run a SELECT on the client's thread. After etcdraft_member_read, all earlier
- * writes are committed in the database. */
+/* Run a SELECT on the client's thread. We have waited for etcdraft_member_read,
+ * so the database already has all earlier writes. */
 static void query(const char *line, sqlite3_str *out)
 {
     sqlite3 *view = freeze(NULL);
@@ -411,7 +424,7 @@ static void *serve(void *client)
     char *line = NULL;
     size_t size = 0;
 
-    /* Ignore a last line without its end, which may be half a statement. */
+    /* Ignore a last line that has no newline, since it may be cut off. */
     while (getline(&line, &size, client) > 0 && strchr(line, '\n') != NULL) {
         sqlite3_str *out = sqlite3_str_new(NULL);
 
@@ -436,7 +449,7 @@ static void *accept_clients(void *listener)
         pthread_t thread;
 
         if (client == NULL) {
-            sleep(1); /* until a descriptor is free */
+            sleep(1); /* we may be out of file descriptors */
         } else if (pthread_create(&thread, NULL, serve, client) == 0) {
             pthread_detach(thread);
         } else {
@@ -472,7 +485,7 @@ static void on_signal(int number)
     must_stop = true;
 }
 
-/* The warnings include the reason why the member ends. */
+/* Print the library's warnings. If the member stops, they tell us why. */
 static void print_log(void *ctx, int level, const char *line)
 {
     (void)ctx, (void)level;
@@ -489,8 +502,9 @@ int main(int argc, char **argv)
                 "[recover | restore FILE]");
         return 2;
     }
-    /* The library's own lock comes too late: an earlier process could still
-     * apply commands after this one has read the index. */
+    /* Lock the directory before we read the applied index. Otherwise an earlier
+     * process could still apply commands after we read it. The library takes a
+     * lock too, but only when we open the member. */
     mkdir(argv[2], 0700);
     if (flock(open(argv[2], O_RDONLY), LOCK_EX | LOCK_NB) != 0) {
         fprintf(stderr, "%s is in use, or cannot be created\n", argv[2]);
