@@ -177,10 +177,10 @@ uint64_t raftnode_spare_disk(const struct raftnode *rn, uint64_t bytes)
     return volume_spare(rn->disk.volume, bytes);
 }
 
-void raftnode_count_loans(struct raftnode *rn, int change)
+void raftnode_count_space_holders(struct raftnode *rn, int change)
 {
-    if (rn->disk.count_loans != NULL) {
-        rn->disk.count_loans(rn->disk.ctx, change);
+    if (rn->disk.count_space_holders != NULL) {
+        rn->disk.count_space_holders(rn->disk.ctx, change);
     }
 }
 

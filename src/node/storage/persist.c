@@ -53,7 +53,7 @@
 
 /* When a backup ends, another thread closes its file. We allow this much time
  * for that before we expect the disk space to be free again. */
-#define LOAN_RETURN_NS UINT64_C(2000000000)
+#define BACKUP_CLOSE_NS UINT64_C(2000000000)
 
 /* Upper bounds for the overhead in the log: the bytes that a record adds to
  * each entry, and the size of all other records in one write. */
@@ -358,8 +358,9 @@ static void finish_measuring(struct persist *st)
 
     job->use.has_failed_snapshot = v->use.has_failed_snapshot;
     v->use = job->use;
-    if (st->n_loans > 0 || now_ns(st) < st->lent_until_ns) {
-        v->use.lent = st->room - min_u64(st->room, volume_room(&v->use));
+    if (st->n_space_holders > 0 || now_ns(st) < st->held_until_ns) {
+        v->use.held_by_backups =
+            st->room - min_u64(st->room, volume_room(&v->use));
     } else {
         st->room = volume_room(&v->use);
     }
@@ -370,13 +371,13 @@ static void finish_measuring(struct persist *st)
     v->use.log += st->logged - job->logged;
 }
 
-static void count_loans(void *ctx, int change)
+static void count_space_holders(void *ctx, int change)
 {
     struct persist *st = ctx;
 
-    st->n_loans += change;
-    ASSERT(st->n_loans >= 0);
-    st->lent_until_ns = st->now_ns == NULL ? 0 : now_ns(st) + LOAN_RETURN_NS;
+    st->n_space_holders += change;
+    ASSERT(st->n_space_holders >= 0);
+    st->held_until_ns = st->now_ns == NULL ? 0 : now_ns(st) + BACKUP_CLOSE_NS;
 }
 
 /* --- writing snapshot files --- */
@@ -631,7 +632,7 @@ struct raftnode_storage persist_seam(struct persist *st)
         .open_snapshot = open_snapshot,
         .read_note = persist_read_note,
         .set_note = persist_set_note,
-        .count_loans = count_loans,
+        .count_space_holders = count_space_holders,
         .volume = &st->volume,
         .syncs = &st->syncs,
         .pace = &st->pace,

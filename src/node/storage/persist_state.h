@@ -95,9 +95,9 @@ struct persist {
     uint64_t logged;        /* total bytes of entries written so far */
     uint64_t checked_at;    /* `logged` when we last checked the disk */
     bool is_short; /* the log has failed to grow since the last measurement */
-    int n_loans;   /* number of backups that occupy spare disk space */
+    int n_space_holders; /* number of backups that occupy spare disk space */
     /* Until this time, a backup that has ended may still occupy disk space. */
-    uint64_t lent_until_ns;
+    uint64_t held_until_ns;
     /* The result of volume_room when we last measured with no backup occupying
      * space. */
     uint64_t room;

@@ -29,7 +29,7 @@ const struct volume volume_unlimited = {
 
 uint64_t volume_room(const struct volume_use *use)
 {
-    return use->snapshot_free + use->snapshots + use->lent +
+    return use->snapshot_free + use->snapshots + use->held_by_backups +
            (use->is_split ? 0 : use->log);
 }
 

@@ -50,7 +50,7 @@ struct volume_use {
     uint64_t newest;          /* size of the newest snapshot */
     /* Space that backups may be occupying. It is not free, but we still count
      * it as ours, because a backup gives it up when we need it. */
-    uint64_t lent;
+    uint64_t held_by_backups;
 };
 
 /* The limits that we derive from a measurement. Sizes are in bytes, and

@@ -260,9 +260,9 @@ TEST(test_volume_that_another_program_fills_and_frees)
     overwrite(1, 100);
 }
 
-/* The limit falls only after the loan has ended, but a volume without space for
- * the log counts as full at once. */
-TEST(test_room_during_a_loan)
+/* The limit falls only after the backup has ended, but a volume without space
+ * for the log counts as full at once. */
+TEST(test_room_while_a_backup_holds_space)
 {
     (void)begin(1);
     struct raftnode *node = c->nodes[1].node;
@@ -272,7 +272,7 @@ TEST(test_room_during_a_loan)
     sim_run(c, 2);
     uint64_t max_data = plan->max_data;
 
-    raftnode_count_loans(node, 1);
+    raftnode_count_space_holders(node, 1);
     set_volume(1, VOLUME / 2);
     sim_run(c, 2);
     assert_int_equal(plan->max_data, max_data);
@@ -281,7 +281,7 @@ TEST(test_room_during_a_loan)
     sim_run(c, 2);
     assert_true(plan->is_full);
     set_volume(1, VOLUME / 2);
-    raftnode_count_loans(node, -1);
+    raftnode_count_space_holders(node, -1);
     sim_run(c, 2);
     assert_false(plan->is_full);
     assert_true(plan->max_data <= VOLUME / 2 / 3);
