@@ -231,12 +231,12 @@ static void end_folder(struct catalog *c, size_t first_file)
     if (f->head.cluster[0] == '\0' && archive_is_cluster(above)) {
         memcpy(f->head.cluster, above.data, above.len);
     }
-    while (!are_neighbours(&c->folders[f->home], f)) {
-        f->home++;
+    while (!are_neighbours(&c->folders[f->cluster_index], f)) {
+        f->cluster_index++;
     }
     f->n_files = c->n_files - first_file;
     for (size_t i = first_file + 1; i < c->n_files; i++) {
-        f->has_twins |= c->files[i].f.number == c->files[i - 1].f.number;
+        f->has_two_writers |= c->files[i].f.number == c->files[i - 1].f.number;
     }
 }
 

@@ -26,11 +26,11 @@ struct catalog_folder {
     bool is_locked;
     /* Two files have the same number. This happens if a running machine is
      * cloned, and both copies go on writing to this folder. */
-    bool has_twins;
+    bool has_two_writers;
     bool is_plain; /* not encrypted, although we were given a key */
     /* Identifies the cluster. It is the index of the cluster's first folder in
      * catalog.folders. */
-    size_t home;
+    size_t cluster_index;
     struct catalog_file *files; /* points into catalog.files */
     size_t n_files;
 };

@@ -194,7 +194,7 @@ static bool is_since_lost(const struct change_list *list)
     uint64_t restored = w->replay.run->origin->point.revision;
 
     if (list->r->has_passed || restored == 0 ||
-        w->left->home == w->replay.run->home) {
+        w->left->cluster_index == w->replay.run->cluster_index) {
         return false;
     }
     if (w->since.second == 0) {

@@ -93,7 +93,7 @@ static char *cluster_path(const struct runs *all, const struct run *run)
     bool is_alone = true;
 
     for (size_t i = 0; i < c->n_folders; i++) {
-        is_alone &= c->folders[i].home == run->home ||
+        is_alone &= c->folders[i].cluster_index == run->cluster_index ||
                     !archive_is_below(c->folders[i].name, name);
     }
     char *path = is_alone ? catalog_path(c, name) : NULL;
@@ -111,7 +111,7 @@ char *run_path(const struct runs *all, const struct run *run)
     size_t n_files = 0;
 
     for (size_t i = 0; i < all->n; i++) {
-        n_runs += all->items[i].home == run->home;
+        n_runs += all->items[i].cluster_index == run->cluster_index;
     }
     char *path = n_runs == 1 && plain == NULL ? cluster_path(all, run) : NULL;
 
@@ -139,7 +139,8 @@ char *run_history_path(const struct runs *all, const struct run *run)
     size_t n_histories = 0;
 
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
-        n_histories += r->home == run->home && r->next == NULL;
+        n_histories +=
+            r->cluster_index == run->cluster_index && r->next == NULL;
     }
     bool is_cluster_enough =
         n_histories == 1 && run_plain_end(all, run) == NULL;
@@ -179,7 +180,7 @@ static bool still_matters(const struct choice *c, const struct run *run)
     for (size_t i = 0; run->last->folder->is_locked && i < c->selected.n; i++) {
         const struct run *other = c->selected.items[i];
 
-        if (other->home != run->home && run->seen != 0 &&
+        if (other->cluster_index != run->cluster_index && run->seen != 0 &&
             other->last_base > run->seen) {
             return false;
         }

@@ -296,7 +296,7 @@ static bool has_remaining(const struct ageing *a, const struct run *run,
         bool is_kin = kin == KIN_ANCESTOR ? run_descends(all, run, r)
                                           : run_descends(all, r, run);
 
-        if (is_kin && r->home != run->home &&
+        if (is_kin && r->cluster_index != run->cluster_index &&
             a->verdicts[r->last - all->catalog->files] == VERDICT_STAYS) {
             return true;
         }

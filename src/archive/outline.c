@@ -19,9 +19,9 @@ struct outline {
     struct outline_exempt exempt;
     struct depot_listing *out;
     size_t n_files;
-    bool is_in_chain; /* the next file may continue the last entry */
-    struct point end; /* the point at which the last entry ends */
-    size_t block;     /* index of the first entry that we may still merge */
+    bool is_in_series; /* the next file may continue the last entry */
+    struct point end;  /* the point at which the last entry ends */
+    size_t block;      /* index of the first entry that we may still merge */
 };
 
 /* Merge the entries [lo, hi), which continue each other, into one entry. */
@@ -70,10 +70,10 @@ static bool may_merge(const struct outline *o, const struct archive_file *f,
     return !f->is_base && !f->is_old && is_sound && !is_exempt;
 }
 
-static bool continues_chain(const struct outline *o,
-                            const struct archive_file *f)
+static bool continues_series(const struct outline *o,
+                             const struct archive_file *f)
 {
-    if (!o->is_in_chain || !point_equal(f->from, o->end)) {
+    if (!o->is_in_series || !point_equal(f->from, o->end)) {
         return false;
     }
     const char *previous = o->out->items[o->out->n - 1].name;
@@ -117,14 +117,14 @@ static int add_file(void *ctx, const char *name, int64_t size,
     if (size == ERR_ARCHIVE_KEY && absorb_keyless(o->out, name)) {
         return 0;
     }
-    if (!is_link || !continues_chain(o, &f)) {
+    if (!is_link || !continues_series(o, &f)) {
         end_block(o);
         o->block = o->out->n + 1; /* never merge the first file of a series */
     } else if (o->out->n == o->block + BLOCK_FILES + TAIL_FILES) {
         end_block(o);
     }
     depot_listing_add(o->out, name, size);
-    o->is_in_chain = is_link;
+    o->is_in_series = is_link;
     o->end = f.to;
     return 0;
 }

@@ -50,7 +50,7 @@ static void find_later(const struct reading *r)
 
     leave_out(r, run, r->out->revision);
     for (const struct run *it = all->items; it < all->items + all->n; it++) {
-        if (it->trial != RUN_TRIAL && it->home != run->home &&
+        if (it->trial != RUN_TRIAL && it->cluster_index != run->cluster_index &&
             run_descends(all, it, run)) {
             leave_out(r, it, it->first.revision);
         }
@@ -155,7 +155,7 @@ static char *path_of_state(const struct reading *r)
     for (size_t i = 0; i < r->all->n; i++) {
         const struct run *other = &r->all->items[i];
 
-        if (other->home == run->home &&
+        if (other->cluster_index == run->cluster_index &&
             !run_set_has(&r->choice.selected, other)) {
             return run_path(r->all, run);
         }
@@ -275,7 +275,7 @@ static int read_agreed(struct reading *r, struct errmsg *em)
     for (size_t i = 1; i < claims->n; i++) {
         const struct run *run = claims->items[i];
         bool may_agree = result == REPLAY_DONE && point.sum != 0 &&
-                         run->home == claims->items[0]->home;
+                         run->cluster_index == claims->items[0]->cluster_index;
 
         if (!may_agree || replay_run(r, run) != REPLAY_DONE ||
             !point_equal(r->replay.point, point)) {

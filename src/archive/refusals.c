@@ -55,8 +55,8 @@ static bool is_replaced(const struct runs *all, const struct run *run)
 {
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
         if (r->trial == RUN_NO_TRIAL && r->next == NULL &&
-            r->home != run->home && run_descends(all, r, run) &&
-            run_precedes(all, run, r)) {
+            r->cluster_index != run->cluster_index &&
+            run_descends(all, r, run) && run_precedes(all, run, r)) {
             return true;
         }
     }

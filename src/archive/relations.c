@@ -36,7 +36,7 @@ bool run_follows_gap(const struct run *run)
 
 bool run_same_cluster(const struct run *a, const struct run *b)
 {
-    return a->home == b->home && a->founding == b->founding;
+    return a->cluster_index == b->cluster_index && a->founding == b->founding;
 }
 
 /* Restoring the same state twice gives two clusters with the same id, which we
@@ -76,7 +76,7 @@ static const struct head_parent *origin_of(const struct catalog *c,
 static void identify(const struct runs *all, struct run *run)
 {
     run->cluster = run->last->folder->head.cluster;
-    run->home = run->last->folder->home;
+    run->cluster_index = run->last->folder->cluster_index;
     run->founding = founding_at(all, run->cluster, run->first.revision);
     for (size_t i = 0; i < run->files.n; i++) {
         const struct file_head *head =
@@ -139,7 +139,7 @@ static const char *original_cluster(const struct runs *all,
 bool run_same_family(const struct runs *all, const struct run *a,
                      const struct run *b)
 {
-    if (a->home == b->home) {
+    if (a->cluster_index == b->cluster_index) {
         return true;
     }
     const char *id = original_cluster(all, a);

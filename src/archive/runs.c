@@ -331,7 +331,8 @@ static void link_own_bases(struct graph *g, struct run_file file)
         const struct joint *j = &g->loose.items[i];
         const struct catalog_file *other = g->edges.items[j->edge].source;
 
-        if (other->f.is_base && other->folder == folder && !folder->has_twins) {
+        if (other->f.is_base && other->folder == folder &&
+            !folder->has_two_writers) {
             link_point(g, file, j->at);
         }
     }
@@ -515,17 +516,19 @@ static void add_parts(struct run_files *files, struct catalog_file *source)
     run_files_add(files, file);
 }
 
-static void add_cluster(struct runs *all, size_t home)
+static void add_cluster(struct runs *all, size_t cluster_index)
 {
     const struct catalog *c = all->catalog;
     struct graph g = {.all = all};
     struct run_files old = {0};
     size_t first_run = all->n;
 
-    for (size_t i = home; i < c->n_folders; i++) {
+    for (size_t i = cluster_index; i < c->n_folders; i++) {
         const struct catalog_folder *folder = &c->folders[i];
 
-        for (size_t k = 0; folder->home == home && k < folder->n_files; k++) {
+        for (size_t k = 0;
+             folder->cluster_index == cluster_index && k < folder->n_files;
+             k++) {
             add_parts(folder->is_old ? &old : &g.edges, &folder->files[k]);
         }
     }
@@ -550,7 +553,7 @@ void runs_find(struct catalog *c, struct runs *out)
         n_damaged = c->n_damaged;
         runs_release(out);
         for (size_t i = 0; i < c->n_folders; i++) {
-            if (c->folders[i].home == i) {
+            if (c->folders[i].cluster_index == i) {
                 add_cluster(out, i);
             }
         }

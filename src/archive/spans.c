@@ -161,7 +161,7 @@ void run_print(const struct runs *all, const struct run *run,
     /* Forks of a cluster have the same name and members. So if the cluster has
      * other runs, we print the last change to tell them apart. */
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
-        if (r != run && r->home == run->home) {
+        if (r != run && r->cluster_index == run->cluster_index) {
             print_last_change(all->catalog, run, b);
             break;
         }
