@@ -115,31 +115,56 @@ static int head_number(struct json_reader *r, uint64_t max, uint64_t *out)
 
 static int head_sum(struct json_reader *r, uint64_t *out)
 {
-    return json_take_string(r) == 0 && text_get_hex(buf_bytes(&r->text), out)
-               ? 0
-               : ERR_MALFORMED;
+    if (json_take_string(r) < 0 || !text_get_hex(buf_bytes(&r->text), out)) {
+        return ERR_MALFORMED;
+    }
+    return 0;
 }
 
 static int head_time(struct json_reader *r, int64_t *out)
 {
-    return json_take_string(r) == 0 &&
-                   time_text_parse(buf_bytes(&r->text), 0, out) && *out >= 0 &&
-                   *out <= UINT32_MAX
-               ? 0
-               : ERR_MALFORMED;
+    if (json_take_string(r) < 0 ||
+        !time_text_parse(buf_bytes(&r->text), 0, out)) {
+        return ERR_MALFORMED;
+    }
+    if (*out < 0 || *out > UINT32_MAX) {
+        return ERR_MALFORMED;
+    }
+    return 0;
 }
 
 static int head_url(struct json_reader *r, void *ctx)
 {
     char **urls = ctx;
     char *before = *urls;
+
+    if (before == NULL) {
+        return head_text(r, urls);
+    }
     int rc = json_take_string(r);
 
     if (rc == 0) {
-        *urls = xasprintf("%s%s%s", before == NULL ? "" : before,
-                          before == NULL ? "" : ",", buf_cstr(&r->text));
+        *urls = xasprintf("%s,%s", before, buf_cstr(&r->text));
         xfree(before);
     }
+    return rc;
+}
+
+static int correction_time(struct json_reader *r, uint32_t *out)
+{
+    int64_t second = 0;
+    int rc = head_time(r, &second);
+
+    *out = (uint32_t)second;
+    return rc;
+}
+
+static int correction_seconds(struct json_reader *r, uint32_t *out)
+{
+    uint64_t seconds = 0;
+    int rc = head_number(r, UINT32_MAX, &seconds);
+
+    *out = (uint32_t)seconds;
     return rc;
 }
 
@@ -147,28 +172,23 @@ static int correction_member(struct json_reader *r, void *ctx)
 {
     struct time_correction *t = ctx;
     struct bytes name = buf_bytes(&r->text);
-    uint32_t *time = text_is(name, "after")   ? &t->after
-                     : text_is(name, "until") ? &t->until
-                                              : NULL;
-    uint32_t *width = text_is(name, "seconds") ? &t->width
-                      : text_is(name, "back")  ? &t->back
-                                               : NULL;
-    uint64_t number = 0;
-    int64_t second = 0;
-    int rc;
 
-    if (time != NULL) {
-        rc = head_time(r, &second);
-        *time = (uint32_t)second;
-    } else if (width != NULL) {
-        rc = head_number(r, UINT32_MAX, &number);
-        *width = (uint32_t)number;
-    } else {
-        rc = text_is(name, "revision")
-                 ? head_number(r, CORRECTION_OPEN, &t->revision)
-                 : json_skip_value(r, NULL);
+    if (text_is(name, "after")) {
+        return correction_time(r, &t->after);
     }
-    return rc;
+    if (text_is(name, "until")) {
+        return correction_time(r, &t->until);
+    }
+    if (text_is(name, "seconds")) {
+        return correction_seconds(r, &t->width);
+    }
+    if (text_is(name, "back")) {
+        return correction_seconds(r, &t->back);
+    }
+    if (text_is(name, "revision")) {
+        return head_number(r, CORRECTION_OPEN, &t->revision);
+    }
+    return json_skip_value(r, NULL);
 }
 
 static int head_correction(struct json_reader *r, void *ctx)
@@ -186,12 +206,19 @@ static int parent_member(struct json_reader *r, void *ctx)
     struct head_parent *p = ctx;
     struct bytes name = buf_bytes(&r->text);
 
-    return text_is(name, "cluster")  ? head_cluster(r, p->cluster)
-           : text_is(name, "folder") ? head_text(r, &p->folder)
-           : text_is(name, "sum")    ? head_sum(r, &p->point.sum)
-           : text_is(name, "revision")
-               ? head_number(r, ARCHIVE_REVISION_MAX, &p->point.revision)
-               : json_skip_value(r, NULL);
+    if (text_is(name, "cluster")) {
+        return head_cluster(r, p->cluster);
+    }
+    if (text_is(name, "folder")) {
+        return head_text(r, &p->folder);
+    }
+    if (text_is(name, "sum")) {
+        return head_sum(r, &p->point.sum);
+    }
+    if (text_is(name, "revision")) {
+        return head_number(r, ARCHIVE_REVISION_MAX, &p->point.revision);
+    }
+    return json_skip_value(r, NULL);
 }
 
 static int head_member(struct json_reader *r, void *ctx)
@@ -200,19 +227,34 @@ static int head_member(struct json_reader *r, void *ctx)
     struct bytes name = buf_bytes(&r->text);
     uint64_t format;
 
-    return text_is(name, "format")    ? head_number(r, FORMAT, &format)
-           : text_is(name, "cluster") ? head_cluster(r, h->cluster)
-           : text_is(name, "name")    ? head_text(r, &h->name)
-           : text_is(name, "member")  ? head_number(r, UINT64_MAX, &h->member)
-           : text_is(name, "keep")    ? head_number(r, UINT64_MAX, &h->keep_s)
-           : text_is(name, "began")   ? head_time(r, &h->began)
-           : text_is(name, "urls")
-               ? json_take_items(r, "[]", head_url, &h->urls)
-           : text_is(name, "parent")
-               ? json_take_items(r, "{}", parent_member, &h->parent)
-           : text_is(name, "corrections")
-               ? json_take_items(r, "[]", head_correction, &h->corrections)
-               : json_skip_value(r, NULL);
+    if (text_is(name, "format")) {
+        return head_number(r, FORMAT, &format);
+    }
+    if (text_is(name, "cluster")) {
+        return head_cluster(r, h->cluster);
+    }
+    if (text_is(name, "name")) {
+        return head_text(r, &h->name);
+    }
+    if (text_is(name, "member")) {
+        return head_number(r, UINT64_MAX, &h->member);
+    }
+    if (text_is(name, "keep")) {
+        return head_number(r, UINT64_MAX, &h->keep_s);
+    }
+    if (text_is(name, "began")) {
+        return head_time(r, &h->began);
+    }
+    if (text_is(name, "urls")) {
+        return json_take_items(r, "[]", head_url, &h->urls);
+    }
+    if (text_is(name, "parent")) {
+        return json_take_items(r, "{}", parent_member, &h->parent);
+    }
+    if (text_is(name, "corrections")) {
+        return json_take_items(r, "[]", head_correction, &h->corrections);
+    }
+    return json_skip_value(r, NULL);
 }
 
 static int head_object(struct json_reader *r, void *ctx)

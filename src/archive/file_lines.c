@@ -61,17 +61,20 @@ bool file_lines_is_unread(int rc)
  * returns false. */
 static bool end_file(struct file_lines *l, int rc)
 {
+    ASSERT(rc < 0);
     if (rc == ERR_EOF && !l->f->is_old && !point_equal(l->at, l->f->to)) {
         rc = l->at.revision == l->f->to.revision ? ERR_CHANGED : ERR_TORN;
     }
     char *name = encryption_other_name(l->depot, l->f->name);
 
-    l->rc = !is_about_content(rc)
-                ? depot_read_failed(l->depot, name, rc, &l->why)
-                : errmsg_text(&l->why, rc,
-                              "%s/%s is damaged or incomplete after revision "
-                              "%" PRIu64,
-                              l->depot->location, name, l->at.revision);
+    if (is_about_content(rc)) {
+        l->rc = errmsg_text(
+            &l->why, rc,
+            "%s/%s is damaged or incomplete after revision %" PRIu64,
+            l->depot->location, name, l->at.revision);
+    } else {
+        l->rc = depot_read_failed(l->depot, name, rc, &l->why);
+    }
     xfree(name);
     return false;
 }
@@ -83,9 +86,11 @@ static bool next_text(struct file_lines *l, struct bytes *out)
         int rc = gzip_read_part(&l->gzip, &l->part);
 
         l->left = buf_bytes(&l->part);
-        if (rc < 0 ||
-            (l->left.len > 0 && l->left.data[l->left.len - 1] != '\n')) {
-            return end_file(l, rc < 0 ? rc : ERR_DAMAGED);
+        if (rc < 0) {
+            return end_file(l, rc);
+        }
+        if (l->left.len > 0 && l->left.data[l->left.len - 1] != '\n') {
+            return end_file(l, ERR_DAMAGED);
         }
     }
     if (l->rc != 0) {
@@ -108,10 +113,11 @@ bool file_lines_head(struct file_lines *l, struct file_head *out)
  * and a line with users may repeat an earlier revision. */
 static bool may_follow(const struct file_lines *l, const struct line *line)
 {
+    if (l->f->is_old && line_is_change(line)) {
+        return line->revision > l->at.revision && line->revision >= l->begun;
+    }
     if (l->f->is_old) {
-        return line_is_change(line) ? line->revision > l->at.revision &&
-                                          line->revision >= l->begun
-                                    : line->revision <= l->at.revision;
+        return line->revision <= l->at.revision;
     }
     if (line_is_change(line)) {
         return line->revision == l->at.revision + 1 &&
@@ -193,6 +199,7 @@ static void read_last_lines(struct file_lines *l, uint64_t offset,
     struct bytes text;
     struct line line;
 
+    ASSERT(l->file != NULL);
     gzip_reader_release(&l->gzip);
     gzip_reader_init(&l->gzip, l->file);
     l->gzip.at = offset;
@@ -202,10 +209,13 @@ static void read_last_lines(struct file_lines *l, uint64_t offset,
         f->to.revision =
             max_u64(f->to.revision,
                     line.revision - (line.is_followed && line.revision > 0));
-        if (line.kind != LINE_BEGIN && line.kind != LINE_USERS) {
-            f->until = line.second > f->until ? line.second : f->until;
-            out->is_quiet = line.kind == LINE_MARK;
+        if (line.kind == LINE_BEGIN || line.kind == LINE_USERS) {
+            continue;
         }
+        if (line.second > f->until) {
+            f->until = line.second;
+        }
+        out->is_quiet = line.kind == LINE_MARK;
     }
     out->has_rest = l->rc != ERR_EOF;
 }
@@ -232,6 +242,8 @@ int file_lines_measure(struct depot *d, struct archive_file *f,
         read_last_lines(&l, offset, f, out);
     }
     file_lines_close(&l);
-    return file_lines_is_unread(l.rc) ? errmsg_text(em, l.rc, "%s", l.why.text)
-                                      : 0;
+    if (file_lines_is_unread(l.rc)) {
+        return errmsg_text(em, l.rc, "%s", l.why.text);
+    }
+    return 0;
 }

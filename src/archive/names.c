@@ -107,9 +107,13 @@ static bool parse_new_name(struct bytes in, struct archive_file *f)
         return false;
     }
     f->to = f->from;
-    return (f->is_base ||
-            (cut_point(&in, &f->to) && f->from.revision <= f->to.revision &&
-             get_time(text_cut(&in, '-'), TIME_NEW, &f->since))) &&
+    if (f->is_base) {
+        return get_time(in, TIME_NEW, &f->until);
+    }
+    if (!cut_point(&in, &f->to) || f->to.revision < f->from.revision) {
+        return false;
+    }
+    return get_time(text_cut(&in, '-'), TIME_NEW, &f->since) &&
            get_time(in, TIME_NEW, &f->until);
 }
 

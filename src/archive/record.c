@@ -112,9 +112,12 @@ void line_print(struct buf *b, const struct line *l)
     if (l->is_expired) {
         (void)buf_append_str(b, ",\"expired\":true");
     }
-    (void)buf_append_str(b, l->kind == LINE_BEGIN ? ",\"begins\":true}\n"
-                            : l->is_followed      ? ",\"more\":true}\n"
-                                                  : "}\n");
+    if (l->kind == LINE_BEGIN) {
+        (void)buf_append_str(b, ",\"begins\":true");
+    } else if (l->is_followed) {
+        (void)buf_append_str(b, ",\"more\":true");
+    }
+    (void)buf_append_str(b, "}\n");
 }
 
 /* --- parsing archive lines ---
@@ -176,14 +179,16 @@ static bool take_bytes(struct parsing *p, bool is_base64, struct bytes *out,
         return false;
     }
     *is_there = true;
-    if (is_base64 || out->data == p->r.text.data) {
-        if (is_base64 ? !text_get_base64(b, *out)
-                      : buf_append(b, out->data, out->len) < 0) {
-            return false;
-        }
+    if (!is_base64 && out->data != p->r.text.data) {
+        return true; /* *out points into the input, and needs no copy */
+    }
+    bool ok = is_base64 ? text_get_base64(b, *out)
+                        : buf_append(b, out->data, out->len) >= 0;
+
+    if (ok) {
         *out = (struct bytes){b->data + at, b->len - at};
     }
-    return true;
+    return ok;
 }
 
 static bool take_number(struct json_reader *r, uint64_t *out)
@@ -256,19 +261,40 @@ static bool take_field(struct parsing *p, struct bytes name)
     if (IS(name, "begins")) {
         l->kind = LINE_BEGIN;
     }
-    return IS(name, "time")       ? take_time(p, &l->second)
-           : IS(name, "revision") ? take_number(r, &l->revision)
-           : IS(name, "created")  ? take_number(r, &n->created)
-           : IS(name, "version")  ? take_number(r, &n->version)
-           : IS(name, "lease")    ? take_hex(r, (uint64_t *)&n->lease)
-           : IS(name, "ttl")      ? take_number(r, &l->pair.ttl)
-           : IS(name, "latest")   ? take_time(p, &l->latest)
-           : IS(name, "more")     ? take_flag(r, &l->is_followed)
-           : IS(name, "expired")  ? take_flag(r, &l->is_expired)
-           : IS(name, "sum")      ? take_hex(r, &l->sum)
-           : IS(name, "users_base64")
-               ? take_bytes(p, true, &l->users, &p->has_users)
-               : json_skip_value(r, NULL) == 0;
+    if (IS(name, "time")) {
+        return take_time(p, &l->second);
+    }
+    if (IS(name, "revision")) {
+        return take_number(r, &l->revision);
+    }
+    if (IS(name, "created")) {
+        return take_number(r, &n->created);
+    }
+    if (IS(name, "version")) {
+        return take_number(r, &n->version);
+    }
+    if (IS(name, "lease")) {
+        return take_hex(r, (uint64_t *)&n->lease);
+    }
+    if (IS(name, "ttl")) {
+        return take_number(r, &l->pair.ttl);
+    }
+    if (IS(name, "latest")) {
+        return take_time(p, &l->latest);
+    }
+    if (IS(name, "more")) {
+        return take_flag(r, &l->is_followed);
+    }
+    if (IS(name, "expired")) {
+        return take_flag(r, &l->is_expired);
+    }
+    if (IS(name, "sum")) {
+        return take_hex(r, &l->sum);
+    }
+    if (IS(name, "users_base64")) {
+        return take_bytes(p, true, &l->users, &p->has_users);
+    }
+    return json_skip_value(r, NULL) == 0;
 }
 
 static bool take_object(struct parsing *p)
@@ -289,14 +315,29 @@ static bool complete_change(struct line *l)
 {
     struct kv_numbers *n = &l->pair.numbers;
 
+    ASSERT(line_is_change(l));
     if (l->kind == LINE_PUT) {
         n->mod = l->revision;
-        n->version = n->created == 0 ? 1 : n->version;
-        n->created = n->created == 0 ? l->revision : n->created;
+        if (n->created == 0) {
+            n->version = 1;
+            n->created = l->revision;
+        }
     }
     return l->pair.key.len > 0 && l->pair.key.len < KEY_LEN_LIMIT &&
            l->pair.value.len <= VALUE_SIZE_LIMIT && n->created <= n->mod &&
            (l->kind == LINE_DELETION || n->version > 0);
+}
+
+/* A line does not state its kind, so we tell it from the fields it has. */
+static enum line_kind kind_by_fields(const struct parsing *p)
+{
+    if (p->has_users) {
+        return LINE_USERS;
+    }
+    if (!p->has_key) {
+        return p->l->kind; /* LINE_MARK or LINE_BEGIN */
+    }
+    return p->has_value ? LINE_PUT : LINE_DELETION;
 }
 
 bool line_parse(struct bytes text, struct line_memory *m, struct line *out)
@@ -312,10 +353,7 @@ bool line_parse(struct bytes text, struct line_memory *m, struct line *out)
     bool ok = buf_reserve(b, text.len + BASE64_ROOM) != NULL && take_object(&p);
 
     json_release(&p.r);
-    out->kind = p.has_users   ? LINE_USERS
-                : !p.has_key  ? out->kind
-                : p.has_value ? LINE_PUT
-                              : LINE_DELETION;
+    out->kind = kind_by_fields(&p);
     if (out->kind != LINE_MARK && out->latest < out->second) {
         out->latest = out->second;
     }
@@ -335,6 +373,7 @@ void line_pack(struct buf *b, const struct line *l)
 
 static void point_to(struct bytes *in, struct bytes *part)
 {
+    ASSERT(part->len <= in->len);
     part->data = in->data;
     in->data += part->len;
     in->len -= part->len;
