@@ -24,10 +24,16 @@
 char *catalog_path(const struct catalog *c, const char *name)
 {
     const char *top = c->depot->location;
+
+    if (name[0] == '\0') {
+        return xstrdup(top);
+    }
     char *stored = encryption_other_name(c->depot, name);
-    char *path = name[0] == '\0'         ? xstrdup(top)
-                 : strcmp(top, ".") == 0 ? xstrdup(stored)
-                                         : vfs_join(top, stored);
+
+    if (strcmp(top, ".") == 0) {
+        return stored;
+    }
+    char *path = vfs_join(top, stored);
 
     xfree(stored);
     return path;
@@ -102,7 +108,9 @@ bool catalog_note_error(struct catalog *c, const char *name, int rc,
     bool is_locked = is_lock(c->depot, name, rc);
     bool is_of_disk = rc == -EIO && !depot_is_url(c->depot->location);
 
-    c->rc = is_locked || is_of_disk ? 0 : rc;
+    if (!is_locked && !is_of_disk) {
+        c->rc = rc;
+    }
     c->n_skipped++;
     c->read_rc = rc;
     c->why = *why;
@@ -147,6 +155,8 @@ void catalog_close_file(struct catalog *c, struct catalog_file *file,
 int catalog_read_base(struct catalog *c, const struct catalog_file *base,
                       struct kvstore *store, struct errmsg *em)
 {
+    ASSERT(base->f.is_base);
+    ASSERT(kvstore_len(store) == 0);
     char *path = catalog_path(c, base->f.name);
     struct vfs_file *file;
     int rc = depot_read(c->depot, base->f.name, &file, em);
@@ -223,6 +233,7 @@ static void end_folder(struct catalog *c, size_t first_file)
     struct bytes above = {(const uint8_t *)f->name,
                           archive_folder_len(f->name)};
 
+    ASSERT(first_file < c->n_files);
     if (f->is_old) {
         legacy_read_head(c, f);
     } else {
@@ -360,6 +371,7 @@ static void link_folders(struct catalog *c)
             (file++)->folder = &c->folders[i];
         }
     }
+    ASSERT(file == c->files + c->n_files);
 }
 
 /* If the user gave a key, warn about any files that are not encrypted. */
@@ -411,10 +423,27 @@ static int list_clusters(struct catalog *c, const char *named,
     c->is_whole = named[0] == '\0';
     c->is_path_specific =
         archive_count_folders(named) > 0 || archive_file_parse(named, &file);
-    return rc == 0 && c->rc < 0 ? catalog_error(c, em) : rc;
+    if (rc == 0 && c->rc < 0) {
+        return catalog_error(c, em);
+    }
+    return rc;
 }
 
 /* --- opening an archive --- */
+
+/* If `path` is a URL, return the length of its start "s3://BUCKET". Otherwise
+ * return 0. */
+static size_t bucket_url_len(const char *path)
+{
+    const char *mark = strstr(path, "://");
+
+    if (mark == NULL) {
+        return 0;
+    }
+    const char *bucket = mark + strlen("://");
+
+    return (size_t)(bucket - path) + strcspn(bucket, "/");
+}
 
 /* Split `path` into the top of the archive and a name inside it, and return the
  * offset at which that name starts. We look for a cluster's id among the last
@@ -423,10 +452,7 @@ static int list_clusters(struct catalog *c, const char *named,
  * the top, and return its length. */
 static size_t find_name_in(const char *path)
 {
-    const char *host = strstr(path, "://");
-    size_t low = host == NULL ? 0
-                              : (size_t)(host - path) + strlen("://") +
-                                    strcspn(host + strlen("://"), "/");
+    size_t low = bucket_url_len(path);
     size_t end = strlen(path);
     struct archive_file file;
     bool is_file = archive_file_parse(path, &file);
@@ -465,8 +491,10 @@ int catalog_open(struct vfs *fs, const struct s3_system *s3,
     *out = (struct catalog){0};
     int rc = archive_depot_open(top, fs, s3, keys, &out->depot, em);
 
-    out->owns_depot = rc == 0;
-    rc = rc < 0 ? rc : list_clusters(out, path + at, CATALOG_LINEAGE, em);
+    if (rc == 0) {
+        out->owns_depot = true;
+        rc = list_clusters(out, path + at, CATALOG_LINEAGE, em);
+    }
     xfree(top);
     xfree(path);
     return rc;

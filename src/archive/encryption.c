@@ -117,6 +117,7 @@ static int commit_upload(struct depot_upload *outer)
     struct upload *u = container_of(outer, struct upload, outer);
     struct depot_upload *inner = u->inner;
 
+    ASSERT(inner != NULL);
     if (u->age != NULL) {
         inner->rc = age_writer_end(u->age);
     }
@@ -236,9 +237,10 @@ static int open_in_encrypted_folder(struct download *f, const char *path,
     struct file_label expected = keyed_label(key, path);
 
     f->skip = LABEL_BYTES;
-    return CRYPTO_memcmp(&label, &expected, sizeof(label)) == 0
-               ? 0
-               : refuse_renamed(path, em);
+    if (CRYPTO_memcmp(&label, &expected, sizeof(label)) != 0) {
+        return refuse_renamed(path, em);
+    }
+    return 0;
 }
 
 /* Open a file in a folder that no member has encrypted. The operator may have
@@ -255,7 +257,10 @@ static int open_in_plain_folder(struct download *f, const char *path,
         return rc;
     }
     rc = decrypt(f, path, &label, em);
-    return rc == 0 && keyed_is_label(&label) ? refuse_renamed(path, em) : rc;
+    if (rc == 0 && keyed_is_label(&label)) {
+        return refuse_renamed(path, em);
+    }
+    return rc;
 }
 
 static int open_stored(struct download *f, const char *path, struct errmsg *em)
@@ -270,9 +275,10 @@ static int open_stored(struct download *f, const char *path, struct errmsg *em)
     f->stored = f->content;
     rc = keyed_is_encrypted(path) ? open_in_encrypted_folder(f, path, em)
                                   : open_in_plain_folder(f, path, em);
-    return err_is_of_system(rc) || rc == ERR_STOPPED
-               ? depot_read_failed(f->depot->inner, name, rc, em)
-               : rc;
+    if (err_is_of_system(rc) || rc == ERR_STOPPED) {
+        return depot_read_failed(f->depot->inner, name, rc, em);
+    }
+    return rc;
 }
 
 static int open_download(struct depot *d, const char *name,
@@ -357,12 +363,17 @@ static int make_ordinary(struct depot *d, struct depot_entry *e,
                          "all such names, and use --archive-key",
                          path);
     } else if (keyed_find_key(keys_of(d), path) != NULL) {
+        ASSERT(strlen(name_in(d, path)) == strlen(e->name));
         memcpy(e->name, name_in(d, path), strlen(e->name));
-        e->size = e->size > 0 ? ordinary_size(e->size) : e->size;
+        if (e->size > 0) {
+            e->size = ordinary_size(e->size);
+        }
     } else if (keyed_is_encrypted(path) &&
                (text_ends_in(path, "/") || parse_own(e->name, &f))) {
         e->size = ERR_ARCHIVE_KEY;
-        rc = keys_of(d) == NULL ? encryption_refuse_folder(d, e->name, em) : 0;
+        if (keys_of(d) == NULL) {
+            rc = encryption_refuse_folder(d, e->name, em);
+        }
     }
     xfree(path);
     return rc;
@@ -380,7 +391,9 @@ static int visit_stored(void *ctx, const char *name, int64_t size,
     struct depot_entry e = {xstrdup(name), size};
     int rc = make_ordinary(t->depot, &e, em);
 
-    rc = rc < 0 ? rc : t->outer->visit(t->outer->ctx, e.name, e.size, em);
+    if (rc == 0) {
+        rc = t->outer->visit(t->outer->ctx, e.name, e.size, em);
+    }
     xfree(e.name);
     return rc;
 }

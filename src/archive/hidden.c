@@ -60,6 +60,7 @@ bool catalog_hides_part_of(const struct catalog *c, const char *id)
 int catalog_refuse_hidden(const struct catalog *c, const struct archive_file *f,
                           struct errmsg *em)
 {
+    ASSERT(f->size < 0);
     if (f->size == ERR_ARCHIVE_KEY) {
         return encryption_refuse_folder(c->depot, f->name, em);
     }

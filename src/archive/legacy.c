@@ -56,8 +56,9 @@ void legacy_read_head(struct catalog *c, struct catalog_folder *f)
     }
     rc = get_old_file(c, f, "times.json", &text);
     for (struct bytes in = buf_bytes(&text); rc == 0 && in.len > 0;) {
-        rc = file_head_add_correction(text_cut(&in, '\n'), times) ? 0
-                                                                  : ERR_DAMAGED;
+        if (!file_head_add_correction(text_cut(&in, '\n'), times)) {
+            rc = ERR_DAMAGED;
+        }
     }
     /* We cannot read the clock corrections, so we must assume that any
      * timestamp may be wrong. */
@@ -222,6 +223,7 @@ static void prepend(struct run *run, const struct run *earlier)
 
 static void remove_run(struct runs *all, size_t i)
 {
+    ASSERT(i < all->n);
     xfree(all->items[i].files.items);
     all->n--;
     memmove(&all->items[i], &all->items[i + 1],

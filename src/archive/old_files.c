@@ -53,9 +53,13 @@ static uint64_t period_of(const struct ageing *a, const struct catalog_file *f)
 {
     const struct catalog_folder *in = f->folder;
     bool is_own = strcmp(in->head.cluster, a->own->cluster) == 0;
-    uint64_t keep_s = !in->is_old ? in->head.keep_s : is_own ? a->keep_s : 0;
 
-    return keep_s == 0 || in->is_locked ? FOR_EVER : keep_s;
+    if (in->is_locked || (in->is_old && !is_own)) {
+        return FOR_EVER;
+    }
+    uint64_t keep_s = in->is_old ? a->keep_s : in->head.keep_s;
+
+    return keep_s == 0 ? FOR_EVER : keep_s;
 }
 
 static bool is_before_end(struct section s, size_t i)
@@ -89,6 +93,7 @@ static bool *find_files_before(const struct run *run,
     struct point *todo = xcalloc(run->files.n, sizeof(*todo));
     size_t n_todo = 0;
 
+    ASSERT(base->is_base);
     for (size_t i = 0; i < run->files.n; i++) {
         const struct archive_file *f = &run->files.items[i].f;
 
@@ -304,6 +309,17 @@ static bool has_remaining(const struct ageing *a, const struct run *run,
     return false;
 }
 
+/* Return whether we need `run` to show that a remaining cluster is related to
+ * ours. `has_leftover` says whether the archive has an abandoned cluster. */
+static bool is_link(const struct ageing *a, const struct run *run,
+                    bool has_leftover)
+{
+    if (run_descends(a->all, a->own, run)) {
+        return has_leftover || has_remaining(a, run, KIN_ANCESTOR);
+    }
+    return has_remaining(a, run, KIN_DESCENDANT);
+}
+
 /* Keep the family tree of clusters connected. A file's header names only the
  * direct parent of its cluster. If we deleted a cluster that lies between us
  * and a remaining one, the remaining cluster would look unrelated. Restores
@@ -317,11 +333,7 @@ static void keep_links(const struct ageing *a, bool has_leftover)
         if (run->next != NULL || run_same_cluster(run, a->own)) {
             continue;
         }
-        bool is_link = run_descends(all, a->own, run)
-                           ? has_leftover || has_remaining(a, run, KIN_ANCESTOR)
-                           : has_remaining(a, run, KIN_DESCENDANT);
-
-        if (is_link) {
+        if (is_link(a, run, has_leftover)) {
             keep_file(a, run->last);
         }
     }
@@ -486,7 +498,9 @@ int archive_old_files(struct depot *d, const char *folder, uint64_t keep_s,
     if (rc == 0) {
         runs_find(&catalog, &all);
         a.own = find_own(&all);
-        rc = catalog.rc < 0 ? catalog_error(&catalog, em) : 0;
+        if (catalog.rc < 0) {
+            rc = catalog_error(&catalog, em);
+        }
     }
     if (a.own != NULL) {
         a.verdicts = xcalloc(catalog.n_files, sizeof(*a.verdicts));

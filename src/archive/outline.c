@@ -30,6 +30,8 @@ static void merge(struct depot_listing *l, size_t lo, size_t hi)
     struct archive_file whole;
     struct archive_file last;
 
+    ASSERT(lo < hi);
+    ASSERT(hi <= l->n);
     (void)archive_file_parse(l->items[lo].name, &whole);
     (void)archive_file_parse(l->items[hi - 1].name, &last);
     whole.to = last.to;
@@ -76,6 +78,7 @@ static bool continues_series(const struct outline *o,
     if (!o->is_in_series || !point_equal(f->from, o->end)) {
         return false;
     }
+    ASSERT(o->out->n > 0);
     const char *previous = o->out->items[o->out->n - 1].name;
     size_t len = archive_folder_len(previous);
 
@@ -141,7 +144,8 @@ int outline_list(struct depot *d, const char *folder,
 
     if (rc < 0) {
         depot_listing_release(out);
+        return rc;
     }
     depot_listing_sort(out);
-    return rc < 0 ? rc : (int)min_size(o.n_files, INT32_MAX);
+    return (int)min_size(o.n_files, INT32_MAX);
 }

@@ -13,7 +13,13 @@
 /* Return the earlier of two times. 0 stands for an unknown time. */
 static int64_t earlier_time(int64_t a, int64_t b)
 {
-    return a == 0 || (b != 0 && b < a) ? b : a;
+    if (a == 0) {
+        return b;
+    }
+    if (b == 0) {
+        return a;
+    }
+    return a < b ? a : b;
 }
 
 /* --- clusters --- */
@@ -288,7 +294,9 @@ static void find_times(const struct runs *all, struct run *run)
             run->last_base = f->until;
             continue;
         }
-        run->seen = f->until > run->seen ? f->until : run->seen;
+        if (f->until > run->seen) {
+            run->seen = f->until;
+        }
         if (legacy_same_point(f->to, run->tip)) {
             note_end(run, &run->files.items[i]);
         }
@@ -299,11 +307,14 @@ static void find_times(const struct runs *all, struct run *run)
 
 int64_t run_last_second(const struct run *run, int64_t now)
 {
-    int64_t last = earlier_time(run->until + RUN_SILENCE_S, now - DELAY_S);
     bool may_go_on = run->is_quiet && !run->has_rest && run->next == NULL;
 
-    return may_go_on && run->until != 0 && last > run->until ? last
-                                                             : run->until;
+    if (!may_go_on || run->until == 0) {
+        return run->until;
+    }
+    int64_t last = earlier_time(run->until + RUN_SILENCE_S, now - DELAY_S);
+
+    return last > run->until ? last : run->until;
 }
 
 /* --- the order of runs --- */
@@ -312,6 +323,7 @@ int64_t run_last_second(const struct run *run, int64_t now)
  * We go by their revisions, unless the timestamps contradict that order. */
 static bool precedes_gap(const struct run *a, const struct run *b)
 {
+    ASSERT(run_same_cluster(a, b));
     if (a->tip.revision > b->first.revision ||
         point_equal(a->first, b->first) || point_is_first(b->first)) {
         return false;
@@ -393,6 +405,18 @@ const struct run *run_history_end(const struct run *run)
 
 /* --- parents --- */
 
+/* Return whether `parent` starts before `child`. We require this of every
+ * parent, so that following parents cannot take us round in circles. If both
+ * start at the same revision and `parent` has no checksum there, we go by their
+ * order in the array of runs. */
+static bool begins_earlier(const struct run *parent, const struct run *child)
+{
+    if (parent->first.revision != child->first.revision) {
+        return parent->first.revision < child->first.revision;
+    }
+    return parent->first.sum == 0 && parent < child;
+}
+
 /* Return whether `run` may have been restored from `parent`. For that, `parent`
  * must belong to the right cluster, and must not start after the restored
  * revision. */
@@ -400,16 +424,16 @@ static bool may_be_parent(const struct runs *all, const struct run *parent,
                           const struct run *run)
 {
     const struct head_parent *origin = run->origin;
-    /* A parent must be older than its child, so that we cannot go round in
-     * circles. */
-    bool is_older = parent->first.revision != run->first.revision
-                        ? parent->first.revision < run->first.revision
-                        : parent->first.sum == 0 && parent < run;
 
-    return origin != NULL && is_older && is_of_origin(all, parent, origin) &&
-           (origin->point.revision == 0 ||
-            parent->first.revision <= origin->point.revision) &&
-           legacy_has_folder(parent, origin->folder);
+    if (origin == NULL || !begins_earlier(parent, run) ||
+        !is_of_origin(all, parent, origin)) {
+        return false;
+    }
+    if (origin->point.revision != 0 &&
+        parent->first.revision > origin->point.revision) {
+        return false;
+    }
+    return legacy_has_folder(parent, origin->folder);
 }
 
 bool run_is_parent(const struct runs *all, const struct run *parent,
@@ -493,6 +517,9 @@ static enum run_trial trial_by_file(struct catalog *c,
     struct file_lines lines;
     struct line l;
 
+    if (point_equal(file->f.from, file->f.to)) {
+        return RUN_TRIAL; /* the name shows that it has no changes */
+    }
     file_lines_open(&lines, c->depot, &file->f);
     while (!has_write && file_lines_next(&lines, &l)) {
         bool changes_users = l.sum != 0 && file->f.from.sum != 0;
@@ -517,12 +544,13 @@ static enum run_trial trial_by_history(struct catalog *c, const struct run *run)
     for (; run != NULL; run = run->previous) {
         for (size_t i = run->files.n; i-- > 0;) {
             const struct run_file *file = &run->files.items[i];
-            enum run_trial trial = point_equal(file->f.from, file->f.to)
-                                       ? RUN_TRIAL
-                                       : trial_by_file(c, file);
+            enum run_trial trial = trial_by_file(c, file);
 
-            if (trial == RUN_NO_TRIAL || file->source->is_locked || c->rc < 0) {
-                return trial == RUN_NO_TRIAL ? trial : RUN_MAYBE_TRIAL;
+            if (trial == RUN_NO_TRIAL) {
+                return RUN_NO_TRIAL;
+            }
+            if (file->source->is_locked || c->rc < 0) {
+                return RUN_MAYBE_TRIAL;
             }
             is_whole &= trial == RUN_TRIAL;
         }

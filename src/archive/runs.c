@@ -124,6 +124,8 @@ void run_files_read_ahead(const struct run_files *files, struct depot *d)
 
 void runs_add(struct runs *all, struct run run)
 {
+    ASSERT(run.files.n > 0);
+    ASSERT(run.last != NULL);
     run_files_sort(&run.files);
     all->items = xgrow(all->items, &all->cap, all->n + 1, sizeof(run));
     all->items[all->n++] = run;
@@ -168,8 +170,10 @@ void run_set_release(struct run_set *set)
 
 static int compare_points(struct point a, struct point b)
 {
-    return a.revision != b.revision ? compare_u64(a.revision, b.revision)
-                                    : compare_u64(a.sum, b.sum);
+    if (a.revision != b.revision) {
+        return compare_u64(a.revision, b.revision);
+    }
+    return compare_u64(a.sum, b.sum);
 }
 
 static int compare_joints(const void *a, const void *b)
@@ -278,6 +282,8 @@ static struct run_file cut_at(struct run_file file, struct point p,
  * with both ends of the file. */
 static void link_point(struct graph *g, struct run_file file, struct point p)
 {
+    ASSERT(file.source != NULL);
+    ASSERT(joints_have(&g->loose, p));
     run_files_add(&g->edges, cut_at(file, p, 0));
     run_files_add(&g->edges,
                   (struct run_file){.f = {.from = p, .to = file.f.to}});
@@ -380,6 +386,7 @@ static void link_unproven(struct graph *g, struct run_file locked)
     size_t first = joints_from(&g->loose, locked.f.from.revision);
     size_t end = joints_from(&g->loose, locked.f.to.revision);
 
+    ASSERT(locked.source->is_locked);
     for (size_t i = first; i < end; i++) {
         struct joint *j = &g->loose.items[i];
         struct run_file link = {.f = {.from = j->at, .to = locked.f.to}};

@@ -23,8 +23,10 @@ static bool has_first_state(const struct runs *all, const struct run *run)
     if (run_begins_empty(run)) {
         return true;
     }
-    const struct run *parent =
-        run_begins_at_origin(run, true) ? run_parent(all, run) : NULL;
+    if (!run_begins_at_origin(run, true)) {
+        return false;
+    }
+    const struct run *parent = run_parent(all, run);
 
     if (parent == NULL || !run_is_parent(all, parent, run)) {
         return false;
@@ -175,7 +177,9 @@ uint64_t run_bytes(const struct run *run)
     for (size_t i = 0; i < run->files.n; i++) {
         const struct archive_file *f = &run->files.items[i].f;
 
-        bytes += f->size > 0 && !f->is_cut ? (uint64_t)f->size : 0;
+        if (f->size > 0 && !f->is_cut) {
+            bytes += (uint64_t)f->size;
+        }
     }
     return bytes;
 }

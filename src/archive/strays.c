@@ -69,20 +69,27 @@ void catalog_find_strays(struct catalog *c, const char *named)
     }
 }
 
+/* Return whether the file `f` may hold changes after the point `end`. */
+static bool may_go_beyond(const struct archive_file *f, struct point end)
+{
+    if (f->to.revision != end.revision) {
+        return f->to.revision > end.revision;
+    }
+    /* An old-format name does not show where the file ends, so we assume that
+     * it has at least one change. */
+    if (f->is_old) {
+        return !f->is_base;
+    }
+    /* The file may still hold changes to users, which create no revision. */
+    return point_equal(f->from, end) && !point_equal(f->to, end);
+}
+
 bool catalog_unpacked_after(const struct catalog *c, struct point end)
 {
-    bool is = false;
-
     for (size_t i = 0; i < c->unpacked.n; i++) {
-        const struct archive_file *f = &c->unpacked.items[i];
-        /* A file can go past `end` without reaching a higher revision, because
-         * changes to users create none. An old-format name does not show where
-         * the file ends, so we assume that it has at least one change. */
-        bool continues =
-            f->is_old ? !f->is_base
-                      : point_equal(f->from, end) && !point_equal(f->to, end);
-
-        is |= f->to.revision + continues > end.revision;
+        if (may_go_beyond(&c->unpacked.items[i], end)) {
+            return true;
+        }
     }
-    return is;
+    return false;
 }
