@@ -186,6 +186,22 @@ static void note_restore(const struct change_list *list)
     xfree(path);
 }
 
+/* Return the revision that `run` had at the moment `at`. If we cannot rebuild
+ * that state, for example because it falls into a gap, we assume the last
+ * revision that the cluster reached. */
+static uint64_t revision_at(const struct runs *all, const struct run *run,
+                            struct archive_moment at)
+{
+    struct replayer then = {.all = all, .run = run, .at = at};
+    uint64_t revision = run_history_end(run)->tip.revision;
+
+    if (replayer_restore(&then) == REPLAY_DONE) {
+        revision = then.point.revision;
+    }
+    replayer_release(&then);
+    return revision;
+}
+
 /* The walk has just crossed a restore. Return whether the state at q->since
  * included changes that this restore threw away. */
 static bool is_since_lost(const struct change_list *list)
@@ -203,16 +219,7 @@ static bool is_since_lost(const struct change_list *list)
     if (w->since.second <= w->left->began) {
         return false;
     }
-    struct replayer then = {
-        .all = list->r->all, .run = w->left, .at = w->since};
-    /* If we cannot rebuild the old cluster's state at that time, for example
-     * because it falls into a gap, we assume its last state. */
-    uint64_t revision = replayer_restore(&then) == REPLAY_DONE
-                            ? then.point.revision
-                            : run_history_end(w->left)->tip.revision;
-
-    replayer_release(&then);
-    return revision > restored;
+    return revision_at(list->r->all, w->left, w->since) > restored;
 }
 
 static int cross_boundary(const struct change_list *list, struct errmsg *em)
@@ -234,6 +241,8 @@ static int cross_boundary(const struct change_list *list, struct errmsg *em)
         note_gap(list, w->replay.point.revision);
         break;
     case WALK_RESTORE:
+        ASSERT(w->left != NULL);
+        ASSERT(w->replay.run->origin != NULL);
         note_restore(list);
         if (list->r->q->refuses_lost && is_since_lost(list)) {
             return reading_refuse_lost(list->r, w->replay.run, em);

@@ -295,8 +295,10 @@ static bool is_before_restore(const struct run *run,
         strcmp(run->origin->cluster, run->cluster) == 0) {
         return false;
     }
-    return at->second != 0 ? at->second <= run->founded
-                           : at->revision < run->first.revision;
+    if (at->second != 0) {
+        return at->second <= run->founded;
+    }
+    return at->revision < run->first.revision;
 }
 
 /* Add the runs in `from` that cover the requested moment to c->claims. If none

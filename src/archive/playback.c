@@ -40,17 +40,30 @@ static void ensure_lease(struct kvstore *s, const struct kv_pair *pair)
     }
 }
 
+/* Return whether the store shows that we have already applied `c`. After a
+ * crash, an old-format file can repeat changes. */
+static bool is_repeated(const struct playback *r, const struct kv_change *c)
+{
+    if (c->is_deletion) {
+        return !c->has_before && !r->is_partial;
+    }
+    return c->has_before && c->before.numbers.mod == c->revision;
+}
+
 /* Return whether `c` is the next change to its key, judging by the key's
  * version. If it is not, we have missed a change. */
 static bool is_next(const struct playback *r, const struct kv_change *c)
 {
     const struct kv_numbers *n = &c->pair.numbers;
 
-    return c->is_deletion ||
-           (c->has_before ? n->created == c->before.numbers.created &&
-                                n->version == c->before.numbers.version + 1
-                          : r->is_partial ||
-                                (n->created == c->revision && n->version == 1));
+    if (c->is_deletion) {
+        return true;
+    }
+    if (c->has_before) {
+        return n->created == c->before.numbers.created &&
+               n->version == c->before.numbers.version + 1;
+    }
+    return r->is_partial || (n->created == c->revision && n->version == 1);
 }
 
 /* Revoke the lease `id` if it has no key left, to save memory. ensure_lease
@@ -64,6 +77,7 @@ static void end_lease(struct kvstore *s, int64_t id)
 
 static bool apply_change(struct playback *r, const struct line *l)
 {
+    ASSERT(line_is_change(l));
     struct kv_change c = {
         .revision = l->revision,
         .is_deletion = l->kind == LINE_DELETION,
@@ -73,10 +87,7 @@ static bool apply_change(struct playback *r, const struct line *l)
     bool exists = kvstore_get_pair(r->store, l->pair.key, &c.before);
 
     c.has_before = exists;
-    if (c.is_deletion ? !c.has_before && !r->is_partial
-                      : c.has_before && c.before.numbers.mod == l->revision) {
-        /* We have applied this change already. After a crash, an old-format
-         * file can repeat changes. */
+    if (is_repeated(r, &c)) {
         return true;
     }
     c.pair.numbers.mod = l->revision;

@@ -170,6 +170,8 @@ static void take_state(struct reading *r)
     struct archive_state *out = r->out;
     struct replayer *p = &r->replay;
 
+    ASSERT(p->store != NULL);
+    ASSERT(out->store == NULL);
     out->store = p->store;
     p->store = NULL;
     out->revision = p->point.revision;
@@ -269,6 +271,8 @@ static int refuse_claims(struct reading *r, struct errmsg *em)
 static int read_agreed(struct reading *r, struct errmsg *em)
 {
     const struct run_set *claims = &r->choice.claims;
+
+    ASSERT(claims->n > 0);
     enum replay_result result = replay_run(r, claims->items[0]);
     struct point point = r->replay.point;
 
@@ -334,7 +338,7 @@ static int read_latest(struct reading *r, struct errmsg *em)
     struct run_set *claims = &r->choice.claims;
     enum replay_result result = REPLAY_NO_BASE;
 
-    while (result == REPLAY_NO_BASE && claims->n > 0) {
+    while (claims->n > 0) {
         const struct run *run = runs_latest(r->all, claims);
 
         if (run == NULL) {
@@ -344,10 +348,13 @@ static int read_latest(struct reading *r, struct errmsg *em)
             break;
         }
         result = replay_run(r, run);
-        if (result == REPLAY_NO_BASE) {
-            r->skipped = r->skipped == NULL ? run : r->skipped;
-            run_set_remove(claims, run);
+        if (result != REPLAY_NO_BASE) {
+            break;
         }
+        if (r->skipped == NULL) {
+            r->skipped = run;
+        }
+        run_set_remove(claims, run);
     }
     if (result == REPLAY_DONE && may_be_trial(r)) {
         return refuse_claims(r, em);
@@ -371,7 +378,10 @@ static int read_changes(struct reading *r, struct errmsg *em)
     }
     prepare_replay(r, run);
     rc = reading_list_changes(r, em);
-    return rc < 0 ? rc : conclude(r, replayer_result(&r->replay), em);
+    if (rc < 0) {
+        return rc;
+    }
+    return conclude(r, replayer_result(&r->replay), em);
 }
 
 /* Several runs can cover the same revision if a gap between them holds only
@@ -411,7 +421,10 @@ static int check_selection(const struct reading *r, struct errmsg *em)
     if (c->has_strangers) {
         return reading_refuse_choice(r, &c->selected, em);
     }
-    return c->claims.n == 0 ? reading_refuse_moment(r, em) : 0;
+    if (c->claims.n == 0) {
+        return reading_refuse_moment(r, em);
+    }
+    return 0;
 }
 
 static int read_claims(struct reading *r, struct errmsg *em)
@@ -433,7 +446,10 @@ static int check_runs(const struct runs *all, struct errmsg *em)
 {
     const struct catalog *c = all->catalog;
 
-    return c->rc < 0 || (c->is_unsure && all->n > 1) ? catalog_error(c, em) : 0;
+    if (c->rc < 0 || (c->is_unsure && all->n > 1)) {
+        return catalog_error(c, em);
+    }
+    return 0;
 }
 
 /* If the replay came out incomplete, check whether a failed read or a deleted
@@ -470,8 +486,12 @@ static int answer(struct reading *r, struct errmsg *em)
     r->out->is_behind = r->q->own.point.sum != 0 && !r->choice.has_own_point;
     int rc = check_runs(r->all, em);
 
-    rc = rc < 0 ? rc : check_selection(r, em);
-    rc = rc < 0 ? rc : read_claims(r, em);
+    if (rc == 0) {
+        rc = check_selection(r, em);
+    }
+    if (rc == 0) {
+        rc = read_claims(r, em);
+    }
     replayer_release(&r->replay);
     choice_release(&r->choice);
     int read_rc = check_replay(r, n_skipped, em);
@@ -612,12 +632,19 @@ static int plan(struct catalog *c, const struct archive_query *q,
     choice_init(&r.choice, &all, q);
     int rc = check_runs(&all, em);
 
-    rc = rc < 0 ? rc : check_selection(&r, em);
-    rc = rc < 0 ? rc : plan_latest(&r, out, em);
+    if (rc == 0) {
+        rc = check_selection(&r, em);
+    }
+    if (rc == 0) {
+        rc = plan_latest(&r, out, em);
+    }
     archive_state_release(&refusal);
     choice_release(&r.choice);
     runs_release(&all);
-    return rc == ERR_NOT_FOUND && c->has_missed ? ERR_CHANGED : rc;
+    if (rc == ERR_NOT_FOUND && c->has_missed) {
+        return ERR_CHANGED;
+    }
+    return rc;
 }
 
 int archive_plan(const struct archive_query *q, struct archive_plan *out,
@@ -626,7 +653,9 @@ int archive_plan(const struct archive_query *q, struct archive_plan *out,
     struct catalog catalog;
     int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, em);
 
-    rc = rc < 0 ? rc : plan(&catalog, q, out, em);
+    if (rc == 0) {
+        rc = plan(&catalog, q, out, em);
+    }
     catalog_release(&catalog);
     return rc;
 }
@@ -637,7 +666,9 @@ int archive_plan_in(struct depot *d, const struct archive_query *q,
     struct catalog catalog;
     int rc = catalog_open_in(d, "", CATALOG_ALL, &catalog, em);
 
-    rc = rc < 0 ? rc : plan(&catalog, q, out, em);
+    if (rc == 0) {
+        rc = plan(&catalog, q, out, em);
+    }
     catalog_release(&catalog);
     return rc;
 }

@@ -373,6 +373,7 @@ int reading_refuse_doubt(const struct reading *r, const struct doubt *d,
     uint64_t revisions[] = {d->first - 1, d->last};
     struct errmsg why;
 
+    ASSERT(d->first != 0);
     offer_state(r, r->replay.run, "the state before these changes",
                 revisions[0]);
     offer_state(r, r->replay.run, "the state after these changes",
@@ -413,6 +414,7 @@ static void take_choices(struct archive_state *s, size_t i,
 {
     const size_t size = sizeof(*s->choices);
 
+    ASSERT(i <= s->n_choices);
     for (size_t k = 0; k < from->n_choices; k++) {
         if (!has_choice(s, &from->choices[k])) {
             s->choices = xrealloc_array(s->choices, s->n_choices + 1, size);

@@ -9,15 +9,19 @@
 
 enum line_order line_order(const struct line *l, const struct archive_moment *m)
 {
+    if (moment_is_last(m)) {
+        return ORDER_BEFORE;
+    }
     if (m->second == 0) {
-        return m->revision == 0 || l->revision <= m->revision ? ORDER_BEFORE
-                                                              : ORDER_AFTER;
+        return l->revision <= m->revision ? ORDER_BEFORE : ORDER_AFTER;
     }
     if (l->second >= m->second) {
         return ORDER_AFTER;
     }
-    return l->second == 0 || l->latest >= m->second ? ORDER_UNCERTAIN
-                                                    : ORDER_BEFORE;
+    if (l->second == 0 || l->latest >= m->second) {
+        return ORDER_UNCERTAIN;
+    }
+    return ORDER_BEFORE;
 }
 
 bool base_is_before(const struct archive_file *base,
@@ -34,7 +38,9 @@ void doubt_add(struct doubt *d, const struct line *l)
         *d = (struct doubt){.first = l->revision, .from = l->second};
     }
     d->last = l->revision;
-    d->until = l->latest > d->until ? l->latest : d->until;
+    if (l->latest > d->until) {
+        d->until = l->latest;
+    }
 }
 
 static void warn(const struct replayer *r, const struct errmsg *em)
@@ -69,13 +75,19 @@ static bool has_unproven_after(const struct run *run,
 static void begin(struct replayer *r, struct kvstore *store,
                   const struct run_file *base)
 {
+    ASSERT(store != NULL);
     if (store != r->store) {
         kvstore_free(r->store);
     }
     r->store = store;
     r->base = base;
-    r->source = base != NULL ? base : &r->run->files.items[0];
-    r->point = base != NULL ? base->f.to : r->run->first;
+    if (base != NULL) {
+        r->source = base;
+        r->point = base->f.to;
+    } else {
+        r->source = &r->run->files.items[0];
+        r->point = r->run->first;
+    }
     r->second = r->until = 0;
     r->is_reached = false;
     r->is_unproven = has_unproven_after(r->run, base);
@@ -125,6 +137,7 @@ static void begin_empty(struct replayer *r)
 
 static bool load_from_parent(struct replayer *r)
 {
+    ASSERT(r->run->origin != NULL);
     struct point origin = r->run->origin->point;
     struct replayer parent = {.all = r->all,
                               .run = run_parent(r->all, r->run),
@@ -157,6 +170,7 @@ void replayer_keep_store(struct replayer *r)
 {
     bool was_unproven = r->is_unproven;
 
+    ASSERT(r->store != NULL);
     kvstore_skip_to(r->store, r->run->first.revision);
     begin(r, r->store, NULL);
     r->is_unproven |= was_unproven;
@@ -237,6 +251,7 @@ bool replayer_line(struct replayer *r, uint64_t limit)
 {
     struct line *l = &r->line;
 
+    ASSERT(r->store != NULL);
     r->is_reached = r->stop.sum != 0 && point_equal(r->point, r->stop);
     if (r->is_reached || !chain_next(&r->chain, l)) {
         return false;
@@ -320,6 +335,7 @@ static void apply_all(struct replayer *r)
  * r->stop. */
 static bool has_missed_stop(const struct replayer *r)
 {
+    ASSERT(r->base != NULL);
     return r->stop.sum != 0 && r->base->f.to.revision == r->stop.revision &&
            !point_equal(r->point, r->stop);
 }

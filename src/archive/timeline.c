@@ -191,6 +191,8 @@ static void begin_leg(struct loading *l)
     const struct replayer *r = &w->replay;
 
     if (w->boundary == WALK_RESTORE) {
+        ASSERT(w->left != NULL);
+        ASSERT(r->run->origin != NULL);
         note_lost(l, w->left, r->run);
     }
     if (w->has_kept_store) {
@@ -244,9 +246,11 @@ static void load_legs(struct loading *l, const struct run *shown)
     if (!is_whole && !l->is_over && has_state) {
         note_left_out(l, "after", r->point.revision, cause_of_gap(l));
     }
-    l->out->second = is_whole && l->until == r->run->until
-                         ? run_last_second(r->run, l->q->now)
-                         : l->until;
+    if (is_whole && l->until == r->run->until) {
+        l->out->second = run_last_second(r->run, l->q->now);
+    } else {
+        l->out->second = l->until;
+    }
 }
 
 /* --- the runs of the walk --- */
