@@ -39,6 +39,12 @@ static int64_t distance(int64_t a, int64_t b)
     return a > b ? a - b : b - a;
 }
 
+/* Return our own wall-clock time in ms since 1970, or 0 if it is unknown. */
+static uint64_t read_wall_clock(const struct time_keeper *t)
+{
+    return t->clock_ms == NULL ? 0 : t->clock_ms(t->ctx);
+}
+
 /* --- readings of other members' clocks --- */
 
 static struct member_clock *find_clock(const struct clocks *c, uint64_t id)
@@ -65,7 +71,7 @@ static struct member_clock *find_or_add_clock(struct clocks *c, uint64_t id)
 
 static bool is_fresh(const struct member_clock *c, uint64_t steady)
 {
-    return c != NULL && steady - c->at < MEASURED_MS;
+    return steady - c->at < MEASURED_MS;
 }
 
 /* Log a warning when a member's clock drifts away from ours, and a note when
@@ -132,12 +138,16 @@ bool machine_clock_ahead(const struct raftnode *rn, uint64_t id,
 {
     const struct time_keeper *t = &machine_of(rn)->times;
     const struct member_clock *c = find_clock(&t->clocks, id);
-    uint64_t wall = t->clock_ms == NULL ? 0 : t->clock_ms(t->ctx);
-    uint64_t steady = t->steady_ms == NULL ? 0 : t->steady_ms(t->ctx);
 
     *ahead_ms = 0;
-    if (wall == 0 || !is_fresh(c, steady) || !c->is_measured ||
-        !roster_has(raftnode_roster(rn), id)) {
+    if (c == NULL || !c->is_measured || !roster_has(raftnode_roster(rn), id)) {
+        return false;
+    }
+    ASSERT(t->steady_ms != NULL); /* or we would have no reading */
+    uint64_t wall = read_wall_clock(t);
+    uint64_t steady = t->steady_ms(t->ctx);
+
+    if (wall == 0 || !is_fresh(c, steady)) {
         return false;
     }
     *ahead_ms = c->offset - (int64_t)(wall - steady);
@@ -161,6 +171,21 @@ static void add_clock(struct known_clocks *k, int64_t offset)
         k->offsets[i] = k->offsets[i - 1];
     }
     k->offsets[i] = offset;
+}
+
+/* Fill `k` with our own clock, and with the clock of every member that has
+ * recently reported its time. */
+static void collect_clocks(const struct clocks *c, const struct roster *roster,
+                           int64_t own, uint64_t steady, struct known_clocks *k)
+{
+    k->n = 0;
+    add_clock(k, own);
+    for (size_t i = 0; i < c->n && k->n < MEMBERS_MAX; i++) {
+        if (is_fresh(&c->items[i], steady) &&
+            roster_has(roster, c->items[i].id)) {
+            add_clock(k, c->items[i].offset);
+        }
+    }
 }
 
 /* Return whether at least `n` of the clocks agree. `n` must be more than half
@@ -227,16 +252,30 @@ static void follow_majority(struct kv_machine *m, int64_t agreed)
     c->stepped_at = 0;
 }
 
+/* Our clock has jumped to `own`. Return whether we should switch to the new
+ * time. Normally we wait for STEP_MS first, in case the jump is undone. */
+static bool may_accept_step(const struct time_keeper *t, int64_t own,
+                            uint64_t steady)
+{
+    const struct clocks *c = &t->clocks;
+    uint64_t recorded = t->origins.second;
+
+    ASSERT(c->stepped_at != 0);
+    if (steady >= c->stepped_at + STEP_MS) {
+        return true;
+    }
+    /* If the old time is behind the timestamps in the log and the new time is
+     * not, the jump has fixed the clock. */
+    bool was_behind = second_of(c->base, steady) + CLOCK_TOLERANCE < recorded;
+
+    return was_behind && second_of(own, steady) >= recorded;
+}
+
 /* Follow our own clock, because no majority tells us the time. If the clock has
- * jumped, we keep the old time for STEP_MS, in case the jump is undone.
- *
- * There is one exception. If the old time is behind the timestamps in the log
- * and the new time is not, the jump has fixed the clock, and we accept it at
- * once. */
+ * jumped, we keep the old time until may_accept_step allows the new one. */
 static void follow_own(struct kv_machine *m, int64_t own, uint64_t steady)
 {
     struct clocks *c = &m->times.clocks;
-    uint64_t recorded = m->times.origins.second;
     bool is_alone = c->source == SOURCE_OWN;
 
     if (distance(own, c->base) <= CLOCKS_AGREE_MS) {
@@ -245,17 +284,21 @@ static void follow_own(struct kv_machine *m, int64_t own, uint64_t steady)
                      "the clock of this member has its earlier time "
                      "again, so the times of changes are certain");
         }
-    } else {
-        if (c->stepped_at == 0 && is_alone) {
+        c->base = own;
+        c->stepped_at = 0;
+        return;
+    }
+    if (c->stepped_at == 0) {
+        c->stepped_at = max_u64(steady, 1);
+        if (is_alone) {
             log_step(m, "the clock of this member was", step_to(c, own));
         }
-        c->stepped_at = c->stepped_at == 0 ? max_u64(steady, 1) : c->stepped_at;
-        if (steady < c->stepped_at + STEP_MS &&
-            (second_of(c->base, steady) + CLOCK_TOLERANCE >= recorded ||
-             second_of(own, steady) < recorded)) {
-            return;
-        }
-        c->moved += is_alone ? step_to(c, own) : 0;
+    }
+    if (!may_accept_step(&m->times, own, steady)) {
+        return;
+    }
+    if (is_alone) {
+        c->moved += step_to(c, own);
     }
     c->base = own;
     c->stepped_at = 0;
@@ -271,19 +314,48 @@ static struct clock_time period_of(const struct clocks *c, uint64_t steady,
     uint64_t base = second_of(c->base, steady);
     uint64_t other = second_of(c->base + step * 1000, steady);
 
-    return step > 0 ? (struct clock_time){base, other, later}
-                    : (struct clock_time){other, base, earlier};
+    if (step > 0) {
+        return (struct clock_time){base, other, later};
+    }
+    return (struct clock_time){other, base, earlier};
 }
 
 struct clock_time clocks_move(const struct kv_machine *m)
 {
     const struct time_keeper *t = &m->times;
 
+    ASSERT(t->clocks.moved != 0);
+    ASSERT(t->steady_ms != NULL);
     return period_of(&t->clocks, t->steady_ms(t->ctx), -t->clocks.moved,
                      CLOCK_MOVED_BACK, CLOCK_MOVED);
 }
 
 /* --- the current time --- */
+
+/* Return the time when no majority agrees on it. The result is an interval from
+ * the slowest clock that we know to the fastest. If our own clock has jumped,
+ * the interval covers both its old and its new time. */
+static struct clock_time read_without_majority(struct kv_machine *m,
+                                               struct known_clocks *known,
+                                               int64_t own, uint64_t steady)
+{
+    struct clocks *c = &m->times.clocks;
+    bool leads_alone = known->n == 1 && raftnode_is_leader(m->rn);
+
+    c->source = leads_alone ? SOURCE_OWN : SOURCE_NONE;
+    follow_own(m, own, steady);
+    if (c->stepped_at != 0 && known->n == 1) {
+        return period_of(c, steady, step_to(c, own), CLOCK_STEPPED,
+                         CLOCK_STEPPED_BACK);
+    }
+    if (c->stepped_at != 0) {
+        ASSERT(known->n < ARRAY_LEN(known->offsets));
+        add_clock(known, c->base);
+    }
+    return (struct clock_time){second_of(known->offsets[0], steady),
+                               second_of(known->offsets[known->n - 1], steady),
+                               CLOCK_USUAL};
+}
 
 struct clock_time clocks_read(struct kv_machine *m)
 {
@@ -291,7 +363,7 @@ struct clock_time clocks_read(struct kv_machine *m)
     struct clocks *c = &t->clocks;
     const struct roster *roster = raftnode_roster(m->rn);
     size_t majority = roster_size(roster) / 2 + 1;
-    uint64_t wall = t->clock_ms == NULL ? 0 : t->clock_ms(t->ctx);
+    uint64_t wall = read_wall_clock(t);
     struct known_clocks known;
     int64_t agreed;
 
@@ -305,15 +377,10 @@ struct clock_time clocks_read(struct kv_machine *m)
         c->began = max_u64(steady, 1);
         c->base = c->lowest = own;
     }
-    c->lowest = own < c->lowest ? own : c->lowest;
-    known.n = 0;
-    add_clock(&known, own);
-    for (size_t i = 0; i < c->n && known.n < MEMBERS_MAX; i++) {
-        if (is_fresh(&c->items[i], steady) &&
-            roster_has(roster, c->items[i].id)) {
-            add_clock(&known, c->items[i].offset);
-        }
+    if (own < c->lowest) {
+        c->lowest = own;
     }
+    collect_clocks(c, roster, own, steady, &known);
     if (majority > 1 && find_agreed(&known, majority, own, &agreed)) {
         uint64_t second = second_of(agreed, steady);
 
@@ -327,19 +394,7 @@ struct clock_time clocks_read(struct kv_machine *m)
         steady - c->began < START_MS) {
         return (struct clock_time){0, UINT32_MAX, CLOCK_USUAL};
     }
-    c->source =
-        known.n == 1 && raftnode_is_leader(m->rn) ? SOURCE_OWN : SOURCE_NONE;
-    follow_own(m, own, steady);
-    if (c->stepped_at != 0 && known.n == 1) {
-        return period_of(c, steady, step_to(c, own), CLOCK_STEPPED,
-                         CLOCK_STEPPED_BACK);
-    }
-    if (c->stepped_at != 0) {
-        add_clock(&known, c->base);
-    }
-    return (struct clock_time){second_of(known.offsets[0], steady),
-                               second_of(known.offsets[known.n - 1], steady),
-                               CLOCK_USUAL};
+    return read_without_majority(m, &known, own, steady);
 }
 
 bool clocks_are_lacking(void *machine)

@@ -16,9 +16,10 @@
 static int check_fixed(void *machine, const struct request *req)
 {
     (void)machine;
-    return req->kind != REQUEST_READ || req->is_for_write || req->asks
-               ? ERR_READ_ONLY
-               : 0;
+    if (req->kind != REQUEST_READ || req->is_for_write || req->asks) {
+        return ERR_READ_ONLY;
+    }
+    return 0;
 }
 
 static void tick_fixed(void *machine)
@@ -50,6 +51,7 @@ static uint64_t clock_of_fixed(void *ctx)
 
 static void take_data(struct kv_machine *m, struct fixed_data *data)
 {
+    ASSERT(data->store != NULL);
     kvstore_move(m->store, data->store);
     data->store = NULL;
     revision_times_release(&m->times.origins);

@@ -77,20 +77,27 @@ static void add_lease_put(struct map *leases, const struct txn_put *put)
     p->keys[p->n_keys++] = put->key;
 }
 
-/* Collect every key that the transaction may attach to a lease. We look at both
- * branches, because we do not know yet which one will run. */
-static void add_lease_puts(struct map *leases, const struct txn *t)
+/* Collect every key that `ops` may attach to a lease. In a nested transaction
+ * we look at both branches, because we do not know yet which one will run. */
+static void add_lease_puts(struct map *leases, const struct txn_ops *ops)
 {
-    for (size_t i = 0; i < t->success.n + t->failure.n; i++) {
-        const struct txn_op *op = i < t->success.n
-                                      ? &t->success.items[i]
-                                      : &t->failure.items[i - t->success.n];
+    for (size_t i = 0; i < ops->n; i++) {
+        const struct txn_op *op = &ops->items[i];
 
         if (op->kind == TXN_OP_TXN) {
-            add_lease_puts(leases, op->txn);
+            add_lease_puts(leases, &op->txn->success);
+            add_lease_puts(leases, &op->txn->failure);
         } else if (op->kind == TXN_OP_PUT && op->put.lease != 0) {
             add_lease_put(leases, &op->put);
         }
+    }
+}
+
+static void add_command(struct map *leases, const struct command *c)
+{
+    if (c->kind == COMMAND_TXN) {
+        add_lease_puts(leases, &c->txn.success);
+        add_lease_puts(leases, &c->txn.failure);
     }
 }
 
@@ -106,9 +113,7 @@ static int add_entries(void *ctx, struct raft_entry *const *entries, size_t n)
 
     for (size_t i = 0; i < n; i++) {
         if (decode_command(entries[i], &c)) {
-            if (c.kind == COMMAND_TXN) {
-                add_lease_puts(ctx, &c.txn);
-            }
+            add_command(ctx, &c);
             command_release(&c);
         }
     }
@@ -215,8 +220,8 @@ void lease_guard_check(struct kv_machine *m, struct raft_entry **entries,
             raft_entry_unref(entries[i]);
             entries[i] = command_entry(
                 &(struct command){.id = c.id, .kind = COMMAND_REVOKE});
-        } else if (c.kind == COMMAND_TXN) {
-            add_lease_puts(&leases, &c.txn);
+        } else {
+            add_command(&leases, &c);
         }
         command_release(&c);
     }

@@ -99,8 +99,10 @@ static bool is_valid(const struct kv_machine *m, struct lease_record record)
 uint64_t lease_records_left_ms(const struct kv_machine *m,
                                const struct kv_lease *lease)
 {
-    return is_valid(m, lease->record) ? lease->record.left_ms
-                                      : lease->ttl * 1000;
+    if (is_valid(m, lease->record)) {
+        return lease->record.left_ms;
+    }
+    return lease->ttl * 1000;
 }
 
 bool lease_records_may_shorten(const struct kv_lease *lease)
@@ -146,9 +148,10 @@ void lease_records_save(const struct kv_machine *m, struct raft_snapshot *snap)
 uint64_t lease_records_add_table(const struct kv_machine *m,
                                  struct kv_view *view)
 {
-    return kvstore_n_leases(m->store) <= FITTING_LEASES
-               ? 0
-               : kv_view_add_lease_table(view, oldest_valid_term(m));
+    if (kvstore_n_leases(m->store) <= FITTING_LEASES) {
+        return 0;
+    }
+    return kv_view_add_lease_table(view, oldest_valid_term(m));
 }
 
 int lease_records_read_table(struct kv_content *content,

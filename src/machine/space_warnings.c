@@ -153,6 +153,7 @@ void machine_explain_space(const struct raftnode *rn, char out[LEVEL_TEXT_MAX])
             add_store_full(rn, &d, &list);
         }
     }
+    ASSERT(list.n > 0);
     (void)snprintf(out, LEVEL_TEXT_MAX, "%s; %s", list.items[0].cause,
                    list.items[0].remedy);
     warning_list_release(&list);

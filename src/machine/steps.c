@@ -36,6 +36,7 @@ static uint64_t sum_between(const struct kvstore *s, uint64_t from, uint64_t to)
     struct kv_change c;
     uint64_t sum = 0;
 
+    ASSERT(from <= to);
     for (uint64_t at = kvstore_place_of(s, from + 1); at < end; at++) {
         kvstore_change_at(s, at, &c);
         sum += change_sum(c.revision, c.is_deletion, &c.pair);
@@ -72,6 +73,7 @@ static size_t size_of_step(const struct history_step *s)
  * from before them. */
 static void drop_steps(struct step_keeper *k, size_t n)
 {
+    ASSERT(n <= k->n);
     for (size_t i = 0; i < n; i++) {
         k->since = k->items[i].from.revision;
         k->bytes -= size_of_step(&k->items[i]);
@@ -91,6 +93,7 @@ static size_t count_excess(const struct step_keeper *k, size_t bytes)
     size_t n = 0;
 
     while (left > bytes) {
+        ASSERT(n < k->n);
         left -= size_of_step(&k->items[n++]);
     }
     return n;
@@ -110,6 +113,7 @@ void steps_begin(struct kv_machine *m, struct point p)
     struct step_keeper *k = &m->steps;
 
     drop_steps(k, k->n);
+    ASSERT(k->bytes == 0);
     xfree(k->items);
     *k = (struct step_keeper){
         .counts = k->counts, .point = p, .since = p.revision};
@@ -191,7 +195,26 @@ struct point machine_point(const struct raftnode *rn)
     struct kv_machine *m = machine_of(rn);
 
     steps_count(m);
-    return !m->is_restored ? m->steps.point : (struct point){0};
+    if (m->is_restored) {
+        return (struct point){0};
+    }
+    return m->steps.point;
+}
+
+/* Return the point just before step `i`. For i == k->n, this is the current
+ * point. */
+static struct point point_before_step(const struct step_keeper *k, size_t i)
+{
+    ASSERT(i <= k->n);
+    return i < k->n ? k->items[i].from : k->point;
+}
+
+/* Return the revision of the last step before step `i`. If there is none,
+ * return the oldest revision for which we have a checksum. */
+static uint64_t revision_of_previous_step(const struct step_keeper *k, size_t i)
+{
+    ASSERT(i <= k->n);
+    return i > 0 ? k->items[i - 1].from.revision : k->since;
 }
 
 static size_t first_step_since(const struct step_keeper *k, uint64_t revision)
@@ -214,15 +237,19 @@ static uint64_t oldest_revision(const struct kv_machine *m)
 static struct point first_point_of(const struct raftnode *rn, uint64_t revision)
 {
     const struct kv_machine *m = machine_of(rn);
-    struct point p = machine_point(rn);
-    size_t i = first_step_since(&m->steps, revision);
+    const struct step_keeper *k = &m->steps;
+    struct point now = machine_point(rn);
 
-    if (p.sum == 0 || revision < oldest_revision(m) || revision > p.revision) {
+    if (now.sum == 0 || revision < oldest_revision(m) ||
+        revision > now.revision) {
         return (struct point){0};
     }
-    p = i < m->steps.n ? m->steps.items[i].from : p;
-    return (struct point){revision,
-                          p.sum - sum_between(m->store, revision, p.revision)};
+    /* A step cannot be subtracted from a checksum, so we work backwards from
+     * just before the next step. */
+    struct point next = point_before_step(k, first_step_since(k, revision));
+    uint64_t changes = sum_between(m->store, revision, next.revision);
+
+    return (struct point){revision, next.sum - changes};
 }
 
 struct point machine_oldest_point(const struct raftnode *rn)
@@ -252,23 +279,37 @@ static size_t step_after(const struct step_keeper *k, struct point p)
     return first;
 }
 
+/* Return the step that led to the point `p`, or NULL if no known step did. */
+static const struct history_step *step_to_point(const struct step_keeper *k,
+                                                struct point p)
+{
+    size_t i = step_after(k, p);
+
+    if (i == first_step_since(k, p.revision)) {
+        return NULL;
+    }
+    ASSERT(i > 0);
+    return &k->items[i - 1];
+}
+
 bool machine_has_point(const struct raftnode *rn, struct point p)
 {
-    const struct step_keeper *k = &machine_of(rn)->steps;
     uint64_t first = first_point_of(rn, p.revision).sum;
 
-    return first != 0 && (first == p.sum ||
-                          step_after(k, p) != first_step_since(k, p.revision));
+    if (first == 0) {
+        return false;
+    }
+    return first == p.sum || step_to_point(&machine_of(rn)->steps, p) != NULL;
 }
 
 int64_t machine_point_second(const struct raftnode *rn, struct point p)
 {
-    const struct step_keeper *k = &machine_of(rn)->steps;
-    size_t i = step_after(k, p);
+    const struct history_step *step = step_to_point(&machine_of(rn)->steps, p);
 
-    return i != first_step_since(k, p.revision)
-               ? k->items[i - 1].second
-               : machine_origin_of(rn, p.revision).second;
+    if (step != NULL) {
+        return step->second;
+    }
+    return machine_origin_of(rn, p.revision).second;
 }
 
 int machine_next_step(const struct raftnode *rn, struct point p,
@@ -276,11 +317,18 @@ int machine_next_step(const struct raftnode *rn, struct point p,
 {
     const struct step_keeper *k = &machine_of(rn)->steps;
     size_t i = step_after(k, p);
-    struct point next = i < k->n ? k->items[i].from : k->point;
+    struct point next = point_before_step(k, i);
 
-    if (k->point.sum == 0 || p.revision < k->since ||
-        (p.revision == k->since && !machine_has_point(rn, p)) ||
-        (next.revision == p.revision && next.sum != p.sum)) {
+    if (k->point.sum == 0 || p.revision < k->since) {
+        return ERR_REVISION_COMPACTED;
+    }
+    /* We may have dropped some of the steps at our oldest revision. */
+    if (p.revision == k->since && !machine_has_point(rn, p)) {
+        return ERR_REVISION_COMPACTED;
+    }
+    /* Within one revision, only a step changes the checksum. If the checksums
+     * differ, we must be missing a step. */
+    if (next.revision == p.revision && next.sum != p.sum) {
         return ERR_REVISION_COMPACTED;
     }
     if (i == k->n) {
@@ -304,8 +352,7 @@ void steps_save(struct kv_machine *m, struct raft_snapshot *snap)
 
     record_put_varint(&b, k->point.revision);
     record_put_varint(&b, k->point.sum);
-    record_put_varint(&b, first == 0 ? k->since
-                                     : k->items[first - 1].from.revision);
+    record_put_varint(&b, revision_of_previous_step(k, first));
     for (size_t i = first; i < k->n; i++) {
         const struct history_step *s = &k->items[i];
 
@@ -322,17 +369,21 @@ void steps_save(struct kv_machine *m, struct raft_snapshot *snap)
 
 static bool take_step(struct step_keeper *k, struct bytes *in)
 {
-    uint64_t last = k->n == 0 ? k->since : k->items[k->n - 1].from.revision;
     struct history_step s;
     uint64_t second;
     uint64_t latest;
 
-    if (!record_take_varint(in, &s.from.revision) || s.from.revision < last ||
-        s.from.revision > k->point.revision ||
+    if (!record_take_varint(in, &s.from.revision) ||
         !record_take_varint(in, &s.from.sum) ||
         !record_take_varint(in, &s.sum) || !record_take_varint(in, &second) ||
-        !record_take_varint(in, &latest) || second > latest ||
-        latest > UINT32_MAX || !record_take_bytes(in, &s.users)) {
+        !record_take_varint(in, &latest) || !record_take_bytes(in, &s.users)) {
+        return false;
+    }
+    if (s.from.revision < revision_of_previous_step(k, k->n) ||
+        s.from.revision > k->point.revision) {
+        return false;
+    }
+    if (second > latest || latest > UINT32_MAX) {
         return false;
     }
     s.second = (int64_t)second;
@@ -345,9 +396,11 @@ static struct point take_point(struct bytes *in)
 {
     struct point p = {0};
 
-    return record_take_varint(in, &p.revision) && record_take_varint(in, &p.sum)
-               ? p
-               : (struct point){0};
+    if (!record_take_varint(in, &p.revision) ||
+        !record_take_varint(in, &p.sum)) {
+        return (struct point){0};
+    }
+    return p;
 }
 
 struct point machine_snapshot_point(const struct raft_snapshot *snap)

@@ -25,8 +25,10 @@ static uint64_t surcharge_max(const struct kv_machine *m)
 {
     uint64_t max_data = space_limit(m);
 
-    return max_data == 0 ? UINT64_MAX
-                         : max_u64(max_data / SURCHARGE_SHARE, SURCHARGE_MIN);
+    if (max_data == 0) {
+        return UINT64_MAX;
+    }
+    return max_u64(max_data / SURCHARGE_SHARE, SURCHARGE_MIN);
 }
 
 uint64_t machine_txn_elements_max(const struct raftnode *rn)
