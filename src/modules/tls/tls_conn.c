@@ -1,7 +1,9 @@
-/* A TLS connection, without a socket.
+/* Encrypts and decrypts the data of one TLS connection (see tls.h). It works on
+ * buffers and never touches a socket.
  *
- * OpenSSL uses the buffers of a connection through a BIO of this file. A memory
- * BIO would keep the memory for the largest input until the connection ends. */
+ * We give OpenSSL a custom BIO to access these buffers. Its standard memory BIO
+ * would grow to the size of the largest input, and keep that memory until the
+ * connection ends. */
 
 /* Include OpenSSL first: it uses names that src/base/banned.h forbids. */
 #include <openssl/bio.h>
@@ -19,7 +21,7 @@
 
 /* --- errors of OpenSSL --- */
 
-/* Return the code for the pending errors of OpenSSL. */
+/* Translate OpenSSL's error queue into one of our ERR_TLS_* codes. */
 static int last_error_code(void)
 {
     unsigned long last = ERR_peek_last_error();
@@ -41,8 +43,9 @@ static int last_error_code(void)
     }
 }
 
-/* Return the text of the last OpenSSL error, whose code is `rc`. Alerts are
- * worded as in etcd: "remote error: tls: bad certificate". */
+/* Build a message for the last OpenSSL error. `rc` is the result of
+ * last_error_code. We word alerts the way etcd does, for example "remote error:
+ * tls: bad certificate". */
 static char *last_error_text(int rc)
 {
     static const char alert[] = " alert ";
@@ -61,7 +64,8 @@ static char *last_error_text(int rc)
                : xasprintf("TLS: %s", reason);
 }
 
-/* Return the code for an error in the verification of a certificate. */
+/* Translate a certificate verification error from OpenSSL into our error
+ * code. */
 static int verify_error_code(long error)
 {
     switch (error) {
@@ -78,8 +82,8 @@ static int verify_error_code(long error)
 
 /* --- certificate of the other end --- */
 
-/* Record the expiry of a member's certificate, even if it has already
- * expired. */
+/* If we have connected to a member, tell cert_watch when that member's
+ * certificate expires. */
 static void note_member(const struct tls_conn *c, const X509 *cert)
 {
     const struct tls_options *o = &c->t->o;
@@ -99,8 +103,8 @@ static void note_member(const struct tls_conn *c, const X509 *cert)
     xfree(subject);
 }
 
-/* The error text is made here, because OpenSSL does not report later which
- * certificate was wrong. */
+/* If a certificate is refused, we build the error message right here, because
+ * OpenSSL cannot tell us later which certificate it was. */
 int tls_on_verified(int ok, X509_STORE_CTX *v)
 {
     const SSL *ssl =
@@ -144,9 +148,10 @@ int tls_on_verified(int ok, X509_STORE_CTX *v)
     return ok;
 }
 
-/* Schedule the next check of the other end for the time at which a certificate
- * of its chain expires. A member is checked more often, because cert_watch
- * drops a certificate that was not presented for CERT_SHOWN_S. */
+/* Decide when to verify the other end again. Normally that is when the first
+ * certificate in its chain expires. We verify members more often, because
+ * cert_watch forgets a certificate that it has not seen for CERT_SHOWN_S
+ * seconds. */
 static void note_end(struct tls_conn *c, const STACK_OF(X509) * chain)
 {
     const struct tls_options *o = &c->t->o;
@@ -160,8 +165,9 @@ static void note_end(struct tls_conn *c, const STACK_OF(X509) * chain)
     c->t->first_end_s = min_u64(c->t->first_end_s, c->end_s);
 }
 
-/* Record the result of a complete handshake. A resumed one has no certificates,
- * so `end_s` is that of its session. */
+/* After a handshake, schedule the next check of the other end's certificate. A
+ * resumed handshake carries no certificates, so we keep the `end_s` that
+ * find_session copied from the session. */
 static void note_handshake(struct tls_conn *c)
 {
     if (tls_conn_is_resumed(c)) {
@@ -181,8 +187,9 @@ static bool has_current_files(const struct tls_conn *c)
     return ctx == c->t->server || ctx == c->t->client;
 }
 
-/* Keep a session for which a ticket was sent or received. Sessions of TLS 1.2
- * are not kept, because their secret can decrypt a recorded connection. */
+/* OpenSSL calls this when it has sent or received a session ticket. We save the
+ * session so that it can be resumed. We do not save TLS 1.2 sessions, because
+ * their secret could be used to decrypt recorded traffic. */
 static int on_new_session(SSL *ssl, SSL_SESSION *session)
 {
     struct tls_conn *c = SSL_get_app_data(ssl);
@@ -230,7 +237,8 @@ static SSL_SESSION *on_ticket(SSL *ssl, const unsigned char *id, int len,
     return find_session(c, &c->t->accepted, (struct bytes){id, (size_t)len});
 }
 
-/* With SSL_OP_NO_TICKET, a ticket of TLS 1.3 is the id of its session. */
+/* SSL_OP_NO_TICKET does not disable tickets in TLS 1.3. It makes each ticket a
+ * plain session id, which we look up in on_ticket. */
 void tls_allow_resuming(SSL_CTX *ctx)
 {
     static const unsigned char name[] = "raftexample";
@@ -280,7 +288,7 @@ static int read_input(BIO *bio, char *data, int size)
     if (c->fed.len > 0) {
         return (int)read_fed(c, data, (size_t)size);
     }
-    BIO_set_retry_read(bio); /* more may come */
+    BIO_set_retry_read(bio); /* not EOF: more input may arrive later */
     return -1;
 }
 
@@ -354,7 +362,7 @@ struct tls_conn *tls_connect(struct tls *t, const struct addr *to)
     (void)SSL_set_alpn_protos(c->ssl, names, sizeof(names) - 1);
     (void)SSL_set_session(c->ssl, find_session(c, &t->dialed, text_bytes(url)));
     SSL_set_connect_state(c->ssl);
-    (void)SSL_do_handshake(c->ssl); /* creates the first message */
+    (void)SSL_do_handshake(c->ssl); /* puts the ClientHello into c->out */
     return c;
 }
 
@@ -527,8 +535,9 @@ bool tls_conn_is_checked(struct tls_conn *c)
            SSL_get_verify_mode(c->ssl) == SSL_VERIFY_NONE;
 }
 
-/* Verify the certificate of the other end with the current files, as OpenSSL
- * does during the handshake. */
+/* Verify the other end's certificate against the CAs and revocation lists that
+ * we have now. We set this up the same way as OpenSSL does during a
+ * handshake. */
 bool tls_conn_check(struct tls_conn *c)
 {
     X509_STORE_CTX *v = X509_STORE_CTX_new();
@@ -557,8 +566,8 @@ bool tls_conn_check(struct tls_conn *c)
     return rc == 1;
 }
 
-/* Names with a 0 byte are ignored, because C functions see only the part before
- * this byte. */
+/* We ignore a name that contains a NUL byte, because C string functions would
+ * cut it short there. */
 char *tls_conn_name(const struct tls_conn *c)
 {
     X509 *cert = SSL_get0_peer_certificate(c->ssl);

@@ -1,4 +1,5 @@
-/* What tls.c and tls_conn.c share. */
+/* The structs behind the opaque types in tls.h. They are shared by tls.c and
+ * tls_conn.c. */
 
 #ifndef SRC_MODULES_TLS_TLS_INTERNAL_H
 #define SRC_MODULES_TLS_TLS_INTERNAL_H
@@ -17,45 +18,48 @@ struct tls {
     struct tls_options dials;
     SSL_CTX *server;
     SSL_CTX *client;
-    /* Sessions whose certificates were checked with the present files. */
-    struct tls_sessions accepted; /* by the id in their ticket */
-    struct tls_sessions dialed;   /* by the URL of the server */
+    /* Sessions that can be resumed. We clear them on every reload, because
+     * their certificates were verified against the old files. */
+    struct tls_sessions accepted; /* looked up by session id */
+    struct tls_sessions dialed;   /* looked up by the server's URL */
     BIO_METHOD *buffers;
     struct file_watch files;
     uint64_t n_loads;     /* how often the files were loaded */
-    bool must_check;      /* some connections were not checked since then */
-    uint64_t first_end_s; /* lowest `end_s` of all connections */
-    struct log_limit refused_limit; /* for log lines about bad certificates */
-    struct log_limit broken_limit;  /* for log lines about other failures */
+    bool must_check;      /* some open connections must be verified again */
+    uint64_t first_end_s; /* earliest end_s among all connections */
+    struct log_limit refused_limit; /* rate limit for certificate warnings */
+    struct log_limit broken_limit;  /* rate limit for other warnings */
 };
 
 struct tls_conn {
     struct tls *t;
     SSL *ssl;
-    struct buf kept;  /* earlier input from the socket */
+    struct buf kept;  /* our copy of input that was left unread */
     size_t kept_done; /* bytes of `kept` that OpenSSL has read */
-    struct bytes fed; /* input from the socket after `kept`; borrowed */
+    struct bytes fed; /* new input, to be read after `kept`; borrowed */
     struct buf out;
     struct buf held;
     bool has_http2;
     bool is_open;
     bool is_ended;
-    bool is_refused;  /* the certificate of the other end was refused */
-    uint64_t n_loads; /* tls.n_loads at the last check of its certificate */
-    uint64_t end_s;   /* when its certificate must be checked again */
-    char *url;        /* URL that was dialed; NULL if accepted */
-    char *why;        /* reason of the failure, or NULL */
+    bool is_refused;  /* we refused the other end's certificate */
+    uint64_t n_loads; /* t->n_loads when we last verified the other end */
+    uint64_t end_s;   /* Unix time of the next certificate check */
+    char *url;        /* the URL we connected to; NULL on the server side */
+    char *why;        /* error message after a failure, or NULL */
 };
 
-/* Check one certificate in the chain of the other end. OpenSSL calls this for
- * each of them, from the CA down. */
+/* OpenSSL's verify callback. It is called for each certificate in the other
+ * end's chain, starting with the CA. We add our checks for revocation and
+ * allowed names. */
 int tls_on_verified(int ok, X509_STORE_CTX *v);
 
-/* Let connections of `ctx` keep and resume the sessions of their struct tls. */
+/* Enable session resumption on `ctx`. The sessions are stored in struct tls,
+ * not in OpenSSL's cache. */
 void tls_allow_resuming(SSL_CTX *ctx);
 
-/* Create tls.buffers, through which OpenSSL uses the buffers of a connection.
- */
+/* Create the BIO method for tls.buffers. It lets OpenSSL read from and write to
+ * the buffers in struct tls_conn. */
 BIO_METHOD *tls_new_buffers(void);
 
 #endif /* SRC_MODULES_TLS_TLS_INTERNAL_H */

@@ -1,5 +1,5 @@
-/* A ring of the newest sessions. It is searched from end to end, which takes
- * less than a hundredth of the time of a handshake. */
+/* We keep the newest sessions in a ring buffer. A linear search is good enough,
+ * since it costs less than 1 % of a handshake. */
 
 /* Include OpenSSL first: it uses names that src/base/banned.h forbids. */
 #include <openssl/ssl.h>

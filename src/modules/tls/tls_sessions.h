@@ -1,14 +1,15 @@
-/* Sessions of TLS 1.3 that later connections may resume [RFC 8446 2.2]. Private
- * to src/modules/tls.
+/* A cache of TLS 1.3 sessions, which later connections can resume [RFC 8446
+ * 2.2]. Private to src/modules/tls.
  *
  * A resumed handshake needs no certificates and no signatures. This helps
- * clients that connect again and again, such as proxies and browsers, and most
- * of all on small processors and with RSA keys.
+ * clients that reconnect often, such as proxies and browsers, especially on
+ * slow processors and with RSA keys.
  *
- * The sessions stay in the memory of the server, and a ticket is only the id of
- * a session. A ticket that contains the session would need a key that is
- * replaced regularly. Each resumption would also have to parse the client's
- * certificate again, and would lack its chain for later checks. */
+ * We keep the sessions in the server's memory, and a ticket is just a session
+ * id. If we put the whole session into the ticket, we would need an encryption
+ * key and would have to rotate it. We would also have to parse the client's
+ * certificate on every resumption, and we would not have its chain for later
+ * checks. */
 
 #ifndef SRC_MODULES_TLS_TLS_SESSIONS_H
 #define SRC_MODULES_TLS_TLS_SESSIONS_H
@@ -22,15 +23,15 @@ struct ssl_session_st; /* SSL_SESSION */
 #define TLS_SESSIONS_MAX 128
 
 struct tls_session {
-    struct ssl_session_st *session; /* shared; NULL if this place is free */
+    struct ssl_session_st *session; /* we hold a reference; NULL if unused */
     struct buf key;
-    uint64_t end_s; /* when the other end must be checked again */
+    uint64_t end_s; /* Unix time from which it can no longer be resumed */
 };
 
 /* Initialize with zeros. */
 struct tls_sessions {
     struct tls_session kept[TLS_SESSIONS_MAX];
-    size_t next; /* place of the next session */
+    size_t next; /* index in `kept` for the next session */
 };
 
 /* Keep a reference to `session`. `key` is copied. */
