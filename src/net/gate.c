@@ -17,9 +17,9 @@ static bool contains(struct bytes name, const char *part)
     return false;
 }
 
-/* Forwarded, Via and CDN-Loop are standards. The parts of names also match
- * X-Forwarded-For, X-Real-IP, CF-Connecting-IP and their many relatives. The
- * values do not matter, because the client may have chosen them. */
+/* Forwarded, Via and CDN-Loop are the standard proxy headers. We also match
+ * substrings, to catch X-Forwarded-For, X-Real-IP, CF-Connecting-IP and the
+ * like. We ignore the values, because the client could have forged them. */
 void gate_note_field(struct access_client *c, struct bytes name)
 {
     if (text_alike(name, "Via") || text_alike(name, "CDN-Loop") ||

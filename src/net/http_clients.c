@@ -1,4 +1,5 @@
-/* Sums up the connections in a temporary map, and sorts only the top hosts. */
+/* Groups connections by client (see http_clients.h). We add them up in a
+ * temporary hash map, and then sort only the top few hosts. */
 
 #include "src/net/http_clients.h"
 
@@ -49,7 +50,7 @@ void http_clients_count(const struct http_listener *l, struct http_clients *out)
         struct http_conn *c = &container_of(it, struct server_conn, node)->c;
 
         if (c->carrier != NULL) {
-            continue; /* a request of an HTTP/2 session, which is counted */
+            continue; /* an HTTP/2 request; we count its session instead */
         }
         struct bytes host = http_conn_host(c);
         struct http_client_use *use = map_find(&by_host, host);

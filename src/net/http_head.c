@@ -75,8 +75,8 @@ bool http_head_has_element(const struct http_head *h, const char *name,
     return false;
 }
 
-/* Return whether the white space after the value of a field contains a tab.
- * `value` must point into its line. */
+/* Return whether there is a tab in the white space after a field value. We read
+ * past the end of `value`, so it must point into the original header line. */
 static bool has_tab_after(struct bytes value)
 {
     if (value.len == 0) {
@@ -97,7 +97,8 @@ static bool check_framing(struct http_syntax *s, const struct http_head *h)
     struct bytes coding;
     size_t n_codings = find_field(h, "transfer-encoding", &coding);
 
-    /* llhttp 8 refuses such a tab, and some releases of llhttp 9 accept it. */
+    /* llhttp 8 refuses a tab after these values, but some releases of llhttp 9
+     * accept it. We always refuse it. */
     if (has_tab_after(length) || has_tab_after(coding)) {
         return http_syntax_refuse(s, 400, HTTP_BAD_FRAMING);
     }
@@ -115,8 +116,8 @@ static bool check_framing(struct http_syntax *s, const struct http_head *h)
                               "only the transfer coding chunked is supported");
 }
 
-/* Return the number of bytes at the beginning of `v` that a host name can have
- * [RFC 3986 3.2.2]. */
+/* Return how many bytes at the start of `v` are valid in a host name [RFC 3986
+ * 3.2.2]. */
 static size_t host_name_len(struct bytes v)
 {
     size_t n = 0;
@@ -128,8 +129,8 @@ static size_t host_name_len(struct bytes v)
     return n;
 }
 
-/* Return whether `v` is a host name, or an address in brackets, with or without
- * a port. An empty text is valid, too [RFC 9112 3.2]. */
+/* Return whether `v` is a valid Host header: a name or an address in brackets,
+ * with an optional port. An empty value is also valid [RFC 9112 3.2]. */
 static bool is_valid_host(struct bytes v)
 {
     size_t n = host_name_len(v);

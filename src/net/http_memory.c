@@ -1,6 +1,7 @@
-/* The memory of connections: buffers that are kept for reuse, the limits of the
- * kernel's buffers, and the last resort of the account of clients
- * (src/base/account.h). */
+/* Manages the memory of connections. We pool buffers for reuse, and limit the
+ * size of the kernel's receive buffers. If clients exceed their memory limit in
+ * spite of all other measures (see src/base/account.h), we close
+ * connections. */
 
 #include "src/net/http_conn.h"
 
@@ -19,7 +20,8 @@ void http_net_take_buf(struct http_net *net, struct buf *b)
     size_t limit = buf_limit(b);
 
     ASSERT(b->data == NULL);
-    /* While memory is short, a few bytes must not occupy a large buffer. */
+    /* When memory is short, do not hand out a large buffer, since the caller
+     * may only need a few bytes. */
     if (net->n_pool > 0 &&
         (net->pool[net->n_pool - 1].cap <= ACCOUNT_PIECE_MIN ||
          net->pool[net->n_pool - 1].cap <= account_free(&net->account) / 16)) {
@@ -49,11 +51,11 @@ void http_net_give_buf(struct http_net *net, struct buf *b)
 
 /* --- buffers in the kernel --- */
 
-/* Receive buffers are empty most of the time, so the account pays only for
- * those of paused connections. But the others can all fill at once. We let
- * those of clients have half of what is free in the account, plus an eighth of
- * its limit. That eighth fits into the memory that the server keeps free beside
- * the account. */
+/* Receive buffers are usually empty, so we only charge clients for them while a
+ * connection is paused. But the other buffers could all fill up at once, so
+ * they need a limit too. We allow half of the account's free memory, plus an
+ * eighth of its limit. That extra eighth fits into the reserve that the server
+ * keeps outside the account. */
 void http_net_limit_sockets(struct http_net *net, size_t peer_bytes)
 {
     const struct account *a = &net->account;
@@ -76,7 +78,8 @@ size_t http_conn_held(const struct http_conn *c)
     return c->payer == NULL ? 0 : c->payer->base + payer_weight(c->payer);
 }
 
-/* A connection that has been active this often is not a leaked one. */
+/* After this many reads and writes, we consider a connection to be in real use,
+ * and not just leaked by its client. */
 #define OFTEN 16
 
 static bool is_often_active(const struct http_conn *c)
@@ -84,7 +87,8 @@ static bool is_often_active(const struct http_conn *c)
     return c->n_active >= OFTEN;
 }
 
-/* A request of HTTP/2 has a connection too, but its session is the payer. */
+/* Each HTTP/2 request has its own http_conn, but we skip those, because their
+ * memory is charged to the session. */
 static bool is_payer(const struct http_conn *c)
 {
     return c->payer != NULL && c->carrier == NULL;
@@ -124,10 +128,11 @@ static struct census take_census(struct http_net *net)
     return all;
 }
 
-/* Small connections overdraw the account by their number, so return a typical
- * one: the one of median age among the busy ones or among the others, whichever
- * are more. This spares the clients that came before a crowd, however quiet
- * they are, and those that have just connected. */
+/* No connection is large, so there must be too many small ones. Pick a typical
+ * one to close. We split them into busy and quiet connections, and take the one
+ * of median age from the larger group. This spares old clients that were here
+ * before the flood, even quiet ones, and also clients that have only just
+ * connected. */
 static struct http_conn *middle_of_crowd(struct http_net *net,
                                          const struct census *all)
 {
@@ -148,8 +153,9 @@ static struct http_conn *middle_of_crowd(struct http_net *net,
     return NULL;
 }
 
-/* Return the next connection to end, or NULL if the account is in balance once
- * the closed connections are freed. */
+/* Choose the next connection to close. Returns NULL if we will be within the
+ * memory limit once the connections that are already closing have been
+ * freed. */
 static struct http_conn *next_to_end(struct http_net *net)
 {
     struct census all = take_census(net);
@@ -175,7 +181,7 @@ void http_net_balance(struct http_net *net)
         if (c->state == HTTP_CONN_OPEN && c->ops->on_no_memory != NULL) {
             c->ops->on_no_memory(c);
         }
-        if (c->writing) { /* the reset frees the output in the kernel */
+        if (c->writing) { /* a reset frees the kernel's send buffer */
             http_conn_set_reset(c, true);
         }
         http_conn_close(c);

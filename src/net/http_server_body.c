@@ -1,16 +1,17 @@
-/* Reading the body of a request.
+/* Reads request bodies for the HTTP server.
  *
- * A body that arrives in one read is passed on without a copy. Others are
- * collected in a buffer, and a long one may have to wait for memory until other
- * requests end (uploads.h). The client gets status 413 if the body exceeds its
- * limit, and 503 if there is no memory even for waiting. */
+ * If a body arrives in a single read, we pass it to the handler without copying
+ * it. Otherwise we collect it in a buffer. A long body may have to wait until
+ * other requests have freed enough memory (see uploads.h). We respond with 413
+ * if the body exceeds its limit, and with 503 if we do not even have memory for
+ * its first bytes. */
 
 #include "src/net/http_server.h"
 
 /* --- memory of a body --- */
 
-/* The connection of an HTTP/2 request has no base, so it is counted here, too.
- */
+/* For an HTTP/2 request, we also charge for the server_conn itself, because the
+ * payer's base charge only covers the session's connection. */
 void server_body_count(struct server_conn *sc)
 {
     payer_count(sc->c.payer, &sc->counted,
@@ -97,7 +98,9 @@ void http_accept_body(struct http_exchange *x, size_t limit)
         return;
     }
     x->expects = false;
-    if (!is_too_long(sc)) { /* see server_body_check_length */
+    /* Do not send 100 Continue if server_body_check_length is about to refuse
+     * the body. */
+    if (!is_too_long(sc)) {
         http_exchange_continue(x);
     }
 }
@@ -134,8 +137,9 @@ static void pass_part(struct server_conn *sc)
     }
 }
 
-/* Restart the deadline of the body after every uploads_pace bytes. A body that
- * waits for memory has no deadline. */
+/* We have received `n` more bytes of the body. Restart its timeout if the
+ * client has made enough progress. There is no timeout while the body is
+ * waiting for memory. */
 static void count_progress(struct server_conn *sc, size_t n)
 {
     const struct upload *up = &sc->current->upload;
@@ -154,7 +158,7 @@ void http_exchange_on_promise(struct upload *up)
     struct server_conn *sc = x->sc;
 
     if (sc->current != x) {
-        return; /* the rest was in flight, and has arrived meanwhile */
+        return; /* the whole body has arrived in the meantime */
     }
     restart_deadline(sc);
     server_conn_update_deadline(sc);
@@ -194,7 +198,8 @@ void server_body_add(struct server_conn *sc, struct bytes piece)
     ASSERT(sc->body.len <= x->body_limit);
     size_t room = x->body_limit - sc->body.len;
 
-    /* Do not wait for the rest of a chunk that is too long. */
+    /* Refuse the body if it is over the limit, or if the rest of the current
+     * chunk would take it over. */
     if (piece.len > room ||
         (x->part_bytes == 0 && sc->parser.left > room - piece.len)) {
         refuse_body(sc);

@@ -1,5 +1,6 @@
-/* A job moves from the list `waiting` to a thread, and then to the list
- * `finished`, from which on_wake takes it. job_pool.h has the contract. */
+/* Runs blocking jobs on threads (see job_pool.h). A thread takes a job from the
+ * `waiting` list, runs it, and puts it on the `finished` list. It then wakes up
+ * the loop, and on_wake calls the job's `done`. */
 
 #include "src/net/job_pool.h"
 
@@ -20,7 +21,7 @@ struct job_pool {
     uv_cond_t changed;
     struct list waiting;  /* jobs that have not begun, oldest first */
     struct list finished; /* jobs whose `work` has returned */
-    bool must_end;        /* the threads take no further jobs */
+    bool must_end;        /* tells the threads to exit */
 };
 
 /* --- threads --- */
@@ -107,7 +108,7 @@ static void run_waiting_jobs_here(struct job_pool *p)
     uv_mutex_unlock(&p->lock);
 }
 
-/* Call `done` of the jobs that have ended. Returns whether there were any. */
+/* Call `done` for each finished job. Returns whether there were any. */
 static bool report_finished_jobs(struct job_pool *p)
 {
     struct list finished;
@@ -139,7 +140,8 @@ static void free_pool(uv_handle_t *wake)
     xfree(p);
 }
 
-/* If no job is left, allow the loop to end, and complete job_pool_close. */
+/* If there are no jobs left, stop keeping the loop alive. If job_pool_close has
+ * been called, we can now free the pool. */
 static void maybe_release_loop(struct job_pool *p)
 {
     uv_handle_t *wake = (uv_handle_t *)&p->wake;
@@ -154,8 +156,9 @@ static void maybe_release_loop(struct job_pool *p)
     }
 }
 
-/* Threads start here and not in job_pool_add, so that they cannot use up the
- * limit of threads while the process is still starting its essential ones. */
+/* We start threads here instead of in job_pool_add. During startup, they could
+ * otherwise use up the system's thread limit before the process has created the
+ * threads that it cannot do without. */
 static void on_wake(uv_async_t *wake)
 {
     struct job_pool *p = wake->data;
@@ -171,7 +174,7 @@ static void on_wake(uv_async_t *wake)
     maybe_release_loop(p);
 }
 
-/* --- life of a pool --- */
+/* --- opening, using and closing a pool --- */
 
 struct job_pool *job_pool_open(uv_loop_t *loop, size_t threads_max)
 {
@@ -188,7 +191,7 @@ struct job_pool *job_pool_open(uv_loop_t *loop, size_t threads_max)
     rc = uv_cond_init(&p->changed);
     ASSERT(rc == 0);
     rc = uv_async_init(loop, &p->wake, on_wake);
-    ASSERT(rc == 0); /* the loop already has the descriptor for these handles */
+    ASSERT(rc == 0); /* the loop already has its wakeup descriptor */
     p->wake.data = p;
     uv_unref((uv_handle_t *)&p->wake);
     return p;

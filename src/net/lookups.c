@@ -1,5 +1,6 @@
-/* Each lookup is a job of net->lookup_pool that calls getaddrinfo. It stays in
- * net->lookups until on_looked_up has passed the result to its waiters. */
+/* Resolves host names (see lookups.h). Each lookup calls getaddrinfo on a
+ * thread of net->lookup_pool. It stays in net->lookups until on_looked_up has
+ * passed the result to everyone who is waiting for it. */
 
 #include "src/net/lookups.h"
 
@@ -10,14 +11,14 @@
 #include "src/net/http_net.h"
 #include "src/net/job_pool.h"
 
-/* An answer is late if it took LATE_MS or longer, and we then remember it for
- * REMEMBER_MS. A quick resolver is asked for each connection, so that we notice
- * at once when a host has moved. */
+/* If a lookup takes LATE_MS or longer, we cache its answer for REMEMBER_MS. We
+ * do not cache fast answers, so that we notice at once when a host has
+ * moved. */
 #define LATE_MS     1000
 #define REMEMBER_MS 30000
 
-/* The resolver gives up by itself, so this limit only matters if it hangs. It
- * leaves time for six search domains behind two silent name servers. */
+/* The resolver has its own timeouts, so this limit only matters if it hangs. It
+ * is long enough to try six search domains with two dead name servers. */
 #define HANGS_MS 90000
 
 struct known_name {
@@ -35,18 +36,18 @@ struct lookup {
     char host[ADDR_HOST_MAX];
     uint64_t begun_ms;
 
-    /* The results, which only the job writes. */
+    /* The result of the lookup. Only the worker thread writes these fields. */
     int rc;
     struct address_list found;
 };
 
-/* We do not use uv_now, because its time is too old while a node starts. */
+/* We do not use uv_now, because its cached time is stale during startup. */
 static uint64_t precise_ms(void)
 {
     return uv_hrtime() / 1000000;
 }
 
-/* --- late answers --- */
+/* --- the cache of slow answers --- */
 
 /* Forget the answer at *at, and all older ones. */
 static void forget_names_from(struct known_name **at)
@@ -96,7 +97,7 @@ const struct address_list *lookup_recall(const struct http_net *net,
     return NULL;
 }
 
-/* --- work of a thread --- */
+/* --- code that runs on a worker thread --- */
 
 /* Translate a result of getaddrinfo into an error code of libuv. */
 static int lookup_error(int result)
@@ -115,8 +116,9 @@ static int lookup_error(int result)
     }
 }
 
-/* Add the next address of this family to `out`, searching from `ai` on. Returns
- * where the next search begins, or NULL if there is nothing more to add. */
+/* Find the first address of this family at or after `ai`, and add it to `out`.
+ * Returns where to continue the search, or NULL if there is nothing more to
+ * add. */
 static const struct addrinfo *add_next_of_family(struct address_list *out,
                                                  const struct addrinfo *ai,
                                                  int family)
@@ -132,9 +134,8 @@ static const struct addrinfo *add_next_of_family(struct address_list *out,
     return ai->ai_next;
 }
 
-/* Often a whole family of addresses cannot be reached. So we begin with the
- * address that the resolver prefers, and then alternate between IPv4 and IPv6
- * [RFC 8305 4]. */
+/* Often only one of IPv4 and IPv6 works. So we start with the resolver's first
+ * choice, and then alternate between the two families [RFC 8305 4]. */
 static void interleave_families(const struct addrinfo *all,
                                 struct address_list *out)
 {
@@ -165,7 +166,7 @@ static void look_up(void *arg)
     l->rc = l->found.n > 0 ? 0 : UV_EAI_NODATA;
 }
 
-/* --- work of the event loop --- */
+/* --- code that runs on the event loop --- */
 
 static void free_lookup(struct lookup *l)
 {

@@ -1,10 +1,10 @@
-/* Looks up host names without blocking the event loop.
+/* Resolves host names without blocking the event loop.
  *
  * The system's resolver can be slow without being broken. If its first name
- * server is down, it asks the second one after 5 s, and it does so again for
- * each search domain. So we leave the timeouts to the resolver, and make sure
- * that few connections have to wait for it: those that need the same name share
- * one lookup, and an answer that came late is remembered for a while. */
+ * server is down, it waits 5 s before it asks the second, and it repeats that
+ * for each search domain. So we leave the timeouts to the resolver, and try to
+ * make few connections wait for it. Connections to the same host share one
+ * lookup, and if an answer was slow, we cache it for a while. */
 
 #ifndef SRC_NET_LOOKUPS_H
 #define SRC_NET_LOOKUPS_H
@@ -33,7 +33,7 @@ struct address_list {
     size_t n;
 };
 
-/* The late answers that we remember. A struct of zeros has none. */
+/* A cache of DNS answers that were slow to arrive. Initialize it with zeros. */
 struct known_names {
     struct known_name *newest;
 };
@@ -41,29 +41,34 @@ struct known_names {
 void known_names_release(struct known_names *names);
 
 struct lookup_waiter {
-    /* Called by the loop with 0 and the addresses, which are borrowed and have
-     * no port, or with an error code of libuv. */
+    /* Called from the loop when the lookup is done. If `rc` is 0, `found` has
+     * the addresses, without ports, and is only valid during the call.
+     * Otherwise `rc` is a libuv error code. */
     void (*on_answer)(struct lookup_waiter *w, int rc,
                       const struct address_list *found);
 
     /* Private to lookups.c. */
-    struct lookup *lookup; /* NULL while it does not wait */
+    struct lookup *lookup; /* NULL if we are not waiting */
     struct list link;
 };
 
-/* Return the remembered addresses of `host`, or NULL if it must be looked up.
- * They are borrowed until the loop runs again. */
+/* Return the cached addresses of `host`, or NULL if it has to be looked up. The
+ * result is valid until the loop runs again. */
 const struct address_list *lookup_recall(const struct http_net *net,
                                          const char *host);
 
-/* Let `w` wait for the addresses of `host`. Returns the time, on the clock of
- * the loop, at which the caller should give up because the resolver hangs. That
- * time may have passed already, if we have joined an old lookup. */
+/* Look up `host` and call w->on_answer with the result. If a lookup for `host`
+ * is already running, we join it.
+ *
+ * Returns the loop time at which the caller should give up, because the
+ * resolver must have hung. If we have joined an old lookup, that time may
+ * already have passed. */
 uint64_t lookup_join(struct http_net *net, const char *host,
                      struct lookup_waiter *w);
 
-/* Stop waiting, if `w` waits. A lookup that has begun cannot be cancelled. It
- * keeps the loop running, and later connections can use its answer. */
+/* Stop waiting for the lookup. Does nothing if `w` is not waiting. We cannot
+ * cancel a lookup that has already started, so it keeps the loop alive until it
+ * ends. Later connections can still use its answer. */
 void lookup_leave(struct lookup_waiter *w);
 
 #endif /* SRC_NET_LOOKUPS_H */

@@ -1,5 +1,6 @@
-/* Watches and sets the sizes of receive buffers. A system call that fails
- * leaves a buffer as it is, which is no reason to end its connection. */
+/* Tracks and adjusts the sizes of receive buffers (see rcvbuf.h). We ignore
+ * errors from the system calls. They just leave a buffer as it was, which is no
+ * reason to close the connection. */
 
 #include "src/net/rcvbuf.h"
 
@@ -13,19 +14,21 @@
 #define CHECK_BYTES (64 * KiB)
 #define BUSY_MS     1000
 
-/* A buffer that we have cut grows by this factor at each check, which is faster
- * than TCP's slow start. The first step goes to GROWN_MIN, because segments on
- * loopback have 64 KiB, and a sender hesitates if a whole one does not fit. */
+/* When a socket with a shrunken buffer is busy, we multiply its size by GROWTH
+ * at each check, which is faster than TCP's slow start. We go straight to at
+ * least GROWN_MIN, because loopback segments are 64 KiB, and a sender stalls if
+ * a whole segment does not fit. */
 #define GROWTH    4
 #define GROWN_MIN (256 * KiB)
 #define GROWN_MAX (32 * MiB)
 
-/* A buffer of this size, which is Linux's default, holds any first burst of a
- * sender. In a smaller one, packets may be lost before we can enlarge it, and
- * the sender then speeds up only slowly. */
+/* We try to leave idle sockets a buffer of this size, which is Linux's default
+ * and can absorb a sender's first burst. With a smaller buffer, packets may be
+ * lost before we can grow it, and the sender then speeds up only slowly. */
 #define READY_BYTES (128 * KiB)
 
-/* Older C libraries lack this option of Linux 5.14. */
+/* This option was added in Linux 5.14, and older C libraries do not define
+ * it. */
 #ifndef SO_BUF_LOCK
 #define SO_BUF_LOCK 72
 #endif
@@ -55,10 +58,13 @@ static size_t unread_bytes(int fd)
     return ioctl(fd, FIONREAD, &n) == 0 ? (size_t)n : 0;
 }
 
-/* Linux doubles the value of SO_RCVBUF, after limiting it to net.core.rmem_max.
- * That is often only 208 KiB, far less than the kernel's own tuning reaches.
- * But it also enlarges an unlocked buffer so that SO_RCVLOWAT bytes fit, and we
- * use that for larger sizes. Before Linux 5.14, the lower limit remains. */
+/* Set the size of the socket's receive buffer.
+ *
+ * Linux caps SO_RCVBUF at net.core.rmem_max, and then doubles it. The cap is
+ * often only 208 KiB, far less than autotuning can reach. To get a larger
+ * buffer, we unlock it and briefly raise SO_RCVLOWAT, which makes the kernel
+ * grow the buffer to fit. This needs Linux 5.14. On older kernels we are stuck
+ * with the cap. */
 static void set_kernel_size(int fd, size_t size)
 {
 #ifdef __linux__
@@ -69,14 +75,16 @@ static void set_kernel_size(int fd, size_t size)
         set_option(fd, SOL_SOCKET, SO_RCVLOWAT, 1);
         set_option(fd, SOL_SOCKET, SO_BUF_LOCK, LOCK_RECEIVE_BUFFER);
     }
-    /* The largest window does not follow the buffer by itself. */
+    /* The kernel does not adjust its maximum window to the new buffer size, so
+     * we set that too. */
     set_option(fd, IPPROTO_TCP, TCP_WINDOW_CLAMP, size);
 #else
     set_option(fd, SOL_SOCKET, SO_RCVBUF, size);
 #endif
 }
 
-/* Return an upper bound for the window that the sender has been offered. */
+/* Return an upper bound for the TCP window that we have offered to the
+ * sender. */
 static size_t offered_window(int fd, size_t size)
 {
 #ifdef __linux__
@@ -113,7 +121,9 @@ static void record_size(struct rcvbuf *r, size_t size)
     }
 }
 
-/* Only about half of a buffer holds data. The rest is the kernel's overhead. */
+/* Change the buffer's size, and update our estimate of how much incoming data
+ * will not fit. We assume that half of a buffer holds data, and the rest is the
+ * kernel's overhead. */
 static void resize_buffer(struct rcvbuf *r, size_t size)
 {
     if (size < r->size) {
@@ -131,16 +141,18 @@ static void resize_buffer(struct rcvbuf *r, size_t size)
 
 /* --- the pool --- */
 
-/* Return the size of a buffer if `n` sockets divide `bytes` of the pool. We
- * round down, so that a crowd of sockets leaves the list of large ones. */
+/* Return the buffer size for each socket if `n` sockets share `bytes` of the
+ * pool. We round down, so that with very many sockets each gets just RCVBUF_MIN
+ * and drops off the `large` list. */
 static size_t share_of(size_t bytes, size_t n)
 {
     return RCVBUF_MIN + bytes / max_size(n, 1) / RCVBUF_MIN * RCVBUF_MIN;
 }
 
-/* Sockets that take turns, such as uploads that wait for memory, keep their
- * buffers while they are paused. So we include the paused ones when we divide,
- * unless too little would remain for those whose turn it is. */
+/* Compute the buffer size for a busy socket. Paused sockets keep their buffers
+ * and will be busy again, for example when uploads queue for memory. So we
+ * count them too when we divide up the pool, unless that would leave too little
+ * for the sockets that we are reading now. */
 static size_t busy_share_of(const struct rcvbuf_pool *p, size_t n_busy)
 {
     return max_size(share_of(p->limit / 2, n_busy + p->n_paused),
@@ -161,16 +173,16 @@ static void cut_to_shares(struct rcvbuf_pool *p, uint64_t now_ms)
         struct rcvbuf *r = container_of(it, struct rcvbuf, node);
         size_t share = is_receiving(r, now_ms) ? p->busy_share : idle_share;
 
-        it = it->next; /* the cut may take `r` off the list */
+        it = it->next; /* resizing may take `r` off the list */
         if (r->size > share) {
             resize_buffer(r, share);
         }
     }
 }
 
-/* If there are too many sockets to keep them all ready, we take from those that
- * have been silent for the longest time. We free a quarter of the pool, so that
- * it is not overdrawn again at once. */
+/* If we are still short of room, shrink idle buffers to the minimum, starting
+ * with the sockets that have been silent the longest. We go on until a quarter
+ * of the pool is free, so that it does not overflow again at once. */
 static void cut_longest_idle(struct rcvbuf_pool *p, uint64_t now_ms)
 {
     struct list *it = p->large.next;
@@ -185,8 +197,7 @@ static void cut_longest_idle(struct rcvbuf_pool *p, uint64_t now_ms)
     }
 }
 
-/* Compute the share of busy sockets anew, and cut buffers if the pool is
- * overdrawn. */
+/* Recompute busy_share, and shrink buffers if the pool is over its limit. */
 static void review(struct rcvbuf_pool *p, uint64_t now_ms)
 {
     size_t n_busy = 0;
@@ -221,7 +232,7 @@ void rcvbuf_pool_limit(struct rcvbuf_pool *p, size_t limit, uint64_t now_ms)
     keep_limit(p, now_ms);
 }
 
-/* --- the life of a socket --- */
+/* --- joining, reading and pausing a socket --- */
 
 void rcvbuf_join(struct rcvbuf *r, struct rcvbuf_pool *p, int fd,
                  uint64_t now_ms)
@@ -244,8 +255,8 @@ void rcvbuf_leave(struct rcvbuf *r)
     }
 }
 
-/* Bring the buffer of a busy socket closer to its share. The share changes all
- * the time, so we ignore small differences. */
+/* The socket is busy, so move its buffer size toward busy_share. That value
+ * changes all the time, so we ignore small differences. */
 static void adapt(struct rcvbuf *r, uint64_t now_ms)
 {
     struct rcvbuf_pool *p = r->pool;
@@ -289,7 +300,8 @@ void rcvbuf_pause(struct rcvbuf *r)
         return;
     }
     size_t size = r->is_fixed ? r->size : kernel_size(r->fd);
-    /* What had arrived before a cut may exceed the new size. */
+    /* If we have just shrunk the buffer, it may still hold more than its new
+     * size. */
     size_t unread = r->excess > 0 ? unread_bytes(r->fd) : 0;
 
     r->held = max_size(max_size(size, unread), RCVBUF_MIN);

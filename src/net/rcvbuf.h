@@ -1,25 +1,26 @@
-/* Bounds the input that waits for us in the kernel.
+/* Limits how much memory the kernel uses for the receive buffers of our
+ * sockets.
  *
- * The kernel enlarges the receive buffer of a socket that we read quickly, up
- * to several megabytes, and never shrinks it again. It fills the buffer whether
- * we read or not, and a control group of version 2 charges that to us. A small
- * buffer for all sockets would be safe, but a sender gets only one buffer
- * across in each round trip, so distant links would be slow.
+ * If we read a socket quickly, the kernel grows its receive buffer to several
+ * megabytes, and never shrinks it again. It fills that buffer whether we read
+ * or not, and cgroup v2 charges the memory to us. We could give every socket a
+ * small buffer, but that would make distant links slow, because a sender can
+ * only send one buffer's worth per round trip.
  *
- * So sockets share a pool, which limits the sum of their buffer sizes. While
- * the pool has room, we only watch what the kernel does. When it is overdrawn,
- * we cut the buffers: the sockets that receive much (the busy ones) divide half
- * of the pool, and the others a quarter. A buffer that we have cut grows again
- * as soon as its socket gets busy.
+ * So we put sockets into a pool, and limit the sum of their buffer sizes. While
+ * the pool is under its limit, we let the kernel size the buffers. When it goes
+ * over, we shrink them. Sockets that are receiving a lot of data, which we call
+ * busy, share half of the limit. The other sockets share a quarter. We grow a
+ * shrunken buffer again as soon as its socket gets busy.
  *
- * TCP cannot take back a window that it has offered. After a cut, the sender
- * may therefore send more than fits. If we do not read this excess, the kernel
- * drops it, and the sender tries again at ever longer intervals. So a caller
- * should read the excess before a long pause.
+ * TCP cannot take back a window that it has offered. So after we shrink a
+ * buffer, the sender may still send more than fits. If we do not read this
+ * excess, the kernel drops it, and the sender retries at ever longer intervals.
+ * A caller should therefore read the excess before it pauses for long.
  *
- * For the same reason, we never cut the buffer of a socket that we have paused.
- * We expect it to fill up. It leaves the pool during the pause, and the caller
- * counts it as memory in use.
+ * For the same reason, we never shrink the buffer of a paused socket. We expect
+ * that buffer to fill up, so we take it out of the pool during the pause, and
+ * the caller counts it as memory in use.
  *
  * Counterpart: tcp(7), socket(7). */
 
@@ -29,20 +30,22 @@
 #include "src/base/bounds.h"
 #include "src/base/list.h"
 
-/* Every socket may have a buffer of this size without using the pool. It holds
- * the first ten segments of a sender on Ethernet, with their overhead. */
+/* Every socket gets a buffer of this size for free, without counting toward the
+ * pool's limit. It is enough for a sender's first ten Ethernet segments,
+ * including the kernel's overhead. */
 #define RCVBUF_MIN (24 * KiB)
 
-/* Sizes are in bytes, and include the kernel's overhead, as SO_RCVBUF reports
- * them. */
+/* A group of sockets that share one limit for their receive buffers. All sizes
+ * are in bytes and include the kernel's overhead, like SO_RCVBUF. */
 struct rcvbuf_pool {
     size_t limit; /* set by rcvbuf_pool_limit */
-    size_t used;  /* sum of rcvbuf.pooled */
+    size_t used;  /* sum of `pooled` over all sockets */
     size_t n_sockets;
     size_t n_paused;
-    size_t busy_share;  /* the size that a busy socket may have */
-    uint64_t review_ms; /* when busy_share is out of date */
-    /* The rcvbufs that take a part of `used`, the longest silent one first. */
+    size_t busy_share;  /* buffer size allowed for each busy socket */
+    uint64_t review_ms; /* when to recompute busy_share */
+    /* The sockets whose buffers count toward `used`. The one that we read from
+     * least recently comes first. */
     struct list large;
 };
 
@@ -52,20 +55,20 @@ struct rcvbuf {
     struct rcvbuf_pool *pool;
     struct list node; /* in pool->large */
     int fd;
-    bool is_fixed;   /* we have set the size, so the kernel leaves it alone */
-    size_t size;     /* as we have last seen or set it */
-    size_t pooled;   /* the part of `size` that the pool covers */
-    size_t held;     /* what the kernel may hold during a pause; otherwise 0 */
-    size_t excess;   /* what the sender may still send beyond `size` */
-    size_t received; /* bytes that we have read since we last checked `size` */
+    bool is_fixed;   /* we have set the size, which disables autotuning */
+    size_t size;     /* buffer size when we last read or set it */
+    size_t pooled;   /* how much of `size` counts toward the pool */
+    size_t held;     /* memory to charge while paused; otherwise 0 */
+    size_t excess;   /* bytes that may still arrive but no longer fit */
+    size_t received; /* bytes read since we last checked `size` */
     uint64_t busy_until_ms;
 };
 
 /* Initialize a pool without a limit. */
 void rcvbuf_pool_init(struct rcvbuf_pool *p);
 
-/* Set the limit, and cut buffers if they exceed it. This is cheap enough for
- * every turn. */
+/* Set the pool's limit, and shrink buffers if they exceed it. This is cheap
+ * enough to call in every turn. */
 void rcvbuf_pool_limit(struct rcvbuf_pool *p, size_t limit, uint64_t now_ms);
 
 /* Add the connected socket `fd` to a pool. Call rcvbuf_leave before closing
@@ -77,7 +80,8 @@ void rcvbuf_leave(struct rcvbuf *r);
 /* Record that we have read `n` bytes from the socket. */
 void rcvbuf_on_read(struct rcvbuf *r, size_t n, uint64_t now_ms);
 
-/* Record that we stop reading, or begin again. Both change r->held. */
+/* Call these when you stop reading the socket, and when you start again. Both
+ * update r->held. */
 void rcvbuf_pause(struct rcvbuf *r);
 void rcvbuf_resume(struct rcvbuf *r, uint64_t now_ms);
 
