@@ -1,5 +1,5 @@
-/* Looks up features, and reads a member's abilities from its hello. features.h
- * has the contract. */
+/* Looks up features, and reads a member's abilities from its hello header (see
+ * features.h). */
 
 #include "proto/features.h"
 
@@ -17,8 +17,8 @@ const struct feature_row *feature_row(enum feature f)
     return &rows[f];
 }
 
-/* Releases up to 0.3 send no number, so we recognize them by the values that
- * they were the first to send. */
+/* Releases up to 0.3 do not send their release number, so we infer it from
+ * which values are present. */
 uint64_t hello_release(const struct hello *h)
 {
     if (h->release > 0) {
@@ -28,11 +28,11 @@ uint64_t hello_release(const struct hello *h)
         return 3;
     }
     if (h->takes == 0) {
-        return 1; /* it has sent no hello at all */
+        return 1; /* release 0.1 sends no hello header */
     }
-    /* A process whose node has not started yet, or has failed, sends a hello
-     * with hardly any values (src/host/peers.c). We must not take it for
-     * release 0.2. Such a hello also lacks the level of the cluster. */
+    /* A process whose node has not started yet, or has failed, sends an almost
+     * empty hello (src/host/peers.c). We must not mistake it for release 0.2.
+     * We can tell them apart because that hello has no cluster level. */
     return h->cluster.level > 0 ? 2 : 0;
 }
 

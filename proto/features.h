@@ -1,10 +1,10 @@
-/* The features that only some releases have, and what we know about a member in
- * order to tell whether it has them.
+/* This file lists the features that only some releases have, and lets us work
+ * out which of them a member supports.
  *
- * Members of several releases work together during an upgrade. If one of them
- * used a feature that another lacks, the other would stop at a log entry that
- * it cannot read, or give different answers. So code that uses a feature first
- * asks members_can (src/node/members/members.h). */
+ * During an upgrade, members run different releases. If one of them used a
+ * feature that another lacks, the other would stop at a log entry that it
+ * cannot read, or give different answers. So before we use a feature, we ask
+ * members_can (src/node/members/members.h). */
 
 #ifndef PROTO_FEATURES_H
 #define PROTO_FEATURES_H
@@ -13,15 +13,16 @@
 
 struct hello;
 
-/* Each row has the name of a feature, its name in messages, the first release
- * that has it (5 means 0.5), and what we do if a member's release is unknown.
+/* Each row gives a feature's identifier, its name for messages, the first
+ * release that has it (5 means 0.5), and what we do if a member's release is
+ * unknown.
  *
  * We normally wait until we know the release. There are two exceptions:
  *
- * - SPELLINGS means that a member finds a key under all spellings of its URL.
- *   Without it, new keys keep their escapes forever, as in "/my%20keys". That
- *   would happen in every upgrade from releases 0.4 to 0.7, whose leaders
- *   record no releases.
+ * - SPELLINGS lets a member find a key however its URL is escaped. While it is
+ *   off, new keys keep their escapes forever, as in "/my%20keys". If we waited,
+ *   that would happen in every upgrade from releases 0.4 to 0.7, because their
+ *   leaders do not record the members' releases.
  * - A program that sets ONCE uses it for every write. It must be able to write
  *   as soon as a majority of its new group has started. */
 #define FEATURES(X)                                                            \
@@ -52,17 +53,18 @@ struct feature_row {
 
 const struct feature_row *feature_row(enum feature f);
 
-/* What a member can do. It announces this in its hello (hello.h), and the
- * leader copies it to the log (attributes.h). 0 means unknown in each field. */
+/* What a member is capable of. The member announces this in its hello header
+ * (hello.h), and the leader copies it into the log (attributes.h). A field is 0
+ * if unknown. */
 struct abilities {
     uint64_t release;  /* 5 for release 0.5 */
-    uint64_t max_data; /* limit of the data, in bytes */
+    uint64_t max_data; /* its limit on the store's size, in bytes */
     uint64_t room;     /* bytes of data that fit into its memory */
     uint64_t disk;     /* bytes of data that fit on its volume */
 };
 
-/* Return the release of the node that has sent `h`, or 0 if `h` does not show
- * it. A node that runs etcd's example program counts as release 0.1. */
+/* Work out which release the sender of `h` runs. Returns 0 if we cannot tell. A
+ * node that runs etcd's raftexample counts as release 0.1. */
 uint64_t hello_release(const struct hello *h);
 
 struct abilities hello_abilities(const struct hello *h);

@@ -1,4 +1,5 @@
-/* Changes, encodes and decodes a lineage. docs/formats.md has the fields. */
+/* Updates, encodes and decodes a lineage (see lineage.h). The encoding is
+ * described in docs/formats.md. */
 
 #include "proto/lineage.h"
 
@@ -22,7 +23,8 @@ const struct pb_member lineage_mark_fields[] = {
     PB_END,
 };
 
-/* Release 0.7 has the first two fields in its reports, as "ancestors". */
+/* Release 0.7 already sends fields 1 and 2 in its reports, where it calls these
+ * items "ancestors". */
 const struct pb_member lineage_parent_fields[] = {
     PB_MEMBER(1, PB_NUMBER, struct lineage_parent, cluster),
     PB_MEMBER(2, PB_NUMBER, struct lineage_parent, revision),
@@ -72,8 +74,9 @@ struct epoch *lineage_last(const struct lineage *l)
 
 /* --- changing a lineage --- */
 
-/* Make room for one more item at the end of a list, and count it in *n. A list
- * that already has `most` items loses its first one. Returns the new list. */
+/* Make room for one more item at the end of a list, and update *n. If the list
+ * already has `most` items, we drop the oldest. Returns the list, which may
+ * have moved. */
 static void *add_slot(void *items, size_t *n, size_t size, size_t most)
 {
     ASSERT(*n <= most);
@@ -99,7 +102,7 @@ void lineage_begin(struct lineage *l, struct epoch e, bool has_data)
 void lineage_forget_epochs(struct lineage *l)
 {
     l->n_epochs = 0;
-    l->n_marks = 0; /* each belongs to an epoch */
+    l->n_marks = 0; /* marks refer to epochs, so they go too */
     l->has_earlier_writes = false;
 }
 

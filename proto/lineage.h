@@ -1,16 +1,16 @@
-/* The lineage of a store: through whose hands it has gone, and how many writes
- * it has received from each.
+/* A store's lineage records which leaders have written to it, and how many
+ * writes each of them made.
  *
  * Machines get cloned, set back and restored. Raft's terms and indexes then no
  * longer identify an entry, because two leaders can use the same numbers. So
  * each leader begins an *epoch* with a random id, and so does each recovery and
- * restore. The store counts the writes of clients in each epoch.
+ * restore. The store counts the client writes in each epoch.
  *
  *   one node   E1: 40 writes   E2: 7 writes   E3: 2 writes
  *   another    E1: 40 writes   E2: 5 writes   E4: 9 writes
  *
- * These two have parted in E2. The first has 4 writes that the second lacks,
- * and the second has 9 that the first lacks. No clock is needed to see that.
+ * These two nodes diverged in E2. The first has 4 writes that the second lacks,
+ * and the second has 9 that the first lacks. We need no clock to see that.
  *
  * src/machine/epochs.c keeps the lineage up to date, snapshots and reports
  * carry it, and src/seats/compare.c compares two of them. */
@@ -20,14 +20,14 @@
 
 #include "proto/pb_table.h"
 
-/* We forget the oldest items of each list beyond these numbers. */
+/* When a list grows beyond its limit, we drop its oldest item. */
 #define LINEAGE_EPOCHS_MAX  1024
 #define LINEAGE_MARKS_MAX   64
 #define LINEAGE_PARENTS_MAX 64
 
 enum epoch_kind {
     EPOCH_LEADER,
-    EPOCH_RECOVERY, /* a person has made one member's data a new cluster */
+    EPOCH_RECOVERY, /* an operator rebuilt the cluster from one member */
     EPOCH_RESTORE,  /* a new cluster was made from a backup or an archive */
 };
 
@@ -36,34 +36,35 @@ struct epoch {
     uint64_t kind; /* enum epoch_kind */
     uint64_t term;
     uint64_t first_index;
-    /* How many entries of clients have changed keys or users. The end of a
-     * lease is no write, so a store that is only read has none. */
+    /* The number of client entries that changed keys or users. We do not count
+     * the end of a lease, so this stays 0 if clients only read. */
     uint64_t n_writes;
 };
 
-/* A recovery records how far each node that it could see had come. The person
- * who ran it has agreed to give up the writes up to these marks, but no later
- * ones. */
+/* A recovery records a mark for each node that it can see, saying how far that
+ * node had got. The operator has agreed to give up the writes up to these
+ * marks, but no later ones. */
 struct mark {
-    uint64_t recovery; /* id of the epoch that the recovery has begun */
-    /* The last epoch of the node, and its writes in that epoch. */
+    uint64_t recovery; /* id of the epoch that the recovery started */
+    /* The node's last epoch, and how many writes it had in that epoch. */
     uint64_t epoch;
     uint64_t n_writes;
-    /* If the node had no epoch, we name it by its cluster and its revision. */
+    /* If the node had no epoch, we record its cluster and revision instead. */
     uint64_t cluster;
     uint64_t revision;
 };
 
-/* A state from which this store was recovered or restored. Archives and the
- * files of release 0.7 have no epochs, so this may be our only link to them. */
+/* A state that this store was recovered or restored from. Archives and files
+ * from release 0.7 have no epochs, so this may be our only link to them. */
 struct lineage_parent {
-    uint64_t cluster; /* the first 8 bytes of its id */
+    uint64_t cluster; /* first 8 bytes of the cluster's id */
     uint64_t revision;
     uint64_t sum; /* checksum of its history (src/kv/point.h); 0 if unknown */
     bool is_recovered;
 };
 
-/* All lists are owned, and have their oldest item first. */
+/* The struct owns its three lists. In each list, the oldest item comes
+ * first. */
 struct lineage {
     struct epoch *epochs;
     size_t n_epochs;
@@ -74,7 +75,8 @@ struct lineage {
     bool has_earlier_writes; /* there were writes before the first epoch */
 };
 
-/* The fields of the three kinds of items, for messages that contain them. */
+/* Protobuf tables for epochs, marks and parents. They are exported so that
+ * other messages can embed these items. */
 extern const struct pb_member lineage_epoch_fields[];
 extern const struct pb_member lineage_mark_fields[];
 extern const struct pb_member lineage_parent_fields[];
@@ -89,22 +91,23 @@ void lineage_copy(struct lineage *to, const struct lineage *from);
 struct epoch *lineage_last(const struct lineage *l);
 
 /* Append an epoch. `has_data` says whether anything was ever written to the
- * store. It only matters for the first epoch. */
+ * store. We only look at it when we add the first epoch. */
 void lineage_begin(struct lineage *l, struct epoch e, bool has_data);
 
-/* Drop all epochs, because the store has got a write outside of them. */
+/* Drop all epochs and marks. Call this when the store has received a write that
+ * belongs to no epoch. */
 void lineage_forget_epochs(struct lineage *l);
 
 void lineage_add_mark(struct lineage *l, struct mark m);
 
-/* Add a parent, unless `l` already has one with this cluster. */
+/* Add a parent, unless `l` already has a parent from the same cluster. */
 void lineage_add_parent(struct lineage *l, struct lineage_parent p);
 
-/* Append the encoding to `out`, which must have no limit. */
+/* Encode `l` and append it to `out`. The buffer must not have a size limit. */
 void lineage_encode(const struct lineage *l, struct buf *out);
 
 /* Release *out, and decode `in` into it. If `in` is empty or malformed, the
- * result is an empty lineage, which proves nothing. */
+ * result is an empty lineage. */
 void lineage_decode(struct bytes in, struct lineage *out);
 
 #endif /* PROTO_LINEAGE_H */

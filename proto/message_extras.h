@@ -1,9 +1,11 @@
-/* What this program sends in fields that etcd's raft leaves unused.
+/* etcd's raft leaves some fields unused in each type of message. We use them to
+ * send extra information.
  *
- * Go nodes send 0 in these fields, and ignore them. Releases up to 0.5 do the
- * same with most of them. So 0 always means the behaviour of etcd, and mixed
- * clusters work. Use the fields only through the functions below, each of which
- * begins with the type of message for which it is valid.
+ * Nodes that run etcd's raftexample send 0 in these fields, and ignore them.
+ * Releases up to 0.5 do the same with most of them. So 0 always means "behave
+ * like etcd", and mixed clusters work. Always access the fields through the
+ * functions below. Each function's name starts with the type of message that it
+ * applies to.
  *
  *   message              field                meaning
  *   MsgProp              log_term             term that may accept it
@@ -20,8 +22,9 @@
  *   refusal of a vote    commit, log_term     last committed entry
  *   MsgTimeoutNow        index                an operator chose the receiver
  *
- * An announcement reports the last entry on the leader's disk, so that a
- * follower can commit this entry by itself [raft-rules FC-1]. */
+ * In an *announcement*, the leader tells a follower the last entry that is on
+ * the leader's disk. The follower can then commit that entry by itself
+ * [raft-rules FC-1]. */
 
 #ifndef PROTO_MESSAGE_EXTRAS_H
 #define PROTO_MESSAGE_EXTRAS_H
@@ -30,9 +33,9 @@
 
 /* --- proposals --- */
 
-/* The only term in which a leader may accept the proposal, or 0 for any term.
- * After that term, the sender can repeat a lost proposal without the risk that
- * it is applied twice. */
+/* A proposal can be bound to a term, so that only that term's leader may accept
+ * it. Once the term is over, the sender can retry a lost proposal without
+ * risking that it is applied twice. Returns 0 if the proposal is not bound. */
 static inline uint64_t prop_bound_term(const struct raft_message *m)
 {
     return m->log_term;
@@ -45,8 +48,8 @@ static inline void prop_bind_to_term(struct raft_message *m, uint64_t term)
 
 /* --- commits at a follower --- */
 
-/* Whether the sender of a MsgProp or MsgHeartbeatResp requests
- * announcements. */
+/* Return whether the sender wants to be told when entries reach the leader's
+ * disk. Valid for a MsgProp or a MsgHeartbeatResp. */
 static inline bool message_requests_announcements(const struct raft_message *m)
 {
     return m->reject_hint != 0;
@@ -58,7 +61,8 @@ static inline void message_set_requests_announcements(struct raft_message *m,
     m->reject_hint = requests;
 }
 
-/* The index that a heartbeat announces, or 0 in an ordinary heartbeat. */
+/* A heartbeat can announce the last index that is on the leader's disk. Return
+ * that index, or 0 for an ordinary heartbeat. */
 static inline uint64_t heartbeat_announced(const struct raft_message *m)
 {
     return m->index;
@@ -70,7 +74,8 @@ static inline void heartbeat_set_announced(struct raft_message *m,
     m->index = index;
 }
 
-/* Whether clients of the sender watch keys, and so wait for each commit. */
+/* Return whether the sender has clients that watch keys. Such clients are
+ * waiting to hear about every commit. */
 static inline bool heartbeat_resp_has_watchers(const struct raft_message *m)
 {
     return m->index != 0;
@@ -82,8 +87,8 @@ static inline void heartbeat_resp_set_has_watchers(struct raft_message *m,
     m->index = has_watchers;
 }
 
-/* Whether the sender can commit an entry that the response announces
- * [raft-rules FC-4]. */
+/* Return whether the sender can commit an entry by itself, if the response says
+ * that the entry is on the leader's disk [raft-rules FC-4]. */
 static inline bool read_index_accepts_announced(const struct raft_message *m)
 {
     return m->reject_hint != 0;
@@ -95,8 +100,9 @@ static inline void read_index_set_accepts_announced(struct raft_message *m,
     m->reject_hint = accepts;
 }
 
-/* The index of the read if the leader has only announced that entry, or 0 if
- * the leader has committed it. */
+/* The leader may answer a read with an index that is on its disk but not
+ * committed yet. Return that index, or 0 if the read's index is already
+ * committed. */
 static inline uint64_t read_index_resp_announced(const struct raft_message *m)
 {
     return m->commit;
@@ -110,22 +116,23 @@ static inline void read_index_resp_set_announced(struct raft_message *m,
 
 /* --- the state of a follower --- */
 
-/* Why a follower makes no progress, in the view of its leader. */
+/* The leader's diagnosis of why a follower is not making progress. */
 enum stall_mark {
-    STALL_MARK_NONE,    /* it does make progress */
-    STALL_MARK_NETWORK, /* entries are lost on the way */
+    STALL_MARK_NONE,    /* the follower is making progress */
+    STALL_MARK_NETWORK, /* entries get lost on their way to it */
     STALL_MARK_BEHIND,  /* it needs a snapshot, or is blocked */
 };
 
-/* What a follower is doing, in its own view. */
+/* What a follower tells the leader that it is doing. */
 enum stall_report {
-    STALL_REPORT_NONE, /* its release sends no reports */
+    STALL_REPORT_NONE, /* its release is too old to report this */
     STALL_REPORT_IDLE,
-    STALL_REPORT_WORKING, /* it receives or stores entries */
-    STALL_REPORT_BLOCKED, /* it is joining, its disk hangs, or it is full */
+    STALL_REPORT_WORKING, /* it is receiving or storing entries */
+    STALL_REPORT_BLOCKED, /* it is joining, or its disk is hung or full */
 };
 
-/* An enum stall_mark, or any number from a peer. */
+/* Return an enum stall_mark. The value comes from a peer, so it may be out of
+ * range. */
 static inline uint64_t heartbeat_stall_mark(const struct raft_message *m)
 {
     return m->log_term;
@@ -137,7 +144,8 @@ static inline void heartbeat_set_stall_mark(struct raft_message *m,
     m->log_term = mark;
 }
 
-/* An enum stall_report, or any number from a peer. */
+/* Return an enum stall_report. The value comes from a peer, so it may be out of
+ * range. */
 static inline uint64_t heartbeat_resp_stall_report(const struct raft_message *m)
 {
     return m->log_term;
@@ -149,7 +157,8 @@ static inline void heartbeat_resp_set_stall_report(struct raft_message *m,
     m->log_term = report;
 }
 
-/* Whether the sender is still joining the cluster, and cannot vote yet. */
+/* Return whether the sender is still joining the cluster, and cannot vote
+ * yet. */
 static inline bool heartbeat_resp_is_joining(const struct raft_message *m)
 {
     return m->reject;
@@ -163,7 +172,7 @@ static inline void heartbeat_resp_set_is_joining(struct raft_message *m,
 
 /* --- elections --- */
 
-/* The last committed entry of the candidate. Its term is 0 if unknown. */
+/* Return the candidate's last committed entry. The term is 0 if unknown. */
 static inline struct entry_id
 vote_request_committed(const struct raft_message *m)
 {
@@ -177,7 +186,8 @@ static inline void vote_request_set_committed(struct raft_message *m,
     m->commit = id.index;
 }
 
-/* The last committed entry of the voter. Its term is 0 if unknown. */
+/* Return the last committed entry of the voter that refused. The term is 0 if
+ * unknown. */
 static inline struct entry_id
 vote_refusal_committed(const struct raft_message *m)
 {
@@ -191,7 +201,7 @@ static inline void vote_refusal_set_committed(struct raft_message *m,
     m->commit = id.index;
 }
 
-/* Whether an operator has chosen the receiver as the next leader. */
+/* Return whether an operator has chosen the receiver as the next leader. */
 static inline bool timeout_now_is_by_operator(const struct raft_message *m)
 {
     return m->index == 1;

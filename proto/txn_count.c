@@ -1,11 +1,12 @@
-/* Counts the conditions and operations of an encoded transaction. A few bytes
- * can decode to a lot of memory, so callers count before they decode.
- * command.c has the decoder. */
+/* Counts the comparisons and operations in an encoded transaction. A few bytes
+ * can expand to a lot of memory when decoded, so callers count first. The
+ * decoder is in command.c. */
 
 #include "proto/command.h"
 #include "proto/pb_wire.h"
 
-/* The fields of an encoded transaction (TXN_LISTS in command.c). */
+/* Field numbers of a transaction's first and last list (see TXN_LISTS in
+ * command.c). */
 enum {
     LIST_COMPARES = 1,
     LIST_FAILURE = 3,
