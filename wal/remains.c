@@ -1,6 +1,6 @@
-/* Reading the records that remain of a damaged log.
+/* Reads whatever records remain in a damaged log (see remains.h).
  *
- * Counterpart: none. etcd reads nothing behind damage. */
+ * Counterpart: none. etcd reads nothing after damage. */
 
 #include "wal/remains.h"
 
@@ -13,13 +13,14 @@
 /* If a file cannot be read as a whole, we read it in pieces of this size. */
 #define PAGE_BYTES 4096
 
-/* What we put in place of a page that cannot be read. Zeros would look like the
- * unused end of a segment. */
+/* We fill an unreadable page with this byte. We cannot use zeros, because they
+ * would look like the unused end of a segment. */
 #define UNREADABLE 0xff
 
-/* If we skip at most this many bytes, the next frame cannot be inside a value,
- * because the heads of a record, an entry and a command come before any value.
- * A seal fits in this distance, and so does a usual hard state. */
+/* If we find the next frame after skipping at most this many bytes, it cannot
+ * be inside a client's value. The headers of the record, the entry and the
+ * command would come first, and they take more room. The limit lets us skip a
+ * damaged seal or a typical hard state. */
 #define SKIPPED_BYTES_MAX 32
 
 struct reader {
@@ -34,19 +35,20 @@ struct reader {
     bool has_new_file;
     uint64_t skipped_bytes; /* bytes that are not part of any frame */
 
-    /* The stretch and the gap for the next record that we pass on. */
+    /* We report these two with the next record that we pass to the callback. */
     struct remains_stretch stretch;
     bool has_gap;
 
-    /* Index of the last entry that we passed on, or 0 after a gap. */
+    /* Index of the last entry that we passed to the callback, or 0 after a
+     * gap. */
     uint64_t last_index;
 };
 
 /* --- decoding a verified record --- */
 
-/* No crc covers the type of a record. If damage changes the type, an entry can
- * look like a hard state, or the other way round, because both begin with three
- * numbers:
+/* A record's crc does not cover its type. If damage changes the type, an entry
+ * can look like a hard state, or the other way round, because both begin with
+ * three numbers:
  *
  *   entry        type   term   index    data
  *   hard state   term   vote   commit
@@ -70,8 +72,10 @@ static bool decode_entry(const struct reader *r, struct bytes data,
     if (e->index == 0 || e->term == 0) {
         return false;
     }
-    /* A hard state would be an empty change of members. Such entries do exist.
-     * But only an entry, and no commit index, can be beyond the log's end. */
+    /* A hard state misread as an entry looks like an empty membership change.
+     * Real entries like that exist too. We accept one only if it directly
+     * follows the last entry, because a commit index can never point past the
+     * end of the log. */
     return e->type == RAFT_ENTRY_NORMAL || e->len > 0 ||
            (r->last_index > 0 && e->index == r->last_index + 1);
 }
@@ -134,9 +138,10 @@ static bool continues(uint32_t crc, const struct walpb_record *pb)
     return pb->crc == crc;
 }
 
-/* Verify the frame at `place`, and pass it on if it is right. If it continues
- * the last verified record, any damage between the two has cost us nothing. It
- * has only hit records without content, such as a seal. */
+/* Verify the frame at `place`, and pass it to the callback if its crc is
+ * correct. If the crc continues the last verified record, we have lost nothing
+ * in between. Any damage there only hit records without content, such as
+ * seals. */
 static void take_frame(struct reader *r, const struct walpb_record *pb,
                        struct remains_stretch place)
 {
@@ -185,7 +190,8 @@ static void read_frames(struct reader *r, uint64_t seq, struct bytes file)
 
 /* --- reading files --- */
 
-/* Read the first `len` bytes of a file, apart from its bad sectors. */
+/* Read the first `len` bytes of a file. Pages that the disk cannot read are
+ * filled with UNREADABLE. */
 static int read_good_pages(struct vfs_file *file, uint8_t *data, size_t len)
 {
     if (vfs_pread(file, data, len, 0) == (int64_t)len) {
@@ -233,7 +239,8 @@ static int search_segment(struct reader *r, struct vfs *fs, const char *dir,
         rc = read_file(r, name.seq, file);
         (void)vfs_close(file);
     }
-    /* A file that the disk cannot even open is like an empty one. */
+    /* If an I/O error stops us from even opening the file, we treat it as
+     * empty. */
     rc = rc < 0 && rc != -EIO ? errmsg_set(em, rc, "read %s", path) : 0;
     xfree(path);
     return rc;
@@ -246,7 +253,7 @@ int remains_read(struct vfs *fs, const char *dir,
     struct reader r = {.ctx = ctx, .cb = cb};
 
     for (size_t i = 0; i < segments->len; i++) {
-        /* The oldest file has nothing to continue. */
+        /* Every file but the oldest must continue the one before it. */
         r.has_new_file = i > 0;
         int rc = search_segment(&r, fs, dir, segments->items[i], em);
 

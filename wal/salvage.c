@@ -1,11 +1,12 @@
-/* Saving the intact part of a damaged log, by the rules in salvage.h.
+/* Rescues the intact part of a damaged log. The rules are in salvage.h.
  *
- * We read the log twice. Behind damage, records may belong to another log
- * (remains.h), so we take entries from there only if their stretch also has the
- * marker of our snapshot. That marker can come after the entries, so the first
- * pass looks for it, and the second one collects the entries.
+ * Records that come after damage may belong to another log, so remains.h groups
+ * them into stretches. We take entries from a later stretch only if it also
+ * contains the marker for our snapshot. That marker can come after the entries,
+ * so we read the log twice. The first pass looks for the marker, and the second
+ * collects the entries.
  *
- * Counterpart: none. etcd reads nothing behind damage. */
+ * Counterpart: none. etcd reads nothing after damage. */
 
 #include "wal/salvage.h"
 
@@ -17,19 +18,22 @@
 struct collector {
     struct salvage *out;
     struct entry_id start;
-    /* The stretch with the marker of `start`, or else the first stretch. */
+    /* The part of the log (remains.h) in which we found the marker for the
+     * snapshot `start`. All zero if we found none. */
     struct remains_stretch marked;
 
-    /* When the node wrote the current record, its log was equal to ours up to
-     * this index. After a gap, we know nothing, and this is 0. */
+    /* We know that the node's log matched ours up to this index when the node
+     * wrote the current record. After a gap we know nothing, so this drops to
+     * 0. */
     uint64_t matched;
 
-    struct hard_state hs; /* the last one that we have read */
+    struct hard_state hs; /* the last hard state that we read */
     /* The highest term in any record. */
     uint64_t newest_term;
-    /* Index of the last entry in the files. It is 0 if that entry may hide
-     * later ones: if a gap follows it, or if we have seen its index before, as
-     * happens when the disk puts an old sector in place of a new one. */
+    /* Index of the last entry that we read, or 0 if later entries may be lost.
+     * That is possible if a gap follows the entry. It is also possible if we
+     * have seen its index before, because the disk may have returned an old
+     * sector in place of a new one. */
     uint64_t final_index;
 };
 
@@ -63,8 +67,8 @@ static void keep_up_to(struct collector *c, uint64_t index)
 
 /* --- taking records --- */
 
-/* Believe the commit index of c->hs if the second rule of salvage.h allows
- * it. */
+/* Advance our commit index from c->hs, but only if that hard state has the same
+ * term as our last entry. salvage.h explains why this is safe. */
 static void maybe_commit(struct collector *c)
 {
     uint64_t last = last_index(c);
@@ -74,7 +78,8 @@ static void maybe_commit(struct collector *c)
     }
 }
 
-/* Return whether `e` is known to follow our entry at the index before it. */
+/* Return whether we can be sure that `e` directly followed the entry that we
+ * have at e->index - 1. */
 static bool follows_our_log(const struct collector *c,
                             const struct raft_entry *e)
 {
@@ -105,7 +110,8 @@ static void take_state(struct collector *c, const struct hard_state *hs)
 {
     c->hs = *hs;
     maybe_commit(c);
-    /* Committed entries are the same in all logs. */
+    /* All logs agree on committed entries, so the node's log matches ours up to
+     * the lower commit index. */
     c->matched = max_u64(c->matched, min_u64(hs->commit, c->out->commit));
 }
 
@@ -138,8 +144,9 @@ static void note_trace(struct collector *c, uint64_t term, uint64_t index)
     c->out->last_index = max_u64(c->out->last_index, index);
 }
 
-/* The second pass. Hard states and markers count in every stretch, because they
- * can only confirm entries that we already have. */
+/* The second pass, which collects the entries. We accept hard states and
+ * markers even from parts of the log that we do not trust, because they can
+ * only confirm entries that we already have. */
 static void collect(void *ctx, const struct remains_record *rec)
 {
     struct collector *c = ctx;
@@ -165,7 +172,7 @@ static void collect(void *ctx, const struct remains_record *rec)
     }
 }
 
-/* The first pass. */
+/* The first pass, which looks for the marker of our snapshot. */
 static void find_marker(void *ctx, const struct remains_record *rec)
 {
     struct collector *c = ctx;
@@ -178,8 +185,8 @@ static void find_marker(void *ctx, const struct remains_record *rec)
 
 /* --- reading the directory --- */
 
-/* The name of a segment shows how far the log had come when the segment was
- * begun, even if nothing else is left of it. */
+/* A segment's name shows how far the log had got when the segment was created.
+ * We can use that even if its content is lost. */
 static void note_name(struct salvage *out, struct segment_name name)
 {
     if (name.index > 0) {
@@ -204,9 +211,9 @@ static int note_newest(struct vfs *fs, const char *dir,
     return rc == 1 || rc == -EIO ? 0 : rc;
 }
 
-/* Return whether the last entry that we have read can be the last one that the
- * node wrote. It must be in the newest segment, and nothing may hint at a later
- * one. */
+/* Return whether the last entry that we read could really be the end of the
+ * log. It must be in the newest segment, and we must have seen no sign of a
+ * higher index. */
 static bool has_final_entry(const struct collector *c,
                             const struct segment_list *segments)
 {

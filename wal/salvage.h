@@ -1,23 +1,23 @@
-/* Salvage: saving the intact part of a damaged log. Nothing is locked or
- * written.
+/* Salvage rescues the intact part of a damaged log. It neither locks nor writes
+ * anything.
  *
- * The caller has a snapshot, or starts from the empty state. We look for the
- * entries that continue it without a hole, among the records that can still be
- * read (remains.h). Damage costs nothing if it only hits entries that the
- * snapshot replaces. Otherwise the log ends before the first entry that is
- * lost, and we only count the later ones.
+ * The caller starts from a snapshot, or from the empty state. Among the records
+ * that are still readable (remains.h), we look for entries that continue this
+ * state without a hole. Damage does no harm if it only hits entries that the
+ * snapshot covers. Otherwise our log ends before the first lost entry, and we
+ * only count the later ones.
  *
- * An intact entry may not belong to the history, because a later leader may
- * have replaced it, in a record that is now lost. Two rules keep such entries
- * out:
+ * An intact entry may still be obsolete, because a later leader may have
+ * replaced it in a record that is now lost. Two rules keep such entries out:
  *
- * - We append an entry only if we know that it followed our previous entry.
- *   Either both have the same term, so that one leader has created them, or no
- *   record is missing since we last saw that the node had our previous entry.
- * - We believe a commit index only if its hard state has the term of our last
- *   entry. That entry and all before it are then in the log of the term's
- *   leader [Raft 5.3], which has every committed entry [Raft 5.4]. This holds
- *   whichever records are missing in between. */
+ * - We append an entry only if we know that it followed our previous entry. We
+ *   know this if both have the same term, because then one leader created both.
+ *   We also know it if no record is missing since we last saw our previous
+ *   entry in the node's log.
+ * - We trust a commit index only if its hard state has the same term as our
+ *   last entry. All our entries are then in the log of that term's leader
+ *   [Raft 5.3], and a leader has every committed entry [Raft 5.4]. This holds
+ *   no matter which records are missing in between. */
 
 #ifndef WAL_SALVAGE_H
 #define WAL_SALVAGE_H
@@ -28,21 +28,22 @@
 struct vfs;
 
 struct salvage {
-    /* The entries after the snapshot, owned. Those beyond `commit` may not be
-     * committed, but nothing in the log suggests that they were replaced. */
+    /* The entries after the snapshot; owned. Entries beyond `commit` may be
+     * uncommitted, but we saw no sign that they were replaced. */
     struct raft_entries entries;
-    uint64_t commit; /* at least the index of the snapshot */
-    uint64_t term;   /* highest term of the snapshot and the entries */
+    uint64_t commit; /* commit index; at least the snapshot's index */
+    uint64_t term;   /* highest term in the snapshot and entries */
 
-    /* The highest index of which the log has a trace. If the end of the log is
-     * damaged, there may have been higher ones, and is_end_known is false. */
+    /* The highest index that we saw mentioned anywhere in the log. If the end
+     * of the log is damaged, there may have been higher ones, and is_end_known
+     * is false. */
     uint64_t last_index;
     bool is_end_known;
 };
 
-/* Read what the log in `dir` has after the snapshot `start`, which is all zero
- * if there is none. Damage is no error, and neither is a missing log. Returns 0
- * or -errno. After an error, *out is empty. */
+/* Rescue the entries that follow the snapshot `start` from the log in `dir`.
+ * Pass an all-zero `start` if there is no snapshot. A damaged or missing log is
+ * not an error. Returns 0, or -errno with *out empty. */
 MUST_CHECK int salvage_read(struct vfs *fs, const char *dir,
                             struct entry_id start, struct salvage *out,
                             struct errmsg *em);

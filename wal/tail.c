@@ -1,5 +1,6 @@
-/* Allocates space ahead of the records, writes each group with one call, and
- * replaces a full tail by a new segment. wal.c decides when. */
+/* Writes to the last segment of the log (see tail.h). We preallocate space,
+ * write each group of records with one call, and start a new segment when the
+ * last one is full. wal.c decides when to do these things. */
 
 #include "wal/tail.h"
 
@@ -10,16 +11,18 @@
 #include "src/base/log.h"
 #include "wal/newest.h"
 
-/* A sync frees a record buffer above GROUP_KEEP_BYTES, and a mostly unused one
- * above GROUP_SMALL_BYTES. */
+/* After a sync, we free the record buffer if it is larger than
+ * GROUP_KEEP_BYTES. We also free it if it is larger than GROUP_SMALL_BYTES and
+ * was mostly unused. */
 #define GROUP_KEEP_BYTES  (8 * MiB)
 #define GROUP_SMALL_BYTES (512 * KiB)
 
-/* A sync of at most ZEROS_GROUP_MAX bytes also writes up to ZEROS_BYTES zeros,
- * to make later syncs faster (trailing_zeros). One call writes up to
- * ZEROS_PIECE bytes of them, because Linux caches what a call writes in pages
- * of up to that size. A later record changes one of these pages, and
- * write_bytes in /proc/PID/io counts the whole page. */
+/* After a small write of at most ZEROS_GROUP_MAX bytes, we add up to
+ * ZEROS_BYTES of zeros, which makes later syncs faster (see trailing_zeros).
+ *
+ * We write the zeros in pieces of ZEROS_PIECE, because Linux may cache a large
+ * write in one large page. Each later record would dirty that page, and
+ * /proc/PID/io would count all of it in write_bytes. */
 #define ZEROS_GROUP_MAX (32 * KiB)
 #define ZEROS_BYTES     (128 * KiB)
 #define ZEROS_PIECE     (8 * KiB)
@@ -72,11 +75,12 @@ void tail_open_group(struct wal *w)
     ASSERT(w->group.len >= RECORD_SEAL_BYTES);
 }
 
-/* Return the number of zeros to write after records that end at `end`.
+/* Return how many zeros to write after the records that end at `end`.
  *
- * The first write to an allocated block also changes metadata, so its sync
- * takes at least twice as long. Writing zeros does this once for many later
- * writes. Readers see no difference, because allocated blocks read as zeros. */
+ * The first write to an allocated block also changes file system metadata, so
+ * syncing it takes at least twice as long. By writing zeros ahead, we pay that
+ * cost once for many later writes. Readers see no difference, because allocated
+ * blocks read as zeros anyway. */
 static size_t trailing_zeros(const struct wal *w, uint64_t end)
 {
     if (end <= w->tail_written || w->group.len > ZEROS_GROUP_MAX ||
@@ -115,7 +119,8 @@ int tail_flush(struct wal *w)
 
     ASSERT(n > 0);
     ASSERT(w->tail_offset % RECORD_ALIGN == 0);
-    /* A segment of one step has its full size from the beginning. */
+    /* Segments no larger than step_bytes are created at their full size, so
+     * they need no preallocation. */
     rc = w->segment_bytes > w->step_bytes
              ? tail_allocate_ahead(w, w->tail_offset + n)
              : 0;
@@ -158,7 +163,8 @@ int tail_note_newest(struct wal *w)
                   : 0;
 }
 
-/* Give the space of the last segment after `size` bytes back to the volume. */
+/* Shrink the last segment to `size` bytes, to free its preallocated space. We
+ * never cut off records. */
 static int trim_tail(struct wal *w, uint64_t size)
 {
     int rc;
@@ -174,11 +180,12 @@ static int trim_tail(struct wal *w, uint64_t size)
     return tail_sync(w);
 }
 
-/* Create the next segment, which begins with `head`, and make it the tail.
+/* Create the next segment, starting with `head`, and switch to it.
  *
- * The old tail ends with its last record, as in etcd. Its unused space lets the
- * new segment fit on a full volume. But it keeps some until that segment has
- * space of its own, because another program may take what is free. */
+ * As in etcd, we trim the old segment to end at its last record. We do that in
+ * two steps. First we free enough for the new segment to fit on a full disk. We
+ * keep a reserve until the new segment is allocated, because another program
+ * could grab the space that we free. */
 static int add_segment(struct wal *w, const struct buf *head)
 {
     struct segment_name last = w->segments.items[w->segments.len - 1];
@@ -197,8 +204,9 @@ static int add_segment(struct wal *w, const struct buf *head)
         vfs_close(file);
         return rc;
     }
-    /* Only a start reads the segment again. Gigabytes of cached log would
-     * displace the files and the code of running programs. */
+    /* We will not read the old segment again until we restart, so drop it from
+     * the page cache. Otherwise, gigabytes of log would push out other
+     * programs' files and code. */
     vfs_drop_cache(w->tail);
     vfs_close(w->tail); /* ignore errors: the content was synced */
     w->tail = file;

@@ -1,6 +1,6 @@
-/* The state of an open log, and the writes to its last segment, the *tail*.
- * Only wal.c uses this. A function that fails leaves its message in w->error.
- */
+/* Defines struct wal, and the functions that write to the log's last segment,
+ * the *tail*. Only wal.c uses this header. When a function fails, it leaves its
+ * error message in w->error. */
 
 #ifndef WAL_TAIL_H
 #define WAL_TAIL_H
@@ -10,9 +10,9 @@
 #include "wal/recover.h"
 #include "wal/wal.h"
 
-/* At least this much of the last segment is allocated and unused, unless
- * segments are smaller. It takes the writes in flight and some deletions when
- * another program has filled the disk. */
+/* We keep at least this much space allocated beyond the last record, unless
+ * segments are smaller than that. If another program fills the disk, we then
+ * still have room for the writes in flight and for some deletes. */
 #define AHEAD_BYTES (2 * MiB)
 
 enum wal_mode {
@@ -27,14 +27,17 @@ struct wal {
     const struct logger *lg; /* borrowed */
     char *dir;
     uint64_t segment_bytes;
-    uint64_t cut_bytes; /* segment_bytes, or less (wal_limit_segments) */
-    /* Unit in which space is allocated, and size of a new segment. */
+    /* We start a new segment once the current one reaches this size. It equals
+     * segment_bytes, unless wal_limit_segments has lowered it. */
+    uint64_t cut_bytes;
+    /* A new segment starts at this size, and grows in multiples of it. */
     uint64_t step_bytes;
     uint64_t spare_bytes; /* as in wal_options */
     void (*make_room)(void *ctx);
     void *ctx;
 
-    /* What recovery has read. Empty once the WAL is ready to append. */
+    /* The result of reading the log. We empty it once the WAL is ready to
+     * append. */
     struct recovery found;
 
     struct vfs_file *lock;
@@ -43,14 +46,15 @@ struct wal {
     struct segment_list segments; /* the last one is `tail` */
     uint64_t tail_offset;         /* offset in `tail` of the next write */
     uint64_t tail_size;           /* size of `tail`, with allocated space */
-    /* File offset up to which blocks were written. Later blocks are only
-     * allocated. */
+    /* We have written records or zeros up to this file offset. The blocks after
+     * it are allocated, but still untouched. */
     uint64_t tail_written;
-    /* Whether the last write was only a seal. wal_close then adds none. */
+    /* Set if our last write was just a seal (record.h), so that wal_close need
+     * not write another. */
     bool tail_is_seal;
-    bool is_short; /* the disk had no space to allocate ahead */
+    bool is_short; /* the disk was too full to preallocate */
 
-    struct buf group; /* records that the next sync writes */
+    struct buf group; /* records waiting for the next sync */
     bool group_has_entries;
     struct record_chain chain; /* running checksums up to the last record */
     struct hard_state state;   /* the last hard state that was appended */
@@ -62,37 +66,39 @@ struct wal {
     struct errmsg error; /* error text for broken_rc */
 };
 
-/* Set w->error to a text about `call`, which has failed on the file of the last
- * segment. Returns `rc`. */
+/* Record in w->error that the operation `call` failed on the last segment.
+ * Returns `rc`. */
 MUST_CHECK int tail_error(struct wal *w, int rc, const char *call);
 
-/* Return the lowest multiple of the step that is greater than `bytes`. */
+/* Return the smallest multiple of w->step_bytes that is greater than
+ * `bytes`. */
 uint64_t tail_next_step(const struct wal *w, uint64_t bytes);
 
-/* Allocate space beyond the offset `end`. The sync after an allocation is slow,
- * so the allocations grow with the segment. */
+/* Preallocate space beyond the offset `end`. The first sync after an allocation
+ * is slow, so we allocate bigger chunks as the segment grows. */
 MUST_CHECK int tail_allocate_ahead(struct wal *w, uint64_t end);
 
 /* Sync what was written to the last segment. */
 MUST_CHECK int tail_sync(struct wal *w);
 
-/* Append a seal (record.h) if the buffer is empty, because each group of
- * records begins with one. */
+/* Every write must start with a seal (record.h). Append one if no records are
+ * pending yet. */
 void tail_open_group(struct wal *w);
 
 /* Write and sync the pending records, and empty the buffer. */
 MUST_CHECK int tail_flush(struct wal *w);
 
-/* Append the last hard state to `b`. This buffer has the records for the next
- * sync, or the first records of a new segment. */
+/* Append the last hard state to `b`. The buffer is either w->group, or holds
+ * the first records of a new segment. */
 void tail_append_state(struct wal *w, struct buf *b);
 
-/* Store the name of the last segment in the lock file, so that a start notices
- * if that segment is missing (newest.h). */
+/* Write the name of the last segment to the lock file, so that the next start
+ * notices if that segment is missing (newest.h). */
 MUST_CHECK int tail_note_newest(struct wal *w);
 
-/* Begin the next segment. All earlier records must be synced. Repeats the last
- * hard state, because older segments may be deleted. */
+/* Start the next segment. All earlier records must already be synced. We copy
+ * the last hard state into the new segment, because older segments may be
+ * deleted. */
 MUST_CHECK int tail_next_segment(struct wal *w);
 
 #endif /* WAL_TAIL_H */
