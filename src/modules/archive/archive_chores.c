@@ -1,5 +1,6 @@
-/* The work of the second worker: bases, joins and deletions. See
- * archive_internal.h. */
+/* The archive's background work, which we call chores: writing bases (backups
+ * of all keys), joining small files into larger ones, and deleting old files.
+ * Chores have their own worker, and run one at a time. See archive.h. */
 
 #include "src/modules/archive/archive_internal.h"
 
@@ -11,21 +12,21 @@
 #include "src/machine/steps.h"
 #include "src/machine/times.h"
 
-#define BASE_PAUSE_MS 10000 /* minimum time between two attempts at a base */
+#define BASE_PAUSE_MS 10000 /* minimum pause between attempts at a base */
 
 /* Small files are joined after ten minutes, and again after a day. */
 static const uint64_t join_ms[] = {600000, 86400000};
 #define SMALL_BYTES  ((int64_t)MiB)
 #define JOINED_BYTES ((int64_t)(64 * MiB))
 
-/* The parts of a joined file remain for this time, for readers and copying
- * programs that have listed the archive before the join. */
+/* After a join, we keep the original files for this long. A reader or a copying
+ * program may have listed the archive before the join, and still need them. */
 #define PARTS_MS 900000
 
 #define TIDY_PAUSE_MS 600000 /* pause after a join or a deletion has failed */
 
-/* Old files are searched ten times in the period of --archive-for, but within
- * these intervals. */
+/* We look for expired files ten times per --archive-for period, but keep the
+ * interval within these bounds. */
 #define PRUNE_MIN_MS 10000
 #define PRUNE_MAX_MS 3600000
 
@@ -65,7 +66,8 @@ static void on_base(void *arg)
     }
 }
 
-/* Request a snapshot of the node, or open it if it is there. */
+/* Ask the node for a snapshot if we have not done so yet, and open it once it
+ * is ready. */
 static void get_snapshot(struct archive *a)
 {
     struct errmsg em;
@@ -85,8 +87,9 @@ static void get_snapshot(struct archive *a)
     }
 }
 
-/* Write a snapshot as a base, once the files of changes have passed its point.
- * The name of a base has the current time, which must be known. */
+/* Start writing a snapshot to the archive as a base. We first wait until our
+ * files of changes have caught up with the snapshot. We also need to know the
+ * cluster's current time, because it goes into the file name. */
 static void maybe_begin_base(struct archive *a)
 {
     int64_t latest = machine_now(a->o.node) + machine_now_doubt(a->o.node);
@@ -120,12 +123,15 @@ static void maybe_begin_base(struct archive *a)
         a->is_writing_base = true;
         archive_begin_job(a, &a->chores, write_base, on_base);
     } else if (a->lacks_base && a->feed.whole > 0 && !a->changes.is_busy) {
-        a->needs_file = true; /* a restore may be impossible until then */
+        /* Write the waiting changes now. The base has to wait for them, and
+         * without it a restore may be impossible. */
+        a->needs_file = true;
     }
 }
 
-/* A member is found corrupt some time after the damage, so the newest base may
- * have it. Supersede that base, by one that is begun after the alarm. */
+/* Corruption in a member is detected only some time after it happens, so the
+ * newest base may contain the damage. When another member gets a CORRUPT alarm,
+ * we therefore write a fresh base from our own data. */
 static void notice_corruption(struct archive *a)
 {
     const struct roster *roster = raftnode_roster(a->o.node);
@@ -142,8 +148,8 @@ static void notice_corruption(struct archive *a)
 
 /* --- joining small files --- */
 
-/* Log the error of a join or a deletion. It loses no change, so it is no
- * problem of the archive. */
+/* Log a failed join or deletion, and pause before the next attempt. No changes
+ * are lost by such a failure, so archive_problem does not report it. */
 static void warn_of_chore(struct archive *a, const char *effect)
 {
     if (!a->is_stopping && !a->is_append_only) {
@@ -200,7 +206,8 @@ static bool is_joinable(const struct own_file *own)
            own->f.size < SMALL_BYTES && own->n_joins < ARRAY_LEN(join_ms);
 }
 
-/* Set a->parts to the file at `first` and the small ones that continue it. */
+/* Fill a->parts with the files to join: a->files[first], and the small files
+ * that follow on from it. */
 static void collect_parts(struct archive *a, size_t first)
 {
     struct own_file *whole = &a->chores.file;
@@ -296,8 +303,9 @@ static void on_deleted(void *arg)
     a->n_files = n;
 }
 
-/* Let the job also look for old files. Their times come from the clocks of the
- * cluster. If these are behind, more files are kept. */
+/* Make the next deletion job search for expired files too. File times come from
+ * the cluster's clocks, so we use the cluster's time if it is behind a->passed.
+ * That only makes us keep files longer. */
 static void plan_expiry(struct archive *a)
 {
     int64_t now = archive_bound_of_now(a);
@@ -308,7 +316,8 @@ static void plan_expiry(struct archive *a)
                          : max_u64(a->o.keep_s * 100, PRUNE_MIN_MS));
     a->expiry = (struct shelf_expiry){
         .passed = a->passed,
-        /* On a full disk, this process may have no folder yet. */
+        /* If the disk is full, we may not have created our own folder yet. Then
+         * we use the folder that we continued from. */
         .folder = a->stands_by     ? NULL
                   : a->n_files > 0 ? a->folder
                                    : a->continued,
@@ -324,7 +333,7 @@ static void sweep(void *arg)
     a->chores.rc = depot_sweep(a->chores.shelf.depot, a->head.cluster, NULL);
 }
 
-/* An error is ignored, because unfinished uploads only take space. */
+/* We ignore errors here, because leftover uploads only waste space. */
 static void on_swept(void *arg)
 {
     struct archive *a = arg;

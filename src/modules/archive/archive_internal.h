@@ -1,12 +1,13 @@
-/* Functions that the following files share:
+/* Declarations shared by the files that implement archive.h:
  *
- *   archive.c          problems, jobs, and writing changes
- *   archive_listing.c  where to continue, and what has disappeared
- *   archive_standby.c  which member uploads to a bucket
- *   archive_settings.c whether the members use the same key
- *   archive_parent.c   from which cluster this one was restored
- *   archive_rehearsal.c  whether a restore would bring the last state
- *   archive_chores.c   bases, joins and deletions */
+ *    archive.c            reports problems, runs jobs and writes changes
+ *    archive_listing.c    finds where to continue, and notices missing files
+ *    archive_standby.c    decides which member uploads to a bucket
+ *    archive_settings.c   checks that the members use the same key
+ *    archive_parent.c     records which cluster ours was restored from
+ *    archive_rehearsal.c  checks that a restore would give the latest state
+ *    archive_chores.c     writes bases, joins small files and deletes old ones
+ */
 
 #ifndef SRC_MODULES_ARCHIVE_ARCHIVE_INTERNAL_H
 #define SRC_MODULES_ARCHIVE_ARCHIVE_INTERNAL_H
@@ -14,8 +15,8 @@
 #include "src/machine/machine.h"
 #include "src/modules/archive/archive.h"
 
-/* A member that stands by takes over if a change has waited for this time. The
- * hello of the uploader arrives every 4 seconds. */
+/* A standby member takes over the uploads if a change has been waiting for this
+ * long. The uploading member reports its progress every 4 seconds. */
 #define TAKE_OVER_MS 15000
 
 static inline const struct kvstore *archive_store(const struct archive *a)
@@ -29,8 +30,9 @@ static inline bool archive_has(const struct archive *a,
     return a->problems[which].text[0] != '\0';
 }
 
-/* Return whether we must not write, because our files would be plain while
- * another member encrypts the same archive. */
+/* Return whether we must stop writing. That is the case if we have no key while
+ * another member encrypts the same archive, because our files would be
+ * unencrypted. */
 static inline bool archive_is_barred(const struct archive *a)
 {
     return a->encrypter != 0;
@@ -38,69 +40,82 @@ static inline bool archive_is_barred(const struct archive *a)
 
 /* --- functions in archive.c --- */
 
-/* Set one of the first three kinds of problems, or clear it if `em` is NULL.
- * Logs when it begins and ends. */
+/* Record a problem, or clear it if `em` is NULL. We log when a problem starts
+ * and when it ends. `which` must be ARCHIVE_CHANGES, ARCHIVE_BASES or
+ * ARCHIVE_LISTING. */
 void archive_report(struct archive *a, enum archive_trouble which,
                     const struct errmsg *em);
 
-/* Begin one of the jobs of `a`. Both functions receive `a`. */
+/* Start a job: run `work` on the job's worker, and then `done` on the event
+ * loop. Both get `a` as their argument. */
 void archive_begin_job(struct archive *a, struct archive_job *job,
                        void (*work)(void *arg), void (*done)(void *arg));
 
-/* Report the error of a job that holds up changes, and delay the next try. */
+/* Report that `job` has failed and that changes cannot be archived, and
+ * schedule a retry. */
 void archive_fail(struct archive *a, const struct archive_job *job);
 
-/* Give job->file the next number, and job->head the current head. */
+/* Assign the next sequence number to job->file, and print the current file
+ * header into job->head. */
 void archive_name_file(struct archive *a, struct archive_job *job);
 
-/* Insert a file that has become durable into a->files, at the index `at`. */
+/* Record a file that we have written, by inserting it into a->files at index
+ * `at`. */
 void archive_add_file(struct archive *a, const struct own_file *file,
                       size_t at);
 
 void archive_drop_draft(struct archive *a);
 
-/* Return the point up to which no line waits in this member. */
+/* Return how far the history is archived, as far as we know. Everything after
+ * this point is still in our draft, our feed or the store. */
 struct point archive_written(const struct archive *a);
 
-/* Return a time by which everything in the store was written. It may be in the
- * future, because the clocks of members differ. */
+/* Return a time that is no earlier than any write in the store. It may be in
+ * the future, because the members' clocks differ. */
 int64_t archive_bound_of_now(const struct archive *a);
 
 /* --- functions in archive_listing.c --- */
 
-/* Start the feed where a new archive begins. */
+/* Restart the feed as if the archive were empty, with as much of the store's
+ * history as we can take. */
 void archive_begin_anew(struct archive *a);
 
-/* Begin a listing if one is due, or let uploads go ahead of a slow one. */
+/* Start a listing if one is due. If the running listing is slow, let uploads go
+ * ahead without it. */
 void archive_maybe_list(struct archive *a);
 
-/* Use a finished listing, unless a->changes is busy with a draft, which the
- * listing might discard. */
+/* Process the result of a finished listing. If a draft is being uploaded, this
+ * has to wait, because the listing might make us discard the draft. */
 void archive_maybe_end_listing(struct archive *a);
 
 /* --- functions in archive_standby.c --- */
 
-/* Decide whether this member uploads to the bucket, and announce it. */
+/* Decide whether we upload to the bucket or stand by, and tell the other
+ * members. */
 void archive_share_work(struct archive *a);
 
-/* Take over from an uploader that may not outlast this member, which stops. */
+/* Called when we shut down while standing by. Unless the leader is uploading,
+ * we take over and upload our last changes ourselves. */
 void archive_share_last_work(struct archive *a);
 
 /* --- functions in archive_settings.c --- */
 
-/* Return the checksum by which hellos name our archive. It is never 0. */
+/* Return a checksum of the archive's location, which identifies the archive to
+ * other members. It is never 0. */
 uint64_t archive_place_sum(const struct archive *a, bool is_encrypted);
 
-/* Put our settings into the hello. */
+/* Tell the other members where we archive, and with which key. */
 void archive_announce_settings(const struct archive *a);
 
-/* Compare our settings with the hellos of the other members, and update
- * ARCHIVE_SETTINGS and archive_is_barred. */
+/* Compare our settings with the ones that the other members have announced.
+ * This updates the ARCHIVE_SETTINGS problem and the result of
+ * archive_is_barred. */
 void archive_compare_settings(struct archive *a);
 
 /* --- functions in archive_parent.c --- */
 
-/* Put the parent into a->head. If the head had none, request a new file. */
+/* If our cluster was restored from another one, record that parent in a->head.
+ * The first time, we also request a new file, so that the archive shows it. */
 void archive_update_parent(struct archive *a);
 
 /* --- functions in archive_rehearsal.c --- */
@@ -110,7 +125,7 @@ void archive_rehearse(struct archive *a);
 
 /* --- functions in archive_chores.c --- */
 
-/* Begin the most urgent chore that is due. The job a->chores must be free. */
+/* Start the most urgent chore that is due. a->chores must be idle. */
 void archive_maybe_do_chore(struct archive *a);
 
 #endif /* SRC_MODULES_ARCHIVE_ARCHIVE_INTERNAL_H */

@@ -1,5 +1,10 @@
-/* Listings of the cluster's files show where to continue, which files have
- * disappeared, and whether a base is needed. See archive_internal.h. */
+/* Lists the cluster's files in the archive, and acts on the result (see
+ * archive.h). A listing tells us where to continue writing, which of our files
+ * have disappeared, and whether we need a new base.
+ *
+ * A *twin* is another process that has written to the archive under our member
+ * id. Usually it is just an earlier run of this node. If a twin is still
+ * writing, somebody has cloned this node, and we report that. */
 
 #include "src/modules/archive/archive_internal.h"
 
@@ -11,23 +16,27 @@
 #include "src/machine/steps.h"
 #include "src/archive/keyed_names.h"
 
-/* Interval of listings. It grows by the same time for each LIST_FILES files. */
+/* How often we list the archive. For every LIST_FILES files in it, we wait one
+ * more such interval. */
 #define LIST_MS         10000
 #define BUCKET_LIST_MS  300000
 #define STANDBY_LIST_MS 3600000
 #define LIST_FILES      1000
 
-/* Uploads go ahead of a listing that takes longer than this. */
+/* If a listing takes longer than this, we start to upload without its
+ * result. */
 #define PATIENCE_MS 2000
 
-/* A new archive begins with the history of the store, up to this number of
- * changes. With more, the store could drop some before they are read. */
+/* A new archive starts with the store's existing history, but only if that has
+ * at most this many changes. With more, the store could drop some before we
+ * have read them. */
 #define OLD_CHANGES_MAX 16384
 
-/* Number of points in each folder that are compared with the store. */
+/* When we look for a file to continue from, we compare at most this many files
+ * per folder with the store. */
 #define TRIES_MAX 8
 
-/* A base is written each day, or each hour if there are many changes. */
+/* We write a base once a day, or once an hour if there are many changes. */
 #define BASE_DAY_S  86400
 #define BASE_HOUR_S 3600
 #define BASE_MIN    (64 * MiB)
@@ -51,7 +60,8 @@ static bool is_in_folder(const struct archive_file *f, const char *name,
            memcmp(f->name, name, len) == 0;
 }
 
-/* Return whether `f` is from another process with the id of this member. */
+/* Return whether `f` was written by a twin: another process with our member
+ * id. */
 static bool is_of_twin(const struct archive *a, const struct archive_file *f)
 {
     return is_of_member(f, a->o.id) &&
@@ -69,10 +79,10 @@ static void count_lost(struct archive *a, uint64_t after, uint64_t last,
              after, last, why);
 }
 
-/* --- files that are not of our history --- */
+/* --- files from other histories --- */
 
-/* Return the revision at which our cluster was founded, as far as the store and
- * the files show, or else 0. `last` is the revision of the store. */
+/* Return the revision at which our cluster was founded, or 0 if neither the
+ * store nor the files tell us. `last` is the store's current revision. */
 static uint64_t own_founding(const struct archive *a,
                              const struct archive_files *files, uint64_t last)
 {
@@ -88,8 +98,8 @@ static uint64_t own_founding(const struct archive *a,
     return founding;
 }
 
-/* Return the first revision after `last` at which a cluster was founded, or
- * UINT64_MAX. */
+/* Return the lowest revision above `last` at which some cluster was founded, or
+ * UINT64_MAX if there is none. */
 static uint64_t next_founding(const struct archive_files *files, uint64_t last)
 {
     uint64_t founding = UINT64_MAX;
@@ -105,13 +115,14 @@ static uint64_t next_founding(const struct archive_files *files, uint64_t last)
 }
 
 /* If several members restore the same state twice, both attempts get the same
- * id, and so share a folder. They only differ in the revision at which they
- * were founded. Remove the files of other attempts, or we would take the
- * distance to them for a gap, and their bases for ours.
+ * cluster id, and so share a folder. They differ only in the revision at which
+ * they were founded. We remove the other attempts' files from `files`.
+ * Otherwise we would report a gap between their files and ours, and mistake
+ * their bases for our own.
  *
- * The first files of an attempt may have expired. So we also remove old files
- * that begin beyond our revision. Recent ones may be from members that are
- * ahead of us. */
+ * An attempt's first files may have expired, and then we cannot see where it
+ * was founded. So we also remove old files that start beyond our revision. We
+ * keep recent ones, because they may come from members that are ahead of us. */
 static void drop_other_attempts(const struct archive *a,
                                 struct archive_files *files)
 {
@@ -138,11 +149,13 @@ static bool is_fresh(const struct archive *a, const struct archive_file *f)
     return f->until + 2 * RUN_SILENCE_S > a->list_second;
 }
 
-/* Fail if our cluster is being archived with a key that we lack, because we
- * cannot continue those files. A key that is no longer in use does not hold us
- * up: it may be lost, and then a new base is all the more urgent. We know that
- * it is out of use if its files have ceased, or if files that we can read have
- * followed them before this process began. */
+/* Fail if our cluster is being archived with a key that we do not have, because
+ * we cannot continue those files.
+ *
+ * A key that is no longer in use does not stop us. It may have been lost, and
+ * then a new base is all the more urgent. We consider a key unused if it has no
+ * recent files. It is also unused if its last file is older than this process,
+ * and older than a file that we can read. */
 static int check_keys_in_use(const struct archive *a, struct archive_job *job)
 {
     int64_t began = archive_folder_second(a->folder);
@@ -172,7 +185,8 @@ static int check_keys_in_use(const struct archive *a, struct archive_job *job)
 
 /* --- where the feed continues --- */
 
-/* Return the point from which the history of the store can be archived. */
+/* Return the point at which to start a new archive. That is the start of the
+ * store's history, or the current point if the history is too long. */
 static struct point first_point(const struct archive *a)
 {
     const struct kvstore *s = archive_store(a);
@@ -187,7 +201,8 @@ void archive_begin_anew(struct archive *a)
 {
     struct point oldest = machine_oldest_point(a->o.node);
 
-    /* The store may drop its first point before the first listing succeeds. */
+    /* Remember the founding revision now. The store may have dropped it by the
+     * time our first listing succeeds. */
     if (point_is_first(oldest)) {
         a->founding = oldest.revision;
     }
@@ -202,8 +217,10 @@ static void go_on_at(struct archive *a, struct point p, int64_t since)
     a->durable = p.revision;
 }
 
-/* Return whether the store has the end of `f`, and had it by then. A machine
- * that was set back may have repeated the last change at a later time. */
+/* Return whether we can continue from the end of `f`. Our history must contain
+ * that point, and must have reached it by the file's end time. The time matters
+ * because a machine that was rolled back may have repeated the same change
+ * later. */
 static bool can_continue(const struct archive *a, const struct archive_file *f)
 {
     return machine_has_point(a->o.node, f->to) &&
@@ -211,7 +228,7 @@ static bool can_continue(const struct archive *a, const struct archive_file *f)
             machine_point_second(a->o.node, f->to) <= f->until);
 }
 
-/* Return the newest file that the store can continue, or NULL. */
+/* Return the newest file that we can continue from, or NULL. */
 static const struct archive_file *find_end(const struct archive *a,
                                            const struct archive_files *files)
 {
@@ -242,12 +259,13 @@ static const struct archive_file *find_end(const struct archive *a,
     return best;
 }
 
-/* Report the changes between the last of `files` and the revision `next`. */
+/* Report any changes that are missing between the end of `files` and the
+ * revision `next`. */
 static void report_gap(struct archive *a, const struct archive_files *files,
                        uint64_t next)
 {
-    /* A member that is new in a directory leaves no gap, because the other
-     * members have continued to write. */
+    /* If this member has never written to the directory before, there is no gap
+     * to report, because the other members have kept writing. */
     bool has_written = a->is_bucket;
     uint64_t reached = 0;
 
@@ -264,7 +282,8 @@ static void report_gap(struct archive *a, const struct archive_files *files,
         a->gap = next;
         count_lost(a, reached, a->gap, "the store no longer has them");
     } else if (reached == next) {
-        /* Names do not show which of two steps is the later one. */
+        /* The file names do not show which of two changes to users came later,
+         * so we cannot be sure that one is missing. */
         log_warn(a->o.lg,
                  "archive: changes of users at revision %" PRIu64
                  " may be missing, because the store no longer has them",
@@ -272,7 +291,8 @@ static void report_gap(struct archive *a, const struct archive_files *files,
     }
 }
 
-/* Let the feed continue the archive. If that is impossible, there is a gap. */
+/* Start the feed where the archive ends. If the store no longer has that point,
+ * we report a gap. */
 static void place_feed(struct archive *a, const struct archive_files *files)
 {
     const struct archive_file *end = find_end(a, files);
@@ -290,8 +310,9 @@ static void place_feed(struct archive *a, const struct archive_files *files)
     report_gap(a, files, a->feed.from.revision);
 }
 
-/* Return whether the feed must be started again. An active member first writes
- * the lines that it has. */
+/* Return whether we have to choose a new starting point for the feed. If the
+ * feed has lost changes, an uploading member first writes the lines that it
+ * still has. */
 static bool needs_place(const struct archive *a)
 {
     return !a->is_placed ||
@@ -301,7 +322,8 @@ static bool needs_place(const struct archive *a)
 
 /* --- going ahead of a slow listing --- */
 
-/* Return the oldest point that at most OLD_CHANGES_MAX changes follow. */
+/* Return the oldest point in the store's history that is at most
+ * OLD_CHANGES_MAX changes back. */
 static struct point recent_point(const struct archive *a)
 {
     const struct kvstore *s = archive_store(a);
@@ -315,8 +337,9 @@ static struct point recent_point(const struct archive *a)
     return p.sum != 0 ? p : machine_point(a->o.node);
 }
 
-/* Start the feed although the end of the archive is unknown. The recent history
- * usually includes that end. In case it does not, a base is written. */
+/* Start the feed before we know where the archive ends. We begin with the
+ * recent history, which usually overlaps the archive. In case it does not, we
+ * also write a base. */
 static void place_ahead(struct archive *a)
 {
     struct point recent = recent_point(a);
@@ -335,14 +358,15 @@ static void place_ahead(struct archive *a)
         a->is_ahead = true;
         a->ahead_after = a->n_named;
         a->ahead_from = a->feed.from;
-    } else if (written <
-               recent.revision) { /* fill_in only sees the first gap */
+    } else if (written < recent.revision) {
+        /* Count this gap now, because fill_in only detects the first one. */
         count_lost(a, written, recent.revision, "the store no longer has them");
     }
     a->is_placed = a->needs_base = a->lacks_base = true;
 }
 
-/* Archive the changes that precede a->ahead_from, if the listing lacks them. */
+/* We started uploading at a->ahead_from without waiting for the listing. Now
+ * that we have it, go back and archive any earlier changes that are missing. */
 static void fill_in(struct archive *a, const struct archive_files *files)
 {
     struct archive_files earlier = {
@@ -367,8 +391,8 @@ static void fill_in(struct archive *a, const struct archive_files *files)
     a->is_ahead = false;
 }
 
-/* Add the files that this process has written since the listing with the number
- * `since` began. */
+/* Add the files that we have written since listing number `since` began to
+ * `l`. */
 static void add_own_files(const struct archive *a, uint64_t since,
                           struct depot_listing *l)
 {
@@ -383,7 +407,7 @@ static void add_own_files(const struct archive *a, uint64_t since,
     depot_listing_sort(l);
 }
 
-/* Return whether the files of this process are enough for a restore. */
+/* Return whether a restore would work from this process's files alone. */
 static bool has_own_base(const struct archive *a)
 {
     struct depot_listing l = {0};
@@ -423,8 +447,9 @@ static void on_keys_checked(void *arg)
     archive_maybe_end_listing(a);
 }
 
-/* Do without the running listing. Only the check of the keys cannot wait,
- * because a plain file in an encrypted archive would reveal its content. */
+/* Start uploading without waiting for the running listing. We still check the
+ * encryption keys first, because an unencrypted file in an encrypted archive
+ * would leak data. */
 static void go_ahead(struct archive *a)
 {
     if (a->must_list && !a->lacks_key && !a->changes.is_busy) {
@@ -455,7 +480,7 @@ static struct archive_file *find_own(const struct archive *a,
     return f;
 }
 
-/* Return whether a sound file has the changes of `revision`. */
+/* Return whether an undamaged file contains the changes of `revision`. */
 static bool has_revision(const struct archive_files *files, uint64_t revision)
 {
     for (size_t i = 0; i < files->n; i++) {
@@ -469,7 +494,8 @@ static bool has_revision(const struct archive_files *files, uint64_t revision)
     return false;
 }
 
-/* Do not delete the parts of a joined file that is missing. */
+/* A joined file has gone missing, so cancel the deletion of the files that it
+ * was made from. */
 static void keep_parts(struct archive *a, const struct own_file *joined)
 {
     for (struct own_file *part = a->files; part < a->files + a->n_files;
@@ -482,9 +508,10 @@ static void keep_parts(struct archive *a, const struct own_file *joined)
     }
 }
 
-/* Compare the listing with the files that this process has written. If one is
- * missing or has another size, archive its changes again. The oldest files may
- * disappear without an alarm, as they do by the lifecycle rules of a bucket. */
+/* Compare the listing with the files that we have written. If a file is missing
+ * or has the wrong size, we archive its changes again. We raise no alarm if
+ * only the oldest files are gone, because a bucket's lifecycle rules may delete
+ * them. */
 static void check_own(struct archive *a, struct archive_files *files)
 {
     int64_t old = a->o.keep_s == 0 ? 0 : a->passed - (int64_t)a->o.keep_s;
@@ -499,7 +526,9 @@ static void check_own(struct archive *a, struct archive_files *files)
         struct archive_file *found = find_own(a, files, &own);
 
         if (found != NULL && found->size != f->size) {
-            found->size = 0; /* also if its deletion has failed */
+            /* Mark the file as damaged, even if it is only left over from a
+             * failed deletion. */
+            found->size = 0;
         }
         if (own.delete_ms != 0 || own.n_listings == a->n_listings ||
             (found != NULL && found->size == f->size)) {
@@ -540,8 +569,8 @@ static void check_own(struct archive *a, struct archive_files *files)
     }
 }
 
-/* Notice whether another process with the id of this member has written files
- * since the last listing. */
+/* Detect a clone of this node. If another process with our member id has
+ * written files since the last listing, it must be running alongside us. */
 static void check_twins(struct archive *a, const struct archive_files *files)
 {
     for (size_t i = 0; i < files->n; i++) {
@@ -554,12 +583,15 @@ static void check_twins(struct archive *a, const struct archive_files *files)
     }
 }
 
-/* Check that the files of the member that uploads arrive in this bucket. The
- * same URL can mean another bucket there, at another endpoint. */
+/* Check that the uploading member's files really arrive in our bucket. That
+ * member may use a different S3 endpoint, where the same URL names another
+ * bucket. */
 static void check_uploader(struct archive *a, const struct archive_files *files)
 {
     if (a->announced == 0) {
-        a->uploader = a->confirmed; /* list again when another one announces */
+        /* There is nothing to verify. If an unconfirmed member announces
+         * uploads later, we will list again. */
+        a->uploader = a->confirmed;
         return;
     }
     a->confirmed = 0;
@@ -573,10 +605,11 @@ static void check_uploader(struct archive *a, const struct archive_files *files)
 
 /* --- when a base is needed --- */
 
-/* Return whether plain files, or files with another key than ours, wait for a
- * base with our key. They cannot expire until one follows them. While members
- * are restarted one by one, such files keep coming, so we write one base at
- * once and another when they have ceased. */
+/* Return whether we need a base because the encryption key has changed. Files
+ * that are unencrypted or use an older key cannot expire until a base with our
+ * key follows them. Such files keep arriving while the members are restarted
+ * one by one. So we write one base at once, and another when they have
+ * stopped. */
 static bool has_new_key(const struct archive *a,
                         const struct archive_files *files)
 {
@@ -619,7 +652,8 @@ static void check_base(struct archive *a, const struct archive_files *files)
         }
     }
     if (base == NULL || !archive_files_have_base(files, written)) {
-        /* The store may still have what is missing in the files of others. */
+        /* Other members' files may have gaps that our store can still fill, so
+         * we archive its history again. */
         if (!a->needs_base && first_point(a).revision < written.revision &&
             machine_has_point(a->o.node, written)) {
             archive_begin_anew(a);
@@ -636,9 +670,9 @@ static void check_base(struct archive *a, const struct archive_files *files)
             bytes += (uint64_t)f->size;
         }
     }
-    /* If files expire, we write a base even without changes. Our own expiry
-     * only deletes what precedes a base, and the lifecycle rules of a bucket
-     * may delete the last one. */
+    /* If files can expire, we write a daily base even when nothing has changed.
+     * Our own expiry only deletes files that are older than a base, and a
+     * bucket's lifecycle rules might delete the last base. */
     bool may_expire = a->o.keep_s != 0 || a->is_bucket;
 
     age = llabs(archive_bound_of_now(a) - base->until);
@@ -649,15 +683,16 @@ static void check_base(struct archive *a, const struct archive_files *files)
 
 /* --- the job that lists --- */
 
-/* Return the job that lists. A directory is not listed and written at once,
- * because both jobs would have to notice when its share is replaced. */
+/* Return the job to use for listings. For a directory, we use the job that also
+ * writes changes. With two jobs, each would have to notice when the network
+ * share is replaced. */
 static struct archive_job *listing_job(struct archive *a)
 {
     return a->is_bucket ? &a->lister : &a->changes;
 }
 
-/* Look at what the process before this one has left in a directory. A crash
- * may have damaged its last files. */
+/* Check the files that the previous run of this node left in the directory. If
+ * it crashed, the last ones may be damaged. */
 static void take_stock(struct archive *a)
 {
     struct archive_file f;
@@ -711,7 +746,9 @@ static void use_listing(struct archive *a)
         place_feed(a, &files);
         a->is_placed = a->needs_file = true;
     }
-    if (a->needs_file) { /* give the file a time, if there is a leader */
+    /* Begin a mark right away, so that the new file gets a timestamp. This only
+     * works if there is a leader. */
+    if (a->needs_file) {
         a->next_mark_ms = 0;
         a->flushed_ms = a->now_ms;
     }
@@ -741,7 +778,7 @@ static void end_listing(struct archive *a)
     a->must_list |= a->lacks_key;
     if (job->rc < 0 && (a->must_list || !a->is_bucket)) {
         archive_fail(a, job);
-        a->needs_file = true; /* its success ends the alarm */
+        a->needs_file = true; /* the next successful write clears the alarm */
     } else if (job->rc < 0) {
         archive_report(a, ARCHIVE_LISTING, &job->em);
         a->list_ms = a->now_ms + LIST_MS;
@@ -750,7 +787,9 @@ static void end_listing(struct archive *a)
             a->passed = a->notes.passed;
         }
         a->must_list = false;
-        a->must_sweep &= a->is_bucket; /* there, sweeping is a chore */
+        /* For a directory, the listing job has already deleted unfinished
+         * uploads. For a bucket, a chore does that later. */
+        a->must_sweep &= a->is_bucket;
         a->needs_file |= archive_has(a, ARCHIVE_CHANGES);
         archive_report(a, ARCHIVE_LISTING, NULL);
         if (a->stands_by) {
@@ -794,7 +833,9 @@ static void begin_listing(struct archive *a, struct archive_job *job)
 {
     a->n_listings++;
     a->is_placing = needs_place(a);
-    a->list_ms = UINT64_MAX; /* others may request the next one meanwhile */
+    /* Clear the schedule, so that we notice if another listing is requested
+     * while this one runs. */
+    a->list_ms = UINT64_MAX;
     a->announced = a->uploader_revision;
     a->list_second = archive_bound_of_now(a);
     job->shelf.first_checked = lowest_own_number(a);

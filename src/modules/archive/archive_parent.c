@@ -1,5 +1,7 @@
-/* Carries the parent of the cluster from the note that a restore leaves in the
- * data directory to the state machine, and from there to the heads of files. */
+/* Records the cluster's *parent*, which is the cluster that it was restored
+ * from. A restore writes the parent to a file in the data directory. We pass it
+ * from there to the state machine, which replicates it. Every member then puts
+ * it into the headers of its archive files. */
 
 #include "src/modules/archive/archive_internal.h"
 

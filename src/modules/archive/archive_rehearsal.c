@@ -1,15 +1,17 @@
-/* The rehearsal plans the restore that --if-empty restore would make, and
- * raises the alarm if that restore would be refused or would bring another
- * state. It reads names and heads, and replays nothing. It has a worker of its
- * own, so that no upload waits for it.
+/* Checks regularly that the cluster could be restored from its archive. We call
+ * this a *rehearsal*. We plan the same restore as `--if-empty restore` would,
+ * and raise an alarm if it would be refused or would give a different state.
+ * Planning reads only file names and headers. It runs on its own worker, so it
+ * never delays an upload.
  *
- * A restore runs in a new process, and reads the keys from their file. So we
- * rehearse with what that file contains now, and not with the keys that the
- * node has read at its start.
+ * A restore runs in a new process, which reads the key file again. So we
+ * rehearse with the keys that are in the file now, not with the keys that the
+ * node read at startup.
  *
- * Each member that writes rehearses: one for a bucket, and all for a directory,
- * because each may have its own. A listing can miss files while others are
- * joined or deleted, so the alarm needs two failures in a row. */
+ * Every member that writes also rehearses. For a bucket that is one member. For
+ * a directory it is all of them, because each may have its own disk. A listing
+ * can miss files that are just being joined or deleted, so we raise the alarm
+ * only after two failures in a row. */
 
 #include "src/modules/archive/archive_internal.h"
 
@@ -20,26 +22,28 @@
 #include "src/node/members/members.h"
 #include "src/node/services.h"
 
-/* The archive must have had no other problem for this time. */
+/* We rehearse only after the archive has been written without trouble for this
+ * long. */
 #define CALM_MS 10000
 
-/* Pauses after a success and after a failure. A bucket charges for requests, so
- * we look less often, but still raise the alarm within ten minutes. */
+/* How long we wait after a successful rehearsal (PAUSE) and after a failed one
+ * (AGAIN). Requests to a bucket cost money, so we rehearse less often there,
+ * but still raise the alarm within ten minutes. */
 #define PAUSE_MS        60000
 #define AGAIN_MS        10000
 #define BUCKET_PAUSE_MS 300000
 #define BUCKET_AGAIN_MS 60000
 
-/* The pause is at least this multiple of the last rehearsal's duration, up to
+/* After a slow rehearsal we wait longer: PAUSE_FACTOR times its duration, up to
  * PAUSE_MAX_MS. */
 #define PAUSE_FACTOR 20
 #define PAUSE_MAX_MS 3600000
 
 #define FAILURES_FOR_ALARM 2
 
-/* A plan takes about FILE_BYTES for each file. Its limit is a multiple of the
- * feed's, which follows the spare memory, but suffices for an ordinary archive.
- */
+/* A plan needs about FILE_BYTES of memory per file. We allow it FEEDS_PER_PLAN
+ * times as much memory as the feed, whose limit depends on the spare memory. We
+ * always allow FILES_MIN files, which is enough for an ordinary archive. */
 #define FEEDS_PER_PLAN 4
 #define FILE_BYTES     512
 #define FILES_MIN      10000
@@ -59,8 +63,8 @@ static bool has_key(const struct age_keys *keys, const struct age_key *key)
     return false;
 }
 
-/* Our key may now exist only in the memory of this process. The operator must
- * hear of that at once, so we do not wait for the next rehearsal. */
+/* Our key may now exist only in the memory of this process. The operator has to
+ * know at once, so we do not wait for the next rehearsal. */
 void archive_key_file_failed(struct archive *a, const struct errmsg *why)
 {
     struct errmsg *alarm = &a->problems[ARCHIVE_KEY_FILE];
@@ -102,7 +106,8 @@ void archive_key_file_has(struct archive *a, struct age_keys *keys)
     r->next_keys = keys;
 }
 
-/* The depot of the job points to r->keys, so we copy the new keys into it. */
+/* Switch to the keys from the changed key file. The job's depot holds a pointer
+ * to r->keys, so we overwrite them in place. */
 static void use_next_keys(struct rehearsal *r)
 {
     ASSERT(!r->job.is_busy);
@@ -176,8 +181,9 @@ static void begin_rehearsal(struct archive *a)
 
 /* --- comparing the plan with this cluster --- */
 
-/* Return whether this cluster certainly never had the point `p`. Only a leader
- * can be sure, because a follower may be behind the other writers. */
+/* Return true if we are sure that the point `p` is not part of this cluster's
+ * history. Only a leader can be sure, because a follower may just be
+ * lagging. */
 static bool is_foreign_point(const struct raftnode *node, struct point p)
 {
     if (!raftnode_is_leader(node) || machine_has_point(node, p)) {
@@ -188,7 +194,8 @@ static bool is_foreign_point(const struct raftnode *node, struct point p)
     return oldest.sum != 0 && p.revision > oldest.revision;
 }
 
-/* Return 0 if the plan leads to the last state of this cluster. */
+/* Return 0 if the planned restore would give this cluster's latest state.
+ * Otherwise return an error, and explain it in *why. */
 static int check_plan(const struct archive *a, struct errmsg *why)
 {
     const struct rehearsal *r = &a->rehearsal;
@@ -215,7 +222,7 @@ static int check_plan(const struct archive *a, struct errmsg *why)
     return 0;
 }
 
-/* Append the command that lists this archive. */
+/* Append a shell command with which the operator can list this archive. */
 static void put_list_command(const struct archive *a, struct buf *out)
 {
     (void)buf_append_str(out, "raftexample archive");
@@ -292,7 +299,9 @@ static void end_rehearsal(struct archive *a)
         }
         clear_alarm(a);
     } else if (++r->n_failures < FAILURES_FOR_ALARM) {
-        a->list_ms = 0; /* the writer may be able to replace a lost file */
+        /* List the archive now. If a file was lost, we may be able to write it
+         * again. */
+        a->list_ms = 0;
     } else {
         raise_alarm(a, rc, &why);
     }
@@ -301,7 +310,8 @@ static void end_rehearsal(struct archive *a)
 
 /* --- when to rehearse --- */
 
-/* Return whether this member has written all that a restore needs. */
+/* Return whether we are writing to the archive normally, so that a restore
+ * ought to work. */
 static bool is_writing_well(const struct archive *a)
 {
     return a->is_placed && a->has_put && !a->stands_by && !a->lacks_base &&
@@ -313,7 +323,7 @@ void archive_rehearse(struct archive *a)
     struct rehearsal *r = &a->rehearsal;
 
     if (a->stands_by) {
-        clear_alarm(a); /* the member that uploads has its own */
+        clear_alarm(a); /* the uploading member does its own rehearsals */
     }
     if (!is_writing_well(a)) {
         r->n_failures = 0;

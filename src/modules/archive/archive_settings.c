@@ -1,23 +1,24 @@
-/* Compares our archive settings with those of the other members.
+/* Compares our archive settings with the other members' settings.
  *
  * An operator changes the settings on one machine at a time, and may forget
- * one. The files of the archive would show that only minutes later, and by then
- * a member without the key has uploaded many values in plain text. So each
+ * one. The archive's files would show that only minutes later. By then, a
+ * member without the key would have uploaded many values in plain text. So each
  * member announces in its hello where it archives, and with which key.
  *
- *   the other member         we                 what we do
- *   encrypts our bucket      have no key        stop writing, raise the alarm
- *   encrypts our bucket      lack its key       raise the alarm
- *   uploads plain files      encrypt            raise the alarm
- *   encrypts our path        have no key        warn, and list more often
- *   encrypts another place   have no key        warn
+ *    the other member         we                 what we do
+ *    encrypts our bucket      have no key        stop writing, raise the alarm
+ *    encrypts our bucket      lack its key       raise the alarm
+ *    uploads plain files      encrypt            raise the alarm
+ *    encrypts our path        have no key        warn, and list more often
+ *    encrypts another place   have no key        warn
  *
- * Only a member without any key stops. If two members lacked each other's key
- * and both stopped, the cluster would have no archive at all. Different places
- * are no mistake by themselves, because each site may have its own archive.
+ * We stop only if we have no key at all. If two members lacked each other's key
+ * and both stopped, the cluster would have no archive. Using different places
+ * is not a mistake in itself, because each site may have its own archive.
  *
- * The same path may lead to another disk on each machine. Only a listing shows
- * whether we share the directory, and it stops us if we lack a key of it. */
+ * The same path may lead to a different disk on each machine. Only a listing
+ * can show whether we share the directory. If it finds files that we have no
+ * key for, we stop then. */
 
 #include "src/modules/archive/archive_internal.h"
 
@@ -26,7 +27,8 @@
 #include "src/node/members/members.h"
 #include "src/node/services.h"
 
-/* Interval of listings while another member may be encrypting our directory. */
+/* How often we list our directory while another member may be writing encrypted
+ * files to it. */
 #define WATCHFUL_LIST_MS 1000
 
 uint64_t archive_place_sum(const struct archive *a, bool is_encrypted)
@@ -48,8 +50,9 @@ void archive_announce_settings(const struct archive *a)
 
 /* --- what a hello says about its member --- */
 
-/* Release 0.7 announces no settings. But while it uploads to a bucket, the sum
- * of that bucket shows whether it encrypts. */
+/* Return whether the member that sent `h` encrypts the same archive as ours.
+ * Release 0.7 does not announce its settings. But while it uploads to a bucket,
+ * it sends a checksum for that bucket, which differs if it encrypts. */
 static bool encrypts_here(const struct archive *a, const struct hello *h)
 {
     if (h->archive.place == 0) {
@@ -64,7 +67,8 @@ static bool uploads_plain_here(const struct archive *a, const struct hello *h)
     return h->upload.bucket == archive_place_sum(a, false);
 }
 
-/* Return whether the member encrypts with a key that is not among ours. */
+/* Return whether the member that sent `h` encrypts with a key that we do not
+ * have. */
 static bool has_unknown_key(const struct archive *a, const struct hello *h)
 {
     for (size_t i = 0; i < a->o.keys->n; i++) {
@@ -77,8 +81,9 @@ static bool has_unknown_key(const struct archive *a, const struct hello *h)
 
 /* --- a member without a key --- */
 
-/* Update a->encrypter. A member that is not connected keeps its last settings,
- * or we would upload plain files whenever it restarts. */
+/* Look for members that encrypt, and update a->encrypter. If that member is
+ * disconnected, we assume that it still encrypts. Otherwise we would upload
+ * unencrypted files whenever it restarts. */
 static void find_encrypter(struct archive *a)
 {
     const struct roster *roster = raftnode_roster(a->o.node);
@@ -142,7 +147,8 @@ static int compare_with_key(const struct archive *a, struct errmsg *em)
         if (id == a->o.id || !raftnode_peer_hello(a->o.node, id, &h)) {
             continue;
         }
-        /* A member that announces its settings stops by itself. */
+        /* Only old releases need this alarm. A newer member, which announces
+         * its settings, stops uploading by itself. */
         if (h.archive.place == 0 && uploads_plain_here(a, &h)) {
             return errmsg_text(em, ERR_ARCHIVE_KEY,
                                "member %s uploads unencrypted files to %s: "

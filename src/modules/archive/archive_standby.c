@@ -1,5 +1,7 @@
-/* Decides in each tick, from the hellos of the others, whether this member
- * uploads to the bucket or stands by, and announces its own progress. */
+/* Only one member needs to upload to a bucket, while the others stand by (see
+ * archive.h). On each tick we read what the other members have announced in
+ * their hellos, decide whether to upload or stand by, and announce our own
+ * progress. */
 
 #include "src/modules/archive/archive_internal.h"
 
@@ -7,25 +9,26 @@
 #include "src/node/members/members.h"
 #include "src/node/services.h"
 
-/* A member that stands by takes over if no other one has announced uploads for
- * this time. Each member with a lower id adds a turn, so that one goes first.
- */
+/* We take over if nobody has announced uploads for SILENCE_MS. We wait another
+ * TURN_MS for each connected follower with a lower id, so that the members do
+ * not all take over at once. */
 #define SILENCE_MS 8000
 #define TURN_MS    5000
 
-/* A hello has numbers of up to 18 digits. */
+/* Numbers in a hello can have at most 18 digits. */
 #define HELLO_NUMBER_MAX UINT64_C(999999999999999999)
 
-/* A member with a key announces another sum than one without. It therefore does
- * not stand by while the uploads are plain. */
+/* Return the checksum that identifies our bucket to other members. It depends
+ * on whether we encrypt, so that we never stand by for a member that uploads
+ * unencrypted files while we have a key. */
 static uint64_t bucket_sum(const struct archive *a)
 {
     return archive_place_sum(a, a->o.keys != NULL);
 }
 
-/* Find the member that uploads: the leader, or else the one with the lowest id.
- * Returns 0 if there is none. Sets *wait_ms to the silence after which it is
- * the turn of this member. */
+/* Find another member that is uploading to our bucket. We prefer the leader,
+ * and then the lowest id. Returns its id, or 0 if there is none. *wait_ms is
+ * set to how long we should wait before we take over from a silent uploader. */
 static uint64_t find_uploader(const struct archive *a, struct hello_upload *out,
                               uint64_t *wait_ms)
 {
@@ -59,12 +62,13 @@ static void take_over(struct archive *a, const char *why)
     a->took_over_at = kvstore_revision(archive_store(a));
     a->must_list = a->must_sweep = a->needs_file = true;
     a->retry_ms = 0;
-    /* A running listing may lack the last files of the previous uploader. */
+    /* If a listing is running now, it may miss the previous uploader's last
+     * files. So we list again before we decide about a base. */
     a->base_listings = a->n_listings;
     a->list_ms = 0;
 }
 
-/* Return whether the member `id` makes the uploads of this one needless. */
+/* Return whether we can stop uploading and leave the work to member `id`. */
 static bool yields_to(const struct archive *a, uint64_t id,
                       const struct hello_upload *u)
 {
@@ -82,13 +86,16 @@ static void stand_by(struct archive *a, uint64_t id)
              raftnode_name(a->o.node, id).text, a->o.dir);
     a->stands_by = true;
     a->needs_base = false;
-    a->must_list = archive_has(a, ARCHIVE_CHANGES); /* may end the alarm */
+    /* If we have a write error, list the bucket. A successful listing clears
+     * the error. */
+    a->must_list = archive_has(a, ARCHIVE_CHANGES);
     a->problems[ARCHIVE_BASES].text[0] = '\0';
     archive_drop_draft(a);
 }
 
-/* Announce revision 0 while the archive cannot be restored yet, or the others
- * would not find a file of this member. */
+/* Tell the other members how far we have uploaded. We announce revision 0 until
+ * the archive has a base and we have written a file. Otherwise the others would
+ * look for our files and not find any. */
 static void announce(const struct archive *a)
 {
     struct hello_upload own = {0};
@@ -108,14 +115,15 @@ static void decide(struct archive *a)
     struct hello_upload u = {0};
     uint64_t wait_ms;
     uint64_t id = find_uploader(a, &u, &wait_ms);
-    /* This member can fill a gap that the other one has left. */
+    /* We rely on the other member only once we have seen its files, and only if
+     * it has not left a gap that we could fill. */
     bool helps = u.revision != 0 && id == a->confirmed &&
                  (u.gap <= archive_written(a).revision || a->feed.is_lost);
     bool is_being_confirmed = id != a->confirmed && a->lister.is_busy;
 
     if (u.revision != 0 && id != a->uploader) {
         a->uploader = id;
-        a->announced = 0; /* a running listing cannot confirm this member */
+        a->announced = 0; /* the running listing is too old to confirm it */
         a->list_ms = 0;
         a->heard_ms = a->now_ms;
     }

@@ -1,5 +1,7 @@
-/* Merges changes and steps into one series of lines, each with the checksum
- * after it. If a revision or a checksum does not fit, the feed is lost. */
+/* Merges changes to keys and changes to users into one stream of lines (see
+ * feed.h). We keep a running checksum, and store it with each line. If a
+ * revision or checksum does not match what we expect, we mark the feed as
+ * lost. */
 
 #include "src/modules/archive/feed.h"
 
@@ -25,7 +27,7 @@ static void add_line(struct feed *f, const struct line *l)
     }
 }
 
-/* Append the steps that follow the last revision. */
+/* Append any changes to users that happened after the feed's last revision. */
 static void add_steps(struct feed *f)
 {
     struct history_step s;
@@ -143,7 +145,8 @@ void feed_turn(struct feed *f)
         return;
     }
     add_steps(f);
-    /* A snapshot can replace the history by one with other checksums. */
+    /* Stop if the store's checksum no longer matches ours. That can happen when
+     * a snapshot replaces the store's history. */
     now = machine_point(f->node);
     if (f->is_lost || now.sum == 0 ||
         (now.revision == f->to.revision && now.sum != f->to.sum)) {
@@ -176,8 +179,8 @@ void feed_mark(struct feed *f, int64_t second)
     }
 }
 
-/* Advance f->from over the whole revisions up to the last change of `revision`.
- * Returns the length of their lines. */
+/* Advance f->from past all complete revisions up to and including `revision`.
+ * Returns how many bytes of f->lines they occupy. */
 static size_t pass(struct feed *f, uint64_t revision)
 {
     struct bytes in = {f->lines.data, f->whole};

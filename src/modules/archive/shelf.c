@@ -1,5 +1,8 @@
-/* Joins files by copying their gzip streams, without decompressing them. Does
- * not recreate a cluster's lost folder, because its share may be unmounted. */
+/* Reads and writes a node's archive files (see shelf.h).
+ *
+ * To join files, we concatenate their gzip streams without decompressing them.
+ * If the cluster's folder has vanished, we do not create it again, because its
+ * disk or network share may just be unmounted. */
 
 #include "src/modules/archive/shelf.h"
 
@@ -20,21 +23,22 @@
 #define NOTE_PASSED "archive-passed" /* shelf_notes.passed */
 
 #define CHUNK_BYTES (256 * KiB)
-#define LAST_FILES  16 /* files that shelf_take_stock reads */
+#define LAST_FILES  16 /* how many files shelf_take_stock verifies */
 
-/* A bucket with more files is searched for old ones only if it allows
- * deletions, because the search keeps all names in memory. */
+/* Searching for expired files keeps all names in memory. If a bucket has more
+ * files than this, we first check that it allows deletions at all. */
 #define MANY_FILES 16384
 
-/* Size of the text in one gzip member. Readers keep a member in memory. */
+/* We start a new gzip member after this much text, because readers hold a whole
+ * member in memory. */
 #define MEMBER_BYTES MiB
 
-/* Backlogs from which compression is quicker, or is left out, so that the
- * archive keeps up with the cluster. */
+/* When the feed is this full, we switch to faster compression (QUICK) or to
+ * none (STORED), so that the archive can keep up with the cluster. */
 #define QUICK_PERCENT  67
 #define STORED_PERCENT 100
 
-/* --- the notes, and the share of the archive --- */
+/* --- state files, and checking the archive's folder --- */
 
 static uint64_t place_sum(const struct shelf *s)
 {
@@ -44,7 +48,8 @@ static uint64_t place_sum(const struct shelf *s)
            crc32c(crc32c(0, dir, strlen(dir)), s->cluster, strlen(s->cluster));
 }
 
-/* Set s->was_there if release 0.5 has recorded a folder in this depot. */
+/* Release 0.5 recorded its archive folder in the file NOTE_PARENT. If that
+ * folder is in our depot, set s->was_there. */
 static int read_old_place(struct shelf *s, struct errmsg *em)
 {
     char *path = vfs_join(s->data_dir, NOTE_PARENT);
@@ -77,7 +82,8 @@ static int note_newest(void *ctx, const char *name, int64_t size,
     return 0;
 }
 
-/* Set *out to the newest time in the names of all files, or 0. */
+/* Scan the names of all files, and set *out to the latest time in them, or
+ * 0. */
 static int scan_all(const struct shelf *s, int64_t *out, struct errmsg *em)
 {
     *out = 0;
@@ -111,7 +117,8 @@ int shelf_read_notes(struct shelf *s, struct shelf_notes *out,
     return rc;
 }
 
-/* Fail if the folder of the cluster has disappeared from a directory. */
+/* Fail if the cluster's folder used to exist in the directory, but is now
+ * missing. */
 static int check_share(const struct shelf *s, struct errmsg *em)
 {
     char *path = vfs_join(s->depot->location, s->cluster);
@@ -148,9 +155,9 @@ static int make_folder(struct shelf *s, struct errmsg *em)
     return rc;
 }
 
-/* Fail if this member has no key, although another cluster in the archive is
- * encrypted. Our cluster may have been restored from that one. A member needs
- * no right to list the others, and the directory need not exist yet. */
+/* Fail if we have no key but another cluster in the archive is encrypted,
+ * because our cluster may have been restored from it. It is not an error if we
+ * may not list the other clusters, or if the directory does not exist yet. */
 static int check_keys_of_others(const struct shelf *s, struct errmsg *em)
 {
     int64_t unused;
@@ -192,8 +199,8 @@ static int add_folder(void *ctx, const char *name, int64_t size,
     return 0;
 }
 
-/* Append the folders in `folder`. If we have no key, the depot refuses
- * encrypted ones. */
+/* Append the subfolders of `folder` to `out`. This fails if one of them is
+ * encrypted and we have no key. */
 static int list_folders(const struct shelf *s, const char *folder,
                         struct depot_listing *out, struct errmsg *em)
 {
@@ -234,7 +241,8 @@ int shelf_sync(const struct shelf *s, const struct depot_listing *l,
             char *path = vfs_join(s->depot->location, name);
 
             rc = vfs_sync_result(vfs_sync_parent(s->fs, path, em));
-            rc = rc == -ENOENT ? 0 : rc; /* it has expired since the listing */
+            /* The folder may have expired since the listing. */
+            rc = rc == -ENOENT ? 0 : rc;
             xfree(path);
             last = name;
         }
@@ -245,7 +253,8 @@ int shelf_sync(const struct shelf *s, const struct depot_listing *l,
 void shelf_take_stock(const struct shelf *s, const char *folder,
                       struct depot_listing *l, size_t end)
 {
-    int ignored = depot_sweep(s->depot, folder, NULL); /* they do no harm */
+    /* Leftovers do no harm. */
+    int ignored = depot_sweep(s->depot, folder, NULL);
 
     (void)ignored;
     for (size_t i = end - min_size(end, LAST_FILES); i < end; i++) {
@@ -268,8 +277,9 @@ void shelf_take_stock(const struct shelf *s, const char *folder,
 
 void shelf_compress(const struct shelf *s, struct buf *body, struct bytes lines)
 {
-    /* Lines wait for a bucket because its network is slow. A body that has
-     * begun stays in memory until the end of its revision. */
+    /* We normally compress less when we are behind, with two exceptions. For a
+     * bucket, the bottleneck is the network. And a revision that spans several
+     * calls stays in memory until it is complete, so it has to be small. */
     bool is_tight = depot_is_url(s->depot->location) || body->len > 0;
     enum gzip_effort effort =
         is_tight || s->backlog_percent < QUICK_PERCENT ? GZIP_SMALL
@@ -279,8 +289,11 @@ void shelf_compress(const struct shelf *s, struct buf *body, struct bytes lines)
     struct line l;
 
     while (line_unpack(&lines, &l)) {
-        l.sum = l.kind == LINE_USERS ? l.sum : 0; /* readers compute the rest */
-        if (l.kind != LINE_MARK) { /* the name has the time of a mark */
+        /* Only changes to users need a stored checksum. Readers compute it for
+         * the other lines. */
+        l.sum = l.kind == LINE_USERS ? l.sum : 0;
+        /* A mark is not written as a line. Its time goes into the file name. */
+        if (l.kind != LINE_MARK) {
             line_print(&text, &l);
         }
         if (text.len >= MEMBER_BYTES || (lines.len == 0 && text.len > 0)) {
@@ -301,7 +314,8 @@ static struct depot_upload *create(const struct shelf *s,
     return u;
 }
 
-/* Append to a file of changes. depot_finish reports an error. */
+/* Append `b` to a file of changes. If the write fails, depot_finish reports it
+ * later. */
 static void append(struct depot_upload *u, struct own_file *file,
                    struct bytes b)
 {
@@ -337,13 +351,14 @@ int shelf_put_changes(struct shelf *s, struct own_file *file, struct bytes head,
         rc = depot_finish(u, em);
     }
     if (rc == -ENOENT) {
-        (void)check_share(s, em); /* gives the better message */
+        (void)check_share(s, em); /* may set a more helpful message */
     }
     s->has_folder = rc == 0;
     return rc;
 }
 
-/* Read a file into `b`, and check that it is as it was written. */
+/* Read a file into `b`, and check that its size and checksum match what we
+ * wrote. */
 static int get_part(const struct shelf *s, struct own_file *part, struct buf *b,
                     struct errmsg *em)
 {
@@ -393,8 +408,8 @@ int shelf_join(const struct shelf *s, struct own_file *file, struct bytes head,
 
 /* --- bases --- */
 
-/* Write the parts of a backup file in their order. Returns an error of the
- * snapshot, but not of `gzip`. */
+/* Write the snapshot to `gzip` in the format of a backup file. We return only
+ * errors from reading the snapshot. Write errors are left in gzip->rc. */
 static int put_backup(struct gzip_writer *gzip,
                       const struct raft_snapshot *snap, struct errmsg *em)
 {
@@ -441,8 +456,8 @@ int shelf_put_base(const struct shelf *s, struct own_file *file,
 
 /* --- deleting files --- */
 
-/* Find out whether deletions are allowed. `due` is a file that is to be deleted
- * anyway. If it is NULL, delete a file that never exists. */
+/* Test whether the depot allows deletions. We try it on `due`, a file that we
+ * want to delete anyway. If `due` is NULL, we use a name that never exists. */
 static int try_deletion(const struct shelf *s, const struct own_file *due,
                         struct errmsg *em)
 {
@@ -454,7 +469,7 @@ static int try_deletion(const struct shelf *s, const struct own_file *due,
     return rc;
 }
 
-/* Search for old files. `due` is for try_deletion. */
+/* Search for expired files. `due` is passed on to try_deletion. */
 static int find_old(const struct shelf *s, const struct shelf_expiry *x,
                     const struct own_file *due, struct old_files *out,
                     struct errmsg *em)
@@ -489,8 +504,8 @@ int shelf_delete(const struct shelf *s, const struct own_file *files, size_t n,
 {
     struct old_files old = {0};
     int rc = 0;
-    /* An error of the note prevents no deletion, because the disk may be full.
-     */
+    /* If we cannot save the time, we still delete files and report the error
+     * afterwards. The cause may be a full disk. */
     int noted = x->passed == 0
                     ? 0
                     : note_write(s->data_fs, s->data_dir, NOTE_PASSED,
