@@ -13,13 +13,15 @@
 #include "src/kv/kvstore.h"
 #include "src/modules/auth/jwt.h"
 
-/* Maximum number of queued passwords. Hashing them takes about a minute. */
+/* Maximum number of passwords in the queue. A full queue takes about a minute
+ * to hash. */
 #define JOBS_MAX 1024
 
 #define BCRYPT_PREFIX "$2b$%02u$" /* the argument is the cost */
 #define PREFIX_LEN    7
 
-/* Make a bcrypt salt: 16 random bytes as 22 digits of bcrypt's alphabet. */
+/* Make a bcrypt salt from 16 random bytes, encoded as 22 characters in bcrypt's
+ * base64 alphabet. */
 static void make_salt(unsigned cost, char out[PASSWORD_HASH_SIZE])
 {
     static const char digits[] = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopq"
@@ -61,7 +63,8 @@ static bool hash_password(struct running_job *r)
     return ok && (r->is_new || is_same_hash(r->hash, r->setting));
 }
 
-/* Run a job, on the worker's thread. */
+/* Hash the password, and sign a JWT if one is needed. This runs on the worker
+ * thread. */
 static void run_job(void *arg)
 {
     const struct logins *l = arg;
@@ -75,8 +78,8 @@ static void run_job(void *arg)
 
 static void run_jobs(struct logins *l);
 
-/* Log a failed login. The line has a name only if there is such a user, because
- * people sometimes type their password as the name. */
+/* Log a failed login. We include the name only if such a user exists, because
+ * people sometimes type their password into the name field. */
 static void warn_of_login(struct logins *l, const struct password_job *job)
 {
     const struct user *user = users_by_id(users_of(l), job->named);
@@ -106,9 +109,9 @@ static void complete_job(struct logins *l, struct password_job *job, bool ok)
     job->done(job);
 }
 
-/* Remember a wrong password, even if its client has left. The other logins with
- * the same name go to the end of the queue, so that a client that tries many
- * passwords delays only that name. */
+/* Remember a wrong password, even if the client has already left. We also move
+ * other logins for the same name to the end of the queue. That way, a client
+ * that guesses passwords only slows down logins for that name. */
 static void note_failure(struct logins *l, const struct running_job *r)
 {
     struct list *it = l->jobs.next;
@@ -189,8 +192,9 @@ static void start_job(struct logins *l, struct password_job *job)
     raftnode_work(&l->o.worker, false, run_job, on_job_done, l);
 }
 
-/* Try to complete the job without the worker thread, which hashes passwords and
- * signs JWTs. */
+/* Try to complete the job from our caches of accepted and wrong passwords.
+ * Returns false if it needs the worker thread, either to hash the password or
+ * to sign a JWT. */
 static bool is_remembered(struct logins *l, struct password_job *job)
 {
     job->is_known = job->user != 0 && session_use(l, job->session) == job->user;
@@ -230,7 +234,8 @@ static int queue_job(struct logins *l, struct password_job *job,
     job->password[password.len] = '\0';
     list_init(&job->link);
     if (job->is_known) {
-        /* Signing a token takes less time than other jobs. */
+        /* This job only has to sign a token, which is quick, so it goes
+         * first. */
         list_push_front(&l->jobs, &job->link);
     } else {
         list_push_back(&l->jobs, &job->link);
@@ -239,8 +244,8 @@ static int queue_job(struct logins *l, struct password_job *job,
     return 0;
 }
 
-/* Return whether bcrypt checks the whole password. crypt(3) ignores what
- * follows a 0 byte. */
+/* Return whether bcrypt would use the whole password. It ignores everything
+ * after PASSWORD_MAX bytes, or after a 0 byte. */
 static bool fits_bcrypt(struct bytes password)
 {
     return password.len <= PASSWORD_MAX && text_find(password, '\0') == NULL;
@@ -261,17 +266,19 @@ int logins_hash(struct logins *l, struct password_job *job,
     return rc;
 }
 
-/* Return whether etcd has made this hash. etcd up to 3.4.27 and 3.5.9 accepted
- * longer passwords, of which bcrypt used the first 72 bytes. All releases of
- * etcd accept these passwords at a login. */
+/* Return whether this hash was made by etcd. Up to 3.4.27 and 3.5.9, etcd let
+ * users set longer passwords, and bcrypt used only the first 72 bytes. All etcd
+ * releases still accept those passwords at login, so we do too. */
 static bool is_hash_of_etcd(struct bytes hash)
 {
     return text_starts_with(hash, "$2a$");
 }
 
-/* Set job->name and job->attempt. A new password gives the user another id, so
- * an attempt that has failed never succeeds later. The name is included,
- * because quick refusals would otherwise reveal which users do not exist. */
+/* Set job->name and job->attempt, by which we recognize a repeated wrong
+ * password. Changing a password gives the user a new id, so a failed attempt
+ * can never become valid. We hash the name too. Otherwise all unknown names
+ * would share a cache entry, and the quick refusals would reveal which users
+ * exist. */
 static void describe_attempt(struct password_job *job, struct bytes name,
                              struct bytes password)
 {
@@ -302,7 +309,8 @@ int logins_check(struct logins *l, struct password_job *job, struct bytes name,
         memcpy(job->hash, user->password.data, user->password.len);
         job->hash[user->password.len] = '\0';
     } else {
-        /* This hash takes the usual time, but matches no password. */
+        /* Use a dummy hash, which takes the usual time to check but matches no
+         * password. */
         (void)snprintf(job->hash, sizeof(job->hash),
                        BCRYPT_PREFIX "......................",
                        l->o.bcrypt_cost);

@@ -1,4 +1,5 @@
-/* Prints the rules in force first, and then any users that are disabled. */
+/* Prints the list of rights (see rights.h). The rules that are in force come
+ * first. If users exist but are not enabled, we list them afterwards. */
 
 #include "src/modules/auth/rights.h"
 

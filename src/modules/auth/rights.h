@@ -1,7 +1,7 @@
-/* The list of who may do what, which `raftexample rights` prints.
+/* Builds the list of who may do what, which `raftexample rights` prints.
  *
- * The client port returns it for GET / with ACCESS_LIST_TYPE in the header
- * Accept. This requires ACCESS_BACKUP. */
+ * A client gets the list by sending GET / with ACCESS_LIST_TYPE in the Accept
+ * header. It needs the right ACCESS_BACKUP. */
 
 #ifndef SRC_MODULES_AUTH_RIGHTS_H
 #define SRC_MODULES_AUTH_RIGHTS_H
@@ -10,8 +10,8 @@ struct access;
 struct buf;
 struct kvstore;
 
-/* Append the users with their roles and permissions, and the tokens of the file
- * with their rights. The text has no secrets. */
+/* Append a human-readable list of the users with their roles and permissions,
+ * and of the tokens with their rights. The text contains no secrets. */
 void rights_put(const struct access *a, const struct kvstore *store,
                 struct buf *out);
 

@@ -1,4 +1,4 @@
-/* Sorted lists of rules and prefixes. rule_index.h has the contract. */
+/* Implements rule_index.h with sorted arrays and binary search. */
 
 #include "src/modules/auth/rule_index.h"
 
@@ -8,9 +8,10 @@
 #include "src/kv/kvstore.h"
 #include "src/modules/auth/token_file.h"
 
-/* One right of one token for one prefix. The grants are sorted by these three
- * fields, and we leave out a prefix if a shorter one includes it. So only the
- * last grant that is not after a key can cover that key. */
+/* A grant gives one token one right on one key prefix. We sort the grants by
+ * these three fields, and drop any prefix that a shorter one already covers. To
+ * check a key, we then only need to look at the last grant that sorts at or
+ * before it. */
 struct grant {
     const uint8_t *hash; /* NULL for everybody */
     unsigned right;
@@ -122,8 +123,8 @@ void rule_index_release(struct rule_index *x)
 
 /* --- searching the index --- */
 
-/* Return how many rules are for tokens before `hash`. With `or_equal`, we also
- * count those for this token. */
+/* Count the rules whose token sorts before `hash`. If `or_equal` is set, we
+ * also count the rules for `hash` itself. */
 static size_t count_rules(const struct rule_list *l, const uint8_t *hash,
                           bool or_equal)
 {
@@ -152,7 +153,9 @@ struct rule_list rule_index_find(const struct rule_index *x,
     return (struct rule_list){n == 0 ? NULL : &x->rules.items[first], n};
 }
 
-/* Return the last grant that is not after `wanted` in an order, or NULL. */
+/* Find the last grant that sorts at or before `wanted`, or return NULL. We
+ * compare the token and the right, and also the prefix if `by_prefix` is
+ * set. */
 static const struct grant *find_grant(const struct rule_index *x,
                                       const struct grant *wanted,
                                       bool by_prefix)
@@ -175,8 +178,8 @@ static const struct grant *find_grant(const struct rule_index *x,
     return lo == 0 ? NULL : &x->grants[lo - 1];
 }
 
-/* Return whether all keys of a range have this prefix, if its first key does.
- * `end` is exclusive. */
+/* Given a key range that starts inside `prefix`, return whether the whole range
+ * stays inside it. `end` is the range's exclusive upper bound. */
 static bool ends_within(struct bytes end, struct bytes prefix)
 {
     size_t n = prefix.len;
@@ -184,8 +187,9 @@ static bool ends_within(struct bytes end, struct bytes prefix)
     if (end.len == 0 || key_begins_with(end, prefix)) {
         return true;
     }
-    /* The keys with prefix "ab" end before "ac". Trailing 0xff bytes are
-     * dropped. */
+    /* The range may also end exactly where the prefix ends: for "ab", that is
+     * "ac". To find that bound, we drop trailing 0xff bytes and increment the
+     * last byte. */
     while (n > 0 && prefix.data[n - 1] == 0xff) {
         n--;
     }

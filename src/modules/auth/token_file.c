@@ -1,5 +1,6 @@
-/* Cuts the text into rules in place. Refuses whatever has two readings, such as
- * a comment that looks like a prefix, because a guess could grant too much. */
+/* Parses the token file (see token_file.h). We refuse anything ambiguous, such
+ * as a comment that could also be a prefix, because a wrong guess could grant
+ * too much. */
 
 #include <openssl/evp.h> /* must precede banned.h */
 
@@ -11,7 +12,8 @@
 
 #define BLANKS " \t"
 
-/* Rights that lead to all keys, so that no prefix can limit them. */
+/* These rights give access to all keys, so they cannot be limited to a
+ * prefix. */
 #define CLUSTER_RIGHTS ((unsigned)(ACCESS_MEMBERS | ACCESS_ROOT))
 
 void rules_release(struct rules *r)
@@ -53,7 +55,7 @@ static bool parse_rights(char *word, unsigned *out)
     char *rest = NULL;
 
     if (len > 0 && word[len - 1] == ',') {
-        return false; /* "read, write" must not have a blank */
+        return false; /* reject "read, write" with a space */
     }
     for (char *name = strtok_r(word, ",", &rest); name != NULL;
          name = strtok_r(NULL, ",", &rest)) {
@@ -88,7 +90,8 @@ static bool is_hash_of_nothing(const uint8_t hash[ACCESS_HASH])
     return false;
 }
 
-/* Cut the next word out of *rest. Returns "" at the end. */
+/* Return the next word in *rest, and advance past it. Returns "" at the end of
+ * the line. */
 static char *take_word(char **rest)
 {
     char *word = *rest + strspn(*rest, BLANKS);
@@ -108,8 +111,8 @@ static bool may_be_comment(const char *word)
            word[0] == ';';
 }
 
-/* Remove a word, or a text in quotes, from the front of *rest. Returns NULL, or
- * an error text. */
+/* Take the next prefix from *rest, which is either a word or a quoted string.
+ * Returns NULL on success, or an error message. */
 static const char *take_prefix(char **rest, const char **out)
 {
     char quote = **rest;
@@ -136,17 +139,17 @@ static const char *take_prefix(char **rest, const char **out)
     return NULL;
 }
 
-/* Return whether the author probably expects us to expand a prefix: as a
- * wildcard, a regular expression, a variable, a list or a URL. Some keys really
- * have such characters, and quotes tell us so. They do not excuse a star,
- * because people quote wildcards out of habit. */
+/* Return whether the author probably expects us to expand the prefix as a
+ * wildcard, regular expression, variable, list or URL. Some keys really contain
+ * such characters, so we accept them inside quotes. A star is suspect even
+ * then, because people quote wildcards out of habit. */
 static bool looks_like_pattern(const char *prefix, bool is_quoted)
 {
     return strpbrk(prefix, is_quoted ? "*" : "*?[{^$,%\\") != NULL;
 }
 
-/* Parse the prefixes of a rule, up to a comment. "read #/web/" is an error,
- * because "read" alone would grant access to all keys. */
+/* Parse a rule's prefixes, stopping at a comment. We reject "read #/web/",
+ * because treating that as a comment would grant access to all keys. */
 static const char *parse_prefixes(char *rest, struct rule *rule)
 {
     const char *why = NULL;
@@ -182,8 +185,8 @@ static const char *parse_prefixes(char *rest, struct rule *rule)
     return why;
 }
 
-/* Move the name from "NAME:HASH" to the rule. Returns NULL, or what is wrong
- * with the name. */
+/* If *word has the form "NAME:HASH", store the name in the rule and advance
+ * *word to the hash. Returns NULL on success, or an error message. */
 static const char *take_name(const char **word, struct rule *rule)
 {
     const char *colon = strrchr(*word, ':');
@@ -200,7 +203,8 @@ static const char *take_name(const char **word, struct rule *rule)
                : NULL;
 }
 
-/* Parse the line `number`. Returns NULL, or what is wrong with it. */
+/* Parse one line, whose line number is `number`. Returns NULL on success, or an
+ * error message. */
 static const char *parse_line(char *line, size_t number, struct rules *r)
 {
     const char *word = take_word(&line);

@@ -1,4 +1,5 @@
-/* Parses and describes the rules in the file of tokens (access.h). */
+/* Parses the token file into rules, one per line, and describes those rules for
+ * log messages. access.h explains the file format. */
 
 #ifndef SRC_MODULES_AUTH_TOKEN_FILE_H
 #define SRC_MODULES_AUTH_TOKEN_FILE_H
@@ -8,14 +9,16 @@
 
 struct rule {
     size_t line;       /* number of the line in the file */
-    struct bytes name; /* borrows rules.text; may be empty */
+    struct bytes name; /* points into rules.text; may be empty */
     uint8_t hash[ACCESS_HASH];
     bool is_for_all; /* applies to every request */
     unsigned rights;
-    unsigned ignored_rights; /* listed, but in conflict with the prefixes */
-    struct bytes *prefixes;  /* each borrows rules.text */
-    size_t n_prefixes;       /* 0 for all keys */
-    struct bytes pattern;    /* a prefix that looks like a pattern, or empty */
+    unsigned ignored_rights; /* rights that a line with prefixes cannot grant */
+    struct bytes *prefixes;  /* each points into rules.text */
+    size_t n_prefixes;       /* 0 if the rule applies to all keys */
+    /* The first prefix that looks like a wildcard pattern, so that we can warn
+     * about it. Empty if there is none. */
+    struct bytes pattern;
 };
 
 struct rules {
@@ -25,24 +28,26 @@ struct rules {
     struct rule_index index; /* built by rules_parse */
 };
 
-/* Parse the lines in r->text, which is changed. `path` is for error messages.
- * Returns 0 or ERR_INVALID. Release `r` even after an error. */
+/* Parse r->text into rules, modifying the text in place. `path` is only used in
+ * error messages. Returns 0 or ERR_INVALID. The caller must release `r` even
+ * after an error. */
 MUST_CHECK int rules_parse(const char *path, struct rules *r,
                            struct errmsg *em);
 void rules_release(struct rules *r);
 
-/* Describe a rule. The text names the token, but has no part of its hash, from
- * which a short token could be guessed. */
+/* Append a description of a rule. We show the token's name but no part of its
+ * hash, because a short token could be guessed from the hash. */
 void rule_describe(struct buf *b, const struct rule *r);
 
-/* Append why r->ignored_rights have no effect, and the line that would grant
- * them. As in rule_describe, the hash is left out. */
+/* Explain why r->ignored_rights have no effect, and suggest a line that would
+ * grant them. As in rule_describe, we leave out the hash. */
 void rule_explain_ignored(struct buf *b, const struct rule *r);
 
-/* Append that r->pattern is taken literally, and what to write instead. */
+/* Explain that r->pattern is taken literally, and suggest what to write
+ * instead. */
 void rule_explain_pattern(struct buf *b, const struct rule *r);
 
-/* Log the rules of `r` that `other` does not have. Returns whether there are
+/* Log each rule that is in `r` but not in `other`. Returns whether there were
  * any. */
 bool rules_log_difference(const struct logger *lg, const char *path,
                           const struct rules *r, const struct rules *other,
