@@ -1,4 +1,5 @@
-/* Compares the node with what we saw last. See chronicle.h. */
+/* Records events by comparing the node's state with our last check. See
+ * chronicle.h. */
 
 #include "src/modules/pages/chronicle.h"
 
@@ -12,14 +13,15 @@
 /* --- the leader and the members --- */
 
 enum seen_contact {
-    SEEN_NEVER, /* not connected since this node has started */
+    SEEN_NEVER, /* not connected since this node started */
     SEEN_CONNECTED,
     SEEN_LOST,
 };
 
 struct seen_member {
     uint64_t id;
-    /* We keep the name, because the node forgets it with a removed member. */
+    /* We keep a copy of the name, because the node forgets it when the member
+     * is removed. */
     struct member_name name;
     bool votes;
     enum seen_contact contact;
@@ -57,7 +59,8 @@ static void tell_of_removals(struct chronicle *c, const struct raftnode *rn)
     }
 }
 
-/* Return our record of a member. If it is new to us, we tell so first. */
+/* Return our record for a member. If there is none yet, we create it and report
+ * the member as added. */
 static struct seen_member *meet_member(struct chronicle *c,
                                        const struct raftnode *rn, uint64_t id)
 {
@@ -120,8 +123,9 @@ void chronicle_look_at_members(struct chronicle *c, const struct raftnode *rn)
 
 /* --- the warnings --- */
 
-/* Most warnings are logged where they arise, or sum up lines of the log. These
- * ones only show when we look for them. */
+/* Return whether we have to log this warning ourselves. Most warnings are
+ * logged where they arise, or summarize earlier log lines. These three are only
+ * detected when we poll for them. */
 static bool is_news_to_the_log(enum warning_code code)
 {
     return code == WARNING_BACKUP_OLD ||

@@ -1,8 +1,10 @@
-/* Turns changes of the node's state into events (src/node/events.h).
+/* Watches the node's state, and records its changes as events
+ * (src/node/events.h).
  *
- * We remember the leader, the members and the warnings as we saw them last, and
- * record an event for each difference. So the code that causes a change need
- * not report it. A state that ends before our next look leaves no event. */
+ * We remember the leader, the members and the warnings from our last check, and
+ * record an event for each difference. That way, the code that causes a change
+ * does not have to report it. If a state comes and goes between two checks, we
+ * record nothing. */
 
 #ifndef SRC_MODULES_PAGES_CHRONICLE_H
 #define SRC_MODULES_PAGES_CHRONICLE_H
@@ -14,8 +16,8 @@ struct raftnode;
 /* Initialize this with {0}. */
 struct chronicle {
     uint64_t leader;
-    /* The node has been healthy once. Before that, it may still apply old
-     * changes of the members, which are no news. */
+    /* Set once the node has been healthy. Until then it may still be replaying
+     * old membership changes, so we do not report those. */
     bool is_settled;
     struct seen_member *members; /* owned */
     size_t n_members;
@@ -23,11 +25,13 @@ struct chronicle {
     struct warning_list warnings;
 };
 
-/* Record what has become of the leader and the members since the last call. */
+/* Record an event for each change to the leader or the members since the last
+ * call. */
 void chronicle_look_at_members(struct chronicle *c, const struct raftnode *rn);
 
-/* Record which kinds of warnings have begun or ended since the last call, and
- * log those that nobody else logs. Takes over the list `now`. */
+/* Record an event for each kind of warning that has appeared or cleared since
+ * the last call. We also log new warnings that are not logged anywhere else.
+ * Takes ownership of `now`. */
 void chronicle_look_at_warnings(struct chronicle *c, const struct raftnode *rn,
                                 struct warning_list now);
 

@@ -1,4 +1,5 @@
-/* A ring of events. docs/metrics.md describes their JSON. */
+/* Stores recent events in a ring buffer (see last_events.h). docs/metrics.md
+ * describes their JSON format. */
 
 #include "src/modules/pages/last_events.h"
 

@@ -1,4 +1,5 @@
-/* Turns the histogram metrics.recent into one row of the ring each minute. */
+/* Once a minute, we summarize the histogram metrics.recent and store the result
+ * in a ring buffer. See last_hours.h. */
 
 #include "src/modules/pages/last_hours.h"
 

@@ -1,5 +1,5 @@
-/* Goes through the roster. Only the leader warns of copies, because it decides
- * what they get. */
+/* Checks each member for problems (see member_warnings.h). Only the leader
+ * warns about copies, because it decides whether they get data and a vote. */
 
 #include "src/modules/pages/member_warnings.h"
 
@@ -11,8 +11,8 @@
 #include "src/node/roster.h"
 #include "src/node/services.h"
 
-/* Both members notice that their clocks differ. We name them in the order of
- * their ids, so that both say the same, and readers can show it once. */
+/* When two clocks differ, both members notice it. We always name the lower id
+ * first, so that both produce the same text and it can be shown just once. */
 static void warn_of_clock(const struct raftnode *rn, uint64_t id,
                           struct warning_list *list)
 {
@@ -48,9 +48,10 @@ static uint64_t find_absent_voter(const struct raftnode *rn)
     return 0;
 }
 
-/* A copy that the leader's --members does not list usually waits for the new
- * list. But that takes a restart of each voter, which could stop the writes if
- * one of them is down already. So we then advise to replace that voter. */
+/* Warn about a copy that has no vote because the leader's --members does not
+ * list it. The usual fix is to restart each voter with a new list. But if a
+ * voter is already down, a restart could stop all writes, so we then suggest
+ * replacing that voter instead. */
 static void warn_of_unlisted(const struct raftnode *rn,
                              struct roster_member copy,
                              struct warning_list *list)

@@ -1,4 +1,5 @@
-/* Warnings about the other members, as this node sees them now. */
+/* Produces warnings about the other members, based on what this node currently
+ * knows about them. */
 
 #ifndef SRC_MODULES_PAGES_MEMBER_WARNINGS_H
 #define SRC_MODULES_PAGES_MEMBER_WARNINGS_H
@@ -7,8 +8,9 @@
 
 struct raftnode;
 
-/* Add the warnings about clocks and, on the leader, about copies that get no
- * vote or no data. */
+/* Add a warning for each member whose clock differs from ours. On the leader,
+ * also warn about copies (non-voting members) that cannot get a vote or have no
+ * room for the data. */
 void member_warnings_add(const struct raftnode *rn, struct warning_list *list);
 
 #endif /* SRC_MODULES_PAGES_MEMBER_WARNINGS_H */

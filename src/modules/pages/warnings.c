@@ -1,10 +1,11 @@
-/* Compares the present facts with their limits, and with earlier samples. */
+/* Produces warnings by comparing the node's current state with its limits and
+ * with earlier samples. See warnings.h. */
 
 #include "src/modules/pages/warnings.h"
 
 #include <inttypes.h>
 
-/* The highest share of slow syncs that causes no warning. */
+/* We warn only if more than this fraction of the syncs were slow. */
 #define SLOW_SYNCS_SHARE 0.01
 
 void warnings_sample(struct warnings *w, const struct warning_facts *now,
@@ -45,7 +46,8 @@ static void add_present(const struct warning_facts *now,
     }
 }
 
-/* Warn of states that are harmless unless they were also there `before`. */
+/* Warn about states that only matter if they persist, so they must be present
+ * both `before` and `now`. */
 static void add_lasting(const struct warning_facts *before,
                         const struct warning_facts *now,
                         struct warning_list *list)
