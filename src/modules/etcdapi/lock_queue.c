@@ -1,4 +1,5 @@
-/* The order of the keys of a lock. lock_queue.h has the contract. */
+/* Finds the oldest key in the queue for a lock, and caches the keys that come
+ * after it (see lock_queue.h). */
 
 #include "src/modules/etcdapi/lock_queue.h"
 
@@ -7,8 +8,7 @@
 #include "src/base/alloc.h"
 #include "src/kv/records.h"
 
-/* A key that ends with the id of a lease needs at most this much in the notes.
- */
+/* The most space that a typical key, NAME/LEASE, takes in lock_queue.notes. */
 #define NOTE_BYTES 32
 
 /* --- sharing a queue --- */
@@ -49,8 +49,9 @@ static void forget_notes(struct lock_queue *q)
     q->at = 0;
 }
 
-/* A search fills half of what the calls have paid for, so that half of them can
- * end before we must drop its notes. */
+/* Return how many bytes a scan may put into q->notes. We only use half of the
+ * memory that the calls were charged for. That way, half of the calls can end
+ * before we have to drop the cache. */
 static size_t room_for_notes(const struct lock_queue *q)
 {
     return q->refs * LOCK_QUEUE_BYTES / 2;
@@ -84,8 +85,9 @@ struct search {
     struct candidate *items;
     size_t n;
     size_t cap;
-    size_t wanted; /* we look for this many of the first keys */
-    /* Keys that were created after this revision are not among them. */
+    size_t wanted; /* how many of the oldest keys we want */
+    /* We skip keys created after this revision, because we already have enough
+     * older ones. */
     uint64_t last;
 };
 
@@ -125,8 +127,8 @@ static bool add_candidate(void *arg, const struct kv_pair *pair)
     return true;
 }
 
-/* Replace the notes by as many of the first keys as fit, and get the very
- * first. Returns false if the queue is empty. */
+/* Scan the store, and refill q->notes with as many of the oldest keys as fit.
+ * The very oldest goes into *out. Returns false if the queue is empty. */
 static bool search_store(struct lock_queue *q, const struct kvstore *store,
                          struct kv_pair *out)
 {
@@ -154,8 +156,8 @@ static bool search_store(struct lock_queue *q, const struct kvstore *store,
     return found;
 }
 
-/* Get the first key of the notes. If it has been deleted, we pass its note and
- * return false. */
+/* Look up the first key in q->notes. If it has been deleted from the store, we
+ * advance past it and return false. */
 static bool try_note(struct lock_queue *q, const struct kvstore *store,
                      struct kv_pair *out)
 {

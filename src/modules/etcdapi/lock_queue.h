@@ -1,10 +1,10 @@
-/* Finds the first key in the queue of a lock or an election.
+/* Finds out who is first in the queue for a lock or an election (see lock.c).
  *
- * The queue consists of the keys that begin with NAME/, in the order of their
- * creation. The store has them in the order of their names, so it takes a look
- * at all of them to find the first. To avoid that for each client that gets its
- * turn, one search notes many of the next keys. All calls of this node that use
- * the same name share these notes. */
+ * The queue consists of all keys that start with NAME/, oldest first. The store
+ * sorts keys by name, so we have to scan all of them to find the oldest. To
+ * avoid a scan each time the lock changes hands, we also remember the keys that
+ * come next. We call this cache the notes. All calls at this node that use the
+ * same name share it. */
 
 #ifndef SRC_MODULES_ETCDAPI_LOCK_QUEUE_H
 #define SRC_MODULES_ETCDAPI_LOCK_QUEUE_H
@@ -14,29 +14,34 @@
 #include "src/base/map.h"
 #include "src/kv/kvstore.h"
 
-/* The notes may take this many bytes for each call that uses the queue. */
+/* Each call that uses a queue lets the queue's cache of keys grow by this many
+ * bytes. */
 #define LOCK_QUEUE_BYTES 1024
 
 struct lock_queue {
-    struct map *all; /* the queues of this node, by prefix */
+    struct map *all; /* all queues at this node, indexed by prefix */
     size_t refs;
     struct buf prefix;  /* NAME/ */
-    struct list places; /* for lock.c: the clients that wait at this node */
-    /* The keys that were first at the last search, in their order. Each has its
-     * revision of creation as a varint, and its name after the prefix with its
-     * length before it. Keys that are created later come after all of them. */
+    struct list places; /* clients waiting at this node (see lock.c) */
+    /* A cache of the oldest keys that our last scan found, oldest first. For
+     * each key, we store its create revision as a varint, and then its name
+     * without the prefix, preceded by a length. New keys always queue up behind
+     * these, so they do not invalidate the cache. */
     struct buf notes;
-    size_t at; /* the keys before this offset in `notes` have been deleted */
+    /* Offset of the first useful entry in `notes`. The keys before it have been
+     * deleted. */
+    size_t at;
 };
 
 void lock_queues_init(struct map *all, uint64_t seed);
 
-/* Return the queue of a name, with a reference for the caller. */
+/* Find or create the queue for `name`. The caller gets a reference, and must
+ * drop it with lock_queue_unref. */
 struct lock_queue *lock_queue_get(struct map *all, struct bytes name);
 void lock_queue_unref(struct lock_queue *q); /* `q` may be NULL */
 
-/* Get the key that was created first, which is valid until the store changes.
- * Returns false if the queue is empty. */
+/* Store the oldest key in the queue in *out. It stays valid until the store
+ * changes. Returns false if the queue is empty. */
 bool lock_queue_first(struct lock_queue *q, const struct kvstore *store,
                       struct kv_pair *out);
 

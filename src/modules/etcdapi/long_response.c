@@ -1,20 +1,23 @@
-/* Both passes encode the events into ropes, some at a time. The first pass
- * notes how long each fragment is, and throws the bytes away. The second one
- * sends them, and begins a new message whenever a fragment is complete. */
+/* Sends a long watch response in two passes (see long_response.h).
+ *
+ * Both passes encode a few events at a time into a rope. The first pass records
+ * how long each fragment is, and throws the bytes away. The second pass sends
+ * them, and starts a new message for each fragment. */
 
 #include "src/modules/etcdapi/long_response.h"
 
 #include "src/base/alloc.h"
 #include "src/rpc/proto_json.h"
 
-/* Limit for the events of one message. gRPC allows less than 2 GiB. */
+/* Maximum total size of the events in one message. A gRPC message must stay
+ * below 2 GiB. */
 #define LONG_EVENTS_MAX (2 * GiB - 4 * VALUE_SIZE_LIMIT)
 
-/* The events of one message. */
+/* Describes the events that go into one message. */
 struct fragment {
     size_t n_events;
     size_t len;
-    size_t json_len; /* length of a JSON object that has only these events */
+    size_t json_len; /* their length when wrapped in a JSON object */
 };
 
 struct long_response {
@@ -27,14 +30,16 @@ struct long_response {
     size_t fragments_cap;
     struct json_meter meter; /* measures the last fragment, if we send JSON */
 
-    struct watcher reader; /* reads the measured events again */
+    struct watcher reader; /* reads the events for the second pass */
     size_t reading;        /* index of the fragment that `reader` is in */
-    struct fragment read;  /* how much of that fragment it has read */
-    bool has_shrunk;       /* a snapshot has taken previous values away */
+    struct fragment read;  /* how much of that fragment we have read */
+    /* Set if the events no longer match what we measured. This happens when a
+     * snapshot replaces the store, and their previous values are lost. */
+    bool has_shrunk;
 
-    struct buf head; /* the fields that each message has before its events */
-    size_t n_begun;  /* fragments whose message has begun */
-    size_t unsent;   /* bytes that the last of them still needs */
+    struct buf head; /* encoded fields that start every message */
+    size_t n_begun;  /* how many fragments we have started to send */
+    size_t unsent;   /* bytes left to send in the current fragment */
 };
 
 /* --- measuring a long response --- */
@@ -57,8 +62,9 @@ static void close_fragment(struct long_response *l)
     last_fragment(l)->json_len = json_meter_end(&l->meter);
 }
 
-/* Add the event at the beginning of `piece` to the last fragment, or to a new
- * one if it does not fit. Returns its length, which may exceed the piece. */
+/* Count the event that starts at `piece` towards the last fragment, or start a
+ * new fragment if it does not fit. Returns the event's length, which may be
+ * more than piece.len. */
 static size_t place_event(struct long_response *l, struct bytes piece)
 {
     struct pb_reader r = pb_reader_of(piece);
@@ -81,10 +87,12 @@ static size_t place_event(struct long_response *l, struct bytes piece)
 
 static void measure_rope(struct long_response *l, const struct rope *events)
 {
-    struct rope rest = *events; /* rope_take only moves on in this copy */
+    /* Work on a shallow copy, so that rope_take does not advance the
+     * original. */
+    struct rope rest = *events;
     bool is_json = rpc_needs_json_len(l->rpc);
     struct bytes piece = {NULL, 0};
-    size_t left = 0; /* of the current event */
+    size_t left = 0; /* bytes left in the current event */
 
     while (piece.len > 0 || !rope_is_done(&rest)) {
         size_t n;
@@ -109,8 +117,9 @@ struct measuring {
     struct rope *events;
 };
 
-/* We stop after the last event of a revision, which alone has an id. The rope
- * is emptied at once, so it need not be smaller when memory is short. */
+/* Encode one event so that we can measure it. We stop at the end of the
+ * revision, where e->id is nonzero. The rope is emptied right away, so we can
+ * use the largest piece size even if memory is short. */
 static bool add_event_to_measure(void *arg, const struct watch_event *e)
 {
     const struct measuring *m = arg;
@@ -164,9 +173,9 @@ static bool add_measured_event(void *arg, const struct watch_event *e)
     return !is_response_read(l) && events_have_space(&l->m.rope);
 }
 
-/* Replace the content of the rope with the next events. There may be none, if
- * the reader only finds changes of other keys. Returns false if the events are
- * no longer those that we have measured. */
+/* Refill the rope with the next events. It may stay empty if we only come
+ * across changes to other keys. Returns false if the events are gone, or no
+ * longer match what we measured. */
 static bool read_again(struct long_response *l)
 {
     rope_reset(&l->m.rope);
@@ -179,7 +188,8 @@ static bool read_again(struct long_response *l)
 
 /* --- sending a long response --- */
 
-/* Begin the message of the next fragment, and write all but its events. */
+/* Start the message for the next fragment, and write everything except its
+ * events. */
 static void begin_fragment(struct long_response *l)
 {
     const struct fragment *f = &l->fragments[l->n_begun++];
@@ -190,7 +200,8 @@ static void begin_fragment(struct long_response *l)
     if (rpc_needs_json_len(l->rpc)) {
         json_meter_begin(&l->meter, l->rpc->method->answer);
         json_meter_add(&l->meter, buf_bytes(&l->head));
-        /* When two objects become one, a comma replaces two braces. */
+        /* We measured the head and the events as two JSON objects. Joining them
+         * replaces two braces with one comma. */
         json_len = json_meter_end(&l->meter) + f->json_len - 1;
     }
     rpc_begin_measured(l->rpc, l->head.len + f->len, json_len);
@@ -243,7 +254,7 @@ bool long_response_send(struct long_response *l, struct outbox *out,
     return true;
 }
 
-/* --- creation and release of a long response --- */
+/* --- creating and freeing a long response --- */
 
 static void release_response(struct outbox_message *m)
 {
@@ -269,7 +280,8 @@ struct long_response *long_response_new(struct rpc_call *rpc,
     l->filter = *filter;
     l->fragment_max = fragment_max;
     open_fragment(l);
-    /* We keep the first events, so the reader continues after them. */
+    /* The first events are already encoded, so we keep them. The second pass
+     * starts after them. */
     measure_rope(l, &l->m.rope);
     l->reading = l->n_fragments - 1;
     l->read = *last_fragment(l);

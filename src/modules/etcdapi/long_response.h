@@ -1,14 +1,15 @@
-/* A watch response that we cannot make and send at once.
+/* Sends a watch response that is too long to build in memory.
  *
- * The events of one revision belong into one response, which may be as large as
- * the store. Its length is sent first: by gRPC, and also in the head of an HTTP
- * chunk or a WebSocket frame. So we read the events twice. The watcher only
- * measures them, and a copy of it follows, as fast as the client reads.
+ * All events from one revision must go into one response, which can be as large
+ * as the store. But we have to send its length first, whether we use gRPC, an
+ * HTTP chunk or a WebSocket frame. So we read the events twice. First the
+ * watcher only measures them. Then a copy of the watcher reads them again and
+ * sends them, as fast as the client reads.
  *
- * If the client accepts fragments, we cut the response where etcd does: before
- * the event that would make a message too long. The fragments leave one after
- * the other, because etcd's Go client drops whatever arrives between them. A
- * response that is not cut counts as a single fragment here.
+ * If the client accepts fragments, we split the response where etcd does,
+ * before the event that would make a message too long. We send the fragments
+ * back to back, because etcd's Go client drops anything that arrives between
+ * them. The code treats an unsplit response as a single fragment.
  *
  * Counterpart: etcd server/etcdserver/api/v3rpc watch.go, sendFragments. */
 
@@ -20,24 +21,26 @@
 
 struct long_response; /* opaque */
 
-/* Begin a response with the events that `w` has just read, and empty `events`.
- * There must be at least one. The events of a fragment stay below
- * `fragment_max` bytes, unless it has only one. With SIZE_MAX, the response is
- * not cut. */
+/* Start a response with the events that `w` has just read. We take them out of
+ * `events`, which must hold at least one.
+ *
+ * We keep the events in each fragment below `fragment_max` bytes, unless a
+ * single event is larger. Pass SIZE_MAX to never split the response. */
 struct long_response *long_response_new(struct rpc_call *rpc,
                                         const struct watcher *w,
                                         const struct event_filter *filter,
                                         struct rope *events,
                                         size_t fragment_max);
 
-/* Let `w` read further events, and measure them. Repeat this as long as `w` is
- * inside a revision. `scratch` is empty before and after the call. */
+/* Read some more events from `w` and measure them. Keep calling this until `w`
+ * has reached the end of a revision. `scratch` must be empty, and we leave it
+ * empty. */
 void long_response_measure(struct long_response *l, struct watcher *w,
                            struct rope *scratch);
 
-/* Pass a measured response to `out`, which then owns it. `head` has the header
- * and the id of the watcher. If the response is longer than gRPC allows, we
- * free it and return false. */
+/* Hand a fully measured response over to `out`, which takes ownership. `head`
+ * holds the encoded header and watch id. If the response is longer than gRPC
+ * allows, we free it and return false. */
 MUST_CHECK bool long_response_send(struct long_response *l, struct outbox *out,
                                    struct bytes head);
 

@@ -1,4 +1,5 @@
-/* A kept response fits only until the store has a new revision. */
+/* Caches one watch response (see shared_events.h). We can only reuse it until
+ * the store moves to a new revision. */
 
 #include "src/modules/etcdapi/shared_events.h"
 

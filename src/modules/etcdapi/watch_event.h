@@ -1,5 +1,5 @@
-/* The events of a WatchResponse: which ones a client gets, and their
- * encoding. */
+/* Decides which events a watch client gets, and encodes them for a
+ * WatchResponse. Both watch.c and long_response.c use this. */
 
 #ifndef SRC_MODULES_ETCDAPI_WATCH_EVENT_H
 #define SRC_MODULES_ETCDAPI_WATCH_EVENT_H
@@ -8,11 +8,13 @@
 #include "src/base/bounds.h"
 #include "src/modules/etcdapi/internal.h"
 
-/* Number of changes that are read for one watcher at once. */
+/* How many changes we read for one watcher at a time. */
 #define WATCHER_CHANGES 1024
 
-/* Once a response has this many bytes, or a piece besides the values that are
- * lent to it, only events of its last revision are added. */
+/* Once a response reaches this size, we finish the current revision and add no
+ * more. We stop earlier if the bytes that we have copied fill one piece
+ * (payer_piece). Large values do not count towards that, because the response
+ * only refers to them. */
 #define RESPONSE_BYTES MiB
 
 /* Field numbers of WatchResponse. */
@@ -29,7 +31,7 @@ enum {
 /* Which events a client wants. */
 struct event_filter {
     uint64_t compacted; /* compacted revision when the watch began */
-    bool with_before;   /* events have the previous value, too */
+    bool with_before;   /* include the previous value in each event */
     bool no_puts;
     bool no_deletions;
 };
@@ -37,7 +39,7 @@ struct event_filter {
 static inline bool event_is_wanted(const struct event_filter *f,
                                    const struct watch_event *e)
 {
-    return e->pair != NULL && /* not WATCH_SYNCED */
+    return e->pair != NULL && /* a WATCH_SYNCED event has no pair */
            !(e->kind == WATCH_DELETE ? f->no_deletions : f->no_puts);
 }
 
@@ -50,7 +52,7 @@ static inline void event_put(struct rope *r, const struct event_filter *f,
     struct kv_pair key_only = {.key = e->pair->key,
                                .numbers = {.mod = revision}};
     const struct kv_pair *pair = is_deletion ? &key_only : e->pair;
-    /* Versions older than the compacted revision are gone. */
+    /* We cannot send the previous value if it has been compacted away. */
     bool has_before =
         f->with_before && e->before != NULL && revision > f->compacted;
     size_t size = (is_deletion ? pb_u64_size(1) : 0) + pair_size(pair, false) +
@@ -64,7 +66,7 @@ static inline void event_put(struct rope *r, const struct event_filter *f,
     }
 }
 
-/* Return whether `r` can take further events. */
+/* Return whether `r` has room for more events. */
 static inline bool events_have_space(const struct rope *r)
 {
     return rope_len(r) < RESPONSE_BYTES &&
