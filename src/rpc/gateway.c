@@ -1,12 +1,14 @@
-/* Calls as JSON over HTTP.
+/* Carries RPC calls as JSON over HTTP (see gateway.h).
  *
  *   READING --body--> RUNNING --rpc_end--> over
  *
- * If the client has sent a password, the body is held until that is checked.
+ * If the client has sent a password, we hold the request body until the
+ * password has been checked.
  *
- * Methods with `sends_many` respond with a stream, in which each message is one
- * chunk. A single response has a Content-Length, unless its first pieces exceed
- * rpc_piece. */
+ * Methods with `sends_many` respond with a stream, and each message is one HTTP
+ * chunk. For other methods, we collect the response and send it with a
+ * Content-Length. But if it arrives in pieces and grows beyond rpc_piece(), we
+ * stream it too. */
 
 #include "src/rpc/gateway.h"
 
@@ -20,7 +22,7 @@
 
 #define JSON "application/json"
 
-/* The text around each message of a stream. */
+/* We wrap each streamed message in this text. */
 #define LINE_BEGIN "{\"result\":"
 #define LINE_END   "}\n"
 
@@ -29,11 +31,11 @@ struct gateway_call {
     struct http_exchange *x;
     struct json_writer writer;
     struct buf out;
-    struct buf held;    /* the body, while the password is being checked */
-    size_t left;        /* bytes of the current message still to be written */
-    bool may_send_part; /* the current message can leave in several parts */
+    struct buf held;    /* request body, held during the password check */
+    size_t left;        /* protobuf bytes left in the current message */
+    bool may_send_part; /* we may flush before the message is complete */
     bool is_streaming;
-    bool is_taking; /* take_requests is running: do not free the call */
+    bool is_taking; /* take_requests is running, so do not free us yet */
     bool is_over;
 };
 
@@ -42,7 +44,7 @@ static struct gateway_call *gateway_of_call(const struct rpc_call *call)
     return container_of(call, struct gateway_call, call);
 }
 
-/* --- responses to calls in JSON --- */
+/* --- sending responses --- */
 
 static void count_call(struct gateway_call *gc)
 {
@@ -220,7 +222,9 @@ static void gateway_end_call(struct rpc_call *call, enum rpc_status status,
     struct gateway_call *gc = gateway_of_call(call);
 
     if (gc->is_streaming && gc->left > 0) {
-        http_stream_abort(gc->x); /* shows the client that a part is missing */
+        /* We are in the middle of a message. Abort, so that the client can tell
+         * that it is incomplete. */
+        http_stream_abort(gc->x);
     } else if (gc->is_streaming) {
         end_stream(gc, status, text);
     } else {
@@ -244,7 +248,7 @@ static const struct rpc_carrier carrier = {
     .resume = gateway_resume,
 };
 
-/* --- requests of calls in JSON --- */
+/* --- receiving requests --- */
 
 int gateway_receive(struct rpc_call *call, struct bytes text,
                     const bool *is_over, struct errmsg *em)
@@ -359,10 +363,11 @@ static const struct http_server_ops exchange_ops = {
     .on_room = gateway_on_room,
 };
 
-/* --- paths of calls in JSON --- */
+/* --- mapping URL paths to methods --- */
 
-/* Return the path after /v3/ in the target, without any query, or {NULL, 0}.
- * /v3beta/ and /v3alpha/ are accepted instead of /v3/. */
+/* Strip the /v3/ prefix and any query string from a request target. We also
+ * accept /v3beta/ and /v3alpha/. Returns {NULL, 0} if the target has none of
+ * these prefixes. */
 static struct bytes path_of(struct bytes target)
 {
     static const char *const bases[] = {"/v3/", "/v3beta/", "/v3alpha/"};
@@ -383,9 +388,9 @@ bool gateway_serves(const struct http_head *head)
     return text_is(head->method, "POST") && path_of(head->target).data != NULL;
 }
 
-/* Return whether the request comes from a command such as raftexample backup.
- * In all releases, these commands send neither a User-Agent nor an
- * Accept-Encoding. All other clients send at least one of them [RFC 9110
+/* Return whether the request comes from one of our command-line tools, such as
+ * `raftexample backup`. No release of these tools sends User-Agent or
+ * Accept-Encoding, while other clients send at least one of the two [RFC 9110
  * 10.1.5]. */
 static bool is_of_command(const struct http_head *head)
 {
@@ -402,11 +407,11 @@ gateway_find_method(const struct rpc_services *services,
     if (path.data == NULL) {
         return NULL;
     }
-    /* Some lease methods of etcd also have a path below kv/. */
+    /* etcd also serves some lease methods under kv/lease/. */
     if (text_starts_with(path, "kv/lease/")) {
         path = (struct bytes){path.data + 3, path.len - 3};
     }
-    /* Treat maintenance/hashkv as maintenance/hash, the path in etcd 3.4. */
+    /* etcd 3.4 calls this path maintenance/hash. We accept both names. */
     if (text_is(path, "maintenance/hashkv")) {
         path.len -= 2;
     }
@@ -459,6 +464,6 @@ void gateway_take(const struct rpc_services *services, struct http_exchange *x,
     http_exchange_set_ops(x, &exchange_ops, NULL);
     http_exchange_set_data(x, gc);
     count_call(gc);
-    /* Base64 encodes three bytes as four. */
+    /* Leave room for base64, which turns every three bytes into four. */
     http_accept_body(x, services->message_max / 3 * 4 + 4 * KiB);
 }

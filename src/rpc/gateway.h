@@ -1,9 +1,9 @@
-/* The services of rpc.h as JSON over plain HTTP, for clients without gRPC: POST
- * /v3/...
+/* The gateway serves RPC methods (rpc.h) as JSON over plain HTTP, for clients
+ * that do not speak gRPC. They send a POST request to /v3/...
  *
- * Request and response are JSON objects. A method with many responses writes a
- * line {"result":...} for each, as long as the client is connected. With
- * HTTP/1.1, each line is one chunk.
+ * The request and the response are JSON objects. If a method streams responses,
+ * we write one {"result":...} line for each, for as long as the client stays
+ * connected. With HTTP/1.1, each line is one chunk.
  *
  * Counterpart: github.com/grpc-ecosystem/grpc-gateway in etcd. */
 
@@ -20,29 +20,31 @@ struct http_head;
 /* Return whether the gateway serves this request. */
 bool gateway_serves(const struct http_head *head);
 
-/* Return the method for the path of a request, or NULL. Sets *service to the
- * name of its service. */
+/* Find the method that matches the request's path, and set *service to the name
+ * of its service. Returns NULL if there is no such method. */
 const struct rpc_method *
 gateway_find_method(const struct rpc_services *services,
                     const struct http_head *head, const char **service);
 
-/* Pass the JSON objects in `text` to the service, until *is_over is set.
- * Returns ERR_MALFORMED, with the reason in `em`, if an object is not valid. */
+/* Parse the JSON objects in `text`, and pass each one to the service as a
+ * request. We stop early if *is_over becomes true, which means that the call
+ * has ended. If the text is invalid, returns ERR_MALFORMED with the reason in
+ * `em`. */
 MUST_CHECK int gateway_receive(struct rpc_call *call, struct bytes text,
                                const bool *is_over, struct errmsg *em);
 
-/* Append the JSON object that ends a stream with an error. */
+/* Append the JSON error object that we send when a stream fails. */
 void gateway_put_stream_error(struct buf *b, enum rpc_status status,
                               const char *text);
 
-/* Take over an exchange for which gateway_serves is true. Call this in the
- * callback on_request of the listener. `services` is borrowed until the
+/* Take over an HTTP request for which gateway_serves returned true. Call this
+ * from the listener's on_request callback. `services` must stay valid until the
  * listener has closed. */
 void gateway_take(const struct rpc_services *services, struct http_exchange *x,
                   const struct http_head *head);
 
-/* Empty a buffer of a stream, and free it unless it is small. Streams may be
- * idle for a long time. */
+/* Empty a stream's buffer. A stream can stay idle for a long time, so we also
+ * free the buffer unless it is small. */
 void gateway_reset_buf(struct buf *b);
 
 #endif /* SRC_RPC_GATEWAY_H */

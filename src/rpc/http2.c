@@ -1,24 +1,25 @@
-/* Sessions of HTTP/2. http2_stream.c has their streams.
+/* Runs HTTP/2 sessions (see http2.h). Their streams are in http2_stream.c.
  *
- * Normal operation: input goes to nghttp2, whose callbacks collect the head of
- * a request, begin a stream for it, and then pass on its data. Responses are
- * appended to the output of their streams. In each turn, nghttp2 makes frames
- * of this output, as far as the socket takes them.
+ * We feed all input to nghttp2. Our callbacks collect the headers for a
+ * request, start a stream for it, and then pass on its data. Responses go into
+ * their stream's output buffer. In each turn of the event loop, nghttp2 turns
+ * as much of that output into frames as the socket will take.
  *
- * Possible failures:
- * - The connection breaks. Every stream gets on_close.
- * - The client resets a stream, which then gets on_close.
- * - The response is complete before the request is. The rest of the request is
- *   discarded, and the stream is reset if that takes too long.
- * - The client reads slowly. Output is queued in the streams, and services
- *   check for space before they add to it. New requests are refused while the
+ * This is how we handle failures:
+ *
+ * - If the connection breaks, every stream gets on_close.
+ * - If the client resets a stream, that stream gets on_close.
+ * - If we finish the response before the request has ended, we discard the rest
+ *   of the request. If that takes too long, we reset the stream.
+ * - If the client reads slowly, output queues up in the streams, and services
+ *   check for room before they add more. We refuse new requests while the
  *   connection holds too much memory (src/base/account.h).
- * - Streams that the client does not read take all room of the session. They
- * are reset after some seconds if other streams wait for this room.
- * - The client sends a request that breaks a rule or a limit. Its stream is
- *   reset.
- * - The client has vanished. After a long silence it gets a PING, and the
- *   connection is closed if it does not respond.
+ * - Streams that the client does not read can use up the session's output
+ *   limit. If that blocks other streams for several seconds, we reset the
+ *   unread streams.
+ * - If a request breaks a rule or exceeds a limit, we reset its stream.
+ * - If the client is silent for a long time, we send a PING, and close the
+ *   connection if there is no response.
  *
  * Counterpart: RFC 9113. */
 
@@ -27,45 +28,49 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
-/* Flow-control window of a connection, as it is announced to the client. */
+/* The flow-control window that we advertise for the whole connection. */
 #define CONNECTION_WINDOW (4 * 1024 * 1024)
 
-/* Number of streams that a client may reset at once, and per second. Each
- * cancelled call is a reset, so the default of nghttp2 is too low. */
+/* How many streams a client may reset in a burst, and per second. Every
+ * cancelled call resets its stream, so nghttp2's default limits are too low. */
 #define RESETS_MAX   20000
 #define RESETS_PER_S 2000
 
-/* Refuse new requests while a connection has more queued output than this. */
+/* We refuse new requests while a connection has more than this much output
+ * queued. */
 #define REFUSE_BYTES (2 * HTTP2_ANSWERS_MAX)
 
-/* Limit of the output that is collected for one write to the socket. */
+/* How much output we collect for one write to the socket. */
 #define OUTPUT_BYTES ((size_t)65536)
 
 #define FRAME_HEAD_LEN 9
 
-/* Memory of a frame that is queued in nghttp2, with its header fields. */
+/* Estimated memory for each frame in nghttp2's send queue, including its
+ * headers. */
 #define QUEUED_FRAME_BYTES 640
 
-/* A silent client gets a PING, and must respond within PING_TIMEOUT_MS. This
- * time is long, because a client program may be blocked for a while. */
-#define PING_AFTER_MS   45000 /* time without input */
+/* If a client is silent for PING_AFTER_MS, we send a PING, and it must respond
+ * within PING_TIMEOUT_MS. The timeout is long because a client program may be
+ * blocked for a while. */
+#define PING_AFTER_MS   45000
 #define PING_TIMEOUT_MS (HTTP_IDLE_TIMEOUT_MS - PING_AFTER_MS)
 
-/* A session ends with two GOAWAY frames. The second one is sent when the client
- * has responded to the PING after the first one, or after GOAWAY_AFTER_MS. */
+/* To end a session, we send a GOAWAY and a PING. We send the final GOAWAY when
+ * the client answers the PING, or after GOAWAY_AFTER_MS at the latest. */
 #define GOAWAY_AFTER_MS 1000
-static const uint8_t goaway_ping[8] = "goaway"; /* content of that PING */
+static const uint8_t goaway_ping[8] = "goaway"; /* payload of the PING */
 
-/* Longest time that the response to a client's PING waits for other output. */
+/* We delay a PING ACK for up to this long, hoping to send it together with
+ * other output. */
 #define PING_ACK_AFTER_MS 20
 
-/* Pause between responses to PINGs, because each response causes another PING.
- * There is no pause while PING_ACK_BYTES are queued, so that the client soon
- * enlarges its window. */
+/* Each PING ACK makes the client send another PING, so we pause between ACKs.
+ * We skip the pause if at least PING_ACK_BYTES of output are queued, so that
+ * the client enlarges its window sooner. */
 #define PING_ACK_PAUSE_MS 10
 #define PING_ACK_BYTES    16384
 
-/* --- deadlines of a session --- */
+/* --- session deadlines --- */
 
 static void update_deadline(struct http2_session *s)
 {
@@ -84,7 +89,7 @@ void http2_session_check_at(struct http2_session *s, uint64_t at_ms)
     }
 }
 
-/* --- callbacks of nghttp2 --- */
+/* --- nghttp2 callbacks --- */
 
 static int on_begin_headers(nghttp2_session *ng, const nghttp2_frame *frame,
                             void *ctx)
@@ -137,7 +142,7 @@ static void begin_request(struct http2_session *s, int32_t id)
     }
 }
 
-/* Respond to the last PING, unless this node has already responded. */
+/* Acknowledge the client's last PING, unless we already have. */
 static int send_ping_ack(struct http2_session *s)
 {
     if (!s->needs_ping_ack) {
@@ -148,8 +153,9 @@ static int send_ping_ack(struct http2_session *s)
     return nghttp2_submit_ping(s->ng, NGHTTP2_FLAG_ACK, s->ping_data);
 }
 
-/* Delay the response to a PING, to send it together with other output. Go's
- * clients send many PINGs, and each extra write is expensive. */
+/* Handle a PING from the client. Go clients send many of them, and an extra
+ * write for each would be expensive. So we delay the ACK, and try to send it
+ * with other output. */
 static int on_ping(struct http2_session *s, const nghttp2_ping *ping)
 {
     int rc = send_ping_ack(s); /* for the previous PING */
@@ -158,7 +164,7 @@ static int on_ping(struct http2_session *s, const nghttp2_ping *ping)
     s->ping_ack_due_ms = http2_now(s) + PING_ACK_AFTER_MS;
     memcpy(s->ping_data, ping->opaque_data, sizeof(s->ping_data));
     http2_session_check_at(s, s->ping_ack_due_ms);
-    /* nghttp2 reports an error if too many responses to PINGs are queued. */
+    /* nghttp2 fails if too many PING ACKs are queued. */
     return rc == 0 ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
 }
 
@@ -172,8 +178,8 @@ static bool ping_ack_is_due(const struct http2_session *s)
             nghttp2_session_want_write(s->ng) != 0);
 }
 
-/* Send the second GOAWAY frame, which states the last processed request.
- * Clients repeat the later ones. */
+/* Send the final GOAWAY, which names the last request that we have accepted.
+ * The client will retry any later ones. */
 static void send_last_goaway(struct http2_session *s)
 {
     s->drain = DRAIN_LAST;
@@ -182,8 +188,9 @@ static void send_last_goaway(struct http2_session *s)
                                 NGHTTP2_NO_ERROR, NULL, 0);
 }
 
-/* The client has sent this response after it got the first GOAWAY, so all its
- * requests have arrived. */
+/* If the client answers the PING that followed our first GOAWAY, it has seen
+ * that GOAWAY, and all its requests have arrived. We can then send the final
+ * one. */
 static int on_ping_ack(struct http2_session *s, const nghttp2_ping *ping)
 {
     if (s->drain == DRAIN_NOTICED &&
@@ -226,9 +233,9 @@ static int on_frame(nghttp2_session *ng, const nghttp2_frame *frame, void *ctx)
     return 0;
 }
 
-/* Process data of a request. The window of the connection must be restored
- * immediately. Otherwise paused streams could use it up, and stop all
- * others. */
+/* Handle a piece of request data. We always reopen the connection's
+ * flow-control window at once. Otherwise paused streams could use it up and
+ * block all other streams. */
 static int on_data_chunk(nghttp2_session *ng, uint8_t flags, int32_t id,
                          const uint8_t *data, size_t len, void *ctx)
 {
@@ -245,8 +252,7 @@ static int on_data_chunk(nghttp2_session *ng, uint8_t flags, int32_t id,
     return 0;
 }
 
-/* Write a frame of a response's body. Implements
- * nghttp2_send_data_callback. */
+/* Write one DATA frame of a response. Implements nghttp2_send_data_callback. */
 static int write_frame(nghttp2_session *ng, nghttp2_frame *frame,
                        const uint8_t *head, size_t len,
                        nghttp2_data_source *source, void *ctx)
@@ -272,9 +278,9 @@ static int on_frame_sent(nghttp2_session *ng, const nghttp2_frame *frame,
     const struct http2_session *s = ctx;
     struct http2_stream *st;
 
-    /* Queue the PING only now, because nghttp2 sends it before all other frames
-     * in its queue, and the client's response must prove that it has read the
-     * first GOAWAY. */
+    /* The PING must follow the first GOAWAY, so that its ACK proves that the
+     * client has seen the GOAWAY. nghttp2 sends PINGs ahead of other queued
+     * frames, so we could not queue it earlier. */
     if (frame->hd.type == NGHTTP2_GOAWAY && s->drain == DRAIN_NOTICED) {
         (void)nghttp2_submit_ping(ng, NGHTTP2_FLAG_NONE, goaway_ping);
     }
@@ -336,7 +342,7 @@ static nghttp2_session *new_ng(struct http2_session *s)
     int rc = nghttp2_session_callbacks_new(&callbacks);
 
     rc |= nghttp2_option_new(&option);
-    ASSERT(rc == 0); /* these functions fail only without memory */
+    ASSERT(rc == 0); /* they can only fail if out of memory */
     nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks,
                                                             on_begin_headers);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
@@ -361,7 +367,9 @@ static nghttp2_session *new_ng(struct http2_session *s)
     return ng;
 }
 
-/* A client that sends requests but reads nothing makes frames pile up. */
+/* Charge the connection for the session's memory. We include nghttp2's send
+ * queue, because frames pile up there if a client sends requests but never
+ * reads. */
 static void count_session(struct http2_session *s)
 {
     payer_count(s->c->payer, &s->counted,
@@ -415,7 +423,7 @@ static void http2_on_output(struct http_conn *c)
     }
 }
 
-/* Close the connection. http2_on_gone frees the streams later. */
+/* Close the connection. The streams are freed later, in http2_on_gone. */
 static void http2_on_broken(struct http_conn *c, int rc)
 {
     (void)rc;
@@ -430,7 +438,8 @@ static void http2_on_todo(struct http_conn *c)
     http2_wake(s);
 }
 
-/* End the streams whose deadline has passed, and set s->due_ms. */
+/* Time out the streams whose deadline has passed, and set s->due_ms to the next
+ * deadline. */
 static void expire_streams(struct http2_session *s)
 {
     uint64_t now = http2_now(s);
@@ -456,8 +465,8 @@ static void expire_streams(struct http2_session *s)
     }
 }
 
-/* Return whether a silent client is still reading output. The client receives a
- * PING only after all earlier output. */
+/* Return whether a silent client is still reading our output. If it is, we must
+ * not time it out, because our PING has to wait behind that output. */
 static bool is_reading(struct http2_session *s)
 {
     uint64_t before = s->taken;
@@ -509,7 +518,8 @@ static void set_goaway_time(struct http2_session *s, uint64_t in_ms)
     http2_session_check_at(s, s->goaway_due_ms);
 }
 
-/* After the first GOAWAY frame, clients open no more streams. */
+/* Send the first GOAWAY, which tells the client not to open any more
+ * streams. */
 void http2_session_leave(struct http2_session *s)
 {
     if (s->drain <= DRAIN_UNUSED) {
@@ -520,8 +530,8 @@ void http2_session_leave(struct http2_session *s)
     }
 }
 
-/* If the session has had no request yet, wait for the first one. curl fails if
- * it gets a GOAWAY frame before it has sent a request. */
+/* Start a graceful shutdown. curl fails if it gets a GOAWAY before it has sent
+ * a request, so on a new session we first wait for a request. */
 static void http2_on_drain(struct http_conn *c)
 {
     struct http2_session *s = c->session;
@@ -534,8 +544,8 @@ static void http2_on_drain(struct http_conn *c)
     }
 }
 
-/* End an idle session. The GOAWAY frame allows the client to repeat a request
- * that is in flight. */
+/* End an idle session. We send a GOAWAY, so that the client can safely retry a
+ * request that is already on its way. */
 static void http2_on_idle_end(struct http_conn *c)
 {
     struct http2_session *s = c->session;
@@ -544,8 +554,10 @@ static void http2_on_idle_end(struct http_conn *c)
     http2_wake(s);
 }
 
-/* gRPC libraries show the text of a GOAWAY in the errors of the open calls.
- * Their status is UNAVAILABLE, so that watches and keepalives connect again. */
+/* We are about to close the connection because it holds too much memory. We put
+ * the reason into a GOAWAY, and gRPC libraries show it in the error for each
+ * open call. These calls fail with UNAVAILABLE, so watches and keep-alives
+ * reconnect. */
 static void http2_on_no_memory(struct http_conn *c)
 {
     struct http2_session *s = c->session;
@@ -557,8 +569,8 @@ static void http2_on_no_memory(struct http_conn *c)
     http_conn_write(c);
 }
 
-/* Free the session and its open streams. nghttp2 does not call on_stream_close
- * for them. */
+/* Free the session. nghttp2 does not call on_stream_close for streams that are
+ * still open, so we close them ourselves. */
 static void http2_on_gone(struct http_conn *c)
 {
     struct http2_session *s = c->session;
@@ -592,8 +604,8 @@ static const struct http_conn_ops session_ops = {
 void http2_accept(void *http2, struct http_conn *c,
                   const struct http_listener_options *o)
 {
-    /* No limit of concurrent streams is announced, because clients that reach
-     * such a limit wait without an error. */
+    /* We do not advertise a limit on concurrent streams. A client that reached
+     * it would just hang, without any error. */
     static const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, HTTP2_HEADER_LIST_MAX},
     };
@@ -611,7 +623,7 @@ void http2_accept(void *http2, struct http_conn *c,
     list_init(&s->streams);
     list_init(&s->timed);
     wait_queue_init(&s->waiting);
-    /* The client waits for the settings before its first call. */
+    /* The client waits for our SETTINGS before it makes its first call. */
     (void)nghttp2_submit_settings(s->ng, NGHTTP2_FLAG_NONE, settings,
                                   ARRAY_LEN(settings));
     (void)nghttp2_session_set_local_window_size(s->ng, NGHTTP2_FLAG_NONE, 0,

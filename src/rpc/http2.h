@@ -1,30 +1,31 @@
-/* HTTP/2 on the connections of a listener of src/net.
+/* Serves HTTP/2 on the connections that a listener (src/net) accepts.
  *
- * nghttp2 implements the protocol: frames, header compression, flow control.
- * This folder connects it to the event loop and sets the limits. gRPC calls go
- * to services (rpc.h), and all other requests to the callbacks of the listener.
+ * nghttp2 implements the protocol itself, including frames, header compression
+ * and flow control. We connect it to the event loop and enforce our limits. We
+ * pass gRPC calls to the services (rpc.h), and all other requests to the
+ * listener's callbacks.
  *
- * Counterpart: the gRPC server of etcd, google.golang.org/grpc. Differs: one
- * thread, and output waits in the services rather than in queues. */
+ * Counterpart: etcd's gRPC server, google.golang.org/grpc. Differs: we use one
+ * thread, and make the services wait instead of queueing all their output. */
 
 #ifndef SRC_RPC_HTTP2_H
 #define SRC_RPC_HTTP2_H
 
 #include "src/rpc/rpc.h"
 
-struct http2; /* opaque: state that the sessions of a listener share */
+struct http2; /* opaque; shared by all sessions on a listener */
 struct http_conn;
 struct http_listener_options;
 
-/* Create the state that the sessions of a listener share. `services` is copied;
- * its tables are borrowed. */
+/* Create the state that all sessions on a listener share. We copy `services`,
+ * but the tables that it points to must stay valid. */
 struct http2 *http2_new(const struct rpc_services *services);
 
-/* Free `h`, after the listener has closed. `h` may be NULL. */
+/* Free `h`, which may be NULL. The listener must already be closed. */
 void http2_free(struct http2 *h);
 
-/* Make a connection an HTTP/2 session. Implements http_listener_options.http2,
- * whose context is the struct http2. */
+/* Start an HTTP/2 session on a connection. Use this as the
+ * http_listener_options.http2 callback, with a struct http2 as its context. */
 void http2_accept(void *http2, struct http_conn *c,
                   const struct http_listener_options *o);
 

@@ -1,19 +1,17 @@
-/* HTTP/2 requests that are not gRPC calls. Each one is served like an HTTP/1.1
- * request.
+/* Serves HTTP/2 requests that are not gRPC calls. We call such a request a
+ * page.
  *
- * Each request gets an HTTP/1.1 connection without a socket (http_conn_carry).
- * This file translates the request to HTTP/1.1, and the response back to
- * HTTP/2. The rules, limits and texts of src/net and the callbacks of the
- * listener are therefore the same for both protocols.
+ * We give each request a virtual HTTP/1.1 connection that has no socket
+ * (http_conn_carry). We translate the request to HTTP/1.1, and the response
+ * back to HTTP/2. This way both protocols share the same rules, limits and
+ * error texts in src/net, and the same listener callbacks.
  *
  *   HEADERS  -->  PUT /a HTTP/1.1, Host, Transfer-Encoding: chunked
  *   DATA     -->  a chunk
  *   the end  -->  the last chunk
  *
- * Possible failures:
- * - The client resets the stream: the connection is closed.
- * - The connection closes before its response is complete: the stream is
- *   reset. */
+ * If the client resets the stream, we close the virtual connection. If that
+ * connection closes before its response is complete, we reset the stream. */
 
 #include <stdlib.h>
 
@@ -22,8 +20,8 @@
 
 struct page {
     struct http2_stream st;
-    struct http_conn *c; /* NULL if the connection is closed */
-    /* State of the response: */
+    struct http_conn *c; /* the HTTP/1.1 side; NULL once closed */
+    /* These flags track how far we are with the response. */
     bool has_head;
     bool is_chunked;
     bool has_ended;
@@ -48,7 +46,8 @@ static struct bytes page_next_line(struct bytes *text)
     return line;
 }
 
-/* Remove the head of a response from `out`, and send it as HTTP/2. */
+/* Take the HTTP/1.1 status line and headers off the front of `out`, and send
+ * them as HTTP/2 headers. */
 static void page_put_head(struct page *p, struct bytes *out)
 {
     nghttp2_nv fields[HTTP_FIELDS_MAX];
@@ -105,8 +104,9 @@ static void page_on_output(void *ctx, struct bytes out)
     }
 }
 
-/* Return how much output is queued for this page. While the whole session has
- * too much output, return a high number, so that this page pauses. */
+/* Return how much output is queued for this request. If the whole session has
+ * too much output, we report a large number instead, so that the response
+ * pauses. */
 static size_t page_queued(void *ctx)
 {
     struct page *p = ctx;
@@ -150,8 +150,8 @@ static void page_take(struct page *p, struct bytes in)
     }
 }
 
-/* Pass on data of the request in chunks. The last chunk is sent only at the end
- * of the stream, so that an incomplete value is not stored. */
+/* Pass on request data as HTTP/1.1 chunks. We only send the final chunk if the
+ * stream ends properly, so that we never store an incomplete value. */
 static void page_on_data(struct http2_stream *st, struct bytes data, bool ends)
 {
     struct page *p = page_of_stream(st);
@@ -200,16 +200,17 @@ static void page_append(struct buf *b, struct bytes text)
     (void)buf_append(b, text.data, text.len);
 }
 
-/* Return whether page_write_head must not copy this field of an HTTP/2 request.
- * It writes the request line, Host and Transfer-Encoding instead. */
+/* Return whether to skip this header when we translate a request to HTTP/1.1.
+ * These headers are replaced by the request line, Host and
+ * Transfer-Encoding. */
 static bool page_leaves_out(struct bytes name)
 {
     return text_starts_with(name, ":") || text_alike(name, "host") ||
            text_alike(name, "content-length");
 }
 
-/* Write the head of the request as HTTP/1.1. CONNECT has no :path, so its
- * target is :authority. */
+/* Write the request line and headers in HTTP/1.1 form. A CONNECT request has no
+ * :path, so we use :authority as its target. */
 static void page_write_head(const struct http2_head *h, struct buf *out)
 {
     struct bytes authority = http2_field(h, ":authority");
@@ -236,7 +237,8 @@ static void page_write_head(const struct http2_head *h, struct buf *out)
     (void)buf_append_str(out, "\r\n");
 }
 
-/* Refuse an HTTP/2 request, without converting it to HTTP/1.1 first. */
+/* Send an error response directly, without translating the request to
+ * HTTP/1.1. */
 static void page_refuse(struct page *p, const char *status, const char *text)
 {
     struct bytes method = http2_field(&p->st.s->head, ":method");

@@ -1,5 +1,6 @@
-/* Streams of HTTP/2: the queued output of a response, and the flow control of a
- * request. The top of http2.c describes how a stream begins, ends and fails.
+/* Implements HTTP/2 streams. We queue each stream's response until nghttp2 can
+ * send it, and apply flow control to its request. See the top of http2.c for
+ * how a stream begins, ends and fails.
  *
  * Counterpart: RFC 9113, section 5. */
 
@@ -8,25 +9,26 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
-/* A stream begins with a flow-control window of 65535 bytes, and gets this one
- * when there is memory for the whole request. */
+/* A stream starts with a flow-control window of 65535 bytes. We enlarge it to
+ * this size once we have memory for the whole request. */
 #define STREAM_WINDOW (1024 * 1024)
 
-/* A response may be complete before the client has sent the whole request. This
- * is the maximum number of such requests in a connection. */
+/* We sometimes finish a response before the client has sent the whole request.
+ * A connection may have at most this many such streams. */
 #define ANSWERED_MAX 1000
 
-/* Memory of a stream inside nghttp2. */
+/* Estimated memory that nghttp2 uses for each stream. */
 #define NG_STREAM_BYTES 640
 
-/* Interval at which streams that wait for the output of others look whether the
- * limit of their session has risen. */
+/* The session's output limit rises when memory becomes free. While streams are
+ * waiting for room, we check it again at this interval. */
 #define RECHECK_MS 100
 
-/* Longest time for which unread streams may stop all others of a session. */
+/* If streams that the client does not read block all other streams for this
+ * long, we reset them. */
 #define DEADLOCK_MS 5000
 
-/* --- beginning and end of a stream --- */
+/* --- creating and freeing a stream --- */
 
 void http2_stream_count(struct http2_stream *st, size_t of_owner)
 {
@@ -77,7 +79,7 @@ static bool session_has_room(const struct http2_session *s)
            s->out_bytes <= payer_queue_max(s->c->payer, HTTP2_ANSWERS_MAX);
 }
 
-/* Arrange the next call of http2_streams_serve. */
+/* Schedule the next call to http2_streams_serve. */
 static void schedule_waiting(struct http2_session *s)
 {
     if (session_has_room(s)) {
@@ -87,7 +89,8 @@ static void schedule_waiting(struct http2_session *s)
     }
 }
 
-/* Subtract sent output from the total of the session. */
+/* Record that `n` bytes have left the session's output queue, which may make
+ * room for waiting streams. */
 static void give_room(struct http2_session *s, size_t n)
 {
     s->out_bytes -= n;
@@ -135,8 +138,9 @@ static bool has_window(const struct http2_stream *st)
     return nghttp2_session_get_stream_remote_window_size(st->s->ng, st->id) > 0;
 }
 
-/* Return whether the client would accept output of a waiting stream, but has
- * long read none of the streams that hold the room. */
+/* Return whether the session is stuck. This happens if the client is ready to
+ * read a waiting stream, but our output queue has long been filled by other
+ * streams that it does not read. */
 static bool is_deadlocked(const struct http2_session *s)
 {
     bool accepts_output =
@@ -153,7 +157,7 @@ static bool is_deadlocked(const struct http2_session *s)
     return false;
 }
 
-/* Reset the streams whose output the client does not accept. gRPC libraries
+/* Reset the streams whose output the client is not reading. gRPC libraries
  * report ENHANCE_YOUR_CALM as RESOURCE_EXHAUSTED. */
 static void reset_unread(struct http2_session *s)
 {
@@ -186,7 +190,7 @@ void http2_streams_serve(struct http2_session *s)
     schedule_waiting(s);
 }
 
-/* --- output of a stream --- */
+/* --- stream output --- */
 
 nghttp2_nv http2_nv(struct bytes name, struct bytes value)
 {
@@ -237,7 +241,7 @@ void http2_stream_move_output(struct http2_stream *st, struct buf *to, size_t n)
     give_room(s, n);
 }
 
-/* Return how much output the next frame takes. Implements
+/* Tell nghttp2 how many bytes to put into the next DATA frame. Implements
  * nghttp2_data_source_read_callback. */
 static ssize_t pull(nghttp2_session *ng, int32_t id, uint8_t *to, size_t len,
                     uint32_t *flags, nghttp2_data_source *source, void *ctx)
@@ -323,7 +327,7 @@ void http2_stream_end(struct http2_stream *st)
 
 void http2_stream_reset(struct http2_stream *st, uint32_t code)
 {
-    st->input_ended = true; /* ignore input until the client gets the reset */
+    st->input_ended = true; /* ignore any input that is still on its way */
     (void)nghttp2_submit_rst_stream(st->s->ng, NGHTTP2_FLAG_NONE, st->id, code);
     http2_wake(st->s);
 }
@@ -342,7 +346,7 @@ bool http2_stream_has_room(struct http2_stream *st, size_t queue_max)
     return true;
 }
 
-/* --- input of a stream --- */
+/* --- stream input --- */
 
 void http2_stream_set_deadline(struct http2_stream *st, uint64_t at_ms)
 {
@@ -416,8 +420,8 @@ void http2_stream_unkeep(struct http2_stream *st)
     read_on(st);
 }
 
-/* Return whether the stream accepts `len` more bytes of its request. Resets the
- * stream if the request is longer than its content-length. */
+/* Return whether to accept `len` more bytes of the request. If they would
+ * exceed its content-length, we reset the stream. */
 static bool take_data(struct http2_stream *st, size_t len)
 {
     if (st->input_ended) {
@@ -459,8 +463,8 @@ void http2_stream_end_input(struct http2_stream *st)
     st->ops->on_data(st, (struct bytes){NULL, 0}, true);
 }
 
-/* An immediate reset would be allowed [RFC 9113 8.1], but curl 7.88 then loses
- * the response. */
+/* We could simply reset the stream here [RFC 9113 8.1], but curl 7.88 would
+ * then lose the response. */
 void http2_stream_discard_rest(struct http2_stream *st)
 {
     struct http2_session *s = st->s;

@@ -1,4 +1,4 @@
-/* Conversion between JSON and protobuf. */
+/* Converts between JSON and protobuf (see proto_json.h). */
 
 #include "src/rpc/proto_json.h"
 
@@ -27,11 +27,12 @@ static bool in_range(ProtobufCType type, bool negative, uint64_t v)
     }
 }
 
-/* Where to stop reading an exponent. No number has so many digits. */
+/* We stop accumulating an exponent at this value, to avoid overflow. No real
+ * input has that many digits. */
 #define EXPONENT_MAX 1000000000000
 
-/* Return the exponent in a number such as 15e-1, or 0 if it has none, and
- * remove it from *number. */
+/* Cut the exponent off a number such as 15e-1, and return it. Returns 0 if
+ * there is no exponent. */
 static int64_t cut_exponent(struct bytes *number)
 {
     int64_t exponent = 0;
@@ -61,15 +62,15 @@ static bool add_digit(uint64_t *v, unsigned digit)
            !__builtin_add_overflow(*v, digit, v);
 }
 
-/* Convert a JSON number without a sign, such as 150e-1, to the whole number *v.
- * Returns NULL, or the reason why that is not possible. */
+/* Convert an unsigned JSON number, such as 150e-1, to an integer in *v. Returns
+ * NULL on success, or else an error message. */
 static const char *read_whole(struct bytes number, uint64_t *v)
 {
     int64_t exponent = cut_exponent(&number);
     const uint8_t *point = text_find(number, '.');
     int64_t n_digits = (int64_t)number.len - (point != NULL);
     int64_t n_whole = point == NULL ? n_digits : point - number.data;
-    int64_t n = 0; /* digits that were read */
+    int64_t n = 0; /* digits read so far */
 
     n_whole += exponent;
     *v = 0;
@@ -95,7 +96,7 @@ static const char *read_whole(struct bytes number, uint64_t *v)
     return NULL;
 }
 
-/* Read a whole number, with or without quotes. */
+/* Read an integer, with or without quotes. */
 static int take_integer(struct json_reader *r, ProtobufCType type,
                         uint64_t *out)
 {
@@ -157,8 +158,8 @@ static int take_enum(struct json_reader *r, const ProtobufCEnumDescriptor *d,
 static int take_message(struct json_reader *r,
                         const ProtobufCMessageDescriptor *d, struct buf *out);
 
-/* Read one value, and append it to `out` as the field `f`. Default values are
- * appended, too, because they can select the member of a oneof. */
+/* Read one JSON value, and append it to `out` as the field `f`. We encode even
+ * default values, because their presence can select a member of a oneof. */
 static int take_value(struct json_reader *r, const ProtobufCFieldDescriptor *f,
                       struct buf *out)
 {
@@ -205,8 +206,8 @@ static int take_value(struct json_reader *r, const ProtobufCFieldDescriptor *f,
     return rc;
 }
 
-/* Return whether a name in a JSON object stands for this protobuf field. Both
- * range_end and rangeEnd are accepted. */
+/* Return whether a JSON key names this protobuf field. For example, we accept
+ * both range_end and rangeEnd. */
 static bool is_name_of(struct bytes name, const char *field)
 {
     size_t at = 0;
@@ -236,19 +237,20 @@ json_find_field(const ProtobufCMessageDescriptor *d, struct bytes name)
     return NULL;
 }
 
-/* State of reading one JSON object as a message. */
+/* Our state while we convert one JSON object to a message. */
 struct json_target {
     const ProtobufCMessageDescriptor *d;
     const ProtobufCFieldDescriptor *f;
     struct buf *out;
-    /* One bit for each field in d->fields. `named` includes fields with the
-     * value null, `set` does not. */
+    /* Bit masks of the fields that we have seen, indexed like d->fields. A
+     * field whose value is null counts in `named`, but not in `set`. */
     uint64_t named;
     uint64_t set;
 };
 
-/* Return whether `f` belongs to a oneof that already has a value. All members
- * of a oneof have the same quantifier_offset. */
+/* Return whether `f` belongs to a oneof that already has a value. We can
+ * recognize members of the same oneof because they share a
+ * quantifier_offset. */
 static bool is_oneof_set(const struct json_target *to,
                          const ProtobufCFieldDescriptor *f)
 {
@@ -271,8 +273,7 @@ static int take_item(struct json_reader *r, void *ctx)
     return take_value(r, to->f, to->out);
 }
 
-/* Read the value of a field of a JSON object. The name of the field is in
- * r->text. */
+/* Read the value for one key in a JSON object. The key is in r->text. */
 static int take_field(struct json_reader *r, void *ctx)
 {
     struct json_target *to = ctx;
@@ -379,7 +380,8 @@ void json_begin(struct json_writer *w, const ProtobufCMessageDescriptor *d,
     (void)buf_append_byte(out, '{');
 }
 
-/* Write what precedes a value: its name, or a comma in an array. */
+/* Write the field name before a value, or just a comma if the value continues
+ * an array. */
 static void put_name(struct json_writer *w, const ProtobufCFieldDescriptor *f)
 {
     struct json_level *l = w->in;
@@ -416,7 +418,7 @@ static void close_level(struct json_writer *w, const struct json_level *l)
     (void)buf_append_str(w->out, l->array != 0 ? "]}" : "}");
 }
 
-/* Write the closing brackets of nested messages that are complete. */
+/* Close any nested messages that are now complete. */
 static void close_complete(struct json_writer *w)
 {
     while (w->in != &w->message && w->in->left == 0) {
@@ -428,7 +430,7 @@ static void close_complete(struct json_writer *w)
     }
 }
 
-/* Count `n` bytes of the innermost message as written. */
+/* Record that we have consumed `n` more bytes of the innermost message. */
 static void note_written(struct json_writer *w, uint64_t n)
 {
     if (w->in != &w->message) {
@@ -437,7 +439,7 @@ static void note_written(struct json_writer *w, uint64_t n)
     }
 }
 
-/* Write as much of a field of the type bytes as `r` has. */
+/* Write as much of the current `bytes` field as is available in `r`. */
 static void write_bytes(struct json_writer *w, struct pb_reader *r)
 {
     size_t n = (size_t)min_u64(w->bytes_left, (uint64_t)(r->end - r->p));
@@ -455,8 +457,8 @@ static void write_bytes(struct json_writer *w, struct pb_reader *r)
     }
 }
 
-/* Write the next field. The message was made by this program, so it is
- * well-formed. */
+/* Write the next field. We encoded the message ourselves, so we can assume that
+ * it is well-formed. */
 static void write_field(struct json_writer *w, struct pb_reader *r)
 {
     const uint8_t *from = r->p;
@@ -486,7 +488,7 @@ static void write_field(struct json_writer *w, struct pb_reader *r)
     put_value(w->out, f, &v);
 }
 
-/* Write the next field, or the next part of one that has begun. */
+/* Continue an unfinished `bytes` field, or else write the next field. */
 static void write_next(struct json_writer *w, struct pb_reader *r)
 {
     if (w->bytes_left > 0) {

@@ -1,18 +1,19 @@
-/* JSON for protobuf messages, and back, based on the descriptors of protobuf-c.
+/* Converts protobuf messages to JSON and back, using protobuf-c's descriptors.
+ * These functions do no I/O.
  *
- *   bytes                 text in base64, in either alphabet
+ *   bytes                 base64 text; we read both alphabets
  *   64-bit integers       written as text; read as text or number
- *   enums                 names; read as names or numbers
+ *   enums                 written as names; read as names or numbers
  *   fields with defaults  left out; null is read as the default
  *   unknown fields        skipped, because newer clients send them
  *
- * Names are those of the .proto file; the lowerCamelCase form is read, too. A
- * whole number can have a fraction of zeros or an exponent, such as 1e2. The
- * functions do no I/O.
+ * We write field names as they appear in the .proto file, and also accept them
+ * in lowerCamelCase. An integer may be given with a zero fraction or an
+ * exponent, such as 1e2.
  *
  * Counterpart: ProtoJSON (protobuf.dev/programming-guides/json), as Go's
- * protojson implements it for etcd's gateway. Differs: an unknown enum name is
- * refused instead of read as the default. */
+ * protojson implements it for etcd's gateway. Differs: we refuse an unknown
+ * enum name instead of reading it as the default. */
 
 #ifndef SRC_RPC_PROTO_JSON_H
 #define SRC_RPC_PROTO_JSON_H
@@ -22,57 +23,60 @@
 #include "src/base/buf.h"
 #include "src/base/err.h"
 
-/* Read the JSON object at the beginning of *in, and append it to `out` as an
- * encoded protobuf message of the type `d`. Then remove the object from *in.
- * Returns ERR_MALFORMED, with the reason in `em`, if the object is not valid,
- * has a field twice, or has two members of a oneof. The caller has checked that
- * *in is valid UTF-8. */
+/* Parse the JSON object at the start of *in, and advance *in past it. We append
+ * the object to `out` as an encoded protobuf message of type `d`. The caller
+ * must have checked that *in is valid UTF-8.
+ *
+ * Returns ERR_MALFORMED, with the reason in `em`, if the object is invalid,
+ * repeats a field, or sets two members of a oneof. */
 MUST_CHECK int json_read_message(const ProtobufCMessageDescriptor *d,
                                  struct bytes *in, struct buf *out,
                                  struct errmsg *em);
 
-/* State of one nesting level of the message that is being written. */
+/* The writer keeps one of these for each nested message that it is in. */
 struct json_level {
     struct json_level *outer; /* NULL for the outermost message */
     const ProtobufCMessageDescriptor *d;
-    uint64_t left;  /* bytes still to come; unused in the outermost message */
-    uint32_t array; /* field whose array is being written, or 0 */
+    uint64_t left;  /* bytes left; unused for the outermost message */
+    uint32_t array; /* number of the field whose array is open, or 0 */
     bool has_fields;
 };
 
-/* Writes a message as JSON piece by piece. */
+/* Converts a protobuf message to JSON, one piece at a time. */
 struct json_writer {
     struct buf *out;
     struct json_level message;
-    struct json_level *in; /* innermost message that is not complete */
-    uint64_t bytes_left;   /* of a field of the type bytes that has begun */
-    /* If this is set, we do not write the base64 of such fields, but only add
-     * its length to *skipped. */
+    struct json_level *in; /* the innermost message that is still open */
+    uint64_t bytes_left;   /* bytes left in the current `bytes` field */
+    /* If this is set, we do not write the base64 text for `bytes` fields. We
+     * only add its length to *skipped. */
     size_t *skipped;
 };
 
 void json_begin(struct json_writer *w, const ProtobufCMessageDescriptor *d,
                 struct buf *out);
 
-/* Write the next fields of the message. `fields` may end within a nested
- * message, or after a multiple of 3 bytes of a field of the type bytes, but not
- * within any other field. The values of a repeated field must follow each
- * other. */
+/* Convert the next piece of the encoded message. A piece may end inside a
+ * nested message, or inside a `bytes` field after a multiple of 3 bytes. It
+ * must not end inside any other field. All values of a repeated field must be
+ * adjacent. */
 void json_write_fields(struct json_writer *w, struct bytes fields);
 void json_end(struct json_writer *w);
 
-/* Free the writer of an incomplete message. Call this instead of json_end. */
+/* Free a writer without finishing its message. Call this instead of
+ * json_end. */
 void json_abandon(struct json_writer *w);
 
-/* Finds out how long a message is in JSON, without keeping the text. */
+/* Measures how long a message would be in JSON, without keeping the text. */
 struct json_meter {
     struct json_writer writer;
-    struct buf out; /* text of the last field */
-    size_t len;     /* length of the text before it */
+    struct buf out; /* text of the most recent field */
+    size_t len;     /* length of all earlier text */
 };
 
-/* These work like the functions of a writer. json_meter_end returns the length
- * in bytes. json_meter_abandon may also be called after it. */
+/* These work like the json_writer functions above. json_meter_end returns the
+ * length in bytes. It is safe to call json_meter_abandon after
+ * json_meter_end. */
 void json_meter_begin(struct json_meter *m,
                       const ProtobufCMessageDescriptor *d);
 void json_meter_add(struct json_meter *m, struct bytes fields);

@@ -1,4 +1,5 @@
-/* Writes ropes, and inspects encoded messages without unpacking them. */
+/* Helpers for rpc.h. They send a rope as a message, and look inside an encoded
+ * request without decoding all of it. */
 
 #include "src/rpc/rpc.h"
 
@@ -10,7 +11,9 @@
 static size_t json_len_of(const ProtobufCMessageDescriptor *d,
                           const struct rope *r)
 {
-    struct rope rest = *r; /* rope_take only moves on in this copy */
+    /* Work on a shallow copy, so that rope_take does not advance the
+     * original. */
+    struct rope rest = *r;
     struct json_meter meter;
 
     json_meter_begin(&meter, d);
@@ -69,7 +72,8 @@ bool rpc_has_valid_strings(const ProtobufCMessageDescriptor *d,
     return true;
 }
 
-/* Only fields of the type bytes qualify. Passwords are strings. */
+/* Search a message for a field called "key" or "name". We only look at `bytes`
+ * fields, so we can never return a password, which is a string. */
 static struct bytes find_key(const ProtobufCMessageDescriptor *d,
                              struct bytes message, unsigned depth_left)
 {
@@ -98,5 +102,5 @@ static struct bytes find_key(const ProtobufCMessageDescriptor *d,
 struct bytes rpc_first_key(const ProtobufCMessageDescriptor *d,
                            struct bytes message)
 {
-    return find_key(d, message, 4); /* enough for a nested transaction */
+    return find_key(d, message, 4); /* deep enough for a nested transaction */
 }

@@ -1,13 +1,15 @@
-/* Remote procedure calls: the interface between services and the protocols that
- * carry their calls.
+/* The interface between RPC services and the protocols that transport their
+ * calls.
  *
- * A service is a table of methods. Requests and responses are protobuf
- * messages. gRPC over HTTP/2 (grpc.c) and JSON over HTTP/1.1 (gateway.h) carry
- * the calls. The services, in src/modules/etcdapi, do not depend on the
- * protocol.
+ * A service is a table of methods, whose requests and responses are protobuf
+ * messages. A call can arrive over gRPC (grpc.c), as JSON over HTTP
+ * (gateway.h), or over a WebSocket (websocket.h). We call these protocols
+ * carriers. The services, in src/modules/etcdapi, work the same with all of
+ * them.
  *
- * A call begins with its first message and ends with rpc_end, or with on_cancel
- * if the client is gone. In between, a service keeps its state in `data`. */
+ * For the service, a call begins with its first message. It ends when the
+ * service calls rpc_end, or with on_cancel if the client has gone away. In
+ * between, the service keeps its state in rpc_call.data. */
 
 #ifndef SRC_RPC_RPC_H
 #define SRC_RPC_RPC_H
@@ -39,101 +41,108 @@ enum rpc_status {
     RPC_UNAUTHENTICATED = 16,
 };
 
-/* A method of a service. All callbacks except on_cancel may call rpc_end. */
+/* Describes one method of a service. Any callback except on_cancel may call
+ * rpc_end. */
 struct rpc_method {
     const char *name;
-    const char *path; /* path in the gateway, after /v3/; or NULL */
+    const char *path; /* URL path after /v3/ for JSON calls, or NULL */
     const ProtobufCMessageDescriptor *request; /* may be NULL in tests */
     const ProtobufCMessageDescriptor *answer;
-    /* Process a request, which is borrowed until this function returns. Only
-     * methods with `takes_many` get several. */
+    /* Handle an encoded request. `message` is only valid until this returns. It
+     * is called once per call, unless `takes_many` is set. */
     void (*on_message)(struct rpc_call *call, struct bytes message);
-    /* Process a request that rpc_unpack has decoded. Used if on_message is
-     * NULL. */
+    /* Handle a request that we have already decoded with rpc_unpack. Only used
+     * if on_message is NULL. */
     void (*on_request)(struct rpc_call *call, const void *request);
-    /* Called when the client has sent its last request, if `takes_many` is set.
-     * May be NULL. */
+    /* Called when a client that streams requests has sent its last one. May be
+     * NULL. */
     void (*on_half_close)(struct rpc_call *call);
-    /* Called when the client is gone, or the deadline has passed. Must free
-     * `data`. NULL if the method has no `data`. */
+    /* Called when the client has gone away or the deadline has passed. It must
+     * free call->data. May be NULL if the method never sets call->data. */
     void (*on_cancel)(struct rpc_call *call);
-    /* Called when there is space for output again, after rpc_has_room has
+    /* Called when there is room for output again, after rpc_has_room has
      * returned false. */
     void (*on_room)(struct rpc_call *call);
     bool takes_many; /* the client may send several requests */
     bool sends_many; /* the service may send several responses */
     bool is_read;    /* the method only reads */
-    bool is_long;    /* the response may take very long */
-    /* The gateway offers this method only to commands such as "raftexample
-     * backup". Other clients get the next method with the same `path`. */
+    bool is_long;    /* the call may wait a very long time */
+    /* If set, the gateway only routes our command-line tools, such as
+     * `raftexample backup`, to this method. Other clients get the next method
+     * that has the same `path`. */
     bool is_for_commands;
     const void *data; /* for use by the service */
 };
 
 struct rpc_service {
-    const char *name;                 /* name with its package */
-    const struct rpc_method *methods; /* ends with an entry without a name */
+    const char *name;                 /* full name, including the package */
+    const struct rpc_method *methods; /* ends with a NULL name */
 };
 
-/* Number of bytes in the messages of all calls. */
+/* Total size of all messages that we have received and sent, in bytes. */
 struct rpc_traffic {
     uint64_t received;
     uint64_t sent;
 };
 
-/* The services of a listener. The table ends with an entry without a name.
- * `ctx` is copied to each call. */
+/* The services that a listener offers. `table` ends with an entry whose name is
+ * NULL. We copy `ctx` into each call. */
 struct rpc_services {
     const struct rpc_service *table;
     void *ctx;
-    /* Return the error text for requests to a port that has no services. The
-     * text has the URL of the port for clients. This callback is NULL for ports
-     * with services. */
+    /* Set this for a port that offers no services. It returns the error text
+     * for all calls, which points to the client port. NULL for normal ports. */
     const char *(*elsewhere)(void *ctx);
-    bool is_waiting; /* `elsewhere` returns why the services are not open yet */
-    /* Set call->client when a call begins. `authorization` is the client's
-     * Authorization header or token (data is NULL if there is none), `peer` its
-     * address, and `certified` the name in its certificate, or NULL. To check a
-     * password, set call->is_logging_in, and call rpc_end_login when that is
-     * done. May be NULL. */
+    /* Set if the services are not open yet. `elsewhere` then returns the
+     * reason. */
+    bool is_waiting;
+    /* Called when a call begins, to fill in call->client. May be NULL.
+     *
+     * `authorization` is the client's Authorization header or token, and its
+     * data is NULL if there is none. `peer` is the client's address.
+     * `certified` is the name in its certificate, or NULL.
+     *
+     * If a password has to be checked, set call->is_logging_in, and call
+     * rpc_end_login when the check is done. */
     void (*identify)(struct rpc_call *call, struct bytes authorization,
                      const char *peer, const char *certified);
-    /* Cancel the password check that `identify` has begun. */
+    /* Cancel a password check that `identify` has started. */
     void (*cancel_login)(struct rpc_call *call);
-    /* Return whether the client may make this request. If not, end the call, or
-     * pass the request to rpc_deliver later. Called before on_message. May be
-     * NULL. */
+    /* Called before on_message, to decide whether the request may go ahead. If
+     * it returns false, it must either end the call, or pass the request to
+     * rpc_deliver later. May be NULL. */
     bool (*permit)(struct rpc_call *call, struct bytes message);
-    /* End a call whose deadline has passed. Called after on_cancel. If this is
-     * NULL, the status is DEADLINE_EXCEEDED. */
+    /* Called after on_cancel if a call's deadline has passed. It must end the
+     * call. If this is NULL, we end it with DEADLINE_EXCEEDED. */
     void (*on_deadline)(struct rpc_call *call);
-    /* Called when a call has begun, or ended. May be NULL. */
+    /* Called when a call begins and when it ends. May be NULL. */
     void (*on_begin)(void *observer, const struct rpc_call *call);
     void (*on_end)(void *observer, const struct rpc_call *call,
                    enum rpc_status status);
-    /* Called before a response if call->asked_ns is set. */
+    /* Called before we send a response, if call->asked_ns is set. */
     void (*on_answer)(void *observer, struct rpc_call *call);
     void *observer;
     struct rpc_traffic *traffic; /* counts message bytes; may be NULL */
     size_t message_max;          /* maximum size of a request in bytes */
 };
 
-/* Functions of a carrier, which is the protocol that transports a call: gRPC or
- * JSON. */
+/* The operations that a carrier implements. A carrier is the protocol that
+ * transports a call, such as gRPC or JSON over HTTP. */
 struct rpc_carrier {
     void (*begin_message)(struct rpc_call *call, size_t len);
-    /* Announce that the message that has just begun is `json_len` bytes long in
-     * JSON. NULL if the protocol does not send JSON. */
+    /* Tell the carrier that the message that we have just begun will be
+     * `json_len` bytes long in JSON. NULL if the carrier does not send JSON. */
     void (*announce_json)(struct rpc_call *call, size_t json_len);
     void (*write)(struct rpc_call *call, struct bytes data);
     bool (*has_room)(struct rpc_call *call);
     void (*end)(struct rpc_call *call, enum rpc_status status,
                 const char *text);
-    /* End the call so that the client repeats it, at another node if `moves` is
-     * set. Returns false, and does nothing, if a response has begun. NULL if
-     * the protocol has no such end. */
+    /* End the call in a way that makes the client retry it. If `moves` is true,
+     * it should retry at another node. Does nothing and returns false if the
+     * response has already begun. NULL if the protocol cannot do this. */
     bool (*refuse)(struct rpc_call *call, bool moves);
-    /* Process the input that was held because of rpc_holds_input. */
+    /* Process the input that was held back while rpc_holds_input returned
+     * true. */
     void (*resume)(struct rpc_call *call);
 };
 
@@ -142,28 +151,31 @@ struct rpc_call {
     const char *service;                 /* name of the service */
     const struct rpc_method *method;
     const struct rpc_carrier *carrier;
-    struct payer *payer; /* payer of the connection; borrowed; may be NULL */
-    uint64_t began_ns;   /* time of uv_hrtime */
-    void *ctx;           /* `ctx` of the services */
-    void *data;          /* state of the method; NULL at first */
-    /* Replaces method->on_cancel while `data` belongs to services->permit. */
+    /* Memory for the call is charged to this connection. May be NULL;
+     * borrowed. */
+    struct payer *payer;
+    uint64_t began_ns; /* start time, from uv_hrtime */
+    void *ctx;         /* copied from services->ctx */
+    void *data;        /* the method's state; initially NULL */
+    /* While services->permit holds a request back, it keeps its state in
+     * `data`. We then call this instead of method->on_cancel. */
     void (*on_cancel)(struct rpc_call *call);
-    bool needs_leader; /* the call must fail if there is no leader */
+    bool needs_leader; /* the client wants an error if there is no leader */
     struct access_client client;
     struct access_login login;
     bool is_logging_in;  /* the client's password is being checked */
-    bool has_held_input; /* the carrier waits for the end of the login */
-    /* For the log of slow calls. The request is freed long before a write ends,
-     * so the observer of the services can keep the beginning of its key. */
-    uint64_t asked_ns; /* if not 0, the next response calls on_answer */
-    uint64_t sent;     /* size of the responses */
+    bool has_held_input; /* the carrier is waiting for that check to end */
+    /* These fields are for logging slow calls. A request is freed long before
+     * its write completes, so we keep the start of its key here. */
+    uint64_t asked_ns; /* if nonzero, the next response triggers on_answer */
+    uint64_t sent;     /* total size of the responses */
     uint32_t received;
     uint32_t key_len;
     uint8_t key[96];
 };
 
-/* Begin a call whose `services` are set. Only carriers (struct rpc_carrier)
- * call this. The arguments are those of `identify`. */
+/* Carriers call this to start a call, after setting call->services. The
+ * arguments are passed on to rpc_services.identify. */
 static inline void rpc_begin(struct rpc_call *call, struct bytes authorization,
                              const char *peer, const char *certified)
 {
@@ -175,16 +187,17 @@ static inline void rpc_begin(struct rpc_call *call, struct bytes authorization,
     }
 }
 
-/* Return whether the carrier must hold its input, because the client is not
- * identified yet. If so, the carrier's `resume` is called later. */
+/* Return whether the carrier must hold back its input because we are still
+ * checking the client's password. If so, we call the carrier's `resume`
+ * later. */
 static inline bool rpc_holds_input(struct rpc_call *call)
 {
     call->has_held_input = call->is_logging_in;
     return call->has_held_input;
 }
 
-/* Continue a call whose password was checked. This may end and free the call,
- * except inside `identify`. */
+/* Resume a call after its password check. Unless you call this from inside
+ * `identify`, it may end and free the call. */
 static inline void rpc_end_login(struct rpc_call *call)
 {
     call->is_logging_in = false;
@@ -193,8 +206,8 @@ static inline void rpc_end_login(struct rpc_call *call)
     }
 }
 
-/* Cancel the login, if one is running. Carriers do this before they free a
- * call. */
+/* Cancel the password check, if one is running. Carriers must call this before
+ * they free a call. */
 static inline void rpc_release(struct rpc_call *call)
 {
     if (call->is_logging_in) {
@@ -202,9 +215,11 @@ static inline void rpc_release(struct rpc_call *call)
     }
 }
 
-/* Begin a message of `len` bytes. Then send its fields with rpc_write, in one
- * or more pieces. json_write_fields describes where a piece may end. In a
- * stream, a message of several pieces needs rpc_begin_measured instead. */
+/* Begin a response message of `len` bytes. Then send it with rpc_write, in one
+ * or more pieces. See json_write_fields for where a piece may end.
+ *
+ * If the method streams responses and the message has several pieces, use
+ * rpc_begin_measured instead. */
 static inline void rpc_begin_message(struct rpc_call *call, size_t len)
 {
     const struct rpc_services *s = call->services;
@@ -219,17 +234,20 @@ static inline void rpc_begin_message(struct rpc_call *call, size_t len)
     call->carrier->begin_message(call, len);
 }
 
-/* Return whether the call is a stream of JSON. Clients parse each HTTP chunk or
- * WebSocket frame of such a stream by itself, so a message must be exactly one
- * of them. Both begin with their length. Unless the carrier knows it in
- * advance, it has to keep the whole message in memory. */
+/* Return whether the call streams JSON, so that the carrier needs to know each
+ * message's JSON length in advance.
+ *
+ * Clients parse each HTTP chunk or WebSocket frame separately, so a message
+ * must fill exactly one. Chunks and frames start with their length. If the
+ * carrier did not know it, it would have to buffer the whole message. */
 static inline bool rpc_needs_json_len(const struct rpc_call *call)
 {
     return call->carrier->announce_json != NULL && call->method->sends_many;
 }
 
-/* Like rpc_begin_message, for a message that is not empty. If
- * rpc_needs_json_len returns true, `json_len` must come from a json_meter. */
+/* Like rpc_begin_message, but also pass on the message's length in JSON. The
+ * message must not be empty. If rpc_needs_json_len returns true, compute
+ * `json_len` with a json_meter. Otherwise it is ignored. */
 static inline void rpc_begin_measured(struct rpc_call *call, size_t len,
                                       size_t json_len)
 {
@@ -239,7 +257,8 @@ static inline void rpc_begin_measured(struct rpc_call *call, size_t len,
     }
 }
 
-/* Measure and begin the message that is in `r`. Send it with rpc_write_rope. */
+/* Begin a message whose contents are in `r`. Then send it with
+ * rpc_write_rope. */
 void rpc_begin_rope(struct rpc_call *call, const struct rope *r);
 
 static inline void rpc_write(struct rpc_call *call, struct bytes data)
@@ -254,30 +273,31 @@ static inline void rpc_send(struct rpc_call *call, struct bytes message)
     rpc_write(call, message);
 }
 
-/* Limit of the output queued for a call. Further output waits in the
- * service. */
+/* How much output we queue for one call. Beyond this, the service has to
+ * wait. */
 #define RPC_QUEUE_MAX ((size_t)65536)
 
-/* Return how much output to make at a time, and to queue for the call. */
+/* Return how many bytes of output a service should produce at a time. It is
+ * also the limit for the call's output queue. */
 static inline size_t rpc_piece(const struct rpc_call *call)
 {
     return payer_piece(call->payer, RPC_QUEUE_MAX);
 }
 
-/* Return whether the service may send more now. If the result is false, on_room
- * is called later. Call this before each piece of a long response, and before a
+/* Return whether the service may send more now. If not, we call its on_room
+ * later. Check this before each piece of a long response, and before sending a
  * large value. */
 static inline bool rpc_has_room(struct rpc_call *call)
 {
     return call->carrier->has_room(call);
 }
 
-/* Write the next pieces of `r` as long as there is space for output. Returns
- * whether all of it is written. If not, on_room is called later. */
+/* Write as much of `r` as there is room for. Returns true if we wrote all of
+ * it. Otherwise we call on_room later. */
 bool rpc_write_rope(struct rpc_call *call, struct rope *r);
 
-/* Call on_begin of the services. Carriers (struct rpc_carrier) do this when the
- * method of a call is known. */
+/* Notify services->on_begin. A carrier calls this once it knows the call's
+ * method. */
 static inline void rpc_report_begin(const struct rpc_call *call)
 {
     const struct rpc_services *s = call->services;
@@ -287,7 +307,8 @@ static inline void rpc_report_begin(const struct rpc_call *call)
     }
 }
 
-/* Call on_cancel, because the client is gone or its deadline has passed. */
+/* Tell the service to drop the call, because the client has gone away or its
+ * deadline has passed. */
 static inline void rpc_cancel(struct rpc_call *call)
 {
     if (call->data != NULL) {
@@ -297,8 +318,8 @@ static inline void rpc_cancel(struct rpc_call *call)
     }
 }
 
-/* Call on_end of the services. rpc_end also does this, so call this function
- * only if the client has ended the call. */
+/* Notify services->on_end. rpc_end already does this, so you only need it if
+ * the client ended the call. */
 static inline void rpc_report_end(const struct rpc_call *call,
                                   enum rpc_status status)
 {
@@ -309,7 +330,7 @@ static inline void rpc_report_end(const struct rpc_call *call,
     }
 }
 
-/* End the call. `text` is for a status other than RPC_OK. */
+/* End the call. `text` is the error message, and is ignored for RPC_OK. */
 static inline void rpc_end(struct rpc_call *call, enum rpc_status status,
                            const char *text)
 {
@@ -317,8 +338,8 @@ static inline void rpc_end(struct rpc_call *call, enum rpc_status status,
     call->carrier->end(call, status, text);
 }
 
-/* End a new call if its connection holds too much memory. Returns whether the
- * call goes on. Only carriers call this. */
+/* Check whether the connection can afford the memory for a new call. If not,
+ * end the call and return false. Only carriers call this. */
 static inline bool rpc_admit(struct rpc_call *call)
 {
     const struct rpc_method *m = call->method;
@@ -331,9 +352,9 @@ static inline bool rpc_admit(struct rpc_call *call)
     return false;
 }
 
-/* End a call that has certainly changed nothing, so that the client repeats it,
- * at another node if `moves` is set. If the protocol cannot express this, the
- * call ends with UNAVAILABLE and `text`. */
+/* End a call and ask the client to retry it, at another node if `moves` is
+ * true. Only use this if the call has definitely changed nothing. If the
+ * protocol cannot ask for a retry, we send UNAVAILABLE with `text`. */
 static inline void rpc_refuse(struct rpc_call *call, bool moves,
                               const char *text)
 {
@@ -343,20 +364,23 @@ static inline void rpc_refuse(struct rpc_call *call, bool moves,
     }
 }
 
-/* Return whether all fields of the type string contain valid UTF-8, as protobuf
- * requires, and no 0 byte, because services read them as C strings. Does not
- * check nested messages, because no request has strings in them. If `d` is
- * NULL, the message can be any bytes. */
+/* Check the string fields in an encoded message. Protobuf requires them to be
+ * valid UTF-8. We also forbid 0 bytes, because services treat the fields as C
+ * strings.
+ *
+ * We skip nested messages, because no request has strings there. If `d` is
+ * NULL, we accept anything. */
 bool rpc_has_valid_strings(const ProtobufCMessageDescriptor *d,
                            struct bytes message);
 
-/* Return the first key in a request, or the name of its lock or election.
- * Returns an empty text if there is none. Borrowed from `message`. */
+/* Return the first key in a request, or the name of the lock or election that
+ * it refers to. The result points into `message`, and is empty if there is
+ * none. */
 struct bytes rpc_first_key(const ProtobufCMessageDescriptor *d,
                            struct bytes message);
 
-/* Decode a request of the call. Returns NULL if it is malformed. Free the
- * result with protobuf_c_message_free_unpacked. */
+/* Decode a request for the call's method. Returns NULL if it is malformed. Free
+ * the result with protobuf_c_message_free_unpacked. */
 static inline void *rpc_unpack(const struct rpc_call *call,
                                struct bytes message)
 {
@@ -365,7 +389,8 @@ static inline void *rpc_unpack(const struct rpc_call *call,
                                                           : message.data);
 }
 
-/* Pass a request to its method, after `permit`. */
+/* Pass a request to its method. services->permit must already have allowed
+ * it. */
 static inline void rpc_deliver(struct rpc_call *call, struct bytes message)
 {
     const struct rpc_method *method = call->method;
@@ -384,7 +409,8 @@ static inline void rpc_deliver(struct rpc_call *call, struct bytes message)
     protobuf_c_message_free_unpacked(m, NULL);
 }
 
-/* Pass a request to the service. */
+/* Carriers call this for each incoming request. We validate it, check
+ * permissions, and deliver it to its method. */
 static inline void rpc_receive(struct rpc_call *call, struct bytes message)
 {
     const struct rpc_services *s = call->services;
@@ -403,7 +429,7 @@ static inline void rpc_receive(struct rpc_call *call, struct bytes message)
     }
 }
 
-/* Send the only response, and end the call. */
+/* Send a single response, and end the call. */
 static inline void rpc_reply(struct rpc_call *call, struct bytes message)
 {
     rpc_send(call, message);

@@ -1,10 +1,12 @@
-/* WebSockets: the handshake, frames in both directions, and one call.
+/* Implements the WebSocket handshake and framing (see websocket.h). Each
+ * connection carries one call.
  *
- * The connection reads frames until the client sends a close frame or breaks a
- * rule, or until the call ends. Then this file sends a close frame, and closes
- * the connection after the client has read it. */
+ * We read frames until the call ends, or until the client sends a close frame
+ * or breaks the protocol. We then send a close frame, and close the connection
+ * once the client has read it. */
 
-#include <openssl/evp.h> /* comes first: banned.h forbids names in it */
+/* OpenSSL has to come first, because it uses names that banned.h forbids. */
+#include <openssl/evp.h>
 
 #include "src/rpc/websocket.h"
 
@@ -17,13 +19,13 @@
 #include "src/rpc/gateway.h"
 #include "src/rpc/proto_json.h"
 
-/* Limit for a message of a client. */
+/* Maximum size of a message from the client. */
 #define MESSAGE_MAX (64 * KiB)
 
-/* Limit for the payload of a ping or close frame. */
+/* Maximum payload size for a ping or close frame. */
 #define CONTROL_MAX 125
 
-/* No further frames are read while more output than this is queued. */
+/* We stop reading frames while more than this much output is queued. */
 #define UNREAD_MAX (16 * RPC_QUEUE_MAX)
 
 enum opcode {
@@ -37,7 +39,7 @@ enum opcode {
 
 #define FIN 0x80
 
-/* The text around each response. */
+/* We wrap each response in this text. */
 #define RESULT_BEGIN "{\"result\":"
 #define RESULT_END   "}"
 
@@ -55,31 +57,31 @@ enum close_code {
 struct websocket {
     struct http_conn *c;
     struct rpc_call call;
-    bool is_over;       /* the service is no longer involved in the call */
-    bool service_waits; /* the service waits for space in the output */
+    bool is_over;       /* the service is done with this call */
+    bool service_waits; /* the service is waiting for room in the output */
 
-    /* The response that is being written. */
+    /* State of the response that we are writing. */
     struct json_writer writer;
     struct buf out;
-    size_t left; /* bytes of the protobuf message still to be written */
-    /* If we have sent the head of its frame, this many bytes must follow before
-     * any other frame. */
+    size_t left; /* protobuf bytes left in the current message */
+    /* If we are in the middle of sending a frame, this is how many payload
+     * bytes are left. No other frame can go out until then. */
     size_t unsent;
-    bool has_ping;   /* a ping arrived meanwhile, and waits for its pong */
-    struct buf ping; /* payload of the last such ping */
+    bool has_ping;   /* we owe a pong once this frame is done */
+    struct buf ping; /* payload to echo in that pong */
 
-    /* The frame that is being read. */
+    /* State of the frame that we are reading. */
     bool in_frame;
     uint8_t opcode;
-    bool is_last; /* last frame of its message */
+    bool is_last; /* this frame ends its message */
     uint8_t mask[4];
-    uint64_t frame_read; /* bytes of the payload that were read */
-    uint64_t frame_left; /* bytes of the payload still to be read */
+    uint64_t frame_read; /* payload bytes read so far */
+    uint64_t frame_left; /* payload bytes still to come */
     struct buf control;  /* payload of a ping or close frame */
 
-    struct buf message; /* the part of the message that has arrived */
+    struct buf message; /* the incoming message, as far as we have it */
     bool in_message;
-    size_t counted; /* memory of this struct, as counted to the payer */
+    size_t counted; /* bytes that we have charged to the connection */
 };
 
 static struct websocket *websocket_of(const struct rpc_call *call)
@@ -93,9 +95,10 @@ static void count_websocket(struct websocket *ws)
                 sizeof(*ws) + ws->out.cap + ws->message.cap);
 }
 
-/* --- frames to the client of a WebSocket --- */
+/* --- sending frames --- */
 
-/* Send the head of a frame that is a whole message. */
+/* Send the header for a frame with `len` bytes of payload. We always send a
+ * message as a single frame. */
 static void put_frame_head(struct websocket *ws, enum opcode opcode, size_t len)
 {
     uint8_t head[10] = {(uint8_t)(FIN | opcode)};
@@ -123,8 +126,8 @@ static void put_frame(struct websocket *ws, enum opcode opcode,
     put_payload(ws, payload);
 }
 
-/* Send what is in ws->out: as a part of the frame that has begun, or else as a
- * whole frame. */
+/* Send the text in ws->out. If we have already begun a frame, the text
+ * continues it. Otherwise it becomes a complete frame. */
 static void send_text(struct websocket *ws)
 {
     if (ws->unsent == 0) {
@@ -135,8 +138,9 @@ static void send_text(struct websocket *ws)
     count_websocket(ws);
 }
 
-/* Answer a ping. A pong cannot interrupt a frame, so it may have to wait. If
- * several pings arrive meanwhile, we answer the last one [RFC 6455 5.5.3]. */
+/* Answer a ping. If we are in the middle of a frame, the pong has to wait. If
+ * more pings arrive in the meantime, we only answer the last one [RFC 6455
+ * 5.5.3]. */
 static void answer_ping(struct websocket *ws, struct bytes payload)
 {
     if (ws->unsent == 0) {
@@ -227,7 +231,9 @@ static void ws_end_call(struct rpc_call *call, enum rpc_status status,
 
     ws->is_over = true;
     if (ws->left > 0) {
-        http_conn_close(ws->c); /* shows the client that a part is missing */
+        /* We are in the middle of a message. Drop the connection, so that the
+         * client can tell that it is incomplete. */
+        http_conn_close(ws->c);
         return;
     }
     if (status != RPC_OK) {
@@ -253,7 +259,7 @@ static const struct rpc_carrier carrier = {
     .resume = ws_resume,
 };
 
-/* --- frames from the client of a WebSocket --- */
+/* --- receiving frames --- */
 
 /* End the call without a response, and close the WebSocket. */
 static void cancel_call(struct websocket *ws, enum close_code code)
@@ -270,7 +276,8 @@ static void cancel_call(struct websocket *ws, enum close_code code)
     }
 }
 
-/* Return the code for the response to a close frame. */
+/* Validate the client's close frame, and return the status code to answer it
+ * with. */
 static enum close_code check_close(struct bytes payload)
 {
     uint64_t code;
@@ -279,7 +286,8 @@ static enum close_code check_close(struct bytes payload)
         return CLOSE_NO_CODE;
     }
     code = payload.len == 1 ? 0 : get_be(payload.data, 2);
-    /* Codes from 3000 are for libraries and applications. */
+    /* Reject reserved and unassigned codes. 3000 to 4999 are valid, because
+     * libraries and applications may use them. */
     if (code < 1000 || (code >= 1004 && code <= 1006) ||
         (code >= 1015 && code < 3000) || code >= 5000) {
         return CLOSE_PROTOCOL_ERROR;
@@ -307,7 +315,7 @@ static void take_message(struct websocket *ws)
     http_session_set_idle(ws->c, ws->call.data == NULL);
 }
 
-/* Process a frame whose payload is complete. */
+/* Handle a frame once we have its whole payload. */
 static void take_frame(struct websocket *ws)
 {
     ws->in_frame = false;
@@ -328,13 +336,14 @@ static void take_frame(struct websocket *ws)
     }
 }
 
-/* Return whether a frame with these first two bytes may come next. */
+/* Check the first two bytes of a frame. Returns false if such a frame is not
+ * allowed at this point. */
 static bool is_expected(const struct websocket *ws, const uint8_t *p)
 {
     uint8_t opcode = p[0] & 0xf;
 
     if ((p[0] & 0x70) != 0 || (p[1] & 0x80) == 0) {
-        return false; /* an extension, or a payload without a mask */
+        return false; /* it uses an extension, or is not masked */
     }
     switch (opcode) {
     case WS_CLOSE:
@@ -348,7 +357,8 @@ static bool is_expected(const struct websocket *ws, const uint8_t *p)
     }
 }
 
-/* Read the head of a frame. Returns its length, or 0 if it is incomplete. */
+/* Parse a frame header. Returns the number of bytes consumed, or 0 if the
+ * header is incomplete. */
 static size_t begin_frame(struct websocket *ws, struct bytes in)
 {
     bool is_control;
@@ -382,8 +392,8 @@ static size_t begin_frame(struct websocket *ws, struct bytes in)
     return 2 + n + sizeof(ws->mask);
 }
 
-/* Unmask and store the next piece of the payload. Returns the length of the
- * piece. */
+/* Unmask and store the next piece of the payload. Returns the number of bytes
+ * consumed. */
 static size_t take_payload(struct websocket *ws, struct bytes in)
 {
     struct buf *to = ws->opcode >= WS_CLOSE ? &ws->control : &ws->message;
@@ -425,7 +435,7 @@ static size_t ws_on_input(struct http_conn *c, struct bytes in)
     return c->state == HTTP_CONN_OPEN ? done : in.len;
 }
 
-/* --- callbacks of a WebSocket's connection --- */
+/* --- connection callbacks --- */
 
 static void ws_on_todo(struct http_conn *c)
 {
@@ -452,8 +462,8 @@ static void ws_on_broken(struct http_conn *c, int rc)
     http_conn_close(c);
 }
 
-/* Close the WebSocket if no call has begun. Services end running calls
- * themselves. */
+/* The server is shutting down. We close the WebSocket if the client has not
+ * started its call yet. Running calls are ended by their service. */
 static void ws_on_drain(struct http_conn *c)
 {
     struct websocket *ws = c->session;
@@ -504,10 +514,10 @@ static const struct http_conn_ops session_ops = {
     .on_gone = ws_on_gone,
 };
 
-/* --- handshake of a WebSocket --- */
+/* --- the opening handshake --- */
 
-/* Return the client's token. Scripts in browsers cannot set Authorization, so
- * they send "Bearer, TOKEN" in Sec-WebSocket-Protocol. */
+/* Return the client's auth token. Browser scripts cannot set the Authorization
+ * header, so they send "Bearer, TOKEN" in Sec-WebSocket-Protocol instead. */
 static struct bytes token_of(const struct http_head *h)
 {
     struct bytes list = http_head_field(h, "Sec-WebSocket-Protocol");
@@ -520,8 +530,8 @@ static struct bytes token_of(const struct http_head *h)
                : http_head_field(h, "Authorization");
 }
 
-/* Write the header lines of the response to a handshake. Returns false if the
- * request has no valid key. */
+/* Write the headers for our handshake response. Returns false if the request
+ * has no valid Sec-WebSocket-Key. */
 static bool write_fields(const struct http_head *h, struct buf *out)
 {
     static const char guid[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -558,15 +568,16 @@ static void refuse(struct http_exchange *x, int status, const char *fields,
                     });
 }
 
-/* Refuse pages of other sites that may not send POST requests, because browsers
- * do not apply CORS to WebSockets. Returns whether the request was refused. */
+/* Browsers do not apply CORS to WebSockets, so we check the origin ourselves.
+ * If a page from that site would not be allowed to send a POST request, we
+ * refuse the request and return true. */
 static bool is_foreign_page(struct http_exchange *x, const struct http_head *h)
 {
     const struct http_gate *gate = x->sc->l->o.gate;
     struct http_head post = *h;
 
     post.method = text_bytes("POST");
-    xfree(x->gate_fields); /* `admit` may set them again */
+    xfree(x->gate_fields); /* `admit` may allocate new ones */
     x->gate_fields = NULL;
     return gate != NULL && gate->admit != NULL &&
            !gate->admit(gate->sites, x, &post);

@@ -1,13 +1,13 @@
-/* WebSockets for the streams of the JSON gateway [RFC 6455]: a client sends
- * requests and receives responses on the same connection.
+/* Lets JSON clients use streaming methods over a WebSocket [RFC 6455], so that
+ * they can keep sending requests while they receive responses.
  *
- * Each message of the client contains JSON objects. Each response is a message
- * {"result":...} in a single frame. The last message after a failure is
- * {"error":...}.
+ * Each message from the client holds one or more JSON objects. We send each
+ * response as {"result":...} in a single frame. If the call fails, our last
+ * message is {"error":...}.
  *
- * Counterpart: github.com/tmc/grpc-websocket-proxy in etcd. Differs: only
- * methods that take many requests have WebSockets, and web pages of other sites
- * need the permission to send requests (--origins). */
+ * Counterpart: github.com/tmc/grpc-websocket-proxy in etcd. Differs: we only
+ * offer WebSockets for methods that take a stream of requests, and web pages
+ * from other sites must be allowed with --origins. */
 
 #ifndef SRC_RPC_WEBSOCKET_H
 #define SRC_RPC_WEBSOCKET_H
@@ -17,9 +17,9 @@
 struct http_exchange;
 struct http_head;
 
-/* Take over the exchange if it opens a WebSocket for one of the services.
- * Otherwise return false. Call this in the callback on_request of the listener.
- * `services` is borrowed until the listener has closed. */
+/* If this HTTP request opens a WebSocket for one of the services, take it over
+ * and return true. Call this from the listener's on_request callback.
+ * `services` must stay valid until the listener has closed. */
 bool websocket_take(const struct rpc_services *services,
                     struct http_exchange *x, const struct http_head *head);
 
