@@ -1,4 +1,6 @@
-/* The amounts are compared in the units of etcd's flags. */
+/* Warns about values that are not in force (see etcd_amounts.h). We convert our
+ * options back to the units of etcd's flags, and compare them with what the
+ * operator gave. */
 
 #include "src/modules/etcdflags/etcd_amounts.h"
 
@@ -15,12 +17,12 @@ enum amount_kind {
 };
 
 struct amount {
-    const char *name; /* of etcd's flag */
+    const char *name; /* etcd's name for the flag */
     enum amount_kind kind;
     uint64_t in_force;
 };
 
-/* Return whether the flag asks for another amount than the one in force. */
+/* Return whether the operator asked for a value that we do not use. */
 static bool amount_differs(const struct etcd_flags *f, const struct amount *a)
 {
     uint64_t given = 0;
@@ -28,16 +30,17 @@ static bool amount_differs(const struct etcd_flags *f, const struct amount *a)
                  ? etcd_flag_duration(f, a->name, "", &given, NULL)
                  : etcd_flag_number(f, a->name, "", &given, NULL);
 
-    /* The node has accepted the text, so it is a form that we cannot honour,
-     * such as the negative quota that turns etcd's limit off. */
+    /* The node has started with this text, but it is not a plain amount, so we
+     * cannot be honouring it. An example is a negative quota, which turns off
+     * the limit in etcd. */
     if (rc < 0) {
         return true;
     }
     return given != a->in_force && (given != 0 || a->kind == AMOUNT_NUMBER);
 }
 
-/* Describe --auto-compaction-retention, which counts revisions or hours, or is
- * a duration. */
+/* Return the value in force for --auto-compaction-retention. The operator may
+ * have given revisions, hours or a duration, so we answer in the same unit. */
 static struct amount retention_amount(const struct etcd_flags *f,
                                       const struct options *o)
 {

@@ -1,9 +1,8 @@
-/* Tells the operator which of etcd's numbers, sizes and durations are not in
- * force as they were given.
+/* Warns the operator if one of etcd's flags asks for a number, size or
+ * duration, but the node runs with a different value.
  *
- * We compare each flag with the finished options, not with what the translation
- * meant to set. So it does not matter which step has changed a value. A test
- * fails if a flag that takes an amount is not compared. */
+ * We compare each flag with the final options, so it does not matter which step
+ * has changed the value. A test fails if we forget to compare such a flag. */
 
 #ifndef SRC_MODULES_ETCDFLAGS_ETCD_AMOUNTS_H
 #define SRC_MODULES_ETCDFLAGS_ETCD_AMOUNTS_H
@@ -12,8 +11,9 @@
 
 struct logger;
 
-/* Log a warning for each flag of `f` that has another value in `o`, or whose
- * value is fixed in this program. `memory` is the node's memory in bytes. */
+/* Log a warning for each flag in `f` whose value did not make it into `o`, or
+ * that sets something that is fixed in this program. `memory` is the node's
+ * memory in bytes. */
 void etcd_amounts_warn(const struct etcd_flags *f, const struct options *o,
                        uint64_t memory, const struct logger *lg);
 

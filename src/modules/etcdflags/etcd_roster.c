@@ -1,5 +1,6 @@
-/* Replays the changes of members. etcd checks them only when it applies them,
- * so its log also has those that it has refused. */
+/* Rebuilds the list of members by replaying etcd's log (see etcd_roster.h).
+ * etcd only validates a membership change when it applies it. Its log therefore
+ * also contains changes that it refused, and we must skip those too. */
 
 #include "src/modules/etcdflags/etcd_roster.h"
 
@@ -163,8 +164,9 @@ static bool is_taken(const struct etcd_roster *r, uint64_t id,
     return false;
 }
 
-/* Return whether `cc` adds a member that etcd has accepted. That depends on its
- * flags, but the database, `stored`, never gets a member that was refused. */
+/* Return whether `cc` adds a member, and etcd accepted the change. We cannot
+ * repeat etcd's checks, because they depend on its flags. Instead we look in
+ * its database (`stored`), which never gets a member that was refused. */
 static bool is_added(const struct etcd_roster *r,
                      const struct etcd_roster *stored,
                      const struct conf_change *cc)

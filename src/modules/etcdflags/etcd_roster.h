@@ -1,10 +1,10 @@
-/* The members of an etcd cluster, as etcd itself would list them.
+/* Works out which members an etcd cluster has, in the same way as etcd itself.
  *
- * From 3.6 on, etcd takes them from its database. Before, it took them from its
- * newest snapshot file and the log after that, and the copy in the database is
- * often wrong. It keeps the members of the old cluster after a restore by 3.4
- * [etcd #20967]. Up to 3.5.19, it misses promotions, names and new URLs
- * [etcd #19557].
+ * From 3.6 on, etcd reads the members from its database. Older releases read
+ * them from the newest snapshot file and the log, and the list in their
+ * database is often wrong. After a restore by 3.4, it still has the members of
+ * the old cluster [etcd #20967]. Up to 3.5.19, it misses promotions, names and
+ * new URLs [etcd #19557].
  *
  * Counterpart: etcd server/etcdserver/api/membership. */
 
@@ -17,11 +17,11 @@
 struct etcd_peer {
     uint64_t id;
     char *name; /* empty if the member has never run; owned */
-    char *urls; /* its peer URLs, as an array in JSON; owned */
+    char *urls; /* the peer URLs as a JSON array; owned */
     bool is_learner;
 };
 
-/* Begins as {0}. */
+/* A list of members. Initialize it with {0}. */
 struct etcd_roster {
     struct etcd_peer *peers;
     size_t n;
@@ -29,27 +29,30 @@ struct etcd_roster {
     struct id_list removed; /* former members */
 };
 
-/* Add a member, or change the fields that `json` has, such as
+/* Add the member `id`, or update it if it exists. We only set the fields that
+ * appear in `json`, which looks like
  * {"peerURLs":["http://a:2380"],"name":"n1"}. Returns 0 or ERR_MALFORMED. */
 int etcd_roster_put(struct etcd_roster *r, uint64_t id, struct bytes json);
 
-/* Replace the members of the database, which are in `r`, with those of the
- * snapshot and the committed log. Returns false, and changes nothing, if
- * these do not tell the members. */
+/* On entry, `r` holds the members from etcd's database. Replace them with the
+ * members that we find in the snapshot and the committed log. If those two do
+ * not give a complete list, we return false and leave `r` unchanged. */
 bool etcd_roster_correct(struct etcd_roster *r,
                          const struct etcd_v2_snapshot *snap,
                          const struct etcd_log *log);
 
-/* Sort the members by name. One without a name is called by its first URL. */
+/* Sort the members by name. A member without a name gets its first URL as its
+ * name. */
 void etcd_roster_sort(struct etcd_roster *r);
 
-/* Sort the members like the database, whose keys are hexadecimal ids. */
+/* Sort the members by their ids as hexadecimal strings, which is their order in
+ * etcd's database. */
 void etcd_roster_sort_as_stored(struct etcd_roster *r);
 
 void etcd_roster_release(struct etcd_roster *r);
 
-/* Move the first URL of *urls, the rest of etcd_peer.urls, to *out. Returns
- * false if none is left. */
+/* Iterate over a member's URLs. Start with *urls set to etcd_peer.urls. Each
+ * call moves the next URL to *out, or returns false at the end. */
 bool etcd_roster_take_url(struct bytes *urls, struct bytes *out);
 
 #endif /* SRC_MODULES_ETCDFLAGS_ETCD_ROSTER_H */

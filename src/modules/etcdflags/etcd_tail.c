@@ -1,5 +1,6 @@
-/* Applies etcd's requests without checking rights or alarms. So a write that
- * etcd has refused counts as a change, which errs on the safe side. */
+/* Replays the end of etcd's log on a copy of its data (see etcd_tail.h). We do
+ * not check permissions or alarms. A write that etcd refused may therefore look
+ * like a change to us, which errs on the safe side. */
 
 #include "src/modules/etcdflags/etcd_tail.h"
 
@@ -12,7 +13,7 @@
 /* Fields of etcd's InternalRaftRequest. */
 enum {
     ETCD_ID = 1,
-    ETCD_V2 = 2, /* also the method of a plain request of the v2 API */
+    ETCD_V2 = 2, /* a bare v2 request has its method in this field */
     ETCD_PUT = 4,
     ETCD_DELETE = 5,
     ETCD_TXN = 6,
@@ -31,11 +32,13 @@ enum {
 
 struct trial {
     struct kvstore *store;
-    /* Leases that exist in `store` or in the database, but not in both. */
+    /* The leases that the replay has created or removed. If it first creates a
+     * lease and then removes it again, the lease leaves this list. */
     struct id_list differing;
 };
 
-/* The functions named try_ return false if they cannot tell what etcd does. */
+/* Each try_ function applies one request to t->store. It returns false if we
+ * cannot tell what etcd would have done. */
 
 static bool try_txn(struct trial *t, struct txn *txn)
 {
@@ -82,8 +85,8 @@ static void toggle(struct id_list *l, uint64_t id)
     id_list_push(l, id);
 }
 
-/* The id is field 2 of a LeaseGrantRequest, and field 1 of a
- * LeaseRevokeRequest. */
+/* Grant or revoke a lease. Its id is field 2 of a LeaseGrantRequest, but field
+ * 1 of a LeaseRevokeRequest. */
 static bool try_lease(struct trial *t, const struct pb_field *request)
 {
     bool grants = request->number == ETCD_GRANT;
@@ -121,7 +124,7 @@ static bool try_request(struct trial *t, struct bytes data)
     case ETCD_GRANT:
     case ETCD_REVOKE:
         return try_lease(t, &f);
-    case ETCD_V2: /* none of these changes what a node takes over */
+    case ETCD_V2: /* none of these affects the data that we take over */
     case ETCD_COMPACT:
     case ETCD_ALARM:
     case ETCD_LEASE_TIME:

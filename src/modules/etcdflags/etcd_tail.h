@@ -1,10 +1,11 @@
-/* Finds out how much of its log an etcd member has applied.
+/* Checks whether etcd's database is complete, even though its log goes further.
  *
- * etcd 3.4 records that index only when keys or users change. Even after a
- * clean stop, its log usually goes further, with starts of members, health
- * checks, leases and failed transactions. The commit index proves nothing,
- * because etcd may save it first. So we try those entries on a copy of the
- * data: if they change nothing, the database is complete. */
+ * etcd 3.4 only records the applied index when keys or users change. Even after
+ * a clean stop, its log usually has later entries for member starts, health
+ * checks, leases and failed transactions. The commit index does not help,
+ * because etcd may save it before it applies the entries. So we apply these
+ * entries to a copy of the data. If they change nothing, the database is
+ * complete. */
 
 #ifndef SRC_MODULES_ETCDFLAGS_ETCD_TAIL_H
 #define SRC_MODULES_ETCDFLAGS_ETCD_TAIL_H
@@ -13,8 +14,9 @@
 
 struct kvstore;
 
-/* Return true if the committed entries after log->applied certainly leave the
- * keys, leases and users of `copy` as they are. `copy` is used up. */
+/* Return true if we are sure that the committed entries after log->applied
+ * change no keys, leases or users. We find out by applying them to `copy`, so
+ * the caller must discard that store afterwards. */
 bool etcd_tail_changes_nothing(const struct etcd_log *log,
                                struct kvstore *copy);
 

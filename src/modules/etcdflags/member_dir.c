@@ -1,4 +1,5 @@
-/* Only moves files, and never copies or deletes one, so a crash loses none. */
+/* Moves etcd's directory out of the way (see member_dir.h). We only ever rename
+ * files, and never copy or delete them, so a crash cannot lose any. */
 
 #include "src/modules/etcdflags/member_dir.h"
 
@@ -14,7 +15,8 @@
 
 /* --- renaming DATA/member --- */
 
-/* Move a directory file by file. Can be repeated after an interruption. */
+/* Move a directory file by file. It is safe to call this again after an
+ * interruption. */
 static int put_aside_files(struct vfs *fs, const char *from, const char *to)
 {
     struct vfs_names names = {0};
@@ -39,8 +41,8 @@ static int put_aside_files(struct vfs *fs, const char *from, const char *to)
     return rc < 0 ? rc : vfs_rmdir(fs, from);
 }
 
-/* Rename `from` to member.etcd, or to member.etcd-N with the first free N.
- * *where gets the new path. */
+/* Rename `from` to member.etcd. If that name is taken, try member.etcd-2,
+ * member.etcd-3 and so on. The new path is written to *where. */
 static int rename_to_free(struct vfs *fs, const char *data_dir,
                           const char *from, struct buf *where)
 {
@@ -102,7 +104,7 @@ int put_aside_rest(struct vfs *fs, const char *data_dir, struct errmsg *em)
     return rc;
 }
 
-/* --- the place of this program's log --- */
+/* --- where our own log is stored --- */
 
 /* Return whether both paths lead to the same directory. */
 static bool is_same_dir(const char *a, const char *b)
@@ -149,8 +151,9 @@ bool own_log_is_in_member(const char *data_dir, const char *path)
 
 /* --- the log of release 0.4 --- */
 
-/* Move the logs in DATA/`from` to DATA, except those that a running process
- * uses, or that DATA has already. Adds their number to *n_moved. */
+/* Move our log directories from DATA/`from` to DATA, and count them in
+ * *n_moved. We skip a log if a running process uses it, or if its name already
+ * exists in DATA. */
 static int move_logs(struct vfs *fs, const char *data_dir, const char *from,
                      size_t *n_moved)
 {

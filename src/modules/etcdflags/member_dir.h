@@ -1,14 +1,14 @@
-/* Renames the directory of etcd when the node has data of its own:
+/* Moves etcd's directory out of the way once our node has taken over its data:
  *
  *   DATA/member --> DATA/member.etcd, or member.etcd-2 if that exists, ...
  *
- * On overlayfs, a directory from the image of a container cannot be renamed.
- * Its files are then moved to DATA/member.moving, which can be renamed. If this
- * is interrupted, the next start completes it.
+ * On overlayfs, we cannot rename a directory that comes from the container's
+ * image. In that case we move the files one by one to DATA/member.moving, and
+ * rename that. If we are interrupted, the next start finishes the job.
  *
- * The log of this program must therefore stay out of DATA/member. etcd's users
- * may write its default out: --wal-dir=DATA/member/wal. The log of this program
- * is then stored in DATA. */
+ * Because DATA/member gets renamed, our own log must stay out of it. Some
+ * operators spell out etcd's default, --wal-dir=DATA/member/wal. We then ignore
+ * the flag and keep our log in DATA. */
 
 #ifndef SRC_MODULES_ETCDFLAGS_MEMBER_DIR_H
 #define SRC_MODULES_ETCDFLAGS_MEMBER_DIR_H
@@ -19,22 +19,22 @@
 
 #define ETCD_MEMBER_DIR "member"
 
-/* Rename DATA/member, the directory of etcd. *where gets the new path. Errors
- * are those of the file system. */
+/* Rename etcd's directory DATA/member, and write its new path to *where.
+ * Returns 0 or a file system error. */
 MUST_CHECK int put_aside(struct vfs *fs, const char *data_dir,
                          struct buf *where, struct errmsg *em);
 
-/* Finish a put_aside that a crash has interrupted, if any. */
+/* If a crash interrupted put_aside, finish its work. */
 MUST_CHECK int put_aside_rest(struct vfs *fs, const char *data_dir,
                               struct errmsg *em);
 
-/* Return whether `path` is DATA/member or below it, even if neither of them
- * exists. */
+/* Return whether `path` is DATA/member or lies inside it. The directories do
+ * not have to exist. */
 bool own_log_is_in_member(const char *data_dir, const char *path);
 
-/* Release 0.4 stored its log in DATA/member/wal, and could not start again.
- * Move such a log to DATA, and delete DATA/member if it is empty. Returns
- * -errno. */
+/* Release 0.4 could store its log in DATA/member/wal, and then failed to start
+ * again. If we find such a log, we move it to DATA, and delete DATA/member if
+ * that leaves it empty. Returns 0 or -errno. */
 MUST_CHECK int own_log_repair(struct vfs *fs, const char *data_dir,
                               struct errmsg *em);
 
