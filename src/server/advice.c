@@ -1,5 +1,5 @@
-/* Adds advice for operators to the error messages of a node. src/base/advice.h
- * explains the cases. */
+/* Adds advice for operators to a node's error messages (see advice.h). The
+ * situations are explained in src/base/advice.h. */
 
 #include "src/server/advice.h"
 
@@ -13,8 +13,8 @@
 #include "src/os/vfs.h"
 #include "src/server/options.h"
 
-/* A message has a fixed size, and a path that is cut off could name another
- * directory. Above this length, we therefore describe a path in words. */
+/* Messages have a fixed size, and a truncated path could name the wrong
+ * directory. If a path is longer than this, we describe it in words instead. */
 #define ARGUMENT_MAX 180
 
 const char *server_replace_command(const struct options *o)
@@ -28,8 +28,8 @@ static bool is_of_device(int rc)
     return rc == -EIO || rc == -ENODEV || rc == -ENXIO || rc == -ESTALE;
 }
 
-/* Return what the operator can do about an error of the file system, or
- * NULL. */
+/* Return what the operator can do about a file system error, or NULL if we have
+ * no advice. */
 static const char *remedy(int rc)
 {
     switch (rc) {
@@ -56,8 +56,8 @@ static const char *remedy(int rc)
     }
 }
 
-/* Add advice about an error of the file system. `stops` must be true if the
- * node stops because of this error. */
+/* Add advice for a file system error. Set `stops` if the error stops the node,
+ * so that we also tell the operator to start it again. */
 static void explain_error(const struct options *o, int rc, bool stops,
                           struct errmsg *text)
 {
@@ -187,8 +187,10 @@ static const char *const endings[] = {
         ". Start all members with --peer-cert and https URLs, or none",
 };
 
-/* Endings for a process that was started with the flags of etcd. A situation
- * needs no row if only the names of flags differ (src/base/flag_names.h). */
+/* If the process was started with etcd's flags, these texts replace the entries
+ * in `endings`. Flag names are translated automatically
+ * (src/base/flag_names.h), so we only need an entry if something else
+ * differs. */
 static const char *const etcd_endings[ARRAY_LEN(endings)] = {
     [SITUATION_VOTER_WITHOUT_DATA] =
         ": check --data-dir and --wal-dir. If the data is lost, run etcdctl "
@@ -267,8 +269,8 @@ static void append_ending(const struct options *o, enum situation s,
     }
 }
 
-/* Add advice for a node that finds the data of a single node, although
- * --cluster lists several members. */
+/* Add advice for a node whose --cluster lists several members, but whose data
+ * belongs to a single-node cluster. */
 static void explain_single_node(const struct options *o, int rc,
                                 struct errmsg *em)
 {
@@ -303,8 +305,9 @@ static void explain_single_node(const struct options *o, int rc,
         dirs, keep.text);
 }
 
-/* Add advice for a node whose log is damaged. We cannot read whether it has
- * other members, so we name both ways, and first the one that loses nothing. */
+/* Add advice for a node with a damaged log. Without the log, we cannot tell
+ * whether the cluster has other members. So we cover both cases, and begin with
+ * the remedy that loses no data. */
 static void explain_damaged_log(const struct options *o, int rc,
                                 struct errmsg *em)
 {
@@ -321,8 +324,9 @@ static void explain_damaged_log(const struct options *o, int rc,
     buf_release(&dir);
 }
 
-/* Return whether the operator must act even in a cluster with --members, where
- * nobody has to edit lists or replace members. */
+/* With --members, the cluster replaces members and updates their URLs by
+ * itself, so most of our advice does not apply. Return true for the situations
+ * that still need the operator. */
 static bool needs_operator_with_members(enum situation s)
 {
     switch (s) {
@@ -351,7 +355,8 @@ static void complete_text(void *ctx, enum situation s, int rc,
     if (o->given.members != NULL && !needs_operator_with_members(s)) {
         return;
     }
-    /* The note exists until the restored cluster has had a leader. */
+    /* NOTE_RESTORED exists from a restore until the cluster has had its first
+     * leader. */
     if ((s == SITUATION_NODE_OF_OTHER_CLUSTER ||
          s == SITUATION_URL_OF_OTHER_CLUSTER) &&
         note_read(vfs_posix(), o->snap_dir, NOTE_RESTORED, &restored, NULL) ==
@@ -404,8 +409,8 @@ static void complete_text(void *ctx, enum situation s, int rc,
             o->id, o->id);
         break;
     case SITUATION_SECOND_CLUSTER_VOTED:
-        /* Recommend a new id. With the old id and an empty directory, the node
-         * could vote twice in one term. */
+        /* We recommend a new id. If the node came back with the old id and an
+         * empty directory, it could vote twice in the same term. */
         (void)errmsg_text(em, rc,
                           "--join is missing: this node created a new cluster "
                           "and voted in it, so its id must not be used again");

@@ -1,4 +1,6 @@
-/* What an operator can do about the errors that a node reports. */
+/* When a node reports an error, we tell the operator what to do about it. The
+ * advice names flags and commands, so it lives here in the server. Lower layers
+ * only report a situation (src/base/advice.h). */
 
 #ifndef SRC_SERVER_ADVICE_H
 #define SRC_SERVER_ADVICE_H
@@ -11,7 +13,7 @@ struct options;
  * borrowed. */
 struct advisor server_advisor(const struct options *o);
 
-/* Return the command with which the operator replaces a member. */
+/* Return the command that the operator should run to replace a member. */
 const char *server_replace_command(const struct options *o);
 
 #endif /* SRC_SERVER_ADVICE_H */

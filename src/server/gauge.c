@@ -1,28 +1,34 @@
-/* Measures the memory, the more often the less is free. Between measurements,
- * the use is the present counts plus what was last found to be uncounted. */
+/* Keeps the process within its memory limit (see gauge.h).
+ *
+ * The less memory is free, the more often we measure. In between, we estimate
+ * the use as the current counts plus the uncounted memory from the last
+ * measurement. */
 
 #include "src/server/gauge.h"
 
 #include "src/base/bounds.h"
 #include "src/base/log.h"
 
-/* The next measurement comes before this growth could fill the memory. */
+/* We assume that memory use grows no faster than this, and measure again before
+ * it could reach the limit. */
 #define GROWTH_PER_MS   (2 * MiB)
 #define INTERVAL_MIN_MS 2
 #define INTERVAL_MAX_MS 1000
 
-/* A trim stops the loop, so it waits until it may gain 1/TRIM_GAIN of the free
- * memory. While memory is short, there is also one in each TRIM_INTERVAL_MS. */
+/* Returning free pages to the system ("trimming") blocks the event loop. So we
+ * normally trim only if we could gain 1/TRIM_GAIN of the free memory. While
+ * memory is short, we also trim every TRIM_INTERVAL_MS. */
 #define TRIM_GAIN        8
 #define TRIM_INTERVAL_MS 1000
 
-/* The log reports a lower level only after this time, because the use may
- * cross a mark many times a second. */
+/* Memory use can cross a threshold many times a second. To keep the log quiet,
+ * we only report an improvement once it has lasted this long. */
 #define CALM_MS 3000
 
-/* Clients leave this much free, but at most 1/HEADROOM_SHARE of the memory. It
- * holds the program's code, and three copies of the largest log entry, which a
- * single turn may make. On a small node, the percentages leave less. */
+/* Clients must leave this much memory free, though never more than
+ * 1/HEADROOM_SHARE of the total. We need it for the program's code, and for the
+ * three copies of a large log entry that one turn can make. On a small node,
+ * GAUGE_CLIENTS_PERCENT alone would leave too little. */
 #define HEADROOM_BYTES (32 * MiB)
 #define HEADROOM_SHARE 4
 
@@ -67,7 +73,8 @@ static void set_limits(struct gauge *g, struct gauge_counts counts)
         min_u64(HEADROOM_BYTES, b->memory / HEADROOM_SHARE) + b->large_values;
     uint64_t below_headroom =
         rest_of(b->memory - headroom, others + counts.store);
-    /* What clients hold beyond their minimum, they must yield to the store. */
+    /* The store has priority over clients, except for their guaranteed
+     * minimum. */
     uint64_t kept = min_u64(counts.clients, b->clients);
     uint64_t for_store = rest_of(GAUGE_STORE_PERCENT * percent, others + kept);
 

@@ -1,19 +1,20 @@
-/* Keeps the process within its memory as the kernel counts it.
+/* Keeps the process within its memory limit, as the kernel measures it.
  *
- * The store, the log and the clients count their memory, but counting misses
- * gaps in the heap, buffers of libraries, leaks, and other processes of the
- * control group. The gauge measures the difference, and deducts it from what
- * the clients and the store may hold. As the memory fills:
+ * The store, the log and the clients each count the memory that they use. But
+ * these counts miss gaps in the heap, library buffers, leaks, and other
+ * processes in our control group. The gauge measures this uncounted memory, and
+ * lowers the limits for the clients and the store accordingly. As memory fills
+ * up:
  *
- *   1. Free pages go back to the system. The store's limit falls, so that old
- *      versions and the log get less.
- *   2. Clients may hold what is left below GAUGE_CLIENTS_PERCENT, or less on
- *      a small node. The largest ones wait before that (src/base/account.h).
- *   3. Above GAUGE_STORE_PERCENT, the store exceeds its limit, and refuses to
+ *   1. We return free pages to the system. The store's limit falls, so that we
+ *      keep fewer old versions and log entries.
+ *   2. Clients may only use what is left below GAUGE_CLIENTS_PERCENT, or less
+ *      on a small node. The largest clients wait first (src/base/account.h).
+ *   3. Above GAUGE_STORE_PERCENT, the store is over its limit, and refuses to
  *      grow (src/machine/space.c).
  *
- * The limits depend only on the present use, so they rise again when it falls.
- * The gauge does no I/O of its own. */
+ * The limits depend only on the current use, so they rise again when it falls.
+ * The gauge does no I/O itself; server_memory.c connects it to the system. */
 
 #ifndef SRC_SERVER_GAUGE_H
 #define SRC_SERVER_GAUGE_H
@@ -22,18 +23,19 @@
 
 struct logger;
 
-/* The rest is for the program's code, the page cache, and the growth between
+/* Clients and the store stop growing when this much of the memory is in use. We
+ * leave the rest for the program's code, the page cache, and any growth between
  * two measurements. */
 #define GAUGE_CLIENTS_PERCENT 86
 #define GAUGE_STORE_PERCENT   92
 
 struct gauge_system {
     void *ctx;
-    uint64_t (*resident)(void *ctx); /* as memory_resident */
+    uint64_t (*resident)(void *ctx); /* see memory_resident */
     void (*trim)(void *ctx);         /* returns free pages to the system */
 };
 
-/* The memory that the parts of the process have counted, in bytes. */
+/* How many bytes the store, the log and the clients say that they use. */
 struct gauge_counts {
     uint64_t store;
     uint64_t log;
@@ -42,23 +44,24 @@ struct gauge_counts {
 
 enum gauge_level {
     GAUGE_ENOUGH,
-    GAUGE_SHORT,     /* clients have only their minimum */
+    GAUGE_SHORT,     /* clients only get their guaranteed minimum */
     GAUGE_EXHAUSTED, /* the store must not grow */
 };
 
-/* Set the first three fields, and zero the others. Sizes are in bytes. */
+/* To initialize a gauge, set the first three fields and zero the rest. All
+ * sizes are in bytes. */
 struct gauge {
     struct gauge_system system;
     const struct budget *budget; /* borrowed; may change between updates */
     const struct logger *lg;
 
     uint64_t resident;        /* result of the last measurement */
-    uint64_t uncounted;       /* by how much `resident` exceeded the counts */
+    uint64_t uncounted;       /* the part of `resident` that nobody counted */
     uint64_t measure_ms;      /* time of the next measurement */
-    uint64_t trimmed_ms;      /* time of the last trim */
+    uint64_t trimmed_ms;      /* when we last called system.trim */
     uint64_t least_uncounted; /* lowest `uncounted` since the last trim */
-    enum gauge_level logged;  /* level that the log has last reported */
-    uint64_t logged_seen_ms;  /* last time at which `logged` was reached */
+    enum gauge_level logged;  /* the last level that we logged */
+    uint64_t logged_seen_ms;  /* when we were last at the level `logged` */
 
     /* The results of gauge_update. */
     enum gauge_level level;
@@ -66,7 +69,8 @@ struct gauge {
     uint64_t store_max;
 };
 
-/* Measure if that is due, and compute the limits. Call this in each turn. */
+/* Recompute the limits, and measure the memory first if a measurement is due.
+ * Call this in every turn of the event loop. */
 void gauge_update(struct gauge *g, struct gauge_counts counts, uint64_t now_ms);
 
 #endif /* SRC_SERVER_GAUGE_H */

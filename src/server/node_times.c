@@ -1,9 +1,11 @@
-/* Most events begin or end one interval. Commits overlap, and need a ring. */
+/* Times the node's work (see node_times.h). Most operations run one at a time,
+ * so a start time is enough. Commits overlap, so we keep their start times in a
+ * ring buffer. */
 
 #include "src/server/node_times.h"
 
-/* Upper bounds of the first buckets, and numbers of buckets. The buckets for
- * the disk are 1 ms to 8.2 s, as in etcd. */
+/* For each histogram, we give the upper bound of its first bucket and the
+ * number of buckets. The disk histograms cover 1 ms to 8.2 s, as in etcd. */
 #define COMMIT_FIRST_NS 100000
 #define APPLY_FIRST_NS  10000
 #define N_BUCKETS       16
@@ -19,8 +21,8 @@ void node_times_init(struct node_times *t)
     histogram_init(&t->snapshot, DISK_FIRST_NS, DISK_N_BUCKETS);
 }
 
-/* Remove the times of appends that end at or after `index`. A new leader has
- * replaced their last entries. */
+/* A new leader has replaced our entries from `index` on. Stop timing the
+ * appends that included any of them. */
 static void remove_marks_from(struct node_times *t, uint64_t index)
 {
     while (

@@ -1,5 +1,6 @@
-/* Durations of the work of a node, for /metrics. The node reports events, and
- * this file measures the time between them. */
+/* Measures how long the node takes to commit, apply and sync entries, for
+ * /metrics. The node only reports events (src/node/observer.h), and we take the
+ * time between them. */
 
 #ifndef SRC_SERVER_NODE_TIMES_H
 #define SRC_SERVER_NODE_TIMES_H
@@ -7,20 +8,20 @@
 #include "src/base/histogram.h"
 #include "src/node/observer.h"
 
-/* Maximum number of appends whose commits are measured at the same time. */
+/* We time at most this many uncommitted appends at once. */
 #define NODE_TIMES_MARKS 64
 
 struct node_times {
-    uint64_t (*now_ns)(void); /* a monotonic clock */
-    struct histogram commit;  /* from the append on this member to the commit */
-    struct histogram apply;   /* applying a batch of committed entries */
-    struct histogram sync;    /* syncs of the log */
-    struct histogram snapshot; /* writing the files of this node's snapshots */
+    uint64_t (*now_ns)(void);  /* a monotonic clock */
+    struct histogram commit;   /* time from local append to commit */
+    struct histogram apply;    /* time to apply a batch of entries */
+    struct histogram sync;     /* time to sync the log */
+    struct histogram snapshot; /* time to write a snapshot file */
     uint64_t apply_began_ns;
-    uint64_t write_began_ns; /* start of the current write of the log, or 0 */
+    uint64_t write_began_ns; /* when the current log write began, or 0 */
 
-    /* Times of appends on this member that are not committed yet. The ring is
-     * sorted by the last index of each append. */
+    /* A ring buffer of the appends that are not yet committed, oldest first.
+     * For each, we keep the index of its last entry and the time. */
     struct {
         uint64_t index;
         uint64_t at_ns;
@@ -31,7 +32,7 @@ struct node_times {
 
 void node_times_init(struct node_times *t);
 
-/* Return the callbacks with which a node reports its work to `t`. */
+/* Return an observer that records a node's events in `t`. */
 struct node_observer node_times_observer(struct node_times *t,
                                          uint64_t (*now_ns)(void));
 

@@ -1,10 +1,11 @@
-/* Searches text instead of parsing it, because the setting is not valid. */
+/* Finds secrets in settings and messages (see secrets.h). The setting is
+ * invalid, so we cannot parse it, and search for patterns instead. */
 
 #include "src/server/secrets.h"
 
 #include "src/base/text.h"
 
-#define LONG_PASSWORD 64 /* longer than any mistyped port */
+#define LONG_PASSWORD 64 /* too long to be a mistyped port number */
 
 bool secrets_has_key(const char *value)
 {
@@ -24,8 +25,9 @@ bool secrets_has_key(const char *value)
     return false;
 }
 
-/* Return whether a word with a colon may begin a login. A URL or a time without
- * an @ has only digits or a path after its last colon. */
+/* Return whether a word that contains a colon could be the start of
+ * USER:PASSWORD. We rule out plain URLs and times, which have no @ and only
+ * digits or a path after their last colon. */
 static bool may_be_login(const char *word, size_t len)
 {
     struct bytes text = {(const uint8_t *)word, len};
@@ -36,7 +38,8 @@ static bool may_be_login(const char *word, size_t len)
            (rest < word + len && *rest != '/');
 }
 
-/* Return where the first login may begin, or the end of the text. */
+/* Find the first place where USER:PASSWORD could begin. If there is none,
+ * return the end of the text. */
 static const char *find_login(const char *text)
 {
     while (*text != '\0') {
@@ -51,8 +54,10 @@ static const char *find_login(const char *text)
     return text;
 }
 
-/* Return the end of a login, or NULL if it is none. A password can have any
- * character, so this is the last @, unless the message has cut that off. */
+/* Find the end of USER:PASSWORD, or return NULL if `login` turns out to be
+ * something else. A password can contain any character, so we take the last @.
+ * If the message was truncated before the @, we still hide a long word after
+ * the colon. */
 static const char *end_of_login(const char *login)
 {
     const char *at = strrchr(login, '@');

@@ -1,5 +1,6 @@
-/* Recognizes secrets in settings where they do not belong. The error about such
- * a setting goes to a log, so it must not repeat them. */
+/* Operators sometimes put a key or a password into the wrong setting. Our error
+ * message then goes to a log, so it must not repeat the secret. These functions
+ * find such secrets and hide them. */
 
 #ifndef SRC_SERVER_SECRETS_H
 #define SRC_SERVER_SECRETS_H
@@ -8,11 +9,12 @@
 
 #define SECRETS_KEY_ADVICE "give the name of the file, not its content"
 
-/* Return whether `value` has the content of a PEM file, or a key of age.
- * It may be in base64, as Kubernetes shows it. */
+/* Return whether `value` contains the text of a PEM file or an age key. We also
+ * recognize them in base64, which is how Kubernetes shows secrets. */
 bool secrets_has_key(const char *value);
 
-/* Replace USER:PASSWORD by *** in the message, and return its text. */
+/* Replace any USER:PASSWORD in the message with ***. Returns the message
+ * text. */
 const char *secrets_hide_logins(struct errmsg *em);
 
 #endif /* SRC_SERVER_SECRETS_H */

@@ -1,4 +1,5 @@
-/* Asks the gate of the client port for the rights. See server_disclosure.h. */
+/* Decides what status pages may reveal (see server_disclosure.h). We ask
+ * s->gate, which also checks ordinary client requests. */
 
 #include "src/server/server_disclosure.h"
 

@@ -1,18 +1,20 @@
-/* Runs the ordinary server, from a made-up snapshot of a cluster of one. */
+/* Serves read-only data (see server_fixed.h). We run the ordinary server, but
+ * start it from a made-up snapshot of a single-member cluster. */
 
 #include "src/server/server_fixed.h"
 
 #include "src/base/alloc.h"
 #include "src/server/server.h"
 
-/* URL of this node for other members. There are none, and the node does not
- * listen there. */
+/* --cluster needs a peer URL for this node, so we give it a dummy. Nothing
+ * listens there. */
 #define NO_PEERS "http://127.0.0.1:1"
 
 /* --- options of a read-only server --- */
 
-/* Ignore the environment, which may have the flags of a member on this machine.
- * For example, RAFTEXAMPLE_ARCHIVE would let the node write an archive. */
+/* We ignore the environment, because it may hold the settings of a real member
+ * on this machine. For example, RAFTEXAMPLE_ARCHIVE would make us write to that
+ * member's archive. */
 static const char *no_environment(void *ctx, const char *name)
 {
     (void)ctx;
@@ -90,7 +92,8 @@ void server_fixed_begin(struct server *s)
     f->s = s;
     f->on_open(f, s->own_client_urls[0]);
     if (f->read_more != NULL) {
-        /* The process can exit before the data is read. */
+        /* Pass true, so that the process can exit without waiting for this
+         * job. */
         struct raftnode_worker w = host_new_worker(&s->host, true);
 
         raftnode_work(&w, false, read_more, on_read, f);

@@ -1,6 +1,6 @@
-/* Runs a node that serves read-only data from memory. It has no data directory
- * and no port for members, and writes no files. It is the only member of a
- * cluster with a new random id. */
+/* Runs a node that serves read-only data from memory, as `raftexample view`
+ * does. The node has no data directory or peer port, and writes no files. It is
+ * the only member of a cluster with a new random id. */
 
 #ifndef SRC_SERVER_SERVER_FIXED_H
 #define SRC_SERVER_SERVER_FIXED_H
@@ -14,11 +14,11 @@ struct server_fixed {
     struct fixed_data data;
     /* Called when clients can connect to `url`, which is borrowed. */
     void (*on_open)(struct server_fixed *f, const char *url);
-    /* Read the data again, with more revisions, while the node already serves
-     * clients. Called once, on another thread. Returns false if there is no
-     * more data. NULL if `data` is complete. */
+    /* If this is not NULL, we call it once on a worker thread, while the node
+     * already serves clients. It should load the data again with more
+     * revisions, or return false if there are no more. */
     bool (*read_more)(struct server_fixed *f, struct fixed_data *out);
-    void (*on_more)(struct server_fixed *f); /* called when it was read */
+    void (*on_more)(struct server_fixed *f); /* called after read_more */
 
     /* Private to server_fixed.c. */
     struct server *s;
@@ -26,8 +26,8 @@ struct server_fixed {
     bool has_more;
 };
 
-/* Set *o to the options of a node that serves clients at this host and port.
- * Call options_release for *o even after an error. */
+/* Fill in *o for a read-only node that serves clients at this host and port.
+ * Call options_release on *o even after an error. */
 MUST_CHECK int server_fixed_options(const char *host, const char *port,
                                     struct options *o, struct errmsg *em);
 
@@ -38,11 +38,13 @@ int server_fixed_run(struct server_fixed *f, struct options *o,
 
 /* --- functions for server.c --- */
 
-/* Set *out to the state of a member that has just received a snapshot. */
+/* Make up the state that would normally come from disk. It consists of one
+ * snapshot, in which we are the only member. */
 void server_fixed_recover(const struct options *o,
                           struct raftnode_recovered *out);
 
-/* Report that the port is open, and begin to read more data. */
+/* Call on_open now that the port is open, and start read_more in the
+ * background. */
 void server_fixed_begin(struct server *s);
 
 #endif /* SRC_SERVER_SERVER_FIXED_H */

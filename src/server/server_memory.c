@@ -1,5 +1,6 @@
-/* Connects the gauge (gauge.h) to the system, and passes its limits and those
- * of the budget to the parts of the process. */
+/* Keeps the process within its memory limit. We read the limit from the system,
+ * and plan its use with budget.h. In each turn, we pass the current limits from
+ * gauge.h on to the clients, the store and the log. */
 
 #include "src/base/account.h"
 #include "src/base/bounds.h"
@@ -13,14 +14,17 @@
 #include "src/os/vfs.h"
 #include "src/server/server.h"
 
-/* If the process has less memory than this, save memory, not time. */
+/* With less memory than this, we give large blocks back to the system right
+ * away, even though that costs time. */
 #define LITTLE_MEMORY (2 * GiB)
 
-/* Interval at which the limit is read, and a quiet node trims its heap. */
+/* At this interval, we read the memory limit again, and trim the heap if the
+ * node is quiet. */
 #define REVIEW_INTERVAL_MS 5000
 
-/* A node that applies more data than this between two reviews keeps its free
- * memory for reuse, because a trim stops the loop. */
+/* A node counts as quiet if it applies less than this per REVIEW_INTERVAL_MS. A
+ * busy node keeps its free memory for reuse, because trimming the heap blocks
+ * the event loop. */
 #define QUIET_BYTES (16 * MiB)
 
 static uint64_t resident(void *ctx)
@@ -39,7 +43,8 @@ static void return_free_pages(void *ctx)
     platform_trim_heap();
 }
 
-/* Return a directory of the node whose files take its memory, or NULL. */
+/* Files on a tmpfs count against our memory limit. Return the first of our
+ * directories that is on such a file system, or NULL. */
 static const char *find_dir_in_memory(const struct options *o)
 {
     const char *dirs[] = {o->wal_dir, o->snap_dir, o->archive};
@@ -54,7 +59,8 @@ static const char *find_dir_in_memory(const struct options *o)
     return NULL;
 }
 
-/* Find the memory that is left for the process. Fails as memory_find_limit. */
+/* Find our memory limit, minus the share for files on a tmpfs. Returns false if
+ * the result may be too high (see memory_find_limit). */
 static bool find_limit(const char *dir_in_memory, struct memory_limit *out)
 {
     bool is_found = memory_find_limit("", out);
@@ -88,9 +94,10 @@ static void make_budget(struct server *s)
     uint64_t files = s->memory_limit.files;
 
     s->budget = budget_make(s->o, s->memory_limit.bytes);
-    /* After a restart, our files may be charged to the previous container. The
-     * volume then seems to have more room than it will have when we have
-     * replaced them, so we do not rely on its plan alone. */
+    /* If our data is on a tmpfs, we also cap --max-data here instead of
+     * trusting its free space. After a restart, our files may still be charged
+     * to the previous container, so the volume looks larger than it will be
+     * once we have rewritten them. */
     if (files > 0 && s->dir_in_memory != s->o->archive) {
         s->budget.max_data = min_u64(s->budget.max_data, files / 8 * 3);
     }
@@ -136,7 +143,8 @@ void server_memory_turn(struct server *s)
                                              .window = s->budget.window});
 }
 
-/* Adapt to a new limit, because Kubernetes resizes running containers. */
+/* Check whether our memory limit has changed, and adapt to it. Kubernetes can
+ * resize a running container. */
 static void follow_limit(struct server *s)
 {
     struct memory_limit limit;

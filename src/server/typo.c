@@ -1,4 +1,5 @@
-/* Compares edit distances, and allows one more mistake for every 7 letters. */
+/* Finds similar names by edit distance (see typo.h). We allow one mistake, plus
+ * one more for every 7 letters. */
 
 #include "src/server/typo.h"
 
@@ -15,7 +16,8 @@ static bool is_same(uint8_t a, char b)
  * their neighbour to turn `a` into `b` (optimal string alignment). */
 static size_t count_mistakes(struct bytes a, const char *b, size_t len)
 {
-    size_t rows[3][LEN_MAX + 1]; /* for the last three prefixes of `a` */
+    /* We only keep the last three rows of the edit-distance matrix. */
+    size_t rows[3][LEN_MAX + 1];
 
     for (size_t i = 0; i <= a.len; i++) {
         size_t *row = rows[i % 3];
@@ -47,7 +49,7 @@ void typo_compare(struct typo *t, const char *name)
     if (t->typed.len > LEN_MAX) {
         return;
     }
-    /* With more mistakes than these, it is another word, and not a typo. */
+    /* If there are too many mistakes, we take it for a different word. */
     distance = count_mistakes(t->typed, name, len);
     if (distance <= 1 + t->typed.len / 7 && distance < t->typed.len &&
         (t->meant == NULL || distance < t->distance)) {

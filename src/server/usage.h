@@ -1,5 +1,5 @@
-/* The help about the flags of a member. The short text of --help is
- * options_print_usage. */
+/* Generates the list of flags for `raftexample help flags`. The shorter text
+ * for --help comes from options_print_usage (options.h). */
 
 #ifndef SRC_SERVER_USAGE_H
 #define SRC_SERVER_USAGE_H
