@@ -1,4 +1,5 @@
-/* Creates the call for a request, sends its response, and frees it. */
+/* Creates and frees calls (see call.h), and turns the outcome of a request into
+ * an HTTP response. */
 
 #include "httpapi/call.h"
 
@@ -8,16 +9,18 @@
 #include "src/machine/machine.h"
 #include "src/node/members/members.h"
 
-/* Maximum size of the header fields of a response, including the ETag. */
+/* Buffer size for the headers that we add to a response, including the ETag. */
 #define FIELDS_MAX 256
 
-/* Size of the largest value that a GET copies, in pieces (payer_piece). */
+/* A GET copies a value into its response if the value is no longer than this
+ * many pieces (see payer_piece). We stream larger values. */
 #define COPIED_PIECES 4
 
-/* Total size of the buffers that an unused struct httpapi_call may keep. */
+/* When we keep a call for reuse, we also keep its buffers, unless together they
+ * are larger than this. */
 #define KEEP_BYTES 1024
 
-/* --- creation and release of calls --- */
+/* --- creating and freeing calls --- */
 
 static void release_buffers(struct httpapi_call *call)
 {
@@ -60,7 +63,7 @@ struct httpapi_call *call_new(struct httpapi *api, struct http_exchange *x,
         rc = buf_append(&call->key, key.data, key.len);
     } else {
         bool ok = pair_json_get_key(&call->key, r->prefix);
-        ASSERT(ok); /* take_prefix has checked r->prefix */
+        ASSERT(ok); /* take_prefix has already validated r->prefix */
     }
     ASSERT(rc == 0); /* a key has at most KEY_SIZE_MAX bytes */
     call->aliases =
@@ -69,7 +72,7 @@ struct httpapi_call *call_new(struct httpapi *api, struct http_exchange *x,
     if (r->after.len > 0 && !pair_json_get_key(&call->after, r->after)) {
         buf_reset(&call->after);
         rc = buf_append(&call->after, r->after.data, r->after.len);
-        ASSERT(rc == 0); /* all header fields fit into HTTP_HEADERS_MAX */
+        ASSERT(rc == 0); /* the buffer is as large as all headers together */
     }
     buf_reset(&call->search);
     rc = buf_append(&call->search, r->search.data, r->search.len);
@@ -88,7 +91,8 @@ static size_t buffer_bytes(const struct httpapi_call *call)
 
 void call_count(const struct httpapi_call *call)
 {
-    /* The watcher or cursor, and each spelling, has a copy of the key. */
+    /* The key counts several times, because the watcher or cursor has a copy of
+     * it, and so does each spelling. */
     http_exchange_hold(call->x,
                        sizeof(*call) + buffer_bytes(call) +
                            call->key.len * 3 * call_n_spellings(call) +
@@ -103,7 +107,7 @@ void call_free(struct httpapi_call *call)
     lists_free_lines(call);
     aliases_free(call->aliases);
     call->aliases = NULL;
-    buf_release(&call->authorization); /* the field may contain a password */
+    buf_release(&call->authorization); /* it may contain a password */
     buf_reset(&call->body);
     rope_reset(&call->feed);
     if (api->n_free == HTTP_POOL_EXCHANGES) {
@@ -164,7 +168,8 @@ static char *put_text(char *p, const char *text, size_t len)
     return p + len;
 }
 
-/* Append `number`, between two string literals, to `p`. */
+/* Write the literal `before`, then `number`, then the literal `after` at `p`,
+ * and advance `p`. */
 #define PUT_NUMBER(p, before, number, after)                                   \
     do {                                                                       \
         char digits_[20];                                                      \
@@ -175,8 +180,9 @@ static char *put_text(char *p, const char *text, size_t len)
         (p) = put_text(p, after, sizeof(after) - 1);                           \
     } while (0)
 
-/* Write a->fields, an ETag and an X-Revision to `out`. Omits a number that is
- * 0. Faster than snprintf. */
+/* Build the response headers in `out`: first a->fields, then ETag and
+ * X-Revision, unless their numbers are 0. We do this by hand because snprintf
+ * is slower. */
 static const char *add_numbers(const struct route_answer *a, uint64_t etag,
                                uint64_t revision, char out[FIELDS_MAX])
 {
@@ -197,8 +203,9 @@ static const char *add_numbers(const struct route_answer *a, uint64_t etag,
     return out;
 }
 
-/* Return whether to send a value in pieces, because copies of it for many
- * clients would take too much of the memory. */
+/* Return whether we should stream this value instead of copying it into the
+ * response. If many clients read a large value at once, the copies would take
+ * too much memory. */
 static bool is_lent(const struct httpapi_call *call, struct bytes value)
 {
     return kv_is_lent(value.len, call->feed.payer) && !call->route.head &&
@@ -228,9 +235,9 @@ void call_refuse(struct httpapi_call *call, const struct route_answer *a)
     answer_call(call, a, 0, (struct bytes){0});
 }
 
-/* Check the conditions of a GET, and return its outcome. If the key exists, but
- * `revision` is 0, the cluster is below level 3, and has no revisions. The
- * conditions are then ignored. */
+/* Apply the If-Match and If-None-Match headers of a GET, and return the
+ * resulting outcome. Below feature level 3, keys have no revisions, so
+ * `revision` is 0 even though the key exists. We then ignore these headers. */
 static int check_get(const struct httpapi_call *call, int outcome,
                      uint64_t revision)
 {
@@ -291,8 +298,8 @@ void call_finish(struct httpapi_call *call, int outcome, uint64_t revision,
                  struct bytes value)
 {
     const struct route *r = &call->route;
-    int recorded = outcome;      /* outcome before conditions are checked */
-    char why[MOMENT_ERROR_SIZE]; /* buffer for the explanation of an error */
+    int recorded = outcome;      /* we report this even if a condition fails */
+    char why[MOMENT_ERROR_SIZE]; /* room for an error message */
 
     static_assert(sizeof(why) >= LEVEL_TEXT_MAX, "room for all texts");
     ASSERT(call->state == CALL_SUBMITTED || call->state == CALL_FEEDING);
@@ -324,7 +331,8 @@ void call_finish(struct httpapi_call *call, int outcome, uint64_t revision,
         a.text = why;
     } else if (call->lines != NULL && call->lines->why != NULL) {
         (void)snprintf(why, sizeof(why), "%s", call->lines->why);
-        a.text = why; /* copied, because answer_call frees call->lines */
+        /* We need a copy, because answer_call frees call->lines. */
+        a.text = why;
     } else if (outcome == ERR_NO_SPACE) {
         machine_explain_space(call->api->node, why);
         a.text = why;
@@ -341,7 +349,7 @@ void call_finish(struct httpapi_call *call, int outcome, uint64_t revision,
     answer_call(call, &a, revision, value);
 }
 
-/* --- the keys and the client of a call, for other files --- */
+/* --- accessors for a call's keys and client --- */
 
 size_t call_n_spellings(const struct httpapi_call *call)
 {

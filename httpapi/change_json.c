@@ -1,4 +1,4 @@
-/* Prints each change in one pass. An undo only swaps the two values. */
+/* Formats a change to a key as JSON. See change_json.h. */
 
 #include "httpapi/change_json.h"
 

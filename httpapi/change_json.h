@@ -1,5 +1,6 @@
-/* The JSON object of a change, as one line of a response (docs/http-api.md,
- * "Changes"). Commands print the changes in an archive in the same form. */
+/* Formats a change to a key as one line of JSON (docs/http-api.md, "Changes").
+ * We use this format in HTTP responses, and in the commands that print the
+ * changes in an archive. */
 
 #ifndef HTTPAPI_CHANGE_JSON_H
 #define HTTPAPI_CHANGE_JSON_H
@@ -9,20 +10,24 @@
 
 struct rope;
 
+/* How to show a change. The last two are for the output of an undo. */
 enum change_view {
     CHANGE_MADE,
-    CHANGE_UNDONE, /* the values before and after the change are swapped */
-    CHANGE_KEPT,   /* an undo leaves the key as the change has set it */
+    CHANGE_UNDONE, /* swap the old value and the new value */
+    CHANGE_KEPT,   /* the undo leaves this change in place */
 };
 
-/* Append the change as a line of JSON, including the newline. `origin` has its
- * time and its author. If `r` is not NULL, `b` is its text, and large values
- * are lent to it. */
+/* Append the change to `b` as a line of JSON, including the newline. `origin`
+ * says when the change was made, and by whom.
+ *
+ * To avoid copying large values, pass a rope as `r`, and r->text as `b`.
+ * Otherwise `r` is NULL. */
 void change_json_put(struct buf *b, struct rope *r, const struct kv_change *c,
                      struct revision_origin origin, enum change_view view);
 
-/* Append the members "time" and "by" of an object, if they are known. "time"
- * must be the first member, "by" a later one. */
+/* Append the JSON fields "time" and "by", if we know their values. Because of
+ * where we put the comma, "time" must come first in its object, and "by" must
+ * not. */
 void change_json_put_time(struct buf *b, const struct revision_origin *o);
 void change_json_put_author(struct buf *b, const struct revision_origin *o);
 

@@ -1,5 +1,6 @@
-/* Deletes all keys that begin with a path, in any of its spellings, in one
- * transaction. */
+/* Handles DELETE with X-Recursive, which deletes a whole folder. In a single
+ * transaction, we delete every key that begins with the path, however the path
+ * is percent-encoded. */
 
 #include <inttypes.h>
 

@@ -10,8 +10,8 @@
 static const struct api {
     const char *path;
     const char *conditions[NAMES_MAX];
-    /* Fields of a URL-encoded body that are not conditions. Empty if this API
-     * has no such bodies. */
+    /* The other parameters that this API allows in a URL-encoded body, besides
+     * the conditions. Empty if the API does not use such bodies. */
     const char *fields[NAMES_MAX];
 } apis[] = {
     {"/v2/keys",
@@ -50,9 +50,11 @@ static bool is_one_of(struct bytes name, const char *const names[NAMES_MAX])
     return false;
 }
 
-/* Return whether the parameters of a URL or of a body contain a condition.
- * `fields` is NULL for a URL. A body with an unknown name is a value to store,
- * and has no condition. */
+/* Return whether any of the URL-encoded `parameters` is a condition.
+ *
+ * For a query string, `fields` is NULL. For a request body, it lists the other
+ * names that are allowed. If we meet an unknown name there, we take the body
+ * for an ordinary value, and return false. */
 static bool has_condition(const struct api *api, struct bytes parameters,
                           const char *const *fields)
 {

@@ -1,10 +1,12 @@
-/* The table of the request headers of the client API. See headers.h.
+/* Checks request headers against a table (see headers.h).
  *
- * Most headers are ignored in requests that they are not for, because clients
- * often send the same headers with every request. A header is binding if the
- * client would get another write than the one it meant. For the deletion of a
- * folder, all headers are binding: X-Search or X-Limit would seem to restrict
- * it. */
+ * We usually ignore a header that does not apply to the request, because many
+ * clients send the same headers every time. But some headers are "binding": if
+ * we ignored them, we would perform a different write than the client intended.
+ * In that case we refuse the request.
+ *
+ * When a request deletes a folder, all headers are binding. A client could
+ * easily assume that X-Search or X-Limit restricts what is deleted. */
 
 #include "httpapi/headers.h"
 
@@ -14,19 +16,20 @@
 enum {
     READ = 1 << 0, /* GET and HEAD */
     PUT = 1 << 1,
-    DELETE = 1 << 2, /* of a key or a member */
-    POST = 1 << 3,   /* for members, and for etcd's API */
-    UNDO = 1 << 4,   /* POST with the headers of an undo */
+    DELETE = 1 << 2, /* deletes a key or removes a member */
+    POST = 1 << 3,   /* adds a member, or calls etcd's API */
+    UNDO = 1 << 4,   /* a POST whose headers ask for an undo */
     FOLDER = 1 << 5, /* DELETE with X-Recursive */
     ANY = (1 << 6) - 1,
 };
 
 static const struct header {
     const char *name;
-    unsigned kinds; /* the requests that the header is for */
-    bool is_switch; /* false and 0 mean the same as no header */
-    /* For a binding header, the requests that it is for, in words. The name of
-     * a binding header must begin with X. */
+    unsigned kinds; /* bit mask of the requests that it applies to */
+    bool is_switch; /* "false" or "0" is the same as leaving it out */
+    /* If this is set, we refuse a write that the header does not apply to. The
+     * text goes into the error message, and says where the header is allowed.
+     * Only use it for names that begin with X (see has_x_field). */
     const char *only_with;
 } headers[] = {
     {"Authorization", ANY, false, NULL},
@@ -98,8 +101,8 @@ static unsigned kind_of_request(const struct http_head *h)
     return text_is(h->method, "PUT") ? PUT : READ;
 }
 
-/* Return the row of a field. Returns NULL if there is none, or if the field is
- * a switch that is off. */
+/* Look a header up in our table. Returns NULL if we do not know it, or if it is
+ * an on/off header that is switched off. */
 static const struct header *find_header(const struct http_field *f)
 {
     for (size_t i = 0; i < ARRAY_LEN(headers); i++) {
@@ -126,7 +129,8 @@ static bool has_x_field(const struct http_head *h)
 bool api_headers_check(const struct http_head *h,
                        char why[API_HEADERS_WHY_SIZE])
 {
-    /* This spares a plain PUT the searches. */
+    /* Fast path for a plain PUT: without an X- header, there is nothing to
+     * refuse. */
     if (!has_x_field(h)) {
         return true;
     }

@@ -1,4 +1,6 @@
-/* The table of the request headers of the client API. */
+/* Knows which request headers the client API supports, and which requests each
+ * header applies to. We use this to refuse a write that has a header which we
+ * would otherwise ignore. */
 
 #ifndef HTTPAPI_HEADERS_H
 #define HTTPAPI_HEADERS_H
@@ -7,19 +9,19 @@
 
 struct buf;
 
-/* Append the names of all headers, each followed by ", ". */
+/* Append the name of every supported header to `b`, each followed by ", ". */
 void api_headers_put_names(struct buf *b);
 
-/* Return whether the request has the header `name`, such as X-Dry-Run, with any
- * value but false or 0. */
+/* Return whether an on/off header such as X-Dry-Run is switched on. Any value
+ * other than "false" or "0" counts as on. */
 bool api_header_is_on(const struct http_head *h, const char *name);
 
-/* Return whether a POST requests an undo. */
+/* Return whether the headers of a POST ask us to undo changes. */
 bool api_headers_select_undo(const struct http_head *h);
 
-/* Return whether the request may be carried out. If it would write while
- * ignoring a header that asks for something else, returns false and sets `why`
- * to the text of the refusal. Reads are never refused. */
+/* Check that the headers fit the request. If a write has a header that we
+ * cannot honor and must not ignore, we return false and put an error message in
+ * `why`. Reads always pass. */
 #define API_HEADERS_WHY_SIZE 200
 bool api_headers_check(const struct http_head *h,
                        char why[API_HEADERS_WHY_SIZE]);

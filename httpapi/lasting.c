@@ -1,8 +1,9 @@
-/* Lasting calls, whose work must finish even without their client.
+/* Some work, such as an undo, must not stop halfway just because the client has
+ * left. We call such a request a lasting call.
  *
- * A lasting call normally sends its lines like any other call. If its client
- * disconnects or stops reading, the call is detached from the connection. It
- * then continues without output, with the rights of the client, and logs its
+ * A lasting call normally sends its lines like any other call. If the client
+ * disconnects or stops reading, we detach the call from the connection. It then
+ * keeps running with the client's rights but without output, and we log its
  * result. */
 
 #include <errno.h>
@@ -11,7 +12,8 @@
 #include "src/base/alloc.h"
 #include "src/node/services.h"
 
-/* Time for which a lasting call waits for its client to read. */
+/* If the client of a lasting call reads nothing for this long, we disconnect it
+ * and carry on without it. */
 #define STALL_MS 5000
 
 void httpapi_make_lasting(struct httpapi_lines *l)

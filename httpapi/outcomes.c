@@ -1,4 +1,5 @@
-/* Determines the response to the outcome of each request. See routes.h. */
+/* Chooses the HTTP status, headers and message for each way in which a request
+ * can end. The functions are declared in routes.h. */
 
 #include "httpapi/routes.h"
 
@@ -51,8 +52,9 @@ struct route_answer route_joining(const char *why)
     return (struct route_answer){.status = 503, .fields = RETRY, .text = why};
 }
 
-/* Caches must revalidate a response, and must store a separate response for
- * each value of the fields in Vary. */
+/* Headers for a response about a single key. They tell caches to check with us
+ * before reusing it, and that it depends on the request headers listed in
+ * Vary. */
 #define FIELDS_OF_KEY                                                          \
     "Cache-Control: no-cache\r\nVary: Accept, X-Consistency, X-Revision\r\n"
 
@@ -221,7 +223,8 @@ struct route_answer route_outcome(const struct route *r, int outcome)
     if (outcome == ERR_TIMED_OUT &&
         (r->op == ROUTE_GET || r->op == ROUTE_LIST || r->op == ROUTE_WATCH ||
          r->op == ROUTE_LINES)) {
-        /* Do not use status 504, which means that a write may still happen. */
+        /* A read changes nothing, so we avoid status 504. We reserve that for
+         * writes that may still take effect. */
         return (struct route_answer){
             503, RETRY,
             "no majority confirmed the read in time: try again, or read this "
@@ -246,7 +249,8 @@ struct route_answer route_outcome(const struct route *r, int outcome)
             return table[i].answer;
         }
     }
-    /* Do not use status 503, which promises that nothing was changed. */
+    /* We do not know this error. Status 503 would be wrong here, because it
+     * promises the client that nothing was changed. */
     return (struct route_answer){
         500, NULL,
         "internal error: a write may have happened; see the log of this node",

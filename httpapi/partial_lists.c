@@ -1,10 +1,11 @@
-/* Lists for clients that may read only some of the requested keys. Such a list
- * contains only names, no values.
+/* Produces a list for a client that may read only some of the keys that it
+ * asked for. Such a list has names but no values, and shows the client where it
+ * has access.
  *
- * Most rights are for a folder or for a single key. The list contains this
- * name even if no such key exists. Other rights are for a range of keys, such
- * as those from /config/a to /config/n. The list then contains the names of the
- * stored keys in this range. */
+ * Most rights cover one folder or one key. We list that name even if nothing is
+ * stored there. Other rights cover a range of keys, such as /config/a to
+ * /config/n. For those, we list the names of the keys that are stored in the
+ * range. */
 
 #include <stdlib.h>
 
@@ -13,9 +14,10 @@
 #include "src/base/alloc.h"
 #include "src/kv/cursor.h"
 
-/* Maximum number of names that partial_list_add appends. */
+/* Maximum number of names that we append in one call to partial_list_add. */
 #define STEP_NAMES 256
 
+/* A key or folder that we may show in the list. */
 struct way {
     struct bytes name;
     bool is_key; /* `name` is a single key, not a folder */
@@ -23,12 +25,12 @@ struct way {
 
 struct ways {
     struct httpapi_call *call;
-    struct bytes last; /* last name in the list so far; borrowed */
+    struct bytes last; /* the last name that we have listed; borrowed */
     struct way *items;
     size_t n;
     size_t cap;
     bool has_more; /* more names follow */
-    int rc;        /* error of the cursor, or 0 */
+    int rc;        /* error from the cursor, or 0 */
 };
 
 static void add_way(struct ways *w, struct bytes name, bool is_key)
@@ -37,24 +39,26 @@ static void add_way(struct ways *w, struct bytes name, bool is_key)
     w->items[w->n++] = (struct way){name, is_key};
 }
 
-/* Return the index of the first spelling that check_right checks. */
+/* Return the index of the first spelling to consider. Like check_right in
+ * rights.c, we skip the client's own spelling if no common program sends it. */
 static size_t first_path(const struct httpapi_call *call)
 {
     return call->aliases == NULL ? 0
                                  : spellings_first_common(&call->aliases->all);
 }
 
-/* --- comparison of key ranges --- */
+/* --- comparing key ranges --- */
 
-/* Return whether a range contains a single key. `end` is then this key followed
- * by a 0 byte. */
+/* Return whether the range [from, end) holds exactly one key. That is the case
+ * if `end` is `from` followed by a zero byte. */
 static bool is_single_key(struct bytes from, struct bytes end)
 {
     return end.len == from.len + 1 && end.data[from.len] == 0 &&
            memcmp(end.data, from.data, from.len) == 0;
 }
 
-/* Return whether all keys of a range begin with `prefix`, as `from` does. */
+/* Given a range that starts inside the folder `prefix` and ends at `end`,
+ * return whether the whole range stays inside that folder. */
 static bool ends_with_prefix(struct bytes prefix, struct bytes end)
 {
     return (end.len > prefix.len && key_begins_with(end, prefix)) ||
@@ -70,9 +74,12 @@ static bool is_encoded(struct bytes path)
     return has_escapes;
 }
 
-/* Return whether a range contains keys that begin with `path`. An encoded path
- * counts only if a bound of the range begins with it, because it may otherwise
- * be in the range by accident (check_decoded). */
+/* Return whether the range [from, end) includes any keys that begin with
+ * `path`.
+ *
+ * A percent-encoded path can fall into a range by accident (see check_decoded
+ * in rights.c). So we only accept such a path if `from` or `end` begins with
+ * it. */
 static bool has_part(struct bytes path, struct bytes from, struct bytes end)
 {
     if (key_begins_with(from, path)) {
@@ -88,8 +95,8 @@ struct names {
     struct ways *w;
     struct bytes path;
     struct bytes end;    /* end of the range */
-    size_t n;            /* names read so far */
-    struct bytes folder; /* folder to skip, or empty */
+    size_t n;            /* number of names that we have read so far */
+    struct bytes folder; /* subfolder to skip next, or empty */
 };
 
 static bool take_name(void *arg, const struct kv_pair *pair)
@@ -111,8 +118,8 @@ static bool take_name(void *arg, const struct kv_pair *pair)
     return names->folder.len == 0;
 }
 
-/* Add the names of the stored keys from `from` to `end` that begin with
- * `path`. */
+/* Read the stored keys in the range [from, end), and collect the names of those
+ * that begin with `path`. */
 static void read_names(struct ways *w, struct bytes path, struct bytes from,
                        struct bytes end)
 {
@@ -132,7 +139,8 @@ static void read_names(struct ways *w, struct bytes path, struct bytes from,
     w->rc = rc < 0 ? rc : w->rc;
 }
 
-/* Replace the beginning `path` of a key by `other`. */
+/* `key` begins with `path`. Build a copy in `b` that begins with `other`
+ * instead, and return it. */
 static struct bytes move_key(struct buf *b, struct bytes key, struct bytes path,
                              struct bytes other)
 {
@@ -141,8 +149,9 @@ static struct bytes move_key(struct buf *b, struct bytes key, struct bytes path,
     return buf_bytes(b);
 }
 
-/* Add the names of the stored keys in a range. Only keys below `path` count, in
- * any spelling. */
+/* Collect the names of the stored keys that are in the range [from, end) and
+ * under `path`. We repeat this for every spelling of the path, and respell the
+ * bounds of the range to match. */
 static void read_range(struct ways *w, struct bytes path, struct bytes from,
                        struct bytes end)
 {
@@ -164,7 +173,7 @@ static void read_range(struct ways *w, struct bytes path, struct bytes from,
     }
 }
 
-/* --- list of names for a client with few rights --- */
+/* --- building the list --- */
 
 static void add_range(void *arg, struct bytes from, struct bytes end)
 {
@@ -195,8 +204,9 @@ static int compare_ways(const void *a, const void *b)
                        ((const struct way *)b)->name);
 }
 
-/* Print up to STEP_NAMES names after w->last. Printing more could skip names,
- * because only a part of each range was read. */
+/* Print the next names after w->last, but no more than STEP_NAMES. We have only
+ * read that far into each range, so printing more could leave gaps in the
+ * list. */
 static void print_ways(struct ways *w)
 {
     struct httpapi_call *call = w->call;

@@ -1,5 +1,6 @@
-/* Checks the rights of a client for the keys and leases of its request. The
- * gate of the listener (src/net) decides about each key or range. */
+/* Works out which rights a request needs on which keys, and checks that the
+ * client has them. The decision for each key or range is made by the listener's
+ * access control (src/net/gate.h). */
 
 #include "httpapi/call.h"
 #include "src/kv/lease_rights.h"
@@ -14,8 +15,8 @@ static bool is_for_prefix(const struct httpapi_call *call)
            (call->lines != NULL && !call->lines->is_of_key);
 }
 
-/* Check whether the client has a right for the keys that begin with `key`, or
- * only for `key` if the request is for a single key. */
+/* Check whether the client has `right` on `key`. If the request is for a
+ * prefix, the right must cover every key that begins with `key`. */
 static enum access_verdict check_spelling(const struct httpapi_call *call,
                                           enum access_right right,
                                           struct bytes key)
@@ -28,8 +29,8 @@ static enum access_verdict check_spelling(const struct httpapi_call *call,
     if (is_for_prefix(call)) {
         end = key_end_of_prefix(&b, key);
     }
-    /* An empty X-Prefix selects all keys. Their range begins with a zero byte,
-     * which is the smallest key. */
+    /* An empty X-Prefix selects all keys. That range starts at the smallest
+     * possible key, which is a single zero byte. */
     if (key.len == 0) {
         key = (struct bytes){(const uint8_t *)"", 1};
     }
@@ -47,14 +48,15 @@ bool call_range_is_prefix(struct bytes from, struct bytes end)
     return is_prefix;
 }
 
-/* The search for a grant that covers a request once both are decoded. */
+/* State for check_decoded, which looks through the client's grants for one that
+ * covers the request. */
 struct grant_search {
-    struct bytes key; /* decoded path of the request */
+    struct bytes key; /* the requested path, percent-decoded */
     bool is_for_prefix;
     bool is_found;
 };
 
-/* Return whether the requested keys are all in a range. */
+/* Return whether all the requested keys are in the range [from, end). */
 static bool is_within(const struct grant_search *s, struct bytes from,
                       struct bytes end)
 {
@@ -71,7 +73,8 @@ static void match_grant(void *arg, struct bytes from, struct bytes end)
     struct buf end_buf = {0};
     struct bytes first = spellings_decode(&from_buf, from);
 
-    /* The end of a prefix may not be decodable: /%C3%9F ends at /%C3%9G. */
+    /* If the grant is for a prefix, we only compare with its start. Its end may
+     * not be decodable: the prefix /%C3%9F ends at /%C3%9G. */
     if (call_range_is_prefix(from, end)) {
         s->is_found |= key_begins_with(s->key, first);
     } else {
@@ -81,9 +84,12 @@ static void match_grant(void *arg, struct bytes from, struct bytes end)
     buf_release(&end_buf);
 }
 
-/* Check a right for the decoded path. Escapes sort before letters, so a range
- * can contain a spelling by accident: /%C3%A9 is between / and /n, but /é is
- * not. A grant that is itself written with escapes is decoded, too. */
+/* Check that the client has `right` on the path after percent-decoding it. If a
+ * grant contains escapes, we decode those too.
+ *
+ * We need this check because "%" sorts before the letters, so an encoded path
+ * can fall into a range by accident. For example, /%C3%A9 lies between / and
+ * /n, but /é does not. */
 static enum access_verdict check_decoded(const struct httpapi_call *call,
                                          enum access_right right)
 {
@@ -100,9 +106,11 @@ static enum access_verdict check_decoded(const struct httpapi_call *call,
     return s.is_found ? ACCESS_GRANTED : v;
 }
 
-/* Check whether the client has a right for the requested key, or for all keys
- * that begin with the path. The request can reach every spelling of the key.
- * The right must cover one that common programs send, and the decoded key. */
+/* Check whether the client has `right` on the requested key or prefix.
+ *
+ * If the path has several spellings, the request can reach any of them. We then
+ * require two things: the right must cover at least one spelling that common
+ * programs send, and it must cover the decoded path. */
 static enum access_verdict check_right(const struct httpapi_call *call,
                                        enum access_right right)
 {

@@ -1,4 +1,6 @@
-/* Matches without backtracking: each part of a word takes its first match. */
+/* Matches key names against a search (see search.h). We split each word at its
+ * "*" characters, and look for the parts from left to right. Taking the first
+ * match for each part is always good enough, so we never backtrack. */
 
 #include "httpapi/search.h"
 
@@ -14,8 +16,8 @@ static bool begins_alike(const uint8_t *text, struct bytes part)
     return true;
 }
 
-/* Find `part` in *text, and remove everything up to its end from *text. Returns
- * false if *text does not contain it. */
+/* Find the first occurrence of `part` in *text, and advance *text past it.
+ * Returns false if there is none. */
 static bool skip_past(struct bytes *text, struct bytes part)
 {
     for (size_t i = 0; i + part.len <= text->len; i++) {
