@@ -1,5 +1,5 @@
-/* The lines about a member that cannot be reached. They all begin with "peer",
- * its name and a colon, because programs search for that. */
+/* Logs when a member cannot be reached (see absence.h). Every line begins with
+ * "peer NAME:", because programs search the log for that. */
 
 #include "transport/absence.h"
 
@@ -7,8 +7,9 @@
 #include "transport/handler.h"
 #include "transport/peer.h"
 
-/* An absence becomes a warning after LASTING_MS. We repeat the line after
- * NEW_REASON_MS if the reason has changed, and otherwise after REMINDER_MS. */
+/* We start to warn once a peer has been away for LASTING_MS. We repeat the log
+ * line after NEW_REASON_MS if the reason has changed, and otherwise after
+ * REMINDER_MS. */
 #define LASTING_MS    10000
 #define NEW_REASON_MS 10000
 #define REMINDER_MS   60000
@@ -36,8 +37,9 @@ static void note_line(struct peer *p, enum log_level level, uint32_t reason)
     p->absence.reason = reason;
 }
 
-/* Return what an operator can do about the error `rc` of a connection. Other
- * failures, such as refusals and bad certificates, bring their own advice. */
+/* Return advice for the operator about the connection error `rc`, or "" if we
+ * have none. Messages about refusals and bad certificates already include their
+ * own advice. */
 static const char *advice_for(int rc)
 {
     switch (rc) {
@@ -54,8 +56,9 @@ static const char *advice_for(int rc)
     }
 }
 
-/* Return whether the process of the peer has just ended without a stop. A stop
- * ends the streams cleanly, and a broken network does not close the port. */
+/* Return whether the peer seems to have crashed: its streams were cut off, and
+ * its port now refuses connections. A clean shutdown would have ended the
+ * streams properly, and a network failure would not close the port. */
 static bool has_crashed(const struct peer *p, int rc)
 {
     return rc == UV_ECONNREFUSED && p->absence.was_cut_off &&

@@ -1,10 +1,13 @@
-/* Tells the operator that a member cannot be reached, and when it is back.
+/* Tells the operator when a member cannot be reached, and when it is back.
  *
- * A member has several connections, and each fails again and again while the
- * member is away. Those failures are for the level debug. We make one story of
- * them: the connection is lost, the loss lasts, the member is back. Only a loss
- * that lasts is a warning, because members also restart, join and leave in a
- * healthy cluster. The exception is a crash, which is never planned. */
+ * We have several connections to each member, and all of them fail again and
+ * again while it is away. We log those failures only at debug level. The
+ * operator gets a short summary instead: the connection is lost, it is still
+ * lost, the member is back.
+ *
+ * We only warn if the absence lasts, because members also restart, join and
+ * leave in a healthy cluster. The exception is a crash, which we warn about at
+ * once. */
 
 #ifndef TRANSPORT_ABSENCE_H
 #define TRANSPORT_ABSENCE_H
@@ -14,29 +17,30 @@
 struct peer;
 
 struct absence {
-    bool is_on;        /* a stream from the peer is not open */
-    uint64_t since_ms; /* when that began */
-    bool was_cut_off;  /* an open stream has ended with an error */
+    bool is_on;        /* at least one stream from the peer is down */
+    uint64_t since_ms; /* when the absence began */
+    bool was_cut_off;  /* an open stream ended with an error */
 
-    /* The last line about this absence. `level` is LOG_DEBUG if there is none.
-     */
+    /* The level of our last log line about this absence, or LOG_DEBUG if we
+     * have not logged anything yet. */
     enum log_level level;
     uint64_t logged_ms;
-    uint32_t reason; /* checksum of the reason in that line */
+    uint32_t reason; /* checksum of the reason that we last logged */
 };
 
-/* Record that a stream from the peer is not open, without a line in the log. */
+/* Record that a stream from the peer is down. This logs nothing. */
 void absence_begin(struct peer *p);
 
-/* Likewise, and log `why` unless the operator has heard of it lately. `rc` is
- * the error of the connection, or 0 if the peer has responded. */
+/* Like absence_begin, but also log the reason `why`, unless we have logged
+ * about this absence recently. `rc` is the connection error, or 0 if the peer
+ * did respond. */
 void absence_explain(struct peer *p, int rc, const char *why);
 
-/* Log that the process of the peer has ended after an orderly stop. */
+/* Log that the peer has shut down cleanly. */
 void absence_log_stop(struct peer *p);
 
-/* Record that a stream from the peer has opened. If all are open now, log that
- * the peer is back. */
+/* Call this when a stream from the peer has opened. If all its streams are now
+ * open, we log that it is back. */
 void absence_end(struct peer *p);
 
 #endif /* TRANSPORT_ABSENCE_H */

@@ -1,5 +1,5 @@
-/* Decides which connections have outdated certificates, and which stream is
- * replaced next. */
+/* Decides which connections use old certificates, and which stream to replace
+ * next. See renewal.h. */
 
 #include "transport/renewal.h"
 
@@ -30,7 +30,8 @@ static void note_own_reload(struct transport *t)
     }
 }
 
-/* Return the first stream of any peer that meets `condition`, or NULL. */
+/* Search the streams of all peers, and return the first for which `condition`
+ * is true, or NULL. */
 static struct stream_reader *
 find_reader(const struct transport *t,
             bool (*condition)(const struct stream_reader *r))

@@ -1,12 +1,16 @@
-/* Replaces the connections between members after either end has reloaded its
- * certificates. A connection keeps the certificates of its handshake, so it
- * would otherwise cause warnings about them, and end when they expire.
+/* Replaces the connections between two members after either has reloaded its
+ * TLS certificates. A connection keeps the certificates from its handshake. If
+ * we left it open, it would trigger warnings about the old certificates, and
+ * break when they expire.
  *
- * Each node replaces the connections that it has dialed. Its requests for
- * streams contain the number of its reloads, so the peer notices a reload, and
- * replaces the other half. Streams are replaced one at a time and lose no
- * message (stream_reader_renew), and polls reconnect between two requests. The
- * pipeline needs no renewal, because it closes idle connections.
+ * Each node replaces the connections that it opened. When it requests a stream,
+ * it says how many times it has reloaded. That way the peer notices a reload
+ * too, and replaces the connections in the other direction.
+ *
+ * We replace streams one at a time, without losing messages
+ * (stream_reader_renew). Probes and status requests reconnect between two
+ * requests. The pipeline needs no help, because it closes its connections when
+ * they are idle.
  *
  * Counterpart: none; etcd checks a certificate only in the handshake. */
 
@@ -17,10 +21,12 @@ struct http_head;
 struct peer;
 struct transport;
 
-/* Notice a reload at the peer, from its request for a stream. */
+/* Check the headers of a stream request to see whether the peer has reloaded
+ * its certificates. */
 void renewal_note_request(struct peer *p, const struct http_head *h);
 
-/* Notice a reload at this node, and begin to replace the next stream. */
+/* Check whether we have reloaded our own certificates. If any stream is out of
+ * date and no other is being replaced, start replacing it. */
 void renewal_tick(struct transport *t);
 
 #endif /* TRANSPORT_RENEWAL_H */
